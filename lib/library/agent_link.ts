@@ -47,7 +47,7 @@ export class AgentLink {
   #resolveChanged!: () => void;
   #wake = new Timer(() => {});
   readonly #check = new Timer(() => this.#checkConnection());
-  #isClosed = false;
+  readonly #closing = new AbortController();
 
   /** Connects for the first time. @throws {Error} one line that says what to do. */
   static async open(
@@ -77,7 +77,7 @@ export class AgentLink {
   }
 
   get isClosed(): boolean {
-    return this.#isClosed;
+    return this.#closing.signal.aborted;
   }
 
   /**
@@ -85,17 +85,17 @@ export class AgentLink {
    * @throws {RpcError} the agent's error. @throws {Error} if the agent cannot be reached, or has not answered.
    */
   async ask<T>(request: (client: RpcClient) => Promise<T>): Promise<T> {
-    if (this.#client === undefined && !this.#isClosed) {
+    if (this.#client === undefined && !this.isClosed) {
       await waitAtMost(this.#platform.clock, this.#changed, WAIT_MS_MAX);
     }
-    if (this.#isClosed) throw new Error("The client is closed");
+    if (this.isClosed) throw new Error("The client is closed");
     if (this.#client === undefined) throw new Error(this.#fault);
     return await this.#answer(this.#client, request);
   }
 
   /** Idempotent. */
   close(): void {
-    this.#isClosed = true;
+    this.#closing.abort();
     this.#platform.clock.disarm(this.#wake);
     this.#platform.clock.disarm(this.#check);
     this.#newest?.close();
@@ -140,13 +140,13 @@ export class AgentLink {
   async #renew(first: RpcClient): Promise<void> {
     for (let client: RpcClient | undefined = first; client !== undefined;) {
       await client.closed;
-      if (this.#isClosed) return;
+      if (this.isClosed) return;
       this.#client = undefined;
       this.#expectChange();
       this.#listener.onLost(this.#lost());
       this.#report(`The connection to the agent at ${this.#address} has ended`);
       client = await this.#reconnect();
-      if (client === undefined || this.#isClosed) return;
+      if (client === undefined || this.isClosed) return;
       this.#client = client;
       this.#fault = "";
       this.#resolveChanged();
@@ -163,21 +163,21 @@ export class AgentLink {
       try {
         return await this.#connect();
       } catch (error) {
-        if (!this.#isClosed) this.#report(errorText(error));
+        if (!this.isClosed) this.#report(errorText(error));
       }
-      if (this.#isClosed) return undefined;
+      if (this.isClosed) return undefined;
     }
   }
 
   async #connect(): Promise<RpcClient> {
-    const address = this.#address;
-    const client = await RpcClient.connect(this.#platform, address, this.#authKey).catch((error) => {
+    const address = this.#address, { signal } = this.#closing;
+    const client = await RpcClient.connect(this.#platform, address, this.#authKey, signal).catch((error) => {
       const advice = 'Start "serf agent" there, or set "address" to host:port or unix:PATH';
       throw new Error(`No agent answers at ${address} (${errorText(error)}). ${advice}`, { cause: error });
     });
     this.#newest = client;
     try {
-      if (this.#isClosed) throw this.#lost();
+      if (this.isClosed) throw this.#lost();
       await this.#answer(client, async () => {
         await client.accepted;
         // An agent with a key refuses the first request after a login without one.

@@ -33,7 +33,7 @@ export function createPorts(
     },
     openStorage: async (path, isExclusive) =>
       new (await import("./files/deno_storage.ts")).DenoStorage(path, isExclusive),
-    dialStream: (host, port, timeoutMs) => dialStream({ connect, resolveHost }, host, port, timeoutMs),
+    dialStream: (...dial) => dialStream({ connect, resolveHost }, ...dial),
     dialUnix: async (path) => (await import("./net/unix_stream.ts")).dialUnix(path),
   } satisfies Partial<Platform>;
 }

@@ -363,9 +363,15 @@ export interface Platform {
    * Connects to a host over TCP.
    * @param host "" means this host.
    * @param timeoutMs does not include the time to resolve the host name.
+   * @param canceled ends the attempt to connect, which otherwise keeps the process alive until the time limit.
    * @throws {TransportError} `dial tcp 127.0.0.1:7373: connect: connection refused`.
    */
-  dialStream(host: string, port: number, timeoutMs: number): Promise<StreamConnection>;
+  dialStream(
+    host: string,
+    port: number,
+    timeoutMs: number,
+    canceled?: AbortSignal,
+  ): Promise<StreamConnection>;
   /**
    * Listens on a Unix socket. Replaces the socket file of a process that has ended. Closing the listener removes the
    * file.

@@ -107,6 +107,7 @@ export class RpcClient {
    *
    * @param address `host:port` or `unix:PATH`; the port is required.
    * @param authKey the agent's RPC token; "" if it has none.
+   * @param canceled ends the attempt to connect.
    * @throws {Error} `dial tcp 127.0.0.1:7373: connect: connection refused`, `dial tcp: address x: missing port in
    *   address`.
    */
@@ -114,8 +115,9 @@ export class RpcClient {
     platform: Pick<Platform, "dialStream" | "dialUnix" | "clock">,
     address: string,
     authKey: string,
+    canceled?: AbortSignal,
   ): Promise<RpcClient> {
-    return new RpcClient(await dial(platform, address), authKey, platform.clock);
+    return new RpcClient(await dial(platform, address, canceled), authKey, platform.clock);
   }
 
   /** Returns all members, in the order of the agent's reply. */
@@ -400,11 +402,12 @@ function clientClosed(): RpcError {
 function dial(
   platform: Pick<Platform, "dialStream" | "dialUnix">,
   address: string,
+  canceled: AbortSignal | undefined,
 ): Promise<StreamConnection> {
   const path = unixPath(address);
   if (path !== undefined) return platform.dialUnix(path);
   const { host, port } = parseDialAddress(address);
-  return platform.dialStream(host, port, CONNECT_TIMEOUT_MS);
+  return platform.dialStream(host, port, CONNECT_TIMEOUT_MS, canceled);
 }
 
 /** Parses the address of an agent. @throws {RpcError} with Go's text, such as `dial tcp: missing address`. */

@@ -14,17 +14,19 @@ const LOOPBACK = "127.0.0.1";
  * Resolves a host name, and connects.
  * @param host "" means this host.
  * @param timeoutMs does not include the time to resolve the name.
+ * @param canceled ends the attempt to connect.
  */
 export async function dialStream(
   { connect, resolveHost }: { connect: Connect; resolveHost(host: string): Promise<string[]> },
   host: string,
   port: number,
   timeoutMs: number,
+  canceled?: AbortSignal,
 ): Promise<StreamConnection> {
   const hosts = host === "" ? [host] : await resolveHost(host).catch((cause) => {
     throw dialLookupError(cause);
   });
-  return await dialFirst(connect, hosts, port, timeoutMs);
+  return await dialFirst(connect, hosts, port, timeoutMs, canceled);
 }
 
 /**
@@ -32,6 +34,7 @@ export async function dialStream(
  *
  * @param hosts IP literals, at least one; "" means this host.
  * @param timeoutMs the time limit for all addresses together.
+ * @param canceled ends the attempt as the time limit does.
  * @throws {TransportError} the failure of the first address: `dial tcp 127.0.0.1:7373: connect: connection refused`.
  */
 export async function dialFirst(
@@ -39,13 +42,32 @@ export async function dialFirst(
   hosts: readonly string[],
   port: number,
   timeoutMs: number,
+  canceled?: AbortSignal,
 ): Promise<StreamConnection> {
   // Deno refuses port 0 with its own error text. Use the system's error text instead.
   if (port === 0) {
     const endpoint = joinHostPort(hosts[0]!, port);
     throw new TransportError("refused", `dial tcp ${endpoint}: connect: connection refused`);
   }
-  const signal = AbortSignal.timeout(timeoutMs);
+  // Node.js 20 can lose a timeout in `AbortSignal.any()` to the garbage collector.
+  const end = new AbortController(), abort = () => end.abort();
+  const timer = setTimeout(abort, timeoutMs);
+  canceled?.addEventListener("abort", abort);
+  if (canceled?.aborted) abort();
+  try {
+    return await connectFirst(connect, hosts, port, end.signal);
+  } finally {
+    clearTimeout(timer);
+    canceled?.removeEventListener("abort", abort);
+  }
+}
+
+async function connectFirst(
+  connect: Connect,
+  hosts: readonly string[],
+  port: number,
+  signal: AbortSignal,
+): Promise<StreamConnection> {
   let firstError: Error | undefined;
   for (const host of hosts) {
     const endpoint = joinHostPort(host, port);

@@ -41,7 +41,7 @@ export function createNodePlatform() {
     // The program can change its working directory later.
     openStorage: (path, isExclusive) =>
       new Promise((open) => open(new FileStorage(nodeDisk, resolve(path), isExclusive))),
-    dialStream: (host, port, timeoutMs) => dialStream({ connect, resolveHost }, host, port, timeoutMs),
+    dialStream: (...dial) => dialStream({ connect, resolveHost }, ...dial),
     dialUnix,
   } satisfies Partial<Platform>;
 }

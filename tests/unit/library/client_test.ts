@@ -184,6 +184,21 @@ Deno.test("Client: close() also ends a login that the agent does not answer", as
   equal(isClosed, true);
 });
 
+Deno.test("Client: close() also ends a connection that a silent host does not accept", async () => {
+  const agent = new Agent();
+  const client = await agent.connect();
+  agent.stop();
+  let signal: AbortSignal | undefined;
+  agent.platform.dialStream = (...dial: unknown[]) => {
+    signal = dial[3] as AbortSignal;
+    return new Promise(() => {});
+  };
+  await pass(agent.platform, 1_000);
+  equal(signal?.aborted, false);
+  client.close();
+  equal(signal?.aborted, true);
+});
+
 Deno.test("Client: a server that is no agent is an error that says so", async () => {
   const agent = new Agent();
   agent.platform.dialStream = () => {

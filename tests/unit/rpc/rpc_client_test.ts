@@ -59,7 +59,7 @@ async function connectedTo(answer: (writes: number) => Uint8Array | null): Promi
 
 Deno.test("RpcClient.connect() connects with a timeout, and completes the handshake", async () => {
   const { client, session, dialled } = await connected();
-  deepEqual(dialled, [["::1", 7373, 10_000]]);
+  deepEqual(dialled, [["::1", 7373, 10_000, undefined]]);
   ok(session.isHandshakeDone);
   client.close();
 });

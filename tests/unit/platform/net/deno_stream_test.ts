@@ -242,7 +242,7 @@ Deno.test("dialFirst() throws Go's texts, or connects to the first address that 
   await pass(2);
 });
 
-Deno.test("dialFirst() throws at its deadline", async () => {
+Deno.test("dialFirst() throws at its deadline, and when it is canceled", async () => {
   const listener = Deno.listen({ hostname: HOST, port: 0, ...{ tcpBacklog: 1 } });
   const queued: Deno.TcpConn[] = [];
   for (let full = false; !full;) {
@@ -254,5 +254,11 @@ Deno.test("dialFirst() throws at its deadline", async () => {
     kind: "timeout",
     message: `dial tcp ${HOST}:${listener.addr.port}: i/o timeout`,
   });
+  const canceled = new AbortController();
+  const dial = () => dialFirst(connect, [HOST], listener.addr.port, 3_600_000, canceled.signal);
+  const running = dial();
+  canceled.abort();
+  await rejects(running, { kind: "timeout" });
+  await rejects(dial(), { kind: "timeout" });
   closeAll(listener, ...queued);
 });
