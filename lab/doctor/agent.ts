@@ -10,6 +10,7 @@ import { Journal } from "../../lib/health/history/journal.ts";
 import { joinFaultText } from "../../lib/agent/join_fault.ts";
 import type { Keyring } from "../../lib/memberlist/network/keyring.ts";
 import type { MemberlistOptions } from "../../lib/memberlist/options.ts";
+import type { JoinResult } from "../../lib/memberlist/push_pull/joiner.ts";
 import type { ScriptOptions, ScriptResult } from "../../lib/platform/platform.ts";
 import type { SerfEvent } from "../../lib/serf/events.ts";
 import type { SerfLife } from "../../lib/sim/serf_life.ts";
@@ -81,6 +82,7 @@ export class SimAgent {
 
   onEvent(event: SerfEvent): void {
     this.past.onEvent(event);
+    this.reporter.onEvent(event);
     this.handlers.onEvent(event);
   }
 
@@ -98,16 +100,17 @@ export class SimAgent {
   }
 
   /** Joins as `Agent.tryJoin()` does. */
-  async #join(): Promise<void> {
+  async #join(): Promise<JoinResult> {
     const { joins } = this.#settings;
     const texts = joins.map(String);
     this.reporter.onJoin(texts, "no answer yet");
-    const error = await new Promise<JoinError | undefined>((resolve) => {
-      this.#life.join(joins, (contacted, failures) => {
-        resolve(contacted > 0 ? undefined : new JoinError(failures));
-      });
+    const result = await new Promise<JoinResult>((resolve) => {
+      this.#life.join(joins, (contacted, failures) => resolve({ contacted, failures }));
     });
-    this.reporter.onJoin(texts, error === undefined ? "" : joinFaultText(error));
-    if (error !== undefined) throw error;
+    const error = new JoinError(result.failures);
+    this.reporter.onJoin(texts, result.contacted > 0 ? "" : joinFaultText(error));
+    if (result.contacted === 0) throw error;
+    if (result.failures.length > 0) this.reporter.onAddressesFailed(joinFaultText(error));
+    return result;
   }
 }

@@ -2,7 +2,9 @@
 import { goQuote } from "../base/go_text.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { errorText } from "../base/error_text.ts";
+import { JoinError } from "../base/errors.ts";
 import type { Coordinate } from "../coordinate/coordinate.ts";
+import type { JoinResult } from "../memberlist/push_pull/joiner.ts";
 import type { GossipTransport, Platform } from "../platform/platform.ts";
 import type { ListedMember } from "../serf/members/member.ts";
 import type { QuerySink, RunningQuery } from "../serf/queries/query_collector.ts";
@@ -148,7 +150,10 @@ export class Agent {
     this.transport = transport;
     this.#outlet = outlet;
     this.keys = new AgentKeys(logger, serf.keys);
-    outlet.subscribe((event) => this.handlers.onEvent(event));
+    outlet.subscribe((event) => {
+      this.reporter.onEvent(event);
+      this.handlers.onEvent(event);
+    });
     this.#stats = new AgentStatsReport(serf, this.handlers, platform.runtime, () => this.#activities());
     this.#reportTurns = new Turns(platform.clock);
     this.#finish = resolve;
@@ -189,9 +194,10 @@ export class Agent {
     // A join can take many seconds. Until it ends, reports show "no answer yet".
     this.reporter.onJoin(texts, "no answer yet");
     try {
-      const contacted = await this.contact(texts, replay);
+      const { contacted, failures } = await this.contact(texts, replay);
       if (contacted > 0) this.#log(LogLevel.info, `joined: ${contacted} nodes`);
       this.reporter.onJoin(texts, "");
+      if (failures.length > 0) this.reporter.onAddressesFailed(joinFaultText(new JoinError(failures)));
       return contacted;
     } catch (error) {
       this.reporter.onJoin(texts, joinFaultText(error));
@@ -199,8 +205,8 @@ export class Agent {
     }
   }
 
-  /** Like {@linkcode join}, but logs nothing, and does not change the agent's report. */
-  async contact(texts: readonly string[], replay: boolean): Promise<number> {
+  /** Like {@linkcode join}, but logs nothing, does not change the agent's report, and also returns the failures. */
+  async contact(texts: readonly string[], replay: boolean): Promise<JoinResult> {
     const options = { defaultPort: this.transport.bound.port, family: this.config.preferFamily };
     return await contact(this.serf, texts, !replay, options, this.#platform, this.logger);
   }

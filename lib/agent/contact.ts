@@ -10,7 +10,7 @@ import { type JoinAddressOptions, resolveJoinAddress } from "./resolver.ts";
  * Resolves `texts`, and contacts each address that it finds.
  *
  * @param ignoreOld true to ignore the user events that were sent before the join.
- * @returns the number of contacted addresses. Other addresses can have failed.
+ * @returns the number of contacted addresses, and the failures of the others.
  * @throws {JoinError} if no address was contacted. The error has one cause for each failed address or text.
  * @throws {StateError} after leave or shutdown.
  */
@@ -21,7 +21,7 @@ export async function contact(
   options: JoinAddressOptions,
   names: Pick<Platform, "resolveHost" | "resolveService">,
   logger: Logger,
-): Promise<number> {
+): Promise<JoinResult> {
   const resolved = await Promise.all(
     texts.map((text) =>
       resolveJoinAddress(text, options, names).catch((error: Error) => {
@@ -41,5 +41,5 @@ export async function contact(
     return outcome.flatMap(() => failed.get(next++) ?? []);
   });
   if (result.contacted === 0 && failures.length > 0) throw new JoinError(failures);
-  return result.contacted;
+  return { contacted: result.contacted, failures };
 }

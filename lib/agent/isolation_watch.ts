@@ -1,8 +1,10 @@
 /** Joins the cluster again when this agent reaches no other member any more. See interfaces.md 2.13. */
+import { JoinError } from "../base/errors.ts";
 import { formatGoDuration } from "../base/go_duration.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
+import type { JoinResult } from "../memberlist/push_pull/joiner.ts";
 import { joinFaultText } from "./join_fault.ts";
 
 /** The time between two checks while another member is alive, and the pause after the first failed attempt to join. */
@@ -19,7 +21,7 @@ export interface IsolatedAgent {
    * Resolves the configured names again, and joins their addresses.
    * @param isReturn true if this agent has had other members. It then also needs the user events that it has missed.
    */
-  join(isReturn: boolean): Promise<unknown>;
+  join(isReturn: boolean): Promise<JoinResult>;
 }
 
 /**
@@ -64,7 +66,11 @@ export class IsolationWatch {
 
   #check(): void {
     if (this.#agent.isAlone()) {
-      this.#agent.join(this.#hasHadOthers).then(() => this.#pause(), (error) => this.#pause(error));
+      this.#agent.join(this.#hasHadOthers).then(
+        // If the list has this agent's own address, the join succeeds although all other addresses fail.
+        ({ failures }) => this.#pause(failures.length > 0 ? new JoinError(failures) : undefined),
+        (error) => this.#pause(error),
+      );
     } else {
       this.#hasHadOthers = true;
       this.#pauseMs = FIRST_PAUSE_MS;
@@ -72,8 +78,8 @@ export class IsolationWatch {
     }
   }
 
-  /** @param error the reason why the join has failed. */
-  #pause(error?: unknown): void {
+  /** @param error the reason why addresses of the join have failed; undefined if none has. */
+  #pause(error: unknown): void {
     if (this.#isStopped) return;
     const pauseMs = Math.min(this.#pauseMs, this.#pauseMaxMs);
     if (error !== undefined && this.#agent.isAlone()) {

@@ -140,7 +140,10 @@ export const REPORT = objectOf({
   /** Undefined if the agent has no snapshot file. */
   snapshot: SNAPSHOT,
   /** Also defined while a join is running. */
-  joinFault: described(JOIN_FAULT, "The last join, if it contacted no member."),
+  joinFault: described(
+    JOIN_FAULT,
+    "The last join, if it contacted no other member and none has joined since.",
+  ),
   joined: described(JOIN, "The last join that contacted a member."),
   /**
    * All members, including the agent's own node. Exception: a report for another agent has only the members that are

@@ -73,6 +73,6 @@ export class Answers {
   }
 
   #logFailure(name: string, why: string): void {
-    this.#log.log(LogLevel.warn, `library: No answer to the query "${name}": ${why}`);
+    this.#log.log(LogLevel.error, `library: No answer to the query "${name}": ${why}`);
   }
 }

@@ -35,7 +35,10 @@ export interface ClientOptions {
   readonly address?: string | undefined;
   /** A token of the agent, if it has one (`rpc_auth`). */
   readonly authKey?: string | undefined;
-  /** Receives the log, for example if the agent is away, or if an answer fails. Without it, nothing is logged. */
+  /**
+   * Receives the log, for example if the agent is away.
+   * @default {`console.error` for mistakes only, such as an answer that throws}
+   */
   readonly log?: Log | undefined;
 }
 

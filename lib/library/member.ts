@@ -1,13 +1,9 @@
 /** A member of a cluster in the user's program. */
-import { DEFAULT_PORT } from "../agent/config/address_choice.ts";
-import { contact } from "../agent/contact.ts";
-import { IsolationWatch } from "../agent/isolation_watch.ts";
-import { joinFaultText } from "../agent/join_fault.ts";
 import { CLIENT_LIMITS } from "../agent/regex/re2_engine.ts";
 import { Re2Matcher } from "../agent/regex/re2_matcher.ts";
-import { sleep, waitAtMost } from "../agent/timing.ts";
+import { sleep } from "../agent/timing.ts";
 import { NO_BYTES } from "../base/bytes.ts";
-import { type Logger, LogLevel } from "../base/ports.ts";
+import type { Logger } from "../base/ports.ts";
 import type { GossipTransport } from "../platform/platform.ts";
 import type { QueryEvent, SerfEvent } from "../serf/events.ts";
 import type { Serf } from "../serf/serf.ts";
@@ -19,21 +15,17 @@ import { hostPlatform } from "./host_platform.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
 import { listedMember, memberChanges, userMessage } from "./member_events.ts";
 import { createLogger } from "./library_log.ts";
+import { MemberJoins } from "./member_joins.ts";
 import type { MemberOptions } from "./member_options.ts";
 import { toAddresses, toTags } from "./option_checks.ts";
 import { type OpenedMember, openMember } from "./member_start.ts";
 import { checkQueryName, toQueryParams } from "./query_options.ts";
 import { checkName, optionalPayload, payloadText } from "./payload.ts";
 
-/** The maximum time that the start waits for the first join. A host that does not answer would take longer. */
-const FIRST_JOIN_MS = 3_000;
-/** The maximum pause between two attempts to join while no other member is known. */
-const PAUSE_MS_MAX = 30_000;
-
 /**
  * Starts a member on any platform. The simulator uses this function.
  *
- * The promise resolves after the first attempt to join, or after {@linkcode FIRST_JOIN_MS} of the platform's clock.
+ * The promise resolves after the first attempt to join, or after 3 seconds of the platform's clock.
  * @internal
  */
 export let startMember: (options: MemberOptions, platform: LibraryPlatform) => Promise<Member>;
@@ -70,7 +62,7 @@ export class Member implements Cluster {
         },
       });
       member = new Member(started, join, platform, logger);
-      await member.#joinFirst(join);
+      await member.#joins.start();
       return member;
     };
   }
@@ -100,11 +92,9 @@ export class Member implements Cluster {
   readonly closed: Promise<Error | undefined>;
   readonly #serf: Serf;
   readonly #transport: GossipTransport;
-  readonly #platform: LibraryPlatform;
-  readonly #logger: Logger;
   readonly #streams: EventStreams;
   readonly #answers: Answers;
-  readonly #watch: IsolationWatch;
+  readonly #joins: MemberJoins;
   readonly #expressions: Re2Matcher;
   #resolveClosed!: (reason: Error | undefined) => void;
   #leaving: Promise<void> | undefined = undefined;
@@ -124,16 +114,10 @@ export class Member implements Cluster {
     this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
     this.#serf = serf;
     this.#transport = transport;
-    this.#platform = platform;
-    this.#logger = logger;
     this.#streams = new EventStreams(() => Promise.resolve(this.#list()));
     this.#answers = new Answers(platform.clock, logger);
     this.#expressions = new Re2Matcher(platform.clock, CLIENT_LIMITS);
-    const calls = {
-      isAlone: () => serf.state === "alive" && serf.memberlist.aliveCount <= 1,
-      join: (isReturn: boolean) => this.#contact(join, isReturn),
-    };
-    this.#watch = new IsolationWatch(calls, PAUSE_MS_MAX, platform.clock, logger);
+    this.#joins = new MemberJoins(serf, join, platform, logger);
   }
 
   /** The known members, this one included, also those that have failed or left in the last 24 hours. */
@@ -191,11 +175,7 @@ export class Member implements Cluster {
    */
   async join(addresses: readonly string[]): Promise<void> {
     this.#checkOpen();
-    try {
-      await this.#contact(toAddresses(addresses), false);
-    } catch (error) {
-      throw new Error(joinFaultText(error), { cause: error });
-    }
+    await this.#joins.join(toAddresses(addresses));
   }
 
   /** Tells the others that this member leaves, and closes it. Takes a few seconds. */
@@ -213,7 +193,7 @@ export class Member implements Cluster {
 
   async #leave(): Promise<void> {
     this.#checkOpen();
-    this.#watch.stop();
+    this.#joins.stop();
     try {
       await finished((done) => this.#serf.leave(done));
     } finally {
@@ -224,7 +204,7 @@ export class Member implements Cluster {
   #close(reason: Error | undefined): void {
     if (this.#end !== undefined) return;
     this.#end = reason?.message ?? `The member ${this.name} is closed`;
-    this.#watch.stop();
+    this.#joins.stop();
     this.#serf.shutdown();
     this.#transport.close();
     this.#streams.end(reason);
@@ -237,23 +217,6 @@ export class Member implements Cluster {
 
   #list(): MemberInfo[] {
     return this.#serf.members().map(listedMember);
-  }
-
-  /** Joins for the first time. Then the watch repeats this while no other member is known. Never rejects. */
-  async #joinFirst(join: readonly string[]): Promise<void> {
-    if (join.length === 0) return;
-    const attempt = this.#contact(join, false).catch((error) => {
-      if (this.#end !== undefined) return;
-      this.#logger.log(LogLevel.warn, `library: No member answers, trying again: ${joinFaultText(error)}`);
-    });
-    void attempt.then(() => this.#watch.start());
-    await waitAtMost(this.#platform.clock, attempt, FIRST_JOIN_MS);
-  }
-
-  /** @param isReturn true if the member also needs the messages that were sent before. */
-  #contact(addresses: readonly string[], isReturn: boolean): Promise<number> {
-    const options = { defaultPort: DEFAULT_PORT, family: undefined };
-    return contact(this.#serf, addresses, !isReturn, options, this.#platform, this.#logger);
   }
 
   #onEvent(event: SerfEvent): void {

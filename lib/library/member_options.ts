@@ -63,6 +63,9 @@ export interface MemberOptions {
   readonly profile?: "lan" | "wan" | "local" | undefined;
   /** A text that all members of the cluster have. Members with another one are ignored. */
   readonly label?: string | undefined;
-  /** Receives the log, from the level `info` on. Without it, nothing is logged. */
+  /**
+   * Receives the log, from the level `info` on.
+   * @default {`console.error` for mistakes only, such as a wrong key or an answer that throws}
+   */
   readonly log?: Log | undefined;
 }

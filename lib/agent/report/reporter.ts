@@ -6,6 +6,7 @@ import { wallMsAt } from "../../base/wall_time.ts";
 import type { MemberHistory } from "../../health/member_history.ts";
 import type { AgentReport, Join, JoinFault, MemberReport, Standstill } from "../../health/report.ts";
 import { type ListedMember, MEMBER_STATUS_NAMES } from "../../serf/members/member.ts";
+import type { SerfEvent } from "../../serf/events.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { RELEASE } from "../../version.ts";
 import type { EventHandlers } from "../events/event_handlers.ts";
@@ -74,6 +75,23 @@ export class Reporter {
     const join = { addresses: addresses.slice(0, 8), atMs: this.#sources.clock.nowMs() };
     this.#joinFault = error === "" ? undefined : { ...join, error };
     if (error === "") this.#joined = join;
+  }
+
+  /**
+   * Stores why some addresses of a successful join have failed. If the agent is still alone, it has reached only its own
+   * address, and the join counts as failed.
+   */
+  onAddressesFailed(error: string): void {
+    if (this.#joined !== undefined && this.#isAlone()) this.#joinFault = { ...this.#joined, error };
+  }
+
+  /** After the agent has met another member, a failed join no longer explains why it is alone. */
+  onEvent({ type }: SerfEvent): void {
+    if (type === "member-join" && !this.#isAlone()) this.#joinFault = undefined;
+  }
+
+  #isAlone(): boolean {
+    return this.#sources.serf.memberlist.aliveCount <= 1;
   }
 
   /**

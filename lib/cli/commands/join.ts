@@ -1,3 +1,5 @@
+import { joinAdvice } from "../../agent/join_fault.ts";
+import { errorText } from "../../base/error_text.ts";
 import { CommandFailure, defineCommand, orFail, UsageFailure } from "../command.ts";
 import { flag } from "../flags.ts";
 import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
@@ -31,7 +33,13 @@ export default defineCommand({
   if (addresses.length < rest.length) ui.err("Warning: an empty address to join is ignored\n");
   const replay = context.flags.bool("replay") ?? false;
   return withClient(context, async (client) => {
-    const contacted = await orFail("Error joining the cluster", client.join(addresses, replay));
+    const joined = client.join(addresses, replay).catch((error) => {
+      // The error itself goes to standard output, see interfaces.md 1.3.
+      const advice = joinAdvice(errorText(error));
+      if (advice !== undefined) ui.err(`${advice}\n`);
+      throw error;
+    });
+    const contacted = await orFail("Error joining the cluster", joined);
     ui.out(`Successfully joined cluster by contacting ${contacted} nodes.\n`);
   }, connectToStartingAgent);
 });

@@ -1,5 +1,6 @@
 import type { CommandLine } from "../../agent/config/agent_config.ts";
 import type { ConfigError } from "../../agent/config/config_error.ts";
+import { joinAdvice } from "../../agent/join_fault.ts";
 import type { Platform } from "../../platform/platform.ts";
 
 /**
@@ -23,6 +24,8 @@ export async function configFailure(
       `Another program, perhaps another agent, uses this port. Stop it, or change ${flag}`,
     ];
   }
+  const afterJoin = joinAdvice(error.message);
+  if (afterJoin !== undefined) return [error.message, afterJoin];
   // The modules are loaded on demand, because most agents never need them.
   if (configPaths.length > 0) {
     const { explainStartFailure } = await import("./config_faults.ts");

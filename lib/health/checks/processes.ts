@@ -137,7 +137,8 @@ export function joins(facts: ReportIndex): Finding[] {
         joinFault.addresses.join(", ") || "any member"
       }.`,
       evidence: [joinFault.error],
-      advice: "Check these addresses, that their agents run, and that all have the same encryption key.",
+      advice:
+        "Check these addresses, that their agents run, and that all have the same encryption key and label.",
       members: [name],
     }];
   });

@@ -216,6 +216,25 @@ Deno.test("Agent.join() succeeds if one of the addresses answers, and if there a
   await rejects(agent.join(["10.1.0.1"], false), { message: "Serf can't Join after Leave or Shutdown" });
 });
 
+Deno.test("Agent reports a join that reaches only itself as failed, until it meets another member", async () => {
+  const network = new SimNetwork(new SimClock(), 1);
+  const a = await create(A, { network });
+  const fault = () => a.agent.reporter.report().joinFault?.error;
+  await inTime(a.platform, a.agent.join(["10.1.0.1"], false));
+  equal(fault(), undefined, "a cluster of one");
+  await inTime(a.platform, a.agent.join(["10.1.0.1", "10.1.0.2"], false));
+  await pass(a.platform, 5_000);
+  match(fault()!, /^Failed to join 10\.1\.0\.2:7946: /);
+  ok(a.agent.reporter.hasJoined, "the first agent of a cluster is ready");
+  const b = await create(B, { network });
+  await inTime(b.platform, b.agent.join(["10.1.0.1", "10.1.0.9"], false));
+  equal(b.agent.reporter.report().joinFault, undefined, "one member is enough");
+  await pass(a.platform, 5_000);
+  await inTime(b.platform, b.agent.leave());
+  equal(fault(), undefined);
+  for (const { agent } of [a, b]) agent.shutdown();
+});
+
 Deno.test("Agent delivers member events as one event, after a second without a newer one", async () => {
   const network = new SimNetwork(new SimClock(), 1);
   const a = await create(A, { network }), b = await create(B, { network });

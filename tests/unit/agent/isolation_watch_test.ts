@@ -1,6 +1,7 @@
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { JoinError } from "../../../lib/base/errors.ts";
 import { IsolationWatch } from "../../../lib/agent/isolation_watch.ts";
+import type { JoinResult } from "../../../lib/memberlist/push_pull/joiner.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { RecordingLogger } from "../../support/recording_logger.ts";
 import { settle } from "./fake_platform.ts";
@@ -10,7 +11,7 @@ const REFUSED = new JoinError([{ text: "Failed to join x: refused", cause: new E
 /** Watches an agent that reaches others until {@linkcode world.isAlone} is set. */
 function watching(pauseMaxMs = 30_000) {
   const clock = new SimClock(), logger = new RecordingLogger();
-  const world: { isAlone: boolean; outcome: number | Error } = { isAlone: false, outcome: REFUSED };
+  const world: { isAlone: boolean; outcome: JoinResult | Error } = { isAlone: false, outcome: REFUSED };
   const joins: { atMs: number; isReturn: boolean }[] = [];
   const watch = new IsolationWatch(
     {
@@ -59,10 +60,17 @@ Deno.test("IsolationWatch joins an isolated agent again, with growing pauses, un
 
 Deno.test("IsolationWatch continues if the join reaches only the agent itself, and does not replay old events then", async () => {
   const { world, joins, run, logger } = watching();
-  Object.assign(world, { isAlone: true, outcome: 1 });
+  Object.assign(world, { isAlone: true, outcome: { contacted: 1, failures: [] } });
   await run(40);
   deepEqual(joins.map(({ isReturn }) => isReturn), Array(6).fill(false));
   deepEqual(logger.lines, []);
+});
+
+Deno.test("IsolationWatch logs why the other addresses fail if the join reaches only the agent itself", async () => {
+  const { world, run, logger } = watching();
+  Object.assign(world, { isAlone: true, outcome: { contacted: 1, failures: REFUSED.failures } });
+  await run(1);
+  match(logger.lines.join("\n"), /No other member is reachable.*Failed to join x: refused/);
 });
 
 Deno.test("IsolationWatch logs little about an agent that stays alone for a day", async () => {

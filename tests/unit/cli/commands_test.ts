@@ -295,6 +295,15 @@ Deno.test("join prints the complete error, with its blank lines", async () => {
   deepEqual([code, out], [1, `Error joining the cluster: ${error}\n`]);
 });
 
+Deno.test("join says on standard error what to check after EOF, and only then", async () => {
+  for (const [cause, advice] of [["EOF", /^EOF means .*'label'.*\n$/], ["i/o timeout", /^$/]] as const) {
+    const error = `2 errors occurred:\n\t* Failed to join [::1]:1: ${cause}\n\t* Failed to join b:1: x\n\n`;
+    const { code, out, err } = await run(answering("join", { error, body: { Num: 0 } }), "join", "a");
+    deepEqual([code, out], [1, `Error joining the cluster: ${error}\n`]);
+    match(err, advice);
+  }
+});
+
 Deno.test("leave prints its success, and force-leave prints nothing", async () => {
   deepEqual(await run(new FakeAgent(), "leave"), { code: 0, out: "Graceful leave complete\n", err: "" });
   const members = { body: { Members: [member("x")] } };

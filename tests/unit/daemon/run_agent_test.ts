@@ -355,6 +355,13 @@ Deno.test("runAgent() exits with 1 after the last attempt of -retry-join", async
   ok(output.endsWith("    T [INFO] agent: shutdown complete\n"));
 });
 
+Deno.test("runAgent() says what to check if a member with another label ends the join at the start", async () => {
+  const { platform: other } = await start({ nodeName: "other", bind: "10.1.0.2", label: "staging" });
+  const platform = new FakePlatform({ network: other.network });
+  equal(await inTime(platform, run({ startJoin: ["10.1.0.2"] }, platform)), 1);
+  match(platform.output, /Failed to join 10\.1\.0\.2:7946: EOF\n\n\n==> EOF means .*'label'.*\n$/);
+});
+
 Deno.test("runAgent() prints only log lines at or above the configured level", async () => {
   const { platform, exit } = await start({ logLevel: "warn" });
   platform.signal("SIGTERM");

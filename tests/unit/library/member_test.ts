@@ -72,11 +72,73 @@ Deno.test("Member: programs can start in any order, and names are resolved again
   const log = (level: string, text: string) => void lines.push(`${level} ${text}`);
   const early = await start("early", "10.0.0.1", { join: ["seed"], log });
   equal((await early.members()).length, 1);
-  match(lines.join("\n"), /warn library: No member answers, trying again: .*lookup seed: no such host/);
+  match(lines.join("\n"), /warn library: The join failed, trying again: .*lookup seed: no such host/);
   await start("seed", "10.0.0.2");
   hosts["seed"] = ["10.0.0.2"];
   await pass(platform, 10_000);
   equal((await early.members()).length, 2);
+});
+
+/** Returns the lines that `run` prints with `console.error`. */
+async function printedBy(run: () => Promise<void>): Promise<string[]> {
+  const { error } = console, lines: string[] = [];
+  console.error = (line) => lines.push(line);
+  await run().then(settle).finally(() => console.error = error);
+  return lines;
+}
+
+const KEYS = ["AAAAAAAAAAAAAAAAAAAAAA==", "BAAAAAAAAAAAAAAAAAAAAA=="];
+
+Deno.test("Member: without a log, a rejected join is printed once, also if the member reaches itself", async () => {
+  const cases: [theirs: MemberOptions, ours: MemberOptions, cause: RegExp][] = [
+    [{ encryptKey: KEYS[0] }, { encryptKey: KEYS[1] }, /No installed keys could decrypt/],
+    [{ encryptKey: KEYS[0] }, {}, /encryption is not configured/],
+    [{}, { encryptKey: KEYS[0] }, /remote state is not encrypted/],
+    [{ label: "a" }, { label: "b" }, /EOF means/],
+  ];
+  for (const [theirs, ours, cause] of cases) {
+    for (const join of [["10.0.0.1"], ["10.0.0.9", "10.0.0.2", "10.0.0.1"]]) {
+      const lines = await printedBy(async () => {
+        const { platform, start } = newNetwork();
+        await start("a", "10.0.0.1", theirs);
+        await start("b", "10.0.0.2", { ...ours, join });
+        await pass(platform, 60_000);
+      });
+      equal(lines.length, 1, lines.join("\n"));
+      match(
+        lines[0]!,
+        /^serf-agent: This member is alone, .*"encryptKey".*: Failed to join 10\.0\.0\.1:7946/,
+      );
+      match(lines[0]!, cause);
+    }
+  }
+});
+
+Deno.test("Member: without a log, late and crashed members and foreign clusters print nothing", async () => {
+  const lines = await printedBy(async () => {
+    const { platform, start } = newNetwork();
+    const a = await start("a", "10.0.0.1", { join: ["10.0.0.2"] });
+    await start("foreign", "10.0.0.9", { label: "other" });
+    const b = await start("b", "10.0.0.2", { join: ["10.0.0.9", "10.0.0.1"] });
+    equal((await b.members()).length, 2);
+    b.close();
+    await pass(platform, 60_000);
+    equal((await a.members())[1]!.status, "failed");
+  });
+  deepEqual(lines, []);
+});
+
+Deno.test("Member: an answer that throws is printed, unless the program has a log", async () => {
+  const logged: string[] = [], log: Log = (level, text) => void logged.push(`${level} ${text}`);
+  const lines = await printedBy(async () => {
+    for (const options of [{}, { log }]) {
+      const { platform, a, b } = await pairOf(options);
+      a.answer("load", () => Promise.reject(new Error("no idea")));
+      await inTime(platform, b.query("load").next());
+    }
+  });
+  deepEqual(lines, ['serf-agent: No answer to the query "load": no idea']);
+  ok(logged.includes('error library: No answer to the query "load": no idea'));
 });
 
 Deno.test("Member: a join that ends after the member announces no further attempt", async () => {
@@ -92,7 +154,7 @@ Deno.test("Member: a join that ends after the member announces no further attemp
 });
 
 Deno.test("Member: queries end at once when all have answered or declined", async () => {
-  const { platform, a, b } = await pairOf();
+  const { platform, a, b } = await pairOf({ log: () => {} });
   const ask = async (name: string) => {
     const startMs = platform.clock.nowMs(), answers: string[] = [];
     const asked = (async () => {

@@ -1,0 +1,99 @@
+/** Joins a member in the user's program to its cluster: at the start, and whenever it is alone. */
+import { DEFAULT_PORT } from "../agent/config/address_choice.ts";
+import { contact } from "../agent/contact.ts";
+import { IsolationWatch } from "../agent/isolation_watch.ts";
+import { joinFaultText } from "../agent/join_fault.ts";
+import { waitAtMost } from "../agent/timing.ts";
+import { JoinError, type JoinFailure, TransportError, WireError } from "../base/errors.ts";
+import { LogLimiter } from "../base/log_limiter.ts";
+import { type Logger, LogLevel } from "../base/ports.ts";
+import type { JoinResult } from "../memberlist/push_pull/joiner.ts";
+import type { Serf } from "../serf/serf.ts";
+import type { LibraryPlatform } from "./library_platform.ts";
+
+/** The maximum time that the start waits for the first join. A host that does not answer would take longer. */
+const FIRST_JOIN_MS = 3_000;
+/** The maximum pause between two attempts to join while no other member is known. */
+const PAUSE_MS_MAX = 30_000;
+/** The maximum average rate of log lines about rejected joins. */
+const REJECTIONS_PER_SECOND = 1 / 600;
+
+export class MemberJoins {
+  readonly #serf: Serf;
+  readonly #addresses: readonly string[];
+  readonly #platform: LibraryPlatform;
+  readonly #logger: Logger;
+  readonly #rejectionLog: LogLimiter;
+  readonly #watch: IsolationWatch;
+
+  /** @param addresses the option `join`. */
+  constructor(serf: Serf, addresses: readonly string[], platform: LibraryPlatform, logger: Logger) {
+    this.#serf = serf;
+    this.#addresses = addresses;
+    this.#platform = platform;
+    this.#logger = logger;
+    this.#rejectionLog = new LogLimiter(platform.clock, logger, 1, REJECTIONS_PER_SECOND);
+    const calls = { isAlone: () => this.#isAlone(), join: (isReturn: boolean) => this.#attempt(isReturn) };
+    this.#watch = new IsolationWatch(calls, PAUSE_MS_MAX, platform.clock, logger);
+  }
+
+  /** Resolves after the first attempt to join, or after {@linkcode FIRST_JOIN_MS}. Never rejects. */
+  async start(): Promise<void> {
+    if (this.#addresses.length === 0) return;
+    const attempt = this.#attempt(false).catch((error) => {
+      if (!this.#isAlone()) return;
+      this.#logger.log(LogLevel.warn, `library: The join failed, trying again: ${joinFaultText(error)}`);
+    });
+    void attempt.then(() => this.#watch.start());
+    await waitAtMost(this.#platform.clock, attempt, FIRST_JOIN_MS);
+  }
+
+  /** Makes no more attempts. */
+  stop(): void {
+    this.#watch.stop();
+  }
+
+  /** Tries other addresses, once. @throws {Error} of one line, if the join fails at all of them. */
+  async join(addresses: readonly string[]): Promise<void> {
+    try {
+      await this.#contact(addresses, false);
+    } catch (error) {
+      throw new Error(joinFaultText(error), { cause: error });
+    }
+  }
+
+  #isAlone(): boolean {
+    return this.#serf.state === "alive" && this.#serf.memberlist.aliveCount <= 1;
+  }
+
+  async #attempt(isReturn: boolean): Promise<JoinResult> {
+    try {
+      const result = await this.#contact(this.#addresses, isReturn);
+      this.#reportRejections(result.failures);
+      return result;
+    } catch (error) {
+      if (error instanceof JoinError) this.#reportRejections(error.failures);
+      throw error;
+    }
+  }
+
+  /** @param isReturn true if the member also needs the messages that were sent before. */
+  #contact(addresses: readonly string[], isReturn: boolean): Promise<JoinResult> {
+    const options = { defaultPort: DEFAULT_PORT, family: undefined };
+    return contact(this.#serf, addresses, !isReturn, options, this.#platform, this.#logger);
+  }
+
+  /** A member that has not started yet is no error. One that rejects the join is: it will do so each time. */
+  #reportRejections(failures: readonly JoinFailure[]): void {
+    const rejections = failures.filter(isRejection);
+    if (rejections.length === 0 || !this.#isAlone()) return;
+    const text =
+      `This member is alone, because its join was rejected. Check "join", "encryptKey" and "label"`;
+    this.#rejectionLog.log(LogLevel.error, `library: ${text}: ${joinFaultText(new JoinError(rejections))}`);
+  }
+}
+
+/** True if a program has accepted the connection, and then has closed it, or has sent a reply that cannot be used. */
+function isRejection({ cause }: JoinFailure): boolean {
+  return cause instanceof WireError || cause instanceof TransportError && cause.kind === "closed";
+}
