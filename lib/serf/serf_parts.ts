@@ -34,7 +34,7 @@ export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
   const keys = new KeyManager(engine, querySender);
   const conflicts = new NameConflicts(engine, querySender, onVoteLost);
   const forceLeaver = new ForceLeaver(engine, intents, querySender);
-  const leaver = new Leaver(engine, intents);
+  const leaver = new Leaver(engine, intents, userEventSender);
   engine.table.onGone = (member) => {
     reaper.onGone(member);
     reconnector.onFailed();

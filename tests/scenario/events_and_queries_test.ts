@@ -29,6 +29,35 @@ Deno.test("serf: five events and five queries in quick succession arrive in this
   }
 });
 
+Deno.test("serf: a burst of events just before a leave reaches all members, once", () => {
+  for (const [size, count, bytes, limitMs] of [[3, 100, 400, 0], [10, 500, 460, 0], [40, 300, 40, 120_000]]) {
+    const cluster = formed(21, size!);
+    const sender = cluster.node(0);
+    for (let i = 0; i < count!; i++) sender.life.serf.userEvent(`${i}`, new Uint8Array(bytes!), false);
+    const left = cluster.leave(sender);
+    ok(cluster.runUntil(() => left.done, 3_000), "an agent waits for 3 s at most");
+    sender.shutdown();
+    cluster.runFor(limitMs!);
+    for (const node of cluster.running) {
+      deepEqual([names(node).length, new Set(names(node)).size], [count, count], `${node.name} of ${size}`);
+    }
+  }
+});
+
+Deno.test("serf: a leave needs no push/pull after two events, or after a burst that has been sent", () => {
+  const cluster = formed(22, 10);
+  const { serf } = cluster.node(0).life;
+  for (let i = 0; i < 20; i++) serf.userEvent(`${i}`, null, false);
+  cluster.runFor(5_000);
+  for (const name of ["a", "b"]) serf.userEvent(name, new Uint8Array(460), false);
+  let pushPulls = 0;
+  serf.memberlist.pushPullWith = () => void pushPulls++;
+  cluster.leave(cluster.node(0));
+  cluster.runFor(3_000);
+  equal(pushPulls, 0);
+  for (const node of cluster.nodes) equal(names(node).length, 22, node.name);
+});
+
 Deno.test("serf: five queries in quick succession arrive in this order in a large cluster, where answers are delayed", () => {
   const received = new Map<string, string[]>();
   const cluster = new SerfCluster({ seed: 1, size: 150, checked: false, traced: false }, ({ name }) => {

@@ -1,14 +1,25 @@
 /** Sends user events of the local node. See protocol.md D.4 and interfaces.md 6.2. */
 import { isTextWithin } from "../../base/byte_text.ts";
 import { SizeLimitError } from "../../base/errors.ts";
+import { sampleInto } from "../../base/sampling.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { SerfEngine } from "../engine.ts";
+import { MemberStatus } from "../members/member.ts";
+import type { MemberRecord } from "../members/member_table.ts";
 import { encodeUserEvent } from "./event_messages.ts";
+
+/** The number of events that fit into one packet. Gossip sends so few in the last second of a leave. */
+const PACKET_EVENTS = 2;
+/** The maximum number of members that get the unsent events at a leave. The others get them by their push/pulls. */
+const HANDOVER_MEMBERS_MAX = 16;
 
 /** Delivers an event to the local node, and gossips it. */
 export class UserEventSender {
   readonly #engine: SerfEngine;
   readonly #writer = new MsgpackWriter(1024);
+  /** The number of own events that have not reached their transmit limit. */
+  #queued = 0;
+  readonly #onSent = () => void this.#queued--;
 
   constructor(engine: SerfEngine) {
     this.#engine = engine;
@@ -39,7 +50,21 @@ export class UserEventSender {
       );
     }
     eventBuffer.record(lTime, name, payload);
-    broadcasts.queue("event", this.#writer.view());
+    this.#queued++;
+    broadcasts.queue("event", this.#writer.view(), this.#onSent);
     eventSorter.addAndFlush({ type: "user", lTime, name, payload: eventBuffer.copy(payload), coalesce });
+  }
+
+  /**
+   * Passes the recent events to other members by push/pull, if gossip cannot send them before this node ends. After a
+   * burst, gossip needs up to a minute, and no other node has the events that are still queued here.
+   */
+  handOver(): void {
+    if (this.#queued <= PACKET_EVENTS) return;
+    const { table, localName, memberlist, random } = this.#engine;
+    const isOther = ({ name, status }: MemberRecord) => name !== localName && status === MemberStatus.alive;
+    const receivers: MemberRecord[] = [];
+    sampleInto([...table.all], HANDOVER_MEMBERS_MAX, random, isOther, receivers);
+    for (const { address } of receivers) memberlist.pushPullWith(address, false, () => {});
   }
 }

@@ -3,6 +3,7 @@ import { StateError } from "../../base/errors.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { SerfEngine } from "../engine.ts";
+import type { UserEventSender } from "../events/user_event_sender.ts";
 import type { Intents } from "./intents.ts";
 
 /** The steps of a leave, in this order. */
@@ -19,13 +20,15 @@ export type LeavePhase = "idle" | "intent" | "memberlist" | "propagating" | "don
 export class Leaver {
   readonly #engine: SerfEngine;
   readonly #intents: Intents;
+  readonly #events: Pick<UserEventSender, "handOver">;
   readonly #timer = new Timer(() => this.#finish());
   #phase: LeavePhase = "idle";
   #done: ((error?: Error) => void) | undefined = undefined;
 
-  constructor(engine: SerfEngine, intents: Intents) {
+  constructor(engine: SerfEngine, intents: Intents, events: Pick<UserEventSender, "handOver">) {
     this.#engine = engine;
     this.#intents = intents;
+    this.#events = events;
   }
 
   get phase(): LeavePhase {
@@ -61,6 +64,7 @@ export class Leaver {
       logger.log(LogLevel.warn, `serf: timeout waiting for leave broadcast: ${error.message}`);
     }
     this.#phase = "propagating";
+    this.#events.handOver();
     clock.arm(this.#timer, options.leavePropagateDelayMs);
   }
 
