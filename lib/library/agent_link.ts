@@ -6,9 +6,12 @@ import { CLIENT_CLOSED, RpcClient } from "../rpc/rpc_client.ts";
 import { RpcError, RpcErrorText } from "../rpc/rpc_error.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
 
-/** The pause before the first new connection. It doubles after each failure, up to the maximum. */
+/**
+ * The pause before the first new connection. It doubles after each failure, up to the maximum. That is below
+ * {@linkcode WAIT_MS_MAX}, so a request does not fail if the agent is back.
+ */
 const PAUSE_MS_FIRST = 100;
-const PAUSE_MS_MAX = 10_000;
+const PAUSE_MS_MAX = 2_000;
 /** The maximum time that a request waits for a connection. */
 const WAIT_MS_MAX = 5_000;
 /** The maximum time until the agent answers a request. Then the connection counts as broken. */

@@ -1,4 +1,6 @@
 /** A client of a running agent, with the same methods as a member. */
+import { CLIENT_LIMITS } from "../agent/regex/re2_engine.ts";
+import { Re2Matcher } from "../agent/regex/re2_matcher.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import type { RpcClient } from "../rpc/rpc_client.ts";
 import { RpcError } from "../rpc/rpc_error.ts";
@@ -16,7 +18,7 @@ import { memberInfo } from "./member_events.ts";
 import type { Log } from "./member_options.ts";
 import { checkOptions, toTags } from "./option_checks.ts";
 import { checkName, optionalPayload, payloadText } from "./payload.ts";
-import { checkQueryName, toQueryParams } from "./query_options.ts";
+import { checkQueryName, noAnswers, toQueryParams } from "./query_options.ts";
 
 const NS_PER_MS = 1_000_000;
 
@@ -83,6 +85,9 @@ export class Client implements Cluster {
   readonly #agentStreams = new AgentStreams();
   readonly #streams = new EventStreams(() => this.#listWhenConnected());
   readonly #answers: Answers;
+  readonly #expressions: Re2Matcher;
+  /** Settles after the last call of {@linkcode setTags}. Each call reads the tags that the call before has set. */
+  #tagsSet: Promise<void> = Promise.resolve();
   /** The running queries. They end with the connection. */
   readonly #queries = new Set<AsyncQueue<Answer>>();
   readonly #listener = {
@@ -98,6 +103,7 @@ export class Client implements Cluster {
   private constructor(platform: LibraryPlatform, logger: Logger) {
     this.#logger = logger;
     this.#answers = new Answers(platform.clock, logger);
+    this.#expressions = new Re2Matcher(platform.clock, CLIENT_LIMITS);
   }
 
   async members(): Promise<readonly MemberInfo[]> {
@@ -132,7 +138,9 @@ export class Client implements Cluster {
     options: QueryOptions = {},
   ): AsyncIterableIterator<Answer> {
     checkQueryName(name);
-    const { timeoutMs, ...filters } = toQueryParams(options);
+    const params = toQueryParams(options);
+    if (params === undefined) return noAnswers();
+    const { timeoutMs, ...filters } = params;
     const request = { name, payload: optionalPayload(payload), ...filters };
     const timeoutNs = BigInt(Math.round(timeoutMs * NS_PER_MS));
     const answers = new AsyncQueue<Answer>(() => this.#queries.delete(answers));
@@ -141,15 +149,16 @@ export class Client implements Cluster {
       answers.end(error);
     };
     this.#queries.add(answers);
-    this.#link.ask((client) =>
+    const send = (client: RpcClient) =>
       client.query(request, timeoutNs, ({ type, from, payload }) => {
         if (type === "done") end();
         // HashiCorp's agents can send a response without a name after the end.
         else if (type === "response" && from !== "") {
           answers.push({ from, payload: payload.slice(), text: payloadText(payload) });
         }
-      })
-    ).catch(end);
+      });
+    // HashiCorp's agents do not check the expressions.
+    this.#expressions.check(filters.filterTags.values()).then(() => this.#link.ask(send)).catch(end);
     return answers;
   }
 
@@ -179,12 +188,8 @@ export class Client implements Cluster {
    */
   async setTags(tags: Readonly<Record<string, string>>): Promise<void> {
     const set = toTags(tags);
-    await this.#link.ask(async (client) => {
-      const [stats, members] = await Promise.all([client.stats(), client.members()]);
-      const name = stats.get("agent")?.get("name");
-      const old = members.find((member) => member.name === name)?.tags ?? new Map<string, string>();
-      await client.setTags(set, [...old.keys()].filter((key) => !set.has(key)));
-    });
+    const replace = () => this.#link.ask((client) => replaceTags(client, set));
+    await (this.#tagsSet = this.#tagsSet.then(replace, replace));
   }
 
   close(): void {
@@ -213,4 +218,12 @@ export class Client implements Cluster {
       }
     }
   }
+}
+
+/** The RPC protocol can only set and remove single tags. */
+async function replaceTags(client: RpcClient, tags: ReadonlyMap<string, string>): Promise<void> {
+  const [stats, members] = await Promise.all([client.stats(), client.members()]);
+  const name = stats.get("agent")?.get("name");
+  const old = members.find((member) => member.name === name)?.tags ?? new Map<string, string>();
+  await client.setTags(tags, [...old.keys()].filter((key) => !tags.has(key)));
 }

@@ -146,7 +146,7 @@ export interface Answer {
 export interface QueryOptions {
   /** The time for answers, in milliseconds. @default {a time that grows with the size of the cluster} */
   readonly timeoutMs?: number | undefined;
-  /** The names of the members that receive the query. @default {all members} */
+  /** The names of the members that receive the query. With an empty list, none does. @default {all members} */
   readonly nodes?: readonly string[] | undefined;
   /** Regular expressions, such as `{ role: "^web" }`. Only members with matching tags receive the query. */
   readonly tags?: Readonly<Record<string, string>> | undefined;
@@ -182,10 +182,15 @@ export interface Cluster {
    * @param payload at most 470 bytes together with the name.
    */
   emit(name: string, payload?: string | Uint8Array): Promise<void>;
-  /** Asks all members. The loop ends when all have answered, or when the time is over. */
+  /**
+   * Asks all members. The loop ends when all have answered, or when the time is over. With HashiCorp's agents in the
+   * cluster, it can take the whole time.
+   * @param payload at most about 850 bytes, together with the name and the filters.
+   */
   query(name: string, payload?: string | Uint8Array, options?: QueryOptions): AsyncIterableIterator<Answer>;
   /**
    * Answers the queries with this name from now on. If `answer` throws or returns undefined, there is no answer.
+   * An answer has at most about 950 bytes.
    * @returns a function that ends this.
    */
   answer(

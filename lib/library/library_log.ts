@@ -6,16 +6,20 @@ import type { Log } from "./member_options.ts";
 const LEVEL_NAMES = { [LogLevel.info]: "info", [LogLevel.warn]: "warn", [LogLevel.error]: "error" } as const;
 
 /**
- * The log of a program that passes none. The library's own errors are mistakes in the program or its options, and no call
- * can throw them. The engine's errors also occur in a healthy program, for example when another member crashes.
+ * The lines about mistakes in a program or its options, which no call can throw: the library's own errors, and a name
+ * that two members have and keep. The engine's errors also occur in a healthy program, such as when a member crashes.
  */
-function printMistakes(_level: string, text: string): void {
-  if (text.startsWith("library: ")) console.error(`serf-agent: ${text.slice("library: ".length)}`);
+const MISTAKE = /^(?:error library: |warn serf: (?=No member answered which agent owns the name))/;
+
+/** The log of a program that passes none. */
+function printMistakes(level: string, text: string): void {
+  const line = `${level} ${text}`;
+  if (MISTAKE.test(line)) console.error(line.replace(MISTAKE, "serf-agent: "));
 }
 
 /** Creates the log of a member or a client. @param log the function of the program. */
 export function createLogger(log: Log = printMistakes): Logger {
-  const lowest = log === printMistakes ? LogLevel.error : LogLevel.info;
+  const lowest = log === printMistakes ? LogLevel.warn : LogLevel.info;
   return {
     enabled: (level) => level >= lowest,
     log(level, text, lines = "") {

@@ -19,7 +19,7 @@ import { MemberJoins } from "./member_joins.ts";
 import type { MemberOptions } from "./member_options.ts";
 import { toAddresses, toTags } from "./option_checks.ts";
 import { type OpenedMember, openMember } from "./member_start.ts";
-import { checkQueryName, toQueryParams } from "./query_options.ts";
+import { checkQueryName, noAnswers, toQueryParams } from "./query_options.ts";
 import { checkName, optionalPayload, payloadText } from "./payload.ts";
 
 /**
@@ -62,13 +62,13 @@ export class Member implements Cluster {
         },
       });
       member = new Member(started, join, platform, logger);
-      await member.#joins.start();
+      await member.#joins.start(started.rejoined);
       return member;
     };
   }
 
   /**
-   * Starts a member, and joins the cluster at the addresses in `join`. If none answers within 3 seconds, the member
+   * Starts a member, and joins the cluster at the addresses in `join` or in the `snapshot`. If none answers within 3 seconds, the member
    * starts alone and tries again in the background: the programs of a cluster can start in any order. The program then
    * runs until {@linkcode leave} or {@linkcode close}.
    * @throws {Error} for an invalid option, or if the port is in use.
@@ -145,12 +145,14 @@ export class Member implements Cluster {
   ): AsyncIterableIterator<Answer> {
     this.#checkOpen();
     checkQueryName(name);
+    const params = toQueryParams(options);
+    if (params === undefined) return noAnswers();
     // Serf passes at most one answer of each member.
     const answers = new AsyncQueue<Answer>(() => running.cancel());
     const checked = this.#expressions.check(Object.values(options.tags ?? {})).catch((error) =>
       answers.end(error)
     );
-    const running = this.#serf.query(name, optionalPayload(payload), toQueryParams(options), {
+    const running = this.#serf.query(name, optionalPayload(payload), params, {
       onAck: () => {},
       onResponse: (from, payload) => answers.push({ from, payload, text: payloadText(payload) }),
       onDone: () => void checked.then(() => answers.end()),
@@ -178,13 +180,16 @@ export class Member implements Cluster {
     await this.#joins.join(toAddresses(addresses));
   }
 
-  /** Tells the others that this member leaves, and closes it. Takes a few seconds. */
+  /**
+   * Tells the others that this member leaves, passes its unsent messages on, and closes it. Takes a few seconds.
+   * @throws {Error} if the member is closed before that.
+   */
   leave(): Promise<void> {
     return this.#leaving ??= this.#leave();
   }
 
   /**
-   * Closes the member without a leave, so that the others see a failure. With a snapshot, the program can then start
+   * Closes the member without a leave, so that the others see a failure. Messages that are not sent yet are lost. With a snapshot, the program can then start
    * again as the same member. Idempotent.
    */
   close(): void {

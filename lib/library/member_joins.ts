@@ -1,5 +1,4 @@
 /** Joins a member in the user's program to its cluster: at the start, and whenever it is alone. */
-import { DEFAULT_PORT } from "../agent/config/address_choice.ts";
 import { contact } from "../agent/contact.ts";
 import { IsolationWatch } from "../agent/isolation_watch.ts";
 import { joinFaultText } from "../agent/join_fault.ts";
@@ -7,14 +6,19 @@ import { waitAtMost } from "../agent/timing.ts";
 import { JoinError, type JoinFailure, TransportError, WireError } from "../base/errors.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
+import { shuffle } from "../base/sampling.ts";
 import type { JoinResult } from "../memberlist/push_pull/joiner.ts";
 import type { Serf } from "../serf/serf.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
+import { JOIN_ADDRESSES } from "./option_checks.ts";
+import { SeedWatch } from "./seed_watch.ts";
 
 /** The maximum time that the start waits for the first join. A host that does not answer would take longer. */
 const FIRST_JOIN_MS = 3_000;
 /** The maximum pause between two attempts to join while no other member is known. */
 const PAUSE_MS_MAX = 30_000;
+/** The number of members from the snapshot that each further attempt tries. */
+const REMEMBERED_MAX = 3;
 /** The maximum average rate of log lines about rejected joins. */
 const REJECTIONS_PER_SECOND = 1 / 600;
 
@@ -25,6 +29,7 @@ export class MemberJoins {
   readonly #logger: Logger;
   readonly #rejectionLog: LogLimiter;
   readonly #watch: IsolationWatch;
+  readonly #seeds: SeedWatch;
 
   /** @param addresses the option `join`. */
   constructor(serf: Serf, addresses: readonly string[], platform: LibraryPlatform, logger: Logger) {
@@ -33,24 +38,37 @@ export class MemberJoins {
     this.#platform = platform;
     this.#logger = logger;
     this.#rejectionLog = new LogLimiter(platform.clock, logger, 1, REJECTIONS_PER_SECOND);
-    const calls = { isAlone: () => this.#isAlone(), join: (isReturn: boolean) => this.#attempt(isReturn) };
+    const calls = {
+      isAlone: () => this.#isAlone(),
+      // After the member has met others, the addresses from its earlier run are outdated.
+      join: (isReturn: boolean) =>
+        this.#attempt([...addresses, ...isReturn ? [] : this.#someRemembered()], isReturn),
+    };
     this.#watch = new IsolationWatch(calls, PAUSE_MS_MAX, platform.clock, logger);
+    this.#seeds = new SeedWatch(serf, addresses, platform);
   }
 
-  /** Resolves after the first attempt to join, or after {@linkcode FIRST_JOIN_MS}. Never rejects. */
-  async start(): Promise<void> {
-    if (this.#addresses.length === 0) return;
-    const attempt = this.#attempt(false).catch((error) => {
+  /**
+   * Resolves after the first attempt to join, or after {@linkcode FIRST_JOIN_MS}. Never rejects. Before a join, the member
+   * has outdated Lamport times, so that the others can drop its messages.
+   * @param rejoined resolves after Serf's own attempts with the members in the snapshot.
+   */
+  async start(rejoined: Promise<void>): Promise<void> {
+    if (this.#addresses.length === 0 && this.#serf.remembered.length === 0) return;
+    this.#seeds.start();
+    const attempt = this.#attempt(this.#addresses, false).catch((error) => {
       if (!this.#isAlone()) return;
       this.#logger.log(LogLevel.warn, `library: The join failed, trying again: ${joinFaultText(error)}`);
     });
     void attempt.then(() => this.#watch.start());
-    await waitAtMost(this.#platform.clock, attempt, FIRST_JOIN_MS);
+    const joined = attempt.then(() => this.#isAlone() ? rejoined : undefined);
+    await waitAtMost(this.#platform.clock, joined, FIRST_JOIN_MS);
   }
 
   /** Makes no more attempts. */
   stop(): void {
     this.#watch.stop();
+    this.#seeds.stop();
   }
 
   /** Tries other addresses, once. @throws {Error} of one line, if the join fails at all of them. */
@@ -66,9 +84,15 @@ export class MemberJoins {
     return this.#serf.state === "alive" && this.#serf.memberlist.aliveCount <= 1;
   }
 
-  async #attempt(isReturn: boolean): Promise<JoinResult> {
+  #someRemembered(): string[] {
+    const remembered = [...this.#serf.remembered];
+    shuffle(remembered, this.#platform.random);
+    return remembered.slice(0, REMEMBERED_MAX).map(String);
+  }
+
+  async #attempt(addresses: readonly string[], isReturn: boolean): Promise<JoinResult> {
     try {
-      const result = await this.#contact(this.#addresses, isReturn);
+      const result = await this.#contact(addresses, isReturn);
       this.#reportRejections(result.failures);
       return result;
     } catch (error) {
@@ -79,8 +103,7 @@ export class MemberJoins {
 
   /** @param isReturn true if the member also needs the messages that were sent before. */
   #contact(addresses: readonly string[], isReturn: boolean): Promise<JoinResult> {
-    const options = { defaultPort: DEFAULT_PORT, family: undefined };
-    return contact(this.#serf, addresses, !isReturn, options, this.#platform, this.#logger);
+    return contact(this.#serf, addresses, !isReturn, JOIN_ADDRESSES, this.#platform, this.#logger);
   }
 
   /** A member that has not started yet is no error. One that rejects the join is: it will do so each time. */

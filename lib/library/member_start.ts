@@ -19,11 +19,13 @@ import type { SerfOptions } from "../serf/options.ts";
 import { Serf } from "../serf/serf.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
 import type { MemberOptions } from "./member_options.ts";
-import { decodeKey, toSerfOptions } from "./option_checks.ts";
+import { decodeKeys, toSerfOptions } from "./option_checks.ts";
 
 export interface OpenedMember {
   readonly serf: Serf;
   readonly transport: GossipTransport;
+  /** Resolves when Serf has joined a member in its snapshot, or has none left to try. */
+  readonly rejoined: Promise<void>;
 }
 
 export interface MemberListener {
@@ -40,9 +42,7 @@ export async function openMember(
   listener: MemberListener,
 ): Promise<OpenedMember> {
   const serfOptions = toSerfOptions(options, platform);
-  const keyring = await createKeyring(
-    options.encryptKey === undefined ? [] : [decodeKey(options.encryptKey)],
-  );
+  const keyring = await createKeyring(decodeKeys(options.encryptKey));
   const bind = await explained("bind", () => resolveHostPort(options.bind ?? `:${DEFAULT_PORT}`, platform));
   const storage = options.snapshot === undefined
     ? undefined
@@ -68,10 +68,12 @@ export async function openMember(
       (event) => listener.onEvent(event),
       keyring,
     );
-    serf.start();
+    let onRejoined!: () => void;
+    const rejoined = new Promise<void>((resolve) => onRejoined = resolve);
+    serf.start(onRejoined);
     transport.start(serf.memberlist);
     if (keyring !== undefined) supportAes192Soon(keyring, logger);
-    return { serf, transport };
+    return { serf, transport, rejoined };
   } catch (error) {
     transport?.close();
     storage?.close();
@@ -93,9 +95,9 @@ async function advertised(
   platform: LibraryPlatform,
   logger: Logger,
 ): Promise<Address> {
-  const advertise = options.advertise === undefined
-    ? undefined
-    : await resolveAdvertised(options.advertise, bind, platform);
+  const advertise = options.advertise
+    ? await resolveAdvertised(options.advertise, bind, platform)
+    : undefined;
   const interfaces = platform.interfaces.bind(platform);
   // A program that uses the library should not need the permission to read the routing table.
   const defaultRoute = () =>
@@ -127,10 +129,16 @@ async function explained<T>(option: keyof MemberOptions, action: () => Promise<T
   try {
     return await action();
   } catch (error) {
-    const text = errorText(error);
+    const text = errorText(missingPermission(error) ?? error);
     const advice = text.endsWith("address already in use")
       ? `. "${option}" with port 0 takes a free port`
       : "";
     throw new Error(`${option}: ${text}${advice}`, { cause: error });
   }
+}
+
+/** Deno's own error names the flag that the program needs. The ports replace it with "permission denied". */
+function missingPermission(error: unknown): Error | undefined {
+  if (!(error instanceof Error)) return undefined;
+  return error.name === "NotCapable" ? error : missingPermission(error.cause);
 }

@@ -1,5 +1,6 @@
 /** Checks the options of a member, and converts them to those of Serf. */
 import { DEFAULT_PORT } from "../agent/config/address_choice.ts";
+import type { JoinAddressOptions } from "../agent/resolver.ts";
 import { attempt } from "../base/attempt.ts";
 import { decodeGoBase64 } from "../base/go_base64.ts";
 import { splitJoinAddress } from "../base/host_port.ts";
@@ -10,7 +11,7 @@ import type { LibraryPlatform } from "./library_platform.ts";
 import type { MemberOptions } from "./member_options.ts";
 
 type OptionType = "string" | "number" | "object" | "function" | "list of strings";
-type OptionTypes<T> = Readonly<Record<keyof T, OptionType>>;
+type OptionTypes<T> = Readonly<Record<keyof T, OptionType | `${OptionType} or ${OptionType}`>>;
 
 const MEMBER_OPTIONS: OptionTypes<MemberOptions> = {
   name: "string",
@@ -18,7 +19,7 @@ const MEMBER_OPTIONS: OptionTypes<MemberOptions> = {
   advertise: "string",
   join: "list of strings",
   tags: "object",
-  encryptKey: "string",
+  encryptKey: "string or list of strings",
   snapshot: "string",
   profile: "string",
   label: "string",
@@ -30,12 +31,15 @@ const MEMBER_OPTIONS: OptionTypes<MemberOptions> = {
  * @throws {TypeError} for an unknown option, and for a value of a wrong type.
  */
 export function checkOptions<T extends object>(options: T, types: OptionTypes<T>): void {
+  if (typeOf(options) !== "object" || options === null) {
+    throw new TypeError(`The options are an object with the fields ${Object.keys(types).join(", ")}`);
+  }
   for (const [name, value] of Object.entries(options)) {
     if (!Object.hasOwn(types, name)) {
       throw new TypeError(`There is no option "${name}", only ${Object.keys(types).join(", ")}`);
     }
     const type = types[name as keyof T];
-    if (value !== undefined && typeOf(value) !== type) {
+    if (value !== undefined && !type.split(" or ").includes(typeOf(value))) {
       throw new TypeError(`The option "${name}" is no ${type}`);
     }
   }
@@ -56,6 +60,9 @@ export function toSerfOptions(options: MemberOptions, platform: LibraryPlatform)
   return resolveSerfOptions({ memberlist: { name, profile, label }, tags, rejoinAfterLeave: true });
 }
 
+/** How the addresses in `join` are resolved. */
+export const JOIN_ADDRESSES: JoinAddressOptions = { defaultPort: DEFAULT_PORT, family: undefined };
+
 /** @throws {TypeError} if this is no list of addresses. Programs can pass a string, or an unset variable. */
 export function toAddresses(join: readonly string[] | undefined): readonly string[] {
   if (join === undefined) return [];
@@ -64,8 +71,12 @@ export function toAddresses(join: readonly string[] | undefined): readonly strin
   throw new TypeError(`join is a list of addresses, such as ["10.0.0.1"], not ${JSON.stringify(join)}`);
 }
 
+/** A URL, or several addresses in one text. A name of a member, before a slash, can have any characters. */
+const NO_ADDRESS = /:\/\/|[,\s][^/]*$/;
+
 function hasHost(address: string): boolean {
-  return !!attempt(() => splitJoinAddress(address.trim(), DEFAULT_PORT))?.host;
+  return !!attempt(() => splitJoinAddress(address.trim(), DEFAULT_PORT))?.host &&
+    !NO_ADDRESS.test(address.trim());
 }
 
 /** @throws {TypeError} for a list, a `Map`, and a value that is no string. JavaScript programs can pass them. */
@@ -79,8 +90,15 @@ export function toTags(tags: Readonly<Record<string, string>>): Map<string, stri
   return new Map(entries);
 }
 
-/** @throws {Error} that says what a key is. */
-export function decodeKey(encryptKey: string): Uint8Array {
+/** @returns the keys, the one that encrypts first. @throws {Error} that says what a key is. */
+export function decodeKeys(encryptKey: MemberOptions["encryptKey"]): Uint8Array[] {
+  if (encryptKey === undefined) return [];
+  // An empty list, as from a missing secret, must not turn the encryption off.
+  if (encryptKey.length === 0) return [decodeKey("")];
+  return [encryptKey].flat().map(decodeKey);
+}
+
+function decodeKey(encryptKey: string): Uint8Array {
   const key = attempt(() => decodeGoBase64(encryptKey.trim()));
   if (key !== undefined && isKeyLength(key.length)) return key;
   throw new Error("encryptKey is not a key: it has 16, 24 or 32 bytes in base64, as `serf keygen` prints it");

@@ -2,18 +2,24 @@
 
 const encoder = new TextEncoder(), decoder = new TextDecoder();
 
+/** No member accepts more, whatever its configured limits. An agent ends the connection of a client at 1 MiB. */
+const BYTES_MAX = 500_000;
+
 /** @throws {TypeError} for a name that is no string. JavaScript programs can pass an unset variable. */
 export function checkName(name: string): void {
   if (typeof name !== "string") throw new TypeError(`A name is a string, not ${name}`);
 }
 
-/** @throws {TypeError} for another type, which JavaScript programs can pass. */
+/** @throws {TypeError} for another type, which JavaScript programs can pass. @throws {RangeError} if it is far too long. */
 export function encodePayload(payload: string | Uint8Array): Uint8Array {
-  if (typeof payload === "string") return encoder.encode(payload);
-  if (payload instanceof Uint8Array) return payload;
-  throw new TypeError(
-    `A payload is a string or a Uint8Array, not ${payload === null ? "null" : typeof payload}`,
-  );
+  const bytes = typeof payload === "string" ? encoder.encode(payload) : payload;
+  if (!(bytes instanceof Uint8Array)) {
+    throw new TypeError(
+      `A payload is a string or a Uint8Array, not ${bytes === null ? "null" : typeof bytes}`,
+    );
+  }
+  if (bytes.length <= BYTES_MAX) return bytes;
+  throw new RangeError(`A payload of ${bytes.length} bytes is too long: send where the data is instead`);
 }
 
 export function payloadText(payload: Uint8Array): string {

@@ -1,7 +1,7 @@
 /** Checks what a program passes to `query` and `answer`. */
 import { INTERNAL_PREFIX } from "../serf/queries/internal_queries.ts";
 import { QUERY_DEFAULTS, type QueryParams } from "../serf/queries/query_sender.ts";
-import type { QueryOptions } from "./cluster.ts";
+import type { Answer, QueryOptions } from "./cluster.ts";
 import { checkOptions, toTags } from "./option_checks.ts";
 import { checkName } from "./payload.ts";
 
@@ -14,13 +14,23 @@ export function checkQueryName(name: string): void {
   }
 }
 
-/** @throws {Error} that names the invalid option. */
-export function toQueryParams(options: QueryOptions): QueryParams {
+/** The longest timeout, 104 days. The RPC protocol has nanoseconds. */
+const TIMEOUT_MS_MAX = Math.floor(Number.MAX_SAFE_INTEGER / 1_000_000);
+
+/**
+ * @returns undefined if the query is for no member. Serf would send a query with an empty list of nodes to all.
+ * @throws {Error} that names the invalid option.
+ */
+export function toQueryParams(options: QueryOptions): QueryParams | undefined {
   checkOptions(options, { timeoutMs: "number", nodes: "list of strings", tags: "object" });
-  const { timeoutMs, nodes = [], tags } = options;
+  const { timeoutMs, nodes, tags } = options;
   if (timeoutMs !== undefined && !(timeoutMs > 0 && timeoutMs < Infinity)) {
     throw new RangeError(`timeoutMs is a number of milliseconds above 0, not ${timeoutMs}`);
   }
+  const filters = { filterNodes: nodes ?? [], filterTags: toTags(tags ?? {}) };
+  if (nodes?.length === 0) return undefined;
   // 0 stands for the default.
-  return { ...QUERY_DEFAULTS, filterNodes: nodes, filterTags: toTags(tags ?? {}), timeoutMs: timeoutMs ?? 0 };
+  return { ...QUERY_DEFAULTS, ...filters, timeoutMs: Math.min(timeoutMs ?? 0, TIMEOUT_MS_MAX) };
 }
+
+export async function* noAnswers(): AsyncIterableIterator<Answer> {}

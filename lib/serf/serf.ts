@@ -97,8 +97,12 @@ export class Serf {
     return this.#engine.state;
   }
 
-  /** Starts the node as a cluster with one member. From now on, the node answers other nodes. Call once. */
-  start(): void {
+  /**
+   * Starts the node as a cluster with one member. From now on, the node answers other nodes. Call once.
+   * @param onRejoined called when the node has joined a member in its snapshot, or has none left to try. Can be called
+   *   several times, and is not called after a shutdown.
+   */
+  start(onRejoined: () => void = () => {}): void {
     const { memberClock, eventClock, queryClock, broadcasts, coordinates, options, tags } = this.#engine;
     const { router, states, nodeEvents, conflicts, intents } = this.#parts;
     const callerJoin = this.#callerJoin;
@@ -113,7 +117,13 @@ export class Serf {
     this.#parts.reaper.start();
     this.#parts.reconnector.start();
     this.#parts.returnPings.start();
-    this.#recovery?.rejoin();
+    if (this.#recovery === undefined) onRejoined();
+    else this.#recovery.rejoin(onRejoined);
+  }
+
+  /** The addresses of the other members that the snapshot had at the start. */
+  get remembered(): readonly Address[] {
+    return this.#recovery?.remembered ?? [];
   }
 
   /**

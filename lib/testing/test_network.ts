@@ -52,6 +52,7 @@ export class TestNetwork {
   readonly #world: SimWorld;
   readonly #time: VirtualTime;
   readonly #seats = new Map<string, Seat>();
+  #machines = 0;
   /** Groups of names. Members in none of them are one more group. */
   #groups: readonly (readonly string[])[] = [];
 
@@ -72,9 +73,8 @@ export class TestNetwork {
     // Members load this package for the first regular expression in a query. Virtual time must not pass meanwhile.
     await loadRe2();
     const all = members.map((member) => typeof member === "string" ? { name: member } : member);
-    for (const options of all) this.#add(options.name, options);
     const started: Member[] = [];
-    for (const { name } of all) started.push(await this.#boot(this.#seat(name)));
+    for (const options of all) started.push(await this.#add(options.name, options));
     await this.#meet(all.map(({ name }) => name));
     return started as { -readonly [K in keyof T]: Member };
   }
@@ -145,11 +145,17 @@ export class TestNetwork {
     return await this.#time.until(goal, limitMs);
   }
 
-  #add(name: string, options: MemberOptions): void {
+  async #add(name: string, options: MemberOptions): Promise<Member> {
     if (!name) throw new TypeError("Each member of a test network needs a name");
     if (this.#seats.has(name)) throw new Error(`There is a member ${name} already: use restart()`);
-    this.#seats.set(name, { machine: new Machine(this.#world, name, this.#seats.size), options });
+    this.#seats.set(name, { machine: new Machine(this.#world, name, this.#machines++), options });
     this.#applyCut();
+    try {
+      return await this.#boot(this.#seat(name));
+    } catch (error) {
+      this.#seats.delete(name);
+      throw error;
+    }
   }
 
   #seat(name: string): Seat {

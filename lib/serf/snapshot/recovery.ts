@@ -55,10 +55,16 @@ export class Recovery {
   /**
    * Rejoins the cluster through a member in the snapshot. If this node left the cluster before its restart, it does not
    * rejoin, unless the option `rejoinAfterLeave` is on.
+   * @param onSettled see {@linkcode Rejoiner.start}.
    */
-  rejoin(): void {
-    const isTrying = this.#rejoiner.start();
+  rejoin(onSettled: () => void): void {
+    const isTrying = this.#rejoiner.start(onSettled);
     if (!isTrying && this.#snapshot.earlierRunLeft) this.#engine.logger.log(LogLevel.info, LEFT_BEFORE_TEXT);
+  }
+
+  /** The addresses of the other members of the earlier run. */
+  get remembered(): readonly Address[] {
+    return this.#rejoiner.remembered;
   }
 
   /** The error of the most recent write of the snapshot. Undefined if this write succeeded. */

@@ -34,6 +34,8 @@ export class Rejoiner {
   readonly #join: (address: Address, done: (isJoined: boolean) => void) => void;
   #isStopped = false;
   #hasJoined = false;
+  #onSettled: () => void = () => {};
+  #remembered: readonly Address[] = [];
   #attemptsLeft = Infinity;
   /** The number of attempts that have not ended. At most {@linkcode PARALLEL_MAX}. */
   #running = 0;
@@ -55,12 +57,22 @@ export class Rejoiner {
     this.#join = join;
   }
 
+  /** The addresses of the other members in the snapshot. Empty before {@linkcode start}. */
+  get remembered(): readonly Address[] {
+    return this.#remembered;
+  }
+
   /**
    * Starts to contact the members in the snapshot.
+   * @param onSettled called after a join, and when no attempt is left. Can be called several times.
    * @returns false if the snapshot has no member except the local node.
    */
-  start(): boolean {
-    if (this.#previous.length === 0) return false;
+  start(onSettled: () => void = () => {}): boolean {
+    if (this.#previous.length === 0) {
+      onSettled();
+      return false;
+    }
+    this.#onSettled = onSettled;
     const { localName, table } = this.#engine;
     const self = table.get(localName);
     // After a change of its name, the local node is also in the snapshot under its old name.
@@ -70,6 +82,7 @@ export class Rejoiner {
     const hasOthers = this.#previous.length > 0;
     shuffle(this.#previous, this.#engine.random);
     this.#previous = oneOfEachHostLast(this.#previous);
+    this.#remembered = this.#previous.map(([, address]) => address);
     this.#tryNext();
     return hasOthers;
   }
@@ -91,6 +104,7 @@ export class Rejoiner {
       if (!this.#hasJoined && this.#running === 0 && isAlone) {
         logger.log(LogLevel.warn, "serf: Failed to re-join any previously known node");
       }
+      if (this.#running === 0) this.#onSettled();
       return;
     }
     this.#attemptsLeft--;
@@ -105,6 +119,7 @@ export class Rejoiner {
         logger.log(LogLevel.info, `serf: Re-joined to previously known node: ${name}: ${address}`);
         if (!this.#hasJoined) this.#attemptsLeft = FURTHER_ATTEMPTS_MAX;
         this.#hasJoined = true;
+        this.#onSettled();
       }
       this.#tryNext();
     });

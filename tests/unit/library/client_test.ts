@@ -109,7 +109,7 @@ Deno.test("Client: after a restart of the agent, streams and answers continue", 
   const next = events.next();
   await pass(agent.platform, 60_000);
   const pauses = agent.dialedAtMs.slice(2).map((atMs, i) => atMs - agent.dialedAtMs[i + 1]!);
-  ok(pauses[0]! <= 200 && pauses.at(-1)! >= 10_000, `${pauses}`);
+  ok(pauses[0]! <= 200 && pauses.at(-1)! >= 2_000, `${pauses}`);
   agent.start("new");
   const value: ClusterEvent = (await inTime(agent.platform, next)).value;
   deepEqual(value.type === "members" && [value.afterGap, value.members.map(({ name }) => name)], [true, [
@@ -155,6 +155,32 @@ Deno.test("Client: a request during an interruption waits, at most 5 s", async (
   ok(agent.platform.clock.nowMs() - startMs <= 5_100);
   client.close();
   await rejects(client.emit("x"), { message: "The client is closed" });
+});
+
+Deno.test("Client: a request succeeds if the agent is back, however long it was away", async () => {
+  const agent = new Agent();
+  const client = await agent.connect();
+  for (const awayMs of [7_000, 13_000, 60_000]) {
+    agent.stop();
+    await pass(agent.platform, awayMs);
+    agent.start();
+    equal((await inTime(agent.platform, client.members())).length, 1);
+  }
+  client.close();
+});
+
+Deno.test("Client: mistakes are errors of their call, and the connection stays", async () => {
+  const agent = new Agent();
+  await rejects(agent.connect("web1:7373" as ClientOptions), /options are an object with the fields address/);
+  const client = await agent.connect();
+  await rejects(client.emit("x", "y".repeat(1_100_000)), /A payload of 1100000 bytes is too long/);
+  await rejects(client.query("x", "", { tags: { role: "(" } }).next(), /error parsing regexp/);
+  equal((await client.query("x", "", { nodes: [] }).next()).done, true);
+  const patient = client.query("x", "", { timeoutMs: Number.MAX_SAFE_INTEGER }).next();
+  await settle();
+  client.close();
+  equal((await patient).done, true);
+  equal(agent.dialedAtMs.length, 1);
 });
 
 Deno.test("Client: a silent agent counts as gone, also without a request", async () => {
@@ -234,6 +260,20 @@ Deno.test("Client: setTags() replaces the tags of the agent", async () => {
   const client = await agent.connect();
   await client.setTags({ role: "web" });
   deepEqual(agent.backend.calls.at(-1), ["setTags", new Map([["role", "web"]]), ["old"]]);
+  client.close();
+});
+
+Deno.test("Client: of two calls of setTags() at the same time, the last one counts", async () => {
+  const agent = new Agent(), tags = new Map<string, string>();
+  agent.backend.setTags = (set, remove) => {
+    for (const key of remove) tags.delete(key);
+    for (const [key, value] of set) tags.set(key, value);
+    agent.backend.list = [fakeMember("x", { tags: new Map(tags) })];
+    return Promise.resolve();
+  };
+  const client = await agent.connect();
+  await Promise.all([client.setTags({ ready: "1" }), client.setTags({ draining: "1" })]);
+  deepEqual([...tags.keys()], ["draining"]);
   client.close();
 });
 

@@ -239,6 +239,90 @@ Deno.test("Member: a restart with a snapshot finds the others again", async () =
   equal((await third.members()).length, 2, "also after a leave");
 });
 
+Deno.test("Member: with only a snapshot, the start waits for the join, so that the first message arrives", async () => {
+  const { platform, start, a, b } = await pairOf({ snapshot: "/snapshot" });
+  await inTime(platform, a.leave());
+  for (let i = 0; i < 3; i++) await b.emit("clear", "key");
+  await pass(platform, 1_000);
+  const events = b.events();
+  await next(platform, events);
+  const again = await start("a", "10.0.0.1", { snapshot: "/snapshot" });
+  equal((await again.members()).length, 2);
+  await again.emit("clear", "key");
+  deepEqual([(await next(platform, events)).type, (await next(platform, events)).type].sort(), [
+    "member-join",
+    "user",
+  ]);
+});
+
+Deno.test("Member: with only a snapshot, a member starts at once if the others are down, and finds them later", async () => {
+  const { platform, start, a, b } = await pairOf({ snapshot: "/snapshot" });
+  await pass(platform, 1_000);
+  for (const member of [a, b]) member.close();
+  const startMs = platform.clock.nowMs();
+  const again = await start("a", "10.0.0.1", { snapshot: "/snapshot" });
+  ok(platform.clock.nowMs() - startMs < 3_000);
+  await pass(platform, 10_000);
+  await start("b", "10.0.0.2");
+  await pass(platform, 30_000);
+  equal((await again.members()).length, 2);
+});
+
+Deno.test("Member: the member that all others join returns after a leave; another one is left alone", async () => {
+  const { platform, start } = newNetwork({ hosts: { seed: ["10.0.0.1"] } });
+  const join = ["seed"], members: Member[] = [];
+  for (const index of [1, 2, 3, 4]) members.push(await start(`m${index}`, `10.0.0.${index}`, { join }));
+  await pass(platform, 5_000);
+  await inTime(platform, Promise.all([members[0]!.leave(), members[3]!.leave()]));
+  await pass(platform, 60_000);
+  const seed = await start("m1", "10.0.0.1", { join }), apart = await start("m4", "10.0.0.4");
+  await pass(platform, 20_000);
+  const alive = async (member: Member) =>
+    (await member.members()).filter(({ status }) => status === "alive").map(({ name }) => name).sort().join();
+  for (const member of [seed, members[1]!, members[2]!]) equal(await alive(member), "m1,m2,m3");
+  equal(await alive(apart), "m4");
+  for (const member of [seed, apart, ...members]) member.close();
+  await pass(platform, 20_000);
+  equal(platform.simClock.armedCount, 0);
+});
+
+Deno.test("Member: without a log, two members that keep the same name are printed", async () => {
+  const lines = await printedBy(async () => {
+    const { platform, start } = newNetwork();
+    await start("api", "10.0.0.1");
+    await start("api", "10.0.0.2", { join: ["10.0.0.1"] });
+    await pass(platform, 20_000);
+  });
+  match(lines[0]!, /^serf-agent: No member answered which agent owns the name 'api'.*Change the name/);
+});
+
+Deno.test("Member: with the new and the old key, a member joins in each step of a change of the key", async () => {
+  const [old, key] = KEYS as [string, string];
+  for (const theirs of [[old, key], [key, old], [key]]) {
+    const { start } = newNetwork();
+    await start("a", "10.0.0.1", { encryptKey: theirs });
+    const b = await start("b", "10.0.0.2", { encryptKey: [key, old], join: ["10.0.0.1"] });
+    equal((await b.members()).length, 2);
+  }
+});
+
+Deno.test("Member: a query for an empty list of members reaches none", async () => {
+  const { platform, a, b } = await pairOf();
+  for (const member of [a, b]) member.answer("restart", () => "done");
+  equal((await inTime(platform, a.query("restart", "", { nodes: [] }).next())).done, true);
+  equal((await inTime(platform, a.query("restart", "", { nodes: ["b"] }).next())).value.from, "b");
+});
+
+Deno.test("Member: queries and answers can have the documented sizes", async () => {
+  const { platform, a, b } = await pairOf();
+  b.answer("q", () => "x".repeat(950));
+  equal((await inTime(platform, a.query("q", "y".repeat(850)).next())).value.text.length, 950);
+});
+
+Deno.test("Member: an empty address to advertise is as if it were not given", async () => {
+  equal((await newNetwork().start("a", "10.0.0.1", { advertise: "" })).host, "10.0.0.1");
+});
+
 Deno.test("Member: an invalid option is an error of one line", async () => {
   const { start } = newNetwork({ taken: ["10.0.0.9:7946"] });
   const cases: [MemberOptions, RegExp][] = [
@@ -262,6 +346,11 @@ Deno.test("Member: an invalid option is an error of one line", async () => {
     [{ join: [" "] }, /^join is a list of addresses/],
     [{ join: [":7946"] }, /^join is a list of addresses, such as \["10.0.0.1"\], not \[":7946"\]$/],
     [{ join: ["10.0.0.1:79460"] }, /^join is a list of addresses/],
+    [{ join: ["http://10.0.0.2:7946"] }, /^join is a list of addresses/],
+    [{ join: ["10.0.0.2,10.0.0.3"] }, /^join is a list of addresses/],
+    [{ join: ["10.0.0.2 10.0.0.3"] }, /^join is a list of addresses/],
+    [{ encryptKey: [] }, /^encryptKey is not a key/],
+    [{ encryptKey: [KEYS[0]!, ""] }, /^encryptKey is not a key/],
     [{ encryptkey: "x" } as MemberOptions, /^There is no option "encryptkey", only name, bind, .*, log$/],
     [{ bind: 7946 as unknown as string }, /^The option "bind" is no string$/],
     [{ log: true as unknown as Log }, /^The option "log" is no function$/],

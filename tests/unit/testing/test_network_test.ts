@@ -166,3 +166,10 @@ Deno.test("errors name the wrong member or the condition", async () => {
   await assert.rejects(network.start("d"), /^Error: d and the other members do not know each other after /);
   await assert.rejects(network.until(() => 1 + 1 === 3, 500), /condition .* 500 ms of virtual time$/);
 });
+
+Deno.test("a member with an invalid option does not keep its name", async () => {
+  const network = new TestNetwork();
+  await rejects(network.start({ name: "a", encryptKey: "x" }), /encryptKey is not a key/);
+  const [a] = await network.start("a", "b");
+  equal((await a.members()).length, 2);
+});
