@@ -169,7 +169,7 @@ Deno.test("errors name the wrong member or the condition", async () => {
 
 Deno.test("a member with an invalid option does not keep its name", async () => {
   const network = new TestNetwork();
-  await rejects(network.start({ name: "a", encryptKey: "x" }), /encryptKey is not a key/);
+  await assert.rejects(network.start({ name: "a", encryptKey: "x" }), /encryptKey is not a key/);
   const [a] = await network.start("a", "b");
-  equal((await a.members()).length, 2);
+  assert.equal((await a.members()).length, 2);
 });
