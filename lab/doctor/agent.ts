@@ -110,7 +110,7 @@ export class SimAgent {
     const error = new JoinError(result.failures);
     this.reporter.onJoin(texts, result.contacted > 0 ? "" : joinFaultText(error));
     if (result.contacted === 0) throw error;
-    if (result.failures.length > 0) this.reporter.onAddressesFailed(joinFaultText(error));
+    this.reporter.onAddressesFailed(result.failures);
     return result;
   }
 }

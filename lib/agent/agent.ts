@@ -197,7 +197,7 @@ export class Agent {
       const { contacted, failures } = await this.contact(texts, replay);
       if (contacted > 0) this.#log(LogLevel.info, `joined: ${contacted} nodes`);
       this.reporter.onJoin(texts, "");
-      if (failures.length > 0) this.reporter.onAddressesFailed(joinFaultText(new JoinError(failures)));
+      this.reporter.onAddressesFailed(failures);
       return contacted;
     } catch (error) {
       this.reporter.onJoin(texts, joinFaultText(error));
@@ -205,10 +205,17 @@ export class Agent {
     }
   }
 
-  /** Like {@linkcode join}, but logs nothing, does not change the agent's report, and also returns the failures. */
+  /** Like {@linkcode join}, but logs nothing, is no join of its own in the agent's report, and also returns the failures. */
   async contact(texts: readonly string[], replay: boolean): Promise<JoinResult> {
     const options = { defaultPort: this.transport.bound.port, family: this.config.preferFamily };
-    return await contact(this.serf, texts, !replay, options, this.#platform, this.logger);
+    try {
+      const result = await contact(this.serf, texts, !replay, options, this.#platform, this.logger);
+      this.reporter.onAddressesFailed(result.failures);
+      return result;
+    } catch (error) {
+      if (error instanceof JoinError) this.reporter.onAddressesFailed(error.failures);
+      throw error;
+    }
   }
 
   /**

@@ -139,7 +139,7 @@ export const REPORT = objectOf({
   handlers: listOf(HANDLER),
   /** Undefined if the agent has no snapshot file. */
   snapshot: SNAPSHOT,
-  /** Also defined while a join is running. */
+  /** Also defined while a join is running, until a member joins. */
   joinFault: described(
     JOIN_FAULT,
     "The last join, if it contacted no other member and none has joined since.",

@@ -8,7 +8,7 @@ import type { LibraryPlatform } from "./library_platform.ts";
 
 /**
  * The pause before the first new connection. It doubles after each failure, up to the maximum. That is below
- * {@linkcode WAIT_MS_MAX}, so a request does not fail if the agent is back.
+ * {@linkcode WAIT_MS_MAX}, so a request outlasts the pause if the agent has restarted.
  */
 const PAUSE_MS_FIRST = 100;
 const PAUSE_MS_MAX = 2_000;

@@ -28,7 +28,7 @@ export class Answers {
   accepts(name: string): boolean {
     if (!this.#functions.has(name)) return false;
     if (this.#running < RUNNING_MAX) return true;
-    this.#logFailure(name, `${RUNNING_MAX} others are not ready yet`);
+    this.#logFailure(LogLevel.error, name, `${RUNNING_MAX} others are not ready yet`);
     return false;
   }
 
@@ -55,6 +55,7 @@ export class Answers {
     respond: (reply: Uint8Array) => void | Promise<void>,
   ): Promise<boolean> {
     this.#running++;
+    let bytes: Uint8Array | undefined;
     try {
       const reply: Reply = await this.#functions.get(name)?.answer({
         name,
@@ -62,17 +63,20 @@ export class Answers {
         text: payloadText(payload),
       });
       if (reply === undefined) return false;
-      await respond(encodePayload(reply));
+      bytes = encodePayload(reply);
+      await respond(bytes);
       return true;
     } catch (error) {
-      this.#logFailure(name, errorText(error));
+      // An answer that comes late, or after that of another client of the agent, is no mistake of the program.
+      const text = errorText(error), isMistake = bytes === undefined || text.includes("exceeds limit");
+      this.#logFailure(isMistake ? LogLevel.error : LogLevel.warn, name, text);
       return false;
     } finally {
       this.#running--;
     }
   }
 
-  #logFailure(name: string, why: string): void {
-    this.#log.log(LogLevel.error, `library: No answer to the query "${name}": ${why}`);
+  #logFailure(level: LogLevel, name: string, why: string): void {
+    this.#log.log(level, `library: No answer to the query "${name}": ${why}`);
   }
 }

@@ -86,8 +86,8 @@ export class Client implements Cluster {
   readonly #streams = new EventStreams(() => this.#listWhenConnected());
   readonly #answers: Answers;
   readonly #expressions: Re2Matcher;
-  /** Settles after the last call of {@linkcode setTags}. Each call reads the tags that the call before has set. */
-  #tagsSet: Promise<void> = Promise.resolve();
+  /** The tags of the running calls of {@linkcode setTags}. */
+  readonly #settingTags = new Set<ReadonlyMap<string, string>>();
   /** The running queries. They end with the connection. */
   readonly #queries = new Set<AsyncQueue<Answer>>();
   readonly #listener = {
@@ -188,8 +188,12 @@ export class Client implements Cluster {
    */
   async setTags(tags: Readonly<Record<string, string>>): Promise<void> {
     const set = toTags(tags);
-    const replace = () => this.#link.ask((client) => replaceTags(client, set));
-    await (this.#tagsSet = this.#tagsSet.then(replace, replace));
+    // This call can read the agent's tags before an earlier call has set its own.
+    const unread = [...this.#settingTags].flatMap((earlier) => [...earlier.keys()]);
+    this.#settingTags.add(set);
+    await this.#link.ask((client) => replaceTags(client, set, unread)).finally(() =>
+      this.#settingTags.delete(set)
+    );
   }
 
   close(): void {
@@ -220,10 +224,14 @@ export class Client implements Cluster {
   }
 }
 
-/** The RPC protocol can only set and remove single tags. */
-async function replaceTags(client: RpcClient, tags: ReadonlyMap<string, string>): Promise<void> {
+/** The RPC protocol can only set and remove single tags. @param unread further names of tags that the agent can have. */
+async function replaceTags(
+  client: RpcClient,
+  tags: ReadonlyMap<string, string>,
+  unread: readonly string[],
+): Promise<void> {
   const [stats, members] = await Promise.all([client.stats(), client.members()]);
   const name = stats.get("agent")?.get("name");
   const old = members.find((member) => member.name === name)?.tags ?? new Map<string, string>();
-  await client.setTags(tags, [...old.keys()].filter((key) => !tags.has(key)));
+  await client.setTags(tags, [...new Set([...old.keys(), ...unread])].filter((key) => !tags.has(key)));
 }

@@ -190,7 +190,7 @@ export interface Cluster {
   query(name: string, payload?: string | Uint8Array, options?: QueryOptions): AsyncIterableIterator<Answer>;
   /**
    * Answers the queries with this name from now on. If `answer` throws or returns undefined, there is no answer.
-   * An answer has at most about 950 bytes.
+   * An answer can have 60 000 bytes, but only about 950 if HashiCorp's agent asks or answers.
    * @returns a function that ends this.
    */
   answer(

@@ -19,11 +19,10 @@ function printMistakes(level: string, text: string): void {
 
 /** Creates the log of a member or a client. @param log the function of the program. */
 export function createLogger(log: Log = printMistakes): Logger {
-  const lowest = log === printMistakes ? LogLevel.warn : LogLevel.info;
   return {
-    enabled: (level) => level >= lowest,
+    enabled: (level) => level >= LogLevel.info,
     log(level, text, lines = "") {
-      if (level < lowest) return;
+      if (level < LogLevel.info) return;
       const name = LEVEL_NAMES[level as keyof typeof LEVEL_NAMES];
       // Called later, because the function can throw an error, or call the member.
       queueMicrotask(() => log(name, printableLine(text + lines)));

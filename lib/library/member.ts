@@ -68,9 +68,9 @@ export class Member implements Cluster {
   }
 
   /**
-   * Starts a member, and joins the cluster at the addresses in `join` or in the `snapshot`. If none answers within 3 seconds, the member
-   * starts alone and tries again in the background: the programs of a cluster can start in any order. The program then
-   * runs until {@linkcode leave} or {@linkcode close}.
+   * Starts a member, and joins the cluster at the addresses in `join` or in the `snapshot`. If none answers within 3
+   * seconds, the member starts alone and tries again in the background: the programs of a cluster can start in any order.
+   * The program then runs until {@linkcode leave} or {@linkcode close}.
    * @throws {Error} for an invalid option, or if the port is in use.
    */
   static async start(options: MemberOptions = {}): Promise<Member> {
@@ -181,7 +181,7 @@ export class Member implements Cluster {
   }
 
   /**
-   * Tells the others that this member leaves, passes its unsent messages on, and closes it. Takes a few seconds.
+   * Tells the others that this member leaves, passes up to 500 unsent messages on, and closes it. Takes a few seconds.
    * @throws {Error} if the member is closed before that.
    */
   leave(): Promise<void> {
@@ -189,8 +189,8 @@ export class Member implements Cluster {
   }
 
   /**
-   * Closes the member without a leave, so that the others see a failure. Messages that are not sent yet are lost. With a snapshot, the program can then start
-   * again as the same member. Idempotent.
+   * Closes the member without a leave, so that the others see a failure. Messages that are not sent yet are lost. With a
+   * snapshot, the program can then start again as the same member. Idempotent.
    */
   close(): void {
     this.#close(undefined);

@@ -1,4 +1,5 @@
 /** Joins a member in the user's program to its cluster: at the start, and whenever it is alone. */
+import { DEFAULT_PORT } from "../agent/config/address_choice.ts";
 import { contact } from "../agent/contact.ts";
 import { IsolationWatch } from "../agent/isolation_watch.ts";
 import { joinFaultText } from "../agent/join_fault.ts";
@@ -10,8 +11,6 @@ import { shuffle } from "../base/sampling.ts";
 import type { JoinResult } from "../memberlist/push_pull/joiner.ts";
 import type { Serf } from "../serf/serf.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
-import { JOIN_ADDRESSES } from "./option_checks.ts";
-import { SeedWatch } from "./seed_watch.ts";
 
 /** The maximum time that the start waits for the first join. A host that does not answer would take longer. */
 const FIRST_JOIN_MS = 3_000;
@@ -19,6 +18,11 @@ const FIRST_JOIN_MS = 3_000;
 const PAUSE_MS_MAX = 30_000;
 /** The number of members from the snapshot that each further attempt tries. */
 const REMEMBERED_MAX = 3;
+/**
+ * The number of attempts in a row after which a closed connection counts as a rejection, about 8 s. A proxy also closes
+ * connections while the member behind it starts.
+ */
+const CLOSED_ATTEMPTS = 5;
 /** The maximum average rate of log lines about rejected joins. */
 const REJECTIONS_PER_SECOND = 1 / 600;
 
@@ -29,7 +33,7 @@ export class MemberJoins {
   readonly #logger: Logger;
   readonly #rejectionLog: LogLimiter;
   readonly #watch: IsolationWatch;
-  readonly #seeds: SeedWatch;
+  #closedInRow = 0;
 
   /** @param addresses the option `join`. */
   constructor(serf: Serf, addresses: readonly string[], platform: LibraryPlatform, logger: Logger) {
@@ -45,7 +49,6 @@ export class MemberJoins {
         this.#attempt([...addresses, ...isReturn ? [] : this.#someRemembered()], isReturn),
     };
     this.#watch = new IsolationWatch(calls, PAUSE_MS_MAX, platform.clock, logger);
-    this.#seeds = new SeedWatch(serf, addresses, platform);
   }
 
   /**
@@ -55,7 +58,6 @@ export class MemberJoins {
    */
   async start(rejoined: Promise<void>): Promise<void> {
     if (this.#addresses.length === 0 && this.#serf.remembered.length === 0) return;
-    this.#seeds.start();
     const attempt = this.#attempt(this.#addresses, false).catch((error) => {
       if (!this.#isAlone()) return;
       this.#logger.log(LogLevel.warn, `library: The join failed, trying again: ${joinFaultText(error)}`);
@@ -68,7 +70,6 @@ export class MemberJoins {
   /** Makes no more attempts. */
   stop(): void {
     this.#watch.stop();
-    this.#seeds.stop();
   }
 
   /** Tries other addresses, once. @throws {Error} of one line, if the join fails at all of them. */
@@ -103,20 +104,22 @@ export class MemberJoins {
 
   /** @param isReturn true if the member also needs the messages that were sent before. */
   #contact(addresses: readonly string[], isReturn: boolean): Promise<JoinResult> {
-    return contact(this.#serf, addresses, !isReturn, JOIN_ADDRESSES, this.#platform, this.#logger);
+    const options = { defaultPort: DEFAULT_PORT, family: undefined };
+    return contact(this.#serf, addresses, !isReturn, options, this.#platform, this.#logger);
   }
 
-  /** A member that has not started yet is no error. One that rejects the join is: it will do so each time. */
+  /** Logs an error if an address answers, but rejects the join. An address that does not answer yet is no error. */
   #reportRejections(failures: readonly JoinFailure[]): void {
-    const rejections = failures.filter(isRejection);
-    if (rejections.length === 0 || !this.#isAlone()) return;
-    const text =
-      `This member is alone, because its join was rejected. Check "join", "encryptKey" and "label"`;
-    this.#rejectionLog.log(LogLevel.error, `library: ${text}: ${joinFaultText(new JoinError(rejections))}`);
+    const unusable = failures.filter(({ cause }) => cause instanceof WireError);
+    const closed = failures.filter(({ cause }) => cause instanceof TransportError && cause.kind === "closed");
+    this.#closedInRow = closed.length > 0 && this.#isAlone() ? this.#closedInRow + 1 : 0;
+    if (unusable.length > 0) this.#logRejection(unusable, '. Check the address and "encryptKey"');
+    else if (this.#closedInRow >= CLOSED_ATTEMPTS) this.#logRejection(closed, "");
   }
-}
 
-/** True if a program has accepted the connection, and then has closed it, or has sent a reply that cannot be used. */
-function isRejection({ cause }: JoinFailure): boolean {
-  return cause instanceof WireError || cause instanceof TransportError && cause.kind === "closed";
+  #logRejection(failures: readonly JoinFailure[], advice: string): void {
+    if (!this.#isAlone()) return;
+    const text = `library: This member is alone: ${joinFaultText(new JoinError(failures))}${advice}`;
+    this.#rejectionLog.log(LogLevel.error, text);
+  }
 }

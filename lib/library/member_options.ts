@@ -49,18 +49,20 @@ export interface MemberOptions {
   /**
    * Addresses of other members, such as `10.0.0.1`, `web1:7946` or `_serf._tcp.example.com`. One that answers is
    * enough. The default port is 7946. While the member knows no other, it tries again, and resolves the names again.
-   * If a member at one of these addresses leaves and starts again, it is joined within seconds.
+   * No member contacts one that has left. So each member, also the first, needs another's address or a `snapshot`.
    */
   readonly join?: readonly string[] | undefined;
   /** What others can know about this member, such as `{ role: "api" }`: at most 512 bytes in all. */
   readonly tags?: Readonly<Record<string, string>> | undefined;
   /**
    * The key of an encrypted cluster, as `serf keygen` prints it. With a list, the first key encrypts, and all decrypt. A
-   * running member follows `serf keys`, but does not store the keys: after `-install`, set `[new, old]` for the next start.
+   * running member follows `serf keys`, but does not store the keys. So after `serf keys -install`, give the program
+   * the new key and the old one, in this order, before it restarts.
    */
   readonly encryptKey?: string | readonly string[] | undefined;
   /**
-   * The path of a file of its own, in which the member remembers the others. After a restart, it joins them again.
+   * The path of a file in which the member remembers the others. After a restart, it joins them again. No other member
+   * or program may use the file.
    */
   readonly snapshot?: string | undefined;
   /** How fast members notice failures: in one network, between distant networks, or on one host. @default {"lan"} */

@@ -1,6 +1,5 @@
 /** Checks the options of a member, and converts them to those of Serf. */
 import { DEFAULT_PORT } from "../agent/config/address_choice.ts";
-import type { JoinAddressOptions } from "../agent/resolver.ts";
 import { attempt } from "../base/attempt.ts";
 import { decodeGoBase64 } from "../base/go_base64.ts";
 import { splitJoinAddress } from "../base/host_port.ts";
@@ -59,9 +58,6 @@ export function toSerfOptions(options: MemberOptions, platform: LibraryPlatform)
   // A program leaves whenever it ends, and is still to find the others after its next start.
   return resolveSerfOptions({ memberlist: { name, profile, label }, tags, rejoinAfterLeave: true });
 }
-
-/** How the addresses in `join` are resolved. */
-export const JOIN_ADDRESSES: JoinAddressOptions = { defaultPort: DEFAULT_PORT, family: undefined };
 
 /** @throws {TypeError} if this is no list of addresses. Programs can pass a string, or an unset variable. */
 export function toAddresses(join: readonly string[] | undefined): readonly string[] {

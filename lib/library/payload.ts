@@ -19,7 +19,7 @@ export function encodePayload(payload: string | Uint8Array): Uint8Array {
     );
   }
   if (bytes.length <= BYTES_MAX) return bytes;
-  throw new RangeError(`A payload of ${bytes.length} bytes is too long: send where the data is instead`);
+  throw new RangeError(`A payload of ${bytes.length} bytes is too long: send the location of the data`);
 }
 
 export function payloadText(payload: Uint8Array): string {

@@ -14,7 +14,7 @@ export function checkQueryName(name: string): void {
   }
 }
 
-/** The longest timeout, 104 days. The RPC protocol has nanoseconds. */
+/** The longest timeout, 104 days: a query carries it in nanoseconds, and a number has at most 2^53 of them. */
 const TIMEOUT_MS_MAX = Math.floor(Number.MAX_SAFE_INTEGER / 1_000_000);
 
 /**

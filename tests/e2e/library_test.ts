@@ -20,6 +20,8 @@ const LIMIT_MS = 30_000;
  * simulator or the whole agent would exceed it.
  */
 const LIBRARY_BYTES_MAX = 300_000;
+/** The limit for npm's archive, which also has the command `serf`, RE2 and the dashboard. docs/service.md has its size. */
+const ARCHIVE_BYTES_MAX = 400_000;
 
 /** npm and Deno find their caches and the way to the registry in the environment. */
 const ENV = {
@@ -200,6 +202,8 @@ Deno.test({
       const archive = Array.from(Deno.readDirSync(folder), ({ name }) => name).find((name) =>
         name.endsWith(".tgz")
       );
+      const { size } = await Deno.stat(`${folder}/${archive}`);
+      ok(size < ARCHIVE_BYTES_MAX, `${size}`);
       await run(folder, "npm", "install", `./${archive}`, ...PACKAGES);
       ok(libraryBytes(folder) < LIBRARY_BYTES_MAX, `${libraryBytes(folder)}`);
       const project: Project = { folder, runtime: ["node"], network: "127.20.73" };

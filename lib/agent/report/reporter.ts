@@ -1,5 +1,6 @@
 /** Creates the report of an agent: its data about the cluster and about itself. */
 import { ipText, joinHostPort } from "../../base/address.ts";
+import { JoinError, type JoinFailure } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Clock } from "../../base/ports.ts";
 import { wallMsAt } from "../../base/wall_time.ts";
@@ -10,6 +11,7 @@ import type { SerfEvent } from "../../serf/events.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { RELEASE } from "../../version.ts";
 import type { EventHandlers } from "../events/event_handlers.ts";
+import { joinFaultText } from "../join_fault.ts";
 import { keyFingerprint } from "./key_fingerprint.ts";
 import { Peers } from "./peers.ts";
 import { decodeRequest, encodeReport } from "./report_exchange.ts";
@@ -43,6 +45,7 @@ export class Reporter {
   readonly #standstills: Standstill[] = [];
   #joinFault: JoinFault | undefined = undefined;
   #joined: Join | undefined = undefined;
+  #hasMet = false;
   /** True after a join has contacted a member. */
   hasJoined = false;
 
@@ -78,16 +81,20 @@ export class Reporter {
   }
 
   /**
-   * Stores why some addresses of a successful join have failed. If the agent is still alone, it has reached only its own
-   * address, and the join counts as failed.
+   * Stores the latest reason why an agent has never met another member. Call this method after each attempt to join, also
+   * after one that has succeeded: it can have reached only the agent's own address.
    */
-  onAddressesFailed(error: string): void {
-    if (this.#joined !== undefined && this.#isAlone()) this.#joinFault = { ...this.#joined, error };
+  onAddressesFailed(failures: readonly JoinFailure[]): void {
+    if (failures.length === 0 || this.#hasMet || !this.#isAlone()) return;
+    const error = joinFaultText(new JoinError(failures)), addresses = this.#joinFault?.addresses ?? [];
+    this.#joinFault = { addresses, atMs: this.#sources.clock.nowMs(), error };
   }
 
   /** After the agent has met another member, a failed join no longer explains why it is alone. */
   onEvent({ type }: SerfEvent): void {
-    if (type === "member-join" && !this.#isAlone()) this.#joinFault = undefined;
+    if (type !== "member-join" || this.#isAlone()) return;
+    this.#hasMet = true;
+    this.#joinFault = undefined;
   }
 
   #isAlone(): boolean {

@@ -8,7 +8,7 @@ import { MemberStatus } from "../members/member.ts";
 import type { MemberRecord } from "../members/member_table.ts";
 import { encodeUserEvent } from "./event_messages.ts";
 
-/** The number of events that fit into one packet. Gossip sends so few in the last second of a leave. */
+/** Two events of the default maximum size fit into one packet. For them, the last second of a leave is enough. */
 const PACKET_EVENTS = 2;
 /** The maximum number of members that get the unsent events at a leave. The others get them by their push/pulls. */
 const HANDOVER_MEMBERS_MAX = 16;
@@ -57,7 +57,8 @@ export class UserEventSender {
 
   /**
    * Passes the recent events to other members by push/pull, if gossip cannot send them before this node ends. After a
-   * burst, gossip needs up to a minute, and no other node has the events that are still queued here.
+   * burst, gossip needs up to a minute, and no other node has the events that are still queued here. A push/pull
+   * carries the event buffer, which has the last 512 Lamport times, and no flags for coalescing.
    */
   handOver(): void {
     if (this.#queued <= PACKET_EVENTS) return;

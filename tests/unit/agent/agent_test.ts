@@ -226,12 +226,18 @@ Deno.test("Agent reports a join that reaches only itself as failed, until it mee
   await pass(a.platform, 5_000);
   match(fault()!, /^Failed to join 10\.1\.0\.2:7946: /);
   ok(a.agent.reporter.hasJoined, "the first agent of a cluster is ready");
+  deepEqual(a.agent.reporter.report().joinFault!.addresses, [], "its own address has not failed");
+  const keyed = await create({ ...B, encryptKey: KEY16 }, { network });
+  await inTime(a.platform, a.agent.contact(["10.1.0.1", "10.1.0.2"], false));
+  match(fault()!, /Remote state is encrypted/, "the reason is that of the latest attempt");
+  keyed.agent.shutdown();
   const b = await create(B, { network });
   await inTime(b.platform, b.agent.join(["10.1.0.1", "10.1.0.9"], false));
   equal(b.agent.reporter.report().joinFault, undefined, "one member is enough");
   await pass(a.platform, 5_000);
   await inTime(b.platform, b.agent.leave());
-  equal(fault(), undefined);
+  await inTime(a.platform, a.agent.contact(["10.1.0.1", "10.1.0.9"], false));
+  equal(fault(), undefined, "the last member of a cluster");
   for (const { agent } of [a, b]) agent.shutdown();
 });
 

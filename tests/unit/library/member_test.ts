@@ -91,7 +91,7 @@ const KEYS = ["AAAAAAAAAAAAAAAAAAAAAA==", "BAAAAAAAAAAAAAAAAAAAAA=="];
 
 Deno.test("Member: without a log, a rejected join is printed once, also if the member reaches itself", async () => {
   const cases: [theirs: MemberOptions, ours: MemberOptions, cause: RegExp][] = [
-    [{ encryptKey: KEYS[0] }, { encryptKey: KEYS[1] }, /No installed keys could decrypt/],
+    [{ encryptKey: KEYS[0] }, { encryptKey: KEYS[1] }, /No installed keys could decrypt.*"encryptKey"$/],
     [{ encryptKey: KEYS[0] }, {}, /encryption is not configured/],
     [{}, { encryptKey: KEYS[0] }, /remote state is not encrypted/],
     [{ label: "a" }, { label: "b" }, /EOF means/],
@@ -107,7 +107,7 @@ Deno.test("Member: without a log, a rejected join is printed once, also if the m
       equal(lines.length, 1, lines.join("\n"));
       match(
         lines[0]!,
-        /^serf-agent: This member is alone, .*"encryptKey".*: Failed to join 10\.0\.0\.1:7946/,
+        /^serf-agent: This member is alone: Failed to join 10\.0\.0\.1:7946/,
       );
       match(lines[0]!, cause);
     }
@@ -126,6 +126,20 @@ Deno.test("Member: without a log, late and crashed members and foreign clusters 
     equal((await a.members())[1]!.status, "failed");
   });
   deepEqual(lines, []);
+});
+
+Deno.test("Member: an answer that is too long is printed, but a late one is not", async () => {
+  const lines = await printedBy(async () => {
+    const { platform, a, b } = await pairOf();
+    let answerLate = (_: string) => {};
+    a.answer("late", () => new Promise((resolve) => answerLate = resolve));
+    a.answer("long", () => "x".repeat(100_000));
+    for (const name of ["late", "long"]) await inTime(platform, b.query(name, "", { timeoutMs: 500 }).next());
+    await pass(platform, 5_000);
+    answerLate("x");
+  });
+  equal(lines.length, 1, lines.join("\n"));
+  match(lines[0]!, /"long": .*exceeds limit/);
 });
 
 Deno.test("Member: an answer that throws is printed, unless the program has a log", async () => {
@@ -268,24 +282,6 @@ Deno.test("Member: with only a snapshot, a member starts at once if the others a
   equal((await again.members()).length, 2);
 });
 
-Deno.test("Member: the member that all others join returns after a leave; another one is left alone", async () => {
-  const { platform, start } = newNetwork({ hosts: { seed: ["10.0.0.1"] } });
-  const join = ["seed"], members: Member[] = [];
-  for (const index of [1, 2, 3, 4]) members.push(await start(`m${index}`, `10.0.0.${index}`, { join }));
-  await pass(platform, 5_000);
-  await inTime(platform, Promise.all([members[0]!.leave(), members[3]!.leave()]));
-  await pass(platform, 60_000);
-  const seed = await start("m1", "10.0.0.1", { join }), apart = await start("m4", "10.0.0.4");
-  await pass(platform, 20_000);
-  const alive = async (member: Member) =>
-    (await member.members()).filter(({ status }) => status === "alive").map(({ name }) => name).sort().join();
-  for (const member of [seed, members[1]!, members[2]!]) equal(await alive(member), "m1,m2,m3");
-  equal(await alive(apart), "m4");
-  for (const member of [seed, apart, ...members]) member.close();
-  await pass(platform, 20_000);
-  equal(platform.simClock.armedCount, 0);
-});
-
 Deno.test("Member: without a log, two members that keep the same name are printed", async () => {
   const lines = await printedBy(async () => {
     const { platform, start } = newNetwork();
@@ -315,8 +311,8 @@ Deno.test("Member: a query for an empty list of members reaches none", async () 
 
 Deno.test("Member: queries and answers can have the documented sizes", async () => {
   const { platform, a, b } = await pairOf();
-  b.answer("q", () => "x".repeat(950));
-  equal((await inTime(platform, a.query("q", "y".repeat(850)).next())).value.text.length, 950);
+  b.answer("q", () => "x".repeat(60_000));
+  equal((await inTime(platform, a.query("q", "y".repeat(850)).next())).value.text.length, 60_000);
 });
 
 Deno.test("Member: an empty address to advertise is as if it were not given", async () => {
