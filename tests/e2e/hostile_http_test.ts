@@ -16,6 +16,8 @@ const FILES_MAX = 256 + 20;
 /** The maximum memory: 64 event streams with a megabyte each, 4000 members, and garbage. */
 const PEAK_KIB_MAX = 300_000;
 const LIMIT_MS = 60_000;
+/** The agent closes a connection if its answer is not ready after this time. */
+const ANSWER_MS_MAX = 30_000;
 
 /** Runs `attack` against an agent while another one probes it. */
 function testAttack(name: string, net: string, attack: (agent: RunningAgent) => Promise<void>): void {
@@ -105,8 +107,14 @@ testAttack("a hundred clients that request 4000 members again and again", "127.0
   let isOver = false, answers = 0;
   const clients = Array.from({ length: 100 }, async () => {
     while (!isOver) {
-      const text = await (await fetch(`http://${host}:${PORT}/v1/report`, { client })).text();
-      if (text.length > 500_000) answers++;
+      const startMs = performance.now();
+      try {
+        const text = await (await fetch(`http://${host}:${PORT}/v1/report`, { client })).text();
+        if (text.length > 500_000) answers++;
+      } catch (error) {
+        // The reports are made in turns. On a slow machine, the last ones in the queue reach the agent's time limit.
+        if (performance.now() - startMs < ANSWER_MS_MAX) throw error;
+      }
     }
   });
   await sleep(10_000);
