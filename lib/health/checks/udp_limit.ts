@@ -41,7 +41,8 @@ export function limitedUdp(facts: ReportIndex): Finding[] {
       )
     );
     if (
-      peers.length < PEERS_MIN || sizes.size < 2 || smallPeers.size < SMALL_PEERS_MIN || !isTcpGood ||
+      peers.length < PEERS_MIN || sizes.size < 2 && !isErratic(name, own) ||
+      smallPeers.size < SMALL_PEERS_MIN || !isTcpGood ||
       isBlocked || !isCommon
     ) {
       return [];
@@ -55,6 +56,18 @@ export function limitedUdp(facts: ReportIndex): Finding[] {
       `The lost packets were between ${name} and ${listNames(peers)}.`,
     ])];
   });
+}
+
+/**
+ * True if no rule explains which checks got no answer at all: some from the host, some to it, and one on a link that
+ * worked for the check from the other side. This happens if one check uses up the limit.
+ */
+function isErratic(name: string, checks: readonly CheckedLink[]): boolean {
+  const silent = checks.filter(({ udpMs }) => udpMs === undefined);
+  const worksBack = ({ from, to }: CheckedLink) =>
+    checks.some((back) => back.from === to && back.to === from && back.udpMs !== undefined);
+  return silent.some(({ from }) => from === name) && silent.some(({ to }) => to === name) &&
+    silent.some(worksBack);
 }
 
 export function limitFinding(facts: ReportIndex, name: string, evidence: readonly string[]): Finding {

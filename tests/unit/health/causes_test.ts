@@ -44,6 +44,24 @@ Deno.test("diagnose() tells a limit of UDP from a wrong MTU and from blocked UDP
   deepEqual(codes(findingsOf({ udp: noUdp("c", "out") })), ["udp-outbound-blocked c"]);
 });
 
+Deno.test("diagnose() finds a limit of UDP that one check has used up, but not in blocked links", () => {
+  const codesWith = (isAnswered: (from: string, to: string) => boolean) => {
+    const { self, others, ...facts } = factsOf(NAMES, "a", {});
+    const withLoss = (report: AgentReport): AgentReport => ({
+      ...report,
+      checks: report.checks.map((check) => {
+        const { udpMs: _, ...silent } = check, ends = [report.name, check.to] as const;
+        return !ends.includes("c") || isAnswered(...ends) ? check : { ...silent, udpBytes: 0 };
+      }),
+    });
+    return diagnose({ ...facts, self: withLoss(self), others: others.map(withLoss) }).map(({ code }) => code);
+  };
+  deepEqual(codesWith((from) => from === "a"), ["udp-limited"]);
+  deepEqual(codesWith((_, to) => to === "b"), ["udp-limited"]);
+  deepEqual(codesWith((from, to) => from === "a" || to === "a"), ["link-blocked"], "a rule for one host");
+  deepEqual(codesWith((_, to) => to === "c"), ["link-blocked"], "a firewall that lets only answers out");
+});
+
 Deno.test("diagnose() counts the restarts of the last hour, by the agent itself or by others", () => {
   const own = { reports: { c: { restartedAtMs: ago(15_000, 30_000, 45_000, 60_000) } } };
   deepEqual(codes(findingsOf(own)), ["process-restarts c"]);
