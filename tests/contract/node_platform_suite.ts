@@ -8,7 +8,7 @@ import { Address } from "../../lib/base/address.ts";
 import type { LibraryPlatform } from "../../lib/library/library_platform.ts";
 import { createNodePlatform } from "../../lib/platform/node/node_platform.ts";
 import { resolveService } from "../../lib/platform/node/node_host.ts";
-import { realWorld } from "./real_world.ts";
+import { pass, realWorld } from "./real_world.ts";
 import { start } from "./transport_fakes.ts";
 
 const OPTIONS = { tcpTimeoutMs: 1000 };
@@ -61,6 +61,8 @@ Deno.test("Node.js: if only the UDP port is in use, no socket stays open", async
     await rejects(platform.bindGossip("127.0.0.1", port, OPTIONS), {
       message: `listen udp 127.0.0.1:${port}: bind: address already in use`,
     });
+    // Up to Deno 2.6, a closed TCP port is in use until the end of this turn of the event loop.
+    await pass(1);
   }
   const after = countFiles();
   taken.close();

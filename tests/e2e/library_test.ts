@@ -15,6 +15,8 @@ const PROGRAMS = ["cache.js", "divide.js", "worker.js", "partition.js", "proxy.j
 /** What the programs import. With Node's types, Deno can check them. */
 const PACKAGES = ["hono@5.0.3", "@hono/node-server@2.1.13", "@types/node@20"];
 const LIMIT_MS = 30_000;
+/** A release of the oldest Deno that the library supports. Its modules for Node.js are less complete. */
+const OLD_DENO = "deno@2.4.2";
 /**
  * The limit for the library's code without RE2, which is loaded for the first regular expression. An import of the
  * simulator or the whole agent would exceed it.
@@ -39,10 +41,18 @@ interface Project {
   readonly network: string;
 }
 
-async function run(folder: string, command: string, ...args: string[]): Promise<void> {
+/** @returns the standard output. */
+async function run(folder: string, command: string, ...args: string[]): Promise<string> {
   const options = { cwd: folder, env: ENV, timeoutMs: 300_000 };
   const { code, stdout, stderr } = await runCommand(command, args, options);
   equal(code, 0, `${command} ${args.join(" ")}\n${stdout}${stderr}`);
+  return stdout;
+}
+
+/** The path of the executable. `npx` would not pass signals on. */
+async function oldDeno(): Promise<string> {
+  return (await run(ROOT, "npx", "-y", OLD_DENO, "eval", "--no-config", "console.log(Deno.execPath())"))
+    .trim();
 }
 
 async function inFolder(use: (folder: string) => Promise<void>): Promise<void> {
@@ -219,11 +229,21 @@ Deno.test({
   fn: () =>
     inFolder(async (folder) => {
       await run(folder, "npm", "install", `git+file://${ROOT}`, ...PACKAGES);
-      const flags = ["--allow-net", "--unstable-net"];
-      const project: Project = { folder, runtime: [Deno.execPath(), "run", ...flags], network: "127.20.74" };
-      await run(folder, Deno.execPath(), "run", "partition.js");
       await testTypes(folder);
-      await testCacheAndProxy(project);
-      await testKeys(project);
+      // Without --unstable-net, the library uses Deno's modules for Node.js.
+      const projects: Project[] = [
+        { folder, runtime: [Deno.execPath(), "run", "--allow-net", "--unstable-net"], network: "127.20.74" },
+        { folder, runtime: [await oldDeno(), "run", "--allow-net", "--allow-sys"], network: "127.20.75" },
+      ];
+      for (const project of projects) {
+        await run(folder, project.runtime[0], "run", "partition.js");
+        await testCacheAndProxy(project);
+        await testKeys(project);
+      }
     }),
+});
+
+Deno.test("the oldest Deno passes the contract tests of the ports for Node.js", async () => {
+  const options = ["--no-config", "--no-lock", "--no-check", "--allow-all"];
+  await run(ROOT, await oldDeno(), "test", ...options, "tests/contract/node_suites.ts");
 });
