@@ -85,5 +85,5 @@ groups:
         annotations:
           summary: The agent at {{ $labels.instance }} cannot write its snapshot.
           description: >-
-            Free space on the disk, or correct the rights of the file. After a restart, the agent would search for
-            members where they were when the last write succeeded.
+            `serf doctor` names the cause: a full disk, the rights of the file, or the path of another file. After a
+            restart, the agent would search for members where they were when the last write succeeded.

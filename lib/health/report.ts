@@ -100,6 +100,9 @@ const HANDLER = objectOf({
   lastLine: described(TEXT, "The last line that the last failed run printed."),
 }, ["lastLine"]);
 
+/** The `error` of a snapshot whose path names a file of something else. The agent does not use that file. */
+export const NOT_A_SNAPSHOT = "the file contains something else";
+
 /** The state of the snapshot file. `error` is why the last write failed; "" if it succeeded. */
 const SNAPSHOT = objectOf({ path: TEXT, error: TEXT, failedAtMs: TIME });
 

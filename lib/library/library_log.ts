@@ -6,10 +6,12 @@ import type { Log } from "./member_options.ts";
 const LEVEL_NAMES = { [LogLevel.info]: "info", [LogLevel.warn]: "warn", [LogLevel.error]: "error" } as const;
 
 /**
- * The lines about mistakes in a program or its options, which no call can throw: the library's own errors, and a name
- * that two members have and keep. The engine's errors also occur in a healthy program, such as when a member crashes.
+ * The lines about mistakes in a program or its options, which no call can throw: the library's own errors, a name that
+ * two members have and keep, and a snapshot that is another file. The engine's other errors also occur in a healthy
+ * program, such as when a member crashes.
  */
-const MISTAKE = /^(?:error library: |warn serf: (?=No member answered which agent owns the name))/;
+const MISTAKE =
+  /^(?:error library: |\w+ serf: (?=No member answered which agent owns the name|The snapshot is not used))/;
 
 /** The log of a program that passes none. */
 function printMistakes(level: string, text: string): void {

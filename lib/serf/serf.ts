@@ -80,9 +80,9 @@ export class Serf {
       this.shutdown();
       ports.onSelfShutdown?.();
     });
-    // With a snapshot, this node knows which user events are old.
-    const ignoreOld = ports.storage === undefined && !options.replayOnReturn;
     this.#callerJoin = new CallerJoin(this.#engine, (address, isFirst) => {
+      // With a snapshot, this node knows which user events are old.
+      const ignoreOld = !this.#recovery?.isUsable && !options.replayOnReturn;
       // After a partition, the events of the other side are not old.
       this.join([address], ignoreOld && isFirst, () => {});
     });

@@ -1,10 +1,14 @@
 /** Nodes that restart without a snapshot and without an address to join. The others still list them as alive. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
+import { SimDisk } from "../../lib/sim/sim_storage.ts";
 
 /** A cluster in which one node, the last one, was killed and started again after a second. */
-function restarted(seed: number, size: number, replayOnReturn = false) {
-  const cluster = new SerfCluster({ seed, size }, () => ({ options: { replayOnReturn } }));
+function restarted(seed: number, size: number, replayOnReturn = false, disk?: SimDisk) {
+  const cluster = new SerfCluster(
+    { seed, size },
+    () => ({ options: { replayOnReturn }, storage: disk?.open() }),
+  );
   cluster.form();
   cluster.runFor(3_000);
   const node = cluster.node(size - 1);
@@ -35,6 +39,15 @@ Deno.test("serf: restart without a join: the node delivers old user events only 
     cluster.runFor(40_000);
     deepEqual(node.life.userEvents.map(({ name }) => name), events);
   }
+});
+
+Deno.test("serf: restart without a join: a file that is no snapshot does not bring old user events back", () => {
+  const disk = new SimDisk();
+  disk.content = new TextEncoder().encode("{}");
+  const { cluster, node } = restarted(1, 3, false, disk);
+  cluster.runFor(40_000);
+  ok(cluster.membersConverged(), cluster.describeMembers());
+  deepEqual(node.life.userEvents, []);
 });
 
 Deno.test("serf: restart without a join: the node finds all members, also if it first hears of only one", () => {

@@ -71,16 +71,23 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
     retryIntervalMs: atLeast("RetryInterval", values.retryIntervalMs, notice),
     broadcastTimeoutMs: atLeast("BroadcastTimeout", values.broadcastTimeoutMs, notice),
   };
-  const [history, snapshot] = [settings.historyPath, settings.snapshotPath].map((path) =>
-    path === "" ? undefined : platform.files.absolutePath(path)
-  );
-  if (history !== undefined && history === snapshot) {
-    throw new ConfigError("history_path and snapshot_path name the same file");
-  }
+  checkSnapshotPath(settings, platform);
   if (settings.rejoinAfterLeave && settings.snapshotPath === "") {
     notice("Warning: 'RejoinAfterLeave' enabled without snapshot file");
   }
   return settings;
+}
+
+/** @throws {ConfigError} if the snapshot and another file of the agent would overwrite each other. */
+function checkSnapshotPath(settings: AgentSettings, platform: Pick<Platform, "files">): void {
+  const { snapshotPath, historyPath, tagsFile, keyringFile } = settings;
+  const absolute = (path: string) => platform.files.absolutePath(path);
+  const others = { history_path: historyPath, tags_file: tagsFile, keyring_file: keyringFile };
+  for (const [key, path] of Object.entries(others)) {
+    if (path !== "" && snapshotPath !== "" && absolute(path) === absolute(snapshotPath)) {
+      throw new ConfigError(`${key} and snapshot_path name the same file`);
+    }
+  }
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Finds processes that pause, and problems that an agent reports about itself: handlers, snapshot, queues, joins. */
 import type { ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
-import type { AgentReport, HandlerReport } from "../report.ts";
+import { type AgentReport, type HandlerReport, NOT_A_SNAPSHOT } from "../report.ts";
 import { durationText, listNames } from "../text.ts";
 
 const RECENT_MS = 600_000;
@@ -87,14 +87,21 @@ function handlerFindings(facts: ReportIndex, report: AgentReport, handler: Handl
 export function snapshots(facts: ReportIndex): Finding[] {
   return facts.reports.flatMap(({ name, writtenAtMs, snapshot }) => {
     if (snapshot === undefined || snapshot.error === "") return [];
+    const isOtherFile = snapshot.error === NOT_A_SNAPSHOT;
     return [{
       code: "snapshot-failed",
       severity: "error",
       text: `The agent on ${
         facts.describe(name)
       } cannot write its snapshot ${snapshot.path}: ${snapshot.error}.`,
-      evidence: [`The last attempt failed ${durationText(writtenAtMs - snapshot.failedAtMs)} ago.`],
-      advice: "Free space on that disk, or correct the rights of the file. The agent tries again every 30 s.",
+      evidence: [
+        isOtherFile
+          ? "The agent runs without a snapshot, and has not changed the file."
+          : `The last attempt failed ${durationText(writtenAtMs - snapshot.failedAtMs)} ago.`,
+      ],
+      advice: isOtherFile
+        ? "Restart the agent with another path. If the file is a damaged snapshot, remove it and restart."
+        : "Free space on that disk, or correct the rights of the file. The agent tries again every 30 s.",
       members: [name],
     }];
   });

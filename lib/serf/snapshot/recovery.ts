@@ -67,7 +67,12 @@ export class Recovery {
     return this.#rejoiner.remembered;
   }
 
-  /** The error of the most recent write of the snapshot. Undefined if this write succeeded. */
+  /** False if the file is no snapshot. The node then runs as if it had none. */
+  get isUsable(): boolean {
+    return this.#snapshot.isUsable;
+  }
+
+  /** Why the snapshot is not written. Undefined if the most recent write succeeded. */
   get fault(): SnapshotFault | undefined {
     return this.#snapshot.fault;
   }

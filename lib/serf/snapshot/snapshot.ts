@@ -3,10 +3,12 @@
  * protocol.md D.11.
  */
 import { Address } from "../../base/address.ts";
+import { NO_BYTES } from "../../base/bytes.ts";
 import { StorageError } from "../../base/errors.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { LogLevel, type Storage } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
+import { NOT_A_SNAPSHOT } from "../../health/report.ts";
 import { encodeText } from "../../wire/text.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
@@ -16,6 +18,7 @@ import {
   clockLine,
   compactText,
   isRecordable,
+  isSnapshot,
   LEAVE_LINE,
   notAliveLine,
   replaySnapshot,
@@ -39,7 +42,7 @@ const RETRY_INTERVAL_MS = 30_000;
 const WARN_BURST = 20;
 const WARN_PER_SECOND = 2;
 
-/** The error of the most recent write of a snapshot. */
+/** The error of the most recent write of a snapshot, or {@linkcode NOT_A_SNAPSHOT}. */
 export interface SnapshotFault {
   readonly text: string;
   /** The time of the error, in milliseconds since the Unix epoch. */
@@ -57,8 +60,12 @@ export interface SnapshotFault {
  * After a failed write, the last line of the file can be incomplete. So nothing is appended until a compaction has
  * replaced the whole file with the state in memory. If a compaction fails, the next attempt starts after 30 seconds, or
  * earlier at a leave or a stop.
+ *
+ * If the file is no snapshot, the first state is `stopped`. So a wrong path does not destroy a file of the user.
  */
 export class Snapshot {
+  /** False if the file is no snapshot. */
+  readonly isUsable: boolean;
   readonly #engine: SerfEngine;
   readonly #storage: Storage;
   // The content of the file. `alive` has at most one entry for each node.
@@ -83,7 +90,9 @@ export class Snapshot {
     this.#engine = engine;
     this.#storage = storage;
     const limiter = new LogLimiter(clock, logger, WARN_BURST, WARN_PER_SECOND);
-    const { state, isClean, hasLeft } = replaySnapshot(storage.read(), {
+    const bytes = storage.read();
+    this.isUsable = isSnapshot(bytes);
+    const { state, isClean, hasLeft } = replaySnapshot(this.isUsable ? bytes : NO_BYTES, {
       rejoinAfterLeave,
       warn: (text) => limiter.log(LogLevel.warn, `serf: ${text}`),
       onLeave: () => {
@@ -93,6 +102,7 @@ export class Snapshot {
     this.#state = state;
     this.#isDamaged = !isClean;
     this.#earlierRunLeft = hasLeft;
+    if (!this.isUsable) this.#refuse();
   }
 
   /** The recorded state: at first the state of the earlier run. Every new record changes this object. */
@@ -108,7 +118,7 @@ export class Snapshot {
     return this.#earlierRunLeft;
   }
 
-  /** The error of the most recent write. Undefined if this write succeeded. */
+  /** Why the file is not written. Undefined if the most recent write succeeded. */
   get fault(): SnapshotFault | undefined {
     return this.#fault;
   }
@@ -180,6 +190,16 @@ export class Snapshot {
     if (!this.#hasLeft) this.#recordClock();
     if (this.#isDamaged) this.#recover();
     else this.#write(() => this.#storage.flush());
+  }
+
+  /** Closes the file and reports it. Does not throw: a snapshot that a disk has ruined must not prevent the start. */
+  #refuse(): void {
+    const { clock, logger } = this.#engine;
+    this.#isStopped = true;
+    this.#storage.close();
+    this.#fault = { text: NOT_A_SNAPSHOT, atMs: clock.wallMs() };
+    const advice = "Restart with another path, or remove the file if it is a damaged snapshot";
+    logger.log(LogLevel.error, `serf: The snapshot is not used: ${NOT_A_SNAPSHOT}. ${advice}`);
   }
 
   #recordClock(): void {

@@ -50,6 +50,18 @@ export interface ReplayOptions {
 }
 
 const NEWLINE = 0x0a;
+/** A well-formed entry. Other files can have a line such as `clock: utc`, too. */
+const ENTRY = /^(?:alive: .*:\d+|not-alive: .*|(?:event-|query-)?clock: \d+|coordinate: \{.*|leave)$/s;
+/** Each entry begins with one of these texts. */
+const BEGINNINGS = [
+  "alive: ",
+  "not-alive: ",
+  "clock: ",
+  "event-clock: ",
+  "query-clock: ",
+  "coordinate: ",
+  "leave",
+];
 
 /** True if this node name can be written to a line and read back unchanged. */
 export function isRecordable(name: string): boolean {
@@ -82,6 +94,27 @@ export function compactText(state: SnapshotState, hasLeft: boolean): string {
   );
   if (hasLeft) lines.push(LEAVE_LINE);
   return lines.join("");
+}
+
+/**
+ * Tells a snapshot from a file of something else. A snapshot has an entry, or has nothing but comments, empty lines, and
+ * entries that a crash has cut off.
+ */
+export function isSnapshot(bytes: Uint8Array): boolean {
+  let hasOtherText = false;
+  for (let start = 0; start < bytes.length;) {
+    const newline = bytes.indexOf(NEWLINE, start), end = newline < 0 ? bytes.length : newline;
+    const line = lineAt(bytes, start, end), zero = line.indexOf("\0");
+    if (ENTRY.test(line)) return true;
+    const isCutEntry = zero >= 0 ? beginsEntry(line.slice(0, zero)) : newline < 0 && beginsEntry(line);
+    hasOtherText ||= !isCutEntry && !line.startsWith("#") && line.trim() !== "";
+    start = end + 1;
+  }
+  return !hasOtherText;
+}
+
+function beginsEntry(text: string): boolean {
+  return BEGINNINGS.some((beginning) => beginning.startsWith(text) || text.startsWith(beginning));
 }
 
 /** Reads the content of a snapshot file. Malformed lines are skipped. */

@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { diagnose } from "../../../lib/health/diagnose.ts";
 import type { Finding } from "../../../lib/health/finding.ts";
-import type { AgentReport, HandlerReport } from "../../../lib/health/report.ts";
+import { type AgentReport, type HandlerReport, NOT_A_SNAPSHOT } from "../../../lib/health/report.ts";
 import { fakeMemberReport } from "./fake_reports.ts";
 import { factsOf, type Faults, noTcp, noUdp, NOW_MS, TIMEOUT } from "./fake_network.ts";
 
@@ -256,6 +256,9 @@ Deno.test("diagnose() reports failed snapshots, long queues, and an agent that c
   };
   const saved = only({ reports: { c: { snapshot } } });
   deepEqual([saved.code, saved.severity, saved.members], ["snapshot-failed", "error", ["c"]]);
+  ok(saved.advice.startsWith("Free space"), saved.advice);
+  const refused = only({ reports: { c: { snapshot: { ...snapshot, error: NOT_A_SNAPSHOT } } } });
+  ok(refused.advice.startsWith("Restart the agent with another path"), refused.advice);
   deepEqual(codes({ reports: { c: { queues: { events: 5_000, members: 2 } } } }), ["queue-long c"]);
   const joinFault = { addresses: ["10.0.0.1"], error: "connection refused", atMs: NOW_MS - 1_000 };
   deepEqual(codes({ reports: { a: { joinFault } } }, "a", "a"), ["join-failed a"]);

@@ -4,6 +4,7 @@ import { loadRe2 } from "../../../lib/agent/regex/re2_engine.ts";
 import { WAITING_EVENTS_MAX } from "../../../lib/library/event_streams.ts";
 import { type Member, startMember } from "../../../lib/library/member.ts";
 import type { Log, MemberOptions } from "../../../lib/library/member_options.ts";
+import { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { FakePlatform, type FakeWorld, inTime, pass, settle } from "../agent/fake_platform.ts";
 
 /** Starts members in one simulated network. */
@@ -112,6 +113,21 @@ Deno.test("Member: without a log, a rejected join is printed once, also if the m
       match(lines[0]!, cause);
     }
   }
+});
+
+Deno.test("Member: without a log, a snapshot that is another file is printed, and the file stays", async () => {
+  const { platform, start } = newNetwork(), disk = new SimDisk();
+  disk.content = new TextEncoder().encode("{}");
+  platform.disks.set("/package.json", disk);
+  const lines = await printedBy(async () => {
+    await start("a", "10.0.0.1");
+    const b = await start("b", "10.0.0.2", { join: ["10.0.0.1"], snapshot: "/package.json" });
+    equal((await b.members()).length, 2);
+    await inTime(platform, b.leave());
+  });
+  equal(lines.length, 1);
+  match(lines[0]!, /^serf-agent: The snapshot is not used: the file contains something else/);
+  equal(new TextDecoder().decode(disk.content), "{}");
 });
 
 Deno.test("Member: without a log, late and crashed members and foreign clusters print nothing", async () => {

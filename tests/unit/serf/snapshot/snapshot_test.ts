@@ -3,6 +3,7 @@ import { Address } from "../../../../lib/base/address.ts";
 import { NO_METRICS } from "../../../../lib/base/metrics.ts";
 import { type Logger, LogLevel } from "../../../../lib/base/ports.ts";
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
+import { NOT_A_SNAPSHOT } from "../../../../lib/health/report.ts";
 import { LamportClock } from "../../../../lib/serf/lamport/lamport_clock.ts";
 import type { ListedMember, MemberEventType } from "../../../../lib/serf/members/member.ts";
 import { Snapshot } from "../../../../lib/serf/snapshot/snapshot.ts";
@@ -288,8 +289,66 @@ Deno.test("Snapshot: names with newlines are not recorded", () => {
 });
 
 Deno.test("Snapshot logs the malformed lines of a file at a bounded rate", () => {
-  const world = new World("rubbish\n".repeat(10_000)).start();
-  ok(world.lines.length <= 25, `${world.lines.length}`);
+  const world = new World("rubbish\n".repeat(10_000) + "clock: 7\n").start();
+  ok(world.lines.length >= 10 && world.lines.length <= 25, `${world.lines.length}`);
+});
+
+Deno.test("Snapshot does not change a file with other content, and does not log that content", () => {
+  const files = {
+    "keyring": '["secret"]',
+    "keyring in lines": '[\n  "secret"\n]\n',
+    "tags": "{}",
+    "script": "#!/bin/sh\n\necho secret\n",
+    "history": "serf-history 1\n",
+    "UTF-16": "\ufeff{\0\n\0}\0",
+    "UTF-16 that begins with a zero": "\0{\0}",
+    "video": "\0\0\0\x18ftypmp42\0\0",
+    "YAML with a key like an entry": "name: secret\nclock: utc\nalive: true\n",
+    "indented": `${" ".repeat(40)}secret\n`,
+    "last line like the start of an entry": "secret\na",
+    "longer than a snapshot may be": "secret\n".repeat(50_000),
+  };
+  for (const [kind, content] of Object.entries(files)) {
+    const world = new World(content).start();
+    world.member("member-join", "a");
+    world.userEvent(1n);
+    world.query(1n);
+    world.memberClock.witness(5n);
+    world.clock.runFor(60_000);
+    world.snapshot.leave();
+    world.snapshot.stop();
+    deepEqual(world.disk.content, new TextEncoder().encode(content), kind);
+    equal(world.snapshot.fault?.text, NOT_A_SNAPSHOT, kind);
+    equal(world.lines.length, 1, kind);
+    ok(world.lines[0]!.includes(NOT_A_SNAPSHOT) && !world.lines[0]!.includes("secret"), kind);
+  }
+});
+
+Deno.test("Snapshot uses an empty file, and one that a crash has cut or zeroed at any place", () => {
+  const entries = ["alive: b 10.0.0.1:7946", "not-alive: b", "clock: 1", "event-clock: 1", "query-clock: 1"];
+  const damaged = [...entries, "leave", "coordinate: {}", "# a comment"].flatMap((entry) =>
+    Array.from(`${entry}\n`, (_, i) => [
+      entry.slice(0, i),
+      `${entry.slice(0, i)}\0\0`,
+      `${entry.slice(0, i)}\0\0:7946\nclock: 2\n`,
+    ]).flat()
+  );
+  // Other versions append their entries to any file.
+  for (
+    const content of [
+      ...damaged,
+      "\n",
+      " \r\n",
+      "# a comment\n",
+      "{}\nclock: 1\n",
+      "aliclock: 1\n\0clock: 2\n",
+    ]
+  ) {
+    const world = new World(content).start();
+    world.member("member-join", "a");
+    world.snapshot.stop();
+    deepEqual(world.start().alive, ["a"], JSON.stringify(content));
+  }
 });
 
 Deno.test("Snapshot: after crashes, power failures and full disks, the file has a state that is not older than the last sync", () => {

@@ -9,3 +9,14 @@ Deno.test("readSettings() refuses one file for the history and the snapshot, whi
   equal(read("/a/h", "/a/s").historyPath, "/a/h");
   equal(read("", "").historyPath, "");
 });
+
+Deno.test("readSettings() refuses a snapshot that is also the tags file or the keyring file", () => {
+  const read = (files: object) =>
+    readSettings({ snapshotPath: "/s", ...files }, new FakePlatform({}), () => {});
+  throws(() => read({ tagsFile: "s" }), /^ConfigError: tags_file and snapshot_path name the same file$/);
+  throws(
+    () => read({ keyringFile: "s" }),
+    /^ConfigError: keyring_file and snapshot_path name the same file$/,
+  );
+  equal(read({ tagsFile: "t", keyringFile: "k" }).snapshotPath, "/s");
+});
