@@ -1,5 +1,6 @@
 /** Tests tokens, roles, Unix sockets and files with secrets of the compiled program. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
+import { RunningChild } from "../support/running_child.ts";
 import { eventually, runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
 
@@ -114,11 +115,14 @@ testOurs("e2e: a reload withdraws a token, and ends its connections", (ours) =>
   withAgents(async (start) => {
     using setup = new Setup(ours, TOKENS);
     const agent = await start({ binary: ours, name: "one", host: "127.0.84.3", args: setup.flags });
-    const monitor = setup.run("grafana-secret", "monitor");
-    await eventually("the monitor runs", 10_000, () => agent.output.includes("Accepted client"));
+    const args = ["monitor", `-rpc-addr=unix:${setup.socket}`, "-rpc-auth=grafana-secret"];
+    const monitor = new RunningChild(ours, args, setup.directory);
+    // The monitor prints the agent's log only after its last request. A reload before that would fail this request.
+    ok(await monitor.until("Accepted client", 10_000), monitor.stdout);
     setup.configure({ read_tokens: { grafana: "other" } });
     Deno.kill(agent.pid, "SIGHUP");
-    match((await monitor).output, /Remote side ended the monitor/);
+    await monitor.ended(10_000);
+    match(monitor.stdout, /Remote side ended the monitor/);
     match((await setup.run("grafana-secret", "members")).output, /Invalid authentication token/);
     equal((await setup.run("other", "members")).code, 0);
   }));
