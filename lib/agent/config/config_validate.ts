@@ -71,21 +71,30 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
     retryIntervalMs: atLeast("RetryInterval", values.retryIntervalMs, notice),
     broadcastTimeoutMs: atLeast("BroadcastTimeout", values.broadcastTimeoutMs, notice),
   };
-  checkSnapshotPath(settings, platform);
+  checkSnapshotPath(settings, platform, notice);
   if (settings.rejoinAfterLeave && settings.snapshotPath === "") {
     notice("Warning: 'RejoinAfterLeave' enabled without snapshot file");
   }
   return settings;
 }
 
-/** @throws {ConfigError} if the snapshot and another file of the agent would overwrite each other. */
-function checkSnapshotPath(settings: AgentSettings, platform: Pick<Platform, "files">): void {
-  const { snapshotPath, historyPath, tagsFile, keyringFile } = settings;
-  const absolute = (path: string) => platform.files.absolutePath(path);
-  const others = { history_path: historyPath, tags_file: tagsFile, keyring_file: keyringFile };
-  for (const [key, path] of Object.entries(others)) {
-    if (path !== "" && snapshotPath !== "" && absolute(path) === absolute(snapshotPath)) {
-      throw new ConfigError(`${key} and snapshot_path name the same file`);
+/**
+ * Finds other files of the agent at the path of the snapshot. For the tags and the keys, it only warns: released versions
+ * accept such a configuration, and the snapshot leaves an existing file unchanged.
+ * @throws {ConfigError} if the history has that path.
+ */
+function checkSnapshotPath(
+  { snapshotPath, historyPath, tagsFile, keyringFile }: AgentSettings,
+  { files }: Pick<Platform, "files">,
+  notice: Notice,
+): void {
+  if (snapshotPath === "") return;
+  const isSame = (path: string) =>
+    path !== "" && files.absolutePath(path) === files.absolutePath(snapshotPath);
+  if (isSame(historyPath)) throw new ConfigError("history_path and snapshot_path name the same file");
+  for (const [key, path] of Object.entries({ tags_file: tagsFile, keyring_file: keyringFile })) {
+    if (isSame(path)) {
+      notice(`Warning: ${key} and snapshot_path name the same file. Give the snapshot its own`);
     }
   }
 }

@@ -1,4 +1,4 @@
-import { equal, throws } from "../../../support/assert.ts";
+import { equal, match, throws } from "../../../support/assert.ts";
 import { readSettings } from "../../../../lib/agent/config/config_validate.ts";
 import { FakePlatform } from "../fake_platform.ts";
 
@@ -10,13 +10,13 @@ Deno.test("readSettings() refuses one file for the history and the snapshot, whi
   equal(read("", "").historyPath, "");
 });
 
-Deno.test("readSettings() refuses a snapshot that is also the tags file or the keyring file", () => {
-  const read = (files: object) =>
-    readSettings({ snapshotPath: "/s", ...files }, new FakePlatform({}), () => {});
-  throws(() => read({ tagsFile: "s" }), /^ConfigError: tags_file and snapshot_path name the same file$/);
-  throws(
-    () => read({ keyringFile: "s" }),
-    /^ConfigError: keyring_file and snapshot_path name the same file$/,
-  );
-  equal(read({ tagsFile: "t", keyringFile: "k" }).snapshotPath, "/s");
+Deno.test("readSettings() warns of a snapshot that is also the tags file or the keyring file", () => {
+  const noticesOf = (files: object) => {
+    const notices: string[] = [];
+    readSettings({ snapshotPath: "/s", ...files }, new FakePlatform({}), (text) => notices.push(text));
+    return notices.join("\n");
+  };
+  match(noticesOf({ tagsFile: "s" }), /^Warning: tags_file and snapshot_path name the same file/);
+  match(noticesOf({ keyringFile: "s" }), /^Warning: keyring_file and snapshot_path name the same file/);
+  equal(noticesOf({ tagsFile: "t", keyringFile: "k" }), "");
 });
