@@ -100,7 +100,7 @@ const HANDLER = objectOf({
   lastLine: described(TEXT, "The last line that the last failed run printed."),
 }, ["lastLine"]);
 
-/** The `error` of a snapshot whose path names a file of something else. The agent does not use that file. */
+/** The agent reports this `error` if the file at the snapshot path is not a snapshot. It does not use that file. */
 export const NOT_A_SNAPSHOT = "the file contains something else";
 
 /** The state of the snapshot file. `error` is why the last write failed; "" if it succeeded. */

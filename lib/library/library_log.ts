@@ -11,7 +11,7 @@ const LEVEL_NAMES = { [LogLevel.info]: "info", [LogLevel.warn]: "warn", [LogLeve
  * program, such as when a member crashes.
  */
 const MISTAKE =
-  /^(?:error library: |\w+ serf: (?=No member answered which agent owns the name|The snapshot is not used))/;
+  /^(?:error library: |warn serf: (?=No member answered which agent owns the name)|error serf: (?=The snapshot is not used))/;
 
 /** The log of a program that passes none. */
 function printMistakes(level: string, text: string): void {

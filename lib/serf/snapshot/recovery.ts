@@ -67,7 +67,7 @@ export class Recovery {
     return this.#rejoiner.remembered;
   }
 
-  /** False if the file is no snapshot. The node then runs as if it had none. */
+  /** False if the file is not a snapshot. The node then runs as if it had none. */
   get isUsable(): boolean {
     return this.#snapshot.isUsable;
   }

@@ -61,10 +61,10 @@ export interface SnapshotFault {
  * replaced the whole file with the state in memory. If a compaction fails, the next attempt starts after 30 seconds, or
  * earlier at a leave or a stop.
  *
- * If the file is no snapshot, the first state is `stopped`. So a wrong path does not destroy a file of the user.
+ * If the file is not a snapshot, the first state is `stopped`. So a wrong path does not destroy a file of the user.
  */
 export class Snapshot {
-  /** False if the file is no snapshot. */
+  /** False if the file is not a snapshot. */
   readonly isUsable: boolean;
   readonly #engine: SerfEngine;
   readonly #storage: Storage;
@@ -192,7 +192,7 @@ export class Snapshot {
     else this.#write(() => this.#storage.flush());
   }
 
-  /** Closes the file and reports it. Does not throw: a snapshot that a disk has ruined must not prevent the start. */
+  /** Closes the file and reports it. Does not throw: a corrupt snapshot must not prevent the start. */
   #refuse(): void {
     const { clock, logger } = this.#engine;
     this.#isStopped = true;

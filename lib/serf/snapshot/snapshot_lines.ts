@@ -97,8 +97,8 @@ export function compactText(state: SnapshotState, hasLeft: boolean): string {
 }
 
 /**
- * Tells a snapshot from a file of something else. A snapshot has an entry, or has nothing but comments, empty lines, and
- * entries that a crash has cut off.
+ * Returns true if the file is a snapshot. A snapshot has a well-formed entry, or has only comments, empty lines, and
+ * entries that a crash has truncated.
  */
 export function isSnapshot(bytes: Uint8Array): boolean {
   let hasOtherText = false;
