@@ -2,6 +2,7 @@
  * The transmit-limited queue: each broadcast is sent a limited number of times and then removed. Broadcasts with the
  * fewest transmissions go first. See SWIM section 4.1 and protocol.md C.12.
  */
+import type { Address } from "../../base/address.ts";
 import { Slab } from "../../base/slab.ts";
 import type { BroadcastSink } from "../delegate.ts";
 import { transmitLimit } from "../formulas.ts";
@@ -31,6 +32,8 @@ const MISSES_MAX = 32;
 
 class Entry {
   transmits = 0;
+  /** See {@linkcode BroadcastQueue.withhold}. */
+  withheldFrom: Address | undefined = undefined;
   /** The previous and the next entry in the same {@linkcode Tier}. */
   before: Entry | undefined = undefined;
   after: Entry | undefined = undefined;
@@ -119,15 +122,28 @@ export class BroadcastQueue {
   }
 
   /**
+   * Leaves the queued message with this key out of packets to `address`. These packets count as transmissions, so the
+   * message leaves the queue even if no other member is known.
+   */
+  withhold(key: string, address: Address): void {
+    const entry = this.#byKey.get(key);
+    if (entry !== undefined) entry.withheldFrom = address;
+  }
+
+  /**
    * Fills a packet with messages. Messages that were sent least often are chosen first. In the packet, the newest
    * message comes first. HashiCorp's agents handle the messages of a packet in reverse order, so they handle the newest
    * message last.
    * @param isCounted true if the packet counts towards the transmit limit.
+   * @param to the receiver of the packet, for {@linkcode withhold}.
    */
-  fill(sink: BroadcastSink, isCounted = true): void {
+  fill(sink: BroadcastSink, isCounted = true, to?: Address): void {
     if (this.#size === 0) return;
     const sent = this.#choose(sink).sort((a, b) => a.id - b.id);
-    for (let i = sent.length - 1; i >= 0; i--) sink.add(sent[i]!.message);
+    for (let i = sent.length - 1; i >= 0; i--) {
+      const { message, withheldFrom } = sent[i]!;
+      if (withheldFrom === undefined || !to?.equals(withheldFrom)) sink.add(message);
+    }
     if (isCounted) this.#countTransmits(sent);
   }
 

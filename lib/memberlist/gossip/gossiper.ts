@@ -135,9 +135,7 @@ export class Gossiper {
     const startMs = clock.nowMs();
     let messages = 0;
     for (const node of table.sample(nodes, this.#isTarget)) {
-      const sent = this.#sender.sendGossip(node);
-      if (sent === 0) break;
-      messages = Math.max(messages, sent);
+      messages = Math.max(messages, this.#sender.sendGossip(node));
     }
     this.#roundMs.record(clock.nowMs() - startMs);
     return messages;

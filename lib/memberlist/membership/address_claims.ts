@@ -111,7 +111,7 @@ export class AddressClaims {
       counters.overLimit++;
       return;
     }
-    if (node !== local) this.#gossip(claim);
+    if (node !== local) this.#gossip(claim, node.address);
   }
 
   #check(node: NodeState, claim: Claim): void {
@@ -139,10 +139,18 @@ export class AddressClaims {
     this.#announcer.begin();
   }
 
-  /** Does not replace a queued message about the known address: HashiCorp's agents need that message. */
-  #gossip(claim: Claim): void {
+  /**
+   * Does not replace a queued message about the known address: HashiCorp's agents need that message.
+   *
+   * The node at the known address does not get the claim. If it is HashiCorp's agent, each copy starts a vote, and two
+   * simultaneous votes can end it (protocol.md D.10).
+   */
+  #gossip(claim: Claim, knownAddress: Address): void {
+    const { queue } = this.#parts.engine;
+    const key = `${claim.node} at another address`;
     encodeAlive(writer.reset(), claim);
-    this.#parts.engine.queue.queue(writer.view(), `${claim.node} at another address`);
+    queue.queue(writer.view(), key);
+    queue.withhold(key, knownAddress);
   }
 }
 

@@ -93,7 +93,7 @@ export class PacketSender implements BroadcastSink {
   sendDirect(to: Address, message: Uint8Array, isMember = true): boolean {
     this.#begin();
     this.#append(message);
-    this.#fill(this.#budgetBytes - COMPOUND_HEADER_BYTES - message.length, isMember);
+    this.#fill(to, this.#budgetBytes - COMPOUND_HEADER_BYTES - message.length, isMember);
     return this.#send(to, false);
   }
 
@@ -117,11 +117,11 @@ export class PacketSender implements BroadcastSink {
 
   /**
    * Sends a packet that contains only queued broadcasts.
-   * @returns the number of messages in the packet. If no message fits, nothing is sent, and the result is 0.
+   * @returns the number of messages in the packet. Without any message, nothing is sent, and the result is 0.
    */
   sendGossip(node: NodeState): number {
     this.#begin();
-    this.#fill(this.#budgetBytes - COMPOUND_HEADER_BYTES);
+    this.#fill(node.address, this.#budgetBytes - COMPOUND_HEADER_BYTES);
     if (this.#count === 0) return 0;
     this.#engine.counters.gossips++;
     this.#send(node.address, acceptsCrc(node));
@@ -160,7 +160,7 @@ export class PacketSender implements BroadcastSink {
    * {@linkcode LONG_QUEUE} membership broadcasts are queued, Serf's messages come first in every second packet. Without
    * this rule, Serf's messages would wait for minutes after a join to 1000 members.
    */
-  #fill(leftBytes: number, isMember = true): void {
+  #fill(to: Address, leftBytes: number, isMember = true): void {
     const { queue, delegate } = this.#engine;
     this.#leftBytes = leftBytes;
     this.#leftMessages = COMPOUND_PARTS_MAX - this.#count;
@@ -168,7 +168,7 @@ export class PacketSender implements BroadcastSink {
     this.#isSerfFirst = isMember && !this.#isSerfFirst && queue.size > LONG_QUEUE;
     try {
       if (this.#isSerfFirst) delegate.broadcasts.fill(this);
-      queue.fill(this, isMember);
+      queue.fill(this, isMember, to);
       if (isMember && !this.#isSerfFirst) delegate.broadcasts.fill(this);
     } finally {
       this.#isFilling = false;

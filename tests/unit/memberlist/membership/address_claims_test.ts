@@ -134,6 +134,41 @@ Deno.test("address claim: the claim is gossiped at once, and the newest one coun
   equal(world.node("other").address.toString(), "127.0.0.4:7946");
 });
 
+/** The receivers of claims about `other` since the last call. */
+function claimReceivers(world: World): string[] {
+  return world.takeMessages().flatMap(({ alive, to }) => alive?.node === "other" ? [to] : []);
+}
+
+// HashiCorp's agent starts a vote for each copy. Of two simultaneous votes, it can lose one without any response.
+Deno.test("address claim: gossip takes the claim to the other members at once, and never to the known address", () => {
+  const world = createWorld();
+  const receivers = new Set<string>();
+  for (let i = 0; i < 30; i++) {
+    world.receive(claim(6 + i));
+    world.runFor(10);
+    const first = claimReceivers(world);
+    ok(first.length >= 2, `${first}`);
+    // The answer of the known address ends the check, so the node does not move.
+    world.transport.exchanges.at(-1)!.sink.onReply(ack(0));
+    world.runFor(5_000);
+    for (const to of [...first, ...claimReceivers(world)]) receivers.add(to);
+  }
+  deepEqual([...receivers].sort(), [11, 12, 13, 14, 15].map((host) => `127.0.0.${host}:7946`));
+});
+
+Deno.test("address claim: pings to the only other member do not carry the claim, and a later member does not get it", () => {
+  const world = new World({ options: { pushPullIntervalMs: 0 } });
+  world.transport.onSent = (packet) => world.answer(packet);
+  world.addNode("other", 2, 5);
+  world.runFor(60_000);
+  world.takeMessages();
+  world.receive(claim());
+  world.runFor(10_000);
+  world.addNode("later", 11);
+  world.runFor(10_000);
+  deepEqual(claimReceivers(world), []);
+});
+
 Deno.test("address claim: if nobody answers where the local node should be, it overrules the claim, without a conflict", () => {
   const world = createWorld();
   world.receive(alive({ node: "me", addr: NEW, incarnation: 7 }));
