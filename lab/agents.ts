@@ -1,6 +1,6 @@
 /** Runs agents and commands of our Serf and of HashiCorp's. The processes inherit no environment variables. */
 import { ok } from "node:assert/strict";
-import { THEIRS } from "./binaries.ts";
+import { OURS, THEIRS } from "./binaries.ts";
 
 export interface CommandResult {
   readonly code: number;
@@ -159,8 +159,23 @@ export class RunningAgent {
 
   async #collect(stream: ReadableStream<Uint8Array>): Promise<void> {
     const decoder = new TextDecoder();
-    for await (const chunk of stream) this.#output += decoder.decode(chunk, { stream: true });
+    let previous = "";
+    for await (const chunk of stream) {
+      const text = decoder.decode(chunk, { stream: true });
+      this.#output += this.spec.binary === OURS ? text : separateLogLines(previous, text);
+      previous = text;
+    }
   }
+}
+
+/**
+ * Adds a newline before each log line of `text` that does not begin a line. HashiCorp's agent writes a log line and its
+ * newline separately, so another log line can come between them.
+ * @param previous the output before `text`.
+ */
+function separateLogLines(previous: string, text: string): string {
+  const last = previous.slice(-1);
+  return (last + text).replace(/(?<=.) {4}\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d \[/g, "\n$&").slice(last.length);
 }
 
 function kill(child: Deno.ChildProcess, signal: Deno.Signal): void {

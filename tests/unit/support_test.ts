@@ -1,5 +1,5 @@
 import strict from "node:assert/strict";
-import { withPeers } from "../../lab/agents.ts";
+import { withAgents, withPeers } from "../../lab/agents.ts";
 import { deepEqual, equal, notDeepEqual, notEqual, ok, rejects } from "../support/assert.ts";
 
 Deno.test("equal() and deepEqual() distinguish a number from its text", () => {
@@ -69,4 +69,15 @@ Deno.test("withPeers() does not repeat a test after a panic of our agent, or aft
     );
     equal(attempts, 1, line);
   }
+});
+
+Deno.test("two log lines that HashiCorp's agent writes into one line are separated, in one write or in two", async () => {
+  const binary = await Deno.makeTempFile({ prefix: "serf-joined-" });
+  const [a, b, c] = ["a", "b", "c"].map((text) => `    2026/01/02 03:04:05 [INFO] agent: ${text}`);
+  const script = `printf '${a}${b}'; /bin/sleep 0.1; echo '${c}'; echo 'Log data will now stream in'`;
+  await Deno.writeTextFile(binary, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  await withAgents(async (start) => {
+    const { output } = await start({ binary, name: "x", host: "127.0.0.1" });
+    equal(output, `${a}\n${b}\n${c}\nLog data will now stream in\n`);
+  }).finally(() => Deno.remove(binary));
 });
