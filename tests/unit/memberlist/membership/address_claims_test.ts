@@ -136,7 +136,7 @@ Deno.test("address claim: the claim is gossiped at once, and the newest one coun
 
 /** The receivers of claims about `other` since the last call. */
 function claimReceivers(world: World): string[] {
-  return world.takeMessages().flatMap(({ alive, to }) => alive?.node === "other" ? [to] : []);
+  return world.takeMessages().flatMap(({ alive, to }) => alive?.node === "other" ? [to!] : []);
 }
 
 // HashiCorp's agent starts a vote for each copy. Of two simultaneous votes, it can lose one without any response.
