@@ -35,6 +35,13 @@ export function parseNames<Name extends string>(
   );
 }
 
+/** Parses a decimal number or a commit's hash. Only the first eight digits of a hash are used. */
+export function parseSeed(text: string): number {
+  const seed = /^[0-9]{1,10}$/.test(text) ? Number(text) : Number.parseInt(text.slice(0, 8), 16);
+  if (!Number.isInteger(seed)) throw new RangeError(`${text} is not a seed`);
+  return seed >>> 0;
+}
+
 function fail(message: string): never {
   throw new RangeError(message);
 }

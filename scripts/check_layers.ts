@@ -2,7 +2,8 @@
  * Checks the rules for the structure of the code. Prints each violation as `file:line: problem`, and exits with code 1
  * if there is one.
  *
- * - A layer imports only the layers below it, and no imports are circular. `lab` imports nothing from `tests`.
+ * - A layer imports only the layers below it, and no imports are circular.
+ * - The folders import each other in one direction: `tests`, `scripts`, `lab`, `lib`.
  * - The core is synchronous. It gets the time and random numbers only from `Clock` and `Random`. It calls no functions
  *   of Deno.
  * - Files are short.
@@ -32,6 +33,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   daemon: ["base", "wire", "serf", "access", "agent", "rpc", "http"],
   cli: [...ENGINE, "access", "agent", "rpc", "http", "daemon"],
 };
+
+/** The folders of the project. Each may import those before it, but none after it. */
+const FOLDERS = ["lib", "lab", "scripts", "tests"];
 
 /** The only file of `lib/platform` that the layers above the core may import. */
 const PLATFORM_TYPES = "lib/platform/platform.ts";
@@ -87,9 +91,7 @@ function resolveImport(file: string, specifier: string): string {
 
 function checkImport(file: string, specifier: string): string | undefined {
   const layer = layerOf(file);
-  if (layer === undefined) {
-    return resolveImport(file, specifier).startsWith("tests/") ? "lab must not import tests" : undefined;
-  }
+  if (layer === undefined) return undefined;
   if (specifier.startsWith("node:")) {
     if (!CORE.includes(layer)) return undefined;
     return layer === "wire" && NODE_IN_CORE.test(specifier)
@@ -134,9 +136,16 @@ function findCircularImports(imports: ReadonlyMap<string, readonly string[]>): s
   return violations;
 }
 
-/** All files that `file` imports, statically or dynamically. */
+/** Finds the imports that go against the order of {@linkcode FOLDERS}. */
+function checkDirection(file: string, targets: readonly string[]): string[] {
+  const rank = (path: string) => FOLDERS.indexOf(path.split("/")[0]!);
+  return targets.filter((target) => rank(target) > rank(file))
+    .map((target) => `${file}:1: ${FOLDERS[rank(file)]} must not import ${target}`);
+}
+
+/** All files that `file` imports, statically or dynamically, or starts as a worker. */
 function importsOf(file: string, source: string): string[] {
-  const found = source.matchAll(/\b(?:from|import)\s*\(?\s*"(\.[^"]+)"/g);
+  const found = source.matchAll(/\b(?:from|import|new URL)\s*\(?\s*"(\.[^"]+)"/g);
   return Array.from(found, ([, specifier]) => resolveImport(file, specifier!));
 }
 
@@ -180,11 +189,11 @@ async function* sources(path: string): AsyncGenerator<string> {
 
 const violations: string[] = [];
 const imports = new Map<string, string[]>();
-for (const folder of ["lib", "lab"]) {
+for (const folder of FOLDERS.slice(0, -1)) {
   for await (const file of sources(folder)) {
     const source = await Deno.readTextFile(`${ROOT}/${file}`);
     imports.set(file, importsOf(file, source));
-    violations.push(...checkFile(file, source));
+    violations.push(...checkFile(file, source), ...checkDirection(file, imports.get(file)!));
   }
 }
 violations.push(...findCircularImports(imports));

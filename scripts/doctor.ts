@@ -18,8 +18,7 @@
 import { parseArgs } from "node:util";
 import { HELD_OUT_NAMES, KNOWN_FAULTS } from "../lab/doctor/plan.ts";
 import { type DoctorTask, runDoctor } from "../lab/doctor/run.ts";
-import { parseNames } from "./arguments.ts";
-import { parseSeed } from "./campaign.ts";
+import { parseNames, parseSeed } from "./arguments.ts";
 import { measureDoctor, mistakesOf, tablesOf } from "./evidence/doctor.ts";
 
 async function runOne(task: DoctorTask): Promise<boolean> {

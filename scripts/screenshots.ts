@@ -1,7 +1,7 @@
 /** Makes the pictures of the dashboard in docs/. Needs Chromium. */
 import { ROOT } from "./root.ts";
 import { withBrowser, withPage } from "../lab/dashboard/browser.ts";
-import { withExamplePage } from "../lab/dashboard/example_page.ts";
+import { withExamplePage } from "./example_page.ts";
 
 const SIZE = { viewport: { width: 1280, height: 760 }, deviceScaleFactor: 1.5 };
 const MEMBERS = 60;

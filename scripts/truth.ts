@@ -15,8 +15,7 @@ import { parseArgs } from "node:util";
 import { LogLevel } from "../lib/base/ports.ts";
 import { runTruth, type TruthReport } from "../lab/stories/run.ts";
 import { STORY_NAMES, type StoryName } from "../lab/stories/stories.ts";
-import { parseNames } from "./arguments.ts";
-import { parseSeed } from "./campaign.ts";
+import { parseNames, parseSeed } from "./arguments.ts";
 import { measureTruth } from "./evidence/truth.ts";
 
 /** The report of a fault shows what happened in this time before it. */

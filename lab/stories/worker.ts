@@ -1,5 +1,5 @@
 /** A worker that runs seeds of the truth checker. It answers each message with one message. */
-import { answerTasks } from "../../scripts/worker_pool.ts";
+import { answerTasks } from "../worker_pool.ts";
 import type { Delay } from "./checker.ts";
 import { runTruth, type TruthReport } from "./run.ts";
 import type { StoryName } from "./stories.ts";

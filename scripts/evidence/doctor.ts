@@ -2,7 +2,7 @@
 import { KNOWN_FAULTS } from "../../lab/doctor/plan.ts";
 import type { DoctorOutcome, DoctorTask } from "../../lab/doctor/run.ts";
 import { count, markdownTable, percent, type Progress } from "../tables.ts";
-import { runInWorkers } from "../worker_pool.ts";
+import { runInWorkers } from "../../lab/worker_pool.ts";
 
 /** Interval between two lines of progress, in runs. */
 const PROGRESS_RUNS = 200;

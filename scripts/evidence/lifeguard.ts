@@ -3,7 +3,7 @@
  */
 import { CONFIGURATIONS, type IntervalOutcome } from "../../lab/paper/interval.ts";
 import { count, markdownTable, percent, type Progress } from "../tables.ts";
-import { runInWorkers } from "../worker_pool.ts";
+import { runInWorkers } from "../../lab/worker_pool.ts";
 import type { IntervalResult, IntervalTask } from "./interval_worker.ts";
 
 const MEMBERS = 128;

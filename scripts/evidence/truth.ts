@@ -2,7 +2,7 @@
 import { CHANGE_KINDS } from "../../lab/stories/checker.ts";
 import type { StoryName } from "../../lab/stories/stories.ts";
 import type { TruthOutcome, TruthTask } from "../../lab/stories/worker.ts";
-import { runInWorkers } from "../worker_pool.ts";
+import { runInWorkers } from "../../lab/worker_pool.ts";
 import { count, markdownTable, type Progress, quantile, seconds } from "../tables.ts";
 
 /** Clusters with at least this number of members have their own rows. */

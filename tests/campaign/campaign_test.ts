@@ -4,7 +4,8 @@ import { effectsOf } from "./faults/schedule.ts";
 import { FAULTS, planOf } from "./plan.ts";
 import { replayArguments, shrinkFailure } from "./shrink.ts";
 import { CORPUS } from "./corpus.ts";
-import { parseCommand, parseSeed } from "../../scripts/campaign.ts";
+import { parseSeed } from "../../scripts/arguments.ts";
+import { parseCommand } from "./main.ts";
 import { runTask } from "./worker.ts";
 
 /** The fixed seeds that run on every change. */

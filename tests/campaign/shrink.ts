@@ -52,7 +52,7 @@ export function shrinkFailure(
   return best;
 }
 
-/** The options of `scripts/campaign.ts` that repeat a run. */
+/** The options of `deno task campaign` that repeat a run. */
 export function replayArguments(seed: number, { size, chaosMs, without }: PlanOverrides): string {
   const options = [`--seed ${seed}`];
   if (size !== undefined) options.push(`--size ${size}`);

@@ -212,7 +212,7 @@ function failure(
   const bytes = input === undefined ? "" : `\ninput: ${toHex(input)}`;
   return new FuzzFailure(
     `${target.name}: ${what}${bytes}\n` +
-      `repeat: deno run -A scripts/fuzz.ts --target "${target.name}" --seed ${seed} --batch ${index}`,
+      `repeat: deno task fuzz --target "${target.name}" --seed ${seed} --batch ${index}`,
     { cause },
   );
 }

@@ -3,7 +3,7 @@ import { ok } from "../../support/assert.ts";
 import { BATCH_CASES, runBatch } from "./fuzz_run.ts";
 import type { Target } from "./target.ts";
 
-/** Number of cases per target. `FUZZ_CASES` and `FUZZ_SEED` change the defaults. scripts/fuzz.ts runs more cases. */
+/** Number of cases per target. `FUZZ_CASES` and `FUZZ_SEED` change the defaults. `deno task fuzz` runs more cases. */
 const CASES = Number(Deno.env.get("FUZZ_CASES") ?? 20_000);
 const SEED = Number(Deno.env.get("FUZZ_SEED") ?? 1);
 

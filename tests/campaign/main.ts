@@ -1,7 +1,7 @@
 /**
  * Tests simulated clusters under random faults, one cluster for each seed.
  *
- * `deno run -A scripts/campaign.ts --seeds 2000 --from 515f1a0 --workers 2` runs 2 000 seeds. `--from` is the first
+ * `deno task campaign --seeds 2000 --from 515f1a0 --workers 2` runs 2 000 seeds. `--from` is the first
  * seed: a number or a commit's hash.
  *
  * `--seed S` runs one seed. `--size N` sets the number of members, `--chaos-ms T` sets the duration of the faults, and
@@ -10,12 +10,12 @@
  * The exit code is 1 when a cluster breaks a rule. The report then has a command that repeats the failure.
  */
 import { parseArgs } from "node:util";
-import { FAULTS, planOf, type PlanOverrides } from "../tests/campaign/plan.ts";
-import { runTask, type SeedOutcome, type SeedTask } from "../tests/campaign/worker.ts";
-import { parseNames } from "./arguments.ts";
-import { runInWorkers } from "./worker_pool.ts";
+import { FAULTS, planOf, type PlanOverrides } from "./plan.ts";
+import { runTask, type SeedOutcome, type SeedTask } from "./worker.ts";
+import { parseNames, parseSeed } from "../../scripts/arguments.ts";
+import { runInWorkers } from "../../lab/worker_pool.ts";
 
-const COMMAND = "deno run -A scripts/campaign.ts";
+const COMMAND = "deno task campaign";
 /** Interval between two lines of progress. */
 const PROGRESS_MS = 10_000;
 /** The campaign ends after this number of failures. */
@@ -34,13 +34,6 @@ interface Totals {
   agreementRatio: number;
   checks: number;
   virtualMs: number;
-}
-
-/** Parses a decimal number or a commit's hash. Only the first eight digits of a hash are used. */
-export function parseSeed(text: string): number {
-  const seed = /^[0-9]{1,10}$/.test(text) ? Number(text) : Number.parseInt(text.slice(0, 8), 16);
-  if (!Number.isInteger(seed)) throw new RangeError(`${text} is not a seed`);
-  return seed >>> 0;
 }
 
 function add(totals: Totals, outcome: SeedOutcome): void {
@@ -88,7 +81,7 @@ async function runMany(
   startMs: number,
 ): Promise<void> {
   let shownMs = startMs;
-  const url = new URL("../tests/campaign/worker.ts", import.meta.url);
+  const url = new URL("./worker.ts", import.meta.url);
   await runInWorkers(url, all, workers, (outcome: SeedOutcome) => {
     add(totals, outcome);
     if (performance.now() - shownMs > PROGRESS_MS) {

@@ -2,7 +2,7 @@
  * Runs the fuzzer for a long time.
  *
  * ```
- * deno run -A scripts/fuzz.ts --cases 1000000 --workers 2
+ * deno task fuzz --cases 1000000 --workers 2
  * ```
  * `--cases` is the number of cases for each target. `--target NAME` selects one target, and `--target list` lists all
  * targets. `--seed S` selects other cases; the default is 1. `--minutes M` ends the run after M minutes. `--batch N`
@@ -11,12 +11,12 @@
  * Prints a Markdown table. The exit code is 1 when a target fails.
  */
 import { parseArgs } from "node:util";
-import { BATCH_CASES } from "../tests/fuzz/support/fuzz_run.ts";
-import { TARGETS } from "../tests/fuzz/targets/all.ts";
+import { BATCH_CASES } from "./support/fuzz_run.ts";
+import { TARGETS } from "./targets/all.ts";
 import { markdownTable } from "./tables.ts";
 import { parseNames } from "./arguments.ts";
-import { type FuzzOutcome, type FuzzTask, runTask } from "./fuzz/worker.ts";
-import { runInWorkers } from "./worker_pool.ts";
+import { type FuzzOutcome, type FuzzTask, runTask } from "./worker.ts";
+import { runInWorkers } from "../../lab/worker_pool.ts";
 
 /** Number of batches of one target before the next target has its turn. */
 const TURN_BATCHES = 40;
@@ -87,7 +87,7 @@ async function main(): Promise<number> {
     add(totals, await runTask({ target: names[0]!, seed, batch: Number(values.batch) }));
   } else {
     const endMs = performance.now() + 60_000 * Number(values.minutes);
-    const url = new URL("./fuzz/worker.ts", import.meta.url);
+    const url = new URL("./worker.ts", import.meta.url);
     const all = tasks(names, seed, Number(values.cases));
     await runInWorkers(url, all, Number(values.workers), (outcome: FuzzOutcome) => {
       add(totals, outcome);
