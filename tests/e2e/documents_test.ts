@@ -49,7 +49,7 @@ async function runDocuments(ours: string): Promise<void> {
   const chapters: Chapter[] = [];
   const left: string[] = [];
   for (const document of DOCUMENTS) {
-    // tests/e2e/library_test.ts runs the programs in JavaScript.
+    // tests/packages/library_test.ts runs the programs in JavaScript.
     const blocks = codeBlocks(await readDocument(document))
       .filter(({ language }) => language !== "text" && language !== "js");
     for (const { line, notRun } of blocks) {
