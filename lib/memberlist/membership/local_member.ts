@@ -6,7 +6,7 @@ import type { MemberlistEngine } from "../engine.ts";
 import type { MembershipBroadcasts } from "./membership_broadcasts.ts";
 import { type Accusation, accuse, type Alive, sharedVersions, versionBytes } from "../messages/messages.ts";
 import type { MemberlistOptions } from "../options.ts";
-import { isGone, type LocalNode, NodeState, NodeStatus } from "./node_state.ts";
+import { isGone, type LocalNode, META_BYTES_MAX, NodeState, NodeStatus } from "./node_state.ts";
 
 /** The maximum incarnation, because messages store it in 32 bits. A node with this incarnation can no longer refute. */
 const INCARNATION_MAX = 0xffffffff;
@@ -16,6 +16,12 @@ const INCARNATION_MAX = 0xffffffff;
  * then minimum and maximum version of Serf's protocol. HashiCorp's Serf announces the same versions.
  */
 const VERSIONS = [1, 5, 2, 2, 5] as const;
+
+/**
+ * The minimum version of memberlist's protocol that a node announces while its metadata has the maximum size. This takes
+ * the place of Serf's mark after the tags (protocol.md D.9). It excludes nobody, because every Serf speaks version 2.
+ */
+export const FULL_META_PROTOCOL_MIN = 2;
 
 /** Creates the record of the local node. It is dead until the node announces itself. */
 export function createLocalNode(options: MemberlistOptions, address: Address, nowMs: number): LocalNode {
@@ -38,6 +44,7 @@ export class LocalMember {
     const { table, clock, local, metrics, delegate } = this.#engine;
     table.addLocal(local);
     local.incarnation = 1;
+    this.#fitVersionsToMeta();
     table.setStatus(local, NodeStatus.alive, clock.nowMs());
     this.#broadcasts.alive(local);
     metrics.counter("memberlist.msg.alive", 1);
@@ -53,10 +60,17 @@ export class LocalMember {
     const { local, metrics, delegate } = this.#engine;
     const isNew = !bytesEqual(local.meta, meta);
     if (isNew) local.meta = meta.slice();
+    this.#fitVersionsToMeta();
     this.#raiseIncarnation(0);
     this.#broadcasts.alive(local, onSent);
     metrics.counter("memberlist.msg.alive", 1);
     if (isNew) delegate.nodeEvents.onUpdate(local);
+  }
+
+  #fitVersionsToMeta(): void {
+    const { local } = this.#engine;
+    const pMin = local.meta.length === META_BYTES_MAX ? FULL_META_PROTOCOL_MIN : VERSIONS[0];
+    local.versions = sharedVersions(versionBytes({ ...local.versions, pMin }));
   }
 
   /**

@@ -6,7 +6,7 @@ import type { Clock, CorePorts, RecordMap } from "../../base/ports.ts";
 import type { NodeState, NodeVersions } from "../../memberlist/membership/node_state.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { type ListedMember, MEMBER_STATUS_NAMES, MemberStatus } from "./member.ts";
-import { decodeTags } from "./tags.ts";
+import { decodeTags, isMarked } from "./tags.ts";
 
 /**
  * A member, with additional fields. A record never changes: the member table replaces it by a changed copy. So after a
@@ -15,6 +15,13 @@ import { decodeTags } from "./tags.ts";
 export interface MemberRecord extends Readonly<ListedMember> {
   /** The latest address from memberlist. */
   readonly address: Address;
+  /** The encoded tags. */
+  readonly meta: Uint8Array;
+  /**
+   * True if the member knows the extensions of the protocol, such as direct queries. Other members log an error for
+   * each message of an unknown type. After a restart of the member, the value is old until its alive message arrives.
+   */
+  readonly isCurrent: boolean;
   /** The Lamport time of the newest join or leave message about the member; 0 for none. */
   readonly statusTime: LamportTime;
   /**
@@ -26,7 +33,7 @@ export interface MemberRecord extends Readonly<ListedMember> {
 
 /** The fields of a record that can differ in a changed copy. */
 type MemberChanges = Partial<
-  & Pick<MemberRecord, "status" | "statusTime" | "goneMs" | "revision">
+  & Pick<MemberRecord, "status" | "statusTime" | "goneMs" | "revision" | "isCurrent">
   & Pick<NodeState, "address" | "versions" | "meta">
 >;
 
@@ -36,10 +43,12 @@ class MemberEntry implements MemberRecord {
   readonly address: Address;
   readonly versions: Readonly<NodeVersions>;
   readonly meta: Uint8Array;
+  readonly isCurrent: boolean;
   readonly goneMs: number = 0;
 
   constructor(
     { name, address, versions, meta }: Pick<NodeState, "name" | "address" | "versions" | "meta">,
+    isCurrent: boolean,
     readonly status: MemberStatus,
     readonly statusTime: LamportTime,
     readonly revision: number,
@@ -48,6 +57,7 @@ class MemberEntry implements MemberRecord {
     this.address = address;
     this.versions = versions;
     this.meta = meta;
+    this.isCurrent = isCurrent;
   }
 
   get ip(): Uint8Array {
@@ -64,7 +74,11 @@ class MemberEntry implements MemberRecord {
   }
 
   with(changes: MemberChanges): MemberEntry {
-    return Object.assign(new MemberEntry(this, this.status, this.statusTime, 0), this, changes);
+    return Object.assign(
+      new MemberEntry(this, this.isCurrent, this.status, this.statusTime, 0),
+      this,
+      changes,
+    );
   }
 }
 
@@ -82,6 +96,8 @@ export class MemberTable {
   readonly #places = new Map<string, number>();
   /** Number of members, by status. */
   readonly #counts: number[] = [0, 0, 0, 0, 0];
+  /** Number of members that are not current, by status. */
+  readonly #olderCounts: number[] = [0, 0, 0, 0, 0];
   readonly #clock: Clock;
   readonly #observer: MemberObserver | undefined;
   #revision = 0;
@@ -127,6 +143,16 @@ export class MemberTable {
     return this.#counts[status]!;
   }
 
+  /** Number of members with this status that are not {@linkcode MemberRecord.isCurrent}. */
+  countOlder(status: MemberStatus): number {
+    return this.#olderCounts[status]!;
+  }
+
+  /** True if all alive and leaving members, the local one included, are {@linkcode MemberRecord.isCurrent}. */
+  get isAllCurrent(): boolean {
+    return this.countOlder(MemberStatus.alive) + this.countOlder(MemberStatus.leaving) === 0;
+  }
+
   get(name: string): MemberRecord | undefined {
     return this.#byName.get(name);
   }
@@ -140,16 +166,18 @@ export class MemberTable {
    */
   add(node: NodeState, status: MemberStatus, statusTime: LamportTime): MemberRecord {
     assert(this.#byName.get(node.name) === undefined, "a member is added once");
-    const entry = new MemberEntry(node, status, statusTime, ++this.#revision);
+    const entry = new MemberEntry(node, isMarked(node), status, statusTime, ++this.#revision);
     this.#byName.set(entry.name, entry);
-    this.#counts[status]!++;
+    this.#tally(entry, 1);
     this.#observer?.onStatus(entry.name, MEMBER_STATUS_NAMES[status]);
     return entry;
   }
 
   /** Copies address, versions and metadata from memberlist's node to the member. @returns the new record. */
-  refresh(member: MemberRecord, { address, versions, meta }: NodeState): MemberRecord {
-    return this.#change(this.#entryOf(member), { address, versions, meta, revision: ++this.#revision });
+  refresh(member: MemberRecord, node: NodeState): MemberRecord {
+    const { address, versions, meta } = node;
+    const changes = { address, versions, meta, isCurrent: isMarked(node), revision: ++this.#revision };
+    return this.#change(this.#entryOf(member), changes);
   }
 
   /**
@@ -164,8 +192,6 @@ export class MemberTable {
     const hasGone = list !== undefined && this.#listOf(entry.status) === undefined;
     const goneMs = hasGone ? this.#clock.nowMs() : entry.goneMs;
     this.#unlist(entry);
-    this.#counts[entry.status]!--;
-    this.#counts[status]!++;
     const changed = this.#change(entry, { status, goneMs, revision: ++this.#revision });
     this.#observer?.onStatus(changed.name, MEMBER_STATUS_NAMES[status]);
     if (list === undefined) return changed;
@@ -187,7 +213,7 @@ export class MemberTable {
   erase(member: MemberRecord): MemberRecord {
     const entry = this.#entryOf(member);
     this.#unlist(entry);
-    this.#counts[entry.status]!--;
+    this.#tally(entry, -1);
     this.#byName.delete(entry.name);
     this.#observer?.onErased(entry.name);
     this.#revision++;
@@ -205,8 +231,15 @@ export class MemberTable {
     const changed = entry.with(changes);
     const place = this.#places.get(entry.name);
     this.#byName.set(entry.name, changed);
+    this.#tally(entry, -1);
+    this.#tally(changed, 1);
     if (place !== undefined) this.#listOf(entry.status)![place] = changed;
     return changed;
+  }
+
+  #tally({ status, isCurrent }: MemberEntry, change: 1 | -1): void {
+    this.#counts[status]! += change;
+    if (!isCurrent) this.#olderCounts[status]! += change;
   }
 
   #listOf(status: MemberStatus): MemberEntry[] | undefined {

@@ -6,6 +6,7 @@ import { type LamportTime, nextTime } from "../lamport/lamport_clock.ts";
 import { LeaveClaims } from "./leave_claims.ts";
 import { MemberStatus } from "./member.ts";
 import type { MemberRecord } from "./member_table.ts";
+import { hasSameTags } from "./tags.ts";
 
 /** Maximum number of members. If the table is full, a new node replaces a member that failed or left. */
 const MEMBERS_MAX = NODES_MAX;
@@ -91,7 +92,10 @@ export class NodeEvents {
     const { table, memberEvents } = this.#engine;
     const member = table.get(node.name);
     if (member === undefined) return this.onJoin(node);
-    memberEvents.updated(table.refresh(member, node));
+    const updated = table.refresh(member, node);
+    // An upgrade or a rollback changes nothing that users see.
+    const isOnlyMark = updated.isCurrent !== member.isCurrent && hasSameTags(member.meta, updated.meta);
+    if (!isOnlyMark) memberEvents.updated(updated);
   }
 
   /**

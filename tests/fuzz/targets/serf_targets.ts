@@ -8,7 +8,7 @@ import {
 import { Keyring } from "../../../lib/memberlist/network/keyring.ts";
 import * as serf from "../../support/serf_messages.ts";
 import { SerfMessageType } from "../../support/serf_messages.ts";
-import { decodeTags, encodeTags } from "../../../lib/serf/members/tags.ts";
+import { decodeTags, encodeMeta, encodeTags, hasSameTags } from "../../../lib/serf/members/tags.ts";
 import { MsgpackReader } from "../../../lib/wire/msgpack_reader.ts";
 import type { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
 import { leafMessages } from "../../golden/leaves.ts";
@@ -183,12 +183,18 @@ const tags: Target = {
     encodeTags(new Map([["role", "web"], ["dc", "east"]]), 5),
     encodeTags(new Map([["role", "web"]]), 2),
     encodeTags(new Map(), 5),
+    encodeMeta(new Map([["role", "web"]]), 5),
   ],
   words: [Uint8Array.of(0xff)],
   msgpackAt: 1,
   refusals: [],
   begin: () => ({
-    decode: (input, start, end) => decodeTags(input.subarray(start, end)),
+    decode: (input, start, end) => {
+      const meta = input.subarray(start, end);
+      // This searches for the mark after the tags.
+      if (!hasSameTags(meta, meta)) throw new Error("the tags differ from themselves");
+      return decodeTags(meta);
+    },
     // The encoder sorts the tags and the decoder keeps their order, so only sorted tags stay the same.
     encode: (value) => {
       const keys = [...(value as Map<string, string>).keys()];

@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { MemberTable } from "../../../../lib/serf/members/member_table.ts";
+import { encodeMeta } from "../../../../lib/serf/members/tags.ts";
 import { ascii, liveMember, makeNode } from "../fakes.ts";
 
 const { alive, leaving, left, failed } = MemberStatus;
@@ -167,4 +168,23 @@ Deno.test("MemberTable: to erase 100 000 members takes about as long as to add t
   // through the list it would be above 100.
   const ratio = Math.min(...[1, 2, 3].map(measure));
   ok(ratio < 20, `${ratio}`);
+});
+
+Deno.test("MemberTable.isAllCurrent is false while an older member is alive or leaving", () => {
+  const table = new MemberTable(new SimClock());
+  const current = (name: string) => makeNode(name, "127.0.0.1", 7946, encodeMeta(new Map(), 5));
+  table.add(current("a"), alive, 0n);
+  equal(table.isAllCurrent, true);
+  const older = table.add(makeNode("b"), alive, 0n);
+  for (const status of [alive, leaving, left, failed, alive]) {
+    table.setStatus(older, status);
+    equal(table.isAllCurrent, status === left || status === failed);
+    equal(table.countOlder(status), 1);
+  }
+  table.refresh(older, current("b"));
+  equal(table.isAllCurrent, true);
+  table.refresh(older, makeNode("b"));
+  equal(table.isAllCurrent, false);
+  table.erase(older);
+  equal(table.isAllCurrent, true);
 });

@@ -1,8 +1,9 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
 import fc from "fast-check";
-import { decodeTags, encodeTags } from "../../../../lib/serf/members/tags.ts";
+import { decodeTags, encodeMeta, encodeTags, isMarked } from "../../../../lib/serf/members/tags.ts";
 import { fromHex, toHex } from "../../../golden/sample.ts";
 import { unicodeText } from "../../../support/unicode_text.ts";
+import { makeNode } from "../fakes.ts";
 
 const decode = (hex: string) => Object.fromEntries(decodeTags(fromHex(hex)));
 const encode = (tags: Record<string, string>, protocol = 5) =>
@@ -51,4 +52,25 @@ Deno.test("tags are unchanged after encoding and decoding", () => {
     equal(again.size, tags.size);
     for (const [key, value] of tags) equal(again.get(key), value);
   }));
+});
+
+Deno.test("isMarked() finds the mark only after a complete map of tags", () => {
+  const marked = (hex: string) => isMarked(makeNode("a", "127.0.0.1", 7946, fromHex(hex)));
+  equal(toHex(encodeMeta(new Map(), 5)), "ff8001");
+  for (const hex of ["ff8001", "ff81a161a16201", "ff800200"]) equal(marked(hex), true, hex);
+  for (const hex of ["", "01", "ff", "ff80", "ff8000", "ff81a161a101", "ff82a161a16201", "77656201"]) {
+    equal(marked(hex), false, hex);
+  }
+});
+
+Deno.test("isMarked() reads the versions only if the tags leave no room for the mark", () => {
+  for (const [bytes, pMin, expected] of [[512, 2, true], [512, 1, false], [511, 2, false]] as const) {
+    const { meta, versions } = makeNode(
+      "a",
+      "127.0.0.1",
+      7946,
+      encodeTags(new Map([["k", "v".repeat(bytes - 7)]]), 5),
+    );
+    equal(isMarked({ meta, versions: { ...versions, pMin } }), expected, `${bytes} bytes, ${pMin}`);
+  }
 });
