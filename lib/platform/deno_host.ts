@@ -63,8 +63,7 @@ export function interfaceAddresses(): InterfaceAddress[] {
  */
 export function hasInterface(name: string): boolean {
   if (interfaceAddresses().some(({ interfaceName }) => interfaceName === name)) return true;
-  // Only Linux has /sys/class/net, and Deno 2.9 requires all permissions for it. If it cannot be read, an interface
-  // without addresses counts as missing.
+  // Only Linux has /sys/class/net. If it cannot be read, an interface without addresses counts as missing.
   const entries = attempt(() => [...Deno.readDirSync("/sys/class/net")]) ?? [];
   return entries.some((entry) => entry.name === name);
 }

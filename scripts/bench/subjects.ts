@@ -29,7 +29,7 @@ async function compileEmpty(root: string): Promise<string> {
   const empty = `${directory}/empty`;
   const flags = await Deno.stat(`${root}/scripts/executable/compile.ts`);
   if (await isFresh(empty, flags.mtime?.getTime() ?? Infinity)) return empty;
-  await compileExecutable(root, source, Deno.build.target, empty);
+  await compileExecutable(root, { entry: source, included: [] }, Deno.build.target, empty, true);
   return empty;
 }
 

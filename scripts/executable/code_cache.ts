@@ -8,7 +8,7 @@
 import { createHash } from "node:crypto";
 import { deflateRawSync } from "node:zlib";
 import { packedFiles, SCRIPTS } from "./bundle.ts";
-import { compileExecutable } from "./compile.ts";
+import type { Compile } from "./compile.ts";
 import { BuildError, run } from "./run.ts";
 import { executableFor } from "../targets.ts";
 
@@ -44,19 +44,17 @@ if (Deno.args.length > 0) {
  * Writes the compressed scripts and their code caches into the bundle's directory. In a build for another system, the
  * caches are empty, because only that system can make them.
  *
- * @param root the project's directory.
  * @param directory the bundle's directory.
- * @param mayFallBack see {@linkcode compileExecutable}.
+ * @param compile makes executables for `target`.
  * @throws {BuildError} when a cache cannot be made, or when V8 does not accept it.
  */
 export async function packScripts(
-  root: string,
   directory: string,
   target: string,
-  mayFallBack: boolean,
+  compile: Compile,
 ): Promise<void> {
   const isHost = target === Deno.build.target;
-  if (isHost) await makeCaches(root, directory, mayFallBack);
+  if (isHost) await makeCaches(directory, compile);
   for (const script of SCRIPTS) {
     const { text, cache } = packedFiles(script);
     const code = isHost ? await Deno.readFile(`${directory}/${script}.cache`) : new Uint8Array(0);
@@ -68,12 +66,12 @@ export async function packScripts(
   }
 }
 
-async function makeCaches(root: string, directory: string, mayFallBack: boolean): Promise<void> {
+async function makeCaches(directory: string, compile: Compile): Promise<void> {
   const entry = `${directory}/cache_maker.js`;
   const maker = `${directory}/${executableFor(Deno.build.target)}`;
   await Deno.writeTextFile(entry, MAKER_TEXT);
   const texts = SCRIPTS.map((script) => `${directory}/${script}.js`);
-  await compileExecutable(root, entry, Deno.build.target, maker, texts, mayFallBack);
+  await compile({ entry, included: texts }, maker);
   const runScript = (script: typeof SCRIPTS[number], cache: string, ...args: string[]) =>
     run(directory, maker, args, { CODE_SCRIPT: script, CODE_CACHE: `${directory}/${cache}` }, true);
 

@@ -3,7 +3,6 @@
  */
 import { dirname } from "node:path";
 import { ARM64_LINUX, largePageRuntime } from "./arm64_runtime.ts";
-import { C_LIBRARIES } from "../../lib/platform/process/c_library.ts";
 import { obtainFallbackRuntime } from "./denort.ts";
 import { BuildError, run } from "./run.ts";
 
@@ -11,20 +10,11 @@ const FALLBACK_TARGET = "x86_64-unknown-linux-gnu";
 /** The version of the runtime from npm. It is used when Deno cannot download its own runtime. */
 const FALLBACK_DENO = "2.4.2";
 
-/** All permissions of the executable. It does not ask the user for others. */
-const PERMISSIONS = [
-  "--no-prompt",
-  "--allow-net",
-  "--allow-read",
-  "--allow-write",
-  "--allow-env",
-  "--allow-run",
-  `--allow-ffi=${C_LIBRARIES}`,
-  "--allow-sys=hostname,networkInterfaces,uid,systemMemoryInfo,loadavg",
-];
-
 /**
- * The options of `deno compile`.
+ * The options with which Deno runs the program. `deno compile` stores them in the executable.
+ *
+ * With less than `--allow-all`, Deno refuses paths in /dev and /proc, such as /dev/log and /dev/stdin. A shorter list
+ * would protect nothing, because the program must be allowed to run any handler.
  *
  * `--no-code-cache` turns off Deno's own code cache. Its file has a predictable name in a directory that every user can
  * write to. So any user could put code there, and an agent that runs as root would execute it. The executable contains
@@ -38,7 +28,8 @@ const PERMISSIONS = [
  * Other flags do not help: `--optimize-for-size` makes the most frequent operations 20 to 40 % slower, `--max-opt` saves
  * no memory, and further settings of the compilers and the garbage collector do not save CPU time at many events.
  */
-const COMPILE = [
+export const RUNTIME_OPTIONS: readonly string[] = [
+  "--allow-all",
   "--no-check",
   "--no-lock",
   "--no-npm",
@@ -48,20 +39,23 @@ const COMPILE = [
   "--v8-flags=--max-semi-space-size=1,--no-parallel-scavenge,--heap-growing-percent=50,--expose-gc",
 ];
 
-/** The options with which Deno runs the program. `deno compile` stores them in the executable. */
-export const RUNTIME_OPTIONS: readonly string[] = [...COMPILE, ...PERMISSIONS];
+/** The files of a bundle that an executable contains. */
+export interface Program {
+  /** The main file. */
+  readonly entry: string;
+  /** The files that the program reads at run time, in `import.meta.dirname`. */
+  readonly included: readonly string[];
+}
+
+/** Makes the executable file `file`, which runs `program`. */
+export type Compile = (program: Program, file: string) => Promise<void>;
 
 /** The runtime for a target cannot be downloaded on this machine. */
 export class UnreachableRuntimeError extends BuildError {
   override readonly name = "UnreachableRuntimeError";
 }
 
-function compileArguments(
-  entry: string,
-  target: string,
-  file: string,
-  included: readonly string[],
-): string[] {
+function compileArguments({ entry, included }: Program, target: string, file: string): string[] {
   return [
     "compile",
     "--quiet",
@@ -123,8 +117,7 @@ async function settleTimes(directory: string): Promise<void> {
  * Compiles one JavaScript file and all files that it imports.
  *
  * @param root the project's directory. Its subdirectory `.cache` keeps the fallback runtime.
- * @param entry the bundle's main file. The modification times of all files in its directory are changed.
- * @param included files that the program reads at run time, in `import.meta.dirname`.
+ * @param program the modification times of all files in its directory are changed.
  * @param mayFallBack true if the fallback runtime is allowed. It belongs to another version of Deno.
  * @throws {BuildError} when the compilation fails.
  * @throws {UnreachableRuntimeError} when Deno cannot download the runtime, and the fallback is not possible.
@@ -132,14 +125,13 @@ async function settleTimes(directory: string): Promise<void> {
  */
 export async function compileExecutable(
   root: string,
-  entry: string,
+  program: Program,
   target: string,
   file: string,
-  included: readonly string[] = [],
-  mayFallBack = true,
+  mayFallBack: boolean,
 ): Promise<void> {
-  await settleTimes(dirname(entry));
-  const args = compileArguments(entry, target, file, included);
+  await settleTimes(dirname(program.entry));
+  const args = compileArguments(program, target, file);
   const failure = await compileWithOwnRuntime(root, args);
   if (failure === undefined) {
     if (target === ARM64_LINUX) await compileForLargePages(root, args);

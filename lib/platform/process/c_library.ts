@@ -1,5 +1,5 @@
 /**
- * Calls the C library of Linux, where Deno has no function: for the process's open files and their limit, the
+ * Calls the C library of Linux, where Deno has no function: for the process's limit of open files, the
  * receive buffer of a UDP socket, and the system's monotonic clock. No other file calls it.
  *
  * On another system, without Deno's permission, or with another C library, the functions return undefined. The agent
@@ -11,20 +11,16 @@ import { isPermitted } from "../permitted.ts";
 import type { OpenFiles } from "../platform.ts";
 
 /**
- * Where distributions keep the C library. scripts/executable/compile.ts allows the executable to open these files. They
- * are full paths, because Deno would search for a bare file name in the working directory, where another user can put a
- * file.
+ * Where distributions keep the C library. They are full paths, because Deno would search for a bare file name in the
+ * working directory, where another user can put a file.
  */
-export const C_LIBRARIES: readonly string[] = [
+const C_LIBRARIES: readonly string[] = [
   "/lib/x86_64-linux-gnu/libc.so.6",
   "/lib/aarch64-linux-gnu/libc.so.6",
   "/lib64/libc.so.6",
 ];
 
 const FUNCTIONS = {
-  opendir: { parameters: ["buffer"], result: "pointer" },
-  readdir: { parameters: ["pointer"], result: "pointer" },
-  closedir: { parameters: ["pointer"], result: "i32" },
   prlimit: { parameters: ["i32", "i32", "buffer", "buffer"], result: "i32" },
   getsockname: { parameters: ["i32", "buffer", "buffer"], result: "i32" },
   getsockopt: { parameters: ["i32", "i32", "i32", "buffer", "buffer"], result: "i32" },
@@ -94,17 +90,14 @@ export function raiseOpenFilesLimit(): OpenFilesLimit | undefined {
  * descriptor is left.
  */
 export function readOpenFiles(): OpenFiles | undefined {
-  return withLibrary(({ opendir, readdir, closedir, prlimit }) => {
+  return withLibrary(({ prlimit }) => {
     const limits = new BigUint64Array(2);
     if (prlimit(0, RLIMIT_NOFILE, null, limits) !== 0) return undefined;
-    // The executable may not read /proc with Deno's functions.
-    const directory = opendir(new TextEncoder().encode("/proc/self/fd\0"));
-    if (directory === null) return undefined;
-    let entries = 0;
-    while (readdir(directory) !== null) entries++;
-    closedir(directory);
-    // Without `.`, `..`, and the open directory itself.
-    return { open: entries - 3, max: Number(limits[0]) };
+    // One entry is the open directory itself.
+    return attempt(() => ({
+      open: [...Deno.readDirSync("/proc/self/fd")].length - 1,
+      max: Number(limits[0]),
+    }));
   });
 }
 
