@@ -23,7 +23,7 @@ import type { SnapshotFault } from "./snapshot/snapshot.ts";
 import { createSerfParts, type SerfParts } from "./serf_parts.ts";
 import type { SerfPorts } from "./serf_ports.ts";
 import { SerfStats } from "./stats.ts";
-import { encodeTags } from "./members/tags.ts";
+import { encodeMeta } from "./members/tags.ts";
 
 /** Number of entries in some of Serf's collections. */
 export interface SerfSizes {
@@ -112,7 +112,7 @@ export class Serf {
     this.#recovery?.restore();
     this.memberlist.start(
       { router, broadcasts, states, coordinates, nodeEvents, conflicts, intents, callerJoin },
-      encodeTags(tags, options.memberlist.delegateProtocol),
+      encodeMeta(tags, options.memberlist.delegateProtocol),
     );
     this.#parts.reaper.start();
     this.#parts.reconnector.start();
@@ -251,7 +251,7 @@ export class Serf {
   setTags(tags: ReadonlyMap<string, string>, done: (error?: Error) => void): void {
     const { state, options } = this.#engine;
     if (state !== "alive") throw new StateError("Tags can't be set after Leave or Shutdown");
-    const meta = encodeTags(tags, options.memberlist.delegateProtocol);
+    const meta = encodeMeta(tags, options.memberlist.delegateProtocol);
     if (meta.length > META_BYTES_MAX) throw new SizeLimitError(TAGS_TOO_LONG_TEXT);
     this.#engine.tags = new Map(tags);
     const settle = this.#pending.begin(() => done(new StateError("Serf was shut down")));

@@ -365,7 +365,7 @@ export class Membership {
     this.#broadcasts.alive(changed);
     metrics.counter("memberlist.msg.alive", 1);
     if (isGone(node)) delegate.nodeEvents.onJoin(changed);
-    else if (isNewMeta) delegate.nodeEvents.onUpdate(changed);
+    else if (isNewMeta || changed.versions.pMin !== node.versions.pMin) delegate.nodeEvents.onUpdate(changed);
   }
 
   /** Two nodes have the same name: `node`, and another one at `ip` and `port`. */
