@@ -15,6 +15,7 @@ import type { SerfEngine } from "../engine.ts";
 import { IncomingQuery } from "./incoming_query.ts";
 import { CONFLICT_QUERY, INTERNAL_PREFIX, PING_QUERY } from "./internal_queries.ts";
 import { KeyQueries } from "../keys/key_queries.ts";
+import { QueryAdmission } from "./query_admission.ts";
 import { QueryFilters } from "./query_filters.ts";
 import type { QueryMessage } from "./query_messages.ts";
 import { ResponseSender } from "./response_sender.ts";
@@ -26,6 +27,7 @@ const LOG_PER_SECOND = 2;
 export class QueryResponder {
   readonly #engine: SerfEngine;
   readonly #limiter: LogLimiter;
+  readonly #admission: QueryAdmission;
   readonly #filters: QueryFilters;
   readonly #responses: ResponseSender;
   readonly #keys: KeyQueries;
@@ -36,10 +38,16 @@ export class QueryResponder {
     const { clock, logger, random, memberlist } = engine;
     this.#engine = engine;
     this.#limiter = new LogLimiter(clock, logger, LOG_BURST, LOG_PER_SECOND);
+    this.#admission = new QueryAdmission(engine);
     this.#filters = new QueryFilters(engine);
     this.#responses = new ResponseSender(engine);
     this.#keys = new KeyQueries(engine, this.#responses);
     this.#delay = new ResponseDelay(clock, random, () => memberlist.aliveCount);
+  }
+
+  /** Handles a query, unless it is known. @param bytes the encoded query, with Serf's type byte. */
+  receive(message: QueryMessage, bytes: Uint8Array, isOwn: boolean): void {
+    if (this.#admission.admit(message, bytes, isOwn)) this.onQuery(message, isOwn);
   }
 
   /**
