@@ -4,7 +4,7 @@ import { ConfigError } from "../agent/config/config_error.ts";
 import { warnOfHandlers } from "./validate/command_faults.ts";
 import { configFailure } from "./validate/config_failure.ts";
 import { readSettings, requireLogLevel } from "../agent/config/config_validate.ts";
-import { checkReload, reloadSerf, restartKeys } from "./reload.ts";
+import { checkLosses, checkReload, reloadSerf, restartKeys } from "./reload.ts";
 import { SIGNAL_TEXTS, type SignalWatch } from "./signals.ts";
 import { LogLevel } from "../base/ports.ts";
 import { errorText } from "../base/error_text.ts";
@@ -25,12 +25,12 @@ const GRACEFUL_TIMEOUT_MS = 3_000;
 export class AgentControl {
   readonly #process: AgentProcess;
   readonly #end = Promise.withResolvers<number>();
-  /** For each signal, true if the agent leaves the cluster before it exits. A reload can change the values. */
-  #leavesAt: { readonly SIGINT: boolean; readonly SIGTERM: boolean };
+  /** The settings of the start, or of the last reload that was applied. */
+  #settings: AgentSettings;
 
   constructor(process: AgentProcess) {
     this.#process = process;
-    this.#leavesAt = leavesAt(process.config);
+    this.#settings = process.settings;
   }
 
   /** Makes {@linkcode run} return the exit code `code`. Does nothing if the agent is already ending. */
@@ -54,7 +54,7 @@ export class AgentControl {
         service.ready();
         continue;
       }
-      const code = this.#leavesAt[cause] ? await this.#leave(signals) : 1;
+      const code = leavesAt(this.#settings)[cause] ? await this.#leave(signals) : 1;
       // With a service manager, the exit code after a signal is 0, because the manager would report 1 as a failure.
       return service.isPresent ? 0 : code;
     }
@@ -84,18 +84,22 @@ export class AgentControl {
   }
 
   /**
-   * Reads the configuration files again, and checks the whole configuration. If it has a fault, nothing changes.
-   * Otherwise, applies the options that can change at run time.
+   * Reads the configuration files again, and checks the whole configuration. If it has a fault, or would open the
+   * agent, nothing changes. Otherwise, applies the options that can change at run time.
    */
   async #reload(): Promise<void> {
     const { agent, commandLine, config, logger, platform, say } = this.#process;
     say("Reloading configuration...");
     try {
       const settings = readSettings(commandLine, platform, say);
+      checkLosses(this.#settings, settings);
       await checkReload(this.#process.settings, settings, platform);
       reloadSerf(agent, settings);
       logger.level = requireLogLevel(settings.logLevel);
-      this.#leavesAt = leavesAt(settings);
+      for (const file of this.#settings.configFiles.filter((file) => !settings.configFiles.includes(file))) {
+        say(`The configuration file '${file}' is gone. Its options no longer apply`, LogLevel.warn);
+      }
+      this.#settings = settings;
       agent.handlers.replace(settings.eventHandlers);
       config.access.replace(settings.access);
       await this.#reloadTags(settings.tags);
@@ -129,11 +133,7 @@ export class AgentControl {
   }
 }
 
-function leavesAt(
-  { skipLeaveOnInterrupt, leaveOnTerminate }: Pick<
-    AgentSettings,
-    "skipLeaveOnInterrupt" | "leaveOnTerminate"
-  >,
-) {
+/** For each signal, true if the agent leaves the cluster before it exits. */
+function leavesAt({ skipLeaveOnInterrupt, leaveOnTerminate }: AgentSettings) {
   return { SIGINT: !skipLeaveOnInterrupt, SIGTERM: leaveOnTerminate };
 }

@@ -4,7 +4,7 @@ import type { Agent } from "../agent/agent.ts";
 import { setVerification } from "../agent/agent_keys.ts";
 import { serfOptions } from "../agent/agent_start.ts";
 import type { AgentSettings } from "../agent/config/agent_config.ts";
-import { orExplain } from "../agent/config/config_error.ts";
+import { ConfigError, orExplain } from "../agent/config/config_error.ts";
 import { DEFAULTS, OPTION_ENTRIES } from "../agent/config/config_layer.ts";
 import { resolveLiveOptions } from "../agent/config/live_options.ts";
 import { checkStart } from "./validate/start_check.ts";
@@ -26,6 +26,28 @@ export async function checkReload(
   const unchanged = ADDRESSES.filter((field) => after[field] === before[field]);
   const defaults = Object.fromEntries(unchanged.map((field) => [field, DEFAULTS[field]]));
   await checkStart({ ...after, ...defaults }, platform);
+}
+
+/**
+ * Refuses settings that would open the agent, or leave it without a configuration. Both happen by accident when a file is
+ * missing for a moment, for example during a deployment.
+ * @param current the settings of the start, or of the last reload that was applied.
+ * @throws {ConfigError} with what would be lost.
+ */
+export function checkLosses(current: AgentSettings, next: AgentSettings): void {
+  const refuse = (what: string) => {
+    throw new ConfigError(
+      `The reload ${what}. Restore the configuration, or restart the agent if you want this`,
+    );
+  };
+  const isOpen = ({ access }: AgentSettings) => access.initial !== undefined;
+  if (current.configFiles.length > 0 && next.configFiles.length === 0) refuse("found no configuration file");
+  if (!isOpen(current) && isOpen(next)) {
+    refuse("would remove the last token, so that RPC and HTTP accept every client");
+  }
+  if (current.allowedNetworks.length > 0 && next.allowedNetworks.length === 0) {
+    refuse("would remove the last of allowed_networks, so that gossip is accepted from every network");
+  }
 }
 
 /**

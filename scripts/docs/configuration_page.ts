@@ -84,7 +84,8 @@ ${JSON.stringify(EXAMPLE, null, 2)}
 - **Nested keys.** \`mdns.interface\` is the key \`interface\` in the object \`mdns\`.
 - **Durations** are strings with a unit: \`"500ms"\`, \`"30s"\`, \`"1h30m"\`.
 - **Reload.** At SIGHUP (\`systemctl reload serf\`) the agent reads its files again, and applies the options with
-  "Reload: yes". The others need a restart. If a file has an error, nothing changes.
+  "Reload: yes". The others need a restart. If a file has an error, nothing changes. The same holds if the reload would
+  remove the last token or the last of \`allowed_networks\`, or finds no file any more: that needs a restart.
 - **HashiCorp's Serf** 0.9.4 and later accepts all options except those with "HashiCorp's Serf: no", or "since" a later
   version. It does not start with an unknown option. Some values work only here: a Unix socket in \`rpc_addr\`, a name with
   SRV records in \`retry_join\`, and an object in \`event_handlers\`.

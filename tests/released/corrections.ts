@@ -2,7 +2,7 @@
 import { KEY } from "../interop/parity/command_lines.ts";
 import { ADVICE, type Differences, RUNS } from "../interop/parity/differences.ts";
 import type { AgentCase } from "../interop/parity/start_runner.ts";
-import { flags, PLACE } from "../interop/parity/starts.ts";
+import { A_MOMENT, flags, HUP, PLACE } from "../interop/parity/starts.ts";
 
 export const CORRECTIONS: Differences = {
   commands: [
@@ -35,6 +35,15 @@ export const CORRECTIONS: Differences = {
   records: RUNS.records,
 };
 
+/** An agent whose directory loses the file with the text `json` before a reload. */
+function reloadWithout(json: string, others: Record<string, string> = {}): AgentCase {
+  return {
+    args: [...PLACE, "-config-dir=d"],
+    files: { "d/": "", "d/a.json": json, ...others },
+    steps: [{ remove: "d/a.json" }, HUP, A_MOMENT],
+  };
+}
+
 /** Agents that start or end otherwise than those of the released version, and the reason. */
 export const CORRECTED_STARTS: readonly (readonly [why: string, agentCase: AgentCase])[] = [
   ["An agent does not start if it would lose a flag that protects it.", flags("stray", `-encrypt=${KEY}`)],
@@ -50,4 +59,11 @@ export const CORRECTED_STARTS: readonly (readonly [why: string, agentCase: Agent
   ["An incomplete address is refused, because it means another host.", flags("-advertise=10.0.5")],
   ["The case of a profile's name does not matter.", flags("-profile=LAN")],
   ["An empty address to join, as from an empty variable, is as if it were not given.", flags("-join=")],
+  ["A reload does not remove the last token.", reloadWithout('{"rpc_auth":"x"}', { "d/b.json": "{}" })],
+  [
+    "A reload does not remove the last of allowed_networks.",
+    reloadWithout('{"allowed_networks":["127.0.0.0/8"]}', { "d/b.json": "{}" }),
+  ],
+  ["A reload that finds no file is refused.", reloadWithout("{}")],
+  ["A reload names a file that is gone.", reloadWithout("{}", { "d/b.json": "{}" })],
 ];

@@ -23,6 +23,8 @@ export interface CommandLine extends ConfigLayer {
  */
 export interface AgentSettings
   extends Omit<ConfigValues, "role" | "eventHandlers" | "reconnectTimeoutByTag" | TokenField>, Secrets {
+  /** The paths of the configuration files that were read. */
+  readonly configFiles: readonly string[];
   /** Also contains the tag `role`, with the value of the option `role`. */
   readonly tags: ReadonlyMap<string, string>;
   /** The name of the level in upper case, such as `INFO`. */

@@ -45,12 +45,14 @@ export type ConfigFile =
  * Reads files and directories in the given order. In a directory, it reads the `*.json` and `*.serf` files in bytewise
  * order, without subdirectories.
  * @param notice receives warnings, for example about each file with a secret that every user can read.
+ * @param onRead receives the path of each file whose options are in the result.
  * @throws {ConfigError} `Error reading 'P': ...`, `Error decoding 'P': ...`.
  */
 export function readConfigPaths(
   paths: readonly string[],
   files: Files,
   notice: (text: string) => void,
+  onRead?: (file: string) => void,
 ): ConfigLayer {
   let merged: ConfigLayer = {};
   for (const path of paths) {
@@ -65,6 +67,7 @@ export function readConfigPaths(
       const layer = decodeConfigFile(file, found.json, notice);
       if (hasSecret(layer) && isWorldReadable(file, files)) notice(readableSecretText(file));
       merged = mergeLayers(merged, layer);
+      onRead?.(file);
     }
   }
   return merged;

@@ -34,8 +34,9 @@ const INTERVAL_MS_MIN = 1_000;
  */
 export function readSettings(commandLine: CommandLine, platform: Platform, notice: Notice): AgentSettings {
   const { configPaths = [], ...flags } = commandLine;
-  const files = readConfigPaths(configPaths, platform.files, notice);
-  return checkValues(mergeLayers(mergeLayers(DEFAULTS, files), flags), platform, notice);
+  const configFiles: string[] = [];
+  const files = readConfigPaths(configPaths, platform.files, notice, (file) => configFiles.push(file));
+  return { ...checkValues(mergeLayers(mergeLayers(DEFAULTS, files), flags), platform, notice), configFiles };
 }
 
 /**
@@ -60,6 +61,7 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
   const settings: AgentSettings = {
     ...values,
     ...readSecrets(values, platform, (path) => notice(readableSecretText(path))),
+    configFiles: [],
     nodeName,
     eventHandlers,
     reconnectTimeoutByTag: parseTagTimeouts(values.reconnectTimeoutByTag),
