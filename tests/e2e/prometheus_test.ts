@@ -8,6 +8,13 @@ import { RunningChild } from "../support/running_child.ts";
 const PROMETHEUS = existing("/usr/bin/prometheus"), PROMTOOL = existing("/usr/bin/promtool");
 const ALICE = "127.0.72.11", BOB = "127.0.72.12", SERVER = "127.0.72.13:9090";
 const TOKEN = "for Prometheus";
+/** With these names as labels, Prometheus would read Alice's metrics as Bob's, under another job and name. */
+const BOBS_TAGS = ["the-role=web", `__address__=${ALICE}:7380`, "job=other", "node=alice", "instance=x"]
+  .map((tag) => `-tag=${tag}`);
+
+/** The rules of the example in monitoring.md. */
+const RELABELLING =
+  /^ {4}relabel_configs:\n(?: {6}.*\n)+/m.exec(Deno.readTextFileSync(`${ROOT}/docs/monitoring.md`))![0];
 
 interface Panel {
   readonly title: string;
@@ -49,7 +56,7 @@ Deno.test({
         args: [`-config-file=${configuration}`, "-event-handler=member-join=echo \"joined\" 'a\\b'"],
       });
       await Deno.remove(configuration);
-      await start({ binary: OURS!, name: "bob", host: BOB, args: [`-join=${ALICE}`, "-tag=the-role=web"] });
+      await start({ binary: OURS!, name: "bob", host: BOB, args: [`-join=${ALICE}`, ...BOBS_TAGS] });
       await eventually("the handler has run", 20_000, async () => {
         return /^serf_handler_runs_total\{.*\} [1-9]/m.test(await answerOf("/metrics"));
       });
@@ -67,7 +74,8 @@ Deno.test({
         equal(await query(`serf_members{status="alive"}`, ([value]) => value !== undefined), "2");
         await query(`up{job="members", node="alice", instance="${ALICE}:7380"}`, ([value]) => value === "1");
         // Bob has no HTTP server.
-        await query(`up{job="members", node="bob", the_role="web"}`, ([value]) => value === "0");
+        const bob = `job="members", node="bob", instance="${BOB}:7380", tag_the_role="web", tag_job="other"`;
+        await query(`up{${bob}}`, ([value]) => value === "0");
         for (const expression of EXPRESSIONS) await query(expression, () => true);
         await query("histogram_quantile(0.5, rate(serf_round_trip_seconds_bucket[20s]))", ([value]) => {
           return Number(value) > 0 && Number(value) < 1;
@@ -122,12 +130,7 @@ async function withPrometheus(agent: RunningAgent, use: () => Promise<void>): Pr
         authorization:
           type: Bearer
           credentials: ${TOKEN}
-    relabel_configs:
-      - source_labels: [__meta_serf_name]
-        target_label: node
-      - action: labelmap
-        regex: __meta_serf_tag_(.+)
-`,
+${RELABELLING}`,
   );
   const options = [
     "--config.file=prometheus.yml",
