@@ -77,6 +77,18 @@ groups:
             `serf doctor` names the host. Copy the keyring file or `encrypt_key` of another member to it, and restart its
             agent.
 
+      - alert: SerfEncryptionNotEnforced
+        # The change of a running cluster to encryption needs this state for a short time.
+        expr: serf_encryption{state="not_enforced"} == 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: The agent at {{ $labels.instance }} has a key, but accepts or sends unencrypted messages.
+          description: >-
+            Remove `encrypt_verify_outgoing` on all members, and reload them. Then do the same with
+            `encrypt_verify_incoming`.
+
       - alert: SerfSnapshotFailed
         expr: serf_snapshot_failed == 1
         for: 5m

@@ -36,6 +36,7 @@ export function Findings({ cluster, nowMs, onCheck, onMember }: FindingsProps) {
           {isChecking ? "Checking\u2026" : "Check now"}
         </button>
       </header>
+      {diagnosis?.unchecked !== undefined && <p class="unchecked quiet">{diagnosis.unchecked}</p>}
       {findings.length > 0 && <FindingList findings={findings} onMember={onMember} />}
     </section>
   );

@@ -3,6 +3,7 @@
 /** The dashboard: one page that an operator leaves open. scripts/dashboard.ts builds it as one HTML file. */
 import { render } from "preact";
 import { useCallback, useEffect, useMemo, useState } from "preact/hooks";
+import { encryptionOf, type EncryptionState } from "../lib/health/encryption.ts";
 import { filterMembers } from "../lib/health/member_filter.ts";
 import { useView } from "./address.ts";
 import { ClusterFeed, type ClusterState, INITIAL } from "./cluster.ts";
@@ -123,6 +124,13 @@ const LINK_TEXT: Readonly<Record<ClusterState["link"], string>> = {
   locked: "Locked",
 };
 
+const ENCRYPTION_TEXT: Readonly<Record<EncryptionState, string>> = {
+  none: "not encrypted",
+  not_enforced: "encryption not enforced",
+  enforced: "encrypted",
+  unknown: "has an encryption key",
+};
+
 function Header({ state: { self, link, linkError, lostAtMs } }: { state: ClusterState }) {
   return (
     <header class="top">
@@ -131,7 +139,7 @@ function Header({ state: { self, link, linkError, lostAtMs } }: { state: Cluster
         <p>
           <b>{self.name}</b> <span>{self.address}</span>
           {self.version !== "" && <span>version {self.version}</span>}
-          <span>{self.keys.length > 0 ? "encrypted" : "not encrypted"}</span>
+          <span class={`encryption is-${encryptionOf(self)}`}>{ENCRYPTION_TEXT[encryptionOf(self)]}</span>
         </p>
       )}
       <p class={`connection is-${link}`} role="status">

@@ -37,6 +37,7 @@ export function exampleCluster(size: number, nowMs: number): Example {
       probeTimeoutMs: 500,
       aliveCount: members.filter(({ status }) => status === "alive").length,
       keys: ["3f1a9c0e"],
+      encryption: { acceptsUnencrypted: false, sendsUnencrypted: false },
       standstills: [],
       undecryptable: [],
       nameConflicts: [],

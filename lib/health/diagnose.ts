@@ -9,6 +9,7 @@ import { heavyLoss } from "./checks/heavy_loss.ts";
 import { lostPackets } from "./checks/loss.ts";
 import { limitedUdp } from "./checks/udp_limit.ts";
 import { droppedPackets } from "./checks/packet_size.ts";
+import { openEncryption } from "./checks/open_encryption.ts";
 import { mergedClusters } from "./checks/merged_clusters.ts";
 import { restarts } from "./checks/restarts.ts";
 import { slowNetwork } from "./checks/round_trips.ts";
@@ -34,6 +35,7 @@ const CHECKS: readonly ((facts: ReportIndex) => Finding[])[] = [
   droppedPackets,
   blockedTcp,
   slowNetwork,
+  openEncryption,
   joins,
   snapshots,
   handlers,

@@ -73,6 +73,9 @@ const UNDECRYPTABLE_SENDER = objectOf({
   atMs: TIME,
 });
 
+/** The opposites of the options `encrypt_verify_incoming` and `encrypt_verify_outgoing`. */
+const ENCRYPTION = objectOf({ acceptsUnencrypted: FLAG, sendsUnencrypted: FLAG });
+
 /** A name that two hosts use, with their addresses. */
 const NAME_CONFLICT = objectOf({ name: TEXT, addresses: listOf(ADDRESS), atMs: TIME });
 
@@ -133,6 +136,8 @@ export const REPORT = objectOf({
   aliveCount: described(NUMBER, "The number of members that it considers alive, itself included."),
   /** Empty without encryption. */
   keys: described(listOf(TEXT), "Fingerprints of the encryption keys, the primary key first."),
+  /** Undefined without a key, and in the reports of versions without this field. */
+  encryption: described(ENCRYPTION, "Encryption is enforced if both fields are false."),
   /** The newest first, as in the next two fields. At most 16 each. */
   standstills: described(listOf(STANDSTILL), "Periods in which the process did not run."),
   undecryptable: described(listOf(UNDECRYPTABLE_SENDER), "Senders of packets that no key decrypts."),
@@ -157,7 +162,7 @@ export const REPORT = objectOf({
   checks: listOf(LINK_CHECK),
   /** Undefined in the reports of versions without this field. At most 256 pings. */
   pings: described(listOf(PINGS), "Which pings of the last 3 minutes were answered, by member."),
-}, ["restartedAtMs", "snapshot", "joinFault", "joined", "pings"]);
+}, ["restartedAtMs", "encryption", "snapshot", "joinFault", "joined", "pings"]);
 
 export type AgentReport = Of<typeof REPORT>;
 export type MemberReport = Of<typeof MEMBER>;

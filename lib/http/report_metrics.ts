@@ -1,3 +1,4 @@
+import { encryptionOf } from "../health/encryption.ts";
 import type { AgentReport, HandlerReport, MemberReport } from "../health/report.ts";
 import { type Labelled, metricsText } from "./metric_text.ts";
 
@@ -37,6 +38,10 @@ export function reportMetrics(report: AgentReport, isReady: boolean): string {
     ],
     serf_members: ["The number of members by status.", { by: "status", values: statuses }],
     serf_health_score: ["The health score of this agent (Lifeguard). 0 is healthy.", healthScore],
+    serf_encryption: [
+      "1 for the state of this agent: none (no key), not_enforced (it accepts or sends unencrypted messages) or enforced.",
+      encryptionStates(report),
+    ],
     serf_queue_messages: ["The number of messages that wait to be sent to other members.", {
       by: "queue",
       values: Object.entries(queues),
@@ -71,6 +76,13 @@ export function reportMetrics(report: AgentReport, isReady: boolean): string {
       snapshot === undefined || snapshot.error === "" ? 0 : 1,
     ],
   });
+}
+
+/** Has no values if the state is unknown: `serf ui` can show an agent of an older version. */
+function encryptionStates(report: AgentReport): Labelled {
+  const actual = encryptionOf(report);
+  const states = actual === "unknown" ? [] : ["none", "not_enforced", "enforced"];
+  return { by: "state", values: states.map((state) => [state, Number(state === actual)]) };
 }
 
 /**

@@ -29,6 +29,8 @@ tests:
         values: 0x5 0+2x60
       - series: serf_snapshot_failed{job="serf", instance="a"}
         values: 0x5 1x60
+      - series: serf_encryption{job="serf", instance="a", state="not_enforced"}
+        values: 0x5 1x60
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 5m
@@ -53,6 +55,8 @@ tests:
           - labels: '{alertname="SerfHandlerFails", instance="a"}'
             value: 1
           - labels: '{alertname="SerfKeyMismatch", instance="a"}'
+            value: 1
+          - labels: '{alertname="SerfEncryptionNotEnforced", instance="a"}'
             value: 1
           - labels: '{alertname="SerfSnapshotFailed", instance="a"}'
             value: 1
@@ -89,6 +93,9 @@ tests:
         values: 0x10 5x10 6x40
       - series: serf_snapshot_failed{job="serf", instance="a"}
         values: 0x5 1x2 0x60
+      # The cluster changes to encryption.
+      - series: serf_encryption{job="serf", instance="a", state="not_enforced"}
+        values: 0x5 1x20 0x40
     promql_expr_test:
       - expr: count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1h]))
         eval_time: 60m

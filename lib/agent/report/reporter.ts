@@ -121,7 +121,7 @@ export class Reporter {
 
   #reportAbout(members: readonly ListedMember[]): AgentReport {
     const { clock, serf, history, handlers, snapshotPath, past } = this.#sources;
-    const { memberlist, snapshotFault } = serf;
+    const { memberlist, snapshotFault } = serf, { keyring } = memberlist;
     const dated = <T extends { readonly atMs: number }>(entry: T) => ({
       ...entry,
       atMs: wallMsAt(clock, entry.atMs),
@@ -136,7 +136,13 @@ export class Reporter {
       healthScore: memberlist.healthScore,
       probeTimeoutMs: memberlist.probeTimeoutMs,
       aliveCount: memberlist.aliveCount,
-      keys: memberlist.keyring?.list().map(keyFingerprint) ?? [],
+      keys: keyring?.list().map(keyFingerprint) ?? [],
+      ...(keyring !== undefined && {
+        encryption: {
+          acceptsUnencrypted: !keyring.verifyIncoming,
+          sendsUnencrypted: !keyring.verifyOutgoing,
+        },
+      }),
       standstills: this.#standstills.map(dated),
       undecryptable: history.undecryptable,
       nameConflicts: history.nameConflicts,

@@ -10,6 +10,7 @@
  */
 import { shuffle } from "../../base/sampling.ts";
 import type { Clock, Random } from "../../base/ports.ts";
+import { uncheckedEncryption } from "../../health/checks/open_encryption.ts";
 import { diagnose } from "../../health/diagnose.ts";
 import type { Diagnosis } from "../../health/finding.ts";
 import type { AgentReport, LinkCheck, MemberReport } from "../../health/report.ts";
@@ -103,7 +104,8 @@ export async function runDiagnosis(
   const [own, ...helped] = [ownReport(), ...others].map((report) => withBestChecks(report, first, checkedMs));
   const facts = { self: own!, others: helped, answeredBy };
   const links = Object.fromEntries([facts.self, ...others].map(({ name, checks }) => [name, checks]));
-  return { writtenAtMs: clock.wallMs(), findings: diagnose(facts), links };
+  const unchecked = uncheckedEncryption(helped);
+  return { writtenAtMs: clock.wallMs(), findings: diagnose(facts), links, ...(unchecked && { unchecked }) };
 }
 
 /**

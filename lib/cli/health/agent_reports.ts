@@ -19,8 +19,7 @@ const COORDINATES_MAX = 256;
  * Connects to the agent and calls `ours`. If the agent does not know the command, connects again and calls `theirs`,
  * which uses only commands that all agents know.
  *
- * HashiCorp's agents log an error for an unknown command. So `theirs` is called at once for them. Only their statistics
- * contain the version of Go.
+ * HashiCorp's agents log an error for an unknown command. So `theirs` is called at once for them.
  */
 export function withEitherAgent(
   context: CommandContext,
@@ -28,8 +27,7 @@ export function withEitherAgent(
   theirs: (client: RpcClient) => Promise<number>,
 ): Promise<number> {
   const work = withClient(context, async (client) => {
-    const runtime = (await client.stats()).get("runtime")?.get("version") ?? "";
-    return await (runtime.startsWith("go") ? theirs : ours)(client);
+    return await (isHashicorp(await client.stats()) ? theirs : ours)(client);
   }).catch((error) => {
     // The agent has closed the connection after this error.
     if (error instanceof RpcError && error.message === RpcErrorText.unsupportedCommand) {
@@ -38,6 +36,11 @@ export function withEitherAgent(
     throw error;
   });
   return orFail("Error querying agent", work);
+}
+
+/** Only the statistics of HashiCorp's agents contain the version of Go. */
+function isHashicorp(stats: Awaited<ReturnType<RpcClient["stats"]>>): boolean {
+  return stats.get("runtime")?.get("version")?.startsWith("go") === true;
 }
 
 /**
@@ -50,6 +53,7 @@ export async function hashicorpReport(client: RpcClient, wallMs: number): Promis
   const name = stats.get("agent")?.get("name") ?? "";
   const serf = stats.get("serf") ?? new Map<string, string>();
   const count = (key: string) => Number(serf.get(key) ?? 0);
+  const hasKey = serf.get("encrypted") === "true";
   const roundTrips = await roundTripsFrom(client, name, members);
   const reports = members.map((member) => memberReport(member, roundTrips.get(member.name)));
   return {
@@ -59,7 +63,10 @@ export async function hashicorpReport(client: RpcClient, wallMs: number): Promis
     writtenAtMs: wallMs,
     healthScore: count("health_score"),
     aliveCount: members.filter(({ status }) => status === "alive").length,
-    keys: serf.get("encrypted") === "true" ? ["unknown"] : [],
+    keys: hasKey ? ["unknown"] : [],
+    // HashiCorp's agents have no option that relaxes encryption.
+    ...(hasKey && isHashicorp(stats) &&
+      { encryption: { acceptsUnencrypted: false, sendsUnencrypted: false } }),
     queues: { intents: count("intent_queue"), events: count("event_queue"), queries: count("query_queue") },
     members: reports,
   };

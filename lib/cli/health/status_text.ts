@@ -1,5 +1,6 @@
 /** Formats the output of `serf status`. */
 import { printableLine } from "../../base/printable.ts";
+import { encryptionOf, type EncryptionState } from "../../health/encryption.ts";
 import type { AgentReport, MemberReport } from "../../health/report.ts";
 import { durationText } from "../../health/text.ts";
 import { sortByTrouble, troubleOf } from "../../health/trouble.ts";
@@ -12,6 +13,13 @@ const COLOURS: Readonly<Record<MemberReport["status"], Colour>> = {
   none: "yellow",
   left: "dim",
   failed: "red",
+};
+
+const ENCRYPTION_TEXTS: Readonly<Record<EncryptionState, string>> = {
+  none: "Not encrypted.",
+  not_enforced: "Encryption is not enforced.",
+  enforced: "Encrypted.",
+  unknown: "The agent has a key, but does not report whether it enforces encryption.",
 };
 
 /** The minimum width of the column of tags. If there is less space, no tags are shown. */
@@ -111,7 +119,7 @@ function widthsOf(
 
 /** Describes the cluster in a few words. */
 export function summaryOf(report: AgentReport): string {
-  const { members, name, healthScore, keys } = report;
+  const { members, name, healthScore } = report;
   const count = (status: string) => members.filter((member) => member.status === status).length;
   const statuses = ["failed", "leaving", "alive", "left"].filter((status) => count(status) > 0)
     .map((status) => `${count(status)} ${status}`);
@@ -123,7 +131,7 @@ export function summaryOf(report: AgentReport): string {
   return [
     `${members.length} ${members.length === 1 ? "member" : "members"}: ${statuses.join(", ")}.`,
     ...hasVersions ? [`Versions: ${versions.join(", ")}.`] : [],
-    keys.length > 0 ? "Encrypted." : "Not encrypted.",
+    ENCRYPTION_TEXTS[encryptionOf(report)],
     healthScore === 0 ? `${name} is healthy.` : `${name} has the health score ${healthScore} (0 is healthy).`,
   ].join(" ");
 }

@@ -70,21 +70,27 @@ function describeKeyFault(facts: ReportIndex, name: string, refusals: readonly R
     } ago.`
   );
   if (facts.member(name) === undefined) return describeForeignSender(name, evidence);
-  const isUnencrypted = facts.reportOf(name)?.keys.length === 0 ||
+  const hasNoKey = facts.reportOf(name)?.keys.length === 0;
+  const isUnencrypted = hasNoKey ||
     refusals.some((refusal) => refusal.isUnencrypted && refusal.from === name);
   const host = facts.describe(name);
   return {
     code: isUnencrypted ? "key-missing" : "key-wrong",
     severity: "error",
-    text: isUnencrypted
+    text: hasNoKey
       ? `${host} has no encryption key: it sends unencrypted packets to an encrypted cluster.`
+      : isUnencrypted
+      ? `${host} sends unencrypted packets to an encrypted cluster: it has no key, or encrypt_verify_outgoing is false.`
       : `${host} has another encryption key than the other members.`,
     evidence,
     advice:
       `Copy the keyring file, or the value of encrypt_key, from ${
         goodKeyHolders(facts, name)
       } to that host, ` +
-      "and restart its agent. `serf keys` cannot reach it.",
+      "and restart its agent. `serf keys` cannot reach it." +
+      (isUnencrypted && !hasNoKey
+        ? " If it has the key, remove `encrypt_verify_outgoing` there, and reload."
+        : ""),
     members: [name],
   };
 }

@@ -14,6 +14,7 @@ const FAILED = fakeMemberReport("b", {
 const REPORT = fakeReport("a", {
   members: [fakeMemberReport("a"), FAILED, fakeMemberReport("c")],
   keys: ["1"],
+  encryption: { acceptsUnencrypted: false, sendsUnencrypted: false },
 });
 
 const finding = (severity: Finding["severity"]): Finding => ({
@@ -130,7 +131,7 @@ Deno.test("status and doctor work with HashiCorp's agents", async () => {
 Deno.test("status and doctor work with an agent of an earlier version, which lacks their RPC commands", async () => {
   const agent = foreignAgent(["a", "b"], "deno 2.4.2");
   equal(await runCli(["status"], agent.fake.platform), 0, agent.fake.stdout);
-  match(agent.fake.stdout, /^3 members: 1 failed, 2 alive\. Encrypted\. a is healthy\.\n/);
+  match(agent.fake.stdout, /^3 members: 1 failed, 2 alive\. The agent has a key, but .* a is healthy\.\n/);
   const asked = foreignAgent(["a", "b"], "deno 2.4.2");
   equal(await runCli(["doctor"], asked.fake.platform), 2, asked.fake.stdout);
   match(asked.fake.stdout, /^1 error\n\nERROR: c \(10\.0\.0\.1:7946\) has failed/);

@@ -1,0 +1,16 @@
+/** Tells from a report how far an agent uses encryption. */
+import type { AgentReport } from "./report.ts";
+
+/**
+ * - `none`: the agent has no key.
+ * - `not_enforced`: it has a key, but accepts or sends unencrypted messages.
+ * - `enforced`: it accepts and sends only encrypted messages.
+ * - `unknown`: it has a key, and its version does not report more.
+ */
+export type EncryptionState = "none" | "not_enforced" | "enforced" | "unknown";
+
+export function encryptionOf({ keys, encryption }: AgentReport): EncryptionState {
+  if (keys.length === 0) return "none";
+  if (encryption === undefined) return "unknown";
+  return encryption.acceptsUnencrypted || encryption.sendsUnencrypted ? "not_enforced" : "enforced";
+}
