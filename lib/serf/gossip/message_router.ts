@@ -11,7 +11,7 @@ import { decodeJoin, decodeLeave } from "../intents/intent_messages.ts";
 import type { Intents } from "../intents/intents.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { SerfMessageType } from "./message_type.ts";
-import { decodeQuery, decodeQueryResponse, QueryFlag } from "../queries/query_messages.ts";
+import { decodeQuery, decodeQueryResponse } from "../queries/query_messages.ts";
 import type { QueryResponder } from "../queries/query_responder.ts";
 import { decodeRelay } from "../queries/relay_message.ts";
 
@@ -138,19 +138,9 @@ export class MessageRouter {
   }
 
   #onQuery(message: Uint8Array, isOwn: boolean): void {
-    const { queryBuffer, broadcasts, queryClock, metrics } = this.#engine;
     const query = decodeQuery(message, 1, message.length);
     this.#debug("messageQueryType", query.name);
-    const verdict = queryBuffer.record(query.lTime, query.id);
-    if (verdict === "old") this.#warnOfOld("query", query.name, query.lTime, queryClock.time);
-    if (verdict === "full") this.#warnOfFull("query", query.name, query.lTime);
-    if (verdict !== "new") return;
-    metrics.counter("serf.queries", 1);
-    metrics.counter(`serf.queries.${query.name}`, 1);
-    // A query is passed on even if its filters do not match this node.
-    if (isOwn) broadcasts.queue("query", message);
-    else if ((query.flags & QueryFlag.noBroadcast) === 0) broadcasts.passOn("query", message);
-    this.#responder.onQuery(query, isOwn);
+    this.#responder.receive(query, message, isOwn);
   }
 
   #onQueryResponse(message: Uint8Array): void {
