@@ -1,5 +1,5 @@
 import { ok } from "../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../support/property.ts";
 import { Keyring } from "../../lib/memberlist/network/keyring.ts";
 import { encodeUserEvent } from "../../lib/serf/events/event_messages.ts";
 import { encodeQuery, encodeQueryResponse } from "../../lib/serf/queries/query_messages.ts";

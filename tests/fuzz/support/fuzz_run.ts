@@ -12,7 +12,7 @@
  *
  * The processor time of a batch is limited too. An input has up to 64 KiB.
  */
-import fc from "fast-check";
+import { fc } from "../../support/property.ts";
 import { hashText, SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { toHex } from "../../golden/sample.ts";
 import { takeRequestedBytes } from "./allocation_meter.ts";

@@ -1,19 +1,19 @@
 /** Registers a test for each target. */
 import { ok } from "../../support/assert.ts";
+import { TEST_SEED } from "../../support/property.ts";
 import { BATCH_CASES, runBatch } from "./fuzz_run.ts";
 import type { Target } from "./target.ts";
 
-/** Number of cases per target. `FUZZ_CASES` and `FUZZ_SEED` change the defaults. `deno task fuzz` runs more cases. */
+/** Number of cases per target. `FUZZ_CASES` changes the default. `deno task fuzz` runs more cases. */
 const CASES = Number(Deno.env.get("FUZZ_CASES") ?? 20_000);
-const SEED = Number(Deno.env.get("FUZZ_SEED") ?? 1);
 
 export function testTargets(targets: readonly Target[]): void {
   for (const target of targets) {
-    Deno.test(`fuzz: ${target.name}: ${CASES} hostile inputs break no rule (seed ${SEED})`, async () => {
+    Deno.test(`fuzz: ${target.name}: ${CASES} hostile inputs break no rule (seed ${TEST_SEED})`, async () => {
       let cases = 0;
       let refused = 0;
       for (let batch = 0; cases < CASES; batch++) {
-        const result = await runBatch(target, SEED, batch);
+        const result = await runBatch(target, TEST_SEED, batch);
         cases += BATCH_CASES;
         refused += result.refused;
       }

@@ -1,5 +1,5 @@
 /** Targets with several messages of one protocol. The first byte selects the message. */
-import fc from "fast-check";
+import { fc } from "../../support/property.ts";
 import { WireError } from "../../../lib/base/errors.ts";
 import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
 import { decodeText } from "../../../lib/wire/text.ts";

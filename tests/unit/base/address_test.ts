@@ -1,5 +1,5 @@
 import { deepEqual, equal, throws } from "../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../support/property.ts";
 import { Address, ipText, isV4Mapped, parseIp, sameIp, toV4Mapped } from "../../../lib/base/address.ts";
 import { OptionError } from "../../../lib/base/errors.ts";
 

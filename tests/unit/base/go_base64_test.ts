@@ -1,6 +1,6 @@
 import { deepEqual, equal, throws } from "../../support/assert.ts";
 import { Buffer } from "node:buffer";
-import fc from "fast-check";
+import { fc } from "../../support/property.ts";
 import { decodeGoBase64 } from "../../../lib/base/go_base64.ts";
 
 /** The error offsets that HashiCorp's agent 0.9.4 reports for these texts. */

@@ -1,5 +1,5 @@
 import { deepEqual, equal, throws } from "../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../support/property.ts";
 import {
   formatGoDuration,
   formatGoDurationNs,

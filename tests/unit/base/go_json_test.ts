@@ -1,6 +1,6 @@
 /** The expected error texts are those of HashiCorp's agent 0.9.4. */
 import { deepEqual, equal, throws } from "../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../support/property.ts";
 import { decodeFirstValue, decodeWholeText, GoJsonError } from "../../../lib/base/go_json.ts";
 
 const FIRST_VALUE_FAULTS: readonly (readonly [text: string, message: string])[] = [

@@ -1,5 +1,5 @@
 import { equal } from "../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../support/property.ts";
 import { PARSE_ERROR, parseGoBool, parseGoInt, RANGE_ERROR } from "../../../lib/base/go_number.ts";
 
 // The expected results are those of `serf query -relay-factor=TEXT` in HashiCorp's Serf 0.9.4.

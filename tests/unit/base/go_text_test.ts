@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../support/property.ts";
 import { compareBytewise, goFixed, goQuote, goTrim } from "../../../lib/base/go_text.ts";
 
 Deno.test("goQuote() escapes as Go's %q does", () => {

@@ -1,5 +1,5 @@
 import { deepEqual, equal, throws } from "../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../support/property.ts";
 import { CommandFailure } from "../../../lib/cli/command.ts";
 import { ParsedFlags } from "../../../lib/cli/flags.ts";
 import { columnize, goJson, type JsonValue, readFormat } from "../../../lib/cli/output.ts";

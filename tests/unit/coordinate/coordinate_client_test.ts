@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok, throws } from "../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../support/property.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import {
   type Coordinate,

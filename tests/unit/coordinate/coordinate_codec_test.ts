@@ -1,6 +1,6 @@
 import { deepEqual, equal, throws } from "../../support/assert.ts";
 import { encode } from "@msgpack/msgpack";
-import fc from "fast-check";
+import { fc } from "../../support/property.ts";
 import type { Coordinate } from "../../../lib/coordinate/coordinate.ts";
 import {
   decodeCoordinate,

@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok, throws } from "../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../support/property.ts";
 import { encode, Encoder } from "@msgpack/msgpack";
 import { WireError } from "../../../lib/base/errors.ts";
 import { FrameDecoder } from "../../../lib/rpc/frame_decoder.ts";

@@ -1,5 +1,5 @@
 import { deepEqual, equal, notEqual } from "../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../support/property.ts";
 import { SerfCluster } from "../../../lib/sim/serf_cluster.ts";
 import { SharedRecordMap, SharedRecords } from "../../../lib/sim/shared_records.ts";
 

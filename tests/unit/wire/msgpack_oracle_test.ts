@@ -1,7 +1,7 @@
 /** Compares the reader and the writer with @msgpack/msgpack, for all formats that both dialects have. */
 import { deepEqual, equal } from "../../support/assert.ts";
 import { decode, encode } from "@msgpack/msgpack";
-import fc from "fast-check";
+import { fc } from "../../support/property.ts";
 import { MsgpackReader } from "../../../lib/wire/msgpack_reader.ts";
 import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
 import { toHex } from "../../golden/sample.ts";

@@ -1,5 +1,5 @@
 import { equal } from "../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../support/property.ts";
 import { decodeText, encodeText, encodeTextInto } from "../../../lib/wire/text.ts";
 import { fromHex, toHex } from "../../golden/sample.ts";
 import { unicodeText } from "../../support/unicode_text.ts";

@@ -1,5 +1,5 @@
 import { deepEqual } from "../../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../../support/property.ts";
 import { type ConfigLayer, mergeLayers } from "../../../../lib/agent/config/config_layer.ts";
 
 const CASES:

@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../../support/property.ts";
 import { OutputTail } from "../../../../lib/agent/events/output_tail.ts";
 
 Deno.test("OutputTail.bytes() is empty before the first write", () => {

@@ -1,7 +1,7 @@
 /** The library dns-packet decodes our packets, so that an error in both our encoder and our decoder is found. */
 import { Buffer } from "node:buffer";
 import dnsPacket from "dns-packet";
-import fc from "fast-check";
+import { fc } from "../../../support/property.ts";
 import { deepEqual, equal, ok, throws } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import {

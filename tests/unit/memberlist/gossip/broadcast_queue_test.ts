@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../../support/property.ts";
 import { BroadcastQueue } from "../../../../lib/memberlist/gossip/broadcast_queue.ts";
 import type { BroadcastSink } from "../../../../lib/memberlist/delegate.ts";
 

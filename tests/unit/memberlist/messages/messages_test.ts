@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok, throws } from "../../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../../support/property.ts";
 import { WireError } from "../../../../lib/base/errors.ts";
 import * as messages from "../../../../lib/memberlist/messages/messages.ts";
 import { MsgpackWriter } from "../../../../lib/wire/msgpack_writer.ts";

@@ -1,6 +1,6 @@
 /** Inbound packets, also hostile ones. protocol.md A.4 to A.9. */
 import { deepEqual, equal, ok, throws } from "../../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../../support/property.ts";
 import { WireError } from "../../../../lib/base/errors.ts";
 import { Keyring } from "../../../../lib/memberlist/network/keyring.ts";
 import type { MemberlistCounters } from "../../../../lib/memberlist/counters.ts";

@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../../support/property.ts";
 import { BlockPool, SendQueue } from "../../../../lib/platform/net/send_queue.ts";
 
 Deno.test("SendQueue returns the added bytes in order, for any sizes of reads and writes", () => {

@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../../support/property.ts";
 import { LamportClock } from "../../../../lib/serf/lamport/lamport_clock.ts";
 import { EventBuffer } from "../../../../lib/serf/events/event_buffer.ts";
 import { ascii } from "../fakes.ts";

@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../../support/property.ts";
 import { encodeUserEvent } from "../../../../lib/serf/events/event_messages.ts";
 import { encodeJoin, encodeLeave } from "../../../../lib/serf/intents/intent_messages.ts";
 import { encodeQueryResponse } from "../../../../lib/serf/queries/query_messages.ts";

@@ -1,6 +1,6 @@
 import { ascii } from "../fakes.ts";
 import { deepEqual, equal, throws } from "../../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../../support/property.ts";
 import { WireError } from "../../../../lib/base/errors.ts";
 import * as messages from "../../../support/serf_messages.ts";
 import { MsgpackWriter } from "../../../../lib/wire/msgpack_writer.ts";

@@ -1,5 +1,5 @@
 import { equal } from "../../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../../support/property.ts";
 import { LamportClock } from "../../../../lib/serf/lamport/lamport_clock.ts";
 
 const LAST = 2n ** 64n - 1n;

@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok, throws } from "../../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../../support/property.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { MemberTable } from "../../../../lib/serf/members/member_table.ts";

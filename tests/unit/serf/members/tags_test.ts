@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
-import fc from "fast-check";
+import { fc } from "../../../support/property.ts";
 import { decodeTags, encodeMeta, encodeTags, isMarked } from "../../../../lib/serf/members/tags.ts";
 import { fromHex, toHex } from "../../../golden/sample.ts";
 import { unicodeText } from "../../../support/unicode_text.ts";
