@@ -1,4 +1,4 @@
-# Everything that must hold for a change. .ci/run installs what it needs.
+# Each change passes the quick tier of .ci/run, which installs what it needs. nightly.yml has the full tier.
 name: check
 on:
   push:
@@ -9,10 +9,11 @@ permissions:
 jobs:
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # The released version is built from the history.
+          fetch-depth: 0 # The released versions are built from the history.
+      - uses: mamba-org/setup-micromamba@v3
       # Network namespaces and packages need root.
       - run: sudo env "PATH=$PATH" .ci/run

@@ -7,6 +7,7 @@ import { eventually, sleep } from "../agents.ts";
 import { OURS, THEIRS } from "../binaries.ts";
 import { LabAgent, type LabAgentSpec } from "../network/lab_agent.ts";
 import { CAN_MAKE_NETWORKS, NetworkLab } from "../network/network_lab.ts";
+import { makeUrgent } from "./priority.ts";
 
 const OWN = 20;
 const THEIR = 5;
@@ -234,6 +235,9 @@ export async function withCluster(
   run: (cluster: FaultCluster) => Promise<void>,
   names: readonly string[] = NAMES,
 ): Promise<void> {
+  using _turn = names.length >= NAMES.length ? await turnOfLargeCluster() : undefined;
+  // The agents inherit this priority. With normal priority, they would pause while other tests keep the machine busy.
+  await using _priority = await makeUrgent(Deno.pid);
   const cluster = await FaultCluster.create(seed, names);
   try {
     await run(cluster);
@@ -245,6 +249,13 @@ export async function withCluster(
     await Deno.remove(cluster.directory, { recursive: true });
   }
   await Deno.remove(cluster.logDirectory, { recursive: true });
+}
+
+/** Waits until no other process runs a large cluster, because two cores carry only one. Closing the file ends the turn. */
+async function turnOfLargeCluster(): Promise<Deno.FsFile> {
+  const file = await Deno.open(`/tmp/${PREFIX}turn`, { create: true, write: true });
+  await file.lock(true);
+  return file;
 }
 
 /** Runs one step of a test, and then removes all faults from the network. After a failure, the next step also runs. */

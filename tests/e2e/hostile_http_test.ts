@@ -4,7 +4,7 @@
  */
 import { injectMembers } from "../../scripts/bench/inject.ts";
 import { startResponder } from "../../scripts/bench/responder.ts";
-import { eventually, type RunningAgent, sleep, withAgents } from "../../lab/agents.ts";
+import { eventually, type RunningAgent, withAgents } from "../../lab/agents.ts";
 import { equal, ok } from "../support/assert.ts";
 import { testOurs } from "../../lab/binaries.ts";
 import { close, sendTo } from "../support/hostile_client.ts";
@@ -51,8 +51,17 @@ function testAttack(name: string, net: string, attack: (agent: RunningAgent) => 
     }));
 }
 
+/** The agent keeps an idle connection for 30 s, and can close it at the moment when a pool uses it again. */
+function clientWithoutPool(): Deno.HttpClient {
+  return Deno.createHttpClient({ poolMaxIdlePerHost: 0 });
+}
+
 async function isServed(host: string): Promise<void> {
-  const response = await fetch(`http://${host}:${PORT}/healthz`, { signal: AbortSignal.timeout(10_000) });
+  using client = clientWithoutPool();
+  const response = await fetch(`http://${host}:${PORT}/healthz`, {
+    client,
+    signal: AbortSignal.timeout(30_000),
+  });
   equal(await response.text(), "ok\n");
 }
 
@@ -102,8 +111,7 @@ testAttack("1000 event streams that read nothing", "127.0.72.4", async (agent) =
 testAttack("a hundred clients that request 4000 members again and again", "127.0.72.5", async (agent) => {
   const { host } = agent.spec, responder = await startResponder();
   await injectMembers(host, 4_000, responder.port);
-  // Without a pool, because idle connections stay open for 30 s.
-  const client = Deno.createHttpClient({ poolMaxIdlePerHost: 0 });
+  using client = clientWithoutPool();
   let isOver = false, answers = 0;
   const clients = Array.from({ length: 100 }, async () => {
     while (!isOver) {
@@ -117,12 +125,11 @@ testAttack("a hundred clients that request 4000 members again and again", "127.0
       }
     }
   });
-  await sleep(10_000);
-  isOver = true;
+  await eventually("more answers than clients", 2 * LIMIT_MS, () => answers > 100).finally(() =>
+    isOver = true
+  );
   await Promise.all(clients);
   responder.close();
-  client.close();
-  const metrics = await (await fetch(`http://${host}:${PORT}/metrics`)).text();
+  const metrics = await (await fetch(`http://${host}:${PORT}/metrics`, { client })).text();
   console.log(`${answers} answers; ${metrics.match(/^serf_(round|probe|health).*$/gm)!.join("; ")}`);
-  ok(answers > 100, `${answers} answers`);
 });

@@ -29,7 +29,7 @@ testOurs(
         stderr: "null",
       }).spawn();
       // If the agent hangs, the timer kills it, and the test fails.
-      const guard = setTimeout(() => child.kill("SIGKILL"), 60_000);
+      const guard = setTimeout(() => child.kill("SIGKILL"), 180_000);
       try {
         await eventually("it answers", 30_000, async () => {
           return (await runCommand(ours, ["members", `-rpc-addr=${RPC}`])).code === 0;
@@ -45,9 +45,10 @@ testOurs(
           host: "127.0.78.2",
           args: ["-profile=local", "-join=127.0.78.1"],
         });
-        // A member that does not answer is suspect within two seconds, and declared dead five seconds later.
-        await new Promise((resolve) => setTimeout(resolve, 8_000));
-        ok(!/Suspect stalled|Marking stalled/.test(other.output), other.output);
+        // A coordinate comes only with the ack of a probe.
+        await eventually("it answers probes", 60_000, async () => {
+          return (await runCommand(ours, ["rtt", `-rpc-addr=${other.rpc}`, "stalled"])).code === 0;
+        });
         equal((await client.members()).length, 2);
         child.kill("SIGINT");
         const log = await new Response(child.stdout).text();

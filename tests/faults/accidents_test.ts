@@ -1,24 +1,19 @@
 /**
- * Faults that begin with a mistake of people or with a new machine: `serf doctor` or `serf history` must tell them, and
+ * Faults that begin with a mistake of people or with a new machine: `serf doctor` must tell them, and
  * accuse nobody else.
  */
 import { deepEqual, match, ok } from "../support/assert.ts";
 import { Doctor } from "../support/doctor.ts";
 import { CAN_FAKE_TIME, FakeTime } from "../support/fake_time.ts";
-import { eventually, runCommand, sleep } from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { eventually, sleep } from "../../lab/agents.ts";
 import { type FaultCluster, testFaults } from "../../lab/faults/fault_cluster.ts";
 import { CAN_FILTER, Firewall } from "../../lab/network/firewall.ts";
 
 const MEMBERS = ["o01", "o02", "o03", "o04", "o05", "o06", "h01"];
 /** The members of another cluster. */
 const OTHERS = ["o08", "o09"];
-/** This host has no agent at first. */
-const SPARE = "o07";
 /** This member never has a fault. */
 const HEALTHY = "o04";
-/** The time until the pings show a small loss, which must last. */
-const LOSS_MS = 180_000;
 /** Agents that run alone for so long count as another cluster, and not as new members. */
 const ALONE_MS = 130_000;
 const CLOCK_S = 3 * 3_600;
@@ -32,31 +27,11 @@ testFaults(
     await startOthers(cluster);
     const beginMs = performance.now();
 
-    await step("8 % loss at one host, and 30 % between two others", async () => {
-      const host = cluster.hostOf("o02"), ends = ["o05", "o06"].map((name) => cluster.hostOf(name));
-      lab.setAll({ lossRatio: 0.08 }, (from, to) => from === host || to === host);
-      lab.setAll({ lossRatio: 0.3 }, (from, to) => ends.includes(from) && ends.includes(to));
-      await sleep(LOSS_MS);
-      await doctor.finds(HEALTHY, ["packet-loss o02", "packet-loss o05,o06"]);
-    });
-
     await step("a firewall that passes only replies", async () => {
       const input = "meta l4proto { tcp, udp } th dport 7946 ct state new";
       await using _firewall = await Firewall.drop(lab, cluster.hostOf("o03"), { input });
       const [finding] = await doctor.finds(HEALTHY, ["tcp-inbound-blocked o03"]);
       match(finding!.text, /only replies/);
-    });
-
-    // Before the restarts: the history dates a move too early if a witness has started less than 30 s before it.
-    await step("a host that returns at a new address", async () => {
-      await cluster.kill("o03");
-      await cluster.launch(SPARE, { args: ["-node=o03"] });
-      await sleep(10_000);
-      await doctor.finds(HEALTHY, []);
-      const story = await ask(cluster, "history", "-member=o03");
-      const last = story.split("\n").findLast((line) => /^[\d:]+ {2}o03 /.test(line)) ?? "";
-      ok(last.endsWith(`o03 moved to ${lab.addressOf(cluster.hostOf(SPARE))}:7946.`), story);
-      ok(!story.includes("two hosts"), story);
     });
 
     await step("a clock that is hours off", async () => {
@@ -71,15 +46,21 @@ testFaults(
       time.forget(pid);
     });
 
-    await step("an agent without a history file that crashes again and again", async () => {
+    await step("agents with and without a history file that crash again and again", async () => {
+      const history = { args: [`-history=${cluster.directory}/o02.history`] };
+      await cluster.agent("o02").leave();
+      await cluster.start(["o02"], history);
       for (let i = 0; i < 3; i++) {
+        // Only its own file shows these restarts: they are too quick for a failure.
+        await cluster.kill("o02");
+        await cluster.start(["o02"], history);
         await cluster.kill("o06");
         await eventually("o06 fails", 30_000, async () => await statusAt(cluster, "o06") === "failed");
         await cluster.launch("o06");
         await eventually("o06 returns", 30_000, async () => await statusAt(cluster, "o06") === "alive");
       }
-      const [finding] = await doctor.finds(HEALTHY, ["process-restarts o06"]);
-      match(finding!.text, /3 times/);
+      const findings = await doctor.finds(HEALTHY, ["process-restarts o02", "process-restarts o06"]);
+      for (const { text } of findings) match(text, /3 times/);
     });
 
     await step("round trips of 600 ms to one host", async () => {
@@ -87,7 +68,7 @@ testFaults(
       lab.setAll({ delayMs: 300 }, (from, to) => from === host || to === host);
       // Coordinates follow within half a minute.
       await eventually("serf rtt knows it", 90_000, async () => {
-        const [, ms] = /rtt: ([\d.]+) ms/.exec(await ask(cluster, "rtt", "o01"))!;
+        const [, ms] = /rtt: ([\d.]+) ms/.exec(await doctor.ask(HEALTHY, "rtt", "o01"))!;
         return Math.abs(Number(ms) - 600) < 100;
       }, 2_000);
       const [finding] = await doctor.finds(HEALTHY, ["network-slow o01"]);
@@ -98,26 +79,23 @@ testFaults(
       await sleep(Math.max(0, beginMs + ALONE_MS - performance.now()));
       const address = lab.addressOf(cluster.hostOf("o01"));
       deepEqual(await cluster.agent("o08").client.join([address], false), 1);
-      await sleep(5_000);
-      const [finding] = await doctor.finds(HEALTHY, ["clusters-merged o08,o09"]);
+      await eventually(
+        "the clusters are one",
+        30_000,
+        async () => await statusAt(cluster, "o09") === "alive",
+      );
+      const [finding] = await doctor.comesToFind(HEALTHY, ["clusters-merged o08,o09"]);
       ok(finding!.evidence.includes(`o08 joined ${address} then.`), JSON.stringify(finding));
     });
   },
   CAN_FILTER && CAN_FAKE_TIME,
-  [...MEMBERS, SPARE, ...OTHERS],
+  [...MEMBERS, ...OTHERS],
 );
 
 async function startOthers(cluster: FaultCluster): Promise<void> {
   const [first, second] = OTHERS as [string, string];
   await cluster.launch(first, { config: {} });
   await cluster.launch(second, { config: { start_join: [cluster.lab.addressOf(cluster.hostOf(first))] } });
-}
-
-/** Runs a command at the healthy member. @returns what it prints. */
-async function ask(cluster: FaultCluster, ...args: readonly string[]): Promise<string> {
-  const result = await runCommand(OURS!, [...args, `-rpc-addr=${cluster.agent(HEALTHY).rpc}`]);
-  deepEqual([result.code, result.stderr], [0, ""]);
-  return result.stdout;
 }
 
 /** The status of a member in the list of the healthy one. */

@@ -5,7 +5,6 @@
 import { deepEqual, ok } from "../support/assert.ts";
 import { eventually, sleep } from "../../lab/agents.ts";
 import { CAN_FILTER, countOpened, Firewall } from "../../lab/network/firewall.ts";
-import { makeUrgent } from "../support/priority.ts";
 import {
   AGREE_MS,
   type FaultCluster,
@@ -42,11 +41,7 @@ const VANISHED = ["o05", "o06"] as const;
 testFaults(
   "faults: the death watch reports ended processes, and no running member",
   6,
-  async (cluster, step) => {
-    // The agents inherit this priority. So they restart before the death watch probes them, even on a busy machine.
-    const restorePriority = await makeUrgent(Deno.pid);
-    await runSteps(cluster, step).finally(restorePriority);
-  },
+  runSteps,
   CAN_FILTER,
   MEMBERS,
 );

@@ -8,7 +8,6 @@ import { CpuQuota } from "../support/cpu_quota.ts";
 import { CAN_FILTER, Firewall } from "../../lab/network/firewall.ts";
 import type { LabAgent } from "../../lab/network/lab_agent.ts";
 import { CAN_MOUNT, SmallDisk } from "../support/namespaces.ts";
-import { makeUrgent } from "../support/priority.ts";
 import type { Diagnosis, FindingCode } from "../../lib/health/finding.ts";
 import { type FaultCluster, type Step, testFaults } from "../../lab/faults/fault_cluster.ts";
 
@@ -41,11 +40,7 @@ const lasting = new Set<string>();
 testFaults(
   "faults: doctor",
   13,
-  async (cluster, step) => {
-    // The agents inherit this priority. With normal priority, they would pause on a busy machine.
-    const restorePriority = await makeUrgent(Deno.pid);
-    await runSteps(cluster, step).finally(restorePriority);
-  },
+  runSteps,
   CAN_FILTER && CAN_MOUNT,
   MEMBERS,
 );

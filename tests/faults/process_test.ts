@@ -2,7 +2,7 @@
  * Tests a cluster of both programs in which agents are stopped, have too little processor time, cannot write to their
  * disk, or have a wrong wall clock.
  */
-import { deepEqual, equal, ok } from "../support/assert.ts";
+import { equal, ok } from "../support/assert.ts";
 import { eventually, sleep } from "../../lab/agents.ts";
 import { OURS } from "../../lab/binaries.ts";
 import { CpuQuota } from "../support/cpu_quota.ts";
@@ -35,9 +35,10 @@ const WAVE = Array.from({ length: 10 }, () => "o01");
 const WRONG_CLOCK = "o19";
 const HOUR_S = 3600;
 
-async function stop(cluster: FaultCluster, forMs: number): Promise<void> {
+/** Stops the processes of {@linkcode STOPPED} while `wait` runs. */
+async function stop(cluster: FaultCluster, wait: () => Promise<unknown>): Promise<void> {
   for (const name of STOPPED) cluster.agent(name).signal("SIGSTOP");
-  await sleep(forMs);
+  await wait();
   for (const name of STOPPED) {
     const stat = await Deno.readTextFile(`/proc/${cluster.agent(name).pid}/stat`);
     ok(/^\d+ \([^)]*\) T /.test(stat), `${name} stands still: ${stat}`);
@@ -71,7 +72,7 @@ testFaults("faults: a fault of some members does not harm the others", 3, async 
   await step("three members are stopped for 5 s: no other member is declared failed", async () => {
     const healthy = others(STOPPED);
     const failureReports = await cluster.watch();
-    const stopped = stop(cluster, 5_000);
+    const stopped = stop(cluster, () => sleep(5_000));
     await cluster.spread(["o01", "h01"], healthy);
     await stopped;
     await cluster.agree();
@@ -80,13 +81,14 @@ testFaults("faults: a fault of some members does not harm the others", 3, async 
   });
 
   await step(
-    "three members are stopped for 30 s: only they are declared failed, and they rejoin",
+    "three members are stopped until all others list them as failed: no other member is, and they rejoin",
     async () => {
       const healthy = others(STOPPED);
       const failureReports = await cluster.watch();
-      await stop(cluster, 30_000);
-      const found = new Set((await failureReports()).map(({ member }) => member));
-      deepEqual([...found].filter((name) => STOPPED.includes(name)).sort(), [...STOPPED].sort());
+      await stop(
+        cluster,
+        () => cluster.agree(AGREE_MS, healthy, (name) => STOPPED.includes(name) ? "failed" : "alive"),
+      );
       await cluster.agree();
       await cluster.spread(STOPPED, NAMES);
       noFailureReports(await failureReports(), healthy);

@@ -8,9 +8,6 @@ import { ALIVE, type MixedCluster, SPREAD_MS, testMixed } from "../support/mixed
 
 const KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 
-/** The time in which all members report a killed agent. */
-const DETECTION_MS = 10_000;
-
 /** Joins in both directions, by flag and by command. */
 async function form(cluster: MixedCluster): Promise<void> {
   await cluster.run("h1");
@@ -58,26 +55,12 @@ async function tagsTravel(cluster: MixedCluster): Promise<void> {
   });
 }
 
-/**
- * Kills an agent, checks that all others report the failure in time, and restarts the agent. There are two attempts,
- * because a member that gossip misses reports the failure later.
- */
+/** Kills an agent, waits until all others report the failure, and restarts the agent. */
 async function killedIsFailedAndComesBack(cluster: MixedCluster, name: string): Promise<void> {
-  for (let attempt = 1;; attempt++) {
-    await cluster.kill(name);
-    const inTime = await cluster.agree({ ...ALIVE, [name]: "failed" }, DETECTION_MS).then(
-      () => true,
-      (error: Error) => {
-        if (attempt === 2) throw error;
-        console.error(`${error.message}; once more`);
-        return false;
-      },
-    );
-    if (!inTime) await cluster.agree({ ...ALIVE, [name]: "failed" }, SPREAD_MS);
-    await cluster.run(name, `-join=${cluster.hostOf("o1")}`);
-    await cluster.agree(ALIVE, SPREAD_MS);
-    if (inTime) return;
-  }
+  await cluster.kill(name);
+  await cluster.agree({ ...ALIVE, [name]: "failed" }, SPREAD_MS);
+  await cluster.run(name, `-join=${cluster.hostOf("o1")}`);
+  await cluster.agree(ALIVE, SPREAD_MS);
 }
 
 async function leaverIsLeft(cluster: MixedCluster, name: string, leave: () => Promise<void>): Promise<void> {

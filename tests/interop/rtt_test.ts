@@ -5,7 +5,7 @@
 import { ok } from "../support/assert.ts";
 import { eventually, sleep } from "../../lab/agents.ts";
 import { type Implementation, type MixedCluster, testMixed } from "../support/mixed_cluster.ts";
-import { makeUrgent } from "../support/priority.ts";
+import { makeUrgent } from "../../lab/faults/priority.ts";
 import { SlowLink } from "../support/slow_link.ts";
 import { distanceSeconds } from "../../lib/coordinate/coordinate.ts";
 import { createPlatform } from "../../lib/platform/deno_platform.ts";
@@ -98,19 +98,15 @@ testMixed(
   "interop: all results of rtt on a link of 20 ms differ from HashiCorp's by at most a quarter",
   { network: "127.0.59" },
   async (cluster) => {
-    const restore = await makeUrgent(Deno.pid);
-    try {
-      for (let attempt = 1;; attempt++) {
-        const found = await settles(cluster, SETTLE_MS).catch((error: Error) => {
-          if (attempt === ATTEMPTS) throw error;
-          console.error(`${error.message}; once more`);
-        });
-        if (found === undefined) continue;
-        ok(referenceOf(found) < 10 * ONE_WAY_MS);
-        return;
-      }
-    } finally {
-      await restore();
+    await using _priority = await makeUrgent(Deno.pid);
+    for (let attempt = 1;; attempt++) {
+      const found = await settles(cluster, SETTLE_MS).catch((error: Error) => {
+        if (attempt === ATTEMPTS) throw error;
+        console.error(`${error.message}; once more`);
+      });
+      if (found === undefined) continue;
+      ok(referenceOf(found) < 10 * ONE_WAY_MS);
+      return;
     }
   },
 );

@@ -58,7 +58,9 @@ const OPTIONS = "run --quiet --allow-all --unstable-net --no-config --no-lock --
  * @returns the path of the executable.
  */
 export async function foreignSerf(system: ForeignSystem, directory: string): Promise<string> {
-  if (!await Deno.stat(BUNDLE).then(() => true, () => false)) await bundle(ROOT, BUNDLE);
+  // The Debian system outlives this run, and can have the bundle of another commit.
+  await Deno.remove(BUNDLE, { recursive: true }).catch(() => {});
+  await bundle(ROOT, BUNDLE);
   const runtime = `${DEBIAN_ROOT}/opt/${system.runtime}`;
   if (!await Deno.stat(runtime).then(() => true, () => false)) {
     await installRuntime(system, directory, runtime);

@@ -1,0 +1,90 @@
+/**
+ * Runs test files that start real agents. These tests mostly wait, so the files run side by side. Each has its own
+ * process and its own network namespace, in which every address and port is free. Without the right to create
+ * namespaces, the files run one after the other.
+ *
+ *     deno run -A scripts/run_tests.ts [--full] [--jobs N] FOLDER|FILE...
+ *
+ * `--full` adds the files `*_long_test.ts` of the folders. `--jobs` is the number of files at a time. With `--jobs 1`,
+ * the default, the tests use this machine's network. The output of failed files comes last. No file runs twice.
+ */
+import { parseArgs } from "node:util";
+
+/** The beginning of a command line that runs in a new network namespace, with only the loopback interface. */
+const ISOLATED = [
+  ...["unshare", "--net", "sh", "-c"],
+  ...['PATH=$PATH:/usr/sbin:/sbin ip link set lo up && exec "$@"', "sh"],
+];
+/** Ends a file that hangs, so that the report about the others is not lost. The longest file takes five minutes. */
+const FILE_MS_MAX = 15 * 60_000;
+
+interface FileResult {
+  readonly file: string;
+  readonly hasPassed: boolean;
+  readonly seconds: number;
+  readonly output: string;
+}
+
+/** @returns the test files of a folder in the order of the alphabet, or the file `path` itself. */
+function testFiles(path: string, isFull: boolean): string[] {
+  if (Deno.statSync(path).isFile) return [path];
+  return Array.from(Deno.readDirSync(path), ({ name }) => `${path}/${name}`)
+    .filter((file) => file.endsWith("_test.ts") && (isFull || !file.endsWith("_long_test.ts"))).sort();
+}
+
+function canIsolate(): boolean {
+  try {
+    return new Deno.Command(ISOLATED[0]!, { args: [...ISOLATED.slice(1), "true"] }).outputSync().success;
+  } catch {
+    return false;
+  }
+}
+
+async function runFile(file: string, prefix: readonly string[]): Promise<FileResult> {
+  const startMs = performance.now();
+  // `deno task check` checks the types once for all files.
+  const test = [Deno.execPath(), "test", "--quiet", "--no-check", "--allow-all", file];
+  // A pipe would stay open as long as any agent that a failed test has left behind.
+  const log = await Deno.makeTempFile({ prefix: "serf-test-output-" });
+  const args = ["-c", 'exec "$@" >"$0" 2>&1', log, ...prefix, ...test];
+  const child = new Deno.Command("sh", { args, stdin: "null" }).spawn();
+  const limit = setTimeout(() => child.kill("SIGINT"), FILE_MS_MAX);
+  const { success } = await child.status;
+  clearTimeout(limit);
+  const output = await Deno.readTextFile(log);
+  await Deno.remove(log);
+  return { file, hasPassed: success, seconds: (performance.now() - startMs) / 1000, output };
+}
+
+function print({ file, hasPassed, seconds, output }: FileResult): void {
+  console.log(`--- ${file}: ${hasPassed ? "ok" : "FAILED"}, ${seconds.toFixed(0)} s\n${output.trim()}\n`);
+}
+
+/** Runs `jobs` files at a time, and prints those that pass. @returns the others. */
+async function runAll(files: readonly string[], jobs: number): Promise<FileResult[]> {
+  const waiting = files.values(), failed: FileResult[] = [];
+  await Promise.all(Array.from({ length: jobs }, async () => {
+    for (const file of waiting) {
+      const result = await runFile(file, jobs > 1 ? ISOLATED : []);
+      if (result.hasPassed) print(result);
+      else {
+        failed.push(result);
+        console.log(`--- ${file}: FAILED; its output follows at the end\n`);
+      }
+    }
+  }));
+  return failed;
+}
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { full: { type: "boolean", default: false }, jobs: { type: "string", default: "1" } },
+});
+const files = positionals.flatMap((path) => testFiles(path, values.full));
+const jobs = Number(values.jobs);
+if (files.length === 0) throw new RangeError("name a folder or a file with tests");
+if (!Number.isInteger(jobs) || jobs < 1) throw new RangeError(`--jobs: ${values.jobs} is no number of files`);
+const failed = await runAll(files, canIsolate() ? jobs : 1);
+failed.forEach(print);
+console.log(`${files.length} files; failed: ${failed.map(({ file }) => file).join(" ") || "none"}`);
+Deno.exitCode = failed.length > 0 ? 1 : 0;
