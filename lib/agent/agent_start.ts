@@ -190,7 +190,11 @@ async function bindAndStart(
     const { clock, random } = platform;
     const saveKeys = config.keyringFile === ""
       ? undefined
-      : (keys: readonly Uint8Array[]) => writeKeyringFile(config.keyringFile, keys, platform.files);
+      : (keys: readonly Uint8Array[], done: (error?: Error) => void) =>
+        void Promise.try(() => writeKeyringFile(config.keyringFile, keys, platform.files)).then(
+          () => done(),
+          done,
+        );
     const ports: SerfPorts = {
       clock,
       random,

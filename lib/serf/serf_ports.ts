@@ -7,9 +7,10 @@ export interface SerfPorts extends CorePorts {
   readonly regex: RegexMatcher;
   /**
    * Saves the keys after each change of the keyring. If undefined, the keys are not saved.
-   * @throws {Error} when the keys cannot be saved. The error's text is sent to the member that requested the change.
+   * @param done called once, during this call or later, when the keys are on the disk. The text of an error is sent to the
+   *   member that requested the change.
    */
-  readonly saveKeys?: ((keys: readonly Uint8Array[]) => void) | undefined;
+  readonly saveKeys?: ((keys: readonly Uint8Array[], done: (error?: Error) => void) => void) | undefined;
   /** The file that contains the snapshot. It is closed at shutdown. If undefined, there is no snapshot. */
   readonly storage?: Storage | undefined;
   /** Called after Serf has lost the vote in a name conflict and has shut down. */

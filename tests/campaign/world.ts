@@ -196,7 +196,10 @@ export class CampaignWorld {
       memberlist: plan.memberlist,
       options: { ...LONG_MESSAGES, ...plan.serf, tags: new Map([["life", `${member.lives}`]]) },
       keyring: plan.encrypted ? this.keys.keyringOf(member.name) : undefined,
-      saveKeys: (keys) => this.keys.save(member.name, keys),
+      saveKeys: (keys, done) => {
+        this.keys.save(member.name, keys);
+        done();
+      },
       storage,
       onQuery: (query) => this.onQuery(member, query),
       onEvent: (event) => {

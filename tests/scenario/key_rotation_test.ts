@@ -14,7 +14,10 @@ function encrypted(seed: number, size: number) {
   const saved = new Map<string, string[]>();
   const cluster = new SerfCluster({ seed, size }, ({ name }) => ({
     keyring: new Keyring([RED]),
-    saveKeys: (keys) => saved.set(name, keys.map(base64)),
+    saveKeys: (keys, done) => {
+      saved.set(name, keys.map(base64));
+      done();
+    },
   }));
   cluster.form();
   cluster.runFor(3000);

@@ -47,20 +47,23 @@ export class KeyQueries {
     this.#responses = responses;
   }
 
-  /** Carries out a request about keys. @returns the payload of the response; undefined for any other request. */
-  answer(query: IncomingQuery): Uint8Array | undefined {
+  /**
+   * Carries out a request about keys.
+   * @param respond receives the payload of the response, during this call or after the keyring file is written.
+   * @returns false for any other request.
+   */
+  answer(query: IncomingQuery, respond: (payload: Uint8Array) => void): boolean {
     const verb = query.name.slice(INTERNAL_PREFIX.length);
     const change = CHANGES.get(verb);
-    if (change === undefined && verb !== LIST) return undefined;
-    if (this.#engine.keyring?.isStrict === false) return this.#refuse(this.#report(NOT_STRICT_TEXT));
-    if (change === undefined) return this.#list(query);
-    const message = this.#change(verb, change, query.payload ?? NO_BYTES);
-    return this.#encode({
-      result: message === undefined,
-      message: message ?? "",
-      keys: null,
-      primaryKey: "",
-    });
+    if (change === undefined && verb !== LIST) return false;
+    if (this.#engine.keyring?.isStrict === false) respond(this.#refuse(this.#report(NOT_STRICT_TEXT)));
+    else if (change === undefined) respond(this.#list(query));
+    else {
+      const fault = this.#change(verb, change, query.payload ?? NO_BYTES);
+      if (fault === undefined) this.#save(respond);
+      else respond(this.#refuse(fault));
+    }
+    return true;
   }
 
   /**
@@ -68,7 +71,7 @@ export class KeyQueries {
    * @returns undefined after success, or the error message for the response. The message can be empty.
    */
   #change(verb: string, { apply, action }: Change, payload: Uint8Array): string | undefined {
-    const { keyring, saveKeys } = this.#engine;
+    const { keyring } = this.#engine;
     let what = "decode key request";
     try {
       const key = decodeKeyRequest(payload, Math.min(1, payload.length), payload.length);
@@ -76,16 +79,24 @@ export class KeyQueries {
       this.#logReceived(verb);
       what = action;
       apply(keyring, key);
-      what = "write keyring file";
-      saveKeys?.(keyring.list());
       return undefined;
     } catch (error) {
       if (!(error instanceof Error)) throw error;
       this.#report(`Failed to ${what}: ${error.message}`);
       if (error instanceof WireError) return "";
-      if (error instanceof KeyringError || what === "write keyring file") return error.message;
+      if (error instanceof KeyringError) return error.message;
       throw error;
     }
+  }
+
+  #save(respond: (payload: Uint8Array) => void): void {
+    const { keyring, saveKeys } = this.#engine;
+    const done = (error?: Error): void => {
+      if (error !== undefined) this.#report(`Failed to write keyring file: ${error.message}`);
+      respond(this.#encode({ result: !error, message: error?.message ?? "", keys: null, primaryKey: "" }));
+    };
+    if (saveKeys === undefined) done();
+    else saveKeys(keyring!.list(), done);
   }
 
   #list(query: IncomingQuery): Uint8Array {

@@ -81,12 +81,11 @@ export class QueryResponder {
   #onInternal(query: IncomingQuery): void {
     if (query.name === PING_QUERY) return;
     if (query.name === CONFLICT_QUERY) return this.#onConflict(query);
-    const answer = this.#keys.answer(query);
-    if (answer === undefined) {
-      const verb = query.name.slice(INTERNAL_PREFIX.length);
-      return this.#limiter.log(LogLevel.warn, `serf: Unhandled internal query '${verb}'`);
-    }
-    this.#attempt("Failed to respond to key query", () => query.respond(answer));
+    const respond = (answer: Uint8Array): void =>
+      this.#attempt("Failed to respond to key query", () => query.respond(answer));
+    if (this.#keys.answer(query, respond)) return;
+    const verb = query.name.slice(INTERNAL_PREFIX.length);
+    this.#limiter.log(LogLevel.warn, `serf: Unhandled internal query '${verb}'`);
   }
 
   /**

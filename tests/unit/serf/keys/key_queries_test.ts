@@ -25,7 +25,10 @@ function linesOf(f: ReturnType<typeof partsFixture>): string[] {
 Deno.test("D.7: keys are installed, used and removed, and saved each time", () => {
   const keyring = new Keyring([key(1)]);
   const saved: number[][] = [];
-  const saveKeys = (keys: readonly Uint8Array[]) => saved.push(keys.map((each) => each[0]!));
+  const saveKeys = (keys: readonly Uint8Array[], done: () => void) => {
+    saved.push(keys.map((each) => each[0]!));
+    done();
+  };
   const f = partsFixture([], {}, { keyring, saveKeys });
   const fine = { result: true, message: "", keys: null, primaryKey: "" };
   deepEqual(ask(f, "install-key", request(key(2)), 1), fine);
@@ -115,13 +118,26 @@ Deno.test("interfaces 6.2: a truncated list of keys has as many keys as fit into
 
 Deno.test("D.7: if the keyring file cannot be written, the response has the error, and the key is in use", () => {
   const keyring = new Keyring([key(1)]);
-  const saveKeys = () => {
-    throw new Error("Failed to write keyring file: open /k: permission denied");
-  };
+  const saveKeys = (_keys: unknown, done: (error: Error) => void) =>
+    done(new Error("Failed to write keyring file: open /k: permission denied"));
   const f = partsFixture([], {}, { keyring, saveKeys });
   const { result, message } = ask(f, "install-key", request(key(2)));
   deepEqual([result, message], [false, "Failed to write keyring file: open /k: permission denied"]);
   equal(keyring.has(key(2)), true);
+});
+
+Deno.test("D.7: the response waits for the keyring file, and other requests do not", () => {
+  const writes: (() => void)[] = [];
+  const f = partsFixture([], {}, {
+    keyring: new Keyring([key(1)]),
+    saveKeys: (_, done) => writes.push(done),
+  });
+  f.router.onMessage(queryMessage({ name: "_serf_install-key", payload: request(key(2)) }));
+  equal(f.sent.length, 0);
+  equal(ask(f, "list-keys", null, 1).keys?.length, 2);
+  const before = f.sent.length;
+  writes[0]!();
+  equal(f.sent.length, before + 1);
 });
 
 Deno.test("interfaces 6.2: with a negative size limit, a list request causes no exception", () => {
