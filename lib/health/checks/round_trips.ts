@@ -11,10 +11,13 @@ export function slowNetwork(facts: ReportIndex): Finding[] {
   const timeoutMs = facts.self.probeTimeoutMs;
   const isSlow = ({ udpMs }: CheckedLink) => timeoutMs > 0 && udpMs !== undefined && udpMs > timeoutMs;
   const checks = facts.unexplainedChecks(), slow = checks.filter(isSlow);
-  const isEverywhere = slow.length > checks.length / 2;
+  const { culprits, rest } = findCulprits(facts.links((check) => !isSlow(check)));
+  // In a small cluster, most links can lead to one slow member.
+  const isOneMember = culprits.size === 1 && rest.length === 0 && slow.length < checks.length;
+  const isEverywhere = slow.length > checks.length / 2 && !isOneMember;
   const names = isEverywhere
     ? [...new Set(slow.flatMap(({ from, to }) => [from, to]))]
-    : [...findCulprits(facts.links((check) => !isSlow(check))).culprits.keys()];
+    : [...culprits.keys()];
   if (names.length === 0) return [];
   const longestMs = Math.max(...slow.map(({ udpMs }) => udpMs!));
   const where = isEverywhere

@@ -95,9 +95,11 @@ Deno.test("diagnose(): if most round trips take longer than the probe timeout, t
     deepEqual([finding!.code, finding!.members, rest], ["network-slow", [...names], []]);
     ok(finding!.advice.includes('"profile": "wan"'));
   }
-  const [finding, ...rest] = slow("abcde", (from, to) => from === "c" || to === "c");
-  deepEqual([finding!.code, finding!.members, rest], ["network-slow", ["c"], []]);
-  ok(!finding!.advice.includes("profile"), finding!.advice);
+  for (const names of ["abc", "abcde"]) {
+    const [finding, ...rest] = slow(names, (from, to) => from === "c" || to === "c");
+    deepEqual([finding!.code, finding!.members, rest], ["network-slow", ["c"], []]);
+    ok(!finding!.advice.includes("profile"), finding!.advice);
+  }
   deepEqual(slow("abcde", (from, to) => from + to === "ab"), [], "one slow ping is no finding");
 });
 
