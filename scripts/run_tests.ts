@@ -6,7 +6,8 @@
  *     deno run -A scripts/run_tests.ts [--full] [--jobs N] FOLDER|FILE...
  *
  * `--full` adds the files `*_long_test.ts` of the folders. `--jobs` is the number of files at a time. With `--jobs 1`,
- * the default, the tests use this machine's network. The output of failed files comes last. No file runs twice.
+ * the default, the tests use this machine's network. Files start in the order of the arguments, so name a long one before
+ * its folder. No file runs twice, also not after a failure. The output of failed files comes last.
  */
 import { parseArgs } from "node:util";
 
@@ -80,7 +81,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { full: { type: "boolean", default: false }, jobs: { type: "string", default: "1" } },
 });
-const files = positionals.flatMap((path) => testFiles(path, values.full));
+const files = [...new Set(positionals.flatMap((path) => testFiles(path, values.full)))];
 const jobs = Number(values.jobs);
 if (files.length === 0) throw new RangeError("name a folder or a file with tests");
 if (!Number.isInteger(jobs) || jobs < 1) throw new RangeError(`--jobs: ${values.jobs} is no number of files`);

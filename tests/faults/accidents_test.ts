@@ -59,7 +59,7 @@ testFaults(
         await cluster.launch("o06");
         await eventually("o06 returns", 30_000, async () => await statusAt(cluster, "o06") === "alive");
       }
-      const findings = await doctor.finds(HEALTHY, ["process-restarts o02", "process-restarts o06"]);
+      const findings = await doctor.finds(HEALTHY, ["process-restarts o06", "process-restarts o02"]);
       for (const { text } of findings) match(text, /3 times/);
     });
 
