@@ -11,11 +11,11 @@
  */
 import { parseArgs } from "node:util";
 
-/** The beginning of a command line that runs in a new network namespace, with only the loopback interface. */
-const ISOLATED = [
-  ...["unshare", "--net", "sh", "-c"],
-  ...['PATH=$PATH:/usr/sbin:/sbin ip link set lo up && exec "$@"', "sh"],
-];
+/** Starts the loopback interface, with a private address for agents that choose their own. Then runs the arguments. */
+const SET_UP =
+  '(PATH=$PATH:/usr/sbin:/sbin; ip link set lo up && ip address add 10.0.0.1/32 dev lo) && exec "$@"';
+/** The beginning of a command line that runs in a new network namespace. */
+const ISOLATED = ["unshare", "--net", "sh", "-c", SET_UP, "sh"];
 /** Ends a file that hangs, so that the report about the others is not lost. The longest file takes five minutes. */
 const FILE_MS_MAX = 15 * 60_000;
 

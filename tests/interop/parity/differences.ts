@@ -74,7 +74,7 @@ const EVERYWHERE: readonly Difference[] = [
   ],
   [
     "Where no name server answers, the system's resolver knows no such host, and Go's tells how it failed.",
-    /(lookup \S*): read udp \S+: i\/o timeout/g,
+    /(lookup \S*): (?:read udp \S+: i\/o timeout|dial udp \S+: connect: network is unreachable)/g,
     "$1: no such host",
   ],
   [
