@@ -42,9 +42,21 @@ export function fitName(text: string, width: number): string {
  * @param indent the start of each line; included in `width`.
  */
 export function wrapText(text: string, width: number, indent = ""): string {
+  return wrapWords(printableLine(text).split(" "), width, indent);
+}
+
+/**
+ * Like {@linkcode wrapText}, but never breaks a command between backticks. A shell would run the second line of a pasted
+ * command as a command of its own.
+ */
+export function wrapAdvice(text: string, width: number, indent: string): string {
+  return wrapWords(printableLine(text).match(/(?:`[^`]*`|[^ ])+/g) ?? [], width, indent);
+}
+
+function wrapWords(words: readonly string[], width: number, indent: string): string {
   const lines: string[] = [];
   let line = indent;
-  for (const word of printableLine(text).split(" ")) {
+  for (const word of words) {
     if (line.length > indent.length && line.length + word.length + 1 > width) {
       lines.push(line);
       line = indent;

@@ -1,4 +1,5 @@
 /** Reads the secrets of the configuration, and finds files with secrets that every user can read. */
+import { shellCommand } from "../../base/shell_command.ts";
 import type { Files, Platform } from "../../platform/platform.ts";
 import { AccessTokens } from "../../access/access_tokens.ts";
 import type { Role } from "../../access/roles.ts";
@@ -90,5 +91,7 @@ export function isWorldReadable(path: string, files: Files): boolean {
 
 /** The warning about a file with secrets that every user can read. */
 export function readableSecretText(path: string): string {
-  return `Warning: every user of this host can read the secrets in ${path}. Run: chmod o-r '${path}'`;
+  return `Warning: every user of this host can read the secrets in ${path}. Run: ${
+    shellCommand("chmod o-r", { path })
+  }`;
 }

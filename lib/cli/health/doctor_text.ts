@@ -2,7 +2,7 @@
 import { printableLine } from "../../base/printable.ts";
 import type { Diagnosis, Finding } from "../../health/finding.ts";
 import type { LinkCheck } from "../../health/report.ts";
-import { type Paint, wrapText } from "../paint.ts";
+import { type Paint, wrapAdvice, wrapText } from "../paint.ts";
 
 /** The maximum number of problems with the same code that are shown in full. One cause often affects many members. */
 const ALIKE_MAX = 3;
@@ -47,7 +47,7 @@ function findingText(
     paint(severity === "error" ? "red" : "yellow", word) + head!.slice(word.length),
     ...rest,
     ...evidence.map((line) => paint("dim", wrapText(`- ${line}`, width, "  "))),
-    wrapText(`To do: ${advice}`, width, "  "),
+    wrapAdvice(`To do: ${advice}`, width, "  "),
     paint("dim", `  Code: ${code}`),
   ].join("\n") + "\n";
 }

@@ -1,4 +1,5 @@
 /** Searches for problems through an agent without the RPC command `diagnose`, such as HashiCorp's. */
+import { removalAdvice } from "../../health/advice.ts";
 import { diagnose } from "../../health/diagnose.ts";
 import type { Diagnosis, Finding } from "../../health/finding.ts";
 import type { AgentReport, MemberReport } from "../../health/report.ts";
@@ -56,9 +57,9 @@ function failedMembers({ members }: AgentReport): Finding[] {
     severity: "error",
     text: `${name} (${address}) has failed: it answers no pings.`,
     evidence: [],
-    advice: `Check that its agent runs, and that UDP and TCP port ${
-      portOf(address)
-    } are open. If it will not return, remove it: \`serf force-leave ${name}\`.`,
+    advice: `Check that its agent runs, and that UDP and TCP port ${portOf(address)} are open. ${
+      removalAdvice(name, "it")
+    }`,
     members: [name],
   }));
 }

@@ -1,4 +1,5 @@
 /** Finds scripts that the shell cannot start, before an event or a join needs them. */
+import { shellCommand } from "../../base/shell_command.ts";
 import { type HandlerSpec, parseEventHandler } from "../../agent/config/handler_spec.ts";
 import { type EventHandler, hasTags } from "../../agent/events/event_handler.ts";
 import { parseEventFilters } from "../../agent/events/event_filter.ts";
@@ -10,7 +11,13 @@ import { type Logger, LogLevel } from "../../base/ports.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { FileFinding, Setting } from "./file_faults.ts";
 
-/** Prints in one line what is wrong with the script `$FILE`, and does not run it. */
+/** The faults that a command corrects, with the start of this command. */
+const CURES = {
+  mode: ["is not executable", "chmod +x"],
+  lineEnds: ["has the line ends of Windows", "sed -i 's/\\r$//'"],
+} as const;
+
+/** Prints what is wrong with the script `$FILE`, in one line or as a key of {@linkcode CURES}. Does not run the script. */
 const CHECK = `
 say() { printf '%s\\n' "$FILE $1"; }
 if [ ! -e "$FILE" ]; then
@@ -19,10 +26,10 @@ if [ ! -e "$FILE" ]; then
     *) say "does not exist in $PWD. Write its whole path" ;;
   esac
 elif [ ! -f "$FILE" ]; then say 'is not a file'
-elif [ ! -x "$FILE" ]; then say "is not executable. Run: chmod +x '$FILE'"
+elif [ ! -x "$FILE" ]; then echo mode
 elif [ -r "$FILE" ]; then
   IFS= read -r first < "$FILE"
-  case $first in '#!'*"$(printf '\\r')") say "has the line ends of Windows. Run: sed -i 's/\\r$//' '$FILE'" ;; esac
+  case $first in '#!'*"$(printf '\\r')") echo lineEnds ;; esac
 fi`;
 
 /** The maximum wait for {@linkcode CHECK}. The system cannot end a process that waits for a lost NFS server. */
@@ -100,5 +107,8 @@ async function commandFault(command: string, platform: Shell): Promise<string> {
   // Without a shell, each run reports that itself.
   const run = platform.runScript(CHECK, { env: { FILE: file }, input: NO_BYTES, onOutput }).catch(() => {});
   await waitAtMost(platform.clock, run, WAIT_MS);
-  return text.trim();
+  const fault = text.trim();
+  if (fault !== "mode" && fault !== "lineEnds") return fault;
+  const [problem, cure] = CURES[fault];
+  return `${file} ${problem}. Run: ${shellCommand(cure, { path: file })}`;
 }

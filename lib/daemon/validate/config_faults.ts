@@ -1,4 +1,5 @@
 /** Finds all faults of a configuration, for `serf validate` and for an agent that cannot start. */
+import { shellCommand } from "../../base/shell_command.ts";
 import { printableLine } from "../../base/printable.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { AGENT_OPTIONS } from "../../agent/config/agent_options.ts";
@@ -92,7 +93,7 @@ function warningsAbout(setting: Setting, settings: readonly Setting[], { files }
   const { file, line, key, field, value } = setting;
   const texts = [
     hasSecret({ [field]: value }) && isWorldReadable(file, files)
-      ? `every user of this host can read the secret. Run: chmod o-r '${file}'`
+      ? `every user of this host can read the secret. Run: ${shellCommand("chmod o-r", { path: file })}`
       : undefined,
     findRollbackFault(setting, settings),
     findNoEffect(setting, settings),

@@ -1,4 +1,5 @@
 /** Finds files that an administrator can use, but the packaged systemd service cannot, for example after `umask 077`. */
+import { shellCommand } from "../../base/shell_command.ts";
 import type { Files } from "../../platform/platform.ts";
 import type { OptionField } from "../../agent/config/agent_options.ts";
 import type { FileFinding, Setting } from "./file_faults.ts";
@@ -38,16 +39,18 @@ export function findServiceFaults(
 
 function findFault(file: string, use: "read" | "write", files: Files): FileFinding[] {
   const path = files.absolutePath(file), directory = path.slice(0, path.lastIndexOf("/")) || "/";
-  const finding = (problem: string, cure: string): FileFinding[] => [{
+  const finding = (problem: string, path: string, ...cure: string[]): FileFinding[] => [{
     file,
-    text: `the user ${USER} cannot ${problem}. If the service runs as this user, run: ${cure}`,
+    text: `the user ${USER} cannot ${problem}. If the service runs as this user, run: ${
+      cure.map((start) => shellCommand(start, { path })).join(" && ")
+    }`,
     isWarning: true,
   }];
   if (files.isAllowed(USER, "enter", directory) === false) {
-    return finding("enter its directory", `chgrp ${USER} '${directory}' && chmod g+rx '${directory}'`);
+    return finding("enter its directory", directory, `chgrp ${USER}`, "chmod g+rx");
   }
   if (files.isAllowed(USER, use, path) !== false) return [];
   return use === "read"
-    ? finding("read it", `chgrp ${USER} '${path}' && chmod g+r '${path}'`)
-    : finding("write it", `chown ${USER} '${path}' && chmod u+rw '${path}'`);
+    ? finding("read it", path, `chgrp ${USER}`, "chmod g+r")
+    : finding("write it", path, `chown ${USER}`, "chmod u+rw");
 }

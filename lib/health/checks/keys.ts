@@ -1,4 +1,5 @@
 /** Finds hosts with a wrong encryption key, or without one. */
+import { advise } from "../advice.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { findCulprits, type LinkState } from "../culprits.ts";
 import type { Finding } from "../finding.ts";
@@ -84,7 +85,7 @@ function describeKeyFault(facts: ReportIndex, name: string, refusals: readonly R
       : `${host} has another encryption key than the other members.`,
     evidence,
     advice:
-      `Copy the keyring file, or the value of encrypt_key, from ${
+      advise`Copy the keyring file, or the value of encrypt_key, from ${
         goodKeyHolders(facts, name)
       } to that host, ` +
       "and restart its agent. `serf keys` cannot reach it." +

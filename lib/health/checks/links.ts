@@ -1,4 +1,5 @@
 /** Finds members that cannot be reached, or that can be reached only over one protocol or in one direction. */
+import { advise, removalAdvice } from "../advice.ts";
 import { type CheckedLink, isRefused, type ReportIndex } from "../report_index.ts";
 import { type Culprits, findCulprits, findOneWayCulprits } from "../culprits.ts";
 import type { Finding } from "../finding.ts";
@@ -77,7 +78,7 @@ function endedProcess(facts: ReportIndex, name: string): Finding {
     severity: "error",
     text: `The agent on ${facts.describe(name)} does not run: its host refuses connections.`,
     evidence: [...statusEvidence(facts, name), ...checkEvidence(facts, name)],
-    advice: `Start it. If ${name} will not return, remove it: \`serf force-leave ${name}\`.`,
+    advice: `Start it. ${removalAdvice(name)}`,
     members: [name],
   };
 }
@@ -90,7 +91,7 @@ function isolated(facts: ReportIndex, lost: readonly string[]): Finding {
       facts.describe(facts.self.name)
     } reaches none of the ${lost.length} other members that it knows.`,
     evidence: lost.slice(0, 3).flatMap((name) => checkEvidence(facts, name)),
-    advice: `Check the network of this host, and that UDP and TCP port ${
+    advice: advise`Check the network of this host, and that UDP and TCP port ${
       portOf(facts.self.address)
     } are open in both directions.`,
     members: [facts.self.name],
@@ -123,7 +124,7 @@ function lostHost(facts: ReportIndex, name: string): Finding {
       text:
         `${host} receives nothing on port ${port}, neither over UDP nor over TCP, but its own packets arrive.`,
       evidence: [`${listNames(hearers)} received pings of ${name}.`, ...evidence],
-      advice: `Open port ${port} for inbound UDP and TCP in the firewall of ${name}.`,
+      advice: advise`Open port ${port} for inbound UDP and TCP in the firewall of ${name}.`,
       members: [name],
     };
   }
@@ -134,7 +135,7 @@ function lostHost(facts: ReportIndex, name: string): Finding {
     text: `${host} cannot be reached: neither over UDP nor over TCP.`,
     evidence,
     advice:
-      `Check that the host runs, that it has this address and the right netmask, and that UDP and TCP port ${port} are open.`,
+      advise`Check that the host runs, that it has this address and the right netmask, and that UDP and TCP port ${port} are open.`,
     members: [name],
   };
 }
@@ -229,7 +230,7 @@ function blockedHost(facts: ReportIndex, name: string, peers: readonly string[])
     severity: "error",
     text,
     evidence,
-    advice: `Open UDP port ${port} for ${direction} packets in the firewall of ${name}.`,
+    advice: advise`Open UDP port ${port} for ${direction} packets in the firewall of ${name}.`,
     members: [name],
   };
 }
@@ -307,9 +308,9 @@ function closedForTcp(facts: ReportIndex, name: string, canConnect: boolean): Fi
       : `${host} accepts no TCP connections on port ${port}.`,
     evidence: checkEvidence(facts, name),
     advice: canConnect
-      ? `Open port ${port} for inbound TCP and UDP in the firewall of ${name}. If it passes only replies, UDP works only ` +
+      ? advise`Open port ${port} for inbound TCP and UDP in the firewall of ${name}. If it passes only replies, UDP works only ` +
         "with members that this host has just pinged."
-      : `Open port ${port} for inbound TCP in the firewall of ${name}.`,
+      : advise`Open port ${port} for inbound TCP in the firewall of ${name}.`,
     members: [name],
   };
 }
@@ -321,7 +322,7 @@ function cannotConnect(facts: ReportIndex, name: string, peers: readonly string[
     severity: "error",
     text: `${facts.describe(name)} cannot open TCP connections to port ${port} of other members.`,
     evidence: peers.slice(0, 3).flatMap((to) => checkEvidence(facts, to, name)),
-    advice: `Open TCP port ${port} for outbound connections in the firewall of ${name}.`,
+    advice: advise`Open TCP port ${port} for outbound connections in the firewall of ${name}.`,
     members: [name],
   };
 }
@@ -340,7 +341,7 @@ function blockedLinks(
     severity: "error",
     text: `Some members do not reach each other over ${protocol}: ${listNames(pairs)}.`,
     evidence: links.slice(0, 4).flatMap(({ from, to }) => checkEvidence(facts, to, from)),
-    advice: `Open ${protocol} port ${
+    advice: advise`Open ${protocol} port ${
       portOf(facts.addressOf(links[0]!.to))
     } between these hosts in both directions.`,
     members,

@@ -1,4 +1,5 @@
 /** Finds members and links that lose packets, from the pings of the regular probes of the last minutes. */
+import { advise } from "../advice.ts";
 import type { CheckedLink, ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { listNames } from "../text.ts";
@@ -304,8 +305,8 @@ export function lossAdvice(members: readonly string[]): string {
     return "Look at the network that connects the members, and whether it is overloaded.";
   }
   return members.length === 2
-    ? `Look at the network between ${listNames(members)}.`
-    : `Look at the network interface and the cable of ${
-      members[0]
-    }, and whether its link or its host is overloaded.`;
+    ? advise`Look at the network between ${listNames(members)}.`
+    : advise`Look at the network interface and the cable of ${members[
+      0
+    ]!}, and whether its link or its host is overloaded.`;
 }

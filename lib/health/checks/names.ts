@@ -1,4 +1,5 @@
 /** Finds names and addresses that two hosts use at the same time, and members with a wrong address. */
+import { advise, removalAdvice } from "../advice.ts";
 import type { ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { durationText, hostOf } from "../text.ts";
@@ -82,8 +83,7 @@ function reusedAddress(name: string, address: string, answeredBy: string): Findi
     severity: "warning",
     text: `${name} has failed, and ${answeredBy} now has its address ${address}.`,
     evidence: [],
-    advice:
-      `If ${name} will not return, remove it: \`serf force-leave ${name}\`. If it runs, correct its advertise.`,
+    advice: `${removalAdvice(name)} If it runs, correct its advertise.`,
     members: [name],
   };
 }
@@ -106,7 +106,7 @@ function addressFinding(
       ? `${name} advertises ${address}, but nothing answers there.`
       : `${name} advertises ${address}, but ${answeredBy} answers there.`,
     evidence: seenFrom === undefined ? [] : [`Packets of ${name} come from ${seenFrom}.`],
-    advice: `Set advertise to ${real} on ${name}, and restart its agent.`,
+    advice: advise`Set advertise to ${real} on ${name}, and restart its agent.`,
     members: [name],
   };
 }

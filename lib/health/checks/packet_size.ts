@@ -1,4 +1,5 @@
 import type { CheckedLink, ReportIndex } from "../report_index.ts";
+import { advise } from "../advice.ts";
 import { findOneWayCulprits } from "../culprits.ts";
 import type { Finding } from "../finding.ts";
 import { listNames } from "../text.ts";
@@ -59,7 +60,7 @@ function finding(name: string, where: string, short: readonly CheckedLink[]): Fi
     text: `Large UDP packets ${where} are lost: ${bytes} bytes pass, ${short[0]!.udpBytesMax} do not.`,
     evidence: [`Measured between ${name} and ${listNames(peers)}.`],
     advice:
-      `Set the MTU of the network interface on ${name} to what the network carries, or let the firewall pass fragments ` +
+      advise`Set the MTU of the network interface on ${name} to what the network carries, or let the firewall pass fragments ` +
       "and ICMP.",
     members: [name],
   };

@@ -1,4 +1,5 @@
 /** Finds processes that pause, and problems that an agent reports about itself: handlers, snapshot, queues, joins. */
+import { advise } from "../advice.ts";
 import type { ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { type AgentReport, type HandlerReport, NOT_A_SNAPSHOT } from "../report.ts";
@@ -128,7 +129,7 @@ export function queues(facts: ReportIndex): Finding[] {
       evidence: [],
       advice: kind === "members"
         ? "Many members change at once. Look for members that fail and return."
-        : `Send fewer ${kind}.`,
+        : advise`Send fewer ${kind}.`,
       members: names,
     }];
   });

@@ -1,4 +1,5 @@
 import type { CheckedLink, ReportIndex } from "../report_index.ts";
+import { advise } from "../advice.ts";
 import { findCulprits } from "../culprits.ts";
 import type { Finding } from "../finding.ts";
 import { durationText, listNames } from "../text.ts";
@@ -34,7 +35,7 @@ export function slowNetwork(facts: ReportIndex): Finding[] {
     ),
     advice: isEverywhere
       ? `Set \`"profile": "${longestMs < LAN_MS ? "lan" : "wan"}"\` on all members.`
-      : `Look at the load of ${listNames(names)}, and at the network to it.`,
+      : advise`Look at the load of ${listNames(names)}, and at the network to it.`,
     members: names,
   }];
 }

@@ -1,4 +1,5 @@
 /** Finds hosts with a limit for UDP: a part of the packets is lost, but TCP loses nothing. */
+import { advise } from "../advice.ts";
 import type { CheckedLink, ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { listNames } from "../text.ts";
@@ -77,7 +78,7 @@ export function limitFinding(facts: ReportIndex, name: string, evidence: readonl
     text: `Only a part of the UDP packets to and from ${facts.describe(name)} arrives, but TCP works.`,
     evidence,
     advice:
-      `Look for a limit of UDP packets per second, or rules for single hosts, in the firewall of ${name}.`,
+      advise`Look for a limit of UDP packets per second, or rules for single hosts, in the firewall of ${name}.`,
     members: [name],
   };
 }

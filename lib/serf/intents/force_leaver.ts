@@ -1,4 +1,5 @@
 /** Force-leave: an operator declares that a member has left, or erases the member. See protocol.md D.13. */
+import { printableLine } from "../../base/printable.ts";
 import { StateError } from "../../base/errors.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { Intents } from "./intents.ts";
@@ -38,7 +39,11 @@ export class ForceLeaver {
       if (this.#engine.state === "shutdown") done(new StateError("Serf was shut down"));
       else if (isAnswered) {
         done(
-          new StateError(`member '${name}' is alive and answered a ping; stop its agent before you prune it`),
+          new StateError(
+            `member '${
+              printableLine(name)
+            }' is alive and answered a ping; stop its agent before you prune it`,
+          ),
         );
       } else if (clock.nowMs() - startMs > 1.25 * timeoutMs) {
         // This process was paused, and the ack can still be unread in the socket. So ping again.

@@ -1,0 +1,52 @@
+/**
+ * Writes the commands that messages suggest. Users paste them, often as root, and a name can come from any member.
+ *
+ * A command is one line of visible characters without a backtick. So no screen has to escape it, and a message can put it
+ * between backticks.
+ */
+import { printableLine } from "./printable.ts";
+
+/** The last argument of a command: the name of a member, or the path of a file. */
+export type Operand = { readonly name: string } | { readonly path: string };
+
+/** Matches a word that needs no quotes. */
+const PLAIN = /^[\w.:/-]+$/;
+/**
+ * Matches what single quotes do not protect in every shell (sh, fish, PowerShell, cmd), and spaces that a browser changes
+ * when they are copied.
+ */
+const UNQUOTABLE = /['"`\\&|<>^%\u2018-\u201f]| {2}|(?! )\p{Zs}/u;
+/**
+ * Matches text that a command cannot pass on: an argument ends at a zero byte, `$(...)` drops the last line ends, and
+ * this program reads its arguments as UTF-8. The command would then act on another member or file.
+ */
+const UNWRITABLE = /\0|\n$|\p{Cs}/u;
+
+/**
+ * Returns a command for a POSIX shell, such as `serf force-leave 'web 1'`. If no command can name the operand, the
+ * result has the word `NAME` or `FILE` in its place.
+ * @param start the program and its fixed arguments, as they are typed. It must accept `--` before a name.
+ */
+export function shellCommand(start: string, operand: Operand): string {
+  if ("path" in operand) {
+    // BSD's chmod and chown accept no `--` after their first argument.
+    return `${start} ${quoted(operand.path.replace(/^-/, "./-")) ?? "FILE"}`;
+  }
+  const { name } = operand;
+  const word = PLAIN.test(name) ? name : quoted(name) ?? "NAME";
+  return `${start} ${/^[\p{Pd}\u2212]/u.test(name) ? "-- " : ""}${word}`;
+}
+
+function quoted(text: string): string | undefined {
+  if (UNWRITABLE.test(text)) return undefined;
+  if (!UNQUOTABLE.test(text) && printableLine(text) === text) return `'${text}'`;
+  // Debian's sh does not know `$'...'`. printf would read a hyphen at the start as an option.
+  return `"$(printf '${text.replace(/^-|[^\w./-]/gu, octal)}')"`;
+}
+
+/** Returns the UTF-8 bytes of a character as escapes of printf. */
+function octal(char: string): string {
+  return Array.from(new TextEncoder().encode(char), (byte) => `\\${byte.toString(8).padStart(3, "0")}`).join(
+    "",
+  );
+}
