@@ -6,6 +6,7 @@ import type { ClusterState } from "./cluster.ts";
 import { ageText, countText, numberText } from "./format.ts";
 import { Icon } from "./icons.tsx";
 import { Name } from "./name.tsx";
+import { Sentence } from "./visible_text.tsx";
 
 /** The maximum number of members that a finding shows as buttons. */
 const MEMBERS_MAX = 6;
@@ -36,7 +37,11 @@ export function Findings({ cluster, nowMs, onCheck, onMember }: FindingsProps) {
           {isChecking ? "Checking\u2026" : "Check now"}
         </button>
       </header>
-      {diagnosis?.unchecked !== undefined && <p class="unchecked quiet">{diagnosis.unchecked}</p>}
+      {diagnosis?.unchecked !== undefined && (
+        <p class="unchecked quiet">
+          <Sentence text={diagnosis.unchecked} />
+        </p>
+      )}
       {findings.length > 0 && <FindingList findings={findings} onMember={onMember} />}
     </section>
   );
@@ -101,9 +106,11 @@ function titleOf({ diagnosis, checkError }: ClusterState): string {
   return counts.filter((each) => each !== 0).join(", ") || "No problems found";
 }
 
-/** Formats the commands in a text as code. A command is between backticks. */
-export function withCode(text: string): ComponentChildren[] {
-  return text.split("`").map((part, index) => index % 2 === 0 ? part : <code key={index}>{part}</code>);
+/** Formats the commands in advice as code. In other texts, a backtick can be part of a name. */
+function withCode(text: string): ComponentChildren[] {
+  return text.split("`").map((part, index) =>
+    index % 2 === 0 ? <Sentence key={index} text={part} /> : <code key={index}>{part}</code>
+  );
 }
 
 function FindingEntry({ finding, onMember }: { finding: Finding; onMember: (name: string) => void }) {
@@ -114,14 +121,20 @@ function FindingEntry({ finding, onMember }: { finding: Finding; onMember: (name
       <div>
         <p class="text">
           <strong class="severity">{severity === "error" ? "Error" : "Warning"}</strong>
-          {text}
+          <Sentence text={text} />
         </p>
         <p class="advice">{withCode(advice)}</p>
         <details>
           <summary>
             {countText(evidence.length, "observation")} <code>{code}</code>
           </summary>
-          <ul>{evidence.map((each) => <li key={each}>{each}</li>)}</ul>
+          <ul>
+            {evidence.map((each) => (
+              <li key={each}>
+                <Sentence text={each} />
+              </li>
+            ))}
+          </ul>
         </details>
       </div>
       <div class="members">

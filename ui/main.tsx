@@ -3,6 +3,7 @@
 /** The dashboard: one page that an operator leaves open. scripts/dashboard.ts builds it as one HTML file. */
 import { render } from "preact";
 import { useCallback, useEffect, useMemo, useState } from "preact/hooks";
+import { printableLine } from "../lib/base/printable.ts";
 import { encryptionOf, type EncryptionState } from "../lib/health/encryption.ts";
 import { filterMembers } from "../lib/health/member_filter.ts";
 import { useView } from "./address.ts";
@@ -16,6 +17,7 @@ import { ClusterMap } from "./map.tsx";
 import { Member } from "./member.tsx";
 import { Members } from "./members.tsx";
 import { Timeline } from "./timeline.tsx";
+import { escapeAllText } from "./visible_text.tsx";
 
 /** The interval at which the page updates durations such as `12 min`. */
 const TICK_MS = 10_000;
@@ -70,7 +72,7 @@ function Dashboard({ cluster, state, isOld, nowMs }: DashboardProps) {
   const problems = useMemo(() => problemsOf(findings), [state.diagnosis]);
   useEffect(() => {
     const count = findings.length > 0 ? `(${findings.length}) ` : "";
-    document.title = `${isOld ? "Disconnected: " : count}${state.self?.name ?? ""} - Serf`;
+    document.title = `${isOld ? "Disconnected: " : count}${printableLine(state.self?.name ?? "")} - Serf`;
   }, [isOld, findings.length, state.self?.name]);
   return (
     <div class={isOld ? "page is-old" : "page"} data-pane={pane}>
@@ -137,7 +139,10 @@ function Header({ state: { self, link, linkError, lostAtMs } }: { state: Cluster
       <h1>serf</h1>
       {self !== undefined && (
         <p>
-          <b>{self.name}</b> <span>{self.address}</span>
+          <b>
+            <bdi>{self.name}</bdi>
+          </b>{" "}
+          <span>{self.address}</span>
           {self.version !== "" && <span>version {self.version}</span>}
           <span class={`encryption is-${encryptionOf(self)}`}>{ENCRYPTION_TEXT[encryptionOf(self)]}</span>
         </p>
@@ -164,4 +169,5 @@ function useNow(state: unknown): number {
   return useMemo(() => Date.now(), [state, tick]);
 }
 
+escapeAllText();
 render(<App />, document.body);

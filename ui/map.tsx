@@ -237,7 +237,10 @@ function Tip({ place, member, width }: TipProps) {
   const side = isRight ? { right: `${width - place.x + 10}px` } : { left: `${place.x + 10}px` };
   return (
     <div class="tip" style={{ ...side, top: `${Math.max(0, place.y - 12)}px` }}>
-      <b>{place.name}</b> {member?.status === "alive" ? roundTripText(member.roundTripMs) : member?.status}
+      <b>
+        <bdi>{place.name}</bdi>
+      </b>{" "}
+      {member?.status === "alive" ? roundTripText(member.roundTripMs) : member?.status}
     </div>
   );
 }

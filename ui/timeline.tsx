@@ -2,11 +2,11 @@
 import type { ComponentChildren } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
 import { type Activity, type ActivityKind, isMessage } from "./activity.ts";
-import { withCode } from "./findings.tsx";
 import { countText, numberText } from "./format.ts";
 import { Name } from "./name.tsx";
 import { LogEntry } from "./log_entry.tsx";
 import { useSize } from "./use_size.ts";
+import { Sentence } from "./visible_text.tsx";
 
 /** The period that the chart of events shows. */
 const STRIP_MS = 3_600_000;
@@ -54,7 +54,7 @@ export function Timeline({ activities, nowMs, onMember }: TimelineProps) {
             {isMessage(activity)
               ? <Message {...activity} />
               : activity.names.length === 0
-              ? withCode(activity.payload)
+              ? <Sentence text={activity.payload} />
               : <Change {...activity} onMember={onMember} />}
           </LogEntry>
         ))}
@@ -92,7 +92,10 @@ function Change({ kind, count, names, onMember }: Activity & { onMember: (name: 
 function Message({ kind, names, payload, count }: Activity) {
   return (
     <>
-      {kind === "event" ? "Event" : "Query"} <b>{names[0]}</b>
+      {kind === "event" ? "Event" : "Query"}{" "}
+      <b>
+        <bdi>{names[0]}</bdi>
+      </b>
       {payload !== "" && <code>{payload}</code>}
       {count > 1 && <span class="quiet">{numberText(count)} times</span>}
     </>

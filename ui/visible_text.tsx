@@ -1,0 +1,35 @@
+/** Shows text from members as text: a name cannot hide characters, or reorder the words around it. */
+import { type ComponentChildren, options } from "preact";
+import { printableLine } from "../lib/base/printable.ts";
+
+/** The attributes whose values a user sees or hears. */
+const SHOWN_ATTRIBUTES = ["title", "label", "aria-label"];
+
+/** Matches a word in the blocks of Unicode that are written from right to left, such as Hebrew and Arabic. */
+const RIGHT_TO_LEFT = /([\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]+)/u;
+
+/**
+ * Escapes control characters and direction marks in all text of the page, as the commands do in a terminal. This happens
+ * when an element is created, so no component can forget it. Values and keys stay as they are.
+ */
+export function escapeAllText(): void {
+  const next = options.vnode;
+  options.vnode = (vnode) => {
+    const props = vnode.props as Record<string, unknown>;
+    // The node of a text has no type, and no props.
+    if (vnode.type !== null) {
+      for (const key of ["children", ...SHOWN_ATTRIBUTES]) if (key in props) props[key] = escaped(props[key]);
+    }
+    next?.(vnode);
+  };
+}
+
+function escaped(value: unknown): unknown {
+  return typeof value === "string" ? printableLine(value) : Array.isArray(value) ? value.map(escaped) : value;
+}
+
+/** A sentence with names in it. A name that is written from right to left does not change places with its neighbours. */
+export function Sentence({ text }: { text: string }): ComponentChildren {
+  const parts = printableLine(text).split(RIGHT_TO_LEFT);
+  return parts.map((part, index) => index % 2 === 0 ? part : <bdi key={index}>{part}</bdi>);
+}
