@@ -1,5 +1,5 @@
 /**
- * Creates `dist/release/`: one archive `serf_VERSION_OS_ARCH` for every target, a Debian package for each Linux target, the
+ * Creates `dist/release/`: the archives `serf_VERSION_OS_ARCH` for every target, a Debian package for each Linux target, the
  * npm package, and `SHA256SUMS`. An archive has the executable, manual page, completions, systemd unit (Linux), example configuration,
  * licenses, README and changelog.
  *
@@ -16,17 +16,18 @@ import { RELEASE } from "../lib/version.ts";
 import { BuildError, run } from "./executable/run.ts";
 import { packageName, packDebian } from "./debian_package.ts";
 import { generatedDocs } from "./docs/generated_docs.ts";
-import { archiveName, packRelease, readReleaseFiles, sumsOf } from "./release_archive.ts";
+import { archiveNames, packRelease, readReleaseFiles, sumsOf } from "./release_archive.ts";
 import { ROOT } from "./root.ts";
 import { executableFor, EXIT_UNREACHABLE, TARGETS } from "./targets.ts";
 
 const BINARIES = `${ROOT}/dist/targets`;
 const RELEASES = `${ROOT}/dist/release`;
+const NPM_FILES = `${ROOT}/dist/npm`;
 
 /**
  * Builds the executable for one target, and packs it.
  *
- * @returns the archive and, for Linux, the Debian package, by file name. The map is empty if the runtime cannot be
+ * @returns the archives and, for Linux, the Debian package, by file name. The map is empty if the runtime cannot be
  *   downloaded.
  * @throws {Error} after any other error.
  */
@@ -45,8 +46,7 @@ async function release(target: string, mayFallBack: boolean): Promise<Map<string
   if (build.code === EXIT_UNREACHABLE) return new Map();
   if (!build.ok) throw new BuildError(`${target}: ${build.text.trim()}`);
   const files = await readReleaseFiles(ROOT, target, `${BINARIES}/${target}/${executableFor(target)}`);
-  const name = archiveName(RELEASE, target);
-  const archives = new Map([[name, packRelease(files, name)]]);
+  const archives = new Map(archiveNames(RELEASE, target).map((name) => [name, packRelease(files, name)]));
   const debian = packageName(RELEASE, target);
   if (debian !== undefined) archives.set(debian, await packDebian(ROOT, RELEASE, target, files));
   return archives;
@@ -93,14 +93,17 @@ async function main(args: readonly string[]): Promise<boolean> {
   }
   const stale = await staleDocs();
   if (stale.length > 0) throw new BuildError(`${stale.join(", ")} out of date: run 'deno task docs'`);
-  // Old archives are removed first, so that none of them remains after a failed run.
-  for (const directory of [BINARIES, RELEASES]) await rm(directory, { recursive: true, force: true });
+  // Old archives are removed first, so that none of them remains after a failed run. The files of an earlier npm
+  // package can name an earlier commit.
+  for (const directory of [BINARIES, RELEASES, NPM_FILES]) {
+    await rm(directory, { recursive: true, force: true });
+  }
   const targets = args.length > 0 ? args : TARGETS;
   const archives = await releaseAll(targets);
+  const leftOut = targets.filter((target) => !archives.has(archiveNames(RELEASE, target)[0]));
   // The workflow for releases runs this script once for each target, on different systems. Only the first adds the package.
-  if (archives.has(archiveName(RELEASE, TARGETS[0]!))) archives.set(...await releaseNpm());
+  if (!leftOut.includes(TARGETS[0]!) && targets.includes(TARGETS[0]!)) archives.set(...await releaseNpm());
   if (archives.size > 0) await write(archives);
-  const leftOut = targets.filter((target) => !archives.has(archiveName(RELEASE, target)));
   for (const name of archives.keys()) console.log(`${RELEASES}/${name}`);
   for (const target of leftOut) {
     console.error(`${target}: left out, because Deno's runtime for it cannot be downloaded`);

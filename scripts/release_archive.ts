@@ -1,4 +1,4 @@
-/** Reads the files of a release for one target, and packs them into an archive: zip for Windows, `tar.gz` for Unix. */
+/** Reads the files of a release for one target, and packs them into archives: zip for all, and `tar.gz` for Unix. */
 import { createHash } from "node:crypto";
 import { gzipSync } from "node:zlib";
 import { type Zippable, zipSync } from "fflate";
@@ -32,10 +32,14 @@ const SYSTEMS: readonly (readonly [inTarget: string, word: string])[] = [
   ["aarch64", "arm64"],
 ];
 
-/** The name of an archive, for example `serf_1.0.0_linux_amd64.tar.gz`. */
-export function archiveName(release: string, target: string): string {
+/**
+ * The names of a target's archives, for example `serf_1.2.0_linux_amd64.zip` and `serf_1.2.0_linux_amd64.tar.gz`.
+ * Scripts that download HashiCorp's releases expect the first.
+ */
+export function archiveNames(release: string, target: string): [zip: string, ...others: string[]] {
   const words = SYSTEMS.filter(([inTarget]) => target.includes(inTarget)).map(([, word]) => word);
-  return `serf_${release}_${words.join("_")}.${target.includes("windows") ? "zip" : "tar.gz"}`;
+  const name = `serf_${release}_${words.join("_")}`;
+  return target.includes("windows") ? [`${name}.zip`] : [`${name}.zip`, `${name}.tar.gz`];
 }
 
 /** The number in the zip format that marks the permissions as those of Unix. */
@@ -80,12 +84,13 @@ export async function readReleaseFiles(
 
 /**
  * Packs the files into an archive. Equal files give equal archives.
- * @param name the name of the archive. In the archive, all files are in a folder of this name, without the ending.
+ * @param name the name of the archive. A zip has the files at its top, as HashiCorp's has. A `tar.gz` has them in a
+ *   folder of this name, without the ending.
  */
 export function packRelease(files: readonly ReleaseFile[], name: string): Uint8Array {
-  const folder = name.replace(/\.(zip|tar\.gz)$/, "");
-  const placed = files.map((file) => ({ ...file, path: `${folder}/${file.path}` }));
-  return name.endsWith(".zip") ? packZip(placed) : gzipSync(packTar(placed));
+  if (name.endsWith(".zip")) return packZip(files);
+  const folder = name.replace(/\.tar\.gz$/, "");
+  return gzipSync(packTar(files.map((file) => ({ ...file, path: `${folder}/${file.path}` }))));
 }
 
 /** The size of a block in the tar format, in bytes. */

@@ -4,7 +4,7 @@ import { OURS } from "../../lab/binaries.ts";
 import { BootedDebian } from "../support/booted_debian.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
-import { archiveName, packRelease, readReleaseFiles } from "../../scripts/release_archive.ts";
+import { archiveNames, packRelease, readReleaseFiles } from "../../scripts/release_archive.ts";
 import { ROOT } from "../../scripts/root.ts";
 import { RELEASE } from "../../lib/version.ts";
 
@@ -16,7 +16,7 @@ Deno.test({
   fn: async () => {
     const shared = await Deno.makeTempDir({ prefix: "serf-archive-" });
     try {
-      const archive = archiveName(RELEASE, TARGET);
+      const archive = archiveNames(RELEASE, TARGET)[1]!;
       const files = await readReleaseFiles(ROOT, TARGET, OURS!);
       await Deno.writeFile(`${shared}/${archive}`, packRelease(files, archive));
       const blocks = codeBlocks(await readDocument("docs/service.md"));

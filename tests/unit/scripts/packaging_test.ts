@@ -1,11 +1,12 @@
 /** The files that are installed with the program, and the release archives. */
+import { Buffer } from "node:buffer";
 import { unzipSync } from "fflate";
 import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { Agent } from "../../../lib/agent/agent.ts";
 import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
 import { FakePlatform } from "../agent/fake_platform.ts";
 import { packageName, packDebian } from "../../../scripts/debian_package.ts";
-import { archiveName, packRelease, readReleaseFiles, sumsOf } from "../../../scripts/release_archive.ts";
+import { archiveNames, packRelease, readReleaseFiles, sumsOf } from "../../../scripts/release_archive.ts";
 import { ROOT } from "../../../scripts/root.ts";
 import { RELEASE } from "../../../lib/version.ts";
 import { executableFor, TARGETS } from "../../../scripts/targets.ts";
@@ -92,12 +93,15 @@ Deno.test("packRelease() packs all installed files with their modes, reproducibl
   try {
     const binary = `${directory}/binary`;
     await Deno.writeTextFile(binary, "#!/bin/sh\n", { mode: 0o600 });
-    for (const target of TARGETS) {
+    const archives = TARGETS.flatMap((target) =>
+      archiveNames("1.2.3", target).map((name) => ({ target, name }))
+    );
+    for (const { target, name } of archives) {
       await Deno.utime(binary, 1, 1);
-      const archive = packRelease(await readReleaseFiles(ROOT, target, binary), archiveName("1.2.3", target));
+      const archive = packRelease(await readReleaseFiles(ROOT, target, binary), name);
       await Deno.utime(binary, 2_000_000_000, 2_000_000_000);
-      const again = packRelease(await readReleaseFiles(ROOT, target, binary), archiveName("1.2.3", target));
-      ok(again.toString() === archive.toString());
+      const again = packRelease(await readReleaseFiles(ROOT, target, binary), name);
+      equal(Buffer.compare(again, archive), 0);
       const expected = [
         "CHANGELOG.md",
         "CONTRIBUTING.md",
@@ -116,15 +120,14 @@ Deno.test("packRelease() packs all installed files with their modes, reproducibl
         "THIRD_PARTY_LICENSES",
         ...target.includes("linux") ? UNIT_FILES : [],
       ].sort();
-      const folder = archiveName("1.2.3", target).replace(/\.(zip|tar\.gz)$/, "");
-      if (!target.includes("windows")) {
-        await unpacksTo(archive, `${directory}/${target}`, folder, expected);
+      if (name.endsWith(".tar.gz")) {
+        await unpacksTo(archive, `${directory}/${target}`, name.replace(".tar.gz", ""), expected);
         continue;
       }
       const modes = modesOf(archive);
-      deepEqual([...modes.keys()].sort(), expected.map((name) => `${folder}/${name}`));
-      for (const [name, mode] of modes) equal(mode, name.endsWith("/serf.exe") ? 0o100755 : 0o100644);
-      equal(new TextDecoder().decode(unzipSync(archive)[`${folder}/serf.exe`]), "#!/bin/sh\n");
+      deepEqual([...modes.keys()].sort(), expected);
+      for (const [path, mode] of modes) equal(mode, path === executableFor(target) ? 0o100755 : 0o100644);
+      equal(new TextDecoder().decode(unzipSync(archive)[executableFor(target)]), "#!/bin/sh\n");
     }
   } finally {
     await Deno.remove(directory, { recursive: true });
@@ -195,13 +198,13 @@ Deno.test("packageName() uses Debian's names of architectures, and its order of 
   ]);
 });
 
-Deno.test("archiveName() uses Go's names for operating systems and processors", () => {
-  deepEqual(TARGETS.map((target) => archiveName("1.2.3", target)), [
-    "serf_1.2.3_linux_amd64.tar.gz",
-    "serf_1.2.3_linux_arm64.tar.gz",
-    "serf_1.2.3_darwin_amd64.tar.gz",
-    "serf_1.2.3_darwin_arm64.tar.gz",
-    "serf_1.2.3_windows_amd64.zip",
+Deno.test("archiveNames() uses Go's names for operating systems and processors", () => {
+  deepEqual(TARGETS.map((target) => archiveNames("1.2.3", target)), [
+    ["serf_1.2.3_linux_amd64.zip", "serf_1.2.3_linux_amd64.tar.gz"],
+    ["serf_1.2.3_linux_arm64.zip", "serf_1.2.3_linux_arm64.tar.gz"],
+    ["serf_1.2.3_darwin_amd64.zip", "serf_1.2.3_darwin_amd64.tar.gz"],
+    ["serf_1.2.3_darwin_arm64.zip", "serf_1.2.3_darwin_arm64.tar.gz"],
+    ["serf_1.2.3_windows_amd64.zip"],
   ]);
 });
 
