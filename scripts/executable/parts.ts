@@ -1,5 +1,6 @@
 /** Bundles programs into modules. Each part of a program that is loaded only when it is needed is a module of its own. */
 import { numberChunks } from "./chunk_names.ts";
+import { commitOf } from "./commit.ts";
 import { BuildError, run } from "./run.ts";
 
 /** A text in lib/version.ts. The build replaces it with the short hash of the commit. */
@@ -26,7 +27,7 @@ export async function bundleParts(
   const sources = entries.map((entry) => `${root}/${entry}.ts`);
   const outcome = await run(root, Deno.execPath(), ["bundle", ...args, ...sources]);
   if (!outcome.ok) throw new BuildError(`bundling failed:\n${outcome.text}`);
-  const commit = await commitStamp(root), texts = new Map<string, string>();
+  const commit = await commitOf(root), texts = new Map<string, string>();
   let stamped = 0;
   for await (const { name } of Deno.readDir(directory)) {
     const text = await Deno.readTextFile(`${directory}/${name}`);
@@ -39,12 +40,4 @@ export async function bundleParts(
   }
   // `deno bundle` chooses file names that depend on the directory.
   return numberChunks(texts, ...entries.map((entry) => `${entry}.js`));
-}
-
-async function commitStamp(root: string): Promise<string> {
-  const commit = await run(root, "git", ["rev-parse", "HEAD"]).catch(() => undefined);
-  if (commit === undefined || !commit.ok) return "unknown";
-  const status = await run(root, "git", ["status", "--porcelain"]);
-  // Do not use `git rev-parse --short`: the length of its result differs between clones of the repository.
-  return commit.text.slice(0, 7) + (status.text.trim() === "" ? "" : "+CHANGES");
 }

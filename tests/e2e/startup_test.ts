@@ -4,12 +4,12 @@ import { eventually, runCommand, RunningAgent, withAgents } from "../../lab/agen
 import { testOurs } from "../../lab/binaries.ts";
 import { RunningChild } from "../support/running_child.ts";
 
-testOurs("e2e: version prints the release and the protocol", async (ours) => {
+testOurs("e2e: version prints the release, the protocol and the commit", async (ours) => {
   const result = await runCommand(ours, ["version"]);
   equal(result.code, 0);
   match(
     result.stdout,
-    /^[0-9]+\.[0-9]+\.[0-9]+\S*( \([0-9a-f]+(\+CHANGES)?\))?\nAgent Protocol: 5 \(Understands back to: 2\)\n$/,
+    /^[0-9]+\.[0-9]+\.[0-9]+\S*\nAgent Protocol: 5 \(Understands back to: 2\)\nCommit: [0-9a-f]{8}(\+CHANGES)?\n$/,
   );
 });
 

@@ -120,7 +120,7 @@ async function commandsWork(cluster: MixedCluster, encrypted: boolean): Promise<
     match((await runCommand(binary, ["keygen"])).stdout, /^[A-Za-z0-9+/]{43}=\n$/);
     match(
       (await runCommand(binary, ["version"])).stdout,
-      /\nAgent Protocol: 5 \(Understands back to: 2\)\n$/,
+      /\nAgent Protocol: 5 \(Understands back to: 2\)\n/,
     );
   }
 }

@@ -1,4 +1,4 @@
-import { VERSION } from "../../version.ts";
+import { COMMIT, RELEASE } from "../../version.ts";
 import type { Command } from "../command.ts";
 
 const PROTOCOL = 5;
@@ -9,8 +9,9 @@ export default {
   spec: { name: "version", args: "", about: [], flags: [] },
   help: "",
   run(_args, platform) {
-    platform.ui.out(`${VERSION}\n`);
+    platform.ui.out(`${RELEASE}\n`);
     platform.ui.out(`Agent Protocol: ${PROTOCOL} (Understands back to: ${OLDEST_PROTOCOL})\n`);
+    platform.ui.out(`Commit: ${COMMIT}\n`);
     return Promise.resolve(0);
   },
 } satisfies Command;

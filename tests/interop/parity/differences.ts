@@ -30,11 +30,16 @@ const EVERY_RUN: readonly Difference[] = [
 
 const NUMBERS = "Numbers that change from one moment to the next.";
 
-/** Differences between two runs of the same program. */
+/** Differences between two runs or builds of the same program. */
 export const RUNS: Differences = {
   commands: [
     ...EVERY_RUN,
     ["Each cluster has addresses of its own.", /127\.0\.31\./g, "127.0.30."],
+    [
+      "Each build has a version of its own.",
+      /^\S+\n(Agent Protocol: .*\n)(?:Commit: \S+\n)?$/,
+      "<version>\n$1",
+    ],
     ["A fresh key is random.", /^[A-Za-z0-9+/]{43}=\n$/, "<key>\n"],
     [NUMBERS, /((?:goroutines|[a-z]+_queue|[a-z]+_time|health_score)"?(?: =|:) "?)[0-9]+/g, "$1<n>"],
     ["Times of packets.", /rtt: [0-9.]+ ms/, "rtt: <n> ms"],
@@ -85,11 +90,6 @@ const EVERYWHERE: readonly Difference[] = [
 ];
 
 const COMMANDS: readonly Difference[] = [
-  [
-    "Each build has a version of its own.",
-    /^\S+( \([0-9a-f]+(\+CHANGES)?\))?\n(?=Agent Protocol: )/,
-    "<version>\n",
-  ],
   [
     "Only ours has these commands.",
     /^ {4}(?:doctor|handlers|history|sim|status|ui|validate) +[A-Z].*\n/gm,

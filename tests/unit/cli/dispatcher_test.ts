@@ -2,10 +2,10 @@ import { deepEqual, equal, ok } from "../../support/assert.ts";
 import type { Command } from "../../../lib/cli/command.ts";
 import { type CommandEntry, COMMANDS } from "../../../lib/cli/command_table.ts";
 import { runCli } from "../../../lib/cli/dispatcher.ts";
-import { VERSION } from "../../../lib/version.ts";
+import { RELEASE } from "../../../lib/version.ts";
 import { FakePlatform } from "./fake_platform.ts";
 
-const VERSION_TEXT = `${VERSION}\nAgent Protocol: 5 (Understands back to: 2)\n`;
+const VERSION_TEXT = `${RELEASE}\nAgent Protocol: 5 (Understands back to: 2)\nCommit: unknown\n`;
 const USAGE = `Usage: serf [--version] [--help] <command> [<args>]
 
 Available commands are:

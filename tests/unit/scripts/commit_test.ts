@@ -1,0 +1,52 @@
+/** What git does with the sources: the commit that a build names, and the line ends of a clone. */
+import { pathToFileURL } from "node:url";
+import { commitOf } from "../../../scripts/executable/commit.ts";
+import { run } from "../../../scripts/executable/run.ts";
+import { ROOT } from "../../../scripts/root.ts";
+import { equal, ok } from "../../support/assert.ts";
+
+const FILES = [".gitattributes", "scripts/executable/commit.ts", "scripts/executable/run.ts"];
+
+async function shell(directory: string, script: string): Promise<string> {
+  const { ok: hasSucceeded, text } = await run(directory, "sh", ["-ec", script]);
+  ok(hasSucceeded, text);
+  return text.trim();
+}
+
+/** Runs a test in a new repository with one commit. */
+async function inRepository(test: (directory: string, commit: string) => Promise<void>): Promise<void> {
+  const directory = await Deno.makeTempDir();
+  try {
+    await Deno.mkdir(`${directory}/scripts/executable`, { recursive: true });
+    for (const file of FILES) await Deno.copyFile(`${ROOT}/${file}`, `${directory}/${file}`);
+    await shell(directory, "git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm first");
+    await test(directory, (await shell(directory, "git rev-parse HEAD")).slice(0, 8));
+  } finally {
+    await Deno.remove(directory, { recursive: true });
+  }
+}
+
+Deno.test("commitOf() names the commit of a clone, and uncommitted changes", () =>
+  inRepository(async (directory, commit) => {
+    equal(await commitOf(directory), commit);
+    await Deno.writeTextFile(`${directory}/new.ts`, "");
+    equal(await commitOf(directory), `${commit}+CHANGES`);
+  }));
+
+Deno.test("commitOf() does not name the commit of a repository that only contains the sources", () =>
+  inRepository(async (directory) => equal(await commitOf(`${directory}/scripts`), "unknown")));
+
+Deno.test("commitOf() names the commit of an archive", () =>
+  inRepository(async (directory, commit) => {
+    await shell(directory, "git archive --prefix=unpacked/ HEAD | tar -x; rm -rf .git");
+    const unpacked = await import(pathToFileURL(`${directory}/unpacked/scripts/executable/commit.ts`).href);
+    equal(await unpacked.commitOf(`${directory}/unpacked`), commit);
+  }));
+
+Deno.test("a clone with the settings of Windows has the line ends of Unix", () =>
+  inRepository(async (directory) => {
+    await shell(directory, "git clone -q -c core.autocrlf=true . clone");
+    for (const file of FILES) {
+      ok(!(await Deno.readTextFile(`${directory}/clone/${file}`)).includes("\r"), file);
+    }
+  }));
