@@ -1,31 +1,49 @@
 /**
- * Builds the released version from the history, unless it is already there. The tests in tests/released compare this
- * version with the new one.
+ * Builds the released versions from the history, unless they are already there. The tests in tests/released compare
+ * them with the new one.
  */
+import { existsSync } from "node:fs";
 import { ROOT } from "./root.ts";
 
-/** The commit of the latest release, 1.0.0. Change it with each release. */
-export const RELEASED_COMMIT = "4c16cf3f";
+/** The commits of the releases, by version. Add each release. */
+export const RELEASES = { "1.0.0": "4c16cf3f", "1.1.0": "783bbd45" } as const;
 
-/** The path of the released version's executable. */
-export const RELEASED_SERF: string = `${ROOT}/build/serf-${RELEASED_COMMIT}`;
+/** The commit of the latest release. */
+export const RELEASED_COMMIT: string = Object.values(RELEASES).at(-1)!;
+
+/** @returns the directory with the sources of a release. */
+export function releasedSources(commit: string = RELEASED_COMMIT): string {
+  return `${ROOT}/build/released-${commit}`;
+}
+
+/** @returns the path of a release's executable. */
+export function releasedSerf(commit: string = RELEASED_COMMIT): string {
+  return `${releasedSources(commit)}/dist/serf`;
+}
 
 async function run(command: string, args: readonly string[], cwd: string): Promise<void> {
   const { success } = await new Deno.Command(command, { args: [...args], cwd, stdin: "null" }).spawn().status;
   if (!success) throw new Error(`${command} ${args.join(" ")} failed in ${cwd}`);
 }
 
-async function build(): Promise<void> {
-  await Deno.mkdir(`${ROOT}/build`, { recursive: true });
+/** The directory gets its name last, so that an interrupted build leaves no incomplete release. */
+async function build(commit: string): Promise<void> {
+  for (const name of ["build", ".cache"]) await Deno.mkdir(`${ROOT}/${name}`, { recursive: true });
   const source = await Deno.makeTempDir({ dir: `${ROOT}/build` });
   try {
-    await run("git", ["archive", `--output=${source}/source.tar`, RELEASED_COMMIT], ROOT);
+    await run("git", ["archive", `--output=${source}/source.tar`, commit], ROOT);
     await run("tar", ["-xf", "source.tar"], source);
-    await run(Deno.execPath(), ["run", "--allow-all", "scripts/build.ts", "--output", source], source);
-    await Deno.rename(`${source}/serf`, RELEASED_SERF);
-  } finally {
+    // All builds share one download of the runtime.
+    await Deno.symlink(`${ROOT}/.cache`, `${source}/.cache`);
+    await run(Deno.execPath(), ["run", "--allow-all", "scripts/build.ts"], source);
+    await Deno.chmod(source, 0o755);
+    await Deno.rename(source, releasedSources(commit));
+  } catch (error) {
     await Deno.remove(source, { recursive: true });
+    throw error;
   }
 }
 
-if (import.meta.main && !await Deno.stat(RELEASED_SERF).catch(() => undefined)) await build();
+if (import.meta.main) {
+  for (const commit of Object.values(RELEASES)) if (!existsSync(releasedSources(commit))) await build(commit);
+}

@@ -1,55 +1,62 @@
-/** The program opens the files that the released version has written, and reads its configuration. */
-import { deepEqual, equal, ok } from "../support/assert.ts";
+/** The program opens the files that the released versions have written, and reads its configuration. */
+import { deepEqual, ok } from "../support/assert.ts";
 import { commandAt, eventually, membersOf, runCommand, withAgents } from "../../lab/agents.ts";
-import { RELEASED_COMMIT } from "../../scripts/released.ts";
+import { releasedSources, RELEASES } from "../../scripts/released.ts";
 import { KEY, OTHER_KEY } from "../interop/parity/command_lines.ts";
+import type { Programs } from "../interop/parity/differences.ts";
 import { testReleased } from "./released.ts";
 
-testReleased(
-  "snapshot, keyring and tags file survive SIGKILL, the upgrade, and the way back",
-  ({ ours, theirs }) =>
-    withAgents(async (start) => {
-      const directory = await Deno.makeTempDir();
-      const read = (name: string) => Deno.readTextFile(`${directory}/${name}`);
-      await Deno.writeTextFile(`${directory}/keyring`, JSON.stringify([KEY]), { mode: 0o600 });
-      const first = await start({
-        binary: theirs,
-        name: "a",
-        host: "127.0.50.21",
-        args: ["-profile=local", `-encrypt=${KEY}`],
+for (const [version, commit] of Object.entries(RELEASES)) {
+  testReleased(
+    `snapshot, keyring and tags file of ${version} survive SIGKILL, the upgrade, and the way back`,
+    upgradeAndReturn,
+    commit,
+  );
+}
+
+function upgradeAndReturn({ ours, theirs }: Programs): Promise<void> {
+  return withAgents(async (start) => {
+    const directory = await Deno.makeTempDir();
+    const read = (name: string) => Deno.readTextFile(`${directory}/${name}`);
+    await Deno.writeTextFile(`${directory}/keyring`, JSON.stringify([KEY]), { mode: 0o600 });
+    const first = await start({
+      binary: theirs,
+      name: "a",
+      host: "127.0.50.21",
+      args: ["-profile=local", `-encrypt=${KEY}`],
+    });
+    const begin = (binary: string, ...more: string[]) => {
+      const files = ["snapshot", "keyring-file", "tags-file"].map((flag) =>
+        `-${flag}=${directory}/${flag.replace("-file", "")}`
+      );
+      const args = ["-profile=local", ...files, ...more];
+      return start({ binary, name: "b", host: "127.0.50.22", args });
+    };
+    let agent = await begin(theirs, "-join=127.0.50.21");
+    await commandAt(theirs, agent, "event", "deploy");
+    await commandAt(theirs, agent, "tags", "-set", "role=web \u00e9");
+    await commandAt(theirs, agent, "keys", `-install=${OTHER_KEY}`);
+    await eventually("the snapshot has the member and the event", 10_000, async () => {
+      const snapshot = await read("snapshot");
+      return snapshot.includes("alive: a ") && /event-clock: [1-9]/.test(snapshot);
+    });
+    const files = [await read("keyring"), await read("tags")];
+    for (const program of [ours, theirs]) {
+      await agent.kill();
+      agent = await begin(program);
+      await eventually("the agent has joined the member in the snapshot", 10_000, async () => {
+        const members = await membersOf(theirs, agent.rpc);
+        return members.map(({ name, status }) => `${name} ${status}`).join() === "a alive,b alive" &&
+          members[1]!.tags["role"] === "web \u00e9";
       });
-      const begin = (binary: string, ...more: string[]) => {
-        const files = ["snapshot", "keyring-file", "tags-file"].map((flag) =>
-          `-${flag}=${directory}/${flag.replace("-file", "")}`
-        );
-        const args = ["-profile=local", ...files, ...more];
-        return start({ binary, name: "b", host: "127.0.50.22", args });
-      };
-      let agent = await begin(theirs, "-join=127.0.50.21");
-      await commandAt(theirs, agent, "event", "deploy");
-      await commandAt(theirs, agent, "tags", "-set", "role=web \u00e9");
-      await commandAt(theirs, agent, "keys", `-install=${OTHER_KEY}`);
-      await eventually("the snapshot has the member and the event", 10_000, async () => {
-        const snapshot = await read("snapshot");
-        return snapshot.includes("alive: a ") && /event-clock: [1-9]/.test(snapshot);
-      });
-      const files = [await read("keyring"), await read("tags")];
-      for (const program of [ours, theirs]) {
-        await agent.kill();
-        agent = await begin(program);
-        await eventually("the agent has joined the member in the snapshot", 10_000, async () => {
-          const members = await membersOf(theirs, agent.rpc);
-          return members.map(({ name, status }) => `${name} ${status}`).join() === "a alive,b alive" &&
-            members[1]!.tags["role"] === "web \u00e9";
-        });
-        ok((await commandAt(theirs, agent, "keys", "-list")).includes(OTHER_KEY));
-        ok(!agent.output.includes("user-event: deploy"), agent.output);
-        deepEqual([await read("keyring"), await read("tags")], files);
-      }
-      await Promise.all([first.kill(), agent.kill()]);
-      await Deno.remove(directory, { recursive: true });
-    }),
-);
+      ok((await commandAt(theirs, agent, "keys", "-list")).includes(OTHER_KEY));
+      ok(!agent.output.includes("user-event: deploy"), agent.output);
+      deepEqual([await read("keyring"), await read("tags")], files);
+    }
+    await Promise.all([first.kill(), agent.kill()]);
+    await Deno.remove(directory, { recursive: true });
+  });
+}
 
 /** Values of all types. Every key gets each of them. */
 const VALUES = ["", "x", "5s", "127.0.0.1", KEY, true, 5, ["x"], { a: "b" }, null];
@@ -83,8 +90,6 @@ testReleased("every configuration key accepts what it accepted", async ({ ours, 
 
 /** Reads the names of all keys from the released documents. */
 async function releasedKeys(): Promise<string[]> {
-  const args = ["show", `${RELEASED_COMMIT}:docs/configuration.md`];
-  const { code, stdout } = await new Deno.Command("git", { args, cwd: import.meta.dirname! }).output();
-  equal(code, 0);
-  return Array.from(new TextDecoder().decode(stdout).matchAll(/^### `(\S+)`$/gm), ([, key]) => key!);
+  const page = await Deno.readTextFile(`${releasedSources()}/docs/configuration.md`);
+  return Array.from(page.matchAll(/^### `(\S+)`$/gm), ([, key]) => key!);
 }

@@ -16,6 +16,7 @@ const COMMANDS = [
   ["sim", "-nodes=5", "-duration=20s", "-seed=1"],
   ["status"],
   ["doctor"],
+  ["history"],
   ["members"],
   ["info"],
   ["query", "-timeout=5s", "load"],
@@ -57,7 +58,7 @@ async function json(program: string, command: readonly string[], agent: RunningA
   return JSON.parse(stdout);
 }
 
-const PAGES = ["report", "members", "members/a", "findings", "coordinates", "keys"].map((name) =>
+const PAGES = ["report", "members", "members/a", "findings", "history", "coordinates", "keys"].map((name) =>
   `/v1/${name}`
 );
 

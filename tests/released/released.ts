@@ -1,12 +1,19 @@
 /** Registers tests that compare the program with the released version. */
-import { RELEASED_SERF } from "../../scripts/released.ts";
+import { releasedSerf } from "../../scripts/released.ts";
 import type { Programs } from "../interop/parity/differences.ts";
 import { existing, OURS } from "../../lab/binaries.ts";
 import { CORRECTIONS } from "./corrections.ts";
 
-/** Registers a test that needs both executables. Without them the test is reported as ignored. */
-export function testReleased(name: string, run: (programs: Programs) => Promise<void>): void {
-  const theirs = existing(RELEASED_SERF);
+/**
+ * Registers a test that needs both executables. Without them the test is reported as ignored.
+ * @param commit the release to compare with. The default is the latest.
+ */
+export function testReleased(
+  name: string,
+  run: (programs: Programs) => Promise<void>,
+  commit?: string,
+): void {
+  const theirs = existing(releasedSerf(commit));
   Deno.test({
     name: `released: ${name}`,
     ignore: OURS === undefined || theirs === undefined,
