@@ -15,6 +15,7 @@ const EXPECTED = [
   "serf: EventMemberUpdate: b",
   "serf: EventMemberLeave: c",
   "serf: EventMemberFailed: b",
+  "agent: Received event: member-failed",
   "serf: attempting reconnect to b",
   "memberlist: Suspect b has failed",
   "memberlist: Marking b as failed",
