@@ -111,18 +111,13 @@ const COMMANDS: readonly Difference[] = [
   ],
 ];
 
-/** What the released version does not say either. */
-export const ADVICE: readonly Difference[] = [
+const STARTS: readonly Difference[] = [
   [
     "Only our agent says what to write in place of an unknown event.",
     /(?<=^==> Invalid event script: .*)\. (?:A command|Did|For|Remove) .*$/gm,
     "",
   ],
   ["Only our agent says what a failed reload changes.", /^==> The agent keeps its old configuration\n/gm, ""],
-];
-
-const STARTS: readonly Difference[] = [
-  ...ADVICE,
   [
     "Only our agent names the line in a tags or keyring file.",
     /(decode (?:tags|keyring) file: .*?) \(.*\)$/gm,
