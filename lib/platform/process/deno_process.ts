@@ -1,4 +1,5 @@
 /** Runs event handlers in a shell. */
+import { shellCommand } from "../../base/shell_command.ts";
 import { encodeText } from "../../base/byte_text.ts";
 import { attempt } from "../../base/attempt.ts";
 import { startFailureText } from "../go_errors.ts";
@@ -125,7 +126,7 @@ function hasWindowsLineEnds(path: string): boolean {
 }
 
 function lineEndsAdvice(path: string): string {
-  return `: ${path} has the line ends of Windows. Run: sed -i 's/\\r$//' ${path}`;
+  return `: ${path} has the line ends of Windows. Run: ${shellCommand("sed -i 's/\\r$//'", { path })}`;
 }
 
 /** Go's names for the signals that usually end a process. For all others, Deno's name is used. */

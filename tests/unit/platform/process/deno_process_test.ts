@@ -158,7 +158,7 @@ testShell("runScript() names the Windows line ends of a script that the shell do
   await Deno.writeTextFile(path, "#!/bin/sh\r\necho x\r\n", { mode: 0o700 });
   await Deno.chmod(path, 0o700);
   const { failure } = await run(`${path} argument`);
-  equal(failure, `exit status 127: ${path} has the line ends of Windows. Run: sed -i 's/\\r$//' ${path}`);
+  equal(failure, `exit status 127: ${path} has the line ends of Windows. Run: sed -i 's/\\r$//' '${path}'`);
   equal((await run("/none")).failure, "exit status 127");
   await Deno.remove(path);
 });
