@@ -1,4 +1,5 @@
 /** The part of the platform that members in other programs use, too (lib/library). */
+import { LIBRARY_STREAMS_MAX } from "../base/transport_limits.ts";
 import { attempt } from "../base/attempt.ts";
 import { interfaceAddresses, resolveHost, resolveService } from "./deno_host.ts";
 import { FaultHook } from "./faults.ts";
@@ -37,12 +38,6 @@ export function createPorts(
     dialUnix: async (path) => (await import("./net/unix_stream.ts")).dialUnix(path),
   } satisfies Partial<Platform>;
 }
-
-/**
- * The maximum number of gossip streams in each direction of a member in another program. The usual limit is 1024 open
- * files, and most of them belong to that program.
- */
-const LIBRARY_STREAMS_MAX = 128;
 
 /** Builds the platform for members and clients in other programs. */
 export function createLibraryPlatform(): ReturnType<typeof createPorts> {

@@ -20,7 +20,7 @@ export class NetworkCounters {
   packetsRefused = 0;
   /** How often a datagram had to wait in a socket buffer, because the process could not receive it yet. */
   packetsDelayed = 0;
-  /** Datagrams dropped because the socket buffer was full. */
+  /** Datagrams dropped because the socket buffer was full, at the sender or at the receiver. */
   packetsOverflowed = 0;
 
   exchangesOpened = 0;

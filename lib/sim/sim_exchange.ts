@@ -2,6 +2,7 @@
 import { TransportError } from "../base/errors.ts";
 import type { ExchangeSink, FrameReader, TransportSink } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
+import type { StreamShare } from "../base/transport_limits.ts";
 import type { Listener, SimHost } from "./sim_host.ts";
 import { SimStreamEnd } from "./sim_held_stream.ts";
 import { SimSegment, type StreamWorld } from "./sim_segment.ts";
@@ -38,6 +39,8 @@ type Leg = "syn" | "synAck" | "reset" | "request" | "stalled" | "fin" | "reply" 
 export class SimExchange {
   readonly #world: StreamWorld;
   readonly #opener: Listener;
+  /** Counts the exchange in the limits of the opener. */
+  readonly #share: StreamShare;
   readonly #openerHost: SimHost;
   readonly #peerHost: SimHost;
   readonly #sink: ExchangeSink;
@@ -58,13 +61,14 @@ export class SimExchange {
 
   constructor(
     world: StreamWorld,
-    ends: { opener: Listener; from: SimHost; to: SimHost },
+    ends: { opener: Listener; share: StreamShare; from: SimHost; to: SimHost },
     request: Uint8Array,
     timeoutMs: number,
     sink: ExchangeSink,
   ) {
     this.#world = world;
     this.#opener = ends.opener;
+    this.#share = ends.share;
     this.#openerHost = ends.from;
     this.#peerHost = ends.to;
     this.#sink = sink;
@@ -77,6 +81,12 @@ export class SimExchange {
     this.#breakAt = fate.at;
     ends.opener.process.arm(this.#deadline, timeoutMs);
     this.#transmit("syn", SYN_RESEND_MS);
+  }
+
+  /** Ends the exchange for the opener, without a call of its sink. */
+  abandon(): void {
+    if (this.#leg === "stalled") this.#transmit("fin", DATA_RESEND_MS);
+    this.#endOpener(() => {});
   }
 
   #transmit(leg: Leg, resendMs: number): void {
@@ -137,6 +147,7 @@ export class SimExchange {
       return this.#finish();
     }
     this.#hasConnected = true;
+    this.#share.endWrite();
     this.#reader = this.#sink.newFrameReader();
     this.#world.counters.exchangeBytesSent += this.#request.length;
     this.#transmit("request", DATA_RESEND_MS);
@@ -221,6 +232,8 @@ export class SimExchange {
   #endOpener(report: () => void, finished = false): void {
     const silent = this.#openerDone || !this.#openerAlive();
     this.#openerDone = true;
+    this.#share.endWrite();
+    this.#share.close();
     this.#opener.process.disarm(this.#deadline);
     if (!silent) report();
     if (finished) this.#finish();

@@ -4,6 +4,7 @@ import { StateError, TransportError } from "../base/errors.ts";
 import type { ExchangeSink, Transport, TransportSink } from "../base/ports.ts";
 import { SeededRandom } from "../base/seeded_random.ts";
 import { Timer } from "../base/timer_heap.ts";
+import { SENDS_MAX, StreamBudget, streamLimits } from "../base/transport_limits.ts";
 import { CutKind, Faults } from "./faults.ts";
 import { NetworkCounters } from "./network_counters.ts";
 import { ReplyFirewalls } from "./reply_firewalls.ts";
@@ -31,6 +32,8 @@ export class SimNetwork implements StreamWorld {
   readonly replyFirewalls = new ReplyFirewalls();
   readonly dice: StreamDice;
   readonly trace: TraceHash | undefined;
+  /** The streams that later processes may open, as after `ulimit -n`. Infinity stands for the limits of an agent. */
+  streamsMax = Infinity;
   // The host at each address. Entries are never deleted.
   readonly #hosts = new Map<string, SimHost>();
   readonly #random: SeededRandom;
@@ -50,13 +53,13 @@ export class SimNetwork implements StreamWorld {
    * Opens sockets for `process` at `address`. They receive nothing before `start` is called.
    * @throws {StateError} when a running process has sockets at this address.
    */
-  attach(address: Address, process = new SimProcess(this.clock)): SimTransport {
+  attach(address: Address, process = new SimProcess(this.clock), streamsMax = this.streamsMax): SimTransport {
     const host = this.host(address);
     const old = host.listener;
     if (old !== undefined && old.process.alive) {
       throw new StateError(`listen tcp ${address}: bind: address already in use`);
     }
-    const transport = new SimTransport(this, host, process);
+    const transport = new SimTransport(this, host, process, streamsMax);
     host.listener = transport;
     host.waitingPackets = 0;
     return transport;
@@ -186,14 +189,22 @@ class PacketInFlight {
   }
 }
 
-/** The sockets of one simulated process. */
+/**
+ * The sockets of one simulated process. They have the real limits for datagrams and for outbound streams. Inbound
+ * streams do not pile up, because a simulated process handles a request in no time.
+ */
 export class SimTransport implements Transport, Listener {
   readonly #network: SimNetwork;
   readonly #host: SimHost;
   #sink: TransportSink | undefined = undefined;
   #closed = false;
+  readonly #outbound: StreamBudget;
+  /** The time of the latest datagram, and the number of datagrams that were sent at this time. */
+  #sentAtMs = -1;
+  #sends = 0;
 
-  constructor(network: SimNetwork, host: SimHost, readonly process: SimProcess) {
+  constructor(network: SimNetwork, host: SimHost, readonly process: SimProcess, streamsMax: number) {
+    this.#outbound = new StreamBudget(streamLimits(streamsMax));
     this.#network = network;
     this.#host = host;
   }
@@ -223,7 +234,11 @@ export class SimTransport implements Transport, Listener {
       this.#network.counters.packetsRefused++;
       return false;
     }
-    this.#network.transmit(this.#host, this.#network.host(to), bytes, this.process.packetDelayMs);
+    const nowMs = this.#network.clock.nowMs();
+    this.#sends = nowMs === this.#sentAtMs ? this.#sends + 1 : 1;
+    this.#sentAtMs = nowMs;
+    if (this.#sends > SENDS_MAX) this.#network.counters.packetsOverflowed++;
+    else this.#network.transmit(this.#host, this.#network.host(to), bytes, this.process.packetDelayMs);
     return true;
   }
 
@@ -231,8 +246,17 @@ export class SimTransport implements Transport, Listener {
     this.#network.counters.exchangesOpened++;
     if (this.#unusable()) return this.#failSoon(to, "local", "use of closed network connection", sink);
     if (!this.#sameFamily(to)) return this.#failSoon(to, "unreachable", "network is unreachable", sink);
-    const ends = { opener: this, from: this.#host, to: this.#network.host(to) };
-    new SimExchange(this.#network, ends, request, timeoutMs, sink);
+    const refuse = () => this.#failSoon(to, "local", "too many open exchanges", sink);
+    const share = this.#outbound.admit(to, () => {
+      exchange.abandon();
+      refuse();
+    });
+    if (!share.beginWrite(request.length)) {
+      share.close();
+      return refuse();
+    }
+    const ends = { opener: this, share, from: this.#host, to: this.#network.host(to) };
+    const exchange = new SimExchange(this.#network, ends, request, timeoutMs, sink);
   }
 
   #failSoon(to: Address, kind: "local" | "unreachable", why: string, sink: ExchangeSink): void {

@@ -3,6 +3,7 @@ import type { Address } from "../base/address.ts";
 import { TransportError } from "../base/errors.ts";
 import { SeededRandom } from "../base/seeded_random.ts";
 import { TransportCounters } from "../base/transport_counters.ts";
+import { LIBRARY_STREAMS_MAX } from "../base/transport_limits.ts";
 import type { LibraryPlatform } from "../library/library_platform.ts";
 import type { GossipTransport } from "../platform/platform.ts";
 import type { SimTransport } from "../sim/sim_network.ts";
@@ -69,7 +70,7 @@ export class Machine {
 
   /** All members have the same port, each on its own machine. */
   #bind(process: SimProcess): GossipTransport {
-    this.#transport = this.#world.network.attach(this.address, process);
+    this.#transport = this.#world.network.attach(this.address, process, LIBRARY_STREAMS_MAX);
     // They stay at 0: the simulated network counts packets for the whole network, not for each machine.
     return Object.assign(this.#transport, { counters: new TransportCounters() });
   }

@@ -3,13 +3,14 @@ import type { Address } from "../../base/address.ts";
 import { TransportError } from "../../base/errors.ts";
 import type { ExchangeSink } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
+import type { StreamShare } from "../../base/transport_limits.ts";
 import { attempt } from "../../base/attempt.ts";
 import { CLOSED_TEXT, dialError, endOfStream, streamError, timeoutError } from "../go_errors.ts";
+import type { ExchangeContext } from "./exchange_context.ts";
 import { HoldableConnection } from "./held_stream.ts";
 import { PendingWrite } from "./pending_writes.ts";
 import type { Connect, TcpConnection } from "./sockets.ts";
 import { closeQuietly, MessageBuffer, pathOf, writeAll } from "./stream_io.ts";
-import type { ExchangeContext, StreamShare } from "./transport_limits.ts";
 
 const TOO_MANY_TEXT = "too many open exchanges";
 

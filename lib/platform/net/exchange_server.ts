@@ -4,13 +4,14 @@ import { TransportError } from "../../base/errors.ts";
 import { PacedWork } from "../../base/paced_work.ts";
 import type { TransportSink } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
+import type { StreamShare } from "../../base/transport_limits.ts";
 import type { TransportCounters } from "../../base/transport_counters.ts";
 import { endOfStream, streamError, timeoutError } from "../go_errors.ts";
+import type { ExchangeContext } from "./exchange_context.ts";
 import { HoldableConnection } from "./held_stream.ts";
 import { PendingWrite } from "./pending_writes.ts";
 import type { TcpConnection, TcpListener } from "./sockets.ts";
 import { addressOf, closeQuietly, MessageBuffer, pathOf, writeAll } from "./stream_io.ts";
-import type { ExchangeContext, StreamShare } from "./transport_limits.ts";
 
 /**
  * After the reply, the server waits until the peer closes the connection. These are the limits of this wait: the time,

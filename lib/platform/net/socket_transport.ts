@@ -7,7 +7,7 @@ import { ExchangeServer } from "./exchange_server.ts";
 import type { FaultHook } from "../faults.ts";
 import type { GossipOptions, GossipTransport } from "../platform.ts";
 import type { AddressFamilies, Connect, DatagramSocket, TcpListener } from "./sockets.ts";
-import { StreamBudget, streamLimits } from "./transport_limits.ts";
+import { StreamBudget, streamLimits } from "../../base/transport_limits.ts";
 import { UdpSocket } from "./udp_socket.ts";
 
 /** The bound sockets of a runtime. */

@@ -3,7 +3,7 @@ import type { FrameReader } from "../../base/ports.ts";
 import { Address } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";
 import type { Connection, SocketAddress, TcpConnection } from "./sockets.ts";
-import type { StreamShare } from "./transport_limits.ts";
+import type { StreamShare } from "../../base/transport_limits.ts";
 
 /** Initial buffer size. Enough for a ping. */
 const FIRST_BYTES = 4096;

@@ -2,6 +2,7 @@
 import { Address } from "../../base/address.ts";
 import type { TransportSink } from "../../base/ports.ts";
 import type { TransportCounters } from "../../base/transport_counters.ts";
+import { SENDS_MAX } from "../../base/transport_limits.ts";
 import type { AddressFamilies, DatagramSocket, SocketAddress } from "./sockets.ts";
 import { closeQuietly } from "./stream_io.ts";
 
@@ -9,11 +10,6 @@ import { closeQuietly } from "./stream_io.ts";
 const PAYLOAD_BYTES_MAX = 65507;
 /** Size of a reusable send buffer. Larger datagrams are rare and get a buffer of their own. */
 const SLOT_BYTES = 2048;
-/**
- * Maximum number of sends in progress. Further datagrams are dropped. The limit is reached when the send buffer of the
- * system is full, or when more datagrams are sent within one synchronous call.
- */
-const SENDS_MAX = 512;
 /** Number of entries in the cache of senders' addresses, a power of two. */
 const SENDER_SLOTS = 1024;
 

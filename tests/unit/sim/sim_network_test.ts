@@ -92,7 +92,10 @@ Deno.test("SimNetwork delivers a copy of a packet after the latency, never withi
 Deno.test("SimNetwork loses, duplicates and holds back packets with the given probabilities", () => {
   const { clock, network, a, b } = world();
   network.faults.setEverywhere({ lossRatio: 0.25, duplicateRatio: 0.1, reorderRatio: 0.2 });
-  sendMany(a.transport, b.address, 4000);
+  for (let sent = 0; sent < 4000; sent += 500) {
+    sendMany(a.transport, b.address, 500);
+    clock.runFor(1);
+  }
   clock.runFor(1000);
   const { packetsLost, packetsDuplicated, packetsHeldBack, packetsDelivered } = network.counters;
   ok(Math.abs(packetsLost - 1000) < 120, `${packetsLost} lost`);
@@ -363,4 +366,36 @@ Deno.test("SimClock.runUntil() stops at the exact timer, or at the limit", () =>
   equal(clock.nowMs(), 80);
   equal(clock.runUntil(() => fired === 10, 1000, 25), true);
   equal(clock.nowMs(), 105);
+});
+
+Deno.test("SimTransport refuses large writes above the limit of the real transport, until others have ended", () => {
+  const { clock, network, attach, b } = world();
+  network.streamsMax = 256;
+  const { transport } = attach("10.0.0.3");
+  for (let round = 0; round < 2; round++) {
+    const outcome = new Outcome();
+    for (let i = 0; i < 30; i++) transport.openExchange(b.address, new Uint8Array(20_000), 1_000, outcome);
+    equal(outcome.results.length, 0);
+    clock.runFor(100);
+    equal(outcome.results.filter((result) => result.startsWith("reply")).length, 26);
+    equal(outcome.results.filter((result) => /^local .*too many open exchanges/.test(result)).length, 4);
+  }
+});
+
+Deno.test("SimTransport ends its oldest exchanges when too many are open", () => {
+  const { clock, a, b } = world();
+  const outcomes = Array.from({ length: 1_030 }, () => new Outcome());
+  for (const outcome of outcomes) a.transport.openExchange(b.address, Uint8Array.of(0), 1_000, outcome);
+  clock.runFor(2_000);
+  const kinds = outcomes.map(({ results }) => results.map((result) => result.split(" ")[0]).join());
+  deepEqual(kinds, outcomes.map((_, i) => i < 6 ? "local" : "reply"));
+});
+
+Deno.test("SimTransport drops the datagrams after the first 512 of one moment", () => {
+  const { clock, a, b } = world();
+  for (const expected of [512, 1_024]) {
+    sendMany(a.transport, b.address, 600);
+    clock.runFor(100);
+    equal(b.sink.packets.length, expected);
+  }
 });

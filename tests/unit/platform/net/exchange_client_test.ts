@@ -4,11 +4,7 @@ import { SystemClock } from "../../../../lib/platform/system_clock.ts";
 import { connect } from "../../../../lib/platform/net/deno_tcp.ts";
 import { ExchangeClient } from "../../../../lib/platform/net/exchange_client.ts";
 import { FaultHook } from "../../../../lib/platform/faults.ts";
-import {
-  STREAM_LIMITS,
-  StreamBudget,
-  type StreamLimits,
-} from "../../../../lib/platform/net/transport_limits.ts";
+import { STREAM_LIMITS, StreamBudget, type StreamLimits } from "../../../../lib/base/transport_limits.ts";
 import { closeAll, message, Outcome, pass, until } from "../fakes.ts";
 
 const HOST = "127.0.10.70";

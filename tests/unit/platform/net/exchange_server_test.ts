@@ -2,7 +2,7 @@ import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
 import { tcpListener } from "../../../../lib/platform/net/deno_tcp.ts";
 import { ExchangeServer } from "../../../../lib/platform/net/exchange_server.ts";
 import type { TransportCounters } from "../../../../lib/base/transport_counters.ts";
-import { StreamBudget, type StreamLimits } from "../../../../lib/platform/net/transport_limits.ts";
+import { StreamBudget, type StreamLimits } from "../../../../lib/base/transport_limits.ts";
 import { closeAll, message, pass, readToEnd, until, World } from "../fakes.ts";
 
 const LIMITS: StreamLimits = { openMax: 4, smallBytes: 16_384, largeBytesMax: 65_536, largeWritesMax: 8 };

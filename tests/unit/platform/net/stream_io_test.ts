@@ -2,7 +2,7 @@ import { deepEqual, equal } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { acceptNext } from "../../../../lib/platform/net/deno_tcp.ts";
 import { MessageBuffer } from "../../../../lib/platform/net/stream_io.ts";
-import { StreamBudget } from "../../../../lib/platform/net/transport_limits.ts";
+import { StreamBudget } from "../../../../lib/base/transport_limits.ts";
 
 Deno.test("MessageBuffer stops reading if it was released during a read", async () => {
   const share = new StreamBudget().admit(Address.fromHost("10.0.0.1", 1), () => {});

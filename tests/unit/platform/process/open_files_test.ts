@@ -1,6 +1,6 @@
 import { equal, ok } from "../../../support/assert.ts";
 import { shareFiles } from "../../../../lib/platform/process/open_files.ts";
-import { streamLimits } from "../../../../lib/platform/net/transport_limits.ts";
+import { streamLimits } from "../../../../lib/base/transport_limits.ts";
 
 /** About 20 files of the agent itself, and the streams of the death watch. */
 const OWN_FILES = 20 + 3 + 29;

@@ -1,15 +1,21 @@
 /**
- * Limits the streams and the memory that peers can use.
+ * Limits the streams and the memory that peers can use. The real and the simulated transport share these limits.
  *
  * Two resources are limited: the number of streams, and the total size of their large buffers. When a limit is reached,
  * the host with the largest share loses its least recently active stream (host_quota.ts). Small requests, such as a
  * ping or the join of a new member, need no large buffer. So they are never refused for lack of memory.
  */
-import { type Address, isV4Mapped } from "../../base/address.ts";
-import { HostQuota, type QuotaHolder } from "../../base/host_quota.ts";
-import type { Clock } from "../../base/ports.ts";
-import type { FaultHook } from "../faults.ts";
-import { LargeWrites } from "./pending_writes.ts";
+import { type Address, isV4Mapped } from "./address.ts";
+import { HostQuota, type QuotaHolder } from "./host_quota.ts";
+
+/**
+ * Maximum number of datagrams whose sends are in progress. Further ones are dropped. The limit is reached when the send
+ * buffer of the system is full, or when more datagrams are sent within one synchronous call.
+ */
+export const SENDS_MAX = 512;
+
+/** The maximum number of streams in each direction of a member in another program, which needs open files too. */
+export const LIBRARY_STREAMS_MAX = 128;
 
 /** The limits for the streams of one direction, inbound or outbound. */
 export interface StreamLimits {
@@ -78,13 +84,6 @@ export class StreamBudget {
     this.openStreams.set(share, 1);
     return share;
   }
-}
-
-/** What the inbound or the outbound streams share. */
-export interface ExchangeContext {
-  readonly clock: Clock;
-  readonly budget: StreamBudget;
-  readonly faults: FaultHook;
 }
 
 /**
@@ -160,5 +159,49 @@ export class StreamShare implements QuotaHolder {
     this.#isOpen = false;
     this.#budget.largeBuffers.set(this, 0);
     this.#budget.openStreams.set(this, 0);
+  }
+}
+
+/** Maximum size of a small write. Small writes fit into the send buffer of a new connection, so they end at once. */
+const SMALL_BYTES_MAX = 16 * 1024;
+
+/**
+ * Limits the large writes in progress, including those on closed connections. Only large writes can stay pending
+ * (lib/platform/net/pending_writes.ts).
+ *
+ * One host alone can have at most half of the allowed writes: a host can begin another one only if it has fewer than the
+ * limit still allows.
+ */
+export class LargeWrites {
+  readonly #max: number;
+  /** At most `#max` entries. */
+  readonly #byHost = new Map<string, number>();
+  #total = 0;
+
+  constructor(max: number) {
+    this.#max = max;
+  }
+
+  /** Number of large writes in progress. */
+  get total(): number {
+    return this.#total;
+  }
+
+  /**
+   * Counts a write of `bytes` bytes if it is large.
+   * @returns a function to call once when the write has ended; undefined if too many large writes are in progress.
+   */
+  begin(host: string, bytes: number): (() => void) | undefined {
+    if (bytes <= SMALL_BYTES_MAX) return () => {};
+    if ((this.#byHost.get(host) ?? 0) >= this.#max - this.#total) return undefined;
+    this.#count(host, 1);
+    return () => this.#count(host, -1);
+  }
+
+  #count(host: string, change: 1 | -1): void {
+    this.#total += change;
+    const ofHost = (this.#byHost.get(host) ?? 0) + change;
+    if (ofHost === 0) this.#byHost.delete(host);
+    else this.#byHost.set(host, ofHost);
   }
 }

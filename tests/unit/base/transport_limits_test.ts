@@ -1,11 +1,11 @@
-import { deepEqual, equal, ok } from "../../../support/assert.ts";
-import { Address } from "../../../../lib/base/address.ts";
+import { deepEqual, equal, ok } from "../../support/assert.ts";
+import { Address } from "../../../lib/base/address.ts";
 import {
   STREAM_LIMITS,
   StreamBudget,
   streamLimits,
   type StreamShare,
-} from "../../../../lib/platform/net/transport_limits.ts";
+} from "../../../lib/base/transport_limits.ts";
 
 const LIMITS = { openMax: 3, smallBytes: 100, largeBytesMax: 500, largeWritesMax: 4 };
 

@@ -1,0 +1,10 @@
+import type { Clock } from "../../base/ports.ts";
+import type { StreamBudget } from "../../base/transport_limits.ts";
+import type { FaultHook } from "../faults.ts";
+
+/** What the inbound or the outbound streams share. */
+export interface ExchangeContext {
+  readonly clock: Clock;
+  readonly budget: StreamBudget;
+  readonly faults: FaultHook;
+}
