@@ -18,6 +18,8 @@ import { AgentLogger } from "./log/agent_logger.ts";
 import { AgentMetrics, type AgentReadings } from "./metrics/agent_metrics.ts";
 import { type AgentStats, AgentStatsReport } from "./agent_stats.ts";
 import { type StartedSerf, startSerf } from "./agent_start.ts";
+import { changeTags } from "./agent_tags.ts";
+import { DiskWatch } from "./disk_watch.ts";
 import { AgentHistory } from "./history/agent_history.ts";
 import type { HistoryPeriod } from "./history/history_exchange.ts";
 import { EventHandlers } from "./events/event_handlers.ts";
@@ -32,7 +34,6 @@ import { joinFaultText } from "./join_fault.ts";
 import { Reporter } from "./report/reporter.ts";
 import { waitAtMost } from "./timing.ts";
 import { Turns } from "./turns.ts";
-import { checkTagsLength, writeTagsFile } from "./tags_file.ts";
 
 /**
  * A new report waits at most this time for the program versions of other members. Versions that arrive later are in the
@@ -66,6 +67,8 @@ export class Agent {
   readonly reporter: Reporter;
   /** What happened to this agent and to the members that it sees. */
   readonly history: AgentHistory;
+  /** The writes to the files. The last ones continue after {@linkcode shutdown}. */
+  readonly disk: DiskWatch;
   /** Resolves at the end of {@linkcode shutdown}. */
   readonly finished: Promise<void>;
   readonly #platform: Platform;
@@ -91,10 +94,11 @@ export class Agent {
   ): Promise<Agent> {
     const metrics = new AgentMetrics(config, platform, logger);
     const outlet = new EventOutlet(platform.clock, logger);
-    const history = await AgentHistory.open(config, platform, logger);
+    const disk = new DiskWatch(platform, logger);
+    const history = await AgentHistory.open(config, platform.clock, disk, logger);
     const observed = new MemberHistory(platform.clock, (conflict) => history.onNameConflict(conflict));
     try {
-      const started = await startSerf(config, platform, logger, metrics, {
+      const started = await startSerf(config, platform, logger, metrics, disk, {
         observer: observed,
         onEvent: (event) => {
           history.onEvent(event);
@@ -103,10 +107,11 @@ export class Agent {
         onReportRequest: (request) => history.answer(request) ?? agent.reporter.answer(request),
         onSelfShutdown: () => agent.#onSelfShutdown(),
       });
-      const agent = new Agent(config, platform, logger, metrics, started, outlet, observed, history);
+      const agent = new Agent(config, platform, logger, metrics, started, outlet, observed, history, disk);
       return agent;
     } catch (error) {
       history.close();
+      await disk.finish();
       throw error;
     }
   }
@@ -120,6 +125,7 @@ export class Agent {
     outlet: EventOutlet,
     observed: MemberHistory,
     history: AgentHistory,
+    disk: DiskWatch,
   ) {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.config = config;
@@ -143,6 +149,7 @@ export class Agent {
       past: history,
     });
     this.history = history;
+    this.disk = disk;
     history.onStart();
     this.handlers.onFailure = (command, failure) => history.onHandlerFailure(command, failure);
     this.finished = promise;
@@ -254,10 +261,12 @@ export class Agent {
 
   /** Removes the tags `remove`, then adds or changes the tags `set`. @throws the errors of {@linkcode replaceTags}. */
   async setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void> {
-    const tags = new Map(this.serf.tags);
-    for (const key of remove) tags.delete(key);
-    for (const [key, value] of set) tags.set(key, value);
-    await this.replaceTags(tags);
+    await changeTags(this, this.#platform.files, (old) => {
+      const tags = new Map(old);
+      for (const key of remove) tags.delete(key);
+      for (const [key, value] of set) tags.set(key, value);
+      return tags;
+    });
   }
 
   /**
@@ -267,10 +276,7 @@ export class Agent {
    * @throws {StateError} after leave or shutdown. This error does not undo the change of the tags file.
    */
   async replaceTags(tags: ReadonlyMap<string, string>): Promise<void> {
-    // Checked before the file is written, because an agent cannot start if the tags in the file are too long.
-    checkTagsLength(tags, this.config.protocol & 0xff);
-    if (this.config.tagsFile !== "") this.#writeTags(tags);
-    await this.#call((done) => this.serf.setTags(tags, done));
+    await changeTags(this, this.#platform.files, () => tags);
   }
 
   /** The statistics that `serf info` prints. See interfaces.md 1.7. */
@@ -365,15 +371,6 @@ export class Agent {
     this.lastDiagnosis = diagnosis;
     if (!this.#isShutDown) this.history.onDiagnosis(diagnosis.findings);
     return diagnosis;
-  }
-
-  #writeTags(tags: ReadonlyMap<string, string>): void {
-    try {
-      writeTagsFile(this.config.tagsFile, tags, this.#platform.files);
-    } catch (error) {
-      this.#log(LogLevel.error, errorText(error));
-      throw error;
-    }
   }
 
   /** Called after Serf has stopped itself, because this node lost the vote about its name. See protocol.md D.10. */

@@ -16,6 +16,7 @@ import type { AgentConfig } from "./config/agent_config.ts";
 import type { AgentOption } from "./config/agent_option.ts";
 import { AGENT_OPTIONS } from "./config/agent_options.ts";
 import { orExplain, orExplainAsync, toConfigError } from "./config/config_error.ts";
+import type { DiskWatch } from "./disk_watch.ts";
 import { readKeyringFile, writeKeyringFile } from "./keyring_file.ts";
 import { Re2Matcher } from "./regex/re2_matcher.ts";
 import { createKeyring, supportAes192Soon } from "./gossip_keys.ts";
@@ -43,6 +44,7 @@ export async function startSerf(
   platform: Platform,
   logger: Logger,
   metrics: MetricsSink,
+  disk: DiskWatch,
   listener: SerfListener,
 ): Promise<StartedSerf> {
   const { tags, keys } = orExplain(
@@ -52,11 +54,12 @@ export async function startSerf(
   logger.log(LogLevel.info, "agent: Serf agent starting");
   return await orExplainAsync("Failed to start the Serf agent: Error creating Serf", async () => {
     const options = serfOptions(config, tags);
-    const storage = await openSnapshot(config, platform);
+    const storage = await openSnapshot(config, disk);
     try {
       const keyring = await createKeyring(keys);
       if (keyring !== undefined) setVerification(keyring, config, logger);
-      return await bindAndStart(config, options, keyring, storage, platform, logger, metrics, listener);
+      const files = { storage, saveKeys: keySaver(config, platform, disk) };
+      return await bindAndStart(config, options, keyring, files, platform, logger, metrics, listener);
     } catch (error) {
       storage?.close();
       throw error;
@@ -149,19 +152,33 @@ function resolveOptions(config: SerfConfig, tags: ReadonlyMap<string, string>): 
   });
 }
 
-async function openSnapshot({ snapshotPath }: AgentConfig, platform: Platform): Promise<Storage | undefined> {
+async function openSnapshot({ snapshotPath }: AgentConfig, disk: DiskWatch): Promise<Storage | undefined> {
   if (snapshotPath === "") return undefined;
   return await orExplainAsync(
     "Failed to setup snapshot: failed to open snapshot",
-    () => platform.openStorage(snapshotPath),
+    () => disk.open(snapshotPath),
   );
+}
+
+function keySaver(
+  { keyringFile: path }: AgentConfig,
+  { files }: Platform,
+  disk: DiskWatch,
+): SerfPorts["saveKeys"] {
+  if (path === "") return undefined;
+  let newest: readonly Uint8Array[];
+  return (keys, done) => {
+    // Each write has the newest keys. So they reach the file even if their own write is refused.
+    newest = keys;
+    void disk.inTurn(path, () => writeKeyringFile(path, newest, files)).then(() => done(), done);
+  };
 }
 
 async function bindAndStart(
   config: AgentConfig,
   options: SerfOptions,
   keyring: Keyring | undefined,
-  storage: Storage | undefined,
+  files: Pick<SerfPorts, "storage" | "saveKeys">,
   platform: Platform,
   logger: Logger,
   metrics: MetricsSink,
@@ -188,13 +205,6 @@ async function bindAndStart(
       );
     }
     const { clock, random } = platform;
-    const saveKeys = config.keyringFile === ""
-      ? undefined
-      : (keys: readonly Uint8Array[], done: (error?: Error) => void) =>
-        void Promise.try(() => writeKeyringFile(config.keyringFile, keys, platform.files)).then(
-          () => done(),
-          done,
-        );
     const ports: SerfPorts = {
       clock,
       random,
@@ -202,8 +212,7 @@ async function bindAndStart(
       logger,
       metrics,
       regex: new Re2Matcher(clock),
-      saveKeys,
-      storage,
+      ...files,
       ...callbacks,
     };
     const endpoint = { address, bindPort: transport.bound.port };

@@ -28,9 +28,9 @@ export function readJsonFile<T>(kind: string, path: string, files: Files, decode
  * Replaces a file. If this fails, the old file stays, unless it had to be overwritten in place (`Files.writeText`).
  * @throws {Error} `Failed to write KIND file: ...`.
  */
-export function writeJsonFile(kind: string, path: string, files: Files, json: string): void {
+export async function writeJsonFile(kind: string, path: string, files: Files, json: string): Promise<void> {
   try {
-    files.writeText(path, json, MODE);
+    await files.writeText(path, json, MODE);
   } catch (error) {
     throw new Error(`Failed to write ${kind} file: ${errorText(error)}`, { cause: error });
   }

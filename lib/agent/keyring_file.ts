@@ -23,9 +23,9 @@ export function readKeyringFile(path: string, files: Files): Uint8Array[] {
 }
 
 /** Replaces the keyring file. @throws {Error} `Failed to write keyring file: ...`. */
-export function writeKeyringFile(path: string, keys: readonly Uint8Array[], files: Files): void {
+export function writeKeyringFile(path: string, keys: readonly Uint8Array[], files: Files): Promise<void> {
   const texts = keys.map((key) => `  "${encodeBase64(key)}"`);
-  writeJsonFile("keyring", path, files, `[\n${texts.join(",\n")}\n]`);
+  return writeJsonFile("keyring", path, files, `[\n${texts.join(",\n")}\n]`);
 }
 
 function decodeTexts(json: string): string[] {

@@ -17,8 +17,8 @@ export function readTagsFile(path: string, files: Files): Map<string, string> | 
 }
 
 /** Replaces the tags file. @throws {Error} `Failed to write tags file: ...`. */
-export function writeTagsFile(path: string, tags: ReadonlyMap<string, string>, files: Files): void {
-  writeJsonFile("tags", path, files, encodeTagsFile(tags));
+export function writeTagsFile(path: string, tags: ReadonlyMap<string, string>, files: Files): Promise<void> {
+  return writeJsonFile("tags", path, files, encodeTagsFile(tags));
 }
 
 /**

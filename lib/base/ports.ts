@@ -3,10 +3,10 @@
  *
  * Two rules apply to all ports. A byte array that is passed to a method is valid only until the method returns, unless
  * the method's comment says otherwise. A method of a port does not call the core before the method has returned, except
- * {@linkcode RegexMatcher.matches}.
+ * {@linkcode RegexMatcher.matches} and {@linkcode Storage.write}.
  */
 import type { Address } from "./address.ts";
-import type { TransportError } from "./errors.ts";
+import type { StorageError, TransportError } from "./errors.ts";
 import type { MemberObserver } from "./member_observer.ts";
 import type { MetricsSink } from "./metrics.ts";
 import type { Timer } from "./timer_heap.ts";
@@ -163,37 +163,35 @@ export interface RegexMatcher {
   ): void;
 }
 
+/** A larger file is not read. The snapshot of 10 000 members has less than 6 MiB. */
+export const STORAGE_BYTES_MAX = 64 * 1024 * 1024;
+
 /**
- * The snapshot file, from which a restarted agent joins its cluster again. Bytes are appended to the file, and
- * sometimes the whole file is replaced.
+ * - `append` adds bytes to the file. They survive the end of the process, but perhaps not a power failure.
+ * - `sync` also makes the whole file survive a power failure.
+ * - `replace` exchanges the content atomically, and syncs it.
  *
- * Appended bytes wait in a buffer in memory until {@linkcode flush} writes them to the file. If the process ends, the
- * buffered bytes are lost. If the power fails, all bytes after the last {@linkcode sync} can be lost.
+ * If `replace` fails, the file is unchanged. If one of the others fails, the file can have a part of the bytes.
  */
+export type WriteMode = "append" | "sync" | "replace";
+
+/** An open file, such as the snapshot. No method waits for the disk. The core writes it through state_file.ts. */
 export interface Storage {
-  /** Number of bytes in the file, plus the appended bytes that are not flushed yet. */
+  readonly path: string;
+  /** The size that the file had when it was opened, in bytes. */
   readonly size: number;
-  /** Returns the bytes in the file. Appended bytes are included only after {@linkcode flush}. @throws {StorageError} */
+  /**
+   * Returns the content that the file had when it was opened; nothing if that exceeds {@linkcode STORAGE_BYTES_MAX}. Call
+   * this method only once, before the first write.
+   */
   read(): Uint8Array;
-  /** Adds a copy of `bytes` to the buffer. Never fails. */
-  append(bytes: Uint8Array): void;
   /**
-   * Writes the buffered bytes to the file. If an error interrupts the writing, the remaining buffered bytes are lost.
-   * @throws {StorageError}
+   * Begins a write. The previous one must have ended.
+   * @param bytes must not change until the write has ended.
+   * @param done called once, during this call or later. A disk that has stalled can take any time.
    */
-  flush(): void;
-  /**
-   * Flushes, and waits until the data would survive a power failure.
-   * @throws {StorageError} like {@linkcode flush}.
-   */
-  sync(): void;
-  /**
-   * Replaces the file's content atomically, and syncs the file. Discards the buffered bytes. If the replacement fails,
-   * the file and the buffered bytes are unchanged.
-   * @throws {StorageError}
-   */
-  replace(bytes: Uint8Array): void;
-  /** Closes the file. Discards the buffered bytes. Idempotent. */
+  write(mode: WriteMode, bytes: Uint8Array, done: (error?: StorageError) => void): void;
+  /** Closes the file. The last write must have ended. Idempotent. */
   close(): void;
 }
 

@@ -152,6 +152,7 @@ async function runServices(process: AgentProcess, signals: SignalWatch): Promise
     rpc?.close();
     agent.shutdown();
     collector.stop();
+    await agent.disk.finish();
     await service.close();
   }
 }

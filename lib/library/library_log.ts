@@ -7,11 +7,11 @@ const LEVEL_NAMES = { [LogLevel.info]: "info", [LogLevel.warn]: "warn", [LogLeve
 
 /**
  * The lines about mistakes in a program or its options, which no call can throw: the library's own errors, a name that
- * two members have and keep, and a snapshot that is another file. The engine's other errors also occur in a healthy
+ * two members have and keep, a snapshot that is another file, and one that is left unwritten. The engine's other errors also occur in a healthy
  * program, such as when a member crashes.
  */
 const MISTAKE =
-  /^(?:error library: |warn serf: (?=No member answered which agent owns the name)|error serf: (?=The snapshot is not used))/;
+  /^(?:error library: |warn serf: (?=No member answered which agent owns the name)|error serf: (?=The snapshot is not used)|error agent: (?=The last changes of))/;
 
 /** The log of a program that passes none. */
 function printMistakes(level: string, text: string): void {

@@ -1,4 +1,5 @@
 /** A member of a cluster in the user's program. */
+import type { DiskWatch } from "../agent/disk_watch.ts";
 import { CLIENT_LIMITS } from "../agent/regex/re2_engine.ts";
 import { Re2Matcher } from "../agent/regex/re2_matcher.ts";
 import { sleep } from "../agent/timing.ts";
@@ -86,12 +87,14 @@ export class Member implements Cluster {
   /** The port that this member advertises. */
   readonly port: number;
   /**
-   * Resolves when the member has closed. The value is an error if it closed itself, because another member with the same
-   * name won the vote of the cluster. The loops over {@linkcode events} then throw this error, too.
+   * Resolves when the member has closed and its snapshot is written, for which it waits at most 5 seconds. The value is an
+   * error if it closed itself, because another member with the same name won the vote of the cluster. The loops over
+   * {@linkcode events} then throw this error, too.
    */
   readonly closed: Promise<Error | undefined>;
   readonly #serf: Serf;
   readonly #transport: GossipTransport;
+  readonly #disk: DiskWatch;
   readonly #streams: EventStreams;
   readonly #answers: Answers;
   readonly #joins: MemberJoins;
@@ -102,7 +105,7 @@ export class Member implements Cluster {
   #end: string | undefined = undefined;
 
   private constructor(
-    { serf, transport }: OpenedMember,
+    { serf, transport, disk }: OpenedMember,
     join: readonly string[],
     platform: LibraryPlatform,
     logger: Logger,
@@ -114,6 +117,7 @@ export class Member implements Cluster {
     this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
     this.#serf = serf;
     this.#transport = transport;
+    this.#disk = disk;
     this.#streams = new EventStreams(() => Promise.resolve(this.#list()));
     this.#answers = new Answers(platform.clock, logger);
     this.#expressions = new Re2Matcher(platform.clock, CLIENT_LIMITS);
@@ -190,7 +194,8 @@ export class Member implements Cluster {
 
   /**
    * Closes the member without a leave, so that the others see a failure. Messages that are not sent yet are lost. With a
-   * snapshot, the program can then start again as the same member. Idempotent.
+   * snapshot, the program can then start again as the same member. Wait for {@linkcode closed} before you end the
+   * process. Idempotent.
    */
   close(): void {
     this.#close(undefined);
@@ -203,6 +208,7 @@ export class Member implements Cluster {
       await finished((done) => this.#serf.leave(done));
     } finally {
       this.close();
+      await this.closed;
     }
   }
 
@@ -213,7 +219,7 @@ export class Member implements Cluster {
     this.#serf.shutdown();
     this.#transport.close();
     this.#streams.end(reason);
-    this.#resolveClosed(reason);
+    void this.#disk.finish().then(() => this.#resolveClosed(reason));
   }
 
   #checkOpen(): void {

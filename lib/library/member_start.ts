@@ -6,6 +6,7 @@ import {
   resolveAdvertised,
   resolveHostPort,
 } from "../agent/config/address_choice.ts";
+import { DiskWatch } from "../agent/disk_watch.ts";
 import { logLoss } from "../agent/packet_loss.ts";
 import { Re2Matcher } from "../agent/regex/re2_matcher.ts";
 import type { Address } from "../base/address.ts";
@@ -24,6 +25,7 @@ import { decodeKeys, toSerfOptions } from "./option_checks.ts";
 export interface OpenedMember {
   readonly serf: Serf;
   readonly transport: GossipTransport;
+  readonly disk: DiskWatch;
   /** Resolves when Serf has joined a member in its snapshot, or has none left to try. */
   readonly rejoined: Promise<void>;
 }
@@ -44,9 +46,10 @@ export async function openMember(
   const serfOptions = toSerfOptions(options, platform);
   const keyring = await createKeyring(decodeKeys(options.encryptKey));
   const bind = await explained("bind", () => resolveHostPort(options.bind ?? `:${DEFAULT_PORT}`, platform));
+  const disk = new DiskWatch(platform, logger);
   const storage = options.snapshot === undefined
     ? undefined
-    : await explained("snapshot", () => platform.openStorage(options.snapshot!));
+    : await explained("snapshot", () => disk.open(options.snapshot!));
   let transport: GossipTransport | undefined;
   try {
     const { tcpTimeoutMs } = serfOptions.memberlist;
@@ -73,7 +76,7 @@ export async function openMember(
     serf.start(onRejoined);
     transport.start(serf.memberlist);
     if (keyring !== undefined) supportAes192Soon(keyring, logger);
-    return { serf, transport, rejoined };
+    return { serf, transport, disk, rejoined };
   } catch (error) {
     transport?.close();
     storage?.close();

@@ -32,8 +32,8 @@ export function createPorts(
       const { DenoTransport } = await import("./net/deno_transport.ts");
       return new DenoTransport(host, port, options, clock, faults, await gossipStreams());
     },
-    openStorage: async (path, isExclusive) =>
-      new (await import("./files/deno_storage.ts")).DenoStorage(path, isExclusive),
+    openStorage: async (path, options) =>
+      (await import("./files/deno_storage.ts")).openDenoStorage(path, options),
     dialStream: (...dial) => dialStream({ connect, resolveHost }, ...dial),
     dialUnix: async (path) => (await import("./net/unix_stream.ts")).dialUnix(path),
   } satisfies Partial<Platform>;

@@ -5,9 +5,9 @@
 import type { Address } from "../base/address.ts";
 import type { Clock, Random, Storage, Transport, TransportSink } from "../base/ports.ts";
 import type { TransportCounters } from "../base/transport_counters.ts";
-import type { Files } from "./files/files.ts";
+import type { Files, StorageOptions } from "./files/files.ts";
 
-export type { FileFacts, Files } from "./files/files.ts";
+export type { FileFacts, Files, StorageOptions } from "./files/files.ts";
 
 /** Standard output and standard error. Never throws: a closed pipe ends the output, not the program. */
 export interface Ui {
@@ -24,6 +24,8 @@ export interface Ui {
   queueOut(): void;
   /** Waits until the queue is written, at most for a second. */
   flush(): Promise<void>;
+  /** For how long the present write of the queue has lasted, in milliseconds; 0 or undefined without one. */
+  readonly waitingMs?: number;
   /** True if standard output had a reader at the last write. */
   readonly isOpen: boolean;
   /** True if standard output is a terminal, which interprets control characters. */
@@ -346,11 +348,10 @@ export interface Platform {
    */
   bindGossip(host: string, port: number, options: GossipOptions): Promise<GossipTransport>;
   /**
-   * Opens or creates the file of a snapshot or a history.
-   * @param isExclusive true if the call fails while another process has opened the file so. @default false
+   * Opens or creates the file of a snapshot or a history, and reads it.
    * @throws {StorageError} `open PATH: permission denied`.
    */
-  openStorage(path: string, isExclusive?: boolean): Promise<Storage>;
+  openStorage(path: string, options?: StorageOptions): Promise<Storage>;
   /** Listens on a TCP port. @throws {TransportError} `listen tcp 127.0.0.1:7373: bind: address already in use`. */
   listenStream(host: string, port: number): StreamListener;
   /**

@@ -1,6 +1,7 @@
-/** A simulated disk with one file. It can be full, refuse operations, and lose power. */
+/** A simulated disk with one file. It can be full, refuse operations, stall, and lose power. */
+import { assert } from "../base/assert.ts";
 import { StorageError } from "../base/errors.ts";
-import type { Random, Storage } from "../base/ports.ts";
+import { type Random, type Storage, STORAGE_BYTES_MAX, type WriteMode } from "../base/ports.ts";
 
 const NOTHING = new Uint8Array(0);
 
@@ -25,8 +26,10 @@ export class SimDisk {
   replacements = 0;
   syncs = 0;
   #owner: SimStorage | undefined = undefined;
+  /** The writes that wait for the end of a stall, one for each process. Undefined while the disk works. */
+  #stalled: (() => void)[] | undefined = undefined;
 
-  /** Opens the file for a new process. Objects from earlier calls lose their buffered bytes and can no longer write. */
+  /** Opens the file for a new process. Objects from earlier calls can no longer write. */
   open(): SimStorage {
     this.isBehind = false;
     return this.#owner = new SimStorage(this);
@@ -98,11 +101,29 @@ export class SimDisk {
     this.replacements++;
   }
 
+  /** Makes writes wait until {@linkcode resume}. Without a stall, a write ends at once. */
+  stall(): void {
+    this.#stalled ??= [];
+  }
+
+  resume(): void {
+    const writes = this.#stalled ?? [];
+    this.#stalled = undefined;
+    for (const write of writes) write();
+  }
+
+  /** Calls `write` as soon as the disk works. */
+  whenReady(write: () => void): void {
+    if (this.#stalled === undefined) write();
+    else this.#stalled.push(write);
+  }
+
   /** Ends all faults of the disk. */
   repair(): void {
     this.capacityBytes = Infinity;
     this.tornAt = 1;
     this.failsToSync = this.failsToWrite = this.failsToReplace = false;
+    this.resume();
   }
 
   #fault(text: string): StorageError {
@@ -114,57 +135,46 @@ export class SimDisk {
 
 /** The access of one process to the file on a simulated disk. */
 export class SimStorage implements Storage {
+  readonly path = "snapshot";
+  readonly size: number;
+  isClosed = false;
   readonly #disk: SimDisk;
-  #waiting: Uint8Array = NOTHING;
-  #isClosed = false;
+  #isWriting = false;
 
   constructor(disk: SimDisk) {
     this.#disk = disk;
-  }
-
-  get size(): number {
-    return this.#disk.content.length + this.#waiting.length;
-  }
-
-  /** Number of bytes that were appended but not yet written to the disk. */
-  get waitingBytes(): number {
-    return this.#waiting.length;
+    this.size = disk.content.length;
   }
 
   read(): Uint8Array {
-    return this.#disk.content.slice();
+    return this.size > STORAGE_BYTES_MAX ? NOTHING : this.#disk.content.slice();
   }
 
-  append(bytes: Uint8Array): void {
-    if (!this.#isClosed) this.#waiting = joined(this.#waiting, bytes);
-  }
-
-  flush(): void {
-    if (!this.#isUsable()) return;
-    const bytes = this.#waiting;
-    this.#waiting = NOTHING;
-    if (bytes.length > 0) this.#disk.write(bytes);
-  }
-
-  sync(): void {
-    if (!this.#isUsable()) return;
-    this.flush();
-    this.#disk.sync();
-  }
-
-  replace(bytes: Uint8Array): void {
-    if (!this.#isUsable()) return;
-    this.#disk.replace(bytes);
-    this.#waiting = NOTHING;
+  write(mode: WriteMode, bytes: Uint8Array, done: (error?: StorageError) => void): void {
+    assert(!this.#isWriting && !this.isClosed, "a write needs an open file without another write");
+    this.#isWriting = true;
+    this.#disk.whenReady(() => {
+      const error = this.#disk.isOwnedBy(this) ? this.#write(mode, bytes) : undefined;
+      this.#isWriting = false;
+      done(error);
+    });
   }
 
   close(): void {
-    this.#waiting = NOTHING;
-    this.#isClosed = true;
+    assert(!this.#isWriting, "a file is closed after its last write");
+    this.isClosed = true;
   }
 
-  #isUsable(): boolean {
-    return !this.#isClosed && this.#disk.isOwnedBy(this);
+  #write(mode: WriteMode, bytes: Uint8Array): StorageError | undefined {
+    try {
+      if (mode === "replace") this.#disk.replace(bytes);
+      else if (bytes.length > 0) this.#disk.write(bytes);
+      if (mode === "sync") this.#disk.sync();
+      return undefined;
+    } catch (error) {
+      if (error instanceof StorageError) return error;
+      throw error;
+    }
   }
 }
 

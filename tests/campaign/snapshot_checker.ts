@@ -30,7 +30,12 @@ interface Model {
   /** Whether the model has changed since the last comparison. */
   isChanged: boolean;
   compared: Uint8Array | undefined;
+  /** The time and the file at the last change of the model. */
+  lastChange: { readonly atMs: number; readonly content: Uint8Array } | undefined;
 }
+
+/** A line must be in the file after this time, if the process runs. */
+const WRITTEN_MS = 600;
 
 /** Calculates the expected state of each snapshot, and compares the files with this state. */
 export class SnapshotChecker {
@@ -75,6 +80,7 @@ export class SnapshotChecker {
       hasLeft: false,
       isChanged: true,
       compared: undefined,
+      lastChange: undefined,
     });
     return state.eventClock;
   }
@@ -84,6 +90,7 @@ export class SnapshotChecker {
     const model = this.#models.get(node);
     if (model === undefined || model.hasLeft) return;
     model.isChanged = true;
+    model.lastChange = { atMs: node.process.nowMs(), content: model.disk.content };
     if (event.type === "user") model.eventTime = latestTime(model.eventTime, event.lTime);
     else if (event.type === "query") model.queryTime = latestTime(model.queryTime, event.lTime);
     else {
@@ -102,6 +109,7 @@ export class SnapshotChecker {
     const model = this.#models.get(node);
     if (model === undefined) return;
     model.hasLeft = true;
+    model.lastChange = { atMs: node.process.nowMs(), content: model.disk.content };
     model.isChanged = true;
   }
 
@@ -117,7 +125,7 @@ export class SnapshotChecker {
     const model = this.#models.get(node);
     if (model === undefined) return;
     if (node.running) model.times = node.life.serf.lamportTimes;
-    if (model.storage.waitingBytes > 0) return;
+    if (mayWait(node, model)) return;
     if (model.disk.isBehind && !isRecovered) return void (model.wasBehind = true);
     if (model.wasBehind) this.#recoveries++;
     model.wasBehind = false;
@@ -158,6 +166,12 @@ export class SnapshotChecker {
       `${node.name} at ${node.process.nowMs()} ms: its snapshot has ${what}: ${found}, not ${expected}`,
     );
   }
+}
+
+/** True if lines can still wait in the node's memory. Each write takes all lines that wait. */
+function mayWait({ process }: SimNode<SerfLife>, { lastChange, disk, storage }: Model): boolean {
+  if (storage.isClosed || lastChange?.content !== disk.content) return false;
+  return !process.alive || process.nowMs() < Math.max(lastChange.atMs, process.receivesAgainMs) + WRITTEN_MS;
 }
 
 function textOf(alive: Iterable<readonly [name: string, address: unknown]>): string {

@@ -1,6 +1,7 @@
 /** Runs the contract tests on Deno's clock, sockets and files. */
+import type { Storage } from "../../lib/base/ports.ts";
 import { SystemClock } from "../../lib/platform/system_clock.ts";
-import { DenoStorage } from "../../lib/platform/files/deno_storage.ts";
+import { openDenoStorage } from "../../lib/platform/files/deno_storage.ts";
 import { DenoTransport } from "../../lib/platform/net/deno_transport.ts";
 import { FaultHook } from "../../lib/platform/faults.ts";
 import { clockContract } from "./clock_contract.ts";
@@ -16,11 +17,11 @@ transportContract("DenoTransport over IPv6", () => denoWorld("::1"));
 
 storageContract("DenoStorage", () => {
   const directory = Deno.makeTempDirSync({ prefix: "serf-storage-" });
-  let storage: DenoStorage | undefined;
+  let storage: Storage | undefined;
   return {
-    open() {
+    async open() {
       storage?.close();
-      return storage = new DenoStorage(`${directory}/snapshot`);
+      return storage = await openDenoStorage(`${directory}/snapshot`);
     },
     close() {
       storage?.close();

@@ -24,9 +24,9 @@ storageContract("Node.js", () => {
   const directory = mkdtempSync(`${tmpdir()}/serf-storage-`);
   let storage: Storage | undefined;
   return {
-    open() {
+    async open() {
       storage?.close();
-      return storage = new FileStorage(nodeDisk, `${directory}/snapshot`);
+      return storage = await FileStorage.open(nodeDisk, `${directory}/snapshot`);
     },
     close() {
       storage?.close();

@@ -24,7 +24,7 @@ transportContract("SimNetwork over IPv6", () => simWorld((index) => `fd00::${ind
 
 storageContract("SimStorage", () => {
   const disk = new SimDisk();
-  return { open: () => disk.open(), close() {} };
+  return { open: () => Promise.resolve(disk.open()), close() {} };
 });
 
 function simWorld(hostOf: (index: number) => string): TransportWorld {

@@ -1,16 +1,23 @@
 /** The tests that every Storage must pass. They run on the simulated and on the real disk. */
 import { equal, ok } from "../support/assert.ts";
-import type { Storage } from "../../lib/base/ports.ts";
+import type { Storage, WriteMode } from "../../lib/base/ports.ts";
 
 /** A file under test. */
 export interface StorageWorld {
-  /** Opens the file as a new process would. The previous storage's buffer is lost. */
-  open(): Storage;
+  /** Opens the file as a new process would. */
+  open(): Promise<Storage>;
   close(): void;
 }
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (storage: Storage) => new TextDecoder().decode(storage.read());
+
+/** Writes, and waits for the end. */
+export function write(storage: Storage, mode: WriteMode, content: Uint8Array): Promise<void> {
+  return new Promise((resolve, reject) =>
+    storage.write(mode, content, (error) => error ? reject(error) : resolve())
+  );
+}
 
 /**
  * Registers the tests.
@@ -19,103 +26,66 @@ const text = (storage: Storage) => new TextDecoder().decode(storage.read());
  * @param makeWorld called for each test. The file must not exist yet.
  */
 export function storageContract(name: string, makeWorld: () => StorageWorld): void {
-  const test = (what: string, body: (world: StorageWorld) => void) => {
-    Deno.test(`Storage contract: ${name}: ${what}`, () => {
+  const test = (what: string, body: (world: StorageWorld) => Promise<void>) => {
+    Deno.test(`Storage contract: ${name}: ${what}`, async () => {
       const world = makeWorld();
       try {
-        body(world);
+        await body(world);
       } finally {
         world.close();
       }
     });
   };
 
-  test("a new file is empty", ({ open }) => {
-    const storage = open();
+  test("a new file is empty", async ({ open }) => {
+    const storage = await open();
     equal(text(storage), "");
     equal(storage.size, 0);
   });
 
-  test("flushed bytes can be read in order, by this process and the next", ({ open }) => {
-    const storage = open();
-    storage.append(bytes("one\n"));
-    storage.append(bytes("two\n"));
-    storage.flush();
-    equal(text(storage), "one\ntwo\n");
-    storage.append(bytes("three\n"));
-    storage.flush();
-    equal(text(open()), "one\ntwo\nthree\n");
+  test("the next process reads the appended bytes in order, and appends to them", async ({ open }) => {
+    const first = await open();
+    await write(first, "append", bytes("one\n"));
+    await write(first, "sync", bytes("two\n"));
+    const second = await open();
+    equal(second.size, 8);
+    equal(text(second), "one\ntwo\n");
+    await write(second, "append", bytes("three\n"));
+    equal(text(await open()), "one\ntwo\nthree\n");
   });
 
-  test("buffered bytes are part of the size, and are lost when the process ends", ({ open }) => {
-    const storage = open();
-    storage.append(bytes("kept\n"));
-    storage.flush();
-    storage.append(bytes("lost\n"));
-    equal(storage.size, 10);
-    equal(text(storage), "kept\n");
-    const next = open();
-    equal(text(next), "kept\n");
-    equal(next.size, 5);
+  test("a write can be empty", async ({ open }) => {
+    const storage = await open();
+    for (const mode of ["append", "sync", "replace"] as const) await write(storage, mode, bytes(""));
+    equal(text(await open()), "");
   });
 
-  test("appended bytes are copied", ({ open }) => {
-    const storage = open();
-    const borrowed = bytes("abc");
-    storage.append(borrowed);
-    borrowed.fill(0);
-    storage.flush();
-    equal(text(storage), "abc");
+  test("a replacement removes the content; later bytes are appended", async ({ open }) => {
+    const storage = await open();
+    await write(storage, "append", bytes("long and old\n"));
+    await write(storage, "replace", bytes("new\n"));
+    await write(storage, "append", bytes("more\n"));
+    equal(text(await open()), "new\nmore\n");
   });
 
-  test("sync() flushes", ({ open }) => {
-    const storage = open();
-    storage.append(bytes("x"));
-    storage.sync();
-    storage.sync();
-    equal(text(open()), "x");
+  test("a callback can begin the next write, and can close the file twice", async ({ open }) => {
+    const storage = await open();
+    await new Promise<void>((resolve) =>
+      storage.write("append", bytes("a"), () =>
+        storage.write("sync", bytes("b"), () => {
+          storage.close();
+          storage.close();
+          resolve();
+        }))
+    );
+    equal(text(await open()), "ab");
   });
 
-  test("flush() does nothing with an empty buffer", ({ open }) => {
-    const storage = open();
-    storage.flush();
-    storage.flush();
-    equal(text(storage), "");
-  });
-
-  test("replace() replaces the content and drops the buffer; later bytes are appended", ({ open }) => {
-    const storage = open();
-    storage.append(bytes("long and old\n"));
-    storage.flush();
-    storage.append(bytes("waiting\n"));
-    storage.replace(bytes("new\n"));
-    equal(text(storage), "new\n");
-    equal(storage.size, 4);
-    storage.append(bytes("more\n"));
-    storage.flush();
-    equal(text(storage), "new\nmore\n");
-    equal(text(open()), "new\nmore\n");
-  });
-
-  test("read() returns the written bytes, for any content and length", ({ open }) => {
-    const storage = open();
-    const large = Uint8Array.from({ length: 300_000 }, (_, i) => (i * 7) & 255);
-    for (let at = 0; at < large.length; at += 1000) storage.append(large.subarray(at, at + 1000));
-    storage.flush();
-    const found = open().read();
+  test("read() returns the written bytes, for any content and length", async ({ open }) => {
+    const large = Uint8Array.from({ length: 3_000_000 }, (_, i) => (i * 7) % 251);
+    await write(await open(), "append", large);
+    const found = (await open()).read();
     equal(found.length, large.length);
     ok(found.every((byte, i) => byte === large[i]));
-  });
-
-  test("after close() nothing is written", ({ open }) => {
-    const storage = open();
-    storage.append(bytes("waiting"));
-    storage.close();
-    storage.close();
-    storage.append(bytes("late"));
-    storage.flush();
-    storage.sync();
-    storage.replace(bytes("replaced"));
-    equal(text(open()), "");
   });
 }

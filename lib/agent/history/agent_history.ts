@@ -11,9 +11,9 @@ import { MemberRecorder } from "../../health/history/recorder.ts";
 import { problemId } from "../../health/history/story.ts";
 import type { NameConflict } from "../../health/report.ts";
 import { durationText } from "../../health/text.ts";
-import type { Platform } from "../../platform/platform.ts";
 import type { SerfEvent } from "../../serf/events.ts";
 import type { AgentConfig } from "../config/agent_config.ts";
+import type { DiskWatch } from "../disk_watch.ts";
 import { parseJson } from "../report/report_exchange.ts";
 import {
   encodeHistoryPart,
@@ -48,12 +48,12 @@ export class AgentHistory {
    */
   static async open(
     { historyPath: path, nodeName }: Pick<AgentConfig, "historyPath" | "nodeName">,
-    platform: Platform,
+    clock: Clock,
+    disk: Pick<DiskWatch, "open">,
     logger: Logger,
   ): Promise<AgentHistory> {
-    const { clock } = platform;
     if (path === "") return new AgentHistory(clock, nodeName, new Journal(clock, logger));
-    const storage = await platform.openStorage(path, true).catch((error) => error as Error);
+    const storage = await disk.open(path, { isExclusive: true }).catch((error) => error as Error);
     try {
       if (storage instanceof Error) throw storage;
       return new AgentHistory(clock, nodeName, new Journal(clock, logger, storage));

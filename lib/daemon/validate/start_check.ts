@@ -48,7 +48,7 @@ export async function checkStart(settings: AgentSettings, platform: Platform): P
     for (
       const path of [settings.snapshotPath, settings.historyPath, settings.tagsFile, settings.keyringFile]
     ) {
-      if (path !== "") platform.files.checkLinks(path);
+      if (path !== "") await platform.files.checkLinks(path);
     }
     checkAdvertised(config.advertise);
     await checkSerf(config, platform);

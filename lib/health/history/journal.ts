@@ -4,8 +4,7 @@
  */
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel, type Storage } from "../../base/ports.ts";
-import { errorText } from "../../base/error_text.ts";
-import { Timer } from "../../base/timer_heap.ts";
+import { StateFile } from "../../base/state_file.ts";
 import { createEntry, type Entry, type EntryKind, fromArray, toArray } from "./entry.ts";
 
 const FORMAT_LINE = "serf-history 1\n";
@@ -17,8 +16,6 @@ const FILE_BYTES_MAX = 2_000_000;
 const READ_BYTES_MAX = 4 * FILE_BYTES_MAX;
 /** Entries are collected for this time before they are written. If the process is killed, these entries are lost. */
 const FLUSH_MS = 1_000;
-/** The time between a failed write and the next attempt. */
-const RETRY_MS = 30_000;
 
 /** The error for a file of something else. It does not quote the file, which can be secret. */
 const NO_HISTORY = "the file has no history that this version can read";
@@ -27,29 +24,35 @@ const encoder = new TextEncoder();
 
 export class Journal {
   readonly #clock: Clock;
-  readonly #storage: Storage | undefined;
-  readonly #log: LogLimiter;
-  readonly #timer = new Timer(() => this.#write());
+  readonly #file: StateFile | undefined;
   /** The oldest entry first. */
   #entries: Entry[] = [];
-  /** True if the file must be written anew: it is damaged, too long, or a write has failed. */
-  #isOutdated = false;
 
   /**
    * Reads the entries of earlier runs.
    * @param storage the file; undefined to keep the history in memory only.
-   * @throws {StorageError} if the file cannot be read.
    * @throws {Error} if the file is no history. It is not changed.
    */
   constructor(clock: Clock, logger: Logger, storage?: Storage) {
     this.#clock = clock;
-    this.#storage = storage;
-    this.#log = new LogLimiter(clock, logger, 1, 1 / 600);
-    if (storage !== undefined && storage.size > READ_BYTES_MAX) throw new Error(NO_HISTORY);
+    if (storage === undefined) return;
+    if (storage.size > READ_BYTES_MAX) {
+      throw new Error(`${NO_HISTORY}: the limit is ${READ_BYTES_MAX / 1e6} MB`);
+    }
+    const log = new LogLimiter(clock, logger, 1, 1 / 600);
+    this.#file = new StateFile(clock, storage, {
+      flushMs: FLUSH_MS,
+      content: () => encoder.encode(FORMAT_LINE + newestLines(this.#entries)),
+      bytesMax: () => FILE_BYTES_MAX,
+      onWritten(_mode, error): void {
+        if (error !== undefined) {
+          log.log(LogLevel.warn, `agent: Failed to write the history: ${error.message}`);
+        }
+      },
+    });
     // After a power failure, a file can have zeros where text was written.
-    const text = storage === undefined ? "" : new TextDecoder().decode(storage.read()).replaceAll("\0", "");
-    if (text === "") this.#isOutdated = storage !== undefined;
-    else if (FORMAT_LINE.startsWith(text)) this.#isOutdated = true;
+    const text = new TextDecoder().decode(storage.read()).replaceAll("\0", "");
+    if (FORMAT_LINE.startsWith(text)) this.#file.outdate();
     else if (text.startsWith(FORMAT_LINE)) this.#read(text);
     else throw new Error(NO_HISTORY);
   }
@@ -68,45 +71,25 @@ export class Journal {
     const entry = createEntry(this.#clock.wallMs(), kind, about, detail);
     this.#entries.push(entry);
     if (this.#entries.length > 1.25 * ENTRIES_MAX) this.#entries = this.#entries.slice(-ENTRIES_MAX);
-    if (this.#storage === undefined) return;
-    if (!this.#isOutdated) this.#storage.append(encoder.encode(lineOf(entry)));
-    if (!this.#timer.armed) this.#clock.arm(this.#timer, FLUSH_MS);
+    this.#file?.append(encoder.encode(lineOf(entry)));
   }
 
-  /** Writes the entries now, so that a crash cannot take them with it. */
+  /** Begins to write the entries now, so that a crash cannot take them with it. */
   flush(): void {
-    this.#clock.disarm(this.#timer);
-    this.#write();
+    this.#file?.flush();
   }
 
-  /** Writes the last entries and closes the file. */
+  /** Begins to write the last entries, and to close the file. */
   close(): void {
-    this.flush();
-    this.#clock.disarm(this.#timer);
-    this.#storage?.close();
+    this.#file?.close();
   }
 
   #read(text: string): void {
     const lines = text.slice(FORMAT_LINE.length).split("\n");
     // After a crash, the last line can be incomplete. Without this check, the next entry would continue it.
-    this.#isOutdated = lines.pop() !== "";
+    if (lines.pop() !== "") this.#file?.outdate();
     const entries = lines.map(parse);
     this.#entries = entries.filter((entry) => entry !== undefined).slice(-ENTRIES_MAX);
-  }
-
-  #write(): void {
-    const storage = this.#storage;
-    if (storage === undefined) return;
-    try {
-      if (this.#isOutdated || storage.size > FILE_BYTES_MAX) {
-        storage.replace(encoder.encode(FORMAT_LINE + newestLines(this.#entries)));
-        this.#isOutdated = false;
-      } else storage.flush();
-    } catch (error) {
-      this.#isOutdated = true;
-      this.#log.log(LogLevel.warn, `agent: Failed to write the history: ${errorText(error)}`);
-      this.#clock.arm(this.#timer, RETRY_MS);
-    }
   }
 }
 

@@ -1,4 +1,4 @@
-/** Reads and writes small files synchronously, with Go's error texts. */
+/** Reads and writes small files, with Go's error texts. */
 import { decodeFileText } from "../../base/file_text.ts";
 import { compareBytewise } from "../../base/go_text.ts";
 import type { FileInfo } from "./disk.ts";
@@ -11,6 +11,8 @@ import { absolutePath, fromStartDirectory } from "./working_directory.ts";
 
 /** The bit of a file's mode that lets every user read it. */
 const WORLD_READABLE = 0o004;
+/** The limit of a file with a configuration, tags, keys or a token. Files of users have a few kilobytes. */
+const TEXT_MIB_MAX = 8;
 
 export class DenoFiles implements Files {
   readonly absolutePath = absolutePath;
@@ -22,13 +24,16 @@ export class DenoFiles implements Files {
   }
 
   readText(path: string): string {
+    let bytes: Uint8Array | undefined;
     try {
       if (this.#refusesPipes) refusePipe(fromStartDirectory(path));
-      return decodeFileText(Deno.readFileSync(fromStartDirectory(path)));
+      bytes = readLimited(fromStartDirectory(path));
     } catch (error) {
       const operation = error instanceof Deno.errors.IsADirectory ? "read" : "open";
       throw pathError(operation, path, readFault(fromStartDirectory(path)) ?? error);
     }
+    if (bytes === undefined) throw new Error(`${path} is too long: the limit is ${TEXT_MIB_MAX} MiB`);
+    return decodeFileText(bytes);
   }
 
   listDirectory(path: string): { name: string; isDirectory: boolean }[] {
@@ -55,20 +60,41 @@ export class DenoFiles implements Files {
     }
   }
 
-  checkLinks(path: string): void {
+  async checkLinks(path: string): Promise<void> {
     try {
-      followLinks(Deno, fromStartDirectory(path));
+      await followLinks(Deno, fromStartDirectory(path));
     } catch (error) {
       throw pathError("open", path, error);
     }
   }
 
-  writeText(path: string, text: string, mode: number): void {
+  async writeText(path: string, text: string, mode: number): Promise<void> {
     try {
-      write(followLinks(Deno, fromStartDirectory(path)), new TextEncoder().encode(text), mode);
+      await write(await followLinks(Deno, fromStartDirectory(path)), new TextEncoder().encode(text), mode);
     } catch (error) {
       throw pathError("open", path, error);
     }
+  }
+}
+
+/** @returns undefined if the file exceeds {@linkcode TEXT_MIB_MAX}. A pipe or a device has no size, and can be endless. */
+function readLimited(path: string): Uint8Array | undefined {
+  const file = Deno.openSync(path);
+  try {
+    let bytes = new Uint8Array(4096);
+    for (let length = 0; length <= TEXT_MIB_MAX * 1024 * 1024;) {
+      if (length === bytes.length) {
+        const larger = new Uint8Array(2 * length);
+        larger.set(bytes);
+        bytes = larger;
+      }
+      const count = file.readSync(bytes.subarray(length));
+      if (count === null) return bytes.subarray(0, length);
+      length += count;
+    }
+    return undefined;
+  } finally {
+    file.close();
   }
 }
 
@@ -76,21 +102,22 @@ export class DenoFiles implements Files {
  * Replaces a file atomically. Overwrites it in place if it cannot be replaced, or if the new file would have
  * another owner, group or mode.
  */
-function write(target: string, bytes: Uint8Array, mode: number): void {
-  const existing = lstatOrUndefined(Deno, target);
+async function write(target: string, bytes: Uint8Array, mode: number): Promise<void> {
+  const existing = await lstatOrUndefined(Deno, target);
   const isSpecial = existing !== undefined && !existing.isFile && !existing.isDirectory;
-  if (isSpecial) return writeInPlace(Deno, target, bytes);
+  if (isSpecial) return await writeInPlace(Deno, target, bytes);
   const temporary = `${target}.${crypto.randomUUID()}.tmp`;
   const newMode = existing?.mode ?? mode;
   try {
-    replaceFile(Deno, target, temporary, bytes, newMode & PERMISSION_BITS, (created) => {
+    const file = await replaceFile(Deno, target, temporary, bytes, newMode & PERMISSION_BITS, (created) => {
       if (existing !== undefined && !hasSameOwnerAndMode(created, existing)) {
         throw new Deno.errors.PermissionDenied();
       }
-    }).close();
+    });
+    file.close();
   } catch (error) {
     if (existing === undefined || !forbidsReplacing(error)) throw error;
-    writeInPlace(Deno, target, bytes);
+    await writeInPlace(Deno, target, bytes);
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * The synchronous functions of a file system that the agent's own files need. `Deno` has them. For Node.js, they are in
- * lib/platform/node/node_disk.ts.
+ * The functions of a file system that the agent's own files need. They run in other threads, so a slow disk does not
+ * stop the process. `Deno` has them. For Node.js, they are in lib/platform/node/node_disk.ts.
  */
 
 /** What the system knows about a file. On Windows, some values are null. */
@@ -30,15 +30,13 @@ export interface OpenOptions {
 
 export interface OpenFile {
   /** @returns null at the end of the file. */
-  readSync(bytes: Uint8Array): number | null;
+  read(bytes: Uint8Array): Promise<number | null>;
   /** Writes some of `bytes`. */
-  writeSync(bytes: Uint8Array): number;
-  /** Continues to read at `offset`, counted from the start of the file (`whence` 0). */
-  seekSync(offset: number, whence: 0): unknown;
-  truncateSync(length: number): void;
-  statSync(): FileInfo;
-  syncSync(): void;
-  /** @returns false if another process has the lock. Node.js has no locks. */
+  write(bytes: Uint8Array): Promise<number>;
+  truncate(length: number): Promise<void>;
+  stat(): Promise<FileInfo>;
+  sync(): Promise<void>;
+  /** Does not wait. @returns false if another process has the lock. Node.js has no locks. */
   tryLockSync?(isExclusive: boolean): boolean;
   close(): void;
 }
@@ -47,10 +45,10 @@ export interface Disk {
   readonly build: { readonly os: string };
   /** The user of this process; null on Windows. */
   uid(): number | null;
-  openSync(path: string, options: OpenOptions): OpenFile;
+  open(path: string, options: OpenOptions): Promise<OpenFile>;
   /** Does not follow `path` if it is a symbolic link. */
-  lstatSync(path: string): FileInfo;
-  readLinkSync(path: string): string;
-  renameSync(from: string, to: string): void;
-  removeSync(path: string): void;
+  lstat(path: string): Promise<FileInfo>;
+  readLink(path: string): Promise<string>;
+  rename(from: string, to: string): Promise<void>;
+  remove(path: string): Promise<void>;
 }

@@ -1,8 +1,12 @@
 /** The file of a snapshot or a history on disk. */
+import { attempt } from "../../base/attempt.ts";
+import { NO_BYTES } from "../../base/bytes.ts";
 import { StorageError } from "../../base/errors.ts";
-import type { Storage } from "../../base/ports.ts";
+import { type Storage, STORAGE_BYTES_MAX, type WriteMode } from "../../base/ports.ts";
+import { systemErrorText } from "../go_errors.ts";
 import type { Disk, OpenFile } from "./disk.ts";
 import {
+  createFile,
   followLinks,
   giveToOwner,
   lstatOrUndefined,
@@ -10,177 +14,155 @@ import {
   PERMISSION_BITS,
   removeQuietly,
   replaceFile,
+  writeAll,
 } from "./file_writing.ts";
-import { attempt } from "../../base/attempt.ts";
-import { systemErrorText } from "../go_errors.ts";
+import type { StorageOptions } from "./files.ts";
 
 const CREATED_MODE = 0o644;
-const READ_BYTES = 65_536;
+
+/** The open files of this process. */
+const opened = new Set<FileStorage>();
 
 /**
- * Stores the data in one regular file. {@linkcode replace} writes a new file `PATH.compact` and renames it to
- * `PATH`, as HashiCorp's agents do. If `PATH` is a symbolic link, the link stays, and the file behind it is replaced.
+ * Stores the data in one regular file. A replacement writes a new file `PATH.compact` and renames it to `PATH`, as
+ * HashiCorp's agents do. If `PATH` is a symbolic link, the link stays, and the file behind it is replaced.
  *
  * The new file has the old file's permissions, except those that the umask forbids. If the agent is root, the file keeps its
  * owner, so that this user's agent can still open it.
  */
 export class FileStorage implements Storage {
+  readonly path: string;
+  size = 0;
   readonly #disk: Disk;
-  readonly #path: string;
-  readonly #isExclusive: boolean;
-  /** The path with symbolic links resolved. */
-  readonly #target: string;
-  #file: OpenFile | undefined;
-  #fileBytes = 0;
-  // The bytes that wait for flush(). They stay few, because the snapshot calls flush() every half second.
-  #waiting: Uint8Array[] = [];
-  #waitingBytes = 0;
+  readonly #options: StorageOptions;
+  /** Returns the path with symbolic links resolved. */
+  readonly #target: () => string;
+  #file: OpenFile | undefined = undefined;
+  #content: Uint8Array = NO_BYTES;
+  /** Resolves after the callback of the write in progress. */
+  #writing: Promise<void> | undefined = undefined;
 
   /**
-   * Opens the file, or creates it.
-   * @param isExclusive true if no other process may open the file so at the same time.
+   * Opens or creates the file, and reads it.
+   * @param currentPath converts a path from the time of this call to the present path of the same file.
    * @throws {StorageError} with the text of a Go program, such as `open PATH: permission denied`.
    */
-  constructor(disk: Disk, path: string, isExclusive = false) {
-    this.#disk = disk;
-    this.#path = path;
-    this.#isExclusive = isExclusive;
-    this.#target = orStorageError("open", path, () => followLinks(disk, path));
-    this.#file = orStorageError("open", path, () => openToAppend(this.#disk, this.#target));
-    if (!this.#lock(this.#file)) {
-      this.#file.close();
-      throw new StorageError(`open ${path}: another process uses the file`);
+  static async open(
+    disk: Disk,
+    path: string,
+    options: StorageOptions = {},
+    currentPath = (path: string): string => path,
+  ): Promise<FileStorage> {
+    // A program can close a member and start the next one at once, while the first still writes its last lines.
+    for (const other of opened) while (other.path === path && other.#writing) await other.#writing;
+    const target = await orStorageError("open", path, () => followLinks(disk, path));
+    const storage = new FileStorage(disk, path, options, () => currentPath(target));
+    try {
+      await storage.#load();
+    } catch (error) {
+      storage.close();
+      throw error;
     }
-    this.#fileBytes = orStorageError("stat", path, () => this.#file!.statSync().size);
+    opened.add(storage);
+    return storage;
+  }
+
+  private constructor(disk: Disk, path: string, options: StorageOptions, target: () => string) {
+    this.path = path;
+    this.#disk = disk;
+    this.#options = options;
+    this.#target = target;
+  }
+
+  read(): Uint8Array {
+    const content = this.#content;
+    this.#content = NO_BYTES;
+    return content;
+  }
+
+  write(mode: WriteMode, bytes: Uint8Array, done: (error?: StorageError) => void): void {
+    const end = (error?: StorageError): void => {
+      this.#writing = undefined;
+      done(error);
+    };
+    const work = mode === "replace" ? this.#replace(bytes) : this.#append(bytes, mode === "sync");
+    this.#writing = work.then(() => end(), end);
+  }
+
+  close(): void {
+    opened.delete(this);
+    this.#closeFile();
+  }
+
+  async #load(): Promise<void> {
+    const file = await this.#open();
+    if (!this.#lock(file)) throw new StorageError(`open ${this.path}: another process uses the file`);
+    const { size } = await orStorageError("stat", this.path, () => file.stat());
+    this.size = size;
+    if (size > STORAGE_BYTES_MAX) return;
+    this.#content = await orStorageError("read", this.path, () => readUpTo(file, size));
+  }
+
+  async #open(): Promise<OpenFile> {
+    const disk = this.#disk, target = this.#target();
+    return this.#file = await orStorageError("open", this.path, async () => {
+      const present = await lstatOrUndefined(disk, target);
+      if (present === undefined) return await createFile(disk, target, this.#options.mode ?? CREATED_MODE);
+      // Opening a pipe can block. Reading a device can continue forever.
+      if (!present.isFile && !present.isDirectory) throw new Error("not a regular file");
+      return await openNamed(disk, target, { read: true, append: true });
+    });
   }
 
   /** @returns false if another process has the lock. Without locks, as in Node.js, in Deno 2.4 and on some file systems, true. */
   #lock(file: OpenFile): boolean {
-    return !this.#isExclusive || attempt(() => file.tryLockSync?.(true)) !== false;
+    return !this.#options.isExclusive || attempt(() => file.tryLockSync?.(true)) !== false;
   }
 
-  get size(): number {
-    return this.#fileBytes + this.#waitingBytes;
+  /** Passes the bytes to a thread before it returns. So they are written even if the program exits directly afterwards. */
+  async #append(bytes: Uint8Array, isSynced: boolean): Promise<void> {
+    const file = this.#file ?? await this.#open();
+    await orStorageError("write", this.path, () => writeAll(file, bytes));
+    if (isSynced) await orStorageError("sync", this.path, () => file.sync());
   }
 
-  read(): Uint8Array {
-    return orStorageError("read", this.#path, () => {
-      this.#file!.seekSync(0, 0);
-      return readAll(this.#file!, this.#fileBytes);
-    });
-  }
-
-  append(bytes: Uint8Array): void {
-    if (this.#file === undefined) return;
-    this.#waiting.push(bytes.slice());
-    this.#waitingBytes += bytes.length;
-  }
-
-  flush(): void {
-    const file = this.#file;
-    if (file === undefined || this.#waitingBytes === 0) return;
-    const bytes = this.#takeWaiting();
-    orStorageError("write", this.#path, () => {
-      for (let written = 0; written < bytes.length;) {
-        const count = file.writeSync(bytes.subarray(written));
-        written += count;
-        this.#fileBytes += count;
-      }
-    });
-  }
-
-  sync(): void {
-    this.flush();
-    orStorageError("sync", this.#path, () => this.#file?.syncSync());
-  }
-
-  replace(bytes: Uint8Array): void {
-    const old = this.#file;
-    if (old === undefined) return;
-    if (this.#disk.build.os === "windows") {
-      // Windows cannot replace an open file.
-      old.close();
-      this.#file = undefined;
-      try {
-        this.#file = this.#writeAnew(bytes);
-      } finally {
-        this.#file ??= orStorageError("open", this.#path, () => openToAppend(this.#disk, this.#target));
-      }
-    } else {
-      this.#file = this.#writeAnew(bytes);
-      old.close();
-    }
-    this.#fileBytes = bytes.length;
-    this.#takeWaiting();
-  }
-
-  /** Converts a path from the time when the storage was opened to the present path of the same file. */
-  protected currentPath(path: string): string {
-    return path;
-  }
-
-  #writeAnew(bytes: Uint8Array): OpenFile {
-    const disk = this.#disk, target = this.currentPath(this.#target), temporary = `${target}.compact`;
-    return orStorageError("open", temporary, () => {
+  async #replace(bytes: Uint8Array): Promise<void> {
+    const disk = this.#disk, target = this.#target(), temporary = `${target}.compact`;
+    // Windows cannot replace an open file. If the replacement fails, the next write opens the file again.
+    if (disk.build.os === "windows") this.#closeFile();
+    const file = await orStorageError("open", temporary, async () => {
       // An interrupted write may have left this file.
-      removeQuietly(disk, temporary);
-      const old = lstatOrUndefined(disk, target);
-      const mode = (old?.mode ?? CREATED_MODE) & PERMISSION_BITS;
-      const file = replaceFile(disk, target, temporary, bytes, mode, (created) => {
-        if (old !== undefined) giveToOwner(disk, temporary, created, old);
+      await removeQuietly(disk, temporary);
+      const old = await lstatOrUndefined(disk, target);
+      const mode = (old?.mode ?? this.#options.mode ?? CREATED_MODE) & PERMISSION_BITS;
+      return await replaceFile(disk, target, temporary, bytes, mode, async (created, file) => {
+        this.#lock(file);
+        if (old !== undefined) await giveToOwner(disk, temporary, created, old);
       });
-      this.#lock(file);
-      return file;
     });
+    this.#closeFile();
+    this.#file = file;
   }
 
-  close(): void {
-    this.#takeWaiting();
-    this.#file?.close();
+  #closeFile(): void {
+    // A network file system can report an old error here. The writes that matter have been synced.
+    attempt(() => this.#file?.close());
     this.#file = undefined;
   }
-
-  #takeWaiting(): Uint8Array {
-    const bytes = new Uint8Array(this.#waitingBytes);
-    let length = 0;
-    for (const part of this.#waiting) {
-      bytes.set(part, length);
-      length += part.length;
-    }
-    this.#waiting = [];
-    this.#waitingBytes = 0;
-    return bytes;
-  }
 }
 
-function openToAppend(disk: Disk, target: string): OpenFile {
-  const present = lstatOrUndefined(disk, target);
-  const options = { read: true, append: true } as const;
-  if (present === undefined) {
-    return disk.openSync(target, { ...options, createNew: true, mode: CREATED_MODE });
-  }
-  // Opening a pipe can block. Reading a device can continue forever.
-  if (!present.isFile && !present.isDirectory) throw new Error("not a regular file");
-  return openNamed(disk, target, options);
-}
-
-function readAll(file: OpenFile, expectedBytes: number): Uint8Array {
-  let bytes = new Uint8Array(expectedBytes + READ_BYTES);
+async function readUpTo(file: OpenFile, size: number): Promise<Uint8Array> {
+  const bytes = new Uint8Array(size);
   let length = 0;
-  for (;;) {
-    const count = file.readSync(bytes.subarray(length));
-    if (count === null) return bytes.subarray(0, length);
-    length += count;
-    if (length < bytes.length) continue;
-    const larger = new Uint8Array(2 * length);
-    larger.set(bytes);
-    bytes = larger;
+  for (let count: number | null = 0; count !== null && length < size; length += count ?? 0) {
+    count = await file.read(bytes.subarray(length));
   }
+  return bytes.subarray(0, length);
 }
 
-function orStorageError<T>(operation: string, path: string, action: () => T): T {
+async function orStorageError<T>(operation: string, path: string, action: () => Promise<T>): Promise<T> {
   try {
-    return action();
+    return await action();
   } catch (cause) {
     throw new StorageError(`${operation} ${path}: ${systemErrorText(cause)}`, { cause });
   }

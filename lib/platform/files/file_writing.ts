@@ -7,7 +7,6 @@
  * - After opening a file, they check that its name still belongs to the opened file, and not to a link.
  */
 
-import { attempt } from "../../base/attempt.ts";
 import type { Disk, FileInfo, OpenFile, OpenOptions } from "./disk.ts";
 
 /** The bits of a file's mode that are permissions. */
@@ -25,24 +24,25 @@ const LINKS_MAX = 40;
  * @returns a path that had no links at the time of the call. On Windows, `path` itself, which can have links.
  * @throws {Error} when a link of another user leads to a missing file, or to somebody else's file or directory.
  */
-export function followLinks(disk: Disk, path: string): string {
+export async function followLinks(disk: Disk, path: string): Promise<string> {
   // On Windows, usually only administrators can create symbolic links. So the links in the path are trusted.
   if (disk.build.os === "windows") return path;
   let links = 0;
   const foreign: { link: string; uid: number | null }[] = []; // At most LINKS_MAX entries.
-  const follow = (path: string): string => {
+  const follow = async (path: string): Promise<string> => {
     const slash = path.lastIndexOf("/");
-    const here = slash > 0 ? follow(path.slice(0, slash)) + path.slice(slash) : path;
-    const info = lstatOrUndefined(disk, here);
+    const here = slash > 0 ? await follow(path.slice(0, slash)) + path.slice(slash) : path;
+    const info = await lstatOrUndefined(disk, here);
     if (info?.isSymlink !== true) return here;
     if (info.uid !== 0 && info.uid !== disk.uid()) foreign.push({ link: here, uid: info.uid });
     if (++links > LINKS_MAX) throw new Error("too many levels of symbolic links");
-    const to = disk.readLinkSync(here);
-    return follow(to.startsWith("/") ? to : here.slice(0, here.lastIndexOf("/") + 1) + to);
+    const to = await disk.readLink(here);
+    return await follow(to.startsWith("/") ? to : here.slice(0, here.lastIndexOf("/") + 1) + to);
   };
-  const target = follow(path);
-  const owners = [target, directoryOf(target)].map((each) => lstatOrUndefined(disk, each)?.uid);
-  const stray = foreign.find(({ uid }) => owners.some((owner) => owner !== uid));
+  const target = await follow(path);
+  if (foreign.length === 0) return target;
+  const owners = [await lstatOrUndefined(disk, target), await lstatOrUndefined(disk, directoryOf(target))];
+  const stray = foreign.find(({ uid }) => owners.some((owner) => owner?.uid !== uid));
   if (stray === undefined) return target;
   throw new Error(
     `the symbolic link ${stray.link} belongs to another user, so it may only lead to an existing file of that user in ` +
@@ -54,29 +54,44 @@ export function followLinks(disk: Disk, path: string): string {
  * Opens a file that is not a symbolic link.
  * @throws {Error} when `path` is a link, or was replaced while it was opened.
  */
-export function openNamed(disk: Disk, path: string, options: OpenOptions): OpenFile {
-  const file = disk.openSync(path, options);
-  const opened = file.statSync(), named = lstatOrUndefined(disk, path);
-  if (named?.dev === opened.dev && named.ino === opened.ino) return file;
+export async function openNamed(disk: Disk, path: string, options: OpenOptions): Promise<OpenFile> {
+  const file = await disk.open(path, options);
+  const opened = await file.stat().catch(ignore), named = await lstatOrUndefined(disk, path);
+  if (named !== undefined && named.dev === opened?.dev && named.ino === opened.ino) return file;
   file.close();
   throw new Error("the file was replaced while it was opened");
+}
+
+/** Creates a file, and opens it for reading and appending. @throws {Error} if the name exists. */
+export async function createFile(disk: Disk, path: string, mode: number): Promise<OpenFile> {
+  // Deno 2.4 opens files in the main thread. This rename changes nothing, but waits in another thread while the file
+  // system has stalled. So only a stall that begins between the two calls stops the process.
+  await disk.rename(path, path).catch(ignore);
+  return await disk.open(path, { read: true, append: true, createNew: true, mode });
 }
 
 /**
  * Gives a new file to the owner of the old one, if this process may do so. Usually, only root may.
  * @param created the new file. Another process could put a link to somebody else's file at `path`.
  */
-export function giveToOwner(disk: Disk, path: string, created: FileInfo, { uid, gid }: FileInfo): void {
+export async function giveToOwner(
+  disk: Disk,
+  path: string,
+  created: FileInfo,
+  { uid, gid }: FileInfo,
+): Promise<void> {
   if (disk.uid() !== 0 || uid === null || gid === null || (uid === created.uid && gid === created.gid)) {
     return;
   }
   // `Deno` has no function for this. Node.js has getBuiltinModule() since its version 20.16.
   const fs = process.getBuiltinModule?.("node:fs");
   if (fs === undefined) return;
-  const file = fs.openSync(path, fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK);
+  const { promisify } = process.getBuiltinModule("node:util"),
+    { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
+  const file = await promisify(fs.open)(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
   try {
-    const { dev, ino } = fs.fstatSync(file);
-    if (dev === created.dev && ino === created.ino) fs.fchownSync(file, uid, gid);
+    const { dev, ino } = await promisify(fs.fstat)(file);
+    if (dev === created.dev && ino === created.ino) await promisify(fs.fchown)(file, uid, gid);
   } catch {
     // Ignore the error. In a container or a service, root can lack the capability CAP_CHOWN.
   } finally {
@@ -87,41 +102,42 @@ export function giveToOwner(disk: Disk, path: string, created: FileInfo, { uid, 
 /**
  * Writes `temporary` and renames it to `target`.
  *
- * @param accept receives information about the new file, and throws if this file must not replace the old one.
+ * @param prepare receives the new file while it is empty, and throws if it must not replace the old one.
  * @returns the new file, open for reading and appending. On failure, `target` is unchanged and `temporary` is removed.
  */
-export function replaceFile(
+export async function replaceFile(
   disk: Disk,
   target: string,
   temporary: string,
   bytes: Uint8Array,
   mode: number,
-  accept: (created: FileInfo) => void = () => {},
-): OpenFile {
-  const file = disk.openSync(temporary, { read: true, append: true, createNew: true, mode });
+  prepare: (created: FileInfo, file: OpenFile) => void | Promise<void>,
+): Promise<OpenFile> {
+  const file = await createFile(disk, temporary, mode);
   try {
-    accept(file.statSync());
-    writeAll(file, bytes);
-    file.syncSync();
-    disk.renameSync(temporary, target);
+    await prepare(await file.stat(), file);
+    await writeAll(file, bytes);
+    await file.sync();
+    await disk.rename(temporary, target);
   } catch (error) {
     file.close();
-    removeQuietly(disk, temporary);
+    await removeQuietly(disk, temporary);
     throw error;
   }
-  syncDirectory(disk, target);
+  // Ignore errors, because the file is already written and renamed.
+  await syncDirectory(disk, target).catch(ignore);
   return file;
 }
 
 /** Overwrites a file, or writes to a pipe or a device. */
-export function writeInPlace(disk: Disk, path: string, bytes: Uint8Array): void {
+export async function writeInPlace(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
   // Without `read`, opening a pipe would block until another process reads it.
-  const file = openNamed(disk, path, { read: true, write: true });
+  const file = await openNamed(disk, path, { read: true, write: true });
   try {
-    writeAll(file, bytes);
-    if (!file.statSync().isFile) return;
-    file.truncateSync(bytes.length);
-    file.syncSync();
+    await writeAll(file, bytes);
+    if (!(await file.stat()).isFile) return;
+    await file.truncate(bytes.length);
+    await file.sync();
   } finally {
     file.close();
   }
@@ -131,31 +147,30 @@ export function writeInPlace(disk: Disk, path: string, bytes: Uint8Array): void 
  * Returns information about a file; undefined when it does not exist or is not accessible. If `path` is a symbolic
  * link, the information is about the link itself.
  */
-export function lstatOrUndefined(disk: Disk, path: string): FileInfo | undefined {
-  return attempt(() => disk.lstatSync(path));
+export function lstatOrUndefined(disk: Disk, path: string): Promise<FileInfo | undefined> {
+  return disk.lstat(path).catch(ignore);
 }
 
 /** Removes a file if it exists and this user may remove it. */
-export function removeQuietly(disk: Disk, path: string): void {
-  attempt(() => disk.removeSync(path));
+export function removeQuietly(disk: Disk, path: string): Promise<void> {
+  return disk.remove(path).catch(ignore);
 }
 
-function writeAll(file: OpenFile, bytes: Uint8Array): void {
-  for (let written = 0; written < bytes.length;) written += file.writeSync(bytes.subarray(written));
+export async function writeAll(file: OpenFile, bytes: Uint8Array): Promise<void> {
+  for (let written = 0; written < bytes.length;) written += await file.write(bytes.subarray(written));
 }
 
 /** Makes a rename survive a power failure. Systems that cannot open a directory do not need this. */
-function syncDirectory(disk: Disk, target: string): void {
-  // Ignore errors, because the file is already written and renamed.
-  attempt(() => {
-    const directory = disk.openSync(directoryOf(target), { read: true });
-    try {
-      directory.syncSync();
-    } finally {
-      directory.close();
-    }
-  });
+async function syncDirectory(disk: Disk, target: string): Promise<void> {
+  const directory = await disk.open(directoryOf(target), { read: true });
+  try {
+    await directory.sync();
+  } finally {
+    directory.close();
+  }
 }
+
+function ignore(): undefined {}
 
 /** The directory of a file. On Windows, no caller needs the result. */
 function directoryOf(path: string): string {

@@ -5,15 +5,24 @@ export interface FileFacts {
   readonly isWorldReadable: boolean;
 }
 
+/** How the file of a snapshot or a history is opened. */
+export interface StorageOptions {
+  /** True if no other process may open the file so at the same time. @default false */
+  readonly isExclusive?: boolean;
+  /** The permissions of a new file. @default 0o644 */
+  readonly mode?: number;
+}
+
 /**
- * Reads and writes files synchronously, because the files are small, and an agent uses them only when it starts or when
- * a user changes the settings.
+ * Reads files synchronously, because they are small, and an agent reads them only when it starts or reloads. Writes them
+ * in other threads.
  */
 export interface Files {
   /**
    * Reads a whole file. If the file is a pipe, this method blocks until the writer has closed the pipe. After a call of
    * {@linkcode refusePipes}, it throws an error instead.
-   * @throws {Error} with Go's text: `open PATH: no such file or directory`.
+   * @throws {Error} with Go's text: `open PATH: no such file or directory`. For a file that is too long:
+   *   `PATH is too long: the limit is 8 MiB`.
    */
   readText(path: string): string;
   /** Makes {@linkcode readText} throw an error for pipes and devices: `open PATH: not a regular file`. */
@@ -33,11 +42,11 @@ export interface Files {
    */
   isAllowed(user: string, use: "read" | "write" | "enter", path: string): boolean | undefined;
   /** @throws {Error} if {@linkcode writeText} would refuse a symbolic link in `path`, because of its owner. */
-  checkLinks(path: string): void;
+  checkLinks(path: string): Promise<void>;
   /**
    * Writes a temporary file next to `path`, syncs it and renames it. A new file has the mode `mode`; an existing file
    * keeps its mode. If an existing file cannot be replaced, it is overwritten in place.
    * @throws {Error} like {@linkcode readText}.
    */
-  writeText(path: string, text: string, mode: number): void;
+  writeText(path: string, text: string, mode: number): Promise<void>;
 }

@@ -5,13 +5,14 @@ import { systemError } from "./system_error.ts";
 
 const { O_APPEND, O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
 
-/** Runs `action`. @throws {Error} with the system's text only. */
-function run<T>(action: () => T): T {
-  try {
-    return action();
-  } catch (error) {
-    throw systemError(error);
-  }
+/**
+ * Calls a function of `node:fs` with a callback. The file handles of `node:fs/promises` are incomplete in Deno 2.4.
+ * @throws {Error} with the system's text only.
+ */
+function call<T = void>(start: (done: (error: Error | null, result?: T) => void) => void): Promise<T> {
+  return new Promise((resolve, reject) => {
+    start((error, result) => error ? reject(systemError(error)) : resolve(result!));
+  });
 }
 
 function infoOf(stats: fs.Stats): FileInfo {
@@ -28,49 +29,51 @@ class NodeFile implements OpenFile {
   readonly #descriptor: number;
   #readAt = 0;
 
-  constructor(path: string, { write, append, createNew, mode }: OpenOptions) {
+  static async open(path: string, { write, append, createNew, mode }: OpenOptions): Promise<NodeFile> {
     const access = write || append ? O_RDWR : O_RDONLY;
     const flags = access | (append ? O_APPEND : 0) | (createNew ? O_CREAT | O_EXCL : 0);
-    this.#descriptor = run(() => fs.openSync(path, flags, mode));
+    return new NodeFile(await call<number>((done) => fs.open(path, flags, mode ?? 0o666, done)));
   }
 
-  readSync(bytes: Uint8Array): number | null {
-    const count = run(() => fs.readSync(this.#descriptor, bytes, 0, bytes.length, this.#readAt));
+  private constructor(descriptor: number) {
+    this.#descriptor = descriptor;
+  }
+
+  async read(bytes: Uint8Array): Promise<number | null> {
+    const count = await call<number>((done) =>
+      fs.read(this.#descriptor, bytes, 0, bytes.length, this.#readAt, done)
+    );
     this.#readAt += count;
-    return count === 0 ? null : count;
+    return count ? count : null;
   }
 
-  writeSync(bytes: Uint8Array): number {
-    return run(() => fs.writeSync(this.#descriptor, bytes));
+  write(bytes: Uint8Array): Promise<number> {
+    return call((done) => fs.write(this.#descriptor, bytes, 0, bytes.length, null, done));
   }
 
-  seekSync(offset: number): void {
-    this.#readAt = offset;
+  truncate(length: number): Promise<void> {
+    return call((done) => fs.ftruncate(this.#descriptor, length, done));
   }
 
-  truncateSync(length: number): void {
-    run(() => fs.ftruncateSync(this.#descriptor, length));
+  async stat(): Promise<FileInfo> {
+    return infoOf(await call((done) => fs.fstat(this.#descriptor, done)));
   }
 
-  statSync(): FileInfo {
-    return infoOf(run(() => fs.fstatSync(this.#descriptor)));
-  }
-
-  syncSync(): void {
-    run(() => fs.fsyncSync(this.#descriptor));
+  sync(): Promise<void> {
+    return call((done) => fs.fsync(this.#descriptor, done));
   }
 
   close(): void {
-    run(() => fs.closeSync(this.#descriptor));
+    fs.closeSync(this.#descriptor);
   }
 }
 
 export const nodeDisk: Disk = {
   build: { os: process.platform === "win32" ? "windows" : process.platform },
   uid: () => process.getuid?.() ?? null,
-  openSync: (path, options) => new NodeFile(path, options),
-  lstatSync: (path) => infoOf(run(() => fs.lstatSync(path))),
-  readLinkSync: (path) => run(() => fs.readlinkSync(path)),
-  renameSync: (from, to) => run(() => fs.renameSync(from, to)),
-  removeSync: (path) => run(() => fs.rmSync(path)),
+  open: NodeFile.open,
+  lstat: async (path) => infoOf(await call((done) => fs.lstat(path, done))),
+  readLink: (path) => call((done) => fs.readlink(path, done)),
+  rename: (from, to) => call((done) => fs.rename(from, to, done)),
+  remove: (path) => call((done) => fs.unlink(path, done)),
 };

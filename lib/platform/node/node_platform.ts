@@ -39,8 +39,7 @@ export function createNodePlatform() {
     resolveService,
     bindGossip: (host, port, options) => bindGossip(host, port, options, clock, faults),
     // The program can change its working directory later.
-    openStorage: (path, isExclusive) =>
-      new Promise((open) => open(new FileStorage(nodeDisk, resolve(path), isExclusive))),
+    openStorage: (path, options) => FileStorage.open(nodeDisk, resolve(path), options),
     dialStream: (...dial) => dialStream({ connect, resolveHost }, ...dial),
     dialUnix,
   } satisfies Partial<Platform>;

@@ -43,6 +43,10 @@ export class DenoUi implements Ui {
     await this.#queued?.flush();
   }
 
+  get waitingMs(): number {
+    return this.#queued?.waitingMs ?? 0;
+  }
+
   get isOpen(): boolean {
     return !this.#out.ended;
   }

@@ -38,6 +38,8 @@ export class QueuedOutput implements Output {
   readonly #pauseMs: number;
   /** The time when the previous write ended, in monotonic milliseconds. */
   #writtenMs = -Infinity;
+  /** The time when the present write began. */
+  #beganMs: number | undefined = undefined;
   // The texts for the next write. Their total length is at most QUEUE_CHARS_MAX. Exception: a single text can be
   // longer.
   #queue = "";
@@ -63,6 +65,11 @@ export class QueuedOutput implements Output {
     this.#writing ??= this.#drain();
   }
 
+  /** For how long the present write has lasted, in milliseconds; 0 without one. */
+  get waitingMs(): number {
+    return this.#beganMs === undefined ? 0 : performance.now() - this.#beganMs;
+  }
+
   /** Waits until the queue is empty, at most for a second. */
   async flush(): Promise<void> {
     if (this.#writing !== undefined) await within(FLUSH_MS, this.#writing, undefined);
@@ -76,7 +83,9 @@ export class QueuedOutput implements Output {
       this.#queue = "";
       this.#dropped = 0;
       const bytes = encodeText(this.#isCutOff ? `\n${text}` : text);
+      this.#beganMs = performance.now();
       const written = await this.#writeAll(bytes);
+      this.#beganMs = undefined;
       if (written > 0) this.#isCutOff = written < bytes.length;
       this.#writtenMs = performance.now();
     }

@@ -4,9 +4,10 @@
  */
 import { Address } from "../../base/address.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
-import { StorageError } from "../../base/errors.ts";
+import type { StorageError } from "../../base/errors.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
-import { LogLevel, type Storage } from "../../base/ports.ts";
+import { LogLevel, type Storage, STORAGE_BYTES_MAX, type WriteMode } from "../../base/ports.ts";
+import { StateFile } from "../../base/state_file.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { NOT_A_SNAPSHOT } from "../../health/report.ts";
 import { encodeText } from "../../wire/text.ts";
@@ -36,8 +37,6 @@ const FLUSH_INTERVAL_MS = 500;
  */
 const COMPACT_BYTES_MIN = 131_072;
 const BYTES_PER_NODE = 256;
-/** Time between a failed compaction and the next attempt. */
-const RETRY_INTERVAL_MS = 30_000;
 /** The maximum burst and rate of warnings about malformed lines. */
 const WARN_BURST = 20;
 const WARN_PER_SECOND = 2;
@@ -53,13 +52,10 @@ export interface SnapshotFault {
  * Records alive members and Lamport times in a file, with these states:
  * ```
  * recording --leave--> left        any --stop--> stopped
- *     +--(a write failed)--> damaged --(compacted)--> recording
  * ```
  * After a leave, only the latest Lamport time of join and leave messages is recorded.
  *
- * After a failed write, the last line of the file can be incomplete. So nothing is appended until a compaction has
- * replaced the whole file with the state in memory. If a compaction fails, the next attempt starts after 30 seconds, or
- * earlier at a leave or a stop.
+ * If a compaction fails, the next attempt starts after 30 seconds, or earlier at a leave or a stop.
  *
  * If the file is not a snapshot, the first state is `stopped`. So a wrong path does not destroy a file of the user.
  */
@@ -67,31 +63,29 @@ export class Snapshot {
   /** False if the file is not a snapshot. */
   readonly isUsable: boolean;
   readonly #engine: SerfEngine;
-  readonly #storage: Storage;
+  readonly #file: StateFile;
   // The content of the file. `alive` has at most one entry for each node.
   readonly #state: SnapshotState;
-  readonly #timer = new Timer(() => this.onTimer());
-  #lastFlushMs = -Infinity;
-  #nextCompactionMs = -Infinity;
-  /** Size of the file after the previous compaction, in bytes. */
-  #compactBytes = 0;
-  #isDamaged: boolean;
+  /** Fires after the clock of the members has advanced, which it also does without an event. */
+  readonly #clockTimer = new Timer(() => this.#onClockTimer());
   #hasLeft = false;
   readonly #earlierRunLeft: boolean;
   #isStopped = false;
   #fault: SnapshotFault | undefined = undefined;
 
-  /**
-   * Reads the snapshot of an earlier run. Writes nothing before {@linkcode start}.
-   * @throws {StorageError} when the file cannot be read.
-   */
+  /** Reads the snapshot of an earlier run. Writes nothing before {@linkcode start}. */
   constructor(engine: SerfEngine, storage: Storage) {
     const { clock, logger, options: { rejoinAfterLeave } } = engine;
     this.#engine = engine;
-    this.#storage = storage;
+    this.#file = new StateFile(clock, storage, {
+      flushMs: FLUSH_INTERVAL_MS,
+      content: () => this.#compacted(),
+      bytesMax: () => Math.max(COMPACT_BYTES_MIN, this.#state.alive.size * BYTES_PER_NODE),
+      onWritten: (mode, error, tookMs) => this.#onWritten(mode, error, tookMs),
+    });
     const limiter = new LogLimiter(clock, logger, WARN_BURST, WARN_PER_SECOND);
     const bytes = storage.read();
-    this.isUsable = isSnapshot(bytes);
+    this.isUsable = storage.size <= STORAGE_BYTES_MAX && isSnapshot(bytes);
     const { state, isClean, hasLeft } = replaySnapshot(this.isUsable ? bytes : NO_BYTES, {
       rejoinAfterLeave,
       warn: (text) => limiter.log(LogLevel.warn, `serf: ${text}`),
@@ -100,9 +94,9 @@ export class Snapshot {
       },
     });
     this.#state = state;
-    this.#isDamaged = !isClean;
+    if (!isClean) this.#file.outdate();
     this.#earlierRunLeft = hasLeft;
-    if (!this.isUsable) this.#refuse();
+    if (!this.isUsable) this.#refuse(storage);
   }
 
   /** The recorded state: at first the state of the earlier run. Every new record changes this object. */
@@ -125,10 +119,11 @@ export class Snapshot {
 
   /** Starts to write. If a crash has damaged the file, replaces the file first. */
   start(): void {
+    if (this.#isStopped) return;
     this.#engine.memberClock.onAdvanced = () => {
-      if (!this.#hasLeft) this.#armSoon();
+      if (!this.#hasLeft && !this.#clockTimer.armed) this.#engine.clock.arm(this.#clockTimer, 0);
     };
-    if (this.#isDamaged) this.#compact();
+    this.#file.flush();
   }
 
   onMemberEvent(event: MemberEvent): void {
@@ -172,34 +167,35 @@ export class Snapshot {
     if (this.#hasLeft || this.#isStopped) return;
     this.#hasLeft = true;
     this.#append(LEAVE_LINE);
-    this.#syncNow();
+    this.#file.flush();
+    this.#file.sync();
   }
 
-  /** Writes the collected lines, and closes the file. Idempotent. */
+  /** Begins to write the collected lines, and to close the file. Idempotent. */
   stop(): void {
     if (this.#isStopped) return;
-    this.#recordClock();
-    this.#syncNow();
     this.#isStopped = true;
     this.#engine.memberClock.onAdvanced = undefined;
-    this.#engine.clock.disarm(this.#timer);
-    this.#storage.close();
+    this.#engine.clock.disarm(this.#clockTimer);
+    this.#recordClock();
+    this.#file.close();
   }
 
-  onTimer(): void {
+  #onClockTimer(): void {
     if (!this.#hasLeft) this.#recordClock();
-    if (this.#isDamaged) this.#recover();
-    else this.#write(() => this.#storage.flush());
   }
 
   /** Closes the file and reports it. Does not throw: a corrupt snapshot must not prevent the start. */
-  #refuse(): void {
+  #refuse(storage: Storage): void {
     const { clock, logger } = this.#engine;
     this.#isStopped = true;
-    this.#storage.close();
+    storage.close();
     this.#fault = { text: NOT_A_SNAPSHOT, atMs: clock.wallMs() };
+    const cause = storage.size > STORAGE_BYTES_MAX
+      ? `${storage.path} is too long: the limit is ${STORAGE_BYTES_MAX / 2 ** 20} MiB`
+      : NOT_A_SNAPSHOT;
     const advice = "Restart with another path, or remove the file if it is a damaged snapshot";
-    logger.log(LogLevel.error, `serf: The snapshot is not used: ${NOT_A_SNAPSHOT}. ${advice}`);
+    logger.log(LogLevel.error, `serf: The snapshot is not used: ${cause}. ${advice}`);
   }
 
   #recordClock(): void {
@@ -213,108 +209,30 @@ export class Snapshot {
   }
 
   #append(line: string): void {
-    if (this.#isDamaged) return this.#armSoon();
     const { clock, metrics } = this.#engine;
-    const storage = this.#storage;
-    const nowMs = clock.nowMs();
-    storage.append(encodeText(line));
-    if (storage.size > this.#bytesMax() && nowMs >= this.#nextCompactionMs) this.#compact();
-    else if (nowMs >= this.#lastFlushMs + FLUSH_INTERVAL_MS) this.#write(() => storage.flush());
-    else this.#armSoon();
-    metrics.sample("serf.snapshot.appendLine", clock.nowMs() - nowMs);
-  }
-
-  #bytesMax(): number {
-    return Math.max(COMPACT_BYTES_MIN, this.#state.alive.size * BYTES_PER_NODE, 2 * this.#compactBytes);
-  }
-
-  /** Writes the collected lines to the disk now, because they must not be lost. */
-  #syncNow(): void {
-    if (this.#isDamaged) {
-      this.#nextCompactionMs = -Infinity;
-      this.#recover();
-    } else this.#write(() => this.#storage.sync());
-  }
-
-  #write(action: () => void): void {
-    const { clock } = this.#engine;
-    clock.disarm(this.#timer);
-    this.#lastFlushMs = clock.nowMs();
-    try {
-      action();
-      this.#fault = undefined;
-    } catch (error) {
-      this.#logFault(error);
-      this.#isDamaged = true;
-      this.#recover();
-    }
-  }
-
-  /** Replaces the file with a shorter one. If this fails, the old file stays as it was. */
-  #compact(): void {
-    try {
-      this.#replace();
-    } catch (error) {
-      this.#logFault(error);
-      this.#armSoon();
-    }
-  }
-
-  /**
-   * Replaces a damaged file with the state in memory. After a failed attempt, waits {@linkcode RETRY_INTERVAL_MS}
-   * before the next one.
-   */
-  #recover(): void {
-    const { clock, logger } = this.#engine;
-    if (clock.nowMs() < this.#nextCompactionMs) return this.#armSoon();
-    logger.log(LogLevel.info, "serf: Attempting compaction to recover from error...");
-    try {
-      this.#replace();
-      logger.log(LogLevel.info, "serf: Finished compaction, successfully recovered from error state");
-    } catch (error) {
-      const text = `Compaction failed, will reattempt after 30s: ${this.#recordFault(error)}`;
-      logger.log(LogLevel.error, `serf: ${text}`);
-      this.#armSoon();
-    }
-  }
-
-  /** Replaces the file with the state in memory. @throws {StorageError} when this fails. The file is then unchanged. */
-  #replace(): void {
-    const { clock, metrics } = this.#engine;
-    const storage = this.#storage;
     const startMs = clock.nowMs();
-    this.#nextCompactionMs = startMs + RETRY_INTERVAL_MS;
-    storage.replace(encodeText(compactText(this.#state, this.#hasLeft)));
-    clock.disarm(this.#timer);
-    this.#isDamaged = false;
-    this.#fault = undefined;
-    this.#nextCompactionMs = -Infinity;
-    this.#lastFlushMs = clock.nowMs();
-    this.#compactBytes = storage.size;
-    metrics.sample("serf.snapshot.compact", this.#lastFlushMs - startMs);
+    this.#file.append(encodeText(line));
+    metrics.sample("serf.snapshot.appendLine", clock.nowMs() - startMs);
   }
 
-  #armSoon(): void {
-    if (this.#isStopped || this.#timer.armed) return;
-    const { clock } = this.#engine;
-    const dueMs = this.#isDamaged ? this.#nextCompactionMs : this.#lastFlushMs + FLUSH_INTERVAL_MS;
-    clock.arm(this.#timer, Math.max(0, Math.min(dueMs - clock.nowMs(), RETRY_INTERVAL_MS)));
+  #compacted(): Uint8Array {
+    if (this.#fault !== undefined) this.#log(LogLevel.info, "Attempting compaction to recover from error...");
+    return encodeText(compactText(this.#state, this.#hasLeft));
   }
 
-  #logFault(error: unknown): void {
-    this.#engine.logger.log(LogLevel.error, `serf: Failed to update snapshot: ${this.#recordFault(error)}`);
+  #onWritten(mode: WriteMode, error: StorageError | undefined, tookMs: number): void {
+    const { clock, metrics } = this.#engine;
+    const isRecovery = mode === "replace" && this.#fault !== undefined;
+    this.#fault = error && { text: error.message, atMs: clock.wallMs() };
+    if (error !== undefined) {
+      const what = isRecovery ? "Compaction failed, will reattempt after 30s" : "Failed to update snapshot";
+      return this.#log(LogLevel.error, `${what}: ${error.message}`);
+    }
+    if (mode === "replace") metrics.sample("serf.snapshot.compact", tookMs);
+    if (isRecovery) this.#log(LogLevel.info, "Finished compaction, successfully recovered from error state");
   }
 
-  /** Keeps the error for {@linkcode fault}. @returns its text. */
-  #recordFault(error: unknown): string {
-    const text = faultText(error);
-    this.#fault = { text, atMs: this.#engine.clock.wallMs() };
-    return text;
+  #log(level: LogLevel, text: string): void {
+    this.#engine.logger.log(level, `serf: ${text}`);
   }
-}
-
-/** Returns the text of a {@linkcode StorageError}. Other errors are thrown again. */
-function faultText(error: unknown): string {
-  if (error instanceof StorageError) return error.message;
-  throw error;
 }

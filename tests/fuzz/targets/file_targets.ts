@@ -18,11 +18,11 @@ class OneFile implements Files {
   readText = () => this.text;
   refusePipes = () => {};
   listDirectory = () => [];
-  checkLinks = () => {};
+  checkLinks = () => Promise.resolve();
   absolutePath = (path: string) => path;
   isAllowed = () => undefined;
   stat = () => ({ isDirectory: false, isWorldReadable: false });
-  writeText = (_path: string, text: string) => void (this.text = text);
+  writeText = (_path: string, text: string) => Promise.resolve(void (this.text = text));
 }
 
 function fileWith(write: (files: Files) => void): string {

@@ -2,10 +2,9 @@ import { deepEqual, equal, ok, rejects } from "../../support/assert.ts";
 import { Agent } from "../../../lib/agent/agent.ts";
 import type { CommandLine } from "../../../lib/agent/config/agent_config.ts";
 import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
-import { StorageError } from "../../../lib/base/errors.ts";
-import type { Storage } from "../../../lib/base/ports.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
+import { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { FakePlatform, inTime, pass } from "./fake_platform.ts";
 
 async function create(flags: CommandLine, platform: FakePlatform): Promise<Agent> {
@@ -59,26 +58,11 @@ Deno.test("An agent with -rejoin rejoins after a leave", async () => {
   other.shutdown();
 });
 
-Deno.test("Agent.create() closes the snapshot if it cannot be read, or if the address is in use", async () => {
-  for (const taken of [false, true]) {
-    const platform = new FakePlatform({ taken: taken ? ["10.1.0.1:7946"] : [] });
-    let closed = 0;
-    platform.openStorage = () =>
-      Promise.resolve<Storage>({
-        size: 0,
-        read() {
-          throw new StorageError("read /s: input/output error");
-        },
-        append() {},
-        flush() {},
-        sync() {},
-        replace() {},
-        close: () => void closed++,
-      });
-    const message = taken
-      ? /bind: address already in use$/
-      : /^Failed to start the Serf agent: Error creating Serf: Failed to setup snapshot: read \/s: input\/output error$/;
-    await rejects(create({ nodeName: "a", bind: "10.1.0.1", snapshotPath: "/s" }, platform), { message });
-    equal(closed, 1);
-  }
+Deno.test("Agent.create() closes the snapshot if the address is in use", async () => {
+  const platform = new FakePlatform({ taken: ["10.1.0.1:7946"] });
+  const storage = new SimDisk().open();
+  platform.openStorage = () => Promise.resolve(storage);
+  const message = /bind: address already in use$/;
+  await rejects(create({ nodeName: "a", bind: "10.1.0.1", snapshotPath: "/s" }, platform), { message });
+  ok(storage.isClosed);
 });

@@ -106,11 +106,16 @@ export class FakeFiles implements Files {
     return path.startsWith("/") ? path : `${this.directory}${path}`;
   }
 
-  checkLinks(path: string): void {
-    if (this.strayLinks.has(path)) throw new Error(`open ${path}: the symbolic link belongs to another user`);
+  checkLinks(path: string): Promise<void> {
+    if (!this.strayLinks.has(path)) return Promise.resolve();
+    return Promise.reject(new Error(`open ${path}: the symbolic link belongs to another user`));
   }
 
-  writeText(path: string, text: string, mode: number): void {
+  /** Writes wait for this promise. */
+  stall: Promise<void> | undefined = undefined;
+
+  async writeText(path: string, text: string, mode: number): Promise<void> {
+    if (this.stall !== undefined) await this.stall;
     const cause = this.unwritable.get(path);
     if (cause !== undefined) throw new Error(`open ${path}: ${cause}`);
     this.writes.push({ path, text, mode });

@@ -1,5 +1,5 @@
 /** The error messages are those of HashiCorp's agent 0.9.4 for the same files. */
-import { deepEqual, equal, throws } from "../../support/assert.ts";
+import { deepEqual, equal, rejects, throws } from "../../support/assert.ts";
 import { readKeyringFile, writeKeyringFile } from "../../../lib/agent/keyring_file.ts";
 import { isKeyLength } from "../../../lib/memberlist/network/keyring.ts";
 import {
@@ -52,9 +52,9 @@ Deno.test("readTagsFile() rejects an invalid file with the cause", () => {
   });
 });
 
-Deno.test("writeTagsFile() writes the format of the Go agents", () => {
+Deno.test("writeTagsFile() writes the format of the Go agents", async () => {
   const files = new FakeFiles();
-  writeTagsFile("/t", new Map([["z", "9"], ["b", '"<&>\u00e9\u2028']]), files);
+  await writeTagsFile("/t", new Map([["z", "9"], ["b", '"<&>\u00e9\u2028']]), files);
   deepEqual(files.writes, [{
     path: "/t",
     text: '{\n  "b": "\\"\\u003c\\u0026\\u003e\u00e9\\u2028",\n  "z": "9"\n}',
@@ -63,7 +63,7 @@ Deno.test("writeTagsFile() writes the format of the Go agents", () => {
   equal(encodeTagsFile(new Map()), "{}");
   deepEqual([...readTagsFile("/t", files)!], [["b", '"<&>\u00e9\u2028'], ["z", "9"]]);
   files.unwritable.set("/t", "is a directory");
-  throws(() => writeTagsFile("/t", new Map(), files), {
+  await rejects(() => writeTagsFile("/t", new Map(), files), {
     message: "Failed to write tags file: open /t: is a directory",
   });
 });
@@ -111,14 +111,14 @@ Deno.test("readKeyringFile() rejects an invalid file with the cause", () => {
   });
 });
 
-Deno.test("writeKeyringFile() writes the format of the Go agents, readable for the owner only", () => {
+Deno.test("writeKeyringFile() writes the format of the Go agents, readable for the owner only", async () => {
   const files = new FakeFiles();
   const keys = [24, 16].map((length) => Uint8Array.from({ length }, (_, i) => i));
-  writeKeyringFile("/k", keys, files);
+  await writeKeyringFile("/k", keys, files);
   deepEqual(files.writes, [{ path: "/k", text: `[\n  "${KEY24}",\n  "${KEY16}"\n]`, mode: 0o600 }]);
   deepEqual(readKeyringFile("/k", files), keys);
   files.unwritable.set("/k", "is a directory");
-  throws(() => writeKeyringFile("/k", keys, files), {
+  await rejects(() => writeKeyringFile("/k", keys, files), {
     message: "Failed to write keyring file: open /k: is a directory",
   });
 });

@@ -1,5 +1,6 @@
 /** What an agent writes down, and what it tells others. */
 import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
+import { DiskWatch } from "../../../../lib/agent/disk_watch.ts";
 import { AgentHistory } from "../../../../lib/agent/history/agent_history.ts";
 import { findClusterHistory } from "../../../../lib/agent/history/cluster_history.ts";
 import { witnessOf } from "../../../../lib/agent/history/history_exchange.ts";
@@ -38,7 +39,12 @@ Deno.test("AgentHistory: a file of something else is neither changed nor quoted 
   platform.disks.set("/key", disk);
   const logger = { enabled: () => true, log: (_: unknown, text: string) => lines.push(text) };
   for (const historyPath of ["/key", "/none/h"]) {
-    const history = await AgentHistory.open({ historyPath, nodeName: "a" }, platform, logger);
+    const history = await AgentHistory.open(
+      { historyPath, nodeName: "a" },
+      platform.clock,
+      new DiskWatch(platform, logger),
+      logger,
+    );
     history.onStart();
     deepEqual(kindsOf(history), ["started"]);
     history.close();
@@ -129,7 +135,12 @@ Deno.test("witnessOf(): a clock counts as right if the round trip explains the d
 Deno.test("AgentHistory: an agent that crashes at once is known to have ended unexpectedly", async () => {
   const platform = new FakePlatform({});
   const start = async () => {
-    const history = await AgentHistory.open({ historyPath: "/h", nodeName: "a" }, platform, SILENT);
+    const history = await AgentHistory.open(
+      { historyPath: "/h", nodeName: "a" },
+      platform.clock,
+      new DiskWatch(platform, SILENT),
+      SILENT,
+    );
     history.onStart();
     return history;
   };

@@ -1,13 +1,13 @@
-import { deepEqual, equal, throws } from "../../../support/assert.ts";
+import { deepEqual, equal, rejects, throws } from "../../../support/assert.ts";
 import { DenoFiles } from "../../../../lib/platform/files/deno_files.ts";
 
 const files = new DenoFiles();
 
 /** Runs `body` in a temporary directory. */
-function inDirectory(body: (directory: string) => void): void {
+async function inDirectory(body: (directory: string) => void | Promise<void>): Promise<void> {
   const directory = Deno.makeTempDirSync();
   try {
-    body(directory);
+    await body(directory);
   } finally {
     Deno.chmodSync(directory, 0o700);
     Deno.removeSync(directory, { recursive: true });
@@ -18,8 +18,8 @@ function modeOf(path: string): number {
   return Deno.statSync(path).mode! & 0o7777;
 }
 
-Deno.test("DenoFiles throws errors with Go's texts", () => {
-  inDirectory((directory) => {
+Deno.test("DenoFiles throws errors with Go's texts", async () => {
+  await inDirectory(async (directory) => {
     const missing = `${directory}/missing`, file = `${directory}/file`;
     Deno.writeTextFileSync(file, "x");
     throws(() => files.readText(missing), { message: `open ${missing}: no such file or directory` });
@@ -36,13 +36,15 @@ Deno.test("DenoFiles throws errors with Go's texts", () => {
     throws(() => files.listDirectory(missing), { message: `open ${missing}: no such file or directory` });
     throws(() => files.listDirectory(file), { message: `readdirent ${file}: not a directory` });
     throws(() => files.stat(`${file}/x`), { message: `stat ${file}/x: not a directory` });
-    throws(() => files.writeText(`${missing}/x`, "", 0o600), {
+    await rejects(() => files.writeText(`${missing}/x`, "", 0o600), {
       message: `open ${missing}/x: no such file or directory`,
     });
     throws(() => files.stat("a\0b"), { message: "stat a\0b: invalid argument" });
     throws(() => files.readText("a\0b"), { message: "open a\0b: invalid argument" });
-    throws(() => files.writeText("a\0b", "", 0o600), { message: "open a\0b: invalid argument" });
-    throws(() => files.writeText(directory, "", 0o600), { message: `open ${directory}: is a directory` });
+    await rejects(() => files.writeText("a\0b", "", 0o600), { message: "open a\0b: invalid argument" });
+    await rejects(() => files.writeText(directory, "", 0o600), {
+      message: `open ${directory}: is a directory`,
+    });
     equal(files.stat(missing), undefined);
     for (const [mode, isWorldReadable] of [[0o700, false], [0o644, true]] as const) {
       Deno.chmodSync(file, mode);
@@ -52,8 +54,8 @@ Deno.test("DenoFiles throws errors with Go's texts", () => {
   });
 });
 
-Deno.test("DenoFiles.refusePipes() lets readText() read only regular files", () => {
-  inDirectory((directory) => {
+Deno.test("DenoFiles.refusePipes() lets readText() read only regular files", async () => {
+  await inDirectory((directory) => {
     const guarded = new DenoFiles(), link = `${directory}/link`;
     equal(guarded.readText("/dev/null"), "");
     guarded.refusePipes();
@@ -66,8 +68,19 @@ Deno.test("DenoFiles.refusePipes() lets readText() read only regular files", () 
   });
 });
 
-Deno.test("DenoFiles.readText() reads text as Windows' programs save it", () => {
+Deno.test("DenoFiles.readText() reads 8 MiB, and refuses a longer or an endless file by its name", () =>
   inDirectory((directory) => {
+    const path = `${directory}/file`, text = "0123456789abcdef".repeat(512 * 1024);
+    Deno.writeTextFileSync(path, text);
+    equal(files.readText(path) === text, true);
+    Deno.writeTextFileSync(path, " ", { append: true });
+    for (const each of [path, "/dev/zero"]) {
+      throws(() => files.readText(each), { message: `${each} is too long: the limit is 8 MiB` });
+    }
+  }));
+
+Deno.test("DenoFiles.readText() reads text as Windows' programs save it", async () => {
+  await inDirectory((directory) => {
     const path = `${directory}/file`, text = '{"node_name":"\u00e9\u{1f600}"}';
     const units = Array.from({ length: text.length + 1 }, (_, i) => `\ufeff${text}`.charCodeAt(i));
     const little = Uint8Array.from(units.flatMap((unit) => [unit & 0xff, unit >> 8]));
@@ -84,16 +97,16 @@ Deno.test("DenoFiles.readText() reads text as Windows' programs save it", () => 
 Deno.test({
   name: "DenoFiles.listDirectory() lists names that are not UTF-8, with a lone surrogate for each byte",
   ignore: Deno.build.os === "windows",
-  fn: () =>
-    inDirectory((directory) => {
+  fn: async () =>
+    await inDirectory((directory) => {
       const script = 'cd "$1" && touch "$(printf "\\351.json")" a.json';
       new Deno.Command("sh", { args: ["-c", script, "sh", directory] }).outputSync();
       deepEqual(files.listDirectory(directory).map(({ name }) => name), ["a.json", "\udce9.json"]);
     }),
 });
 
-Deno.test("DenoFiles.listDirectory() sorts names by their bytes", () => {
-  inDirectory((directory) => {
+Deno.test("DenoFiles.listDirectory() sorts names by their bytes", async () => {
+  await inDirectory((directory) => {
     const names = ["b", "a", "B", "\u{1f600}", "\u{e9}", "\u{ff61}", "ab", "a.json"];
     for (const name of names.slice(0, 5)) Deno.writeTextFileSync(`${directory}/${name}`, "");
     for (const name of names.slice(5)) Deno.mkdirSync(`${directory}/${name}`);
@@ -107,23 +120,23 @@ Deno.test("DenoFiles.listDirectory() sorts names by their bytes", () => {
   });
 });
 
-Deno.test("DenoFiles.writeText() creates a file with the given mode, and no other file", () => {
-  inDirectory((directory) => {
+Deno.test("DenoFiles.writeText() creates a file with the given mode, and no other file", async () => {
+  await inDirectory(async (directory) => {
     const path = `${directory}/new`;
-    files.writeText(path, "gr\u{f6}\u{df}er\n", 0o600);
+    await files.writeText(path, "gr\u{f6}\u{df}er\n", 0o600);
     equal(files.readText(path), "gr\u{f6}\u{df}er\n");
     equal(modeOf(path), 0o600);
     deepEqual(files.listDirectory(directory).map(({ name }) => name), ["new"]);
   });
 });
 
-Deno.test("DenoFiles.writeText() replaces a file and keeps its mode", () => {
-  inDirectory((directory) => {
+Deno.test("DenoFiles.writeText() replaces a file and keeps its mode", async () => {
+  await inDirectory(async (directory) => {
     const path = `${directory}/file`;
     Deno.writeTextFileSync(path, "a long old text");
     Deno.chmodSync(path, 0o640);
     const before = Deno.openSync(path);
-    files.writeText(path, "new", 0o600);
+    await files.writeText(path, "new", 0o600);
     equal(files.readText(path), "new");
     equal(modeOf(path), 0o640);
     // The open handle still reads the old text, which shows that the file was replaced, not overwritten.
@@ -134,63 +147,61 @@ Deno.test("DenoFiles.writeText() replaces a file and keeps its mode", () => {
   });
 });
 
-Deno.test("DenoFiles.writeText() writes to the target of a symbolic link, and keeps the link", () => {
-  inDirectory((directory) => {
+Deno.test("DenoFiles.writeText() writes to the target of a symbolic link, and keeps the link", async () => {
+  await inDirectory(async (directory) => {
     Deno.mkdirSync(`${directory}/real`);
     Deno.writeTextFileSync(`${directory}/real/file`, "old");
     Deno.symlinkSync("real/file", `${directory}/link`);
-    files.writeText(`${directory}/link`, "new", 0o600);
+    await files.writeText(`${directory}/link`, "new", 0o600);
     equal(Deno.lstatSync(`${directory}/link`).isSymlink, true);
     equal(Deno.readTextFileSync(`${directory}/real/file`), "new");
   });
 });
 
-Deno.test("DenoFiles.writeText() creates the missing target of a symbolic link", () => {
-  inDirectory((directory) => {
+Deno.test("DenoFiles.writeText() creates the missing target of a symbolic link", async () => {
+  await inDirectory(async (directory) => {
     Deno.mkdirSync(`${directory}/real`);
     Deno.symlinkSync("real/file", `${directory}/link`);
-    files.writeText(`${directory}/link`, "new", 0o600);
+    await files.writeText(`${directory}/link`, "new", 0o600);
     equal(Deno.lstatSync(`${directory}/link`).isSymlink, true);
     equal(Deno.readTextFileSync(`${directory}/real/file`), "new");
     equal(modeOf(`${directory}/real/file`), 0o600);
     Deno.symlinkSync("none/file", `${directory}/astray`);
-    throws(() => files.writeText(`${directory}/astray`, "new", 0o600), {
+    await rejects(() => files.writeText(`${directory}/astray`, "new", 0o600), {
       message: `open ${directory}/astray: no such file or directory`,
     });
   });
 });
 
 /** Runs `body` while every rename fails with this error. */
-function withFailingRename(message: string, code: string, body: () => void): void {
-  const original = Deno.renameSync;
-  Deno.renameSync = () => {
-    throw Object.assign(new Error(message), { code });
-  };
+async function withFailingRename(message: string, code: string, body: () => Promise<void>): Promise<void> {
+  const original = Deno.rename;
+  Deno.rename = () => Promise.reject(Object.assign(new Error(message), { code }));
   try {
-    body();
+    await body();
   } finally {
-    Deno.renameSync = original;
+    Deno.rename = original;
   }
 }
 
-Deno.test("DenoFiles.writeText() overwrites a file that cannot be replaced", () => {
-  inDirectory((directory) => {
+Deno.test("DenoFiles.writeText() overwrites a file that cannot be replaced", async () => {
+  await inDirectory(async (directory) => {
     const path = `${directory}/file`;
     Deno.writeTextFileSync(path, "old and longer");
-    withFailingRename("Device or resource busy (os error 16)", "EBUSY", () => {
-      files.writeText(path, "new", 0o600);
+    await withFailingRename("Device or resource busy (os error 16)", "EBUSY", async () => {
+      await files.writeText(path, "new", 0o600);
     });
     equal(files.readText(path), "new");
     deepEqual(files.listDirectory(directory).map(({ name }) => name), ["file"]);
   });
 });
 
-Deno.test("DenoFiles.writeText() keeps the old file when the disk is full", () => {
-  inDirectory((directory) => {
+Deno.test("DenoFiles.writeText() keeps the old file when the disk is full", async () => {
+  await inDirectory(async (directory) => {
     const path = `${directory}/file`;
     Deno.writeTextFileSync(path, "old");
-    withFailingRename("No space left on device (os error 28)", "ENOSPC", () => {
-      throws(() => files.writeText(path, "new", 0o600), {
+    await withFailingRename("No space left on device (os error 28)", "ENOSPC", async () => {
+      await rejects(() => files.writeText(path, "new", 0o600), {
         message: `open ${path}: no space left on device`,
       });
     });

@@ -1,22 +1,23 @@
-import { equal, ok, throws } from "../../../support/assert.ts";
+import { equal, ok, rejects } from "../../../support/assert.ts";
 import { StorageError } from "../../../../lib/base/errors.ts";
-import { DenoStorage } from "../../../../lib/platform/files/deno_storage.ts";
+import { openDenoStorage } from "../../../../lib/platform/files/deno_storage.ts";
+import { write } from "../../../contract/storage_contract.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const modeOf = (path: string) => Deno.statSync(path).mode! & 0o777;
 
-function withDirectory(run: (directory: string) => void): void {
+async function withDirectory(run: (directory: string) => Promise<void>): Promise<void> {
   const directory = Deno.makeTempDirSync({ prefix: "serf-storage-" });
   try {
-    run(directory);
+    await run(directory);
   } finally {
     Deno.removeSync(directory, { recursive: true });
   }
 }
 
-function fault(action: () => unknown): string {
+async function fault(action: () => Promise<unknown>): Promise<string> {
   let message = "";
-  throws(action, (error) => {
+  await rejects(action, (error) => {
     ok(error instanceof StorageError);
     message = error.message;
     return true;
@@ -24,22 +25,22 @@ function fault(action: () => unknown): string {
   return message;
 }
 
-Deno.test("DenoStorage throws Go's text when a file cannot be opened", () =>
-  withDirectory((directory) => {
+Deno.test("openDenoStorage() throws Go's text when a file cannot be opened", () =>
+  withDirectory(async (directory) => {
     const missing = `${directory}/none/snapshot`;
-    equal(fault(() => new DenoStorage(missing)), `open ${missing}: no such file or directory`);
-    equal(fault(() => new DenoStorage(directory)), `open ${directory}: is a directory`);
-    equal(fault(() => new DenoStorage("/dev/null")), "open /dev/null: not a regular file");
+    equal(await fault(() => openDenoStorage(missing)), `open ${missing}: no such file or directory`);
+    equal(await fault(() => openDenoStorage(directory)), `open ${directory}: is a directory`);
+    equal(await fault(() => openDenoStorage("/dev/null")), "open /dev/null: not a regular file");
   }));
 
-Deno.test("DenoStorage.replace() keeps the file's mode, and leaves no other file", () =>
-  withDirectory((directory) => {
+Deno.test("A replacement of a storage keeps the file's mode, and leaves no other file", () =>
+  withDirectory(async (directory) => {
     const path = `${directory}/snapshot`;
-    const storage = new DenoStorage(path);
+    const storage = await openDenoStorage(path);
     equal(modeOf(path) & 0o600, 0o600);
     Deno.chmodSync(path, 0o600);
     Deno.writeTextFileSync(`${path}.compact`, "of an attempt that a crash interrupted");
-    storage.replace(bytes("new\n"));
+    await write(storage, "replace", bytes("new\n"));
     storage.close();
     equal(modeOf(path), 0o600);
     equal(Deno.readTextFileSync(path), "new\n");
@@ -48,19 +49,17 @@ Deno.test("DenoStorage.replace() keeps the file's mode, and leaves no other file
 
 Deno.test({
   name:
-    "DenoStorage.replace() keeps the owner of another user's file, so that this user's agent can still open it",
+    "A replacement of a storage keeps the owner of another user's file, so that this user's agent can still open it",
   // Only root can create such a file.
   ignore: Deno.uid() !== 0,
   fn: () =>
-    withDirectory((directory) => {
+    withDirectory(async (directory) => {
       const path = `${directory}/snapshot`;
       Deno.writeTextFileSync(path, "old\n", { mode: 0o640 });
       Deno.chownSync(path, 12_345, 12_345);
-      const storage = new DenoStorage(path);
-      storage.replace(bytes("new\n"));
-      storage.append(bytes("more\n"));
-      storage.flush();
-      equal(storage.size, 9);
+      const storage = await openDenoStorage(path);
+      await write(storage, "replace", bytes("new\n"));
+      await write(storage, "append", bytes("more\n"));
       storage.close();
       equal(Deno.readTextFileSync(path), "new\nmore\n");
       equal(modeOf(path), 0o640);
@@ -69,62 +68,89 @@ Deno.test({
 });
 
 Deno.test({
-  name: "DenoStorage.replace() replaces another user's file also if root may not change owners",
+  name: "A replacement of a storage replaces another user's file also if root may not change owners",
   ignore: Deno.uid() !== 0,
   fn: () =>
-    withDirectory((directory) => {
-      const path = `${directory}/snapshot`, fs = process.getBuiltinModule("node:fs"), { fchownSync } = fs;
+    withDirectory(async (directory) => {
+      const path = `${directory}/snapshot`, fs = process.getBuiltinModule("node:fs"), { fchown } = fs;
       Deno.writeTextFileSync(path, "old\n");
       Deno.chownSync(path, 12_345, 12_345);
-      fs.fchownSync = () => {
-        throw new Error("EPERM: operation not permitted, fchown");
-      };
+      const refuse = (_file: number, _uid: number, _gid: number, done: (error: Error) => void) =>
+        done(new Error("EPERM: operation not permitted, fchown"));
+      Object.assign(fs, { fchown: refuse });
       try {
-        const storage = new DenoStorage(path);
-        storage.replace(bytes("new\n"));
+        const storage = await openDenoStorage(path);
+        await write(storage, "replace", bytes("new\n"));
         storage.close();
       } finally {
-        fs.fchownSync = fchownSync;
+        fs.fchown = fchown;
       }
       equal(Deno.readTextFileSync(path), "new\n");
     }),
 });
 
-Deno.test("DenoStorage.replace() replaces the target of a symbolic link, not the link", () =>
-  withDirectory((directory) => {
+Deno.test("A replacement of a storage replaces the target of a symbolic link, not the link", () =>
+  withDirectory(async (directory) => {
     Deno.mkdirSync(`${directory}/real`);
     Deno.writeTextFileSync(`${directory}/real/file`, "old\n");
     Deno.symlinkSync(`${directory}/real/file`, `${directory}/snapshot`);
-    const storage = new DenoStorage(`${directory}/snapshot`);
-    storage.replace(bytes("new\n"));
+    const storage = await openDenoStorage(`${directory}/snapshot`);
+    await write(storage, "replace", bytes("new\n"));
     storage.close();
     ok(Deno.lstatSync(`${directory}/snapshot`).isSymlink);
     equal(Deno.readTextFileSync(`${directory}/real/file`), "new\n");
   }));
 
-Deno.test("DenoStorage.replace() keeps file and buffer when it fails", () =>
-  withDirectory((directory) => {
+Deno.test("A replacement of a storage keeps the file when it fails", () =>
+  withDirectory(async (directory) => {
     const path = `${directory}/snapshot`;
-    const storage = new DenoStorage(path);
-    storage.append(bytes("old\n"));
-    storage.flush();
-    storage.append(bytes("waiting\n"));
+    const storage = await openDenoStorage(path);
+    await write(storage, "append", bytes("old\n"));
     // A directory that is not empty prevents the temporary file.
     Deno.mkdirSync(`${path}.compact/x`, { recursive: true });
-    ok(fault(() => storage.replace(bytes("new\n"))).startsWith(`open ${path}.compact: `));
-    storage.flush();
+    ok((await fault(() => write(storage, "replace", bytes("new\n")))).startsWith(`open ${path}.compact: `));
+    await write(storage, "append", bytes("waiting\n"));
     storage.close();
     equal(Deno.readTextFileSync(path), "old\nwaiting\n");
   }));
 
-Deno.test("DenoStorage.replace() creates a file that was removed meanwhile", () =>
-  withDirectory((directory) => {
+Deno.test("A replacement of a storage creates a file that was removed meanwhile", () =>
+  withDirectory(async (directory) => {
     const path = `${directory}/snapshot`;
-    const storage = new DenoStorage(path);
+    const storage = await openDenoStorage(path);
     Deno.removeSync(path);
-    storage.replace(bytes("new\n"));
-    storage.append(bytes("more\n"));
-    storage.flush();
+    await write(storage, "replace", bytes("new\n"));
+    await write(storage, "append", bytes("more\n"));
     storage.close();
     equal(Deno.readTextFileSync(path), "new\nmore\n");
+  }));
+
+Deno.test("A new storage has the requested mode, also after a replacement", () =>
+  withDirectory(async (directory) => {
+    const path = `${directory}/events`, storage = await openDenoStorage(path, { mode: 0o600 });
+    equal(modeOf(path), 0o600);
+    Deno.removeSync(path);
+    await write(storage, "replace", bytes("new\n"));
+    storage.close();
+    equal(modeOf(path), 0o600);
+  }));
+
+Deno.test("openDenoStorage() does not read a file above the limit", () =>
+  withDirectory(async (directory) => {
+    const path = `${directory}/snapshot`;
+    Deno.writeTextFileSync(path, "clock: 1\n");
+    Deno.truncateSync(path, 2 ** 36);
+    const storage = await openDenoStorage(path);
+    storage.close();
+    equal(storage.size, 2 ** 36);
+    equal(storage.read().length, 0);
+  }));
+
+Deno.test("openDenoStorage() waits for the last writes of this process to the same file", () =>
+  withDirectory(async (directory) => {
+    const path = `${directory}/snapshot`, first = await openDenoStorage(path, { isExclusive: true });
+    first.write("replace", bytes("one\n"), () => first.write("sync", bytes("two\n"), () => first.close()));
+    const second = await openDenoStorage(path, { isExclusive: true });
+    second.close();
+    equal(new TextDecoder().decode(second.read()), "one\ntwo\n");
   }));

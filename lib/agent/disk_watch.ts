@@ -1,0 +1,135 @@
+/** Watches the writes of an agent or a member to its files. */
+import { type Clock, type Logger, LogLevel, type Storage } from "../base/ports.ts";
+import { LogLimiter } from "../base/log_limiter.ts";
+import { tooManyWrites } from "../base/state_file.ts";
+import { Timer } from "../base/timer_heap.ts";
+import { wallMsAt } from "../base/wall_time.ts";
+import { SLOW_WRITE_MS, type SlowWrite } from "../health/slow_write.ts";
+import { durationText } from "../health/text.ts";
+import type { Platform, StorageOptions } from "../platform/platform.ts";
+import { waitAtMost } from "./timing.ts";
+
+/** The maximum number of changes that wait for one file. */
+const TURNS_MAX = 64;
+/** How long the end of an agent or a member waits for the last writes. */
+const FINISH_MS = 5_000;
+const LOG_BURST = 10;
+const LOG_PER_SECOND = 1 / 60;
+
+/**
+ * Knows which writes are in progress. So it can name a slow disk in the log and in reports, and can wait for the last
+ * writes. Each map has at most one entry for each file.
+ */
+export class DiskWatch {
+  readonly #platform: Pick<Platform, "clock" | "openStorage">;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #lines: LogLimiter;
+  /** When the write in progress began. */
+  readonly #beganMs = new Map<string, number>();
+  /** The last slow write that has ended. */
+  readonly #slow = new Map<string, { readonly lengthMs: number; readonly endMs: number }>();
+  /** The changes of {@linkcode inTurn}. The first is in progress. */
+  readonly #turns = new Map<string, (() => void)[]>();
+  #onIdle: (() => void) | undefined = undefined;
+  #finished: Promise<void> | undefined = undefined;
+
+  constructor(platform: Pick<Platform, "clock" | "openStorage">, logger: Logger) {
+    this.#platform = platform;
+    this.#clock = platform.clock;
+    this.#logger = logger;
+    this.#lines = new LogLimiter(platform.clock, logger, LOG_BURST, LOG_PER_SECOND);
+  }
+
+  /** Like {@linkcode Platform.openStorage}, and watches the writes. */
+  async open(path: string, options?: StorageOptions): Promise<Storage> {
+    const storage = await this.#platform.openStorage(path, options);
+    return {
+      path,
+      size: storage.size,
+      read: () => storage.read(),
+      write: (mode, bytes, done) => {
+        const end = this.#begin(path);
+        storage.write(mode, bytes, (error) => end(() => done(error)));
+      },
+      close: () => storage.close(),
+    };
+  }
+
+  /**
+   * Calls `write`, which writes a whole file, when the earlier calls for this file have ended.
+   * @throws {StorageError} if too many calls wait.
+   */
+  inTurn(path: string, write: () => Promise<void>): Promise<void> {
+    const turns = this.#turns.get(path) ?? [];
+    if (turns.length > TURNS_MAX) return Promise.reject(tooManyWrites(path));
+    this.#turns.set(path, turns);
+    const next = (): void => {
+      turns.shift();
+      turns[0]?.();
+    };
+    return new Promise((resolve) => {
+      turns.push(() => {
+        const end = this.#begin(path);
+        resolve(write().finally(() => end(next)));
+      });
+      if (turns.length === 1) turns[0]!();
+    });
+  }
+
+  /** For each file, the slow write in progress, or else the last one. */
+  slowWrites(): SlowWrite[] {
+    const writes = new Map<string, SlowWrite>();
+    for (const [path, { lengthMs, endMs }] of this.#slow) {
+      writes.set(path, { path, lengthMs, endedAtMs: wallMsAt(this.#clock, endMs) });
+    }
+    for (const [path, beganMs] of this.#beganMs) {
+      const lengthMs = Math.round(this.#clock.nowMs() - beganMs);
+      if (lengthMs >= SLOW_WRITE_MS) writes.set(path, { path, lengthMs, endedAtMs: 0 });
+    }
+    return [...writes.values()];
+  }
+
+  /**
+   * Waits for the last writes, at most for {@linkcode FINISH_MS}, and logs those that have not ended. Close the sockets
+   * first: the system can keep a process until its disk answers.
+   */
+  finish(): Promise<void> {
+    return this.#finished ??= this.#beganMs.size === 0 ? Promise.resolve() : this.#wait();
+  }
+
+  async #wait(): Promise<void> {
+    await waitAtMost(this.#clock, new Promise<void>((resolve) => this.#onIdle = resolve), FINISH_MS);
+    for (const path of this.#beganMs.keys()) {
+      const text = `The last changes of ${path} can be lost: its disk has not answered for ${
+        durationText(FINISH_MS)
+      }`;
+      this.#logger.log(LogLevel.error, `agent: ${text}`);
+    }
+  }
+
+  /** @returns a function for the end of the write. It calls `next`, which can begin another write. */
+  #begin(path: string): (next: () => void) => void {
+    const clock = this.#clock, beganMs = clock.nowMs();
+    const timer = new Timer(() => {
+      const text = `The disk of ${path} is slow: a write has waited for ${durationText(SLOW_WRITE_MS)}`;
+      this.#lines.log(LogLevel.warn, `agent: ${text}. Changes are kept in memory until it answers`);
+    });
+    clock.arm(timer, SLOW_WRITE_MS);
+    this.#beganMs.set(path, beganMs);
+    return (next) => {
+      const endMs = clock.nowMs(), lengthMs = Math.round(endMs - beganMs);
+      if (!timer.armed) {
+        this.#slow.set(path, { lengthMs, endMs });
+        this.#lines.log(
+          LogLevel.info,
+          `agent: The disk of ${path} has answered after ${durationText(lengthMs)}`,
+        );
+      }
+      clock.disarm(timer);
+      this.#beganMs.delete(path);
+      next();
+      if (this.#beganMs.size === 0) this.#onIdle?.();
+    };
+  }
+}

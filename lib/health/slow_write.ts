@@ -1,0 +1,14 @@
+/** The part of an agent's report about its disks. */
+import { described, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
+
+/** A write is slow from this duration on. A busy disk can need a second for a sync. */
+export const SLOW_WRITE_MS = 3_000;
+/** The `path` of the agent's log. The agent does not know where its output goes. */
+export const STANDARD_OUTPUT = "standard output";
+
+export const SLOW_WRITE = objectOf({
+  path: described(TEXT, `The file, or '${STANDARD_OUTPUT}' for the log.`),
+  lengthMs: described(NUMBER, "How long the write has taken, in milliseconds."),
+  endedAtMs: described(NUMBER, "Milliseconds since the Unix epoch. 0 while the write waits."),
+});
+export type SlowWrite = Of<typeof SLOW_WRITE>;
