@@ -18,6 +18,11 @@ export interface MemberlistDelegate {
   readonly router: {
     /** Called for each received user message. @param message without its type byte 8. It can be malformed. */
     onMessage(message: Uint8Array): void;
+    /**
+     * Called instead of `onMessage` for a message that has arrived over TCP.
+     * @returns the reply, which is valid until the next call, or null for no reply.
+     */
+    onRequest?(message: Uint8Array): Uint8Array | null;
   };
   readonly broadcasts: {
     /**

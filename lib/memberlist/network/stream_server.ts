@@ -22,6 +22,7 @@ import {
 } from "../messages/messages.ts";
 import type { PushPull } from "../push_pull/push_pull.ts";
 import { type StreamFrames, StreamUnwrapError } from "./stream_frames.ts";
+import { encodeUserFrame } from "./user_requests.ts";
 
 /** The start of the log text for a failed request, by message type. */
 const FAILURES: ReadonlyMap<number, string> = new Map([
@@ -96,11 +97,17 @@ export class StreamServer {
       case MessageType.pushPull:
         return this.#pushPull.serve(from, message);
       case MessageType.user:
-        this.#engine.delegate.router.onMessage(decodeUserStream(message));
-        return null;
+        return this.#onUser(decodeUserStream(message));
       default:
         throw new WireError(`Received invalid msgType (${message[0]})`);
     }
+  }
+
+  #onUser(message: Uint8Array): Uint8Array | null {
+    const { router } = this.#engine.delegate;
+    if (router.onRequest === undefined) router.onMessage(message);
+    const reply = router.onRequest?.(message) ?? null;
+    return reply === null ? null : encodeUserFrame(this.#frames, reply, "reply");
   }
 
   #onPing(from: Address, message: Uint8Array, stream: ExchangeStream): Uint8Array | null {
