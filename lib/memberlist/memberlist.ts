@@ -47,6 +47,7 @@ import { type LinkCheckEnd, LinkChecks } from "./detector/link_checks.ts";
 import { pingGone } from "./detector/send_ping.ts";
 import { pingOverTcp, type PingTarget } from "./detector/stream_ping.ts";
 import { StreamServer } from "./network/stream_server.ts";
+import { UserRequests } from "./network/user_requests.ts";
 import { encodeUserRequest, sendUserRequest } from "./network/user_stream.ts";
 
 /** Limits the rate of log lines that packets of other members can cause. */
@@ -78,10 +79,9 @@ export interface LocalEndpoint {
  * is ignored. But {@linkcode ask} and {@linkcode checkLink} send messages in every state.
  */
 export class Memberlist implements TransportSink {
-  /**
-   * The keys of an encrypted cluster; undefined without encryption. A change of the keys applies to the next packet.
-   */
+  /** The keys of an encrypted cluster; undefined without encryption. A change applies to the next packet. */
   readonly keyring: Keyring | undefined;
+  readonly requests: Pick<UserRequests, "send">;
   readonly #engine: MemberlistEngine & { delegate: MemberlistDelegate };
   readonly #parts: DetectorParts;
   readonly #receiver: PacketReceiver;
@@ -147,6 +147,7 @@ export class Memberlist implements TransportSink {
     const exchange = (address: Address) => this.pushPullWith(address, false, () => {});
     this.#responder = new PingResponder(engine, sender, exchange);
     this.#receiver = new PacketReceiver(engine, label, keyring, membership, this.#responder);
+    this.requests = new UserRequests(parts);
     this.#deathWatch = new DeathWatch(parts);
     this.#addressClaims = new AddressClaims(parts, () => this.#pushPull.onTimer());
     const catchUp = new CatchUp(engine, membership, () => this.#pushPull.exchangeWithRandom());
