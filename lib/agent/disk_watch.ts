@@ -4,7 +4,7 @@ import { LogLimiter } from "../base/log_limiter.ts";
 import { tooManyWrites } from "../base/state_file.ts";
 import { Timer } from "../base/timer_heap.ts";
 import { wallMsAt } from "../base/wall_time.ts";
-import { SLOW_WRITE_MS, type SlowWrite } from "../health/slow_write.ts";
+import { SLOW_WRITE_MS, type SlowWrite, STANDARD_OUTPUT } from "../health/slow_write.ts";
 import { durationText } from "../health/text.ts";
 import type { Platform, StorageOptions } from "../platform/platform.ts";
 import { waitAtMost } from "./timing.ts";
@@ -77,14 +77,17 @@ export class DiskWatch {
     });
   }
 
-  /** For each file, the slow write in progress, or else the last one. */
-  slowWrites(): SlowWrite[] {
-    const writes = new Map<string, SlowWrite>();
+  /**
+   * For each file, the slow write in progress, or else the last one.
+   * @param logWaitingMs how long the present write of the log has lasted.
+   */
+  slowWrites(logWaitingMs = 0): SlowWrite[] {
+    const writes = new Map<string, SlowWrite>(), nowMs = this.#clock.nowMs();
     for (const [path, { lengthMs, endMs }] of this.#slow) {
       writes.set(path, { path, lengthMs, endedAtMs: wallMsAt(this.#clock, endMs) });
     }
-    for (const [path, beganMs] of this.#beganMs) {
-      const lengthMs = Math.round(this.#clock.nowMs() - beganMs);
+    for (const [path, beganMs] of [...this.#beganMs, [STANDARD_OUTPUT, nowMs - logWaitingMs] as const]) {
+      const lengthMs = Math.round(nowMs - beganMs);
       if (lengthMs >= SLOW_WRITE_MS) writes.set(path, { path, lengthMs, endedAtMs: 0 });
     }
     return [...writes.values()];

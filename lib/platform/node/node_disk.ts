@@ -6,7 +6,7 @@ import { systemError } from "./system_error.ts";
 const { O_APPEND, O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
 
 /**
- * Calls a function of `node:fs` with a callback. The file handles of `node:fs/promises` are incomplete in Deno 2.4.
+ * Calls a function of `node:fs` with a callback.
  * @throws {Error} with the system's text only.
  */
 function call<T = void>(start: (done: (error: Error | null, result?: T) => void) => void): Promise<T> {
