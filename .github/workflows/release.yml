@@ -1,6 +1,6 @@
-# A tag such as v1.2.3 makes a release: each executable is built and tested on its own system. If one fails, there is no
-# release. This file was checked with actionlint only, because macOS, Windows and the services of GitHub are not available
-# to .ci/run.
+# A tag such as v1.2.3 makes a release: the full tier of .ci/run passes, and each executable is built and tested on its own
+# system. If anything fails, there is no release. .ci/run checks this file with actionlint only, because it has no macOS,
+# no Windows and none of GitHub's services.
 name: release
 on:
   push:
@@ -13,6 +13,8 @@ defaults:
   run:
     shell: bash
 jobs:
+  full:
+    uses: ./.github/workflows/nightly.yml
   build:
     strategy:
       matrix:
@@ -23,17 +25,21 @@ jobs:
           - { runner: macos-15-intel, target: x86_64-apple-darwin }
           - { runner: windows-2022, target: x86_64-pc-windows-msvc }
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 60
+    timeout-minutes: 90
     env:
       TARGET: ${{ matrix.target }}
     steps:
-      - uses: actions/checkout@v4
-      - name: The tag is the version
-        run: grep -F "RELEASE = \"${GITHUB_REF_NAME#v}\"" lib/version.ts
+      - uses: actions/checkout@v6
+      - name: The tag is the version, and the changelog has its date
+        run: |
+          grep -F "RELEASE = \"${GITHUB_REF_NAME#v}\"" lib/version.ts
+          grep "^## ${GITHUB_REF_NAME#v} - [0-9]" CHANGELOG.md
       - name: Build, pack
         run: npx -y deno@2.9.6 task release "$TARGET"
       - name: Test the engine
-        run: npx -y deno@2.9.6 test --quiet --allow-all tests/golden tests/scenario tests/unit/{base,wire,memberlist,serf}
+        run: >
+          npx -y deno@2.9.6 test --quiet --parallel --allow-all --ignore='tests/**/*_long_test.ts'
+          tests/golden tests/scenario tests/unit/{base,wire,memberlist,serf}
       - name: An agent starts, answers and leaves
         run: |
           serf=$(ls "$PWD/dist/targets/$TARGET"/serf*)
@@ -42,14 +48,21 @@ jobs:
           "$serf" leave
           wait $!
       - name: The npm package runs
-        run: npm pack && npm install --global ./serf-agent-*.tgz && serf version
-      # The other tests need addresses such as 127.0.0.2, which only Linux has.
+        run: |
+          npm pack --pack-destination="$RUNNER_TEMP"
+          cd "$RUNNER_TEMP"
+          npm install --prefix=. ./serf-agent-*.tgz
+          node_modules/.bin/serf version
+      # The other tests need addresses such as 127.0.0.2, which only Linux has. They run without root here; the job
+      # `full` has those that need it. HashiCorp's package is only unpacked, because its service would take port 7946.
       - name: Test the executable
         if: runner.os == 'Linux'
         run: |
-          sudo apt-get update -qq && sudo apt-get install -y -qq serf
+          sudo apt-get update -qq
+          (cd "$RUNNER_TEMP" && apt-get download serf && dpkg-deb --extract serf_*.deb hashicorp)
+          export HASHICORP_SERF="$RUNNER_TEMP/hashicorp/usr/bin/serf"
           SERF_BINARY="$PWD/dist/targets/$TARGET/serf" npx -y deno@2.9.6 task test:binary
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.target }}
           path: |
@@ -59,19 +72,19 @@ jobs:
             dist/release/*.tgz
           if-no-files-found: error
   publish:
-    needs: build
+    needs: [full, build]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
       id-token: write
       attestations: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           path: files
           merge-multiple: true
       - run: cd files && sha256sum -- * >SHA256SUMS
-      - uses: actions/attest-build-provenance@v2
+      - uses: actions/attest-build-provenance@v4
         with:
           subject-checksums: files/SHA256SUMS
       - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --generate-notes files/*

@@ -173,17 +173,19 @@ testOurs(
       await Deno.chmod(`${directory}/serf`, 0o755);
       // Deno asks for permissions on a terminal only. The program `script` provides a terminal.
       const agent = `'${directory}/serf' agent -node=x -bind=127.0.71.31 -rpc-addr=127.0.71.31:7373`;
-      const result = await new Deno.Command("/usr/bin/timeout", {
-        args: ["-s", "INT", "5", "/usr/bin/script", "-qefc", `exec ${agent}`, "/dev/null"],
-        cwd: "/",
-        clearEnv: true,
-        uid: 65534,
-        gid: 65534,
-        stdin: "null",
-      }).output();
-      const text = new TextDecoder().decode(result.stdout);
+      const user = Deno.uid() === 0 ? ["--reuid=65534", "--regid=65534", "--clear-groups"] : [];
+      const terminal = new RunningChild("/usr/bin/setpriv", [
+        ...user,
+        "/usr/bin/script",
+        "-qefc",
+        `exec ${agent}`,
+        "/dev/null",
+      ], "/");
+      await terminal.until("EventMemberJoin: x 127.0.71.31", 30_000);
+      await runCommand(ours, ["leave", "-rpc-addr=127.0.71.31:7373"]);
+      const code = await terminal.ended(30_000), text = terminal.stdout;
+      equal(code, 0, text);
       match(text, /Serf agent running!/);
-      match(text, /EventMemberJoin: x 127\.0\.71\.31/);
       equal(/permission|allow\?|\[y\/n/i.test(text), false, text);
     } finally {
       await Deno.remove(directory, { recursive: true });

@@ -1,0 +1,26 @@
+/** The system libraries that the executable needs. */
+import { runCommand } from "../../lab/agents.ts";
+import { OURS } from "../../lab/binaries.ts";
+import { match } from "../support/assert.ts";
+import { inFolder } from "../support/installation.ts";
+import { CAN_MOUNT } from "../support/namespaces.ts";
+
+/** Copies the executable `$0` and its libraries into the working directory, and runs it with that as the root. */
+const SCRIPT = `
+  cp --parents --dereference $(ldd "$0" | grep -o '/lib[^ ]*') .
+  cp "$0" serf
+  mkdir proc
+  mount -t proc proc proc
+  exec chroot . /serf version`;
+
+Deno.test({
+  name: "the executable runs with the files of glibc that ldd lists, and no others, as on Alpine",
+  ignore: OURS === undefined || !CAN_MOUNT,
+  fn: () =>
+    inFolder(async (cwd) => {
+      const args = ["--mount", "/bin/sh", "-ec", SCRIPT, OURS!];
+      const env = { PATH: "/usr/sbin:/usr/bin:/sbin:/bin" };
+      const { stdout, stderr } = await runCommand("/usr/bin/unshare", args, { cwd, env });
+      match(stdout, /Agent Protocol: 5/, stderr);
+    }),
+});
