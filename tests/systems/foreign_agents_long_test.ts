@@ -13,10 +13,11 @@ import { RunningChild } from "../support/running_child.ts";
 
 const LIMIT_MS = 300_000;
 
-testSystem(LINUX_ARM64, "127.16.1");
-testSystem(WINDOWS, "127.16.2");
+// The shell starts another program for these handlers.
+testSystem(LINUX_ARM64, "127.16.1", "/bin/echo here");
+testSystem(WINDOWS, "127.16.2", "cmd /C echo here");
 
-function testSystem(system: ForeignSystem, network: string): void {
+function testSystem(system: ForeignSystem, network: string, handler: string): void {
   Deno.test({
     name:
       `an agent on ${system.name} joins an agent on Linux x64, exchanges events and queries with it, and leaves`,
@@ -24,7 +25,7 @@ function testSystem(system: ForeignSystem, network: string): void {
     fn: async () => {
       const directory = await Deno.makeTempDir({ prefix: "serf-systems-" });
       try {
-        await meet(await foreignSerf(system, directory), network, directory);
+        await meet(await foreignSerf(system, directory), network, directory, handler);
       } finally {
         await Deno.remove(directory, { recursive: true });
       }
@@ -32,7 +33,7 @@ function testSystem(system: ForeignSystem, network: string): void {
   });
 }
 
-async function meet(foreign: string, network: string, directory: string): Promise<void> {
+async function meet(foreign: string, network: string, directory: string, handler: string): Promise<void> {
   await withAgents(async (start) => {
     const near = await start({
       binary: OURS!,
@@ -50,7 +51,7 @@ async function meet(foreign: string, network: string, directory: string): Promis
       `-bind=${network}.2`,
       `-rpc-addr=${rpc}`,
       `-join=${network}.1`,
-      "-event-handler=query:where=echo here",
+      `-event-handler=query:where=${handler}`,
     ], directory);
     try {
       ok(await far.until("Log data will now stream in", LIMIT_MS), far.stdout + far.stderr);

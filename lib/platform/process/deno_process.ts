@@ -24,7 +24,8 @@ const JOIN_OUTPUTS = "exec 2>&1; ";
 
 /**
  * Runs a script in a shell. The shell has its own session and process group, so Ctrl+C at the agent's terminal does not
- * end the script. The script can continue after the end of the agent.
+ * end the script. The script can continue after the end of the agent. On Windows, it shares the agent's console, and ends
+ * with the agent.
  *
  * @returns the result, after the shell has ended and its output was read. Background processes of the script continue.
  * @throws {Error} with Go's text, when the shell cannot be started: `fork/exec /bin/sh: no such file or directory`.
@@ -62,9 +63,10 @@ function start(
   if (Object.values(env).some((value) => value.includes("\0"))) {
     throw new Error("exec: environment variable contains NUL");
   }
-  const common = { cwd: childDirectory(), stdin: "piped", stdout: "piped", detached: true } as const;
+  const common = { cwd: childDirectory(), stdin: "piped", stdout: "piped" } as const;
   try {
     if (Deno.build.os === "windows") {
+      // A detached `cmd` has no console. Each program that it starts would open one, and print there instead of to the pipe.
       return new Deno.Command("cmd", { ...common, args: ["/C", script], env: { ...env }, stderr: "piped" })
         .spawn();
     }
@@ -72,7 +74,7 @@ function start(
     const run = hasErrorPipe ? RUN_SCRIPT : JOIN_OUTPUTS + RUN_SCRIPT;
     const args = ["-c", restoreOpenFiles() + FORGET_SERVICE_MANAGER + exports + run, "sh", script];
     const stderr = hasErrorPipe ? "piped" : "null";
-    return new Deno.Command(SHELL, { ...common, args, env: plain, stderr }).spawn();
+    return new Deno.Command(SHELL, { ...common, args, env: plain, stderr, detached: true }).spawn();
   } catch (error) {
     throw new Error(`fork/exec ${SHELL}: ${startFailureText(error)}`, { cause: error });
   }
