@@ -1,7 +1,6 @@
-/** Information from the operating system: host name, interfaces, default route, name resolution, signals. */
+/** Information from the operating system: host name, interfaces, name resolution, signals. */
 import { parseIp } from "../base/address.ts";
 import type {
-  DefaultRoute,
   InterfaceAddress,
   MemoryRoom,
   MemoryUsage,
@@ -11,8 +10,8 @@ import type {
 } from "./platform.ts";
 import { errorText } from "../base/error_text.ts";
 import { attempt } from "../base/attempt.ts";
-import { startFailureText } from "./go_errors.ts";
 import { lookUpHost, serviceTargets } from "./name_lookup.ts";
+import { closeDebugger } from "./process/debugger.ts";
 import { childDirectory } from "./files/working_directory.ts";
 
 const GO_ARCH: Readonly<Record<string, string>> = { x86_64: "amd64", aarch64: "arm64" };
@@ -67,44 +66,6 @@ export function hasInterface(name: string): boolean {
   const entries = attempt(() => [...Deno.readDirSync("/sys/class/net")]) ?? [];
   return entries.some((entry) => entry.name === name);
 }
-
-/**
- * Finds the interface of the default route. Deno needs all permissions to read the routing table. So this function runs
- * a system tool that prints the table.
- *
- * If no tool can be run, as in small containers, the result is the first interface with a private IPv4 address.
- */
-export async function defaultRoute(): Promise<DefaultRoute> {
-  let fault = "no tool for this system";
-  for (const { command, args, pattern } of ROUTE_TOOLS[Deno.build.os] ?? []) {
-    try {
-      const output = await outputOf(command, args);
-      return { interfaceName: pattern.exec(output)?.[1], fault: undefined };
-    } catch (error) {
-      fault = `${command}: ${startFailureText(error)}`;
-    }
-  }
-  const guess = interfaceAddresses().find(({ host }) => PRIVATE_V4.test(host))?.interfaceName;
-  return { interfaceName: guess, fault };
-}
-
-/** A program that prints the routing table, and the pattern that finds the interface in its output. */
-interface RouteTool {
-  readonly command: string;
-  readonly args: readonly string[];
-  readonly pattern: RegExp;
-}
-
-const ROUTE_TOOLS: Readonly<Record<string, readonly RouteTool[]>> = {
-  // The full paths are for agents that were started without the variable PATH.
-  linux: ["ip", "/sbin/ip", "/usr/sbin/ip"].map((command) => {
-    return { command, args: ["route"], pattern: /^default\b.*? dev (\S+)/m };
-  }),
-  darwin: [{ command: "/sbin/route", args: ["-n", "get", "default"], pattern: /^\s*interface: (\S+)/m }],
-};
-
-/** The private IPv4 addresses of RFC 1918. */
-const PRIVATE_V4 = /^(?:10|172\.(?:1[6-9]|2\d|3[01])|192\.168)\./;
 
 /** Runs a program, and returns its standard output. @throws {Error} when the program cannot be started, or fails. */
 export async function outputOf(command: string, args: readonly string[]): Promise<string> {
@@ -194,6 +155,10 @@ export function systemSignals(name: SignalName, os: string = Deno.build.os): rea
 /** Calls `listener` for each signal `name`. @returns a function that removes the listener. */
 export function onSignal(name: SignalName, listener: () => void): () => void {
   const signals = systemSignals(name);
-  for (const signal of signals) Deno.addSignalListener(signal, listener);
-  return () => signals.forEach((signal) => Deno.removeSignalListener(signal, listener));
+  const onEach = () => {
+    if (name === "SIGUSR1") closeDebugger();
+    listener();
+  };
+  for (const signal of signals) Deno.addSignalListener(signal, onEach);
+  return () => signals.forEach((signal) => Deno.removeSignalListener(signal, onEach));
 }

@@ -1,10 +1,10 @@
 /** Builds the {@linkcode Platform} that uses Deno's functions. */
 import { SystemClock } from "./system_clock.ts";
 import { DenoFiles } from "./files/deno_files.ts";
+import { defaultRoute } from "./default_route.ts";
 import {
   collectGarbage,
   cpuTimeMs,
-  defaultRoute,
   hasInterface,
   memoryRoom,
   memoryUsage,

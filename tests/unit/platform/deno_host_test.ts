@@ -1,7 +1,6 @@
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import { parseIp } from "../../../lib/base/address.ts";
 import {
-  defaultRoute,
   hasInterface,
   interfaceAddresses,
   nameServers,
@@ -109,22 +108,6 @@ Deno.test("hasInterface() distinguishes existing and missing interfaces", () => 
   const { interfaceName } = interfaceAddresses()[0]!;
   equal(hasInterface(interfaceName), true);
   equal(hasInterface("no-such-interface"), false);
-});
-
-Deno.test("defaultRoute() returns an existing interface, or none", async () => {
-  const { interfaceName } = await defaultRoute();
-  ok(interfaceName === undefined || hasInterface(interfaceName), interfaceName);
-});
-
-Deno.test("defaultRoute() returns a reason when no tool can be run", async () => {
-  const original = Deno.Command;
-  Deno.Command = class {
-    constructor(command: string) {
-      throw new Error(`Failed to spawn '${command}': Permission denied (os error 13)`);
-    }
-  } as unknown as typeof Deno.Command;
-  const route = await defaultRoute().finally(() => Deno.Command = original);
-  match(route.fault!, /^\/.*: permission denied$/);
 });
 
 Deno.test("runtimeInfo() and hostname() describe this process", () => {
