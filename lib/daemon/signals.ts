@@ -14,8 +14,8 @@ export const SIGNAL_TEXTS: Readonly<Record<AgentSignal, string>> = {
 export const START_EXIT_CODES = { SIGINT: 130, SIGTERM: 143 } as const;
 
 /**
- * Signals that end a program by default, but not the agent. It ignores them, as Go programs do. The only exception is
- * SIGUSR1: a running agent then prints its metrics.
+ * Signals that end a program by default, but not the agent. It ignores them, as Go programs do. The exceptions are
+ * SIGUSR1 and SIGUSR2: a running agent then prints its metrics.
  */
 const IGNORED: readonly SignalName[] = [
   "SIGUSR1",

@@ -3,11 +3,12 @@
  * The command `serf` of the npm package. It runs the program with the `deno` on PATH, or else with one from npm, and
  * passes signals and the exit code on.
  */
-import { spawn, spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { execFile, spawn } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 
 const PROGRAM = fileURLToPath(new URL("../../dist/npm", import.meta.url));
 const IS_WINDOWS = process.platform === "win32";
@@ -18,29 +19,58 @@ const NPX = IS_WINDOWS
 /** The first is used if it is there and new enough. */
 const CANDIDATES = [["deno"], [...NPX, "--yes", "--prefer-offline", "deno@2.9.6"]];
 
-/** Prints the path of Deno's executable. The command `deno` can be a script that does not pass signals on. */
-const PRINT_PATH = `const [major, minor] = Deno.version.deno.split(".").map(Number);
-if (major > 2 || major === 2 && minor >= 4) console.log(Deno.execPath());`;
+/**
+ * Prints Deno's version and the path of its executable. The command `deno` can be a script that does not pass signals on.
+ * On Windows, `npx` gives these words to `cmd`, so they have no line break, space or quote.
+ */
+const DESCRIBE = ["eval", "--no-config", "--print", "[Deno.version.deno,Deno.execPath()].join()"];
 
-function findDeno() {
-  for (const [command, ...args] of CANDIDATES) {
-    const options = { encoding: "utf8", stdio: ["ignore", "pipe", "inherit"] };
-    const path = spawnSync(command, [...args, "eval", PRINT_PATH], options).stdout?.trim();
-    if (path) return path;
-  }
-  console.error(
-    "serf: Deno 2.4 or newer is neither on PATH nor available from npm: install it from deno.com",
-  );
+/** The signal that the program gets for each signal. At SIGUSR1, Deno would open its debugger to all users of the host. */
+const FORWARDED = {
+  SIGINT: "SIGINT",
+  SIGTERM: "SIGTERM",
+  SIGHUP: "SIGHUP",
+  SIGQUIT: "SIGQUIT",
+  SIGUSR1: "SIGUSR2",
+  SIGUSR2: "SIGUSR2",
+};
+
+function fail(text) {
+  console.error(`serf: ${text}`);
   process.exit(1);
 }
 
+async function findDeno() {
+  let errors = "";
+  for (const [command, ...args] of CANDIDATES) {
+    // In the user's directory, `npx` would obey node_modules and .npmrc, and Windows would find a deno.exe.
+    const options = { cwd: PROGRAM };
+    const { stdout, stderr } = await promisify(execFile)(command, [...args, ...DESCRIBE], options).catch((
+      error,
+    ) => error);
+    const [, major, minor, path] = /^(\d+)\.(\d+)[^,]*,(.+)$/m.exec(stdout) ?? [];
+    if (major > 2 || major === "2" && minor >= 4) return path;
+    errors += stderr ?? "";
+  }
+  process.stderr.write(errors);
+  fail("Deno 2.4 or newer is neither on PATH nor available from npm: install it from deno.com");
+}
+
+// Without a listener, Node.js opens its own debugger.
+process.on("SIGUSR1", () => {});
+
+if (!existsSync(PROGRAM)) {
+  fail(
+    "npm has not built this package: install it again with --ignore-scripts=false, or install the .tgz of a release",
+  );
+}
 const options = JSON.parse(readFileSync(join(PROGRAM, "options.json"), "utf8"));
 const args = ["run", ...options, join(PROGRAM, "main.js"), ...process.argv.slice(2)];
 // In a session of its own, the program gets a Ctrl-C once: from here, and not from the terminal too. Windows has no
 // sessions. There, only the terminal sends it.
-const child = spawn(findDeno(), args, { stdio: "inherit", detached: !IS_WINDOWS });
-for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1"]) {
-  process.on(signal, () => IS_WINDOWS || child.kill(signal));
+const child = spawn(await findDeno(), args, { stdio: "inherit", detached: !IS_WINDOWS });
+for (const [received, sent] of Object.entries(FORWARDED)) {
+  process.on(received, () => IS_WINDOWS || child.kill(sent));
 }
 child.on("exit", (code, signal) => {
   if (signal === null) process.exit(code);

@@ -46,7 +46,7 @@ const CLOSING: readonly (readonly [title: string, blocks: readonly string[]])[] 
       "SIGHUP",
       `The agent reads its configuration files again. These options can change: ${RELOADED.join(", ")}.`,
     ),
-    tagged("SIGUSR1", "The agent prints its metrics on standard error."),
+    tagged("SIGUSR1, SIGUSR2", "The agent prints its metrics on standard error."),
   ]],
   ["EXAMPLES", [
     example("Start two members of one cluster", [

@@ -2,9 +2,9 @@
  * The library as users have it: npm installs the package in a project, once from npm's archive for Node.js, and once from
  * a git URL for Deno. There, the programs of docs/library.md run beside HashiCorp's agent.
  */
-import { dirname } from "node:path";
 import { equal, ok } from "../support/assert.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
+import { ENV } from "../support/installation.ts";
 import { RunningChild } from "../support/running_child.ts";
 import { eventually, membersOf, runCommand, withPeers } from "../../lab/agents.ts";
 import { THEIRS } from "../../lab/binaries.ts";
@@ -24,13 +24,6 @@ const OLD_DENO = "deno@2.4.2";
 const LIBRARY_BYTES_MAX = 300_000;
 /** The limit for npm's archive, which also has the command `serf`, RE2 and the dashboard. docs/service.md has its size. */
 const ARCHIVE_BYTES_MAX = 400_000;
-
-/** npm and Deno find their caches and the way to the registry in the environment. */
-const ENV = {
-  ...Deno.env.toObject(),
-  PATH: `${dirname(Deno.execPath())}:${Deno.env.get("PATH")}`,
-  NO_COLOR: "1",
-};
 
 /** A folder in which a user has installed the package, and written the programs of the page. */
 interface Project {
@@ -228,7 +221,7 @@ Deno.test({
   ignore: THEIRS === undefined,
   fn: () =>
     inFolder(async (folder) => {
-      await run(folder, "npm", "install", `git+file://${ROOT}`, ...PACKAGES);
+      await run(folder, "npm", "install", "--allow-git=all", `git+file://${ROOT}`, ...PACKAGES);
       await testTypes(folder);
       // Without --unstable-net, the library uses Deno's modules for Node.js.
       const projects: Project[] = [
