@@ -13,6 +13,8 @@ export interface SerfPorts extends CorePorts {
   readonly saveKeys?: ((keys: readonly Uint8Array[], done: (error?: Error) => void) => void) | undefined;
   /** The file that contains the snapshot. It is closed at shutdown. If undefined, there is no snapshot. */
   readonly storage?: Storage | undefined;
+  /** The file beside the snapshot, for the positions of user events. It is closed at shutdown. */
+  readonly eventStorage?: Storage | undefined;
   /** Called after Serf has lost the vote in a name conflict and has shut down. */
   readonly onSelfShutdown?: (() => void) | undefined;
 }

@@ -67,6 +67,12 @@ export class Recovery {
     return this.#rejoiner.remembered;
   }
 
+  /** How the earlier run ended, and its last Lamport time for events. Read it before memberlist starts. */
+  get earlier(): { readonly ending: "none" | "left" | "stopped"; readonly eventTime: bigint } {
+    const { state: { alive, eventClock }, earlierRunLeft } = this.#snapshot;
+    return { ending: earlierRunLeft ? "left" : alive.size > 0 ? "stopped" : "none", eventTime: eventClock };
+  }
+
   /** False if the file is not a snapshot. The node then runs as if it had none. */
   get isUsable(): boolean {
     return this.#snapshot.isUsable;
