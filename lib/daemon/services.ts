@@ -50,7 +50,7 @@ export interface AgentProcess {
 /** The agent logs a pause of its process if the pause is at least this long. Short pauses are normal on a busy host. */
 const LOGGED_PAUSE_MS_MIN = 1_000;
 
-/** Logs internal errors and pauses of the process. Prints the metrics when the process receives SIGUSR1. */
+/** Logs internal errors and pauses of the process. Prints the metrics at SIGUSR1 and SIGUSR2. */
 export function reportProcess({ agent, logger, platform }: AgentProcess): void {
   const lines = new LogLimiter(platform.clock, logger, FAULT_LINES_BURST, FAULT_LINES_PER_SECOND);
   // After an exception from a timer or a socket, the agent keeps running. The log lines are limited, because each
@@ -64,7 +64,10 @@ export function reportProcess({ agent, logger, platform }: AgentProcess): void {
     const text = `agent: The process did not run for ${seconds} s: it was paused or overloaded`;
     lines.log(LogLevel.warn, text);
   });
-  platform.onSignal("SIGUSR1", () => platform.ui.err(agent.metrics.dump()));
+  // The npm package's launcher sends SIGUSR2 in place of SIGUSR1, at which Deno would open its debugger.
+  for (const name of ["SIGUSR1", "SIGUSR2"] as const) {
+    platform.onSignal(name, () => platform.ui.err(agent.metrics.dump()));
+  }
 }
 
 /**

@@ -112,9 +112,9 @@ Deno.test("runAgent() listens for RPC on a Unix socket with the configured mode"
   );
 });
 
-Deno.test("runAgent() ignores signals without a function, such as SIGUSR2", async () => {
+Deno.test("runAgent() ignores signals without a function, such as SIGALRM", async () => {
   const { platform, exit, mark } = await start();
-  for (const name of ["USR2", "ALRM", "VTALRM", "PROF", "IO", "PWR", "XCPU", "XFSZ"] as const) {
+  for (const name of ["ALRM", "VTALRM", "PROF", "IO", "PWR", "XCPU", "XFSZ"] as const) {
     equal(platform.signal(`SIG${name}`), 1, name);
   }
   await pass(platform, 1_000);
@@ -216,7 +216,7 @@ Deno.test("runAgent() joins before it prints its log", async () => {
   }
 });
 
-Deno.test("runAgent() prints its metrics at SIGUSR1, also while it joins", async () => {
+Deno.test("runAgent() prints its metrics at SIGUSR1 and SIGUSR2, also while it joins", async () => {
   const platform = new FakePlatform();
   const exit = run({ startJoin: ["10.9.9.9", "10.9.9.8"] }, platform);
   await pass(platform, 0);
@@ -226,6 +226,9 @@ Deno.test("runAgent() prints its metrics at SIGUSR1, also while it joins", async
   await pass(platform, 10_500);
   platform.signal("SIGUSR1");
   match(platform.errors, /serf\.member\.join/);
+  const dump = platform.errors;
+  platform.signal("SIGUSR2");
+  equal(platform.errors, dump + dump);
   equal(await inTime(platform, exit), 1);
 });
 
