@@ -146,6 +146,7 @@ export class Agent {
       history: observed,
       handlers: this.handlers,
       snapshotPath: config.snapshotPath,
+      slowWrites: () => disk.slowWrites(platform.ui.waitingMs),
       past: history,
     });
     this.history = history;

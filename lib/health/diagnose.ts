@@ -12,6 +12,7 @@ import { droppedPackets } from "./checks/packet_size.ts";
 import { openEncryption } from "./checks/open_encryption.ts";
 import { mergedClusters } from "./checks/merged_clusters.ts";
 import { restarts } from "./checks/restarts.ts";
+import { slowDisks } from "./checks/slow_disks.ts";
 import { slowNetwork } from "./checks/round_trips.ts";
 import { handlers, joins, pauses, queues, snapshots } from "./checks/processes.ts";
 import type { Facts, Finding } from "./finding.ts";
@@ -38,6 +39,7 @@ const CHECKS: readonly ((facts: ReportIndex) => Finding[])[] = [
   openEncryption,
   joins,
   snapshots,
+  slowDisks,
   handlers,
   queues,
   wrongClocks,

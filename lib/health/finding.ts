@@ -11,6 +11,7 @@ export const FINDING_CODES = [
   "address-unreachable",
   "clock-wrong",
   "clusters-merged",
+  "disk-slow",
   "encryption-not-enforced",
   "files-exhausted",
   "handler-failed",

@@ -3,6 +3,7 @@
  * JSON. Other agents receive a shortened report.
  */
 import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
+import { SLOW_WRITE } from "./slow_write.ts";
 
 export const TIME = described(NUMBER, "Milliseconds since the Unix epoch. 0 means never.");
 const MS = described(NUMBER, "Milliseconds.");
@@ -147,6 +148,8 @@ export const REPORT = objectOf({
   handlers: listOf(HANDLER),
   /** Undefined if the agent has no snapshot file. */
   snapshot: SNAPSHOT,
+  /** Undefined if there was none. */
+  slowWrites: described(listOf(SLOW_WRITE), "For each file, the last write that has taken 3 s or more."),
   /** Also defined while a join is running, until a member joins. */
   joinFault: described(
     JOIN_FAULT,
@@ -162,7 +165,7 @@ export const REPORT = objectOf({
   checks: listOf(LINK_CHECK),
   /** Undefined in the reports of versions without this field. At most 256 pings. */
   pings: described(listOf(PINGS), "Which pings of the last 3 minutes were answered, by member."),
-}, ["restartedAtMs", "encryption", "snapshot", "joinFault", "joined", "pings"]);
+}, ["restartedAtMs", "encryption", "snapshot", "slowWrites", "joinFault", "joined", "pings"]);
 
 export type AgentReport = Of<typeof REPORT>;
 export type MemberReport = Of<typeof MEMBER>;

@@ -6,6 +6,7 @@ import type { Clock } from "../../base/ports.ts";
 import { wallMsAt } from "../../base/wall_time.ts";
 import type { MemberHistory } from "../../health/member_history.ts";
 import type { AgentReport, Join, JoinFault, MemberReport, Standstill } from "../../health/report.ts";
+import type { SlowWrite } from "../../health/slow_write.ts";
 import { type ListedMember, MEMBER_STATUS_NAMES } from "../../serf/members/member.ts";
 import type { SerfEvent } from "../../serf/events.ts";
 import type { Serf } from "../../serf/serf.ts";
@@ -28,6 +29,7 @@ export interface ReportSources {
   readonly handlers: Pick<EventHandlers, "reports">;
   /** The path of the snapshot file; "" if there is none. */
   readonly snapshotPath: string;
+  readonly slowWrites?: () => SlowWrite[];
   /** What the agent remembers of its earlier runs. */
   readonly past?: { readonly restartedAtMs: number[] };
 }
@@ -122,6 +124,7 @@ export class Reporter {
   #reportAbout(members: readonly ListedMember[]): AgentReport {
     const { clock, serf, history, handlers, snapshotPath, past } = this.#sources;
     const { memberlist, snapshotFault } = serf, { keyring } = memberlist;
+    const slowWrites = this.#sources.slowWrites?.() ?? [];
     const dated = <T extends { readonly atMs: number }>(entry: T) => ({
       ...entry,
       atMs: wallMsAt(clock, entry.atMs),
@@ -155,6 +158,7 @@ export class Reporter {
           failedAtMs: snapshotFault?.atMs ?? 0,
         },
       }),
+      ...(slowWrites.length > 0 && { slowWrites }),
       ...(this.#joinFault !== undefined && { joinFault: dated(this.#joinFault) }),
       ...(this.#joined !== undefined && { joined: dated(this.#joined) }),
       members: members.map((member) => this.#memberReport(member)),

@@ -250,6 +250,18 @@ Deno.test("diagnose() reports handlers that fail, hang or are slow", () => {
   deepEqual(codes(withHandler({ lastMs: 6_000, endedAtMs: NOW_MS - 3_600_000 })), [], "long ago");
 });
 
+Deno.test("diagnose() names the files that wait for a disk, and those that did in the last ten minutes", () => {
+  const waiting = { path: "/var/s", lengthMs: 15_000, endedAtMs: 0 };
+  const ended = { path: "/var/h", lengthMs: 40_000, endedAtMs: NOW_MS - 60_000 };
+  const now = only({ reports: { c: { slowWrites: [ended, waiting] } } });
+  deepEqual([now.code, now.severity, now.members, now.evidence.length], ["disk-slow", "error", ["c"], 2]);
+  ok(now.text.endsWith("has waited 15 s to write /var/s."), now.text);
+  equal(only({ reports: { c: { slowWrites: [ended] } } }).severity, "warning");
+  deepEqual(codes({ reports: { c: { slowWrites: [{ ...ended, endedAtMs: NOW_MS - 700_000 }] } } }), []);
+  const log = only({ reports: { c: { slowWrites: [{ ...waiting, path: "standard output" }] } } });
+  ok(log.text.endsWith("its log.") && log.advice.includes("reads the output"), log.advice);
+});
+
 Deno.test("diagnose() reports failed snapshots, long queues, and an agent that could not join", () => {
   const snapshot = {
     path: "/var/s",

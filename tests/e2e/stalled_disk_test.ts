@@ -1,0 +1,155 @@
+/** Agents and members of the library whose file system has stalled. */
+import { deepEqual, equal, match, ok } from "../support/assert.ts";
+import { type CommandResult, eventually, membersOf, runCommand, withAgents } from "../../lab/agents.ts";
+import { OURS } from "../../lab/binaries.ts";
+import type { Diagnosis } from "../../lib/health/finding.ts";
+import { FreezableDisk } from "../support/freezable_disk.ts";
+import { MemberProgram, type Runtime, RUNTIMES } from "../support/member_runtimes.ts";
+import { CAN_MOUNT } from "../support/namespaces.ts";
+import { RunningChild } from "../support/running_child.ts";
+
+const KEY = btoa("k".repeat(32)), NEW_KEY = btoa("n".repeat(32));
+const HOST = "127.0.93.1", WITNESS = "127.0.93.2";
+const LIMIT_MS = 30_000;
+
+function testOnDisk(name: string, run: (disk: FreezableDisk) => Promise<void>): void {
+  Deno.test({
+    name: `e2e: ${name}`,
+    ignore: OURS === undefined || !CAN_MOUNT,
+    async fn() {
+      await using disk = await FreezableDisk.mount();
+      await run(disk);
+    },
+  });
+}
+
+function serf(host: string, command: string, ...args: string[]): Promise<CommandResult> {
+  return runCommand(OURS!, [command, `-rpc-addr=${host}:7373`, ...args], { timeoutMs: 2 * LIMIT_MS });
+}
+
+/** Runs `body` beside the agent `stalled`, which has all its files and its log on the disk. */
+async function withAgentOn(disk: FreezableDisk, body: (agent: RunningChild) => Promise<void>): Promise<void> {
+  await disk.write("keyring", JSON.stringify([KEY]));
+  const files = ["snapshot", "history", "tags-file", "keyring-file"]
+    .map((flag) => `-${flag}=${disk.directory}/${flag.replace("-file", "")}`);
+  const agent = new RunningChild("/usr/bin/env", [
+    ...[...disk.prefix, "/bin/sh", "-c", `exec "$@" >${disk.directory}/log 2>&1`, "sh"],
+    ...[OURS!, "agent", "-node=stalled", `-bind=${HOST}`, `-rpc-addr=${HOST}:7373`, ...files],
+  ], "/");
+  try {
+    await eventually("the agent runs", LIMIT_MS, async () => (await serf(HOST, "members")).code === 0);
+    await body(agent);
+  } finally {
+    await agent.kill();
+  }
+}
+
+async function slowDiskFinding(): Promise<Diagnosis["findings"][number] | undefined> {
+  const { findings }: Diagnosis = JSON.parse((await serf(WITNESS, "doctor", "-format=json")).stdout);
+  return findings.find(({ code }) => code === "disk-slow");
+}
+
+testOnDisk(
+  "an agent with a frozen disk stays a member, and writes everything afterwards",
+  (disk) =>
+    withAgentOn(disk, () =>
+      withAgents(async (start) => {
+        const changes = await disk.frozen(async () => {
+          await start({
+            binary: OURS!,
+            name: "witness",
+            host: WITNESS,
+            args: [`-encrypt=${KEY}`, `-join=${HOST}`],
+          });
+          equal((await serf(WITNESS, "event", "deploy")).code, 0);
+          let answered = 0;
+          const changes = ["a=1", "b=2"].map((tag) =>
+            serf(HOST, "tags", "-set", tag).finally(() => answered++)
+          );
+          const keys = await serf(HOST, "keys", `-install=${NEW_KEY}`);
+          match(keys.stdout + keys.stderr, /1\/2 nodes reported success/);
+
+          const names = [
+            ..."snapshot history tags keyring".split(" ").map((f) => `${disk.directory}/${f}`),
+            "its log",
+          ];
+          const finding = await eventually("the doctor names each file", LIMIT_MS, async () => {
+            const finding = await slowDiskFinding();
+            return names.every((name) => finding?.text.includes(name)) && finding;
+          });
+          deepEqual([finding.severity, finding.members], ["error", ["stalled"]]);
+          for (const host of [HOST, WITNESS]) {
+            const rows = await membersOf(OURS!, `${host}:7373`);
+            deepEqual(rows.map(({ status, tags }) => [status, tags]), [["alive", {}], ["alive", {}]]);
+          }
+          equal(answered, 0);
+          return changes;
+        });
+        deepEqual((await Promise.all(changes)).map(({ code }) => code), [0, 0]);
+        deepEqual(JSON.parse(await disk.read("tags")), { a: "1", b: "2" });
+        const written = {
+          snapshot: "event-clock: 1",
+          history: "witness",
+          keyring: NEW_KEY,
+          log: "has answered after",
+        };
+        for (const [file, text] of Object.entries(written)) {
+          await eventually(
+            `${file} has ${text}`,
+            LIMIT_MS,
+            async () => (await disk.read(file)).includes(text),
+          );
+        }
+        ok(!(await serf(WITNESS, "history")).stdout.includes("failed"));
+      })),
+);
+
+testOnDisk(
+  "an agent that leaves with a frozen disk closes its ports at once, and then waits",
+  (disk) =>
+    withAgentOn(disk, async (agent) => {
+      await disk.frozen(async () => {
+        equal((await serf(HOST, "leave")).code, 0);
+        await eventually("the port is closed", LIMIT_MS, () =>
+          Deno.connect({ hostname: HOST, port: 7946 }).then((conn) =>
+            void conn.close(), () => true));
+      });
+      equal(await agent.ended(LIMIT_MS), 0);
+      match(await disk.read("snapshot"), /^leave$/m);
+      match(await disk.read("history"), /"stopped"/);
+    }),
+);
+
+testOnDisk("members of the library with a frozen disk answer, on each runtime", async (disk) => {
+  await using program = await MemberProgram.bundle();
+  const runtimes = Object.keys(RUNTIMES) as Runtime[];
+  await withAgents(async (start) => {
+    await start({ binary: OURS!, name: "witness", host: WITNESS });
+    const children = await Promise.all(runtimes.map((name, i) => {
+      const options = {
+        name,
+        bind: `127.0.93.${10 + i}`,
+        join: [WITNESS],
+        snapshot: `${disk.directory}/${name}`,
+      };
+      return program.start(name, options, disk.prefix);
+    }));
+    await disk.frozen(async () => {
+      // Each query is a line of the snapshot. A member writes it within half a second.
+      const endMs = performance.now() + 1_500;
+      do {
+        const { stdout } = await serf(WITNESS, "query", "-timeout=20s", "-format=json", "alive");
+        deepEqual(Object.keys(JSON.parse(stdout).Responses).sort(), runtimes.toSorted());
+      } while (performance.now() < endMs);
+      for (const child of children) child.signal("SIGTERM");
+      for (const child of children) ok(await child.until("closed", LIMIT_MS), child.stderr);
+    });
+    for (const child of children) {
+      equal(await child.ended(LIMIT_MS), 0);
+      match(
+        child.stderr,
+        /^serf-agent: The last changes of \S+ can be lost: its disk has not answered for 5.0 s\n$/,
+      );
+    }
+  });
+});
