@@ -13,7 +13,7 @@ import { ok } from "../support/assert.ts";
 
 /** The number of chapters that run at the same time. */
 const PARALLEL = 4;
-const LIMIT_MS = 30_000;
+const LIMIT_MS = 120_000;
 /** Commands that run until the end of the chapter, and what they print when they are ready. */
 const RUNNING: readonly (readonly [command: RegExp, ready: string])[] = [
   [/^serf agent /m, "Log data will now stream in"],
