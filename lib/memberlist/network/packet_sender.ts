@@ -31,10 +31,9 @@ const CRC_VERSION = 5;
  * often nothing, but takes a third of the CPU time of a packet.
  */
 const COMPRESSION_BYTES_MIN = 400;
-/**
- * A queue with more than this number of membership broadcasts counts as long. Then Serf's messages come first in every
- * second packet.
- */
+/** Serf's messages come first in one of this many packets. Otherwise a long one may never find room. */
+const SERF_TURN_PACKETS = 4;
+/** With more than this number of queued membership broadcasts, Serf's messages come first in every second packet. */
 const LONG_QUEUE = 32;
 /** The maximum size of the label header: a type byte, a length byte and a label of up to 255 bytes. */
 const LABEL_HEADER_BYTES_MAX = 257;
@@ -73,7 +72,8 @@ export class PacketSender implements BroadcastSink {
   #leftBytes = 0;
   #leftMessages = 0;
   #isFilling = false;
-  #isSerfFirst = false;
+  /** The number of packets to members since the last one that began with Serf's messages. */
+  #sinceSerfTurn = 0;
 
   constructor(engine: MemberlistEngine, label: Label, keyring: Keyring | undefined) {
     this.#engine = engine;
@@ -156,20 +156,21 @@ export class PacketSender implements BroadcastSink {
   }
 
   /**
-   * Adds broadcasts to the packet: first membership broadcasts, then Serf's messages. If more than
-   * {@linkcode LONG_QUEUE} membership broadcasts are queued, Serf's messages come first in every second packet. Without
-   * this rule, Serf's messages would wait for minutes after a join to 1000 members.
+   * Adds broadcasts to the packet: usually first membership broadcasts, then Serf's messages. Without turns of their
+   * own, Serf's messages would wait for minutes after a join to 1000 members.
    */
   #fill(to: Address, leftBytes: number, isMember = true): void {
     const { queue, delegate } = this.#engine;
     this.#leftBytes = leftBytes;
     this.#leftMessages = COMPOUND_PARTS_MAX - this.#count;
     this.#isFilling = true;
-    this.#isSerfFirst = isMember && !this.#isSerfFirst && queue.size > LONG_QUEUE;
+    const isSerfFirst = isMember &&
+      ++this.#sinceSerfTurn >= (queue.size > LONG_QUEUE ? 2 : SERF_TURN_PACKETS);
+    if (isSerfFirst) this.#sinceSerfTurn = 0;
     try {
-      if (this.#isSerfFirst) delegate.broadcasts.fill(this);
+      if (isSerfFirst) delegate.broadcasts.fill(this);
       queue.fill(this, isMember, to);
-      if (isMember && !this.#isSerfFirst) delegate.broadcasts.fill(this);
+      if (isMember && !isSerfFirst) delegate.broadcasts.fill(this);
     } finally {
       this.#isFilling = false;
     }

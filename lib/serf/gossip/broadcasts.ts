@@ -1,7 +1,6 @@
 /**
  * Serf's three queues of broadcasts. Memberlist puts its own messages into a packet first. Serf's messages use the
- * remaining space. But while memberlist's queue is long, Serf's messages come first in every second packet. See
- * protocol.md C.12.
+ * remaining space. But in some packets, Serf's messages come first. See protocol.md C.12.
  */
 import { type Metric, type MetricsSink, NO_METRICS } from "../../base/metrics.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
@@ -48,14 +47,15 @@ interface NamedQueue {
   readonly queue: BroadcastQueue;
 }
 
-/** Queues messages for gossip. Join and leave messages are sent first, then queries, then user events. */
+/** Queues messages for gossip. The queues take turns in filling a packet first, so that none can starve another. */
 export class Broadcasts {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #limiter: LogLimiter;
   readonly #options: BroadcastsOptions;
   readonly #queues: Readonly<Record<BroadcastKind, NamedQueue>>;
-  readonly #inOrder: readonly NamedQueue[];
+  /** The order in which the queues fill the next packet. */
+  readonly #inOrder: NamedQueue[];
   // One entry for each call of queueAndWait() that still waits.
   readonly #waits = new Map<BroadcastWait, (sent: boolean) => void>();
   readonly #checkTimer: Timer;
@@ -96,8 +96,15 @@ export class Broadcasts {
   fill(sink: BroadcastSink): void {
     if (!this.waiting) return;
     this.#measuring.sink = sink;
-    for (const { queue } of this.#inOrder) queue.fill(this.#measuring);
+    this.#measuring.hasAdded = false;
+    let served = -1;
+    this.#inOrder.forEach(({ queue }, index) => {
+      queue.fill(this.#measuring);
+      if (served < 0 && this.#measuring.hasAdded) served = index;
+    });
     this.#measuring.sink = undefined;
+    // A queue whose messages did not fit keeps its place, until a packet has room for one.
+    if (served >= 0) this.#inOrder.push(...this.#inOrder.splice(served, 1));
   }
 
   /**
@@ -196,6 +203,7 @@ export class Broadcasts {
 class MeasuringSink implements BroadcastSink {
   /** The packet that is being filled. */
   sink: BroadcastSink | undefined = undefined;
+  hasAdded = false;
   readonly #bytes: Metric;
 
   constructor(bytes: Metric) {
@@ -209,6 +217,7 @@ class MeasuringSink implements BroadcastSink {
   add(message: Uint8Array): void {
     // Do not count memberlist's type byte.
     this.#bytes.record(message.length - 1);
+    this.hasAdded = true;
     this.sink!.add(message);
   }
 }

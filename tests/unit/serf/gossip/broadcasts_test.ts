@@ -143,3 +143,18 @@ Deno.test("Broadcasts applies a limit even if it is lower than the queue length 
   equal(f.broadcasts.depth("event"), 8, "pruned when it is checked");
   deepEqual(f.logger.take(), ["WARN serf: Event queue depth (13) exceeds limit (8), dropping messages!"]);
 });
+
+Deno.test("C.12: the queues take turns, and one whose message does not fit keeps its turn", () => {
+  const f = fixture();
+  for (let i = 0; i < 10; i++) {
+    f.broadcasts.queue("intent", ascii("i".repeat(400)));
+    f.broadcasts.queue("query", ascii("q".repeat(400)));
+    f.broadcasts.queue("event", ascii("e".repeat(600)));
+  }
+  const firsts = [700, 700, 700, 700, 700, 500, 500, 700].map((bytes) => {
+    const sink = new FakeSink(bytes);
+    f.broadcasts.fill(sink);
+    return f.texts(sink).map((text) => text[0]).join();
+  });
+  equal(firsts.join(""), "iqeiqiqe");
+});
