@@ -107,7 +107,7 @@ export class AgentSource implements ClusterSource {
     const running = this.#agent.query(name, nullIfEmpty(payload), params, {
       onAck: (from) => onResult({ type: "ack", from, payload: NO_BYTES }),
       onResponse: (from, payload) => onResult({ type: "response", from, payload }),
-      onDone: () => onResult({ type: "done", from: "", payload: NO_BYTES }),
+      onDone: (lost) => onResult({ type: "done", from: "", payload: NO_BYTES, ...lost && { lost } }),
     });
     return () => running.cancel();
   }

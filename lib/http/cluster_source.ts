@@ -75,6 +75,8 @@ export interface QueryResult {
   readonly type: "ack" | "response" | "done";
   readonly from: string;
   readonly payload: Uint8Array;
+  /** With `done`: the members whose responses were lost, each with the reason. */
+  readonly lost?: ReadonlyMap<string, string> | undefined;
 }
 
 /** The functions through which the HTTP server reads and changes the cluster. */

@@ -181,7 +181,7 @@ export const ROUTES: readonly Route[] = [
     command: "query",
     summary:
       "Sends a query, and answers with Server-Sent Events: ack and response with the fields 'from' and " +
-      "'payload' (base64), and finally done.",
+      "'payload' (base64), and finally done. Its field 'lost' names the members whose responses were lost.",
     body: QUERY,
     type: EVENTS_TYPE,
     async answer({ context, fields, openStream }) {
@@ -190,8 +190,9 @@ export const ROUTES: readonly Route[] = [
       const query = { name, payload: decodePayload(payload), nodes, tags: expressions, timeoutMs };
       const { promise: sent, resolve: onSent } = Promise.withResolvers<() => void>();
       const stream = openStream(() => void sent.then((cancel) => cancel()));
-      const sending = context.source.sendQuery(query, ({ type, from, payload }) => {
-        stream.send(encodeEvent(type, type === "done" ? {} : { from, payload: encodeBase64(payload) }));
+      const sending = context.source.sendQuery(query, ({ type, from, payload, lost }) => {
+        const end = lost === undefined ? {} : { lost: Object.fromEntries(lost) };
+        stream.send(encodeEvent(type, type === "done" ? end : { from, payload: encodeBase64(payload) }));
         if (type === "done") stream.close();
       });
       onSent(

@@ -110,10 +110,14 @@ export class RpcSource implements ClusterSource {
     const { name, payload, nodes, tags, timeoutMs } = query;
     const request = { name, payload, filterNodes: nodes, filterTags: tags, requestAck: true, relayFactor: 0 };
     const client = await this.#client();
-    await client.query(request, BigInt(Math.round(timeoutMs * NS_PER_MS)), ({ type, from, payload }) => {
-      if (type === "done") onResult({ type, from: "", payload: NO_BYTES });
-      else if (type === "ack" || type === "response") onResult({ type, from, payload });
-    });
+    await client.query(
+      request,
+      BigInt(Math.round(timeoutMs * NS_PER_MS)),
+      ({ type, from, payload, lost }) => {
+        if (type === "done") onResult({ type, from: "", payload: NO_BYTES, ...lost && { lost } });
+        else if (type === "ack" || type === "response") onResult({ type, from, payload });
+      },
+    );
     return () => {};
   }
 

@@ -150,7 +150,13 @@ export class Client implements Cluster {
     };
     this.#queries.add(answers);
     const send = (client: RpcClient) =>
-      client.query(request, timeoutNs, ({ type, from, payload }) => {
+      client.query(request, timeoutNs, ({ type, from, payload, lost = [] }) => {
+        for (const [member, why] of lost) {
+          this.#logger.log(
+            LogLevel.warn,
+            `library: Lost the response of ${member} to the query ${name}: ${why}`,
+          );
+        }
         if (type === "done") end();
         // HashiCorp's agents can send a response without a name after the end.
         else if (type === "response" && from !== "") {

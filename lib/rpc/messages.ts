@@ -251,5 +251,7 @@ export const QUERY_RECORD = record({
   }],
   /** The names of the members that the query is for. Only records of the type `asked` have this field. */
   names: ["Names", optional(list(text))],
+  /** The members whose responses were lost, each with the reason. Only a record of the type `done` can have this field. */
+  lost: ["Lost", optional(map(text))],
 });
 export type QueryRecord = Of<typeof QUERY_RECORD>;

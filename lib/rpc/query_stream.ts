@@ -60,8 +60,8 @@ export class QueryStream implements RecordSource, QuerySink {
     if (this.progress) this.#offer({ type: "decline", from, payload: NO_BYTES });
   }
 
-  onDone(): void {
-    this.#sink.offerLast(this, encoded({ type: "done", from: "", payload: NO_BYTES }));
+  onDone(lost?: ReadonlyMap<string, string>): void {
+    this.#sink.offerLast(this, encoded({ type: "done", from: "", payload: NO_BYTES, lost }));
     this.#onEnd(this);
   }
 

@@ -1,4 +1,4 @@
-import { deepEqual, equal, ok, throws } from "../support/assert.ts";
+import { deepEqual, equal, ok } from "../support/assert.ts";
 import { encodeText } from "../../lib/base/byte_text.ts";
 import { MessageType } from "../../lib/memberlist/messages/message_type.ts";
 import { encodeQueryResponse, ResponseFlag } from "../../lib/serf/queries/query_messages.ts";
@@ -154,19 +154,4 @@ Deno.test("serf: query end: a response above the limit of a datagram arrives who
   const { answers, tookMs } = ask(cluster, cluster.node(0));
   ok(tookMs < SOON_MS, `${tookMs} ms`);
   deepEqual(answers, Object.fromEntries(cluster.nodes.map(({ name }) => [name, name + long])));
-});
-
-Deno.test("serf: query end: a member sends 40 long responses at once, and 20 more each second", () => {
-  const cluster = formed(51, 2, silent("n1"));
-  const sent = Array.from({ length: 61 }, () => sendQuery(cluster, cluster.node(0), { timeoutMs: 10_000 }));
-  cluster.runFor(1000);
-  const { queries } = cluster.node(1).life;
-  const long = new Uint8Array(2000);
-  for (const query of queries.slice(0, 40)) query.respond(long);
-  throws(() => queries[40]!.respond(long), { name: "StateError", message: "too many long responses" });
-  queries[40]!.respond(new Uint8Array(100));
-  cluster.runFor(1000);
-  for (const query of queries.slice(41)) query.respond(long);
-  ok(cluster.runUntil(() => sent.every(({ tookMs }) => tookMs >= 0), 10_000));
-  for (const { answers } of sent) ok(answers["n1"] !== undefined);
 });

@@ -26,6 +26,8 @@ export interface QueryResult {
   readonly answers: Record<string, string>;
   asked: readonly string[] | undefined;
   readonly declined: string[];
+  /** The members whose responses were lost, with the reasons. Undefined if there is none. */
+  lost?: Record<string, string>;
   /** Milliseconds from the start to the end of the query; -1 while the query runs. */
   tookMs: number;
 }
@@ -36,15 +38,19 @@ export function sendQuery(
   node: Node,
   params: Partial<QueryParams> = {},
   name = "load",
+  payload: Uint8Array = encodeText("how much"),
 ): QueryResult {
   const result: QueryResult = { acks: [], answers: {}, asked: undefined, declined: [], tookMs: -1 };
   const startMs = cluster.world.clock.nowMs();
-  node.life.serf.query(name, encodeText("how much"), { ...QUERY_DEFAULTS, ...params }, {
+  node.life.serf.query(name, payload, { ...QUERY_DEFAULTS, ...params }, {
     onAck: (from) => result.acks.push(from),
     onResponse: (from, payload) => result.answers[from] = payloadText(payload),
     onAsked: (names) => result.asked = names,
     onDecline: (from) => result.declined.push(from),
-    onDone: () => result.tookMs = cluster.world.clock.nowMs() - startMs,
+    onDone: (lost) => {
+      result.tookMs = cluster.world.clock.nowMs() - startMs;
+      if (lost !== undefined) result.lost = Object.fromEntries(lost);
+    },
   });
   equal(result.tookMs, -1);
   return result;

@@ -117,7 +117,7 @@ async function show(
   const members = new AskedMembers(question.filterNodes);
   const status = new StatusLine(ui);
   const { promise: done, resolve } = Promise.withResolvers<void>();
-  let hasBegun = false, isOver = false;
+  let hasBegun = false, isOver = false, lost: QueryRecord["lost"];
   const onRecord = (record: QueryRecord) => {
     if (isOver) return;
     status.hide();
@@ -126,6 +126,7 @@ async function show(
       members.onRecord(record);
       answers.onRecord(record);
     }
+    lost = record.lost;
     // `isOpen` is false after the reader has closed the pipe, as in `serf query | head -1`.
     isOver = record.type === "done" || members.responses >= enough || !ui.isOpen;
     if (isOver) resolve();
@@ -141,6 +142,7 @@ async function show(
   isOver = true;
   status.hide();
   answers.onEnd();
+  for (const [from, why] of lost ?? []) ui.err(printable`The response from '${from}' was lost: ${why}\n`);
   if (flags.bool("all") !== true || members.fault === "") return 0;
   ui.err(printable`${members.fault}\n`);
   return 1;

@@ -1,5 +1,6 @@
 /** A received query. This node can respond until the deadline of the query. See protocol.md D.5. */
 import type { Address } from "../../base/address.ts";
+import { errorText } from "../../base/error_text.ts";
 import { StateError } from "../../base/errors.ts";
 import type { Clock } from "../../base/ports.ts";
 import type { QueryEvent } from "../events.ts";
@@ -28,13 +29,17 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
   readonly name: string;
   readonly payload: Uint8Array | null;
   readonly sourceNode: string;
+  readonly arrivalMs: number;
   readonly deadlineMs: number;
   readonly relayFactor: number;
   readonly wantsAck: boolean;
   readonly isExtended: boolean;
+  readonly isDirect: boolean;
   readonly #clock: Clock;
   readonly #responses: ResponseSender;
   #isAnswered = false;
+  /** Why the latest response was not sent. */
+  #fault: string | undefined = undefined;
   /**
    * The number of event handlers and RPC clients that can still respond. At 0, this node tells the sender of the query
    * that it will not respond. The number starts at 1, not 0, so that it cannot reach 0 before all handlers and clients
@@ -49,17 +54,19 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
     this.name = query.name;
     this.payload = query.payload?.slice() ?? null;
     this.sourceNode = query.sourceNode;
-    this.deadlineMs = clock.nowMs() + query.timeoutNs / NS_PER_MS;
+    this.arrivalMs = clock.nowMs();
+    this.deadlineMs = this.arrivalMs + query.timeoutNs / NS_PER_MS - (query.ageMs ?? 0);
     this.relayFactor = query.relayFactor;
     this.wantsAck = (query.flags & QueryFlag.ack) !== 0;
     this.isExtended = (query.flags & QueryFlag.extended) !== 0;
+    this.isDirect = (query.flags & QueryFlag.direct) !== 0;
     this.#clock = clock;
     this.#responses = responses;
   }
 
   /** Sends an ack. @throws {SizeLimitError} when the ack is too long. */
   acknowledge(): void {
-    this.#responses.send(this, ResponseFlag.ack, null);
+    this.#responses.send(this, ResponseFlag.ack | (this.isDirect ? ResponseFlag.receipt : 0), null);
   }
 
   claim(): void {
@@ -69,7 +76,7 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
   release(): void {
     this.#claims--;
     if (this.#claims > 0 || this.#isAnswered || !this.isExtended) return;
-    if (this.#clock.nowMs() < this.deadlineMs) this.#responses.decline(this);
+    if (this.#clock.nowMs() < this.deadlineMs) this.#responses.decline(this, this.#fault);
   }
 
   respond(payload: Uint8Array): void {
@@ -79,7 +86,19 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
       // The comparison includes the deadline itself, because with a timeout of 0 every response is too late.
       if (this.#clock.nowMs() >= this.deadlineMs) throw new StateError("response is past the deadline");
     }
-    this.#responses.send(this, 0, payload);
+    try {
+      this.#responses.send(this, 0, payload);
+    } catch (error) {
+      this.reportUnsent(errorText(error));
+      throw error;
+    }
     this.#isAnswered = true;
+  }
+
+  /** Tells the sender of the query at once, because an RPC client can delay the decline until the deadline. */
+  reportUnsent(why: string): void {
+    if (this.#isAnswered) return;
+    this.#fault = why;
+    this.#responses.announce(this, why);
   }
 }

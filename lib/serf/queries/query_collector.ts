@@ -4,7 +4,7 @@ import { StateError } from "../../base/errors.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
-import type { LamportTime } from "../lamport/lamport_clock.ts";
+import { decodeText } from "../../wire/text.ts";
 import { QueryFlag, type QueryMessage, type QueryResponseMessage, ResponseFlag } from "./query_messages.ts";
 
 /** Receives the acks and responses to one query. Its methods must not throw. */
@@ -13,8 +13,11 @@ export interface QuerySink {
   onAck(from: string): void;
   /** Called at most once per node. @param payload a copy; empty if the response has no payload. */
   onResponse(from: string, payload: Uint8Array): void;
-  /** Called once, when the query has ended or Serf was shut down. Not called for a cancelled query. */
-  onDone(): void;
+  /**
+   * Called once, when the query has ended or Serf was shut down. Not called for a cancelled query.
+   * @param lost the nodes that had a response which has not arrived, each with the reason. Undefined if there is none.
+   */
+  onDone(lost?: ReadonlyMap<string, string>): void;
   /**
    * Called with the names of the members that the query is for. This can happen before `QuerySender.send` returns. Not
    * called for an internal query, or if the regular expression of a tag filter is invalid or too slow.
@@ -34,6 +37,9 @@ const RUNNING_MAX = 4096;
 const NEWCOMERS_MAX = 64;
 /** Maximum number of entries in the list of queries that ended before their timeout. */
 const ENDED_EARLY_MAX = 64;
+/** A longer reason for a lost response is cut, because it comes from another node. */
+const REASON_BYTES_MAX = 200;
+const NOT_ARRIVED_TEXT = "it did not arrive before the end of the query";
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
 
@@ -49,19 +55,27 @@ export interface CollectedQuery extends RunningQuery {
   readonly isRunning: boolean;
   /** Ends the query early, and calls `onDone` at the end of this turn of the event loop. */
   end(): void;
+  /** True if any message about the query has come from this node. */
+  hasReached(name: string): boolean;
+  /** Called once, when the query has ended or was cancelled. */
+  onEnded: () => void;
 }
 
 interface Running {
-  readonly id: number;
+  readonly handle: CollectedQuery;
+  readonly name: string;
   readonly wantsAck: boolean;
   /**
    * End of the query in milliseconds of the monotonic clock. Responses after this time are dropped, even if the timer
    * is late.
    */
   readonly endMs: number;
-  // At most `answersMax` names in each set.
+  // At most `answersMax` names in each of these four.
+  readonly reached: Set<string>;
   readonly acked: Set<string>;
   readonly answered: Set<string>;
+  /** The nodes whose announced response has not arrived, with the reason. */
+  readonly missing: Map<string, string>;
   readonly answersMax: number;
   readonly sink: QuerySink;
   readonly timer: Timer;
@@ -78,13 +92,13 @@ export class QueryCollector {
   readonly #clock: Clock;
   readonly #limiter: LogLimiter;
   readonly #metrics: MetricsSink;
-  // The running queries by Lamport time. At most RUNNING_MAX entries.
-  readonly #running = new Map<LamportTime, Running>();
+  // The running queries by keyOf(). At most RUNNING_MAX entries.
+  readonly #running = new Map<string, Running>();
   /**
-   * Lamport times of queries that ended early. Late responses to them are not logged. At most ENDED_EARLY_MAX entries;
+   * The keys of queries that ended early. Late responses to them are not logged. At most ENDED_EARLY_MAX entries;
    * the oldest is removed first.
    */
-  readonly #endedEarly = new Set<LamportTime>();
+  readonly #endedEarly = new Set<string>();
 
   constructor(clock: Clock, logger: Logger, metrics: MetricsSink = NO_METRICS) {
     this.#metrics = metrics;
@@ -100,59 +114,78 @@ export class QueryCollector {
   /**
    * Starts to collect the responses to a query.
    *
-   * @param query the fields that identify the query, and its flags.
+   * @param query the fields that identify the query, its name and its flags.
    * @param nodes number of nodes that can respond.
    * @param timeoutMs if 0 or less, every response is too late, and the query ends with this turn of the event loop.
    * @throws {StateError} when too many queries are running.
    */
   begin(
-    { lTime, id, flags }: Pick<QueryMessage, "lTime" | "id" | "flags">,
+    query: Pick<QueryMessage, "lTime" | "id" | "name" | "flags">,
     nodes: number,
     timeoutMs: number,
     sink: QuerySink,
   ): CollectedQuery {
     if (this.#running.size >= RUNNING_MAX) throw new StateError("too many queries are running");
-    const timer = new Timer(() => this.#finish(lTime));
-    const answersMax = nodes + NEWCOMERS_MAX;
-    const endMs = this.#clock.nowMs() + timeoutMs;
-    const wantsAck = (flags & QueryFlag.ack) !== 0;
-    const acked = new Set<string>(), answered = new Set<string>();
-    this.#running.set(lTime, { id, wantsAck, endMs, acked, answered, answersMax, sink, timer });
-    this.#clock.arm(timer, Math.max(0, timeoutMs));
-    return {
+    const key = keyOf(query);
+    const timer = new Timer(() => this.#finish(key));
+    const reached = new Set<string>();
+    const handle: CollectedQuery = {
       get isRunning() {
         return timer.armed;
       },
-      cancel: () => void this.#take(lTime),
+      cancel: () => void this.#take(key),
       end: () => {
         if (timer.armed) this.#clock.arm(timer, 0);
       },
+      hasReached: (name) => reached.has(name),
+      onEnded: () => {},
     };
+    this.#running.set(key, {
+      handle,
+      name: query.name,
+      wantsAck: (query.flags & QueryFlag.ack) !== 0,
+      endMs: this.#clock.nowMs() + timeoutMs,
+      reached,
+      acked: new Set(),
+      answered: new Set(),
+      missing: new Map(),
+      answersMax: nodes + NEWCOMERS_MAX,
+      sink,
+      timer,
+    });
+    this.#clock.arm(timer, Math.max(0, timeoutMs));
+    return handle;
   }
 
   /**
    * Handles a message from a node that received the query: an ack, a response, or the message that the node will not
    * respond. Calls the {@linkcode QuerySink} of the query.
    */
-  onResponse({ lTime, id, from, flags, payload }: QueryResponseMessage): void {
-    const running = this.#running.get(lTime);
+  onResponse(response: QueryResponseMessage): void {
+    const { lTime, id, from, flags, payload } = response;
+    const key = keyOf(response), running = this.#running.get(key);
+    // These messages have the bit `ack`, but count as one only if the query has requested acks.
+    const isNotice = (flags & (ResponseFlag.receipt | ResponseFlag.announcement)) !== 0;
     if (running === undefined) {
-      if (this.#endedEarly.has(lTime)) return;
+      if (isNotice || this.#endedEarly.has(key)) return;
       return this.#warn(`reply for non-running query (LTime: ${lTime}, ID: ${id}) From: ${from}`);
     }
-    if (running.id !== id) {
-      return this.#warn(`query reply ID mismatch (Local: ${running.id}, Response: ${id})`);
-    }
     if (this.#clock.nowMs() >= running.endMs) return;
-    const { acked, answered, answersMax, sink } = running;
+    const { reached, acked, answered, missing, answersMax, sink } = running;
+    if (reached.size < answersMax) reached.add(from);
+    const isDecline = (flags & ResponseFlag.decline) !== 0;
+    if ((flags & ResponseFlag.announcement) !== 0 || isDecline && payload !== null) {
+      noteMissing(running, from, payload);
+    }
     const isAck = (flags & ResponseFlag.ack) !== 0;
-    // The ack of a node can be lost or late. So a response also counts as an ack. A decline counts as an ack, too.
-    if (isAck || running.wantsAck && !acked.has(from)) {
+    // The ack of a node can be lost or late. So every other message of the node also counts as an ack.
+    if (isAck && !isNotice || running.wantsAck && !acked.has(from)) {
       if (this.#isFirst("acks", acked, answersMax, from)) sink.onAck(from);
     }
     if (isAck) return;
-    if ((flags & ResponseFlag.decline) !== 0) sink.onDecline?.(from);
+    if (isDecline) sink.onDecline?.(from);
     else if (this.#isFirst("responses", answered, answersMax, from)) {
+      missing.delete(from);
       sink.onResponse(from, payload?.slice() ?? new Uint8Array(0));
     }
   }
@@ -164,7 +197,7 @@ export class QueryCollector {
 
   /** Ends all queries, and calls their `onDone`. */
   stop(): void {
-    for (const lTime of [...this.#running.keys()]) this.#finish(lTime);
+    for (const key of [...this.#running.keys()]) this.#finish(key);
   }
 
   /** Records an ack or a response. @returns false for a duplicate, or if the query already has too many answers. */
@@ -179,21 +212,29 @@ export class QueryCollector {
     return !isDuplicate;
   }
 
-  #finish(lTime: LamportTime): void {
-    this.#take(lTime)?.sink.onDone();
+  #finish(key: string): void {
+    const running = this.#take(key);
+    if (running === undefined) return;
+    const { name, missing, sink } = running;
+    for (const [from, why] of missing) {
+      this.#metrics.counter("serf.query_lost_responses", 1);
+      this.#warn(`Lost the response of ${from} to the query ${name}: ${why}`);
+    }
+    sink.onDone(missing.size === 0 ? undefined : missing);
   }
 
-  #take(lTime: LamportTime): Running | undefined {
-    const running = this.#running.get(lTime);
+  #take(key: string): Running | undefined {
+    const running = this.#running.get(key);
     if (running === undefined) return undefined;
-    this.#running.delete(lTime);
+    this.#running.delete(key);
     this.#clock.disarm(running.timer);
-    if (this.#clock.nowMs() < running.endMs) this.#rememberEarlyEnd(lTime);
+    if (this.#clock.nowMs() < running.endMs) this.#rememberEarlyEnd(key);
+    running.handle.onEnded();
     return running;
   }
 
-  #rememberEarlyEnd(lTime: LamportTime): void {
-    this.#endedEarly.add(lTime);
+  #rememberEarlyEnd(key: string): void {
+    this.#endedEarly.add(key);
     if (this.#endedEarly.size <= ENDED_EARLY_MAX) return;
     for (const oldest of this.#endedEarly) return void this.#endedEarly.delete(oldest);
   }
@@ -201,4 +242,20 @@ export class QueryCollector {
   #warn(text: string): void {
     this.#limiter.log(LogLevel.warn, `serf: ${text}`);
   }
+}
+
+/** The Lamport time alone is not enough, because direct queries share it. */
+function keyOf({ lTime, id }: Pick<QueryMessage, "lTime" | "id">): string {
+  return `${lTime} ${id}`;
+}
+
+/** Notes that a response of the node `from` is missing, unless it has overtaken its announcement. */
+function noteMissing(
+  { answered, missing, answersMax }: Running,
+  from: string,
+  reason: Uint8Array | null,
+): void {
+  if (answered.has(from) || !missing.has(from) && missing.size >= answersMax) return;
+  if (reason !== null) missing.set(from, decodeText(reason, 0, Math.min(reason.length, REASON_BYTES_MAX)));
+  else if (!missing.has(from)) missing.set(from, NOT_ARRIVED_TEXT);
 }

@@ -60,8 +60,8 @@ export class QueryEndDetector implements QuerySink {
     this.#endIfOver();
   }
 
-  onDone(): void {
-    this.#sink.onDone();
+  onDone(lost?: ReadonlyMap<string, string>): void {
+    this.#sink.onDone(lost);
   }
 
   /** Finds the members that match all tag filters. Applies one filter after the other, beginning at `index`. */

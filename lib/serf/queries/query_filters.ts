@@ -13,7 +13,7 @@ const FILTERS_MAX = 256;
  * Maximum number of regular expressions in a query, because each can take some milliseconds. This node ignores a query
  * with more expressions.
  */
-const TAG_FILTERS_MAX = 8;
+export const TAG_FILTERS_MAX = 8;
 /** Maximum number of queries that wait for the results of regular expressions. This node ignores further ones. */
 const WAITING_MAX = 256;
 const LOG_BURST = 10;

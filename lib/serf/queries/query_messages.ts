@@ -10,8 +10,10 @@ import {
   list,
   nullable,
   type Of,
+  optional,
   record,
   text,
+  uint,
   uint16,
   uint32,
   uint64,
@@ -27,14 +29,19 @@ const reader = new MsgpackReader();
  * - `noBroadcast` tells the receivers not to pass the query on.
  * - `extended` means that the sender understands {@linkcode ResponseFlag.decline}, and accepts long responses over TCP.
  *   HashiCorp's agents ignore this bit.
+ * - `direct` marks a query that its sender repeats to the named members. It does not advance the Lamport clock.
  */
-export const QueryFlag = { ack: 1, noBroadcast: 2, extended: 1 << 16 } as const;
+export const QueryFlag = { ack: 1, noBroadcast: 2, extended: 1 << 16, direct: 1 << 17 } as const;
 /**
  * Bits of {@linkcode QueryResponseMessage.flags}. If `ack` or `decline` is set, the message is not a response.
  * `decline` means that the node will not respond. A message with this bit is only sent if the query has the flag
- * `extended`.
+ * `extended`. Two bits go only to current members, together with `ack`, also if no ack was requested:
+ * - `receipt`: a copy of a direct query has arrived.
+ * - `announcement`: the node has a response that does not fit into this message.
+ *
+ * The payload of a decline or an announcement is the text that says why a response was not sent.
  */
-export const ResponseFlag = { ack: 1, decline: 1 << 16 } as const;
+export const ResponseFlag = { ack: 1, decline: 1 << 16, receipt: 1 << 17, announcement: 1 << 18 } as const;
 
 const BYTES_LIST = list(bytes);
 /** The filters of a query. An empty list is written as nil, as HashiCorp's agents do. */
@@ -44,7 +51,7 @@ const FILTERS: Codec<readonly Uint8Array[]> = {
 };
 const QUERY = record({
   lTime: ["LTime", uint64],
-  /** A random number. Together with `lTime`, it identifies the query. */
+  /** A random number; direct queries have consecutive ones. Together with `lTime`, it identifies the query. */
   id: ["ID", uint32],
   /** IP address of the node that sent the query: 4 or 16 bytes. In a malformed query, it can have any length. */
   addr: ["Addr", bytes],
@@ -64,6 +71,8 @@ const QUERY = record({
   timeoutNs: ["Timeout", { ...int, read: (reader) => reader.intClamped() }],
   name: ["Name", text],
   payload: ["Payload", nullable(bytes)],
+  /** Only in later copies of a direct query: the time since its start. It shortens the timeout. */
+  ageMs: ["Age", optional(uint(Number.MAX_SAFE_INTEGER))],
 });
 export type QueryMessage = Of<typeof QUERY>;
 export const { encode: encodeQuery, decode: decodeQuery } = message(SerfMessageType.query, QUERY);

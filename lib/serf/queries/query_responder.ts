@@ -45,37 +45,43 @@ export class QueryResponder {
     this.#delay = new ResponseDelay(clock, random, () => memberlist.aliveCount);
   }
 
-  /** Handles a query, unless it is known. @param bytes the encoded query, with Serf's type byte. */
-  receive(message: QueryMessage, bytes: Uint8Array, isOwn: boolean): void {
-    if (this.#admission.admit(message, bytes, isOwn)) this.onQuery(message, isOwn);
-  }
-
   /**
-   * Handles a new query.
-   * @param isOwn true if the local node has just sent the query. It is then answered without a delay.
+   * Handles a query, unless it is known.
+   * @param bytes the encoded query, with Serf's type byte.
+   * @param isOwn true if the local node has just sent the query.
    */
-  onQuery(message: QueryMessage, isOwn: boolean): void {
+  receive(message: QueryMessage, bytes: Uint8Array, isOwn: boolean): void {
     const { clock } = this.#engine;
+    const admission = this.#admission.admit(message, bytes, isOwn);
+    if (admission === "dropped") return;
     const to = Address.fromBytes(message.addr, message.port);
     if (to === undefined || to.port === 0) return;
     const query = new IncomingQuery(message, to, clock, this.#responses);
     this.#filters.check(message.filters, () => {
-      if (isOwn) this.#onAccepted(query, isOwn);
-      else this.#delay.schedule(query.deadlineMs - clock.nowMs(), () => this.#onAccepted(query, isOwn));
+      if (admission === "repeated") this.#acknowledge(query);
+      // Few members get a direct query, so their responses need not be spread over time.
+      else if (isOwn || query.isDirect) this.#onAccepted(query, true);
+      else this.#delay.schedule(query.deadlineMs - clock.nowMs(), () => this.#onAccepted(query, false));
     });
   }
 
-  /** Drops the queries that wait to be answered. */
+  /** Drops the queries that wait to be answered, and the responses that wait to be sent. */
   stop(): void {
     this.#delay.stop();
+    this.#responses.stop();
   }
 
-  #onAccepted(query: IncomingQuery, isOwn: boolean): void {
+  /** @param isAtOnce false to first sort the query among the others that arrive with it. */
+  #onAccepted(query: IncomingQuery, isAtOnce: boolean): void {
     const { querySorter } = this.#engine;
-    if (query.wantsAck) this.#attempt("failed to send ack", () => query.acknowledge());
+    if (query.wantsAck || query.isDirect) this.#acknowledge(query);
     if (query.name.startsWith(INTERNAL_PREFIX)) this.#onInternal(query);
-    else if (isOwn) querySorter.addAndFlush(query);
+    else if (isAtOnce) querySorter.addAndFlush(query);
     else querySorter.add(query);
+  }
+
+  #acknowledge(query: IncomingQuery): void {
+    this.#attempt("failed to send ack", () => query.acknowledge());
   }
 
   #onInternal(query: IncomingQuery): void {

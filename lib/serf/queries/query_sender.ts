@@ -5,16 +5,19 @@ import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { MessageRouter } from "../gossip/message_router.ts";
 import { LONG_MESSAGE_BYTES_MAX } from "../options.ts";
+import { DirectDelivery } from "./direct_delivery.ts";
 import { INTERNAL_PREFIX } from "./internal_queries.ts";
-import type { QuerySink, RunningQuery } from "./query_collector.ts";
+import type { CollectedQuery, QuerySink, RunningQuery } from "./query_collector.ts";
 import { QueryEndDetector } from "./query_end.ts";
+import { TAG_FILTERS_MAX } from "./query_filters.ts";
 import { encodeFilter, encodeQuery, QueryFlag, type QueryMessage } from "./query_messages.ts";
+import { StreamQueue } from "./stream_queue.ts";
 
 /** The options of a query: filters, acks, relays and timeout. */
 export interface QueryParams {
   /**
-   * The names of the nodes that the query is for; empty for all nodes. A named member receives the query by gossip, and
-   * also directly in a datagram.
+   * The names of the nodes that the query is for; empty for all nodes. A query for a few current members goes only to
+   * them. Otherwise, a named member receives the query by gossip, and also directly in a datagram.
    */
   readonly filterNodes: readonly string[];
   /**
@@ -44,6 +47,8 @@ const TIMEOUT_ROUNDS = 16;
 const PROTOCOL_MIN = 4;
 /** Query IDs are below this bound, so that they fit into Go's type int32. */
 const ID_BOUND = 2 ** 31;
+/** A query for more members is gossiped. Up to this number, its sender sends no more packets than gossip would take. */
+const DIRECT_MEMBERS_MAX = 8;
 const NS_PER_MS = 1_000_000;
 
 /** The default timeout of a query: long enough for gossip to reach all nodes. */
@@ -56,48 +61,101 @@ export class QuerySender {
   readonly #engine: SerfEngine;
   readonly #router: MessageRouter;
   readonly #writer = new MsgpackWriter(1024);
+  /** It needs no stop of its own: at a shutdown all queries end, and it drops their copies. */
+  readonly #streams: StreamQueue;
+  /** Direct queries have consecutive IDs, because their receivers remember so many that random ones would collide. */
+  #directId: number | undefined = undefined;
 
   constructor(engine: SerfEngine, router: MessageRouter) {
     this.#engine = engine;
     this.#router = router;
+    this.#streams = new StreamQueue(engine);
   }
 
   /**
    * Sends a query. After an error, nothing was sent.
    * @param payload is copied; null for no payload.
-   * @throws {SizeLimitError} `query exceeds limit of N bytes`.
+   * @throws {SizeLimitError} `query exceeds limit of N bytes`, or too many tag filters.
    * @throws {StateError} `Feature not supported` with Serf protocol 3 and below; `too many queries are running`.
    */
   send(name: string, payload: Uint8Array | null, params: QueryParams, sink: QuerySink): RunningQuery {
-    const { broadcasts, collector, memberlist, options, table } = this.#engine;
+    const { collector, memberlist, options } = this.#engine;
     if (options.memberlist.delegateProtocol < PROTOCOL_MIN) throw new StateError("Feature not supported");
+    if (params.filterTags.size > TAG_FILTERS_MAX) {
+      throw new SizeLimitError(`query has more than ${TAG_FILTERS_MAX} tag filters; use fewer`);
+    }
     const nodes = memberlist.aliveCount;
     const timeoutMs = params.timeoutMs === 0
       ? defaultQueryTimeoutMs(options.memberlist.gossipIntervalMs, nodes)
       : params.timeoutMs;
-    const query = this.#compose(name, payload, params, timeoutMs);
-    this.#writer.reset().byte(MessageType.user);
-    encodeQuery(this.#writer, query);
-    const bytes = this.#writer.length - 1, bytesMax = Math.min(options.queryBytesMax, LONG_MESSAGE_BYTES_MAX);
-    if (bytes > bytesMax) throw new SizeLimitError(`query exceeds limit of ${bytesMax} bytes`);
+    const named = new Set(params.filterNodes), isDirect = this.#isDirect(named);
+    const query = this.#compose(name, payload, { ...params, timeoutMs }, isDirect);
+    const message = this.#encode(query);
     const end = isInternal(name) ? undefined : new QueryEndDetector(this.#engine, sink);
     const running = collector.begin(query, nodes, timeoutMs, end ?? sink);
-    // Copy the message, because the next query overwrites the writer. onOwnQuery() delivers this query as an event, and
-    // the receiver of the event could send the next query at once.
-    const message = this.#writer.copy();
+    named.delete(query.sourceNode);
+    if (isDirect) this.#deliver(query, running, named);
     this.#router.onOwnQuery(message.subarray(1));
-    // Also send the query directly to the named members, because gossip can miss a member. A long query has already
-    // been sent to all members.
-    for (const node of broadcasts.isLong(bytes) ? [] : params.filterNodes) {
-      const member = node === query.sourceNode ? undefined : table.get(node);
-      if (member !== undefined) memberlist.sendUser(member.address, message);
-    }
+    if (!isDirect) this.#assistGossip(message, named);
     end?.start(running, params.filterNodes, params.filterTags);
     return running;
   }
 
-  #compose(name: string, payload: Uint8Array | null, params: QueryParams, timeoutMs: number): QueryMessage {
-    const { random, queryClock, memberlist: { local } } = this.#engine;
+  /** True if the query is for a few live members, and they and the local node know direct queries. */
+  #isDirect(named: ReadonlySet<string>): boolean {
+    const { table, memberlist, localName } = this.#engine;
+    if (named.size === 0 || named.size > DIRECT_MEMBERS_MAX) return false;
+    return [localName, ...named].every((name) =>
+      table.get(name)?.isCurrent && memberlist.liveNode(name) !== undefined
+    );
+  }
+
+  #deliver(query: QueryMessage, running: CollectedQuery, members: ReadonlySet<string>): void {
+    const kept = { ...query, payload: query.payload && new Uint8Array(query.payload) };
+    const deliveries = [...members].map((name) =>
+      new DirectDelivery(this.#engine, this.#streams, kept, running, name)
+    );
+    running.onEnded = () => deliveries.forEach((delivery) => delivery.stop());
+    for (const delivery of deliveries) delivery.send();
+  }
+
+  /** Sends a gossiped query to the named members too, because gossip can miss one. A long query goes to all anyway. */
+  #assistGossip(message: Uint8Array, members: ReadonlySet<string>): void {
+    const { broadcasts, memberlist } = this.#engine;
+    if (broadcasts.isLong(message.length - 1)) return;
+    for (const name of members) {
+      const node = memberlist.liveNode(name);
+      if (node !== undefined) memberlist.sendUser(node.address, message);
+    }
+  }
+
+  /**
+   * @returns a copy, because the receiver of the local query event can send the next query at once.
+   * @throws {SizeLimitError} when the query is too long.
+   */
+  #encode(query: QueryMessage): Uint8Array {
+    const { broadcasts, options } = this.#engine;
+    encodeQuery(this.#writer.reset().byte(MessageType.user), query);
+    const bytes = this.#writer.length - 1, bytesMax = Math.min(options.queryBytesMax, LONG_MESSAGE_BYTES_MAX);
+    if (bytes > bytesMax) throw new SizeLimitError(`query exceeds limit of ${bytesMax} bytes`);
+    // HashiCorp's agents would queue a long query for gossip, and keep it for ever because it fits into no packet.
+    if (broadcasts.isLong(bytes)) {
+      encodeQuery(this.#writer.reset().byte(MessageType.user), {
+        ...query,
+        flags: query.flags | QueryFlag.noBroadcast,
+      });
+    }
+    return this.#writer.copy();
+  }
+
+  #nextId(isDirect: boolean): number {
+    const { random } = this.#engine;
+    if (!isDirect) return random.below(ID_BOUND);
+    return this.#directId = ((this.#directId ?? random.below(ID_BOUND)) + 1) % ID_BOUND;
+  }
+
+  #compose(name: string, payload: Uint8Array | null, params: QueryParams, isDirect: boolean): QueryMessage {
+    const { queryClock, memberlist: { local } } = this.#engine;
     const filters: Uint8Array[] = [];
     if (params.filterNodes.length > 0) {
       filters.push(encodeFilter({ kind: "nodes", names: params.filterNodes }));
@@ -105,16 +163,18 @@ export class QuerySender {
     for (const [tag, expr] of params.filterTags) filters.push(encodeFilter({ kind: "tag", tag, expr }));
     return {
       lTime: queryClock.time,
-      id: random.below(ID_BOUND),
+      id: this.#nextId(isDirect),
       addr: local.ip,
       port: local.port,
       sourceNode: local.name,
       filters,
-      flags: (params.requestAck ? QueryFlag.ack : 0) | (isInternal(name) ? 0 : QueryFlag.extended),
+      flags: (params.requestAck ? QueryFlag.ack : 0) | (isInternal(name) ? 0 : QueryFlag.extended) |
+        // A member that has just been rolled back takes it for a usual query, and must not gossip it.
+        (isDirect ? QueryFlag.direct | QueryFlag.noBroadcast : 0),
       relayFactor: params.relayFactor,
       timeoutNs: Math.max(
         -Number.MAX_SAFE_INTEGER,
-        Math.min(Number.MAX_SAFE_INTEGER, Math.round(timeoutMs * NS_PER_MS)),
+        Math.min(Number.MAX_SAFE_INTEGER, Math.round(params.timeoutMs * NS_PER_MS)),
       ),
       name,
       payload,

@@ -1,18 +1,18 @@
 /** Sends acks and responses to the node that sent the query, directly and through relays. See protocol.md D.5, D.6. */
 import type { Address } from "../../base/address.ts";
 import { SizeLimitError, StateError } from "../../base/errors.ts";
+import { LogLimiter } from "../../base/log_limiter.ts";
 import { LogLevel } from "../../base/ports.ts";
-import { sampleInto } from "../../base/sampling.ts";
-import { TokenBucket } from "../../base/token_bucket.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
+import { encodeText } from "../../wire/text.ts";
 import type { SerfEngine } from "../engine.ts";
 import { LONG_MESSAGE_BYTES_MAX } from "../options.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { MemberStatus } from "../members/member.ts";
-import type { MemberRecord } from "../members/member_table.ts";
 import { encodeQueryResponse, ResponseFlag } from "./query_messages.ts";
-import { encodeRelay } from "./relay_message.ts";
+import { sendToRelays, wrapForRelay } from "./relay_sender.ts";
+import { StreamQueue } from "./stream_queue.ts";
 
 /** The query that is answered, and the node that sent it. */
 export interface ResponseTarget {
@@ -21,38 +21,41 @@ export interface ResponseTarget {
   readonly to: Address;
   /** The name of the node that sent the query. */
   readonly sourceNode: string;
+  /** When the query has arrived and when it ends, in milliseconds of the monotonic clock. */
+  readonly arrivalMs: number;
+  readonly deadlineMs: number;
   /** Number of members that relay the response, in addition to the direct datagram. */
   readonly relayFactor: number;
   /** True if the node that sent the query understands {@linkcode ResponseFlag.decline}, and accepts long responses. */
   readonly isExtended: boolean;
 }
 
-/**
- * A member is asked to relay only if the newest version of memberlist's protocol that it supports is at least this one.
- * HashiCorp's agents have the same rule.
- */
-const RELAY_PROTOCOL_MIN = 5;
-/**
- * The maximum burst and rate of long responses. This limits the traffic that a hostile member can cause with short
- * queries.
- */
-const LONG_BURST = 40;
-const LONG_PER_SECOND = 20;
+/** The maximum burst and rate of log lines about responses that were not sent. */
+const LOG_BURST = 20;
+const LOG_PER_SECOND = 2;
+
+const ASKER_GONE_TEXT = "the member that asked has failed or left";
 
 /**
  * Sends responses to queries. A response of at most `responseBytesMax` bytes is sent in a datagram, and also through
  * relays if the query requests that. A longer response is sent over TCP if the node that sent the query accepts that.
+ * It waits for its turn until the deadline. It is announced in a datagram, so that the node notices if it is lost.
  */
 export class ResponseSender {
   readonly #engine: SerfEngine;
   readonly #message = new MsgpackWriter(1024);
-  readonly #relay = new MsgpackWriter(1024);
-  readonly #relayers: MemberRecord[] = [];
-  readonly #longResponses: TokenBucket;
+  readonly #streams: StreamQueue;
+  readonly #limiter: LogLimiter;
 
   constructor(engine: SerfEngine) {
     this.#engine = engine;
-    this.#longResponses = new TokenBucket(LONG_BURST, LONG_PER_SECOND, engine.clock.nowMs());
+    this.#streams = new StreamQueue(engine);
+    this.#limiter = new LogLimiter(engine.clock, engine.logger, LOG_BURST, LOG_PER_SECOND);
+  }
+
+  /** Drops the long responses that wait. */
+  stop(): void {
+    this.#streams.stop();
   }
 
   /** Returns the length of the encoded response in bytes. */
@@ -76,35 +79,66 @@ export class ResponseSender {
    * @param flags bits of ResponseFlag.
    * @throws {SizeLimitError} in two cases. If the response is too long, nothing was sent. If only the message to the
    *   relays is too long, the response was sent directly, but not through relays.
-   * @throws {StateError} `too many long responses`; nothing was sent.
+   * @throws {StateError} `too many long responses`; the response was not sent.
    */
   send(target: ResponseTarget, flags: number, payload: Uint8Array | null): void {
     this.#encode(target, flags, payload);
     const bytes = this.#message.length - 1, bytesMax = this.bytesMaxFor(target);
+    const isResponse = flags === 0;
     if (bytes > bytesMax) throw new SizeLimitError(`response exceeds limit of ${bytesMax} bytes`);
-    if (bytes > this.#engine.options.responseBytesMax) return this.#sendLong(target);
+    if (this.#hasGone(target)) return isResponse ? this.#onUnsent(target, ASKER_GONE_TEXT) : undefined;
+    if (isResponse && bytes > this.#engine.options.responseBytesMax) return this.#sendLong(target);
     this.#engine.memberlist.sendUser(target.to, this.#message.view());
     this.#sendThroughRelays(target);
   }
 
-  /** Tells the sender of the query that this node will not respond. */
-  decline(target: ResponseTarget): void {
+  /** Tells the sender of the query that this node will not respond. @param fault why its response was not sent. */
+  decline(target: ResponseTarget, fault?: string): void {
+    this.#notify(target, ResponseFlag.decline, fault);
+  }
+
+  /** Tells the sender of the query that this node has a response. @param fault why the response was not sent. */
+  announce(target: ResponseTarget, fault?: string): void {
+    if (this.#engine.table.get(target.sourceNode)?.isCurrent !== true) return;
+    this.#notify(target, ResponseFlag.ack | ResponseFlag.announcement, fault);
+  }
+
+  #notify(target: ResponseTarget, flags: number, fault: string | undefined): void {
     try {
-      this.send(target, ResponseFlag.decline, null);
+      this.send(target, flags, fault === undefined ? null : encodeText(fault));
     } catch (error) {
-      // These errors are ignored, because the message is optional. The query then ends at its timeout.
-      if (!(error instanceof SizeLimitError || error instanceof StateError)) throw error;
+      // This error is ignored, because the message is optional. The query then ends at its timeout.
+      if (!(error instanceof SizeLimitError)) throw error;
     }
   }
 
-  #sendLong({ to, sourceNode }: ResponseTarget): void {
-    const { clock, logger, memberlist } = this.#engine;
-    if (!this.#longResponses.has(clock.nowMs())) throw new StateError("too many long responses");
-    this.#longResponses.take(1);
-    memberlist.sendLongUser(to, this.#message.view(), (error) => {
+  /** True if the member that asked has failed or left since then. Another program can have its address now. */
+  #hasGone({ sourceNode, arrivalMs }: ResponseTarget): boolean {
+    const member = this.#engine.table.get(sourceNode);
+    const isGone = member?.status === MemberStatus.failed || member?.status === MemberStatus.left;
+    return isGone && member.goneMs > arrivalMs;
+  }
+
+  #sendLong(target: ResponseTarget): void {
+    const message = this.#message.copy();
+    const take = () => {
+      const isLate = this.#engine.clock.nowMs() >= target.deadlineMs;
+      if (!isLate && !this.#hasGone(target)) return message;
+      this.#onUnsent(target, isLate ? "it did not get its turn before the deadline" : ASKER_GONE_TEXT);
+      return undefined;
+    };
+    const onEnd = (error?: Error) => {
       if (error === undefined) return;
-      logger.log(LogLevel.warn, `serf: Failed to send a response to ${sourceNode}: ${error.message}`);
-    });
+      this.#onUnsent(target, error.message);
+      this.decline(target, error.message);
+    };
+    const isQueued = this.#streams.add({ to: target.to, bytes: message.length, take, onEnd });
+    if (!isQueued) throw new StateError("too many long responses");
+    this.announce(target);
+  }
+
+  #onUnsent({ sourceNode }: ResponseTarget, why: string): void {
+    this.#limiter.log(LogLevel.warn, `serf: Failed to send a response to ${sourceNode}: ${why}`);
   }
 
   #encode({ lTime, id }: ResponseTarget, flags: number, payload: Uint8Array | null): void {
@@ -114,21 +148,12 @@ export class ResponseSender {
   }
 
   #sendThroughRelays({ to, sourceNode, relayFactor }: ResponseTarget): void {
-    const { table, random, memberlist, options } = this.#engine;
+    const { table, options } = this.#engine;
     if (relayFactor === 0 || table.size < relayFactor + 1) return;
-    this.#relay.reset();
-    this.#relay.byte(MessageType.user);
-    const inner = this.#message.view().subarray(1);
-    encodeRelay(this.#relay, { ip: to.ip, port: to.port, destName: sourceNode, inner });
-    if (this.#relay.length - 1 > options.responseBytesMax) {
+    const wrapped = wrapForRelay(to, sourceNode, this.#message.view());
+    if (wrapped.length - 1 > options.responseBytesMax) {
       throw new SizeLimitError(`relayed response exceeds limit of ${options.responseBytesMax} bytes`);
     }
-    sampleInto([...table.all], relayFactor, random, (member) => this.#canRelay(member), this.#relayers);
-    for (const member of this.#relayers) memberlist.sendUser(member.address, this.#relay.view());
-  }
-
-  #canRelay(member: MemberRecord): boolean {
-    return member.status === MemberStatus.alive && member.versions.pMax >= RELAY_PROTOCOL_MIN &&
-      member.name !== this.#engine.localName;
+    sendToRelays(this.#engine, wrapped, relayFactor);
   }
 }

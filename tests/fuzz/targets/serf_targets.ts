@@ -108,7 +108,9 @@ const CODECS: ReadonlyMap<number, Codec> = new Map<number, Codec>([
         timeoutNs: fc.maxSafeInteger(),
         name: text,
         payload,
-      }),
+      }).chain((query) =>
+        fc.oneof(fc.constant(query), fc.maxSafeNat().map((ageMs) => ({ ...query, ageMs })))
+      ),
     }),
   ],
   [

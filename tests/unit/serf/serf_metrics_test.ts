@@ -58,7 +58,7 @@ Deno.test("QueryCollector counts acks and responses, and duplicates separately",
   const { names, sink } = record();
   const collector = new QueryCollector(new SimClock(), SILENT, sink);
   const answers = { onAck() {}, onResponse() {}, onDone() {} };
-  collector.begin({ lTime: 7n, id: 1, flags: 0 }, 10, 1_000, answers);
+  collector.begin({ lTime: 7n, id: 1, name: "load", flags: 0 }, 10, 1_000, answers);
   for (const flags of [ResponseFlag.ack, ResponseFlag.ack, 0, 0]) {
     collector.onResponse({ lTime: 7n, id: 1, from: "x", flags, payload: null });
   }

@@ -25,7 +25,7 @@ function fixture() {
 
 Deno.test("QueryCollector delivers one ack and one response per node, and the end at the timeout", () => {
   const f = fixture();
-  f.collector.begin({ lTime: 5n, id: 7, flags: 0 }, 3, 1000, f.sink);
+  f.collector.begin({ lTime: 5n, id: 7, name: "load", flags: 0 }, 3, 1000, f.sink);
   f.ack("a");
   f.ack("a");
   f.answer("a", ascii("x"));
@@ -44,7 +44,7 @@ Deno.test("QueryCollector delivers one ack and one response per node, and the en
 Deno.test("QueryCollector copies payloads, because they are borrowed", () => {
   const f = fixture();
   let kept: Uint8Array | undefined;
-  f.collector.begin({ lTime: 5n, id: 7, flags: 0 }, 3, 1000, {
+  f.collector.begin({ lTime: 5n, id: 7, name: "load", flags: 0 }, 3, 1000, {
     ...f.sink,
     onResponse: (_from, payload) => kept = payload,
   });
@@ -56,15 +56,15 @@ Deno.test("QueryCollector copies payloads, because they are borrowed", () => {
 
 Deno.test("QueryCollector drops responses with the Lamport time of a running query, but another ID", () => {
   const f = fixture();
-  f.collector.begin({ lTime: 5n, id: 7, flags: 0 }, 3, 1000, f.sink);
+  f.collector.begin({ lTime: 5n, id: 7, name: "load", flags: 0 }, 3, 1000, f.sink);
   f.answer("a", null, { id: 8 });
   deepEqual(f.heard, []);
-  deepEqual(f.logger.lines, ["WARN serf: query reply ID mismatch (Local: 7, Response: 8)"]);
+  deepEqual(f.logger.lines, ["WARN serf: reply for non-running query (LTime: 5, ID: 8) From: a"]);
 });
 
 Deno.test("QueryCollector: the sink of a cancelled query is not called any more", () => {
   const f = fixture();
-  f.collector.begin({ lTime: 5n, id: 7, flags: 0 }, 3, 1000, f.sink).cancel();
+  f.collector.begin({ lTime: 5n, id: 7, name: "load", flags: 0 }, 3, 1000, f.sink).cancel();
   equal(f.clock.armedCount, 0);
   f.answer("a");
   f.clock.runFor(2000);
@@ -74,12 +74,12 @@ Deno.test("QueryCollector: the sink of a cancelled query is not called any more"
 
 Deno.test("QueryCollector does not log late responses to the last cancelled queries", () => {
   const f = fixture();
-  f.collector.begin({ lTime: 5n, id: 7, flags: 0 }, 3, 1000, f.sink).cancel();
+  f.collector.begin({ lTime: 5n, id: 7, name: "load", flags: 0 }, 3, 1000, f.sink).cancel();
   f.answer("a");
   f.ack("a");
   deepEqual(f.logger.lines, []);
   for (let lTime = 6n; lTime < 70n; lTime++) {
-    f.collector.begin({ lTime, id: 7, flags: 0 }, 3, 1000, f.sink).cancel();
+    f.collector.begin({ lTime, id: 7, name: "load", flags: 0 }, 3, 1000, f.sink).cancel();
   }
   f.answer("a");
   deepEqual(f.logger.lines, ["WARN serf: reply for non-running query (LTime: 5, ID: 7) From: a"]);
@@ -89,7 +89,7 @@ Deno.test("QueryCollector does not log late responses to the last cancelled quer
 
 Deno.test("QueryCollector: a query with a negative timeout ends at once, without any response", () => {
   const f = fixture();
-  f.collector.begin({ lTime: 5n, id: 7, flags: 0 }, 3, -1, f.sink);
+  f.collector.begin({ lTime: 5n, id: 7, name: "load", flags: 0 }, 3, -1, f.sink);
   f.answer("a");
   deepEqual(f.heard, []);
   f.clock.runFor(0);
@@ -98,8 +98,8 @@ Deno.test("QueryCollector: a query with a negative timeout ends at once, without
 
 Deno.test("QueryCollector.stop() ends each query once", () => {
   const f = fixture();
-  f.collector.begin({ lTime: 5n, id: 7, flags: 0 }, 3, 1000, f.sink);
-  f.collector.begin({ lTime: 6n, id: 8, flags: 0 }, 3, 1000, f.sink);
+  f.collector.begin({ lTime: 5n, id: 7, name: "load", flags: 0 }, 3, 1000, f.sink);
+  f.collector.begin({ lTime: 6n, id: 8, name: "load", flags: 0 }, 3, 1000, f.sink);
   f.collector.stop();
   f.clock.runFor(2000);
   deepEqual(f.heard, ["done", "done"]);
@@ -107,17 +107,21 @@ Deno.test("QueryCollector.stop() ends each query once", () => {
 
 Deno.test("QueryCollector has an upper bound of responses and of queries", () => {
   const f = fixture();
-  f.collector.begin({ lTime: 5n, id: 7, flags: 0 }, 3, 1000, f.sink);
+  f.collector.begin({ lTime: 5n, id: 7, name: "load", flags: 0 }, 3, 1000, f.sink);
   for (let i = 0; i < 200; i++) f.answer(`n${i}`);
   equal(f.heard.length, 67);
   equal(f.logger.matching("WARN serf: Failed to deliver query response, dropping").length > 0, true);
-  for (let lTime = 6n; lTime < 4101n; lTime++) f.collector.begin({ lTime, id: 1, flags: 0 }, 3, 1000, f.sink);
-  throws(() => f.collector.begin({ lTime: 4101n, id: 1, flags: 0 }, 3, 1000, f.sink), { name: "StateError" });
+  for (let lTime = 6n; lTime < 4101n; lTime++) {
+    f.collector.begin({ lTime, id: 1, name: "load", flags: 0 }, 3, 1000, f.sink);
+  }
+  throws(() => f.collector.begin({ lTime: 4101n, id: 1, name: "load", flags: 0 }, 3, 1000, f.sink), {
+    name: "StateError",
+  });
 });
 
 Deno.test("QueryCollector: a response or a decline also counts as the ack, if acks are requested", () => {
   const f = fixture();
-  f.collector.begin({ lTime: 5n, id: 7, flags: QueryFlag.ack }, 3, 1000, {
+  f.collector.begin({ lTime: 5n, id: 7, name: "load", flags: QueryFlag.ack }, 3, 1000, {
     ...f.sink,
     onDecline: (from) => f.heard.push(`${from} declines`),
   });
@@ -131,7 +135,7 @@ Deno.test("QueryCollector: a response or a decline also counts as the ack, if ac
 
 Deno.test("QueryCollector: end() ends the query at the next turn, and late responses are not logged", () => {
   const f = fixture();
-  const running = f.collector.begin({ lTime: 5n, id: 7, flags: 0 }, 3, 1000, f.sink);
+  const running = f.collector.begin({ lTime: 5n, id: 7, name: "load", flags: 0 }, 3, 1000, f.sink);
   running.end();
   deepEqual([f.heard, running.isRunning], [[], true]);
   f.clock.runFor(0);
@@ -142,4 +146,24 @@ Deno.test("QueryCollector: end() ends the query at the next turn, and late respo
   f.clock.runFor(2000);
   deepEqual(f.heard, ["done"]);
   deepEqual(f.logger.lines, []);
+});
+
+Deno.test("QueryCollector reports announced responses that are missing, in any order of the messages", () => {
+  const f = fixture();
+  let lost: ReadonlyMap<string, string> | undefined;
+  f.collector.begin({ lTime: 5n, id: 7, name: "load", flags: 0 }, 3, 1000, {
+    ...f.sink,
+    onDone: (all) => lost = all,
+  });
+  const flags = ResponseFlag.ack | ResponseFlag.announcement;
+  f.answer("early");
+  f.answer("refused", ascii("x".repeat(5_000)), { flags: ResponseFlag.decline });
+  f.answer("silent", null, { flags: ResponseFlag.decline });
+  for (const from of ["early", "refused", "late"]) f.answer(from, null, { flags });
+  f.answer("late");
+  for (let i = 0; i < 100; i++) f.answer(`invented ${i}`, null, { flags });
+  f.clock.runFor(1000);
+  deepEqual(f.heard, ["early: ", "late: "]);
+  deepEqual([...lost!].filter(([from]) => !from.startsWith("invented")), [["refused", "x".repeat(200)]]);
+  equal(lost!.size, 67);
 });

@@ -1,12 +1,12 @@
 import { deepEqual, equal, ok, throws } from "../../../support/assert.ts";
 import type { RegexMatcher } from "../../../../lib/base/ports.ts";
-import { decodeFilter, decodeQuery } from "../../../../lib/serf/queries/query_messages.ts";
+import { decodeFilter, decodeQuery, QueryFlag } from "../../../../lib/serf/queries/query_messages.ts";
 import { defaultQueryTimeoutMs, QUERY_DEFAULTS } from "../../../../lib/serf/queries/query_sender.ts";
 import { decodeUserEvent } from "../../../../lib/serf/events/event_messages.ts";
 import { MessageType } from "../../../../lib/memberlist/messages/message_type.ts";
 import { SerfMessageType } from "../../../../lib/serf/gossip/message_type.ts";
-import { ascii } from "../fakes.ts";
-import { partsFixture } from "../parts.ts";
+import { ascii, makeNode } from "../fakes.ts";
+import { partsFixture, queryMessage } from "../parts.ts";
 
 const SINK = { onAck() {}, onResponse() {}, onDone() {} };
 const NONE = new Uint8Array(0);
@@ -18,6 +18,7 @@ Deno.test("interfaces 6.3: the default timeout grows with the digits of the numb
 
 Deno.test("D.5: a query has all parameters, is gossiped, and is delivered to the local node", () => {
   const f = partsFixture(["a"]);
+  Object.assign(f.memberlist, { liveNode: makeNode });
   for (let i = 0; i < 3; i++) f.queryClock.increment();
   f.querySender.send("load", ascii("x"), {
     filterNodes: ["me", "a"],
@@ -174,4 +175,27 @@ Deno.test("D.5: filters that are matched after the end of a query have no effect
   for (const deliver of results) deliver();
   deepEqual(heard, ["me", "a"], "only from the second query");
   second!.cancel();
+});
+
+Deno.test("D.5: a query with more tag filters than members accept is refused", () => {
+  const f = partsFixture();
+  const send = (count: number) => {
+    const filterTags = new Map(Array.from({ length: count }, (_, i) => [`${i}`, ""]));
+    f.querySender.send("load", NONE, { ...QUERY_DEFAULTS, filterTags }, SINK);
+  };
+  send(8);
+  throws(() => send(9), { name: "SizeLimitError", message: /more than 8 tag filters/ });
+  equal(f.heardQueries.length, 1);
+});
+
+Deno.test("D.5: a long query forbids passing it on, because it would stay in the queues of HashiCorp's agents", () => {
+  const f = partsFixture([], { queryBytesMax: 4_096 });
+  const gossiped: Uint8Array[] = [];
+  Object.assign(f.memberlist, { gossipLong: (message: Uint8Array) => gossiped.push(message.slice()) });
+  f.querySender.send("load", new Uint8Array(2_000), QUERY_DEFAULTS, SINK);
+  const flags = QueryFlag.extended | QueryFlag.noBroadcast;
+  equal(decodeQuery(gossiped[0]!, 1, gossiped[0]!.length).flags, flags);
+  // This program can pass it on, and does.
+  f.router.onMessage(queryMessage({ flags, payload: new Uint8Array(2_000) }));
+  equal(gossiped.length, 2);
 });
