@@ -281,13 +281,13 @@ export class Memberlist implements TransportSink {
   /**
    * Sends a message of Serf over TCP.
    * @param message begins with type byte 8; copied. Agents of this program accept at most 64 KiB.
-   * @param done called once, when the message was sent or has failed. Never called if the memberlist is not running, or
+   * @param done called once, when the peer has closed the stream, or after a failure. Never called if not running, or
    *   if the transport is closed first.
    */
   sendLongUser(to: Address, message: Uint8Array, done: (error?: Error) => void): void {
     const { engine, frames } = this.#parts;
     if (this.#state !== "running") return;
-    sendUserRequest(engine, to, encodeUserRequest(frames, message.subarray(1)), done);
+    sendUserRequest(engine, to, encodeUserRequest(frames, message.subarray(1)), done, true);
   }
 
   /**

@@ -92,3 +92,14 @@ Deno.test("long response: an older asker gets it without an announcement", () =>
   cluster.world.faults.cut(cluster.node(1).host, asker.host, CutKind.exchanges);
   equal(ask(cluster, asker, TO_N1, "2000").lost, undefined);
 });
+
+Deno.test("long query: it reaches all of 40 members, although its sender can open only 26 large writes", () => {
+  const cluster = formed(7, LIBRARY_STREAMS_MAX, 40);
+  // Only the sender can reach the others.
+  for (const from of cluster.nodes.slice(1)) {
+    for (const to of cluster.nodes.slice(1)) cluster.world.faults.cut(from.host, to.host, CutKind.exchanges);
+  }
+  const result = sendQuery(cluster, cluster.node(0), {}, "1", new Uint8Array(20_000));
+  cluster.runFor(1_000);
+  equal(Object.keys(result.answers).length, 40);
+});

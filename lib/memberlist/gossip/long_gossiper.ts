@@ -16,7 +16,7 @@ const WAITING_MAX = 256;
 /** The maximum burst and rate of all sent bytes. The burst is enough for 18 events of 9 KiB to 100 members. */
 const BYTES_BURST = 16 * 1024 * 1024;
 const BYTES_PER_SECOND = 4 * 1024 * 1024;
-/** The time until the next attempt when the rate is too high. */
+/** The time until the next attempt when the rate is too high, or when too many connections are open. */
 const PAUSE_MS = 10;
 
 /** A member to which a message is being sent, or for which one waits. */
@@ -121,7 +121,7 @@ export class LongGossiper {
   /** Sends the oldest message that waits for a member. */
   #sendFirst(link: Link): void {
     const { name, address, waiting } = link;
-    const request = this.#messages.get(waiting.shift()!);
+    const number = waiting.shift()!, request = this.#messages.get(number);
     const onSent = (error?: Error) => {
       // A member that cannot be reached gets the messages from others, or by a push/pull.
       if (error !== undefined) waiting.length = 0;
@@ -134,6 +134,13 @@ export class LongGossiper {
     this.#bytes.take(request.length);
     sendUserRequest(this.#engine, address, request, (error) => {
       this.#open--;
+      if (error?.remote === false && this.#open > 0) {
+        // This host can open no more connections until others have ended.
+        this.#bytes.take(-request.length);
+        waiting.unshift(number);
+        this.#ready.push(link);
+        return this.#engine.clock.arm(this.#pause, PAUSE_MS);
+      }
       onSent(error);
       this.#sendNext();
     });
