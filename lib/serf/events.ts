@@ -45,6 +45,8 @@ export interface QueryEvent {
    *   `relayed response exceeds limit of N bytes`: the response was sent directly, but not through relays.
    */
   respond(payload: Uint8Array): void;
+  /** Tells the node that sent the query why it gets no response, although there was one. */
+  reportUnsent?(why: string): void;
 }
 
 export type SerfEvent = MemberEvent | UserEvent | QueryEvent;
