@@ -1,6 +1,5 @@
 /** Connects the HTTP server of an agent with the agent. Both run in the same process. */
-import { CLIENT_LIMITS } from "../agent/regex/re2_engine.ts";
-import { Re2Matcher } from "../agent/regex/re2_matcher.ts";
+import { FilterCheck } from "../agent/regex/filter_check.ts";
 import { Turns } from "../agent/turns.ts";
 import { ipText, joinHostPort } from "../base/address.ts";
 import { NO_BYTES } from "../base/bytes.ts";
@@ -46,7 +45,7 @@ export class AgentSource implements ClusterSource {
   readonly #agent: HttpBackend;
   readonly #clock: SourceClock;
   readonly #isJoining: () => boolean;
-  readonly #expressions: Re2Matcher;
+  readonly #expressions: FilterCheck;
   readonly #turns: Turns;
 
   /** @param isJoining true while the agent tries to join its cluster for the first time. */
@@ -54,7 +53,7 @@ export class AgentSource implements ClusterSource {
     this.#agent = agent;
     this.#clock = clock;
     this.#isJoining = isJoining;
-    this.#expressions = new Re2Matcher(clock, CLIENT_LIMITS);
+    this.#expressions = new FilterCheck(clock);
     this.#turns = new Turns(clock);
   }
 
@@ -102,7 +101,7 @@ export class AgentSource implements ClusterSource {
 
   async sendQuery(query: NewQuery, onResult: (result: QueryResult) => void): Promise<() => void> {
     const { name, payload, nodes, tags, timeoutMs } = query;
-    await this.#expressions.check(tags.values());
+    await this.#expressions.check(tags);
     const params = { filterNodes: nodes, filterTags: tags, requestAck: true, relayFactor: 0, timeoutMs };
     const running = this.#agent.query(name, nullIfEmpty(payload), params, {
       onAck: (from) => onResult({ type: "ack", from, payload: NO_BYTES }),

@@ -1,6 +1,6 @@
 /** A client of a running agent, with the same methods as a member. */
+import { FilterCheck } from "../agent/regex/filter_check.ts";
 import { CLIENT_LIMITS } from "../agent/regex/re2_engine.ts";
-import { Re2Matcher } from "../agent/regex/re2_matcher.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import type { RpcClient } from "../rpc/rpc_client.ts";
 import { RpcError } from "../rpc/rpc_error.ts";
@@ -85,7 +85,7 @@ export class Client implements Cluster {
   readonly #agentStreams = new AgentStreams();
   readonly #streams = new EventStreams(() => this.#listWhenConnected());
   readonly #answers: Answers;
-  readonly #expressions: Re2Matcher;
+  readonly #expressions: FilterCheck;
   /** The tags of the running calls of {@linkcode setTags}. */
   readonly #settingTags = new Set<ReadonlyMap<string, string>>();
   /** The running queries. They end with the connection. */
@@ -103,7 +103,8 @@ export class Client implements Cluster {
   private constructor(platform: LibraryPlatform, logger: Logger) {
     this.#logger = logger;
     this.#answers = new Answers(platform.clock, logger);
-    this.#expressions = new Re2Matcher(platform.clock, CLIENT_LIMITS);
+    // HashiCorp's agents accept longer expressions. An agent of this program applies its own limits.
+    this.#expressions = new FilterCheck(platform.clock, CLIENT_LIMITS);
   }
 
   async members(): Promise<readonly MemberInfo[]> {
@@ -164,7 +165,7 @@ export class Client implements Cluster {
         }
       });
     // HashiCorp's agents do not check the expressions.
-    this.#expressions.check(filters.filterTags.values()).then(() => this.#link.ask(send)).catch(end);
+    this.#expressions.check(filters.filterTags).then(() => this.#link.ask(send)).catch(end);
     return answers;
   }
 

@@ -1,7 +1,6 @@
 /** A member of a cluster in the user's program. */
 import type { DiskWatch } from "../agent/disk_watch.ts";
-import { CLIENT_LIMITS } from "../agent/regex/re2_engine.ts";
-import { Re2Matcher } from "../agent/regex/re2_matcher.ts";
+import { FilterCheck } from "../agent/regex/filter_check.ts";
 import { sleep } from "../agent/timing.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import type { Logger } from "../base/ports.ts";
@@ -98,7 +97,7 @@ export class Member implements Cluster {
   readonly #streams: EventStreams;
   readonly #answers: Answers;
   readonly #joins: MemberJoins;
-  readonly #expressions: Re2Matcher;
+  readonly #expressions: FilterCheck;
   #resolveClosed!: (reason: Error | undefined) => void;
   #leaving: Promise<void> | undefined = undefined;
   /** Why the member cannot be used any more. */
@@ -120,7 +119,7 @@ export class Member implements Cluster {
     this.#disk = disk;
     this.#streams = new EventStreams(() => Promise.resolve(this.#list()));
     this.#answers = new Answers(platform.clock, logger);
-    this.#expressions = new Re2Matcher(platform.clock, CLIENT_LIMITS);
+    this.#expressions = new FilterCheck(platform.clock);
     this.#joins = new MemberJoins(serf, join, platform, logger);
   }
 
@@ -153,9 +152,7 @@ export class Member implements Cluster {
     if (params === undefined) return noAnswers();
     // Serf passes at most one answer of each member.
     const answers = new AsyncQueue<Answer>(() => running.cancel());
-    const checked = this.#expressions.check(Object.values(options.tags ?? {})).catch((error) =>
-      answers.end(error)
-    );
+    const checked = this.#expressions.check(params.filterTags).catch((error) => answers.end(error));
     const running = this.#serf.query(name, optionalPayload(payload), params, {
       onAck: () => {},
       onResponse: (from, payload) => answers.push({ from, payload, text: payloadText(payload) }),

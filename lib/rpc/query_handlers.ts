@@ -19,8 +19,7 @@ export const QUERY_HANDLERS = {
   },
 
   query(session, seq, request) {
-    const expressions = [...request.filterTags.values()];
-    if (!expressions.every(isLiteral)) return checkAndStart(session, seq, expressions, request);
+    if (![...request.filterTags.values()].every(isLiteral)) return checkAndStart(session, seq, request);
     return void session.reply(seq, startQuery(session, seq, request));
   },
 
@@ -56,14 +55,13 @@ function startQuery(
   });
 }
 
-/** Replies with an error if a filter of the query is an invalid regular expression. */
+/** Replies with an error if a filter of the query is an invalid regular expression, or a too large one. */
 async function checkAndStart(
   session: RpcSession,
   seq: Seq,
-  expressions: readonly string[],
   request: RequestOf<"query">,
 ): Promise<void> {
-  const fault = await session.context.expressions.check(expressions).then(() => "", errorText);
+  const fault = await session.context.expressions.check(request.filterTags).then(() => "", errorText);
   session.resume(() => session.reply(seq, fault || startQuery(session, seq, request)));
 }
 

@@ -1,8 +1,7 @@
 /** The objects that all connections of an RPC server share. */
 import type { AccessTokens } from "../access/access_tokens.ts";
 import { AuditLog } from "../access/audit_log.ts";
-import { CLIENT_LIMITS } from "../agent/regex/re2_engine.ts";
-import { Re2Matcher } from "../agent/regex/re2_matcher.ts";
+import { FilterCheck } from "../agent/regex/filter_check.ts";
 import type { Metric } from "../base/metrics.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
@@ -106,7 +105,7 @@ export class RpcContext {
   readonly budget: ClientBudget;
   readonly memberFilter: MemberFilter;
   /** For the filters of queries. */
-  readonly expressions: Re2Matcher;
+  readonly expressions: FilterCheck;
   readonly log: RpcLog;
   readonly audit: AuditLog;
   readonly commands: Metric;
@@ -129,7 +128,7 @@ export class RpcContext {
   ) {
     this.budget = new ClientBudget(clock, limits);
     this.memberFilter = new MemberFilter(clock);
-    this.expressions = new Re2Matcher(clock, CLIENT_LIMITS);
+    this.expressions = new FilterCheck(clock);
     this.commands = backend.metrics.named("counter", "agent.ipc.command");
     this.events = new EventHub(backend, this.members);
     this.log = new RpcLog(clock, backend.logger);

@@ -47,6 +47,7 @@ export const CLIENT_LIMITS: ExpressionLimits = { lengthMax: 2_048, effortMax: 50
 const BURST_MS = 200;
 
 const FAULT = "error parsing regexp: ";
+export const TOO_LARGE_TEXT = `${FAULT}expression too large`;
 /** Matches expressions in which no character has a special meaning. */
 const PLAIN = /^[\w \-:/@,=%~!"'&;<>#]*$/;
 
@@ -120,10 +121,10 @@ export class Expressions {
     this.#length += expression.length;
     if (this.#length > lengthMax) throw new Error(`${FAULT}more than ${lengthMax} characters`);
     this.#effort += effortOf(expression);
-    if (this.#effort > effortMax) throw new Error(`${FAULT}expression too large`);
+    if (this.#effort > effortMax) throw new Error(TOO_LARGE_TEXT);
     const compiled = engine!.compile(source);
     this.#instructions += compiled.programSize();
-    if (this.#instructions > INSTRUCTIONS_MAX) throw new Error(`${FAULT}expression too large`);
+    if (this.#instructions > INSTRUCTIONS_MAX) throw new Error(TOO_LARGE_TEXT);
     return compiled;
   }
 }

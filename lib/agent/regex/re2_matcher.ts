@@ -38,22 +38,6 @@ export class Re2Matcher implements RegexMatcher {
     );
   }
 
-  /**
-   * Checks the filters of a query. Members ignore a query with an invalid expression, and do not tell its sender.
-   * @throws {Error} `error parsing regexp: ...`.
-   */
-  async check(expressions: Iterable<string>): Promise<void> {
-    for (const expression of expressions) {
-      await new Promise<void>((resolve, reject) => {
-        this.matches(
-          expression,
-          [""],
-          (_, fault) => fault === undefined ? resolve() : reject(new Error(fault)),
-        );
-      });
-    }
-  }
-
   #match(expression: string, texts: readonly string[], done: Done): void {
     let matched: boolean[];
     try {
