@@ -14,7 +14,8 @@ import { mergedClusters } from "./checks/merged_clusters.ts";
 import { restarts } from "./checks/restarts.ts";
 import { slowDisks } from "./checks/slow_disks.ts";
 import { slowNetwork } from "./checks/round_trips.ts";
-import { handlers, joins, pauses, queues, snapshots } from "./checks/processes.ts";
+import { pauses } from "./checks/pauses.ts";
+import { handlers, joins, queues, reloads, snapshots } from "./checks/processes.ts";
 import type { Facts, Finding } from "./finding.ts";
 
 /**
@@ -39,6 +40,7 @@ const CHECKS: readonly ((facts: ReportIndex) => Finding[])[] = [
   openEncryption,
   joins,
   snapshots,
+  reloads,
   slowDisks,
   handlers,
   queues,

@@ -35,6 +35,7 @@ export const FINDING_CODES = [
   "process-stuck",
   "queries-unanswered",
   "queue-long",
+  "reload-failed",
   "route-missing",
   "snapshot-failed",
   "tcp-inbound-blocked",

@@ -62,6 +62,11 @@ export const LINK_CHECK = objectOf({
 /** The pings of the regular probes of the last 3 minutes to one member. The ages are seconds. */
 const PINGS = objectOf({ to: TEXT, answeredAgoS: listOf(NUMBER), lostAgoS: listOf(NUMBER) });
 
+/** The maximum number of pauses in a report. */
+export const STANDSTILLS_MAX = 16;
+/** The doctor reports the pauses of this last period. */
+export const STANDSTILL_MEMORY_MS = 600_000;
+
 /** A period in which the process did not run: it was stopped, or had no processor time. `atMs` is its end. */
 const STANDSTILL = objectOf({ atMs: TIME, lengthMs: MS });
 
@@ -150,6 +155,11 @@ export const REPORT = objectOf({
   snapshot: SNAPSHOT,
   /** Undefined if there was none. */
   slowWrites: described(listOf(SLOW_WRITE), "For each file, the last write that has taken 3 s or more."),
+  /** The reason is not reported, because it can quote a secret from the configuration. */
+  reloadFailedAtMs: described(
+    NUMBER,
+    "When the last reload failed. Missing if it succeeded, or if there was none.",
+  ),
   /** Also defined while a join is running, until a member joins. */
   joinFault: described(
     JOIN_FAULT,
@@ -165,7 +175,16 @@ export const REPORT = objectOf({
   checks: listOf(LINK_CHECK),
   /** Undefined in the reports of versions without this field. At most 256 pings. */
   pings: described(listOf(PINGS), "Which pings of the last 3 minutes were answered, by member."),
-}, ["restartedAtMs", "encryption", "snapshot", "slowWrites", "joinFault", "joined", "pings"]);
+}, [
+  "restartedAtMs",
+  "encryption",
+  "snapshot",
+  "slowWrites",
+  "reloadFailedAtMs",
+  "joinFault",
+  "joined",
+  "pings",
+]);
 
 export type AgentReport = Of<typeof REPORT>;
 export type MemberReport = Of<typeof MEMBER>;

@@ -5,7 +5,15 @@ import { Histogram } from "../../base/histogram.ts";
 import type { Clock } from "../../base/ports.ts";
 import { wallMsAt } from "../../base/wall_time.ts";
 import type { MemberHistory } from "../../health/member_history.ts";
-import type { AgentReport, Join, JoinFault, MemberReport, Standstill } from "../../health/report.ts";
+import {
+  type AgentReport,
+  type Join,
+  type JoinFault,
+  type MemberReport,
+  type Standstill,
+  STANDSTILL_MEMORY_MS,
+  STANDSTILLS_MAX,
+} from "../../health/report.ts";
 import type { SlowWrite } from "../../health/slow_write.ts";
 import { type ListedMember, MEMBER_STATUS_NAMES } from "../../serf/members/member.ts";
 import type { SerfEvent } from "../../serf/events.ts";
@@ -18,7 +26,6 @@ import { Peers } from "./peers.ts";
 import { decodeRequest, encodeReport } from "./report_exchange.ts";
 import { RequestedChecks } from "./requested_checks.ts";
 
-const STANDSTILLS_MAX = 16;
 /** The upper limits, in milliseconds, of the ranges in which pauses of the process are counted. */
 const PAUSE_LIMITS = [1_000, 5_000, 30_000];
 
@@ -43,10 +50,12 @@ export class Reporter {
   readonly #requestedChecks: RequestedChecks;
   /** The start of the agent. This time, and `atMs` in the next two fields, are milliseconds of the monotonic clock. */
   readonly #startedMs: number;
-  // At most STANDSTILLS_MAX entries; the oldest is removed first.
+  // The newest first. At most STANDSTILLS_MAX entries.
   readonly #standstills: Standstill[] = [];
   #joinFault: JoinFault | undefined = undefined;
   #joined: Join | undefined = undefined;
+  /** A time of the monotonic clock. Undefined unless the last reload has failed. */
+  #reloadFailedMs: number | undefined = undefined;
   #hasMet = false;
   /** True after a join has contacted a member. */
   hasJoined = false;
@@ -67,8 +76,19 @@ export class Reporter {
   /** Stores a period in which the process did not run. The period has just ended. */
   onStall(lengthMs: number): void {
     this.pauseMs.record(lengthMs);
-    this.#standstills.unshift({ atMs: this.#sources.clock.nowMs(), lengthMs: Math.round(lengthMs) });
-    this.#standstills.length = Math.min(this.#standstills.length, STANDSTILLS_MAX);
+    const pauses = this.#standstills, nowMs = this.#sources.clock.nowMs();
+    pauses.unshift({ atMs: nowMs, lengthMs: Math.round(lengthMs) });
+    if (pauses.length <= STANDSTILLS_MAX) return;
+    // The oldest pause is removed, unless it is recent and the longest. Many short pauses must not hide a long one.
+    const oldest = pauses.at(-1)!;
+    const isKept = nowMs - oldest.atMs <= STANDSTILL_MEMORY_MS &&
+      pauses.every((pause) => pause === oldest || pause.lengthMs < oldest.lengthMs);
+    pauses.splice(isKept ? -2 : -1, 1);
+  }
+
+  /** Stores the result of a reload. @param isApplied false if the agent has kept its old configuration. */
+  onReload(isApplied: boolean): void {
+    this.#reloadFailedMs = isApplied ? undefined : this.#sources.clock.nowMs();
   }
 
   /**
@@ -159,6 +179,7 @@ export class Reporter {
         },
       }),
       ...(slowWrites.length > 0 && { slowWrites }),
+      ...(this.#reloadFailedMs !== undefined && { reloadFailedAtMs: wallMsAt(clock, this.#reloadFailedMs) }),
       ...(this.#joinFault !== undefined && { joinFault: dated(this.#joinFault) }),
       ...(this.#joined !== undefined && { joined: dated(this.#joined) }),
       members: members.map((member) => this.#memberReport(member)),

@@ -1,4 +1,4 @@
-/** Finds processes that pause, and problems that an agent reports about itself: handlers, snapshot, queues, joins. */
+/** Finds the problems that an agent reports about itself: handlers, snapshot, reloads, queues and joins. */
 import { advise } from "../advice.ts";
 import type { ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
@@ -6,43 +6,9 @@ import { type AgentReport, type HandlerReport, NOT_A_SNAPSHOT } from "../report.
 import { durationText, listNames } from "../text.ts";
 
 const RECENT_MS = 600_000;
-/**
- * The pauses of a process are reported if they last at least this long in total. Shorter pauses are normal on a busy
- * host.
- */
-const STANDSTILLS_MS_MIN = 3_000;
 const SLOW_HANDLER_MS = 5_000;
 /** A queue with this many messages is a problem. A healthy queue is empty within seconds. */
 const QUEUE_LENGTH_MAX = 1_000;
-
-export function pauses(facts: ReportIndex): Finding[] {
-  return facts.reports.flatMap((report) => {
-    const recent = report.standstills.filter(({ atMs }) => report.writtenAtMs - atMs <= RECENT_MS);
-    const lengthsMs = recent.map(({ lengthMs }) => lengthMs);
-    const sumMs = lengthsMs.reduce((sum, lengthMs) => sum + lengthMs, 0);
-    if (sumMs < STANDSTILLS_MS_MIN) return [];
-    const checkedAtMs = Math.min(...report.checks.map(({ atMs }) => atMs));
-    // If an agent paused while it pinged other members, the results of its pings are useless. So later checks ignore
-    // this agent.
-    if (recent.some(({ atMs }) => atMs >= checkedAtMs)) facts.skippedMembers.add(report.name);
-    return [{
-      code: "process-paused",
-      severity: "warning",
-      text: `The agent on ${facts.describe(report.name)} did not run for ${
-        durationText(Math.max(...lengthsMs))
-      }. It paused ${recent.length === 1 ? "once" : `${recent.length} times`} in the last ${
-        durationText(RECENT_MS)
-      }.`,
-      evidence: [
-        `The lengths of the pauses, the newest first: ${lengthsMs.slice(0, 8).map(durationText).join(", ")}.`,
-      ],
-      advice:
-        "Look for a lack of processor time or memory on that host, a limit of its container, or a virtual machine that is " +
-        "paused for backups.",
-      members: [report.name],
-    }];
-  });
-}
 
 export function handlers(facts: ReportIndex): Finding[] {
   return facts.reports.flatMap((report) =>
@@ -103,6 +69,24 @@ export function snapshots(facts: ReportIndex): Finding[] {
       advice: isOtherFile
         ? "Restart the agent with another path. If the file is a damaged snapshot, remove it and restart."
         : "Free space on that disk, or correct the rights of the file. The agent tries again every 30 s.",
+      members: [name],
+    }];
+  });
+}
+
+/** Finds agents whose last reload has failed. They work now, but their next start reads the same files. */
+export function reloads(facts: ReportIndex): Finding[] {
+  return facts.reports.flatMap(({ name, writtenAtMs, reloadFailedAtMs }) => {
+    if (reloadFailedAtMs === undefined) return [];
+    return [{
+      code: "reload-failed",
+      severity: "error",
+      text: `The last reload of the agent on ${
+        facts.describe(name)
+      } failed. It still runs with its old configuration, but will probably not start again.`,
+      evidence: [`The reload failed ${durationText(writtenAtMs - reloadFailedAtMs)} ago.`],
+      advice:
+        "Correct the configuration on that host, and reload it before the agent is restarted. The agent's log has the reason.",
       members: [name],
     }];
   });

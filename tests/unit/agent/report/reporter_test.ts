@@ -1,4 +1,6 @@
-import { deepEqual } from "../../../support/assert.ts";
+import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
+import { reportingCluster } from "../../../support/reporting_cluster.ts";
+import { diagnose } from "../../../../lib/health/diagnose.ts";
 import { Reporter } from "../../../../lib/agent/report/reporter.ts";
 import { SerfCluster } from "../../../../lib/sim/serf_cluster.ts";
 
@@ -15,4 +17,33 @@ Deno.test("Reporter has the right age of each event after the wall clock was set
   clock.wallMs = () => wallMs;
   const { startedAtMs, standstills, joinFault } = reporter.report();
   deepEqual([startedAtMs, standstills[0]!.atMs, joinFault!.atMs], [wallMs, wallMs, wallMs]);
+});
+
+function loneAgent() {
+  const { cluster, reporters } = reportingCluster(1, 1), reporter = reporters.get("n0")!;
+  const findings = () => diagnose({ self: reporter.report(), others: [], answeredBy: {} });
+  return { cluster, reporter, findings };
+}
+
+Deno.test("Reporter keeps the longest pause of the last ten minutes, however many short ones follow", () => {
+  const { cluster, reporter, findings } = loneAgent();
+  const pauseBriefly = () => Array.from({ length: 20 }, () => reporter.onStall(766));
+  reporter.onStall(25_000);
+  pauseBriefly();
+  equal(reporter.report().standstills.length, 16);
+  match(findings()[0]!.text, /did not run for up to 25 s\. It paused at least 16 times/);
+  cluster.runFor(601_000);
+  pauseBriefly();
+  ok(reporter.report().standstills.every(({ lengthMs }) => lengthMs === 766));
+});
+
+Deno.test("Reporter reports a failed reload until another one succeeds", () => {
+  const { cluster, reporter, findings } = loneAgent();
+  reporter.onReload(false);
+  cluster.runFor(3_600_000);
+  deepEqual(findings().map(({ code, evidence }) => [code, evidence]), [
+    ["reload-failed", ["The reload failed 60 min ago."]],
+  ]);
+  reporter.onReload(true);
+  deepEqual(findings(), []);
 });
