@@ -4,7 +4,7 @@
  */
 import { injectMembers } from "../../scripts/bench/inject.ts";
 import { startResponder } from "../../scripts/bench/responder.ts";
-import { eventually, type RunningAgent, withAgents } from "../../lab/agents.ts";
+import { eventually, type RunningAgent, sleep, withAgents } from "../../lab/agents.ts";
 import { equal, ok } from "../support/assert.ts";
 import { testOurs } from "../../lab/binaries.ts";
 import { close, sendTo } from "../support/hostile_client.ts";
@@ -125,11 +125,11 @@ testAttack("a hundred clients that request 4000 members again and again", "127.0
       }
     }
   });
-  await eventually("more answers than clients", 2 * LIMIT_MS, () => answers > 100).finally(() =>
-    isOver = true
-  );
+  await sleep(10_000);
+  isOver = true;
   await Promise.all(clients);
   responder.close();
   const metrics = await (await fetch(`http://${host}:${PORT}/metrics`, { client })).text();
   console.log(`${answers} answers; ${metrics.match(/^serf_(round|probe|health).*$/gm)!.join("; ")}`);
+  ok(answers > 100, `${answers} answers`);
 });
