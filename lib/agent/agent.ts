@@ -12,7 +12,7 @@ import { INTERNAL_PREFIX, PING_QUERY } from "../serf/queries/internal_queries.ts
 import type { QueryParams } from "../serf/queries/query_sender.ts";
 import type { Serf } from "../serf/serf.ts";
 import { decodeText } from "../wire/text.ts";
-import type { AgentConfig } from "./config/agent_config.ts";
+import type { AgentConfig, ReloadResult } from "./config/agent_config.ts";
 import { AgentKeys } from "./agent_keys.ts";
 import { AgentLogger } from "./log/agent_logger.ts";
 import { AgentMetrics, type AgentReadings } from "./metrics/agent_metrics.ts";
@@ -54,6 +54,8 @@ export class Agent {
   hasLostName = false;
   /** The last diagnosis that somebody has asked this agent for. */
   lastDiagnosis: Diagnosis | undefined = undefined;
+  /** Reloads the configuration. The code that has read the files sets this function. */
+  reload = (): Promise<ReloadResult> => Promise.reject(new Error("this agent has no configuration files"));
   readonly serf: Serf;
   readonly transport: GossipTransport;
   readonly logger: Logger;

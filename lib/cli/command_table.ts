@@ -37,6 +37,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   entry("monitor", "Stream logs from a Serf agent", () => import("./commands/monitor.ts")),
   entry("query", "Send a query to the Serf cluster", () => import("./commands/query.ts")),
   entry("reachability", "Test network reachability", () => import("./commands/reachability.ts")),
+  entry("reload", "Makes the agent read its configuration again", () => import("./commands/reload.ts")),
   entry("rtt", "Estimates network round trip time between nodes", () => import("./commands/rtt.ts")),
   entry("sim", "Simulates a cluster in memory", () => import("./commands/sim.ts")),
   entry("status", "Shows the state of the cluster, problems first", () => import("./commands/status.ts")),

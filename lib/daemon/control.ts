@@ -1,12 +1,8 @@
 /** Handles the signals that a running agent receives. See interfaces.md 2.11 and 2.12. */
 import type { AgentSettings } from "../agent/config/agent_config.ts";
-import { ConfigError } from "../agent/config/config_error.ts";
-import { warnOfHandlers } from "./validate/command_faults.ts";
-import { configFailure } from "./validate/config_failure.ts";
-import { readSettings, requireLogLevel } from "../agent/config/config_validate.ts";
-import { checkLosses, checkReload, reloadSerf, restartKeys } from "./reload.ts";
+import { serveReloads } from "./reload_socket.ts";
+import { Reloader } from "./reloader.ts";
 import { SIGNAL_TEXTS, type SignalWatch } from "./signals.ts";
-import { LogLevel } from "../base/ports.ts";
 import { errorText } from "../base/error_text.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { AgentProcess } from "./services.ts";
@@ -25,12 +21,13 @@ const GRACEFUL_TIMEOUT_MS = 3_000;
 export class AgentControl {
   readonly #process: AgentProcess;
   readonly #end = Promise.withResolvers<number>();
-  /** The settings of the start, or of the last reload that was applied. */
-  #settings: AgentSettings;
+  readonly #started = Promise.withResolvers<void>();
+  readonly #reloader: Reloader;
 
   constructor(process: AgentProcess) {
     this.#process = process;
-    this.#settings = process.settings;
+    this.#reloader = new Reloader(process, this.#started.promise);
+    process.agent.reload = () => this.#reloader.reload();
   }
 
   /** Makes {@linkcode run} return the exit code `code`. Does nothing if the agent is already ending. */
@@ -40,6 +37,17 @@ export class AgentControl {
 
   /** Handles signals until the agent must exit. @returns the exit code. */
   async run(signals: SignalWatch): Promise<number> {
+    this.#started.resolve();
+    // The first call of `signals.next()` ends the start, so it does not wait for the socket.
+    const socket = serveReloads(this.#process);
+    try {
+      return await this.#handle(signals);
+    } finally {
+      (await socket)?.close();
+    }
+  }
+
+  async #handle(signals: SignalWatch): Promise<number> {
     const { agent, service } = this.#process;
     // If another node takes the agent's name, the agent ends. The exit code 1 makes the service manager start the agent
     // again. By then, the host may have a new name.
@@ -50,11 +58,11 @@ export class AgentControl {
       this.#process.say(`Caught signal: ${SIGNAL_TEXTS[cause]}`);
       if (cause === "SIGHUP") {
         await service.reloading();
-        await this.#reload();
+        await this.#reloader.reload();
         service.ready();
         continue;
       }
-      const code = leavesAt(this.#settings)[cause] ? await this.#leave(signals) : 1;
+      const code = leavesAt(this.#reloader.settings)[cause] ? await this.#leave(signals) : 1;
       // With a service manager, the exit code after a signal is 0, because the manager would report 1 as a failure.
       return service.isPresent ? 0 : code;
     }
@@ -81,55 +89,6 @@ export class AgentControl {
     isOver = true;
     clock.disarm(timer);
     return code;
-  }
-
-  /**
-   * Reads the configuration files again, and checks the whole configuration. If it has a fault, or would open the
-   * agent, nothing changes. Otherwise, applies the options that can change at run time.
-   */
-  async #reload(): Promise<void> {
-    const { agent, commandLine, config, logger, platform, say } = this.#process;
-    say("Reloading configuration...");
-    try {
-      const settings = readSettings(commandLine, platform, say);
-      checkLosses(this.#settings, settings);
-      await checkReload(this.#process.settings, settings, platform);
-      reloadSerf(agent, settings);
-      logger.level = requireLogLevel(settings.logLevel);
-      for (const file of this.#settings.configFiles.filter((file) => !settings.configFiles.includes(file))) {
-        say(`The configuration file '${file}' is gone. Its options no longer apply`, LogLevel.warn);
-      }
-      this.#settings = settings;
-      agent.handlers.replace(settings.eventHandlers);
-      config.access.replace(settings.access);
-      await this.#reloadTags(settings.tags);
-      void warnOfHandlers(settings.eventHandlers, agent.serf.tags, platform, logger);
-      const keys = restartKeys(this.#process.settings, settings);
-      if (keys.length > 0) say(`A restart is needed to change: ${keys.join(", ")}`);
-      if (settings.credentials.length > 0) {
-        say(`A restart is needed to change the systemd credentials: ${settings.credentials.join(", ")}`);
-      }
-    } catch (error) {
-      if (!(error instanceof ConfigError)) throw error;
-      for (const line of await configFailure(error, commandLine, platform)) say(line, LogLevel.error);
-      say("Failed to reload configs", LogLevel.error);
-      say("The agent keeps its old configuration", LogLevel.error);
-    }
-  }
-
-  /**
-   * Gives the agent the tags of the new configuration. If the configuration has no tags, the tags in the tags file are
-   * kept. HashiCorp's agent removes them from the file. If the change of the tags fails, the other new options still
-   * apply.
-   */
-  async #reloadTags(tags: ReadonlyMap<string, string>): Promise<void> {
-    const { agent, config, say } = this.#process;
-    if (config.tagsFile !== "" && tags.size === 0) return;
-    try {
-      await agent.replaceTags(tags);
-    } catch (error) {
-      say(`Failed to update tags: ${errorText(error)}`, LogLevel.error);
-    }
   }
 }
 

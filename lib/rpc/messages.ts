@@ -170,6 +170,8 @@ export const RPC_COMMANDS = {
   "use-key": KEY_CHANGE,
   "remove-key": KEY_CHANGE,
   "list-keys": { reply: keyReply(keyCounts) },
+  /** A refused reload has an error, and its reasons in `faults`. HashiCorp's agents do not have this command. */
+  "reload": { reply: record({ faults: ["Faults", list(text)], notes: ["Notes", list(text)] }) },
   /** An AgentReport in JSON. HashiCorp's agents do not have this command. */
   "report": { reply: single("Report", text) },
   /**

@@ -1,5 +1,6 @@
 /** The interface between the RPC server and the agent. `Agent` implements it; tests use a small fake. */
 import type { ClusterHistory } from "../health/history/schema.ts";
+import type { ReloadResult } from "../agent/config/agent_config.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
 import type { Coordinate } from "../coordinate/coordinate.ts";
 import type { MetricsSink } from "../base/metrics.ts";
@@ -52,6 +53,8 @@ export interface RpcBackend {
   forceLeave(node: string, prune: boolean): Promise<void>;
   /** Removes the agent's tags `remove`. Then adds or changes the tags `set`. */
   setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void>;
+  /** Reads the configuration files again. Resolves also if the agent refuses them. */
+  reload(): Promise<ReloadResult>;
   /** Returns the statistics by section. Returns the same object for a section until one of its values changes. */
   stats(): Readonly<Record<string, Readonly<Record<string, string>>>>;
   /** Returns what the agent knows about the cluster and about itself. */

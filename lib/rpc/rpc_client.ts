@@ -33,7 +33,7 @@ import {
   type RpcMember,
   type RpcQuery,
 } from "./messages.ts";
-import { isBodiless, RpcError } from "./rpc_error.ts";
+import { isBodiless, RpcError, RpcErrorText } from "./rpc_error.ts";
 import { decodeValueMap, type RpcValue } from "./rpc_value.ts";
 
 /**
@@ -153,6 +153,17 @@ export class RpcClient {
   /** Changes the agent's tags. First removes tags, then sets tags. */
   setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void> {
     return this.#call("tags", { set, remove });
+  }
+
+  /**
+   * Makes the agent read its configuration files again. Resolves also if the agent refuses them.
+   * @throws {RpcError} `Unsupported command` if the agent is older or HashiCorp's. It then closes the connection.
+   */
+  reload(): Promise<ReplyOf<"reload">> {
+    return this.#call("reload", undefined).catch((error) => {
+      if (error.message === RpcErrorText.reloadRefused) return error.reply;
+      throw error;
+    });
   }
 
   /** Returns the agent's statistics: sections of names and values. */

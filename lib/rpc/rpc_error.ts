@@ -21,6 +21,7 @@ export const RpcErrorText = {
   invalidFilter: "Invalid event filter",
   streamExists: "Stream with given sequence exists",
   monitorExists: "Monitor already exists",
+  reloadRefused: "The agent keeps its old configuration",
   noSuchQuery: "No pending queries matching ID",
 } as const;
 

@@ -94,6 +94,14 @@ const HANDLERS: Handlers = {
   tags: (session, seq, { set, remove }) =>
     replyWhenDone(session, seq, session.context.backend.setTags(set, remove)),
 
+  reload: (session, seq) =>
+    session.replyBeforeRevocation(async () => {
+      const result = await session.context.backend.reload()
+        .catch((cause) => ({ faults: [errorText(cause)], notes: [] }));
+      const error = result.faults.length > 0 ? RpcErrorText.reloadRefused : "";
+      session.resume(() => RPC_COMMANDS.reload.reply.write(session.reply(seq, error), result));
+    }),
+
   /**
    * Replies with the agent's statistics. Only for the role `admin`, they include the commands of event handlers,
    * because the commands can contain secrets. But every role can read the log, which has the commands that fail or are

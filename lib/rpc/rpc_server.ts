@@ -3,10 +3,11 @@ import type { AccessTokens } from "../access/access_tokens.ts";
 import type { Clock } from "../base/ports.ts";
 import type { StreamConnection, StreamListener } from "../platform/platform.ts";
 import { chooseEvicted } from "./client_eviction.ts";
+import type { RpcCommand } from "./messages.ts";
 import type { RpcBackend } from "./rpc_backend.ts";
 import { RpcContext, type RpcCounters } from "./rpc_context.ts";
 import { SERVED_COMMANDS } from "./rpc_handlers.ts";
-import { RpcSession } from "./rpc_session.ts";
+import { RpcSession, type ServedCommand } from "./rpc_session.ts";
 
 /**
  * If at most one client in 16 is unauthenticated, a full server disconnects an authenticated client for a new one. See
@@ -21,6 +22,8 @@ export interface RpcServerOptions {
    * replaces another one (client_eviction.ts). For a short time, there can be a few connections more.
    */
   readonly clientsMax: number;
+  /** The commands that the server knows. @default {all} */
+  readonly commands?: readonly RpcCommand[];
   /** Called when a client has disconnected and its system resources are free. */
   readonly onSessionEnd?: () => void;
 }
@@ -29,6 +32,7 @@ export class RpcServer {
   readonly #listener: StreamListener;
   readonly #options: RpcServerOptions;
   readonly #context: RpcContext;
+  readonly #commands: ReadonlyMap<string, ServedCommand>;
   readonly #sessions = new Set<RpcSession>(); // At most `clientsMax` entries.
   /** The number of closed connections that still use system resources. */
   #unreleased = 0;
@@ -38,6 +42,8 @@ export class RpcServer {
     this.#listener = listener;
     this.#options = options;
     this.#context = new RpcContext(backend, clock, options.access);
+    const only = options.commands?.map((name) => [name, SERVED_COMMANDS.get(name)!] as const);
+    this.#commands = only === undefined ? SERVED_COMMANDS : new Map(only);
     options.access.onReplaced(() => {
       for (const session of this.#sessions) session.onTokensReplaced();
     });
@@ -94,7 +100,7 @@ export class RpcServer {
     this.#context.counters.clientsAccepted++;
     this.#context.backend.metrics.counter("agent.ipc.accept", 1);
     this.#context.log.accepted(client.remote);
-    const session = new RpcSession(this.#context, SERVED_COMMANDS, client);
+    const session = new RpcSession(this.#context, this.#commands, client);
     this.#sessions.add(session);
     await session.run();
     this.#sessions.delete(session);

@@ -10,6 +10,7 @@
  * unauthenticated   invalid request                             closing
  * ready             unknown command, invalid request            closing
  * ready             leave, after the reply is sent              closed
+ * ready             reload that revokes the client's token      closing
  * closing           all queued data is sent                     closed
  * any               client closes its side of the connection    closing
  * any               server closes the connection                closed
@@ -90,6 +91,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   #state: SessionState = "new";
   /** The client's token, which determines its rights. Undefined until the state is `ready`. */
   #token: AccessToken | undefined;
+  #delaysRevocation = false;
   #expected: Expected = "header";
   #command: ServedCommand | undefined;
   /** Resolves when the current request is handled. Undefined if no request is being handled. */
@@ -201,7 +203,25 @@ export class RpcSession implements BudgetedClient, EvictableClient {
 
   /** Closes the connection if the client's token is not configured any more. */
   onTokensReplaced(): void {
-    if (this.#token !== undefined && !this.context.access.isCurrent(this.#token)) this.close();
+    if (this.#isRevoked && !this.#delaysRevocation) this.close();
+  }
+
+  /**
+   * Runs a handler that can replace the tokens. If the client's token is revoked meanwhile, the client still receives
+   * the reply. Then the connection is closed, and no further request is handled.
+   */
+  async replyBeforeRevocation(handle: () => Promise<void>): Promise<void> {
+    this.#delaysRevocation = true;
+    try {
+      await handle();
+    } finally {
+      this.#delaysRevocation = false;
+      if (this.isOpen && this.#isRevoked) this.#state = "closing";
+    }
+  }
+
+  get #isRevoked(): boolean {
+    return this.#token !== undefined && !this.context.access.isCurrent(this.#token);
   }
 
   stopMonitor(): void {

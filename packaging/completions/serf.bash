@@ -95,6 +95,8 @@ _serf_value() {
     "query -rpc-auth") : ;;
     "reachability -rpc-addr") : ;;
     "reachability -rpc-auth") : ;;
+    "reload -rpc-addr") : ;;
+    "reload -rpc-auth") : ;;
     "rtt -rpc-addr") : ;;
     "rtt -rpc-auth") : ;;
     "sim -nodes") : ;;
@@ -143,7 +145,7 @@ _serf() {
     fi
   done
   if [[ -z $command ]]; then
-    _serf_words "agent doctor event force-leave handlers history info join keygen keys leave members monitor query reachability rtt sim status tags ui validate version --help --version" "$current"
+    _serf_words "agent doctor event force-leave handlers history info join keygen keys leave members monitor query reachability reload rtt sim status tags ui validate version --help --version" "$current"
     return
   fi
   if [[ $previous == --* ]]; then previous=${previous#-}; fi
@@ -168,6 +170,7 @@ _serf() {
       monitor) _serf_words "${dash}log-level ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       query) _serf_words "${dash}format ${dash}node ${dash}tag ${dash}timeout ${dash}first ${dash}min ${dash}all ${dash}no-ack ${dash}relay-factor ${dash}payload-file ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       reachability) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}verbose" "$current" ;;
+      reload) _serf_words "${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       rtt) _serf_words "${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       sim) _serf_words "${dash}nodes ${dash}profile ${dash}loss ${dash}latency ${dash}duplicate ${dash}reorder ${dash}partition ${dash}slow ${dash}kill ${dash}churn ${dash}event ${dash}duration ${dash}seed ${dash}format" "$current" ;;
       status) _serf_words "${dash}format ${dash}watch ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;

@@ -83,7 +83,7 @@ ${JSON.stringify(EXAMPLE, null, 2)}
   know. Keep \`encrypt_key\` and \`rpc_auth\` in a \`.json\` file, or you lose them when you go back to that agent.
 - **Nested keys.** \`mdns.interface\` is the key \`interface\` in the object \`mdns\`.
 - **Durations** are strings with a unit: \`"500ms"\`, \`"30s"\`, \`"1h30m"\`.
-- **Reload.** At SIGHUP (\`systemctl reload serf\`) the agent reads its files again, and applies the options with
+- **Reload.** At \`serf reload\`, \`systemctl reload serf\` or SIGHUP, the agent reads its files again, and applies the options with
   "Reload: yes". The others need a restart. If a file has an error, nothing changes. The same holds if the reload would
   remove the last token or the last of \`allowed_networks\`, or finds no file any more: that needs a restart.
 - **HashiCorp's Serf** 0.9.4 and later accepts all options except those with "HashiCorp's Serf: no", or "since" a later

@@ -33,6 +33,14 @@ export interface AgentSettings
   readonly reconnectTimeoutByTag: readonly TagTimeout[];
 }
 
+/** What a reload has done. Each text is a line for the user. */
+export interface ReloadResult {
+  /** Why the agent has kept its old configuration. Empty if it has applied the new one. */
+  readonly faults: readonly string[];
+  /** Warnings, such as the changed options that need a restart. */
+  readonly notes: readonly string[];
+}
+
 /** An IP address and a port. */
 export interface HostPort {
   /** An IP address without brackets. "" means every network interface, for example in `:7946`. */

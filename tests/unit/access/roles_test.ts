@@ -19,7 +19,17 @@ const EXPECTED: Readonly<Record<Role, readonly string[]>> = {
     "stream",
   ],
   write: ["event", "query", "respond"],
-  admin: ["force-leave", "install-key", "join", "leave", "list-keys", "remove-key", "tags", "use-key"],
+  admin: [
+    "force-leave",
+    "install-key",
+    "join",
+    "leave",
+    "list-keys",
+    "reload",
+    "remove-key",
+    "tags",
+    "use-key",
+  ],
 };
 
 Deno.test("roleFor() returns the lowest role for every command of the RPC protocol", () => {

@@ -532,3 +532,9 @@ Deno.test("keygen prints 32 random bytes, different each time, and ignores its a
   equal(atob(first.trim()).length, 32);
   ok(first !== second && second.length === first.length);
 });
+
+Deno.test("serf reload says what to do if the agent does not have the command", async () => {
+  const { code, out } = await run(answering("reload", { error: "Unsupported command" }), "reload");
+  equal(code, 1);
+  match(out, /^Error reloading: .* Send SIGHUP to its process instead\n$/);
+});

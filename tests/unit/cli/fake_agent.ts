@@ -20,7 +20,7 @@ export interface Answer {
   readonly isMissing?: boolean;
 }
 
-const BODILESS_REQUESTS = ["members", "leave", "stats", "list-keys", "report"];
+const BODILESS_REQUESTS = ["members", "leave", "stats", "list-keys", "reload", "report"];
 
 /** Accepts the connections of a {@linkcode FakePlatform}. */
 export class FakeAgent {

@@ -126,6 +126,10 @@ export class FakeBackend implements RpcBackend {
   setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void> {
     return this.#called("setTags", new Map(set), [...remove]);
   }
+  async reload() {
+    await this.#called("reload");
+    return { faults: [], notes: [] };
+  }
   stats() {
     return this.statistics;
   }

@@ -1,0 +1,37 @@
+import { errorText } from "../../base/error_text.ts";
+import { printableLine } from "../../base/printable.ts";
+import { RpcErrorText } from "../../rpc/rpc_error.ts";
+import { CommandFailure, defineCommand, orFail } from "../command.ts";
+import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
+
+export default defineCommand({
+  name: "reload",
+  args: "[options]",
+  ignoresArguments: true,
+  about: [
+    "Makes the agent read its configuration files again, as SIGHUP does, and waits for the result. If the agent refuses " +
+    "the new configuration, it keeps the old one. The command then prints the faults, and its exit code is 1.",
+    "Changed options that need a restart are named on standard error. If the agent has tokens, the command needs one " +
+    "with the role admin that was valid before the reload.",
+  ],
+  flags: RPC_FLAGS,
+}, (context) =>
+  withClient(context, async (client) => {
+    const { ui } = context.platform;
+    const { faults, notes } = await orFail("Error reloading", client.reload().catch(explainOlderAgent));
+    for (const note of notes) ui.err(`${printableLine(note)}\n`);
+    if (faults.length > 0) {
+      // The faults come last, because scripts often show only the last line.
+      throw new CommandFailure(
+        ["Error reloading: the agent keeps its old configuration", ...faults].join("\n"),
+      );
+    }
+    ui.out("Configuration reloaded\n");
+  }, connectToStartingAgent));
+
+function explainOlderAgent(error: unknown): never {
+  if (errorText(error) !== RpcErrorText.unsupportedCommand) throw error;
+  throw new Error("this agent does not have the command. Send SIGHUP to its process instead", {
+    cause: error,
+  });
+}

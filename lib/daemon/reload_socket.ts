@@ -1,0 +1,43 @@
+/**
+ * Lets `systemctl reload` learn whether the agent has accepted its configuration. A signal has no answer, and the unit
+ * knows neither `rpc_addr` nor a token. So the agent serves the RPC command `reload`, and no other, on a Unix socket
+ * that only its own user and root can use. Both can also send SIGHUP, so the socket gives nobody a new right.
+ */
+import { AccessTokens } from "../access/access_tokens.ts";
+import { errorText } from "../base/error_text.ts";
+import { LogLevel } from "../base/ports.ts";
+import { RpcServer } from "../rpc/rpc_server.ts";
+import type { AgentProcess } from "./services.ts";
+
+const OWNER_ONLY = 0o600;
+const CLIENTS_MAX = 4;
+
+/**
+ * Listens at `$RUNTIME_DIRECTORY/reload-PID.sock`. With the process ID in the name, two units that share the directory
+ * cannot reload each other's agent.
+ * @returns undefined without a service manager, without exactly one such directory, or after an error.
+ */
+export async function serveReloads(
+  { agent, logger, platform, service }: AgentProcess,
+): Promise<RpcServer | undefined> {
+  const directory = platform.env("RUNTIME_DIRECTORY") ?? "";
+  // systemd separates several directories with colons.
+  if (!service.isPresent || directory === "" || directory.includes(":")) return undefined;
+  try {
+    const listener = await platform.listenUnix(
+      `${directory}/reload-${platform.runtime.pid}.sock`,
+      OWNER_ONLY,
+    );
+    const server = new RpcServer(agent, platform.clock, listener, {
+      access: AccessTokens.of(""),
+      clientsMax: CLIENTS_MAX,
+      commands: ["handshake", "reload"],
+    });
+    server.start();
+    return server;
+  } catch (error) {
+    const effect = "'systemctl reload' will not report a refused reload";
+    logger.log(LogLevel.warn, `agent: ${effect}: ${errorText(error)}`);
+    return undefined;
+  }
+}

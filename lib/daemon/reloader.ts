@@ -1,0 +1,105 @@
+/** Reloads the configuration of a running agent. See interfaces.md 2.12. */
+import type { AgentSettings, ReloadResult } from "../agent/config/agent_config.ts";
+import { ConfigError } from "../agent/config/config_error.ts";
+import { readSettings, requireLogLevel } from "../agent/config/config_validate.ts";
+import { errorText } from "../base/error_text.ts";
+import { LogLevel } from "../base/ports.ts";
+import { checkLosses, checkReload, reloadSerf, restartKeys } from "./reload.ts";
+import type { AgentProcess } from "./services.ts";
+import { warnOfHandlers } from "./validate/command_faults.ts";
+import { configFailure } from "./validate/config_failure.ts";
+
+type Say = AgentProcess["say"];
+
+/** Runs one reload at a time, for SIGHUP and for the RPC command `reload`. */
+export class Reloader {
+  /** The settings of the start, or of the last reload that was applied. */
+  settings: AgentSettings;
+  readonly #process: AgentProcess;
+  /** Resolves when the next reload can begin. */
+  #free: Promise<unknown>;
+  /** The reload that waits for its turn. It has not read the files yet, so all further requests share it. */
+  #waiting: Promise<ReloadResult> | undefined;
+
+  /** @param started resolves when the start of the agent is complete. Earlier requests wait for it. */
+  constructor(process: AgentProcess, started: Promise<void>) {
+    this.#process = process;
+    this.settings = process.settings;
+    this.#free = started;
+  }
+
+  /**
+   * Reads the configuration files again, and checks the whole configuration. If it has a fault, or would open the
+   * agent, nothing changes. Otherwise, applies the options that can change at run time.
+   */
+  reload(): Promise<ReloadResult> {
+    if (this.#waiting !== undefined) return this.#waiting;
+    const result = this.#waiting = this.#free.then(() => {
+      this.#waiting = undefined;
+      return this.#run();
+    });
+    // The caller receives the error.
+    this.#free = result.catch(() => {});
+    return result;
+  }
+
+  async #run(): Promise<ReloadResult> {
+    const { agent, commandLine, platform, say } = this.#process;
+    const notes: string[] = [];
+    let faults: string[] = [];
+    say("Reloading configuration...");
+    try {
+      await this.#apply((line, level) => {
+        notes.push(line);
+        say(line, level);
+      });
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error;
+      faults = await configFailure(error, commandLine, platform);
+      for (const line of faults) say(line, LogLevel.error);
+      say("Failed to reload configs", LogLevel.error);
+      say("The agent keeps its old configuration", LogLevel.error);
+    }
+    agent.reporter.onReload(faults.length === 0);
+    return { faults, notes };
+  }
+
+  /** @throws {ConfigError} before anything has changed. */
+  async #apply(note: Say): Promise<void> {
+    const { agent, commandLine, config, logger, platform, settings: atStart } = this.#process;
+    const settings = readSettings(commandLine, platform, note);
+    checkLosses(this.settings, settings);
+    await checkReload(atStart, settings, platform);
+    if (agent.serf.state === "shutdown") throw new ConfigError("The agent is shutting down");
+    reloadSerf(agent, settings);
+    logger.level = requireLogLevel(settings.logLevel);
+    for (const file of this.settings.configFiles.filter((file) => !settings.configFiles.includes(file))) {
+      note(`The configuration file '${file}' is gone. Its options no longer apply`, LogLevel.warn);
+    }
+    this.settings = settings;
+    agent.handlers.replace(settings.eventHandlers);
+    config.access.replace(settings.access);
+    await this.#applyTags(settings.tags, note);
+    void warnOfHandlers(settings.eventHandlers, agent.serf.tags, platform, logger);
+    const keys = restartKeys(atStart, settings);
+    if (keys.length > 0) note(`A restart is needed to change: ${keys.join(", ")}`);
+    if (settings.credentials.length > 0) {
+      note(`A restart is needed to change the systemd credentials: ${settings.credentials.join(", ")}`);
+    }
+  }
+
+  /**
+   * Gives the agent the tags of the new configuration. If the configuration has no tags, the tags in the tags file are
+   * kept. HashiCorp's agent removes them from the file. If the change of the tags fails, the other new options still
+   * apply.
+   */
+  async #applyTags(tags: ReadonlyMap<string, string>, note: Say): Promise<void> {
+    const { agent, config } = this.#process;
+    if (config.tagsFile !== "" && tags.size === 0) return;
+    try {
+      await agent.replaceTags(tags);
+    } catch (error) {
+      note(`Failed to update tags: ${errorText(error)}`, LogLevel.error);
+    }
+  }
+}

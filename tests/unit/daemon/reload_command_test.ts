@@ -1,0 +1,153 @@
+/** `serf reload` against a whole agent, in virtual time. */
+// Agent and command line load these modules on demand. Here they are loaded before, because time is virtual.
+import "../../../lib/daemon/validate/config_faults.ts";
+import reloadCommand from "../../../lib/cli/commands/reload.ts";
+import { runAgent } from "../../../lib/daemon/run_agent.ts";
+import { SignalWatch } from "../../../lib/daemon/signals.ts";
+import { RpcClient } from "../../../lib/rpc/rpc_client.ts";
+import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
+import { FakePlatform, inTime, pass } from "../agent/fake_platform.ts";
+import { connectionPair, FakeListener } from "../rpc/fake_stream.ts";
+
+const SOCKET = "/run/serf/reload-77.sock";
+
+/** An agent with the file `/d/a.json`, and clients on the same host. */
+class Host implements AsyncDisposable {
+  readonly platform = new FakePlatform();
+  readonly #rpc = new FakeListener();
+  readonly #socket = new FakeListener();
+  readonly #exit: Promise<number>;
+
+  constructor(config: object, env: Record<string, string> = {}) {
+    const { platform } = this;
+    Object.assign(platform.environment, env);
+    platform.datagrams.set("/notify", []);
+    platform.listenStream = () => this.#rpc;
+    platform.listenUnix = (path, mode) => {
+      platform.unixSockets.set(path, mode);
+      return Promise.resolve(this.#socket);
+    };
+    this.write(config);
+    const commandLine = { nodeName: "a", bind: "10.1.0.1", configPaths: ["/d"] };
+    this.#exit = runAgent(commandLine, platform, new SignalWatch(platform));
+  }
+
+  write(config: object): void {
+    this.platform.files.set("/d/a.json", JSON.stringify(config));
+  }
+
+  async reload(...args: string[]): Promise<{ code: number; out: string; err: string }> {
+    const client = this.#client();
+    const code = await inTime(this.platform, reloadCommand.run(args, client));
+    return { code, out: client.output, err: client.errors };
+  }
+
+  connect(token: string, address = "127.0.0.1:7373"): Promise<RpcClient> {
+    return RpcClient.connect(this.#client(), address, token);
+  }
+
+  #client(): FakePlatform {
+    const client = new FakePlatform({ network: this.platform.network });
+    const dial = (listener: FakeListener) => () => {
+      const [near, far] = connectionPair();
+      listener.connect(far);
+      return Promise.resolve(near);
+    };
+    return Object.assign(client, { dialStream: dial(this.#rpc), dialUnix: dial(this.#socket) });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.platform.signal("SIGTERM");
+    await inTime(this.platform, this.#exit);
+  }
+}
+
+Deno.test("serf reload applies the files, and names the options that need a restart", async () => {
+  await using host = new Host({});
+  await pass(host.platform, 100);
+  host.write({ tags: { x: "1" }, profile: "wan" });
+  const err = "A restart is needed to change: profile\n";
+  deepEqual(await host.reload(), { code: 0, out: "Configuration reloaded\n", err });
+  const [member] = await inTime(host.platform, (await host.connect("")).members());
+  deepEqual([...member!.tags], [["x", "1"]]);
+});
+
+Deno.test("serf reload fails with every reason for which the agent refuses", async () => {
+  await using host = new Host({ rpc_auth: "t" });
+  await pass(host.platform, 100);
+  const cases: [object, RegExp][] = [
+    [
+      { rpc_auth: "t", retry_jion: [], tags: 1 },
+      /^\/d\/a.json:1: tags: .*\n\/d\/a.json:1: retry_jion: unknown key/m,
+    ],
+    [{ rpc_auth: "t", log_level: "loud" }, /^\/d\/a.json:1: log_level: Invalid log level/m],
+    [{}, /^The reload would remove the last token/m],
+  ];
+  for (const [config, reason] of cases) {
+    host.write(config);
+    const { code, out } = await host.reload("-rpc-auth=t");
+    equal(code, 1);
+    match(out, /^Error reloading: the agent keeps its old configuration\n/);
+    match(out, reason);
+  }
+});
+
+Deno.test("serf reload needs the role admin", async () => {
+  await using host = new Host({ write_tokens: { ci: "w" } });
+  for (
+    const [token, reason] of [["w", /Permission denied: reload needs/], [
+      "",
+      /Authentication required/,
+    ]] as const
+  ) {
+    const { code, out } = await host.reload(`-rpc-auth=${token}`);
+    equal(code, 1);
+    match(out, reason);
+  }
+  ok(!host.platform.output.includes("Reloading"));
+});
+
+Deno.test("a client whose reload revokes its token gets this reply, and no other", async () => {
+  for (const [config, token] of [[{ rpc_auth: "old" }, "old"], [{}, ""]] as const) {
+    await using host = new Host(config);
+    const { platform } = host, client = await host.connect(token), bystander = await host.connect(token);
+    await pass(platform, 100);
+    host.write({ rpc_auth: "new" });
+    const reload = client.reload(), keys = rejects(client.listKeys(), /client closed/);
+    deepEqual(await inTime(platform, reload), { faults: [], notes: [] });
+    await inTime(platform, Promise.all([keys, client.closed, bystander.closed]));
+    equal((await host.reload("-rpc-auth=new")).code, 0);
+  }
+});
+
+Deno.test("reloads run one at a time, and those that wait share one", async () => {
+  await using host = new Host({});
+  const { platform } = host, lookup = Promise.withResolvers<string[]>();
+  await pass(platform, 100);
+  platform.resolveHost = () => lookup.promise;
+  host.write({ advertise: "slow", tags: { x: "1" } });
+  platform.signal("SIGHUP");
+  await pass(platform, 100);
+  host.write({ tags: { x: "2" } });
+  const clients = await Promise.all([host.connect(""), host.connect(""), host.connect("")]);
+  const reloads = Promise.all(clients.map((client) => client.reload()));
+  await pass(platform, 100);
+  lookup.resolve(["10.1.0.1"]);
+  await inTime(platform, reloads);
+  equal(platform.output.match(/Reloading configuration/g)!.length, 2);
+  equal((await inTime(platform, clients[0].members()))[0]!.tags.get("x"), "2");
+});
+
+Deno.test("under systemd, a socket for the agent's user reloads without a token, and does nothing else", async () => {
+  await using host = new Host({ rpc_auth: "t" }, {
+    NOTIFY_SOCKET: "/notify",
+    RUNTIME_DIRECTORY: "/run/serf",
+  });
+  await pass(host.platform, 100);
+  deepEqual([...host.platform.unixSockets], [[SOCKET, 0o600]]);
+  equal((await host.reload(`-rpc-addr=unix:${SOCKET}`)).code, 0);
+  host.write({});
+  equal((await host.reload(`-rpc-addr=unix:${SOCKET}`)).code, 1);
+  const client = await host.connect("", `unix:${SOCKET}`);
+  await rejects(inTime(host.platform, client.listKeys()), /Unsupported command/);
+});
