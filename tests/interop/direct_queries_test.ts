@@ -1,0 +1,60 @@
+/** Direct queries, long queries and long responses, beside HashiCorp's agent. */
+import { deepEqual, equal, match } from "../support/assert.ts";
+import { withPeers } from "../../lab/agents.ts";
+import { testBoth } from "../../lab/binaries.ts";
+import { Client } from "../../mod.ts";
+import { checkMarkBesideOlder } from "../support/mark_beside_older.ts";
+import { testMixed } from "../support/mixed_cluster.ts";
+
+testBoth(
+  "interop: members know who is current, through HashiCorp's agent, a rollback and an upgrade",
+  (ours, theirs) => withPeers((start) => checkMarkBesideOlder(ours, theirs, start)),
+);
+
+testMixed(
+  "interop: long queries and responses arrive, or the asker is told",
+  { network: "127.0.84" },
+  async (cluster, directory) => {
+    await Deno.writeTextFile(`${directory}/limits.json`, JSON.stringify({ query_size_limit: 8_192 }));
+    await cluster.form(["o1", "o2", "h1"], (name) => [
+      `-config-file=${directory}/limits.json`,
+      "-event-handler=query:count=wc -c",
+      ...name === "o2" ? ["-event-handler=query:huge=head -c 70000 /dev/zero"] : [],
+    ]);
+    const query = (...args: string[]) => cluster.by("ours", "o1", "query", "-timeout=1m", ...args);
+
+    const long = await query("-all", "count", "x".repeat(5_000));
+    equal(long.stdout.match(/Response from '..': 5001/g)?.length, 3, long.stdout);
+    match((await cluster.by("theirs", "h1", "info")).stdout, /query_queue = 0\n/);
+
+    const huge = await query("-node=o2", "huge");
+    deepEqual([huge.code, huge.stderr], [
+      0,
+      "The response from 'o2' was lost: its handler printed more than 61440 bytes\n",
+    ]);
+
+    const filtered = await query(`-tag=role=${"a|".repeat(300)}`, "count");
+    equal(filtered.code, 1);
+    match(
+      filtered.stderr + filtered.stdout,
+      /the filter for the tag 'role' has 600 characters; shorten it to 512\n$/,
+    );
+
+    const [asker, answerer] = await Promise.all(
+      ["o1", "o2"].map((name) => Client.connect({ address: cluster.agent(name).rpc })),
+    );
+    try {
+      const reply = crypto.getRandomValues(new Uint8Array(20_000));
+      answerer!.answer("dump", () => reply);
+      // The agent handles the requests of a client in order, so it has the subscription after this one.
+      await answerer!.members();
+      const ask = () => Array.fromAsync(asker!.query("dump", "", { nodes: ["o2"], timeoutMs: 60_000 }));
+      const answers = (await Promise.all(Array.from({ length: 100 }, ask))).flat();
+      deepEqual(answers.map(({ payload }) => payload.length), new Array(100).fill(reply.length));
+    } finally {
+      asker!.close();
+      answerer!.close();
+    }
+    equal(cluster.agent("h1").output.match(/\[(WARN|ERR)\].*/)?.[0], undefined);
+  },
+);
