@@ -17,30 +17,29 @@ const MANY = 4_000;
 /** Maximum wait until an agent has broadcast all members in its list. With 4 000 members, this takes about 50 s. */
 const SETTLE_MS_MAX = 90_000;
 
-/** Measures the anonymous memory of an idle agent, and for comparison that of a program that does nothing. */
+/** Measures the memory of an idle agent, and for comparison that of a program that does nothing. */
 export const REST_GROUP: Group = {
   name: "memory-at-rest",
   roles: ["ours", "peer", "floor"],
-  figures: [figure("anonymous memory at rest", "KiB", { of: "floor", ratioMax: 1.3 }, [3, 1])],
+  figures: [
+    figure("resident memory at rest", "KiB", { of: "floor", ratioMax: 1.3 }, [3, 1]),
+    figure("anonymous memory at rest", "KiB", { of: "floor", ratioMax: 1.3 }, [3, 1]),
+  ],
   open: async (side, effort) => {
-    if (side.role === "floor") return openEmpty(side);
-    const agent = await startAgent(side, `${side.network}.5`);
+    const process = side.role === "floor" ? startEmpty(side) : await startAgent(side, `${side.network}.5`);
     await sleep(effort.isQuick ? 2_000 : 10_000);
-    const sample = async () => (await memoryKib(agent.pid)).anonymous;
-    return { meters: [{ sample }], close: () => agent.kill() };
+    const meters = (["resident", "anonymous"] as const).map((kind) => ({
+      sample: async () => (await memoryKib(process.pid))[kind],
+    }));
+    return { meters, close: () => process.kill() };
   },
 };
 
-function openEmpty(side: Side): OpenedGroup {
+function startEmpty(side: Side): Pick<RunningAgent, "pid" | "kill"> {
   const child = new Deno.Command(side.binary, { args: ["stay"], stdin: "null", stdout: "null" }).spawn();
   return {
-    meters: [{
-      sample: async () => {
-        await sleep(2_000);
-        return (await memoryKib(child.pid)).anonymous;
-      },
-    }],
-    close: async () => {
+    pid: child.pid,
+    kill: async () => {
       child.kill("SIGKILL");
       await child.status;
     },
