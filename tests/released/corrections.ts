@@ -4,7 +4,10 @@ import type { AgentCase } from "../interop/parity/start_runner.ts";
 import { A_MOMENT, HUP, PLACE } from "../interop/parity/starts.ts";
 
 export const CORRECTIONS: Differences = {
-  commands: [...RUNS.commands],
+  commands: [
+    ...RUNS.commands,
+    ["The list of commands has a new one.", /^ {4}reload +[A-Z].*\n/gm, ""],
+  ],
   starts: [...RUNS.starts],
   records: [...RUNS.records],
 };
