@@ -29,6 +29,7 @@ import type { MemberlistEngine } from "./engine.ts";
 import { Gossiper } from "./gossip/gossiper.ts";
 import { LongGossiper } from "./gossip/long_gossiper.ts";
 import { joinAll, type JoinResult } from "./push_pull/joiner.ts";
+import type { Partner } from "./push_pull/partner.ts";
 import type { Keyring } from "./network/keyring.ts";
 import { MissedLeaves } from "./membership/missed_leaves.ts";
 import { createLocalNode } from "./membership/local_member.ts";
@@ -219,11 +220,11 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Begins a push/pull with each address, at most eight at the same time.
+   * Begins a push/pull with each partner, at most eight at the same time.
    * @param done called once, after the last push/pull. Not always called if {@linkcode stop} ends a push/pull.
    */
-  join(addresses: readonly Address[], done: (result: JoinResult) => void): void {
-    joinAll(this.#engine, this.#pushPull, addresses, done);
+  join(partners: readonly Partner[], done: (result: JoinResult) => void): void {
+    joinAll(this.#engine, this.#pushPull, partners, done);
   }
 
   /**
@@ -308,11 +309,11 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Begins a push/pull with the node at `address`.
+   * Begins a push/pull. A partner with a name must first answer a ping to this name.
    * @param done called once, after the merge or a failure. Not always called if {@linkcode stop} ends the push/pull.
    */
-  pushPullWith(address: Address, join: boolean, done: (error?: Error) => void): void {
-    this.#pushPull.exchange(address, "", join, done);
+  pushPullWith(partner: Partner, join: boolean, done: (error?: Error) => void): void {
+    this.#pushPull.exchange(partner, join, done);
   }
 
   /** Suspects a node for a short time, because its process refuses connections. A running node refutes that. */

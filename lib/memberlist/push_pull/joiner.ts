@@ -1,8 +1,8 @@
 /** A join: a push/pull with each address of a list. See protocol.md C.13. */
-import type { Address } from "../../base/address.ts";
 import type { JoinFailure } from "../../base/errors.ts";
 import { LogLevel } from "../../base/ports.ts";
 import type { MemberlistEngine } from "../engine.ts";
+import { addressOf, type Partner } from "./partner.ts";
 import type { PushPull } from "./push_pull.ts";
 
 /** The maximum number of push/pulls that one join runs at the same time. */
@@ -16,15 +16,15 @@ export interface JoinResult {
   readonly failures: readonly JoinFailure[];
 }
 
-/** Runs a push/pull with each address, at most PARALLEL_MAX at the same time. @param done called once, at the end. */
+/** Runs a push/pull with each partner, at most PARALLEL_MAX at the same time. @param done called once, at the end. */
 export function joinAll(
   { logger }: MemberlistEngine,
   pushPull: PushPull,
-  addresses: readonly Address[],
+  partners: readonly Partner[],
   done: (result: JoinResult) => void,
 ): void {
-  const queue = [...addresses.entries()];
-  // `failures[i]` is the failure of `addresses[i]`. Successful addresses have no entry.
+  const queue = [...partners.entries()];
+  // `failures[i]` is the failure of `partners[i]`. Successful addresses have no entry.
   const failures: JoinFailure[] = [];
   let pending = queue.length;
   let contacted = 0;
@@ -32,11 +32,11 @@ export function joinAll(
   const contactNext = () => {
     const next = queue.shift();
     if (next === undefined) return;
-    const [index, address] = next;
-    pushPull.exchange(address, "", true, (cause) => {
+    const [index, partner] = next;
+    pushPull.exchange(partner, true, (cause) => {
       if (cause === undefined) contacted++;
       else {
-        const text = `Failed to join ${address}: ${cause.message}`;
+        const text = `Failed to join ${addressOf(partner)}: ${cause.message}`;
         logger.log(LogLevel.debug, `memberlist: ${text}`);
         failures[index] = { text, cause, index };
       }

@@ -10,13 +10,14 @@
  * A large node table is merged in slices, and other messages are handled between the slices. These messages can be
  * about the same nodes. Incarnations and Lamport times make the result independent of the order.
  */
-import type { Address } from "../../base/address.ts";
+import { Address } from "../../base/address.ts";
 import { SizeLimitError, StateError, TransportError, WireError } from "../../base/errors.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { SlicedWork, type Steps } from "../../base/sliced_work.ts";
 import { TimeShare } from "../../base/time_share.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { DetectorParts } from "../detector/detector_parts.ts";
+import { pingOverTcp } from "../detector/stream_ping.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import type { CatchUp } from "./catch_up.ts";
 import { pushPullIntervalMs } from "../formulas.ts";
@@ -24,6 +25,7 @@ import type { Membership } from "../membership/membership.ts";
 import { decodeErr, MessageType } from "../messages/messages.ts";
 import { type NodeState, NodeStatus } from "../membership/node_state.ts";
 import { PushPullMessage } from "../messages/push_pull_messages.ts";
+import type { Partner } from "./partner.ts";
 import { encodeState } from "./state_encoder.ts";
 import type { StreamFrames } from "../network/stream_frames.ts";
 import { findIncompatibility } from "./version_check.ts";
@@ -56,6 +58,7 @@ const RANDOM_EXCHANGES_MAX = 3;
 
 /** Exchanges the node table and Serf's data with other members over TCP. */
 export class PushPull {
+  readonly #parts: DetectorParts;
   readonly #engine: MemberlistEngine;
   readonly #membership: Membership;
   readonly #frames: StreamFrames;
@@ -76,7 +79,8 @@ export class PushPull {
   /** The total size in bytes of the requests that are being merged. */
   #mergingBytes = 0;
 
-  constructor({ engine, membership, frames }: DetectorParts, catchUp: CatchUp) {
+  constructor(parts: DetectorParts, catchUp: CatchUp) {
+    const { engine, membership, frames } = this.#parts = parts;
     this.#engine = engine;
     this.#membership = membership;
     this.#frames = frames;
@@ -113,7 +117,7 @@ export class PushPull {
     const [node = table.sample(1, this.#isPartner)[0]] = table.sample(1, this.#hasAnswered);
     if (node === undefined) return;
     this.#exchanges++;
-    this.exchange(node.address, node.name, false, (error) => {
+    this.#exchangeAt(node.address, node.name, false, (error) => {
       this.#exchanges--;
       if (error === undefined || !this.#isRunning) return;
       this.#engine.logger.log(
@@ -124,13 +128,26 @@ export class PushPull {
   }
 
   /**
-   * Runs a push/pull with the node at `address`.
+   * Runs a push/pull. If the partner has a name, a ping to this name comes first. The ping uses TCP, so that it arrives
+   * wherever the push/pull would. An agent with another name closes the connection: a TransportError "closed".
    *
-   * @param name for the log; can be empty.
    * @param done called at most once, after the merge or a failure. If nothing can be sent, `done` is called before this
    *   method returns. Not called if {@linkcode stop} interrupts the merge, or if the transport is closed first.
    */
-  exchange(address: Address, name: string, join: boolean, done: (error?: Error) => void): void {
+  exchange(partner: Partner, join: boolean, done: (error?: Error) => void): void {
+    if (partner instanceof Address) return this.#exchangeAt(partner, "", join, done);
+    if (!this.#isRunning) return done(new StateError("memberlist is not running"));
+    const { name, address } = partner;
+    pingOverTcp(this.#parts, partner, { timeoutMs: this.#engine.options.tcpTimeoutMs }, (error) => {
+      if (error === undefined) return this.#exchangeAt(address, name, join, done);
+      this.#engine.counters.pushPullsFailed++;
+      const isDenied = error instanceof TransportError && error.kind === "closed";
+      done(isDenied ? new TransportError("closed", `the agent there does not answer as ${name}`) : error);
+    });
+  }
+
+  /** @param name for the log; can be empty. */
+  #exchangeAt(address: Address, name: string, join: boolean, done: (error?: Error) => void): void {
     const { clock, counters, logger, metrics, transport, options } = this.#engine;
     if (!this.#isRunning) {
       done(new StateError("memberlist is not running"));

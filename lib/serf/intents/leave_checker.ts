@@ -14,7 +14,7 @@ const CHECKS_PER_SECOND = 50;
 /**
  * Contacts members that stay in the status leaving. A running member then refutes the leave, or repeats its newer join
  * message. Without this, the next failure of the member would be reported as a leave. If the member's address refuses the
- * connection, it is suspected, so that its leave ends soon.
+ * connection, or another agent has the address, the member is suspected, so that its leave ends soon.
  */
 export class LeaveChecker {
   readonly #engine: SerfEngine;
@@ -52,8 +52,9 @@ export class LeaveChecker {
     );
     if (leaving.length === 0) return;
     const { name, address } = leaving[random.below(leaving.length)]!;
-    memberlist.pushPullWith(address, false, (error) => {
-      if (error instanceof TransportError && error.kind === "refused") memberlist.doubt(name);
+    memberlist.pushPullWith({ name, address }, false, (error) => {
+      const kind = error instanceof TransportError ? error.kind : undefined;
+      if (kind === "refused" || kind === "closed") memberlist.doubt(name);
     });
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
     this.#arm();

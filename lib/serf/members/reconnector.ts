@@ -1,17 +1,24 @@
 /** Contacts failed members again, so that the halves of a partitioned cluster merge. See protocol.md D.11. */
+import { TransportError } from "../../base/errors.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
+import type { Partner } from "../../memberlist/push_pull/partner.ts";
 import type { SerfEngine } from "../engine.ts";
+import { MemberStatus } from "./member.ts";
 import type { MemberRecord } from "./member_table.ts";
 
 /**
  * In each interval, this node contacts one random failed member, or none. The probability of an attempt is
  * `failed / (members - failed - left)`. So the whole cluster contacts each failed member about once per interval. If
  * most members have failed, it contacts each of them less often.
+ *
+ * The member gets the state only if it answers under its name, because another cluster may have its address by now.
  */
 export class Reconnector {
   readonly #engine: SerfEngine;
   readonly #timer = new Timer(() => this.onTimer());
+  /** The failed members at whose address another agent has answered. A member that returns gets a new record. */
+  readonly #replaced = new WeakSet<MemberRecord>();
   #running = false;
 
   constructor(engine: SerfEngine) {
@@ -53,16 +60,36 @@ export class Reconnector {
       logger.log(LogLevel.debug, "serf: forgoing reconnect for random throttling");
       return;
     }
-    this.contact(failed[random.below(failed.length)]!);
+    const member = failed[random.below(failed.length)]!;
+    if (!hasSuccessor(this.#engine, member)) this.#contact(member, member);
   }
 
-  /** Contacts a failed member by push/pull. If this succeeds, the member becomes alive again. */
-  contact({ name, address }: MemberRecord): void {
-    const { memberlist, logger } = this.#engine;
+  /** Contacts a failed member that has just answered a ping. If this succeeds, the member becomes alive again. */
+  contact(member: MemberRecord): void {
+    this.#contact(member, member.address);
+  }
+
+  /** True if an agent that is no member has answered at the address of this failed member. */
+  isReplaced(member: MemberRecord): boolean {
+    return this.#replaced.has(member);
+  }
+
+  #contact(member: MemberRecord, partner: Partner): void {
+    const { memberlist, logger } = this.#engine, { name, address } = member;
     logger.log(LogLevel.info, `serf: attempting reconnect to ${name} ${address}`);
-    memberlist.pushPullWith(address, true, (error) => {
+    memberlist.pushPullWith(partner, true, (error) => {
       if (error === undefined) return;
       logger.log(LogLevel.debug, `memberlist: Failed to join ${address}: ${error.message}`);
+      const isDenied = partner === member && error instanceof TransportError && error.kind === "closed";
+      if (!isDenied) return void this.#replaced.delete(member);
+      if (this.#replaced.has(member)) return;
+      this.#replaced.add(member);
+      logger.log(LogLevel.warn, `serf: Not reconnecting to ${address}: ${error.message}`);
     });
   }
+}
+
+/** True if a live member has the address of a failed one: the host has returned with another name. */
+export function hasSuccessor({ table }: SerfEngine, { address }: MemberRecord): boolean {
+  return table.all.some((other) => other.status === MemberStatus.alive && other.address.equals(address));
 }

@@ -2,6 +2,7 @@ import { deepEqual, equal } from "../../../support/assert.ts";
 import { TransportError } from "../../../../lib/base/errors.ts";
 import { LeaveChecker } from "../../../../lib/serf/intents/leave_checker.ts";
 import { MemberStatus } from "../../../../lib/serf/members/member.ts";
+import { addressOf } from "../../../../lib/memberlist/push_pull/partner.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { makeNode } from "../fakes.ts";
 import { makeEngine } from "../parts.ts";
@@ -14,7 +15,7 @@ Deno.test("LeaveChecker exchanges a push/pull with a member that is still leavin
   const engine = makeEngine({
     ports: { clock },
     memberlist: {
-      pushPullWith: (address, join) => void calls.push(`${address} ${join} after ${seconds()} s`),
+      pushPullWith: (partner, join) => void calls.push(`${addressOf(partner)} ${join} after ${seconds()} s`),
     },
   });
   const startMs = clock.nowMs(), seconds = () => Math.floor((clock.nowMs() - startMs) / 1_000);
@@ -42,8 +43,8 @@ Deno.test("LeaveChecker does not contact the local node, which is leaving itself
   deepEqual(calls, []);
 });
 
-Deno.test("LeaveChecker suspects a leaving member whose process refuses connections, but not one that cannot be reached", () => {
-  for (const kind of ["refused", "timeout"] as const) {
+Deno.test("LeaveChecker suspects a leaving member whose address refuses connections or has another agent, but not one that cannot be reached", () => {
+  for (const kind of ["refused", "closed", "timeout"] as const) {
     const clock = new SimClock();
     const doubted: string[] = [];
     const engine = makeEngine({
@@ -56,6 +57,6 @@ Deno.test("LeaveChecker suspects a leaving member whose process refuses connecti
     engine.table.add(makeNode("a", "127.0.0.9"), leaving, 0n);
     new LeaveChecker(engine).onLeaving();
     clock.runFor(3_000);
-    deepEqual(doubted, kind === "refused" ? ["a"] : []);
+    deepEqual(doubted, kind === "timeout" ? [] : ["a"]);
   }
 });

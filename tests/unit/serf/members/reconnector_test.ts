@@ -1,4 +1,5 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
+import { addressOf } from "../../../../lib/memberlist/push_pull/partner.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { Reconnector } from "../../../../lib/serf/members/reconnector.ts";
@@ -15,7 +16,7 @@ function fixture(random: number[]) {
   const engine = makeEngine({
     ports: { clock, logger, random: new ScriptedRandom(random) },
     options: { reconnectIntervalMs: INTERVAL },
-    memberlist: { pushPullWith: (address) => void calls.push(`${address} at ${clock.nowMs()}`) },
+    memberlist: { pushPullWith: (partner) => void calls.push(`${addressOf(partner)} at ${clock.nowMs()}`) },
   });
   const { table } = engine;
   const reconnector = new Reconnector(engine);
