@@ -1,5 +1,5 @@
 /** Answers pings and indirect pings. See protocol.md C.10. */
-import { type NodeState, NodeStatus } from "../membership/node_state.ts";
+import { isGone, type NodeState, NodeStatus } from "../membership/node_state.ts";
 import { refuseAddress } from "../network/address_filter.ts";
 import { Address, sameIp } from "../../base/address.ts";
 import { LogLevel } from "../../base/ports.ts";
@@ -93,7 +93,7 @@ export class PingResponder {
 
   /** Pings a third node, because another member has requested this. @param request valid only during the call. */
   onIndirectPing(request: Readonly<IndirectPing>, from: Address): void {
-    const { acks, counters, bindPort, local } = this.#engine;
+    const { acks, counters, bindPort, local, table } = this.#engine;
     const to = this.#replyAddress(request, from);
     const target = Address.fromBytes(request.target, request.port === 0 ? bindPort : request.port);
     if (target === undefined) this.#onMalformed(request.target, "target", from);
@@ -103,8 +103,12 @@ export class PingResponder {
       return;
     }
     const ownSeqNo = this.#register(to, request);
+    const node = table.get(request.node);
+    const isLive = node !== undefined && !isGone(node) && node.address.equals(target);
     encodePing(writer.reset(), { ...pingFrom(local, ownSeqNo, request.node), at: String(target) });
-    this.#send(request.node, target);
+    // Another cluster may have the address, and its agent would handle the broadcasts although it ignores the ping.
+    if (isLive) this.#sender.sendDirect(target, writer.view());
+    else this.#sender.sendAlone(target, writer.view());
   }
 
   /**

@@ -1,5 +1,4 @@
 /** Gossip of long messages: user events and queries that do not fit into a packet. See protocol.md C.12. */
-import type { Address } from "../../base/address.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
@@ -22,8 +21,6 @@ const PAUSE_MS = 10;
 /** A member to which a message is being sent, or for which one waits. */
 interface Link {
   readonly name: string;
-  /** The address that the member had when the last message was added. */
-  address: Address;
   /** The numbers of the messages that wait, in the order in which they must arrive. At most {@linkcode WAITING_MAX}. */
   readonly waiting: number[];
 }
@@ -96,14 +93,13 @@ export class LongGossiper {
 
   /** Sends messages to `nodes` random members. */
   #sendTo(nodes: number, messages: readonly number[]): void {
-    for (const { name, address } of this.#engine.table.sample(nodes, this.#isTarget)) {
+    for (const { name } of this.#engine.table.sample(nodes, this.#isTarget)) {
       let link = this.#links.get(name);
       if (link === undefined) {
-        link = { name, address, waiting: [] };
+        link = { name, waiting: [] };
         this.#links.set(name, link);
         this.#ready.push(link);
       }
-      link.address = address;
       add(link.waiting, messages);
     }
     this.#sendNext();
@@ -120,7 +116,9 @@ export class LongGossiper {
 
   /** Sends the oldest message that waits for a member. */
   #sendFirst(link: Link): void {
-    const { name, address, waiting } = link;
+    const { name, waiting } = link, node = this.#engine.table.get(name);
+    // The member has failed or left since the messages were added. Another cluster may have its address.
+    if (node === undefined || isGone(node)) return void this.#links.delete(name);
     const number = waiting.shift()!, request = this.#messages.get(number);
     const onSent = (error?: Error) => {
       // A member that cannot be reached gets the messages from others, or by a push/pull.
@@ -132,7 +130,7 @@ export class LongGossiper {
     if (request === undefined) return onSent();
     this.#open++;
     this.#bytes.take(request.length);
-    sendUserRequest(this.#engine, address, request, (error) => {
+    sendUserRequest(this.#engine, node.address, request, (error) => {
       this.#open--;
       if (error?.remote === false && this.#open > 0) {
         // This host can open no more connections until others have ended.

@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { TransportError } from "../../../../lib/base/errors.ts";
 import { decodeUserStream } from "../../../../lib/memberlist/messages/messages.ts";
-import { type OpenedExchange, World } from "../fakes.ts";
+import { dead, type OpenedExchange, World } from "../fakes.ts";
 
 /** Creates a memberlist with `others` other members. Nothing else opens connections. */
 function alone(others: number): World {
@@ -75,4 +75,11 @@ Deno.test("LongGossiper sends nothing after a stop", () => {
   world.runFor(1_000);
   equal(world.transport.exchanges.length, 0);
   equal(world.clock.armedCount, 0);
+});
+
+Deno.test("LongGossiper drops the messages that wait for a member that has left", () => {
+  const world = alone(1);
+  for (const id of [1, 2]) world.memberlist.gossipLong(message(id), true);
+  world.receive(dead("n2", 1, "n2"));
+  deepEqual(finish(world).map(idOf), [1]);
 });
