@@ -155,7 +155,7 @@ export class Memberlist implements TransportSink {
     this.#missedLeaves = new MissedLeaves(parts, () => catchUp.isOutdated);
     this.#linkChecks = new LinkChecks(parts);
     this.#prober = new Prober(parts, [this.#deathWatch.streams, catchUp]);
-    this.#gossiper = new Gossiper(engine, sender);
+    this.#gossiper = new Gossiper(engine, sender, (name) => membership.onPingFrom(name));
     this.#longGossiper = new LongGossiper(engine, frames);
     this.#pushPull = new PushPull(parts, catchUp);
     membership.onRefutationMissing = ({ address }) => exchange(address);

@@ -6,6 +6,7 @@ import type { MemberlistEngine } from "../engine.ts";
 import { transmitLimit } from "../formulas.ts";
 import { type NodeState, NodeStatus } from "../membership/node_state.ts";
 import type { PacketSender } from "../network/packet_sender.ts";
+import { DeadGossip } from "./dead_gossip.ts";
 
 /**
  * The minimum time between two early rounds (see {@linkcode Gossiper}). Messages that are queued during this time are
@@ -50,13 +51,12 @@ const MESSAGES_PER_ROUND = 5;
 export class Gossiper {
   readonly #engine: MemberlistEngine;
   readonly #sender: PacketSender;
+  readonly #toDead: DeadGossip;
   readonly #tick = new Timer(() => this.#onTick());
   readonly #early = new Timer(() => this.#onEarly());
   readonly #earlyRounds: TokenBucket;
   readonly #roundMs: Metric;
-  /**
-   * True if `node` receives gossip. Recently dead nodes receive it too, so that they can refute.
-   */
+  /** True if `node` receives gossip. For dead nodes, see {@linkcode DeadGossip}. */
   readonly #isTarget = (node: NodeState) => {
     const { clock, local, options } = this.#engine;
     if (node === local || node.status === NodeStatus.left) return false;
@@ -69,9 +69,11 @@ export class Gossiper {
   /** True if the next early round sends a message that this member has created. */
   #isSource = false;
 
-  constructor(engine: MemberlistEngine, sender: PacketSender) {
+  /** @param onDeadAnswers called with the name of a dead node that has answered a ping. */
+  constructor(engine: MemberlistEngine, sender: PacketSender, onDeadAnswers = (_name: string) => {}) {
     this.#engine = engine;
     this.#sender = sender;
+    this.#toDead = new DeadGossip(engine, sender, onDeadAnswers);
     this.#earlyRounds = new TokenBucket(EARLY_BURST, EARLY_PER_SECOND, engine.clock.nowMs());
     this.#roundMs = engine.metrics.named("sample", "memberlist.gossip");
   }
@@ -85,6 +87,7 @@ export class Gossiper {
 
   stop(): void {
     this.#phaseMs = undefined;
+    this.#toDead.stop();
     this.#engine.clock.disarm(this.#tick);
     this.#engine.clock.disarm(this.#early);
   }
@@ -135,7 +138,8 @@ export class Gossiper {
     const startMs = clock.nowMs();
     let messages = 0;
     for (const node of table.sample(nodes, this.#isTarget)) {
-      messages = Math.max(messages, this.#sender.sendGossip(node));
+      const sent = node.status === NodeStatus.dead ? this.#toDead.send(node) : this.#sender.sendGossip(node);
+      messages = Math.max(messages, sent);
     }
     this.#roundMs.record(clock.nowMs() - startMs);
     return messages;

@@ -117,15 +117,21 @@ export class PacketSender implements BroadcastSink {
 
   /**
    * Sends a packet that contains only queued broadcasts.
+   * @param hold if given, the packet is not sent yet, but counts as a transmission. `hold` gets a function that sends it.
    * @returns the number of messages in the packet. Without any message, nothing is sent, and the result is 0.
    */
-  sendGossip(node: NodeState): number {
+  sendGossip(node: NodeState, hold?: (send: () => void) => void): number {
     this.#begin();
     this.#fill(node.address, this.#budgetBytes - COMPOUND_HEADER_BYTES);
-    if (this.#count === 0) return 0;
+    const count = this.#count;
+    if (count === 0) return 0;
     this.#engine.counters.gossips++;
-    this.#send(node.address, acceptsCrc(node));
-    return this.#count;
+    if (hold === undefined) this.#send(node.address, acceptsCrc(node));
+    else {
+      const packet = this.#finish(acceptsCrc(node)).slice();
+      hold(() => this.#transmit(node.address, packet));
+    }
+    return count;
   }
 
   reserve(messageBytes: number): boolean {
@@ -177,7 +183,12 @@ export class PacketSender implements BroadcastSink {
   }
 
   #send(to: Address, withCrc: boolean): boolean {
-    const { counters, options, transport } = this.#engine;
+    return this.#transmit(to, this.#finish(withCrc));
+  }
+
+  /** Wraps the messages. @returns the packet, valid until the next packet begins. */
+  #finish(withCrc: boolean): Uint8Array {
+    const { options } = this.#engine;
     let buffer = packetBuffer;
     let start = this.#count > 1 ? this.#writeCompoundHeader() : START;
     let end = this.#end;
@@ -192,7 +203,11 @@ export class PacketSender implements BroadcastSink {
       start -= CRC_HEADER_BYTES;
       writeCrcHeader(buffer.subarray(start, end));
     }
-    const packet = this.#wrap(buffer, start, end);
+    return this.#wrap(buffer, start, end);
+  }
+
+  #transmit(to: Address, packet: Uint8Array): boolean {
+    const { counters, transport } = this.#engine;
     if (!transport.sendPacket(to, packet)) {
       counters.sendsRefused++;
       return false;

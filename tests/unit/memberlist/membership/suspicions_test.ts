@@ -27,7 +27,7 @@ function suspicionPings(world: World): (readonly [Message, Message])[] {
 Deno.test("final ping: a suspect receives two pings with the suspicion before its deadline; without an ack it is then dead", () => {
   for (const [finalPings, expected] of [[true, 2], [false, 0]] as const) {
     // Regular probes of a suspect also include the suspicion. They are subtracted below.
-    const { world, other } = suspected({ finalPings, probeIntervalMs: 1000 });
+    const { world, other } = suspected({ finalPings, probeIntervalMs: 1000, eagerGossip: false });
     world.runFor(TIMEOUT_MS - 1001);
     world.transport.take();
     const regular = world.memberlist.counters.probes;
