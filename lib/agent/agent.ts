@@ -29,7 +29,7 @@ import type { ClusterHistory } from "../health/history/schema.ts";
 import { MemberHistory } from "../health/member_history.ts";
 import type { AgentReport } from "../health/report.ts";
 import type { LogRing } from "./log/log_ring.ts";
-import { contact } from "./contact.ts";
+import { type Contact, contact } from "./contact.ts";
 import { joinFaultText } from "./join_fault.ts";
 import { Reporter } from "./report/reporter.ts";
 import { waitAtMost } from "./timing.ts";
@@ -216,10 +216,10 @@ export class Agent {
   }
 
   /** Like {@linkcode join}, but logs nothing, is no join of its own in the agent's report, and also returns the failures. */
-  async contact(texts: readonly string[], replay: boolean): Promise<JoinResult> {
+  async contact(contacts: readonly Contact[], replay: boolean): Promise<JoinResult> {
     const options = { defaultPort: this.transport.bound.port, family: this.config.preferFamily };
     try {
-      const result = await contact(this.serf, texts, !replay, options, this.#platform, this.logger);
+      const result = await contact(this.serf, contacts, !replay, options, this.#platform, this.logger);
       this.reporter.onAddressesFailed(result.failures);
       return result;
     } catch (error) {

@@ -40,6 +40,16 @@ export async function resolveJoinAddress(
   return await resolve(splitJoinAddress(address, defaultPort));
 }
 
+/** Returns the address in a text for {@linkcode resolveJoinAddress}; undefined for a host name or a faulty text. */
+export function literalJoinAddress(text: string, defaultPort: number): Address | undefined {
+  try {
+    const { host, port } = splitJoinAddress(text.slice(text.indexOf("/") + 1), defaultPort);
+    return parseIp(host) === undefined ? undefined : Address.fromHost(host, port);
+  } catch {
+    return undefined;
+  }
+}
+
 /** Resolves the first servers of an SRV name. @throws the error of one server, if no server can be resolved. */
 async function firstServers(
   servers: readonly ServiceTarget[],

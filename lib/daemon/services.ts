@@ -6,9 +6,11 @@ import type { AgentLogger } from "../agent/log/agent_logger.ts";
 import type { AgentOutput } from "../agent/log/agent_output.ts";
 import { resolveListenAddress } from "../agent/config/address_choice.ts";
 import { orExplainAsync } from "../agent/config/config_error.ts";
+import type { Contact } from "../agent/contact.ts";
 import { JoinCommand } from "./join/join_command.ts";
 import type { Mdns } from "./join/mdns.ts";
 import { type RetryingAgent, RetryJoin } from "./join/retry_join.ts";
+import { ConfiguredJoins } from "./join/configured_joins.ts";
 import { IsolationWatch } from "../agent/isolation_watch.ts";
 import { joinFaultText } from "../agent/join_fault.ts";
 import type { ServiceManager } from "./service_manager.ts";
@@ -171,19 +173,21 @@ function joiningWith(command: JoinCommand, agent: Agent): RetryingAgent {
  * `start_join`, and one for those of `join_command`, which can take long.
  */
 export function createIsolationWatches(
-  { agent, config, logger, platform: { clock } }: AgentProcess,
+  { agent, config, logger, platform: { clock, random } }: AgentProcess,
   command: JoinCommand | undefined,
 ): IsolationWatch[] {
   const { serf } = agent;
   const isAlone = () => serf.state === "alive" && serf.memberlist.aliveCount <= 1;
-  const watch = (addresses: () => Promise<readonly string[]>) => {
+  const watch = (addresses: () => Promise<readonly Contact[]>) => {
     const join = async (isReturn: boolean) =>
       await agent.contact(await addresses(), isReturn || config.replayOnJoin);
     return new IsolationWatch({ isAlone, join }, config.retryIntervalMs, clock, logger);
   };
-  const configured = [...new Set([...config.retryJoin, ...config.startJoin])];
+  const configured = config.retryJoin.length + config.startJoin.length > 0
+    ? new ConfiguredJoins(agent, random)
+    : undefined;
   return [
-    ...configured.length > 0 ? [watch(() => Promise.resolve(configured))] : [],
+    ...configured !== undefined ? [watch(() => Promise.resolve(configured.contacts()))] : [],
     ...command !== undefined ? [watch(() => command.addresses())] : [],
   ];
 }

@@ -1,6 +1,6 @@
 /** Joins a member in the user's program to its cluster: at the start, and whenever it is alone. */
 import { DEFAULT_PORT } from "../agent/config/address_choice.ts";
-import { contact } from "../agent/contact.ts";
+import { type Contact, contact } from "../agent/contact.ts";
 import { IsolationWatch } from "../agent/isolation_watch.ts";
 import { joinFaultText } from "../agent/join_fault.ts";
 import { waitAtMost } from "../agent/timing.ts";
@@ -85,13 +85,13 @@ export class MemberJoins {
     return this.#serf.state === "alive" && this.#serf.memberlist.aliveCount <= 1;
   }
 
-  #someRemembered(): string[] {
+  #someRemembered(): Contact[] {
     const remembered = [...this.#serf.remembered];
     shuffle(remembered, this.#platform.random);
-    return remembered.slice(0, REMEMBERED_MAX).map(String);
+    return remembered.slice(0, REMEMBERED_MAX);
   }
 
-  async #attempt(addresses: readonly string[], isReturn: boolean): Promise<JoinResult> {
+  async #attempt(addresses: readonly Contact[], isReturn: boolean): Promise<JoinResult> {
     try {
       const result = await this.#contact(addresses, isReturn);
       this.#reportRejections(result.failures);
@@ -103,7 +103,7 @@ export class MemberJoins {
   }
 
   /** @param isReturn true if the member also needs the messages that were sent before. */
-  #contact(addresses: readonly string[], isReturn: boolean): Promise<JoinResult> {
+  #contact(addresses: readonly Contact[], isReturn: boolean): Promise<JoinResult> {
     const options = { defaultPort: DEFAULT_PORT, family: undefined };
     return contact(this.#serf, addresses, !isReturn, options, this.#platform, this.#logger);
   }

@@ -1,10 +1,10 @@
 /** The class `Serf`: the local member of a cluster. Its methods only call other classes. See protocol.md D. */
-import type { Address } from "../base/address.ts";
 import { SizeLimitError, StateError } from "../base/errors.ts";
 import { LogLevel } from "../base/ports.ts";
 import type { Coordinate } from "../coordinate/coordinate.ts";
 import { META_BYTES_MAX } from "../memberlist/membership/node_state.ts";
 import type { JoinResult } from "../memberlist/push_pull/joiner.ts";
+import { addressOf, type Partner } from "../memberlist/push_pull/partner.ts";
 import type { LinkCheckEnd } from "../memberlist/detector/link_checks.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
 import { type LocalEndpoint, Memberlist } from "../memberlist/memberlist.ts";
@@ -87,8 +87,8 @@ export class Serf {
       this.join([address], ignoreOld && isFirst, () => {});
     });
     if (ports.storage === undefined) return;
-    this.#recovery = new Recovery(this.#engine, ports.storage, (address, done) => {
-      this.join([address], false, ({ contacted }) => done(contacted > 0));
+    this.#recovery = new Recovery(this.#engine, ports.storage, (member, done) => {
+      this.join([member], false, ({ contacted }) => done(contacted > 0));
     });
   }
 
@@ -121,8 +121,8 @@ export class Serf {
     else this.#recovery.rejoin(onRejoined);
   }
 
-  /** The addresses of the other members that the snapshot had at the start. */
-  get remembered(): readonly Address[] {
+  /** The other members that the snapshot had at the start. */
+  get remembered(): readonly Partner[] {
     return this.#recovery?.remembered ?? [];
   }
 
@@ -188,7 +188,7 @@ export class Serf {
    * @param ignoreOld true to ignore the user events that were sent before the join.
    * @throws {StateError} after leave or shutdown.
    */
-  join(addresses: readonly Address[], ignoreOld: boolean, done: (result: JoinResult) => void): void {
+  join(addresses: readonly Partner[], ignoreOld: boolean, done: (result: JoinResult) => void): void {
     if (this.state !== "alive") throw new StateError("Serf can't Join after Leave or Shutdown");
     const settle = this.#pending.begin(() => done(interruptedJoin(addresses)));
     const { states, intents } = this.#parts;
@@ -412,10 +412,10 @@ export class Serf {
   }
 }
 
-function interruptedJoin(addresses: readonly Address[]): JoinResult {
+function interruptedJoin(addresses: readonly Partner[]): JoinResult {
   const cause = new StateError("Serf was shut down");
   const failures = addresses.map((to, index) => ({
-    text: `Failed to join ${to}: ${cause.message}`,
+    text: `Failed to join ${addressOf(to)}: ${cause.message}`,
     cause,
     index,
   }));

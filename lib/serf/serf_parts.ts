@@ -22,7 +22,7 @@ export type SerfParts = ReturnType<typeof createSerfParts>;
 export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
   const reaper = new Reaper(engine);
   const reconnector = new Reconnector(engine);
-  const returnPings = new ReturnPings(engine, (member) => reconnector.contact(member));
+  const returnPings = new ReturnPings(engine, reconnector);
   const nodeEvents = new NodeEvents(engine);
   const leaveChecker = new LeaveChecker(engine);
   const intents = new Intents(engine, nodeEvents, reaper, leaveChecker);

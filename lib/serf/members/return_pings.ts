@@ -2,32 +2,38 @@
 import { Timer } from "../../base/timer_heap.ts";
 import type { SerfEngine } from "../engine.ts";
 import { MemberStatus } from "./member.ts";
-import type { MemberRecord } from "./member_table.ts";
+import { hasSuccessor, type Reconnector } from "./reconnector.ts";
 
 /**
  * The members together ping each failed member about once per probe interval, like an alive member. If more members have
  * failed, each of them is pinged less often. One answer is enough to merge both sides of a partition.
  */
 const PINGED_PER_INTERVAL_MAX = 10;
+/**
+ * An agent logs each ping to another name, so an address of another cluster gets only one in this number of pings. It
+ * still gets some, because a proxy that closes connections looks the same as such an agent.
+ */
+const REPLACED_ONE_IN = 10;
+
+type Reconnects = Pick<Reconnector, "contact" | "isReplaced">;
 
 /**
- * Pings random failed members at random times, and reports those that answer.
+ * Pings random failed members at random times, and reconnects to those that answer.
  *
  * The pauses have an exponential distribution. So a new pause can begin at any time without a change of the rate, and in
  * a large cluster, a member seldom wakes up for a single failed member.
  */
 export class ReturnPings {
   readonly #engine: SerfEngine;
-  readonly #onAnswer: (member: MemberRecord) => void;
+  readonly #reconnector: Reconnects;
   readonly #timer = new Timer(() => this.onTimer());
   #isRunning = false;
   /** Stops waiting for the answer to the last ping. */
   #endPing = () => {};
 
-  /** @param onAnswer called with a failed member that has answered a ping. */
-  constructor(engine: SerfEngine, onAnswer: (member: MemberRecord) => void) {
+  constructor(engine: SerfEngine, reconnector: Reconnects) {
     this.#engine = engine;
-    this.#onAnswer = onAnswer;
+    this.#reconnector = reconnector;
   }
 
   start(): void {
@@ -55,16 +61,13 @@ export class ReturnPings {
     const { memberlist, random, table } = this.#engine;
     if (table.failed.length === 0) return;
     this.rearm();
-    const { name, address } = table.failed[random.below(table.failed.length)]!;
-    // A host can have returned with another name. It would log each ping to its old name.
-    const isTaken = table.all.some((other) =>
-      other.status === MemberStatus.alive && other.address.equals(address)
-    );
-    if (isTaken) return;
+    const failed = table.failed[random.below(table.failed.length)]!, { name, address } = failed;
+    if (hasSuccessor(this.#engine, failed)) return;
+    if (this.#reconnector.isReplaced(failed) && random.below(REPLACED_ONE_IN) > 0) return;
     this.#endPing();
     this.#endPing = memberlist.pingGone({ name, address }, () => {
       const member = table.get(name);
-      if (member?.status === MemberStatus.failed) this.#onAnswer(member);
+      if (member?.status === MemberStatus.failed) this.#reconnector.contact(member);
     });
   }
 }

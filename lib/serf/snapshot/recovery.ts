@@ -2,11 +2,11 @@
  * Restores the Lamport clocks from the snapshot of an earlier run, and rejoins the cluster of that run. See
  * interfaces.md 5 and protocol.md D.11.
  */
-import type { Address } from "../../base/address.ts";
 import { LogLevel, type Storage } from "../../base/ports.ts";
+import type { PingTarget } from "../../memberlist/detector/stream_ping.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { SerfEvent } from "../events.ts";
-import { Rejoiner } from "./rejoiner.ts";
+import { type JoinMember, Rejoiner } from "./rejoiner.ts";
 import { Snapshot, type SnapshotFault } from "./snapshot.ts";
 
 const LEFT_BEFORE_TEXT =
@@ -22,14 +22,9 @@ export class Recovery {
   /**
    * Reads the snapshot of an earlier run.
    *
-   * @param join joins the cluster of the node at `address`, and calls `done` once.
    * @throws {StorageError} when the snapshot cannot be read.
    */
-  constructor(
-    engine: SerfEngine,
-    storage: Storage,
-    join: (address: Address, done: (isJoined: boolean) => void) => void,
-  ) {
+  constructor(engine: SerfEngine, storage: Storage, join: JoinMember) {
     this.#engine = engine;
     this.#snapshot = new Snapshot(engine, storage);
     this.#rejoiner = new Rejoiner(engine, this.#snapshot.state.alive, join);
@@ -62,8 +57,8 @@ export class Recovery {
     if (!isTrying && this.#snapshot.earlierRunLeft) this.#engine.logger.log(LogLevel.info, LEFT_BEFORE_TEXT);
   }
 
-  /** The addresses of the other members of the earlier run. */
-  get remembered(): readonly Address[] {
+  /** The other members of the earlier run. */
+  get remembered(): readonly PingTarget[] {
     return this.#rejoiner.remembered;
   }
 

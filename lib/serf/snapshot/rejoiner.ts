@@ -3,6 +3,7 @@ import { type Address, sameIp } from "../../base/address.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { shuffle } from "../../base/sampling.ts";
 import { Timer } from "../../base/timer_heap.ts";
+import type { PingTarget } from "../../memberlist/detector/stream_ping.ts";
 import type { SerfEngine } from "../engine.ts";
 import { MemberStatus } from "../members/member.ts";
 
@@ -14,9 +15,11 @@ const NEXT_ATTEMPT_MS = 1_000;
 const PARALLEL_MAX = 10;
 
 type Previous = [name: string, address: Address];
+/** Joins the cluster of `member` if it answers under its name, and calls `done` once. */
+export type JoinMember = (member: PingTarget, done: (isJoined: boolean) => void) => void;
 
 /**
- * Contacts the members in the snapshot, until one answers:
+ * Contacts the members in the snapshot, until one answers under its name:
  * ```
  * idle --start--> trying --(one answers)--> merging --(no attempt left, or all members known)--> done
  *                 trying --(no more members)--> done                                     any --stop--> done
@@ -31,11 +34,11 @@ export class Rejoiner {
   readonly #engine: SerfEngine;
   // At most one entry for each member in the snapshot.
   #previous: Previous[];
-  readonly #join: (address: Address, done: (isJoined: boolean) => void) => void;
+  readonly #join: JoinMember;
   #isStopped = false;
   #hasJoined = false;
   #onSettled: () => void = () => {};
-  #remembered: readonly Address[] = [];
+  #remembered: readonly PingTarget[] = [];
   #attemptsLeft = Infinity;
   /** The number of attempts that have not ended. At most {@linkcode PARALLEL_MAX}. */
   #running = 0;
@@ -43,22 +46,15 @@ export class Rejoiner {
     if (this.#running < PARALLEL_MAX) this.#tryNext();
   });
 
-  /**
-   * @param previous the members in the snapshot.
-   * @param join joins the cluster of the node at `address`, and calls `done` once.
-   */
-  constructor(
-    engine: SerfEngine,
-    previous: Iterable<Previous>,
-    join: (address: Address, done: (isJoined: boolean) => void) => void,
-  ) {
+  /** @param previous the members in the snapshot. */
+  constructor(engine: SerfEngine, previous: Iterable<Previous>, join: JoinMember) {
     this.#engine = engine;
     this.#previous = [...previous];
     this.#join = join;
   }
 
-  /** The addresses of the other members in the snapshot. Empty before {@linkcode start}. */
-  get remembered(): readonly Address[] {
+  /** The other members in the snapshot. Empty before {@linkcode start}. */
+  get remembered(): readonly PingTarget[] {
     return this.#remembered;
   }
 
@@ -78,11 +74,11 @@ export class Rejoiner {
     // After a change of its name, the local node is also in the snapshot under its old name.
     const isSelf = ([name, { ip, port }]: Previous) =>
       name === localName || self !== undefined && port === self.port && sameIp(ip, self.ip);
-    this.#previous = this.#previous.filter((previous) => !isSelf(previous));
+    this.#previous = latestOfEachAddress(this.#previous.filter((previous) => !isSelf(previous)));
     const hasOthers = this.#previous.length > 0;
     shuffle(this.#previous, this.#engine.random);
     this.#previous = oneOfEachHostLast(this.#previous);
-    this.#remembered = this.#previous.map(([, address]) => address);
+    this.#remembered = this.#previous.map(([name, address]) => ({ name, address }));
     this.#tryNext();
     return hasOthers;
   }
@@ -112,7 +108,7 @@ export class Rejoiner {
     clock.arm(this.#timer, NEXT_ATTEMPT_MS);
     const [name, address] = next;
     logger.log(LogLevel.info, `serf: Attempting re-join to previously known node: ${name}: ${address}`);
-    this.#join(address, (isJoined) => {
+    this.#join({ name, address }, (isJoined) => {
       if (this.#isStopped) return;
       this.#running--;
       if (isJoined) {
@@ -133,13 +129,14 @@ export class Rejoiner {
   }
 }
 
-/**
- * If several members have the same host and port, keeps only one of them. Then moves one member of each host to the end
- * of the list. The node contacts the members from the end to the start of the list.
- */
+/** If several members have the same host and port, only the one that joined last can still answer there. */
+function latestOfEachAddress(members: readonly Previous[]): Previous[] {
+  return [...new Map(members.map((member) => [`${member[1]}`, member])).values()];
+}
+
+/** Moves one member of each host to the end of the list. The node contacts the members from the end to the start. */
 function oneOfEachHostLast(members: readonly Previous[]): Previous[] {
-  const byAddress = new Map(members.map((member) => [`${member[1]}`, member]));
   const byHost = new Map(members.map((member) => [member[1].host, member]));
   const first = new Set(byHost.values());
-  return [...[...byAddress.values()].filter((member) => !first.has(member)), ...first];
+  return [...members.filter((member) => !first.has(member)), ...first];
 }

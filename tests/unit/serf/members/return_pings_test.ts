@@ -26,7 +26,10 @@ function fixture(others: number) {
     },
   });
   const { table } = engine;
-  const pings = new ReturnPings(engine, ({ name }) => void answered.push(name));
+  const pings = new ReturnPings(engine, {
+    contact: ({ name }) => void answered.push(name),
+    isReplaced: () => false,
+  });
   table.onGone = () => pings.rearm();
   let port = 1;
   const add = (name: string, status: MemberStatus, at = port++) =>

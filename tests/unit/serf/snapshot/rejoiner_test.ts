@@ -29,7 +29,7 @@ function setUp(names: readonly string[], seed = 1, addressOf = (i: number) => `1
   const rejoiner = new Rejoiner(
     engine,
     previous,
-    (address, done) => {
+    ({ address }, done) => {
       tried.push(address.toString());
       answer = done;
     },

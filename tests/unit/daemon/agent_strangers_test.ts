@@ -1,0 +1,73 @@
+/** Which addresses `serf agent` joins when it is alone, after another agent has got them. In a simulated world. */
+import { equal, match, ok } from "../../support/assert.ts";
+import type { CommandLine } from "../../../lib/agent/config/agent_config.ts";
+import { SignalWatch } from "../../../lib/daemon/signals.ts";
+import { runAgent } from "../../../lib/daemon/run_agent.ts";
+import { SimClock } from "../../../lib/sim/sim_clock.ts";
+import { SimNetwork } from "../../../lib/sim/sim_network.ts";
+import { FakePlatform, inTime, pass } from "../agent/fake_platform.ts";
+
+const SEED = "10.1.0.1";
+
+/** Starts a seed and a worker, and lets the seed leave. */
+async function afterLeave(workerFlags: CommandLine, seedFlags: CommandLine = {}, aloneMs = 3_000) {
+  const network = new SimNetwork(new SimClock(), 1);
+  const start = (flags: CommandLine) => {
+    const platform = new FakePlatform({ network, hosts: { seed: [SEED] } });
+    const exit = runAgent({ profile: "local", ...flags }, platform, new SignalWatch(platform));
+    const leave = async () => {
+      platform.signal("SIGINT");
+      await inTime(platform, exit);
+    };
+    return { platform, leave };
+  };
+  const seed = start({ nodeName: "seed", bind: SEED, ...seedFlags });
+  await pass(seed.platform, 1_500);
+  const worker = start({ nodeName: "worker", bind: "10.1.0.2", ...workerFlags });
+  await pass(seed.platform, 3_000);
+  await seed.leave();
+  await pass(worker.platform, aloneMs);
+  /** Runs an agent without any join at the seed's address. @returns true if the worker has joined it. */
+  const isJoined = async (nodeName: string) => {
+    const { platform, leave } = start({ nodeName, bind: SEED });
+    await pass(platform, 35_000);
+    await leave();
+    return platform.output.includes("EventMemberJoin: worker");
+  };
+  return { worker, isJoined };
+}
+
+for (const address of [SEED, `${SEED}:7946`, `seed/${SEED}`]) {
+  Deno.test(`serf agent -join=${address} joins the address later only under the name that was there`, async () => {
+    const { worker, isJoined } = await afterLeave({ startJoin: [address] });
+    equal(await isJoined("stranger"), false);
+    match(worker.platform.output, /Failed to join 10.1.0.1:7946: the agent there does not answer as seed/);
+    ok(await isJoined("seed"), worker.platform.output);
+    await worker.leave();
+  });
+}
+
+Deno.test("serf agent remembers the name at an address of -join after the member was removed from its list", async () => {
+  const { worker, isJoined } = await afterLeave({ startJoin: [SEED], tombstoneTimeoutMs: 1_000 }, {}, 20_000);
+  match(worker.platform.output, /EventMemberReap: seed/);
+  equal(await isJoined("stranger"), false);
+  ok(await isJoined("seed"), worker.platform.output);
+  await worker.leave();
+});
+
+Deno.test("serf agent asks an address of -join that no member advertises for the members that it knows", async () => {
+  const { worker, isJoined } = await afterLeave({ startJoin: [SEED] }, { advertise: "10.1.0.9" });
+  equal(await isJoined("stranger"), false);
+  ok(await isJoined("seed"), worker.platform.output);
+  await worker.leave();
+});
+
+for (
+  const flags of [{ startJoin: ["seed"] }, { retryJoin: [SEED] }, { retryJoin: [SEED], startJoin: [SEED] }]
+) {
+  Deno.test(`serf agent with ${JSON.stringify(flags)} joins any agent there`, async () => {
+    const { worker, isJoined } = await afterLeave(flags);
+    ok(await isJoined("successor"), worker.platform.output);
+    await worker.leave();
+  });
+}
