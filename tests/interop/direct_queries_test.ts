@@ -20,6 +20,7 @@ testMixed(
       `-config-file=${directory}/limits.json`,
       "-event-handler=query:count=wc -c",
       ...name === "o2" ? ["-event-handler=query:huge=head -c 70000 /dev/zero"] : [],
+      ...name === "o1" ? ["-http-addr=127.0.84.11:7380"] : [],
     ]);
     const query = (...args: string[]) => cluster.by("ours", "o1", "query", "-timeout=1m", ...args);
 
@@ -33,6 +34,13 @@ testMixed(
       "The response from 'o2' was lost: its handler printed more than 61440 bytes\n",
     ]);
 
+    const events = await fetch("http://127.0.84.11:7380/v1/queries", {
+      method: "POST",
+      headers: { "Content-Type": "application/json" },
+      body: JSON.stringify({ name: "huge", nodes: ["o2"], timeoutMs: 60_000 }),
+    });
+    match(await events.text(), /event: done\ndata: \{"lost":\{"o2":"its handler printed more/);
+
     const filtered = await query(`-tag=role=${"a|".repeat(300)}`, "count");
     equal(filtered.code, 1);
     match(
@@ -40,10 +48,14 @@ testMixed(
       /the filter for the tag 'role' has 600 characters; shorten it to 512\n$/,
     );
 
+    const logged: string[] = [];
+    const log = (_level: string, text: string) => void logged.push(text);
     const [asker, answerer] = await Promise.all(
-      ["o1", "o2"].map((name) => Client.connect({ address: cluster.agent(name).rpc })),
+      ["o1", "o2"].map((name) => Client.connect({ address: cluster.agent(name).rpc, log })),
     );
     try {
+      await Array.fromAsync(asker!.query("huge", "", { nodes: ["o2"], timeoutMs: 60_000 }));
+      match(logged.join(), /Lost the response of o2 to the query huge/);
       const reply = crypto.getRandomValues(new Uint8Array(20_000));
       answerer!.answer("dump", () => reply);
       // The agent handles the requests of a client in order, so it has the subscription after this one.

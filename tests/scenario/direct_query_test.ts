@@ -59,7 +59,7 @@ Deno.test("direct query: with 30 % of the packets lost and 30 % doubled, each of
   }
 });
 
-Deno.test("direct query: other members relay it if the way to its target is cut, and it ends with the asker's", () => {
+Deno.test("direct query: other members relay it if the way to its target is cut, and its deadline stays the same", () => {
   const cluster = formed(4), [asker, target] = [cluster.node(0), cluster.node(1)];
   const endMs = cluster.world.clock.nowMs() + 3_000;
   cluster.world.faults.cut(asker.host, target.host);
@@ -108,12 +108,13 @@ Deno.test("direct query: it is gossiped instead for an older member, an unknown 
 
 for (const target of ["a current member", "an older member"]) {
   Deno.test(`gossip: 50 queries a second for ${target} do not delay events`, () => {
-    const cluster = formed(8), payload = new Uint8Array(700);
+    // Two of these queries fill a packet.
+    const cluster = formed(8), payload = new Uint8Array(450);
     if (target === "an older member") removeMark(cluster.node(1));
     ok(cluster.settles());
     for (let i = 0; i < 250; i++) {
       sendQuery(cluster, cluster.node(0), { filterNodes: ["n1"] }, "load", payload);
-      if (i === 175) cluster.node(0).life.serf.userEvent("deploy", payload.subarray(0, 450), false);
+      if (i === 175) cluster.node(0).life.serf.userEvent("deploy", payload, false);
       cluster.runFor(20);
     }
     equal(cluster.countEvents("user", "deploy"), 7);
