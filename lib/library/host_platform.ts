@@ -1,17 +1,30 @@
 /** Chooses the platform for the runtime of the user's program. No other file of this folder loads a real platform. */
+import { faultText } from "../base/error_text.ts";
+import { LogLimiter } from "../base/log_limiter.ts";
+import { LogLevel } from "../base/ports.ts";
+import type { Platform } from "../platform/platform.ts";
+import { createLogger } from "./library_log.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
+
+const FAULT_LINES_BURST = 20;
+const FAULT_LINES_PER_SECOND = 0.1;
 
 let platform: Promise<LibraryPlatform> | undefined;
 
 /** The platform of this process. All members and clients share it. */
 export function hostPlatform(): Promise<LibraryPlatform> {
-  return platform ??= load();
+  return platform ??= load().then((loaded) => {
+    // An error in a timer or a socket is a bug of the library, which input from the network can trigger. It must not end the
+    // program. The members and clients share the timers, so the line goes to none of their logs.
+    const lines = new LogLimiter(loaded.clock, createLogger(), FAULT_LINES_BURST, FAULT_LINES_PER_SECOND);
+    loaded.onFault((error) => lines.log(LogLevel.error, `library: internal error: ${faultText(error)}`));
+    return loaded;
+  });
 }
 
-async function load(): Promise<LibraryPlatform> {
-  // Deno has UDP only with --unstable-net. Its sockets for Node.js work without, but cost more for each packet.
-  if (!("Deno" in globalThis && "listenDatagram" in Deno)) {
+async function load(): Promise<LibraryPlatform & Pick<Platform, "onFault">> {
+  if (!("Deno" in globalThis && "listen" in Deno)) {
     return (await import("../platform/node/node_platform.ts")).createNodePlatform();
   }
-  return (await import("../platform/deno_ports.ts")).createLibraryPlatform();
+  return (await import("../platform/deno_library.ts")).createLibraryPlatform();
 }

@@ -1,3 +1,4 @@
+import { attempt } from "../base/attempt.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { printableLine } from "../base/printable.ts";
 import type { Log } from "./member_options.ts";
@@ -16,7 +17,8 @@ const MISTAKE =
 /** The log of a program that passes none. */
 function printMistakes(level: string, text: string): void {
   const line = `${level} ${text}`;
-  if (MISTAKE.test(line)) console.error(line.replace(MISTAKE, "serf-agent: "));
+  // Deno throws if standard error is a closed pipe or on a full disk.
+  if (MISTAKE.test(line)) attempt(() => console.error(line.replace(MISTAKE, "serf-agent: ")));
 }
 
 /** Creates the log of a member or a client. @param log the function of the program. */

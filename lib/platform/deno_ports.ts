@@ -1,13 +1,12 @@
 /** The part of the platform that members in other programs use, too (lib/library). */
-import { LIBRARY_STREAMS_MAX } from "../base/transport_limits.ts";
 import { attempt } from "../base/attempt.ts";
 import { interfaceAddresses, resolveHost, resolveService } from "./deno_host.ts";
-import { FaultHook } from "./faults.ts";
+import type { FaultHook } from "./faults.ts";
 import { connect } from "./net/deno_tcp.ts";
 import { dialStream } from "./net/dial.ts";
 import { isPermitted } from "./permitted.ts";
 import type { Platform } from "./platform.ts";
-import { SystemClock } from "./system_clock.ts";
+import type { SystemClock } from "./system_clock.ts";
 import { SystemRandom } from "./system_random.ts";
 
 /** One for the process, because it is never closed. */
@@ -33,14 +32,9 @@ export function createPorts(
       return new DenoTransport(host, port, options, clock, faults, await gossipStreams());
     },
     openStorage: async (path, options) =>
-      (await import("./files/deno_storage.ts")).openDenoStorage(path, options),
+      (await import("./files/deno_storage.ts")).openDenoStorage(path, options, faults),
     dialStream: (...dial) => dialStream({ connect, resolveHost }, ...dial),
     dialUnix: async (path) => (await import("./net/unix_stream.ts")).dialUnix(path),
+    onFault: (listener) => faults.listen(listener),
   } satisfies Partial<Platform>;
-}
-
-/** Builds the platform for members and clients in other programs. */
-export function createLibraryPlatform(): ReturnType<typeof createPorts> {
-  const faults = new FaultHook();
-  return createPorts(new SystemClock(faults), faults, () => Promise.resolve(LIBRARY_STREAMS_MAX));
 }

@@ -4,18 +4,28 @@
  * released memory and descriptors.
  */
 import { deepEqual, ok } from "../support/assert.ts";
-import { encodeCompressed } from "../../lib/memberlist/messages/messages.ts";
-import { lzwBoundBytes, lzwCompressInto } from "../../lib/wire/lzw.ts";
-import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
 import { eventually, membersOf, type RunningAgent, sleep, withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
 import { allowOpenFiles, anonymousKib, openFiles, peakKib } from "../support/process_facts.ts";
 import { injectMembers } from "../../scripts/bench/inject.ts";
 import { close, sendTo } from "../support/hostile_client.ts";
+import {
+  drip,
+  GOSSIP,
+  LIES,
+  occupyStreams,
+  OPENERS,
+  sendExpanding,
+  sendLies,
+  sendNested,
+  sendResets,
+  sendSlowly,
+  STREAM_LIMIT_MS,
+} from "../support/hostile_gossip.ts";
 import { HANDSHAKE, request } from "../unit/rpc/conversation.ts";
 import { concat } from "../unit/rpc/fake_stream.ts";
 
-const GOSSIP = 7946, RPC = 7373;
+const RPC = 7373;
 /**
  * The maximum memory that an idle agent keeps after hostile input. The C library keeps up to 64 MiB of freed memory
  * (mallopt(3), M_TRIM_THRESHOLD).
@@ -23,8 +33,6 @@ const GOSSIP = 7946, RPC = 7373;
 const KEPT_KIB_MAX = 80_000;
 /** The maximum memory of the agent: 64 MiB for the buffers of streams, 20 MiB for decompressed data, and copies. */
 const PEAK_KIB_MAX = 400_000;
-/** Time limit until the agent has closed all streams. Its own timeout for a gossip stream is ten seconds. */
-const STREAM_LIMIT_MS = 40_000;
 /** Time limit until the agent has released its memory. */
 const REST_LIMIT_MS = 60_000;
 
@@ -62,69 +70,26 @@ function testAttack(
     }));
 }
 
-/** A compress message with `plain` as its content. */
-function compressed(plain: Uint8Array): Uint8Array {
-  const target = new Uint8Array(lzwBoundBytes(plain.length));
-  const length = lzwCompressInto(plain, 0, plain.length, target, 0);
-  const writer = new MsgpackWriter(length + 64);
-  encodeCompressed(writer, target.subarray(0, length));
-  return writer.copy();
-}
-
 testAttack(
   "compressed messages that expand to 60 MiB do not exhaust the agent's memory",
   "127.0.71.1",
   async (agent) => {
-    const { host } = agent.spec;
-    const large = compressed(new Uint8Array(60 << 20)); // more than the 20 MiB that are allowed
-    const allowed = compressed(new Uint8Array(19 << 20).fill(6));
-    for (let i = 0; i < 4; i++) {
-      await sendTo(host, GOSSIP, large);
-      await sendTo(host, GOSSIP, compressed(large));
-    }
+    await sendExpanding(agent.spec.host);
     ok(
       agent.output.includes("more than 20971520 bytes of decompressed data"),
       "the limit is what stops them",
     );
-    await Promise.all(Array.from({ length: 4 }, () => sendTo(host, GOSSIP, allowed)));
-    const socket = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port: 0 });
-    const packets = [compressed(new Uint8Array(1 << 20)), compressed(compressed(new Uint8Array(1 << 24)))];
-    for (let i = 0; i < 500; i++) {
-      await socket.send(packets[i % 2]!, { transport: "udp", hostname: host, port: GOSSIP });
-      if (i % 20 === 0) await sleep(5);
-    }
-    socket.close();
   },
 );
-
-const u32 = (value: number) => [value >>> 24, value >>> 16 & 0xff, value >>> 8 & 0xff, value & 0xff];
-const word = (text: string) => [0xa0 | text.length, ...new TextEncoder().encode(text)];
-
-/** Headers that announce much data. Little data follows them. */
-const LIES: readonly (readonly number[])[] = [
-  [6, 0x82, ...word("Nodes"), 0xce, ...u32(1 << 20), ...word("UserStateLen"), 0xce, ...u32(20 << 20)],
-  [6, 0x81, ...word("UserStateLen"), 0xce, ...u32(0xffffffff)],
-  [8, 0x81, ...word("UserMsgLen"), 0xce, ...u32(20 << 20)],
-  [9, 0x81, ...word("Buf"), 0xdb, ...u32(0xffffffff)],
-  [9, 0x81, ...word("Buf"), 0xdb, ...u32(39 << 20)],
-  [6, 0xdf, ...u32(0xffffffff)],
-  [6, 0xdd, ...u32(0x7fffffff), 0x01],
-  [10, ...u32(20 << 20)],
-  [0xf4, 0xff, 0x61],
-];
 
 testAttack(
   "headers that announce too much data do not exhaust the agent's memory",
   "127.0.71.2",
   async ({ spec: { host } }) => {
-    const attempts: Promise<void>[] = [];
-    for (let i = 0; i < 20; i++) {
-      for (const lie of LIES) {
-        attempts.push(sendTo(host, GOSSIP, new Uint8Array([...lie, ...new Array<number>(2000).fill(i)])));
-        attempts.push(sendTo(host, RPC, concat([HANDSHAKE, Uint8Array.from(lie.slice(1))])));
-      }
-    }
-    await Promise.all(attempts);
+    const requests = LIES.map((lie) => concat([HANDSHAKE, Uint8Array.from(lie.slice(1))]));
+    const toRpc = Array.from({ length: 20 }, () => requests).flat().map((bytes) => sendTo(host, RPC, bytes));
+    await Promise.all([sendLies(host), ...toRpc]);
+    await sendResets(host);
   },
 );
 
@@ -132,24 +97,11 @@ testAttack(
   "values that are nested millions of levels deep do not stop the agent",
   "127.0.71.3",
   async ({ spec: { host } }) => {
-    for (const opener of [0x91, 0x81, 0xdc]) {
-      await sendTo(host, GOSSIP, concat([Uint8Array.of(6), new Uint8Array(8 << 20).fill(opener)]));
-      await sendTo(
-        host,
-        GOSSIP,
-        compressed(concat([Uint8Array.of(6), new Uint8Array(8 << 20).fill(opener)])),
-      );
+    await sendNested(host);
+    for (const opener of OPENERS) {
       await sendTo(host, RPC, new Uint8Array(2 << 20).fill(opener));
       await sendTo(host, RPC, concat([HANDSHAKE, new Uint8Array(2 << 20).fill(opener)]));
     }
-    const socket = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port: 0 });
-    for (let i = 0; i < 200; i++) {
-      const packet = new Uint8Array(60_000).fill([7, 9, 0x91, 0x81][i % 4]!);
-      packet[0] = [0, 1, 4, 7, 8, 9][i % 6]!;
-      await socket.send(packet, { transport: "udp", hostname: host, port: GOSSIP });
-      if (i % 10 === 0) await sleep(5);
-    }
-    socket.close();
   },
 );
 
@@ -158,66 +110,19 @@ testAttack(
   "127.0.71.4",
   async (agent, ours) => {
     const { host } = agent.spec;
-    const conns = await Promise.all(Array.from({ length: 400 }, async (_, i) => {
-      const conn = await Deno.connect({ hostname: host, port: i % 2 === 0 ? GOSSIP : RPC });
-      // A quarter of the clients close their sending side, and wait until the agent closes the stream.
-      if (i % 8 >= 6) await conn.closeWrite();
-      return conn;
-    }));
-    const push = Uint8Array.from(LIES[0]!),
-      greeting = concat([HANDSHAKE, Uint8Array.of(0x82, 0xa7, 0x43, 0x6f, 0x6d)]);
-    for (let at = 0; at < greeting.length; at++) {
-      await Promise.all(conns.map((conn, i) => {
-        const bytes = i % 2 === 0 ? push : greeting;
-        return i % 8 < 6 && at < bytes.length ? conn.write(bytes.subarray(at, at + 1)).catch(() => 0) : 0;
-      }));
-      await sleep(100);
-      if (at % 20 === 0) await isWell(ours, agent);
-    }
-    const gossip = conns.filter((_, i) => i % 2 === 0);
-    let ended = 0;
-    for (const conn of gossip) void conn.read(new Uint8Array(64)).catch(() => null).then(() => ended++);
-    await eventually(
-      "the agent ends all dripping gossip streams",
-      STREAM_LIMIT_MS,
-      () => ended === gossip.length,
-    );
-    conns.forEach(close);
+    const greeting = concat([HANDSHAKE, Uint8Array.of(0x82, 0xa7, 0x43, 0x6f, 0x6d)]);
+    const commands = async () => {
+      for (let i = 0; i < 3; i++) await sleep(1_000).then(() => isWell(ours, agent));
+    };
+    const [clients] = await Promise.all([drip(host, RPC, greeting), sendSlowly(host), commands()]);
+    clients.forEach(close);
   },
 );
-
-/** Opens a stream, sends `beginning`, and keeps the stream open. Opens a new one whenever the agent closes it. */
-async function occupy(host: string, beginning: Uint8Array, isOver: () => boolean): Promise<void> {
-  while (!isOver()) {
-    const conn = await Deno.connect({ hostname: host, port: GOSSIP });
-    const ended = conn.read(new Uint8Array(64)).catch(() => null);
-    try {
-      for (let at = 0; at < beginning.length;) at += await conn.write(beginning.subarray(at));
-    } catch {
-      // The agent can close the stream at any time.
-    }
-    while (!isOver() && await Promise.race([ended, sleep(200).then(() => "open")]) === "open");
-    close(conn);
-  }
-}
 
 testAttack(
   "push/pulls are answered while other clients with the same address occupy the streams",
   "127.0.71.6",
-  async ({ spec: { host } }) => {
-    const unfinished = new Uint8Array(17 << 20);
-    unfinished.set(LIES[0]!);
-    for (const [count, beginning] of [[3, unfinished], [1200, new Uint8Array(0)]] as const) {
-      let isOver = false;
-      const occupiers = Array.from({ length: count }, () => occupy(host, beginning, () => isOver));
-      await sleep(2000);
-      const answers: number[] = [];
-      for (let i = 0; i < 10; i++) answers.push(await injectMembers(host, 0, 0));
-      isOver = true;
-      await Promise.all(occupiers);
-      ok(answers.every((bytes) => bytes > 0), `${count} streams: the answers have ${answers} bytes`);
-    }
-  },
+  ({ spec: { host } }) => occupyStreams(host),
 );
 
 /** An RPC client that keeps its connection, and checks the replies to its requests. */
@@ -268,6 +173,8 @@ async function gather(
     );
     await Promise.all(more.map((conn) => conn.write(hello).catch(() => 0)));
     crowd.push(...more);
+    // Waits until the agent has accepted them. With a full backlog, each connection would take a second.
+    (await Friend.greet(host)).close();
     if (crowd.length % 1000 === 0) await onThousand();
   }
   return crowd;

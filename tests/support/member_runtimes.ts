@@ -10,7 +10,7 @@ const DENO = [Deno.execPath(), "run", "--allow-all", "--no-config", "--quiet"];
 const NODE = Deno.env.get("PATH")!.split(":").map((directory) => `${directory}/node`).find(existing) ??
   "node";
 
-/** The commands. Without `--unstable-net`, Deno uses the ports for Node.js. */
+/** The commands. Without `--unstable-net`, Deno uses `node:dgram`. */
 export const RUNTIMES = {
   "node": [NODE],
   "deno": DENO,

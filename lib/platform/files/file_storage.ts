@@ -3,6 +3,7 @@ import { attempt } from "../../base/attempt.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { StorageError } from "../../base/errors.ts";
 import { type Storage, STORAGE_BYTES_MAX, type WriteMode } from "../../base/ports.ts";
+import { FaultHook } from "../faults.ts";
 import { systemErrorText } from "../go_errors.ts";
 import type { Disk, OpenFile } from "./disk.ts";
 import {
@@ -35,6 +36,7 @@ export class FileStorage implements Storage {
   size = 0;
   readonly #disk: Disk;
   readonly #options: StorageOptions;
+  readonly #faults: FaultHook;
   /** Returns the path with symbolic links resolved. */
   readonly #target: () => string;
   #file: OpenFile | undefined = undefined;
@@ -44,6 +46,7 @@ export class FileStorage implements Storage {
 
   /**
    * Opens or creates the file, and reads it.
+   * @param faults receives the errors that callbacks throw.
    * @param currentPath converts a path from the time of this call to the present path of the same file.
    * @throws {StorageError} with the text of a Go program, such as `open PATH: permission denied`.
    */
@@ -51,12 +54,13 @@ export class FileStorage implements Storage {
     disk: Disk,
     path: string,
     options: StorageOptions = {},
+    faults = new FaultHook(),
     currentPath = (path: string): string => path,
   ): Promise<FileStorage> {
     // A program can close a member and start the next one at once, while the first still writes its last lines.
     for (const other of opened) while (other.path === path && other.#writing) await other.#writing;
     const target = await orStorageError("open", path, () => followLinks(disk, path));
-    const storage = new FileStorage(disk, path, options, () => currentPath(target));
+    const storage = new FileStorage(disk, path, options, faults, () => currentPath(target));
     try {
       await storage.#load();
     } catch (error) {
@@ -67,10 +71,17 @@ export class FileStorage implements Storage {
     return storage;
   }
 
-  private constructor(disk: Disk, path: string, options: StorageOptions, target: () => string) {
+  private constructor(
+    disk: Disk,
+    path: string,
+    options: StorageOptions,
+    faults: FaultHook,
+    target: () => string,
+  ) {
     this.path = path;
     this.#disk = disk;
     this.#options = options;
+    this.#faults = faults;
     this.#target = target;
   }
 
@@ -86,7 +97,7 @@ export class FileStorage implements Storage {
       done(error);
     };
     const work = mode === "replace" ? this.#replace(bytes) : this.#append(bytes, mode === "sync");
-    this.#writing = work.then(() => end(), end);
+    this.#writing = work.then(() => end(), end).catch((error) => this.#faults.report(error));
   }
 
   close(): void {

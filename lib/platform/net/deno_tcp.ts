@@ -34,6 +34,14 @@ export async function acceptNext<Conn extends Deno.Conn>(
 export const connect: Connect = ({ host: hostname, port }, signal) =>
   Deno.connect({ hostname, port, signal });
 
+/** Listens for the gossip transport. */
+export function listen(hostname: string, port: number): Promise<TcpListener & { readonly port: number }> {
+  return new Promise((resolve) => {
+    const listener = Deno.listen({ hostname, port });
+    resolve({ ...tcpListener(listener), port: listener.addr.port });
+  });
+}
+
 /** The listener of the gossip transport. */
 export function tcpListener(listener: Deno.TcpListener): TcpListener {
   return { accept: () => acceptNext(listener), close: () => closeQuietly(listener) };

@@ -88,10 +88,17 @@ export class ExchangeServer {
     for (let conn = await next(); conn !== null; conn = await next()) {
       if (this.#closed) return closeQuietly(conn);
       context.counters.streamsAccepted++;
-      const stream = new InboundStream(conn, context);
-      this.#streams.add(stream);
-      void stream.run().finally(() => this.#streams.delete(stream));
+      this.#serve(conn, context).catch((error) => {
+        closeQuietly(conn);
+        context.faults.report(error);
+      });
     }
+  }
+
+  async #serve(conn: TcpConnection, context: ServerContext): Promise<void> {
+    const stream = new InboundStream(conn, context);
+    this.#streams.add(stream);
+    await stream.run().finally(() => this.#streams.delete(stream));
   }
 }
 

@@ -1,10 +1,10 @@
-/** Binds the gossip transport on Node.js. */
+/** Binds the gossip transport with `node:dgram`: on Node.js, and on Deno without `--unstable-net`. */
 import { Address } from "../../base/address.ts";
 import type { Clock } from "../../base/ports.ts";
 import type { FaultHook } from "../faults.ts";
 import { listenError } from "../go_errors.ts";
 import { type GossipSockets, SocketTransport } from "../net/socket_transport.ts";
-import { PORT_TRIES, WILDCARD_V4, WILDCARD_V6 } from "../net/sockets.ts";
+import { type Connect, PORT_TRIES, type TcpListener, WILDCARD_V4, WILDCARD_V6 } from "../net/sockets.ts";
 import type { GossipOptions } from "../platform.ts";
 import { connectTcp } from "./node_connection.ts";
 import { bindDatagrams, datagramSocket } from "./node_datagrams.ts";
@@ -12,6 +12,13 @@ import { NodeListener } from "./node_listener.ts";
 
 /** The maximum number of streams in each direction. The program around this member needs open files, too. */
 const STREAMS_MAX = 256;
+
+/** The TCP sockets of a runtime. */
+export interface Tcp {
+  /** Rejects with the system's error. */
+  listen(host: string, port: number): Promise<BoundListener["listener"]>;
+  readonly connect: Connect;
+}
 
 /**
  * Binds UDP and TCP to one port.
@@ -27,14 +34,15 @@ export async function bindGossip(
   options: GossipOptions,
   clock: Clock,
   faults: FaultHook,
+  tcp: Tcp = { listen: NodeListener.listen, connect: connectTcp },
 ): Promise<SocketTransport> {
   const wanted = Address.fromHost(host, port);
   for (let tries = 1;; tries++) {
-    const { listener, boundHost, reach } = await bindListener(wanted);
+    const { listener, boundHost, reach } = await bindListener(wanted, tcp);
     const bound = wanted.withPort(listener.port);
     try {
       const datagrams = datagramSocket(await bindDatagrams(boundHost, bound.port), faults);
-      const sockets = { listener, datagrams, reach, connect: connectTcp };
+      const sockets = { listener, datagrams, reach, connect: tcp.connect };
       return new SocketTransport(bound, sockets, options, clock, faults, STREAMS_MAX);
     } catch (error) {
       listener.close();
@@ -47,19 +55,19 @@ export async function bindGossip(
 
 /** A TCP listener, the host that it is actually bound to, and the address families that it accepts. */
 interface BoundListener extends Pick<GossipSockets, "reach"> {
-  readonly listener: NodeListener;
+  readonly listener: TcpListener & { readonly port: number };
   readonly boundHost: string;
 }
 
-async function bindListener(wanted: Address): Promise<BoundListener> {
+async function bindListener(wanted: Address, tcp: Tcp): Promise<BoundListener> {
   const { host, port, isIpv6 } = wanted;
   if (host === WILDCARD_V4 || host === WILDCARD_V6) {
     // This fails for example if the system has no IPv6. Then only the address that the user gave is left.
-    const listener = await NodeListener.listen(WILDCARD_V6, port).catch(() => undefined);
+    const listener = await tcp.listen(WILDCARD_V6, port).catch(() => undefined);
     if (listener !== undefined) return { listener, boundHost: WILDCARD_V6, reach: "dual" };
   }
   try {
-    return { listener: await NodeListener.listen(host, port), boundHost: host, reach: isIpv6 ? "v6" : "v4" };
+    return { listener: await tcp.listen(host, port), boundHost: host, reach: isIpv6 ? "v6" : "v4" };
   } catch (error) {
     throw listenError("tcp", host, `${wanted}`, error);
   }

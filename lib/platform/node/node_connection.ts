@@ -16,11 +16,14 @@ export class NodeConnection implements TcpConnection {
   /** Continues the read in progress. */
   #wake: () => void = () => {};
 
-  /** @param socket was opened with `allowHalfOpen`: the peer can end its direction and still receive a reply. */
-  constructor(socket: Socket) {
+  /**
+   * @param socket was opened with `allowHalfOpen`: the peer can end its direction and still receive a reply.
+   * @param remoteAddr the peer. A socket does not know it any more when the peer has reset the connection.
+   */
+  constructor(socket: Socket, remoteAddr: SocketAddress) {
     this.#socket = socket;
     this.localAddr = socketAddress(socket.localAddress, socket.localPort);
-    this.remoteAddr = socketAddress(socket.remoteAddress, socket.remotePort);
+    this.remoteAddr = remoteAddr;
     const wake = () => this.#wake();
     socket.on("readable", wake).on("end", wake).on("close", wake).on("error", (error) => {
       this.#fault = systemError(error);
@@ -72,13 +75,14 @@ export function socketAddress(address = "", port = 0): SocketAddress {
   return { hostname: zone < 0 ? address : address.slice(0, zone), port };
 }
 
-export const connectTcp: Connect = (to, signal) => open({ ...to, allowHalfOpen: true }, signal);
+export const connectTcp: Connect = ({ host, port }, signal) =>
+  open({ host, port, allowHalfOpen: true }, socketAddress(host, port), signal);
 
 export function connectUnix(path: string): Promise<NodeConnection> {
-  return open({ path, allowHalfOpen: true });
+  return open({ path, allowHalfOpen: true }, socketAddress());
 }
 
-function open(options: NetConnectOpts, signal?: AbortSignal): Promise<NodeConnection> {
+function open(options: NetConnectOpts, peer: SocketAddress, signal?: AbortSignal): Promise<NodeConnection> {
   return new Promise((resolve, reject) => {
     if (signal?.aborted) return reject(signal.reason);
     const socket = connectSocket(options);
@@ -91,7 +95,7 @@ function open(options: NetConnectOpts, signal?: AbortSignal): Promise<NodeConnec
     socket.once("error", onFailed).once("connect", () => {
       signal?.removeEventListener("abort", abort);
       socket.off("error", onFailed);
-      resolve(new NodeConnection(socket));
+      resolve(new NodeConnection(socket, peer));
     });
   });
 }

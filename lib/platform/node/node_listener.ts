@@ -1,7 +1,7 @@
 /** The TCP listener of the gossip transport, on `node:net`. */
 import { createServer, type Socket } from "node:net";
 import type { TcpListener } from "../net/sockets.ts";
-import { NodeConnection } from "./node_connection.ts";
+import { NodeConnection, socketAddress } from "./node_connection.ts";
 import { systemError } from "./system_error.ts";
 
 /**
@@ -45,10 +45,14 @@ export class NodeListener implements TcpListener {
   }
 
   #onConnection(socket: Socket): void {
-    const accept = this.#accept;
+    const { remoteAddress, remotePort } = socket;
+    // Without an address, the peer has reset the connection already, as a port scan does.
+    if (remoteAddress === undefined || this.#isClosed || this.#waiting.length === WAITING_MAX) {
+      return void socket.destroy();
+    }
+    const connection = new NodeConnection(socket, socketAddress(remoteAddress, remotePort));
+    if (this.#accept === undefined) this.#waiting.push(connection);
+    else this.#accept(connection);
     this.#accept = undefined;
-    if (accept !== undefined) accept(new NodeConnection(socket));
-    else if (this.#isClosed || this.#waiting.length === WAITING_MAX) socket.destroy();
-    else this.#waiting.push(new NodeConnection(socket));
   }
 }

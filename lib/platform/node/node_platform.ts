@@ -2,10 +2,8 @@
 import { openSync, readSync } from "node:fs";
 import { hostname } from "node:os";
 import { resolve } from "node:path";
-import process from "node:process";
 import { attempt } from "../../base/attempt.ts";
 import { FaultHook } from "../faults.ts";
-import type { Disk } from "../files/disk.ts";
 import { FileStorage } from "../files/file_storage.ts";
 import { dialError } from "../go_errors.ts";
 import { dialStream } from "../net/dial.ts";
@@ -25,13 +23,7 @@ const randomDevice: RandomDevice | undefined = attempt(() => {
   return { readSync: (bytes) => readSync(device, bytes) };
 });
 
-/** In Deno, several asynchronous functions of `node:fs` wait for the disk in the main thread. */
-const disk: Disk = "deno" in process.versions ? Deno : nodeDisk;
-
-/**
- * The result is a `LibraryPlatform` (lib/library/library_platform.ts). An error that a callback throws ends the program,
- * as usual in Node.js.
- */
+/** The result is a `LibraryPlatform` (lib/library/library_platform.ts). */
 export function createNodePlatform() {
   const faults = new FaultHook();
   const clock = new SystemClock(faults);
@@ -44,9 +36,10 @@ export function createNodePlatform() {
     resolveService,
     bindGossip: (host, port, options) => bindGossip(host, port, options, clock, faults),
     // The program can change its working directory later.
-    openStorage: (path, options) => FileStorage.open(disk, resolve(path), options),
+    openStorage: (path, options) => FileStorage.open(nodeDisk, resolve(path), options, faults),
     dialStream: (...dial) => dialStream({ connect, resolveHost }, ...dial),
     dialUnix,
+    onFault: (listener) => faults.listen(listener),
   } satisfies Partial<Platform>;
 }
 

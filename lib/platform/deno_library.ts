@@ -1,0 +1,25 @@
+/** The platform for members and clients in other programs on Deno. */
+import { createPorts } from "./deno_ports.ts";
+import { FaultHook } from "./faults.ts";
+import { connect, listen } from "./net/deno_tcp.ts";
+import { LIBRARY_STREAMS_MAX } from "../base/transport_limits.ts";
+import type { Platform } from "./platform.ts";
+import { SystemClock } from "./system_clock.ts";
+
+export function createLibraryPlatform():
+  & Omit<ReturnType<typeof createPorts>, "bindGossip">
+  & Pick<Platform, "bindGossip"> {
+  const faults = new FaultHook(), clock = new SystemClock(faults);
+  const ports = createPorts(clock, faults, () => Promise.resolve(LIBRARY_STREAMS_MAX));
+  if ("listenDatagram" in Deno) return ports;
+  // Deno has UDP only with --unstable-net. `node:dgram` works without, but costs more for each packet. Files and TCP stay
+  // Deno's own: in Deno 2.9, `node:fs` waits for the disk, and `node:net` accepts nothing after a lack of descriptors.
+  return {
+    ...ports,
+    bindGossip: async (host, port, options) =>
+      (await import("./node/bind_gossip.ts")).bindGossip(host, port, options, clock, faults, {
+        listen,
+        connect,
+      }),
+  };
+}

@@ -1,0 +1,10 @@
+/** The costly attacks of hostile_streams_test.ts, against a program that uses the library. */
+import { testMembers } from "../support/attacked_members.ts";
+import { occupyStreams, sendExpanding, sendNested, sendSlowly } from "../support/hostile_gossip.ts";
+
+testMembers("a member survives expanding, nested, slow and occupying streams", "127.0.94.2", {
+  sendExpanding,
+  sendNested,
+  sendSlowly,
+  occupyStreams,
+});
