@@ -68,7 +68,6 @@ const BANNED_EVERYWHERE: readonly (readonly [RegExp, string])[] = [
  */
 const PACKAGES: Readonly<Record<string, RegExp>> = {
   "@noble/ciphers": /^lib\/wire\/aes192\.ts$/,
-  "@logtape/logtape": /^lib\/agent\//,
   "dns-packet": /^lib\/daemon\//,
   "re2js": /^lib\/(rpc|agent|serf)\//,
 };

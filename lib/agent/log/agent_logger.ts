@@ -1,10 +1,4 @@
 /** The agent's log. Users see the lines of the chosen level and above. `serf monitor` can show all levels. */
-import {
-  configureSync,
-  getLogger,
-  type Logger as LogTapeLogger,
-  type LogRecord,
-} from "npm:@logtape/logtape@2.4.2";
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { printableLine, printableLines } from "../../base/printable.ts";
 import { decodeText, encodeText } from "../../wire/text.ts";
@@ -22,16 +16,6 @@ const GATE_LINES_MAX = 4_096;
  * agent keeps its most recent messages in memory.
  */
 const TEXT_CHARS_MAX = 16_384;
-
-/** The method of LogTape for each level. */
-const METHODS = ["trace", "debug", "info", "warning", "error"] as const;
-
-/** The name of this program's category in the library LogTape. Each agent has a category below it. */
-const ROOT = "serf";
-
-/** The open log of each agent in this process, by category. routeRecord() passes each line to its log. */
-const logs = new Map<string, AgentLogger>();
-let created = 0;
 
 /**
  * One agent's log.
@@ -54,8 +38,7 @@ export class AgentLogger implements Logger {
   readonly #clock: Pick<Clock, "wallMs">;
   readonly #write: (text: string) => void;
   readonly #format: typeof shownLogLine;
-  readonly #category = String(++created);
-  readonly #logger: LogTapeLogger;
+  #isClosed = false;
   // The lines that wait for openGate(), at most GATE_LINES_MAX. Undefined after openGate().
   #gated: string[] | undefined = [];
 
@@ -70,9 +53,6 @@ export class AgentLogger implements Logger {
     this.level = level;
     this.#write = write;
     this.#format = format;
-    if (created === 1) configureLogTape();
-    logs.set(this.#category, this);
-    this.#logger = getLogger([ROOT, this.#category]);
   }
 
   /** Always true, because `serf monitor` can later request lines of any level. */
@@ -88,8 +68,7 @@ export class AgentLogger implements Logger {
     // Most lines are not shown. They are not formatted, because formatting a line takes 20 times as long as storing it.
     if (level < this.level) return;
     this.onShown?.(level, shown);
-    // LogTape replaces `{x}` in a message string, but not in the values of a tagged template.
-    this.#logger[METHODS[level]]`${this.#format(wallMs, level, shown)}`;
+    if (!this.#isClosed) this.#show(this.#format(wallMs, level, shown));
   }
 
   /** Shows the waiting lines. Later lines are shown at once. */
@@ -103,11 +82,11 @@ export class AgentLogger implements Logger {
    * Stops the output of log lines. New lines are still stored in {@linkcode ring} and passed to {@linkcode onShown}.
    */
   close(): void {
-    logs.delete(this.#category);
+    this.#isClosed = true;
   }
 
   /** Shows a formatted line, or stores it until {@linkcode openGate} is called. */
-  take(line: string): void {
+  #show(line: string): void {
     if (this.#gated === undefined) return this.#write(line);
     if (this.#gated.push(line) > GATE_LINES_MAX) this.#gated.shift();
   }
@@ -119,19 +98,4 @@ function shortened(text: string): string {
   const bytes = encodeText(text.slice(0, TEXT_CHARS_MAX));
   const head = decodeText(bytes, 0, bytes.length);
   return `${head}... (${text.length - TEXT_CHARS_MAX} more characters)`;
-}
-
-function configureLogTape(): void {
-  configureSync({
-    sinks: { agents: routeRecord },
-    loggers: [
-      { category: [ROOT], sinks: ["agents"], lowestLevel: "trace" },
-      // LogTape's messages about itself are not shown to users.
-      { category: ["logtape", "meta"], sinks: [], lowestLevel: "fatal" },
-    ],
-  });
-}
-
-function routeRecord(record: LogRecord): void {
-  logs.get(record.category[1]!)?.take(String(record.message[1]));
 }
