@@ -4,6 +4,7 @@ import { sleep } from "../agent/timing.ts";
 import { errorText } from "../base/error_text.ts";
 import type { Platform } from "../platform/platform.ts";
 import { RpcClient } from "../rpc/rpc_client.ts";
+import { RpcErrorText } from "../rpc/rpc_error.ts";
 import { type CommandContext, CommandFailure, orFail } from "./command.ts";
 import { flag, type FlagSpec } from "./flags.ts";
 import { printable } from "./output.ts";
@@ -16,6 +17,10 @@ const START_POLL_MS = 50;
 
 /** Matches an address with quotes or spaces. A path can contain them, but hardly at its ends. */
 const STRAY_QUOTE = /^[\s\p{Quotation_Mark}]|[\s\p{Quotation_Mark}]$|^(?!unix:).*[\s\p{Quotation_Mark}]/u;
+
+const PASS_TOKEN =
+  "The agent requires a token. Set SERF_RPC_AUTH to it, or SERF_RPC_AUTH_FILE to the path of a file " +
+  "with it, or use -rpc-auth";
 
 /** The start of the error message after a failed connection. */
 export const NOT_CONNECTED = "Error connecting to Serf agent";
@@ -115,6 +120,25 @@ function advise(context: CommandContext, failure: string): void {
   }
 }
 
+/** Says what to do if the agent has refused a command because of a missing or unknown token. */
+export function adviseOnToken({ flags, platform }: CommandContext, error: unknown): void {
+  const failure = errorText(error), given = flags.text("rpc-auth"), { ui } = platform;
+  if (failure.endsWith(RpcErrorText.invalidToken)) {
+    const source = given !== undefined
+      ? "-rpc-auth"
+      : platform.env("SERF_RPC_AUTH")
+      ? "SERF_RPC_AUTH"
+      : "SERF_RPC_AUTH_FILE";
+    ui.err(
+      `The agent does not know the token from ${source}. Use one of its configuration, such as 'rpc_auth'\n`,
+    );
+  } else if (failure.endsWith(RpcErrorText.authRequired)) {
+    ui.err(
+      given === "" ? "-rpc-auth has no value. Check the variable that it comes from\n" : `${PASS_TOKEN}\n`,
+    );
+  }
+}
+
 /**
  * Connects to the agent, calls `use`, and closes the connection.
  * @param connect {@linkcode connectToStartingAgent} for commands that change something.
@@ -150,12 +174,10 @@ export async function withPipelinedClient(
     // clearer.
     work.catch(() => {});
     await orFail(NOT_CONNECTED, client.accepted);
-    return await work.catch((error) => {
-      if (errorText(error).endsWith("Authentication required") && context.flags.text("rpc-auth") === "") {
-        context.platform.ui.err("-rpc-auth has no value. Check the variable that it comes from\n");
-      }
-      throw error;
-    }) ?? 0;
+    return await work ?? 0;
+  } catch (error) {
+    adviseOnToken(context, error);
+    throw error;
   } finally {
     client.close();
   }

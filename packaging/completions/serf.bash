@@ -176,7 +176,7 @@ _serf() {
       status) _serf_words "${dash}format ${dash}watch ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       tags) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}set ${dash}delete" "$current" ;;
       ui) _serf_words "${dash}http-addr ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      validate) _serf_words "${dash}config-file ${dash}config-dir" "$current" ;;
+      validate) _serf_words "${dash}config-file ${dash}config-dir ${dash}rollback" "$current" ;;
     esac
   fi
 }

@@ -153,4 +153,5 @@ complete -c serf -n '__fish_seen_subcommand_from ui' -o rpc-auth -x -d 'The agen
 complete -c serf -n __fish_use_subcommand -a validate -d 'Checks configuration files'
 complete -c serf -n '__fish_seen_subcommand_from validate' -o config-file -r -F -d 'A JSON file with options of the agent, such as \'{"node_name": "web-1"}\'. Flags of \'serf agent\' override it. May be repeated: later files override earlier ones.'
 complete -c serf -n '__fish_seen_subcommand_from validate' -o config-dir -x -a '(__fish_complete_directories)' -d 'A directory with configuration files in JSON. Its *.json and *.serf files are read in alphabetical order. May be repeated.'
+complete -c serf -n '__fish_seen_subcommand_from validate' -o rollback -d 'Also warn of options that HashiCorp\'s agent does not have, before you go back to it.'
 complete -c serf -n __fish_use_subcommand -a version -d 'Prints the Serf version'

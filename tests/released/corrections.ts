@@ -7,8 +7,21 @@ export const CORRECTIONS: Differences = {
   commands: [
     ...RUNS.commands,
     ["The list of commands has a new one.", /^ {4}reload +[A-Z].*\n/gm, ""],
+    [
+      "A refused command says how to pass a token.",
+      /^The agent (?:requires a|does not know the) token.*\n/gm,
+      "",
+    ],
   ],
-  starts: [...RUNS.starts],
+  starts: [
+    ...RUNS.starts,
+    ["The last line repeats why the agent cannot listen.", /(?<=^==> )listen .*\. (?=Another program)/gm, ""],
+    [
+      "Numbers that count as other numbers get a warning.",
+      /^==> Warning: .*(?:the fraction of|is negative).*\n/gm,
+      "",
+    ],
+  ],
   records: [...RUNS.records],
 };
 

@@ -230,8 +230,8 @@ const JOINING = {
   ),
   joinCommand: option(
     { key: "join_command", type: "text", since: false },
-    "A command that prints addresses to join as with 'retry_join', one in each line. It runs again at each attempt, for " +
-      "at most 30s. Empty lines and comments after '#' are ignored, and at most 256 addresses are used.",
+    "A command that prints addresses to join as with 'retry_join': in lines, separated by spaces or commas, or as a " +
+      "JSON list. It runs again at each attempt, for at most 30s. At most 256 addresses are used.",
   ),
   retryIntervalMs: option({
     key: "retry_interval",

@@ -15,7 +15,7 @@ import { type ConfigValues, DEFAULTS, mergeLayers, OPTION_ENTRIES } from "./conf
 import { findHandlerSlip, parseEventHandler } from "./handler_spec.ts";
 import { resolveLiveOptions } from "./live_options.ts";
 import { readableSecretText, readSecrets } from "./secrets.ts";
-import { parseTagTimeouts } from "./tag_timeouts.ts";
+import { findRuleSlip, parseTagTimeouts } from "./tag_timeouts.ts";
 import { formatGoDuration, parseGoDuration } from "../../base/go_duration.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";
 import { LOG_FORMATS, LOG_LEVEL_NAMES, type LogFormat, parseLogLevel } from "../log/log_format.ts";
@@ -73,6 +73,9 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
     retryIntervalMs: atLeast("RetryInterval", values.retryIntervalMs, notice),
     broadcastTimeoutMs: atLeast("BroadcastTimeout", values.broadcastTimeoutMs, notice),
   };
+  for (const slip of settings.reconnectTimeoutByTag.map(findRuleSlip)) {
+    if (slip !== undefined) notice(`Warning: ${slip}`);
+  }
   checkSnapshotPath(settings, platform, notice);
   if (settings.rejoinAfterLeave && settings.snapshotPath === "") {
     notice("Warning: 'RejoinAfterLeave' enabled without snapshot file");

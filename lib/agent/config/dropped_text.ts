@@ -1,11 +1,13 @@
 /**
  * Finds the parts of a configuration file that an agent does not use, although the file is valid for HashiCorp's agent:
- * the text after the first JSON value, all but the last value of a repeated key, and an empty key or token.
+ * the text after the first JSON value, all but the last value of a repeated key, an empty key or token, and numbers
+ * that count as other numbers.
  */
 import type { AgentOption } from "./agent_option.ts";
 import type { OptionField } from "./agent_options.ts";
 import { OPTION_ENTRIES } from "./config_layer.ts";
 import { KeyLines } from "./key_lines.ts";
+import { findNumberSlip } from "./number_slips.ts";
 
 /** A part of a configuration file that has no effect. */
 export interface DroppedText {
@@ -49,6 +51,10 @@ export function findDroppedText(json: string, lines: KeyLines = new KeyLines(jso
     // A template leaves an empty value if its variable is not set. Agents start with it, as with HashiCorp's.
     if (!PROTECTING_KEYS.includes(place.key.toLowerCase())) continue;
     dropped.push({ ...place, text: "is empty, so it has no effect. Set it, or remove it", isFault: false });
+  }
+  for (const { key, line, value } of lines.numbers) {
+    const text = findNumberSlip(key, value);
+    if (text !== undefined) dropped.push({ line, key, text, isFault: false });
   }
   const rest = json.slice(lines.end);
   if (rest.trim() === "") return dropped;

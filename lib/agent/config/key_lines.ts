@@ -120,6 +120,13 @@ export class KeyLines {
       .map(([key, { line }]) => ({ key, line }));
   }
 
+  /** The keys of the outermost object whose value is a number. */
+  get numbers(): { readonly key: string; readonly line: number; readonly value: number }[] {
+    return [...this.#outer]
+      .filter(([, { value }]) => /^-?\d/.test(value ?? ""))
+      .map(([key, { line, value }]) => ({ key, line, value: Number(value) }));
+  }
+
   #add(name: string, line: number): void {
     this.#lines.set(name, line);
     const lower = name.toLowerCase();

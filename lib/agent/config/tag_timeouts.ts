@@ -18,6 +18,18 @@ export function parseTagTimeouts(entries: ReadonlyMap<string, string>): TagTimeo
   });
 }
 
+/** Matches the characters of lists, patterns and quotes in a value, `a=~b` and `a==b`, and a second `TAG=VALUE`. */
+const UNLIKELY_VALUE = /[,;|*?^$[\](){}"']|^[=~]|\s\S+=/;
+/** Matches the same characters in a tag, and `a!=b`. */
+const UNLIKELY_TAG = /[,;|*?^$[\](){}"'!~]/;
+
+/** Returns a warning if a rule looks like a list or a pattern. It is no error, because a tag can have such a value. */
+export function findRuleSlip({ tag, value }: TagTimeout): string | undefined {
+  if (!UNLIKELY_TAG.test(tag) && !UNLIKELY_VALUE.test(value)) return undefined;
+  return `the rule '${tag}=${value}' is no list or pattern: it matches only members whose tag '${tag}' is exactly ` +
+    `'${value}'. Write one rule for each value`;
+}
+
 function timeoutOf(text: string, duration: string): number {
   let timeoutMs = 0;
   try {

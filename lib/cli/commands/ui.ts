@@ -10,7 +10,14 @@ import { flag } from "../flags.ts";
 import { hashicorpReport } from "../health/agent_reports.ts";
 import { foreignDiagnosis } from "../health/foreign_diagnosis.ts";
 import { interruptible } from "../interruptible.ts";
-import { connectToAgent, NOT_CONNECTED, RPC_FLAGS, rpcAddress, rpcToken } from "../rpc_options.ts";
+import {
+  adviseOnToken,
+  connectToAgent,
+  NOT_CONNECTED,
+  RPC_FLAGS,
+  rpcAddress,
+  rpcToken,
+} from "../rpc_options.ts";
 
 const LOOPBACK = "127.0.0.1";
 /** The default address of the dashboard. With port 0, the system chooses a free port. */
@@ -46,7 +53,10 @@ async function serve(context: CommandContext): Promise<number> {
     diagnose: foreignDiagnosis,
   });
   // This first request makes the command fail at once if the agent's address or the token is wrong.
-  await orFail(NOT_CONNECTED, source.report());
+  await orFail(NOT_CONNECTED, source.report()).catch((error) => {
+    adviseOnToken(context, error);
+    throw error;
+  });
   // File permissions protect a Unix socket, but every user of the host can open the page. So the page asks for a token.
   const isProtected = rpcToken(context) === "" && unixPath(rpcAddress(context)) !== undefined;
   const token = isProtected ? randomToken(platform) : rpcToken(context);

@@ -1,4 +1,5 @@
 import { defineCommand, UsageFailure } from "../command.ts";
+import { flag } from "../flags.ts";
 import { CONFIG_FLAGS, CONFIG_PATHS } from "./agent.ts";
 
 export default defineCommand(
@@ -11,13 +12,21 @@ export default defineCommand(
       "start with these files, else 1.",
       "Warnings do not change the exit code. They say, for example, that every user of the host can read a secret.",
     ],
-    flags: CONFIG_FLAGS,
+    flags: [
+      ...CONFIG_FLAGS,
+      flag(
+        "rollback",
+        "bool",
+        "",
+        "Also warn of options that HashiCorp's agent does not have, before you go back to it.",
+      ),
+    ],
   },
   async ({ flags, platform }) => {
     const paths = [...flags.list(CONFIG_PATHS) ?? [], ...flags.rest];
     if (paths.length === 0) throw new UsageFailure("Name the files or directories, such as /etc/serf");
     const { checkFiles, findingText } = await import("../../daemon/validate/config_faults.ts");
-    const { files, findings } = await checkFiles(paths, platform);
+    const { files, findings } = await checkFiles(paths, platform, flags.get("rollback") === true);
     for (const finding of findings) platform.ui.out(`${findingText(finding)}\n`);
     const faults = findings.filter(({ isWarning }) => isWarning !== true).length;
     platform.ui.err(`${files.length} ${files.length === 1 ? "file" : "files"} read\n`);

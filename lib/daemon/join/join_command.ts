@@ -4,15 +4,14 @@ import { OutputTail } from "../../agent/events/output_tail.ts";
 import { nameScripts } from "../../agent/events/script_names.ts";
 import { cutOffText, type ScriptPlatform } from "../../agent/events/script_runner.ts";
 import { waitAtMost } from "../../agent/timing.ts";
-import { parseIp } from "../../base/address.ts";
 import { encodeText } from "../../base/byte_text.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { errorText } from "../../base/error_text.ts";
 import { formatGoDuration } from "../../base/go_duration.ts";
-import { splitJoinAddress } from "../../base/host_port.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
+import { addressesIn } from "./printed_addresses.ts";
 
 const TIMEOUT_MS = 30_000;
 /** The maximum wait for a run. The system cannot end a process that waits for a broken disk or a lost NFS server. */
@@ -28,9 +27,6 @@ const BAD_LINES_MAX = 100;
 /** The maximum burst and average rate of log lines. A command can fail at each attempt for ever. */
 const LINES_BURST = 5;
 const LINES_PER_SECOND = 1 / 600;
-
-/** Matches names and IPv4 addresses. Whether they exist is found out by the join. */
-const HOST = /^[\p{L}\p{N}_][\p{L}\p{N}_.-]*$/u;
 
 /** Runs the command at each attempt to join. */
 export class JoinCommand {
@@ -104,8 +100,11 @@ export class JoinCommand {
       clock.disarm(timer);
     }
     if (this.#isStopped) return [];
-    const lines = text.split("\n");
-    if (abort.signal.aborted) lines.pop(); // It can be cut.
+    // The last address of a command that was ended can be cut.
+    const end = abort.signal.aborted
+      ? Math.max(...[..."\n\t ,"].map((one) => text.lastIndexOf(one)), 0)
+      : undefined;
+    const lines = text.slice(0, end).split("\n");
     const addresses = this.#addressesIn(lines), lastError = lastLineOf(errors.bytes(), this.#command);
     if (failure !== "") this.#warn("failed", explainFailure(failure, errors.bytes(), this.#command));
     else if (addresses.length === 0 && lastError !== "") this.#warn("printed no address", lastError);
@@ -114,14 +113,15 @@ export class JoinCommand {
 
   #addressesIn(lines: readonly string[]): string[] {
     const addresses = new Set<string>();
-    for (const line of lines) {
-      const address = line.replace(/(?:^|\s)#.*/, "").trim();
-      if (address === "") continue;
-      if (isAddress(address)) addresses.add(address);
-      else this.#onBadLine(address);
-      if (addresses.size === ADDRESSES_MAX) break;
+    for (const whole of lines) {
+      const line = whole.replace(/(?:^|\s)#.*/, "").trim(), found = addressesIn(line);
+      if (found === undefined) this.#onBadLine(line);
+      for (const address of found ?? []) addresses.add(address);
     }
-    return [...addresses];
+    if (addresses.size > ADDRESSES_MAX) {
+      this.#warn(`printed ${addresses.size} addresses`, `only the first ${ADDRESSES_MAX} are used`);
+    }
+    return [...addresses].slice(0, ADDRESSES_MAX);
   }
 
   #onBadLine(line: string): void {
@@ -133,15 +133,5 @@ export class JoinCommand {
 
   #warn(what: string, detail: string): void {
     this.#log.log(LogLevel.warn, `agent: ${this.#name} ${what}: ${detail}`);
-  }
-}
-
-/** True for the forms of `retry_join`. The name of a node can be before a slash. */
-function isAddress(text: string): boolean {
-  try {
-    const { host } = splitJoinAddress(text.slice(text.indexOf("/") + 1), 1);
-    return !text.startsWith("/") && (parseIp(host) !== undefined || HOST.test(host));
-  } catch {
-    return false;
   }
 }

@@ -6,7 +6,7 @@ import { parseEventFilters } from "../../agent/events/event_filter.ts";
 import { programOf } from "../../agent/events/script_names.ts";
 import { waitAtMost } from "../../agent/timing.ts";
 import { attempt } from "../../base/attempt.ts";
-import { NO_BYTES } from "../../base/bytes.ts";
+import { encodeText } from "../../base/byte_text.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { FileFinding, Setting } from "./file_faults.ts";
@@ -17,20 +17,26 @@ const CURES = {
   lineEnds: ["has the line ends of Windows", "sed -i 's/\\r$//'"],
 } as const;
 
-/** Prints what is wrong with the script `$FILE`, in one line or as a key of {@linkcode CURES}. Does not run the script. */
+/**
+ * Reads the paths of scripts, one in each line. For each faulty script, prints the path, a space, and what is wrong: as
+ * a text, or as a key of {@linkcode CURES}. Does not run the scripts.
+ */
 const CHECK = `
-say() { printf '%s\\n' "$FILE $1"; }
-if [ ! -e "$FILE" ]; then
-  case $FILE in
-    /*) say "does not exist for the user $(id -un 2> /dev/null)" ;;
-    *) say "does not exist in $PWD. Write its whole path" ;;
-  esac
-elif [ ! -f "$FILE" ]; then say 'is not a file'
-elif [ ! -x "$FILE" ]; then echo mode
-elif [ -r "$FILE" ]; then
-  IFS= read -r first < "$FILE"
-  case $first in '#!'*"$(printf '\\r')") echo lineEnds ;; esac
-fi`;
+cr=$(printf '\\r') user=
+say() { printf '%s %s\\n' "$FILE" "$1"; }
+while IFS= read -r FILE; do
+  if [ ! -e "$FILE" ]; then
+    case $FILE in
+      /*) user=\${user:-$(id -un 2> /dev/null)}; say "does not exist for the user $user" ;;
+      *) say "does not exist in $PWD. Write its whole path" ;;
+    esac
+  elif [ ! -f "$FILE" ]; then say 'is not a file'
+  elif [ ! -x "$FILE" ]; then say mode
+  elif [ -r "$FILE" ]; then
+    IFS= read -r first < "$FILE"
+    case $first in '#!'*"$cr") say lineEnds ;; esac
+  fi
+done`;
 
 /** The maximum wait for {@linkcode CHECK}. The system cannot end a process that waits for a lost NFS server. */
 const WAIT_MS = 2_000;
@@ -47,18 +53,15 @@ export async function findCommandFaults(
   settings: readonly Setting[],
   platform: Shell,
 ): Promise<FileFinding[]> {
-  const findings: FileFinding[] = [];
   const tags = new Map(settings.flatMap(({ field, value }) => field === "tags" ? [...value as Tags] : []));
-  for (const { file, line, key, field, value } of settings) {
-    const command = field === "joinCommand"
-      ? `${value}`
-      : field === "eventHandlers"
-      ? scriptIn(value, tags)
-      : "";
-    const text = await commandFault(command, platform);
-    if (text !== "") findings.push({ file, line, key, text, isWarning: true });
-  }
-  return findings;
+  const commands = settings.map(({ field, value }) =>
+    field === "joinCommand" ? `${value}` : field === "eventHandlers" ? scriptIn(value, tags) : ""
+  );
+  const faults = await commandFaults(commands, platform);
+  return settings.flatMap(({ file, line, key }, index) => {
+    const text = faults[index];
+    return text === undefined ? [] : { file, line, key, text, isWarning: true };
+  });
 }
 
 /**
@@ -72,9 +75,8 @@ export async function warnOfHandlers(
   logger: Logger,
 ): Promise<void> {
   const own = handlers.filter((handler) => hasTags({ tags }, handler.tags));
-  for (const script of new Set(own.map(({ script }) => script))) {
-    const text = await commandFault(script, platform);
-    if (text !== "") logger.log(LogLevel.warn, `agent: event_handlers: ${text}`);
+  for (const text of new Set(await commandFaults(own.map(({ script }) => script), platform))) {
+    if (text !== undefined) logger.log(LogLevel.warn, `agent: event_handlers: ${text}`);
   }
 }
 
@@ -89,26 +91,40 @@ function scriptIn(value: unknown, tags: Tags): string {
 }
 
 /**
- * Checks whether the shell can start a command. Does not search for a program without a path.
- * @returns the fault, or "".
+ * Checks whether the shell can start commands. Does not search for a program without a path.
+ * @returns for each command its fault, or undefined.
  */
-async function commandFault(command: string, platform: Shell): Promise<string> {
+async function commandFaults(commands: readonly string[], platform: Shell): Promise<(string | undefined)[]> {
+  const programs = commands.map((command) => programOf(command.trim()) ?? "");
+  // In `/opt/my\ scripts/x`, a backslash protects the space.
+  const paths = programs.filter((program) => /^[^\\]*\/[^\\]*$/.test(program));
+  const faults = await checkScripts([...new Set(paths)], platform);
+  return commands.map((command, index) => filterFault(command) ?? faults.get(programs[index]!));
+}
+
+function filterFault(command: string): string | undefined {
   // `user=bob ./x.sh` sets a variable.
   const filter = /^(\w*[^\w\s=][^\s=]*)=/.exec(command.trim())?.[1];
-  if (filter !== undefined && parseEventFilters(filter) !== undefined) {
-    return `'${filter}' is an event, not a part of the command. Write it into 'events'`;
-  }
-  const file = programOf(command.trim());
-  // In `/opt/my\ scripts/x`, a backslash protects the space.
-  if (file === undefined || !/^[^\\]*\/[^\\]*$/.test(file) || platform.runtime.os === "windows") return "";
-  const decoder = new TextDecoder();
+  if (filter === undefined || parseEventFilters(filter) === undefined) return undefined;
+  return `'${filter}' is an event, not a part of the command. Write it into 'events'`;
+}
+
+/** Starts one shell for all scripts. @param paths have no white space. @returns the faults by path. */
+async function checkScripts(paths: readonly string[], platform: Shell): Promise<Map<string, string>> {
+  if (paths.length === 0 || platform.runtime.os === "windows") return new Map();
+  const decoder = new TextDecoder(), input = encodeText(`${paths.join("\n")}\n`);
   let text = "";
   const onOutput = (chunk: Uint8Array) => void (text += decoder.decode(chunk, { stream: true }));
   // Without a shell, each run reports that itself.
-  const run = platform.runScript(CHECK, { env: { FILE: file }, input: NO_BYTES, onOutput }).catch(() => {});
+  const run = platform.runScript(CHECK, { env: {}, input, onOutput }).catch(() => {});
   await waitAtMost(platform.clock, run, WAIT_MS);
-  const fault = text.trim();
-  if (fault !== "mode" && fault !== "lineEnds") return fault;
+  return new Map(
+    Array.from(text.matchAll(/^(\S+) (.*)\n/gm), ([, path, fault]) => [path!, faultText(path!, fault!)]),
+  );
+}
+
+function faultText(path: string, fault: string): string {
+  if (fault !== "mode" && fault !== "lineEnds") return `${path} ${fault}`;
   const [problem, cure] = CURES[fault];
-  return `${file} ${problem}. Run: ${shellCommand(cure, { path: file })}`;
+  return `${path} ${problem}. Run: ${shellCommand(cure, { path })}`;
 }

@@ -13,19 +13,8 @@ export async function configFailure(
   { configPaths = [], eventHandlers = [] }: CommandLine,
   platform: Platform,
 ): Promise<string[]> {
-  if (error.message.endsWith("address already in use")) {
-    const flag = error.message.includes("RPC")
-      ? "-rpc-addr"
-      : error.message.includes("HTTP")
-      ? "-http-addr"
-      : "-bind";
-    return [
-      error.message,
-      `Another program, perhaps another agent, uses this port. Stop it, or change ${flag}`,
-    ];
-  }
-  const afterJoin = joinAdvice(error.message);
-  if (afterJoin !== undefined) return [error.message, afterJoin];
+  const advice = portAdvice(error.message) ?? joinAdvice(error.message);
+  if (advice !== undefined) return [error.message, `${reasonIn(error.message)}. ${advice}`];
   // The modules are loaded on demand, because most agents never need them.
   if (configPaths.length > 0) {
     const { explainStartFailure } = await import("./config_faults.ts");
@@ -34,7 +23,19 @@ export async function configFailure(
   }
   if (!error.message.startsWith("Invalid event script")) return [error.message];
   const { adviceOn } = await import("./advice.ts");
-  const advice = eventHandlers.map((spec) => adviceOn({ field: "eventHandlers", value: [spec] }))
+  const cure = eventHandlers.map((spec) => adviceOn({ field: "eventHandlers", value: [spec] }))
     .find((text) => text !== undefined);
-  return [advice === undefined ? error.message : `${error.message}. ${advice}`];
+  return [cure === undefined ? error.message : `${error.message}. ${cure}`];
+}
+
+function portAdvice(failure: string): string | undefined {
+  if (!failure.endsWith("address already in use")) return undefined;
+  const flag = failure.includes("RPC") ? "-rpc-addr" : failure.includes("HTTP") ? "-http-addr" : "-bind";
+  const what = failure.includes("listen unix ") ? "socket" : "port";
+  return `Another program, perhaps another agent, uses this ${what}. Stop it, or change ${flag}`;
+}
+
+/** The part of a failure that its advice is about. The last line repeats it, because start scripts show only that line. */
+function reasonIn(failure: string): string {
+  return /\blisten (?:tcp|udp|unix) .*|Failed to join \S+: EOF$/m.exec(failure)?.[0] ?? failure;
 }

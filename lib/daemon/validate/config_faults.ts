@@ -12,7 +12,8 @@ import { findCommandFaults } from "./command_faults.ts";
 import { type FileFinding, readSettingsOf, type Setting } from "./file_faults.ts";
 import { findJoinFaults } from "./join_faults.ts";
 import { findNoEffect } from "./no_effect.ts";
-import { findRollbackFault } from "./rollback.ts";
+import { findOpenServer } from "./open_servers.ts";
+import { findLostProtection, findRollbackFault } from "./rollback.ts";
 import { hasSecret, isWorldReadable } from "../../agent/config/secrets.ts";
 import { findServiceFaults } from "./service_access.ts";
 import { checkStart } from "./start_check.ts";
@@ -20,11 +21,13 @@ import { checkStart } from "./start_check.ts";
 /**
  * Finds all errors and warnings in configuration files.
  * @param paths files, and directories with such files.
+ * @param isRollback true to also warn of what HashiCorp's agent cannot use.
  * @returns the findings, sorted by file and line, and the files that were read.
  */
 export async function checkFiles(
   paths: readonly string[],
   host: Platform,
+  isRollback = false,
 ): Promise<{ readonly findings: FileFinding[]; readonly files: readonly string[] }> {
   const platform = withMemory(host);
   const findings: FileFinding[] = [], settings: Setting[] = [], files: string[] = [];
@@ -39,7 +42,7 @@ export async function checkFiles(
     }
   }
   findings.push(...findServiceFaults(files, settings, platform.files));
-  for (const setting of settings) findings.push(...warningsAbout(setting, settings, platform));
+  for (const setting of settings) findings.push(...warningsAbout(setting, settings, platform, isRollback));
   findings.push(
     ...await findInvalidSettings(settings, platform),
     ...await findJoinFaults(settings, platform),
@@ -89,13 +92,20 @@ export function findingText({ file, line, key, text, advice, isWarning }: FileFi
   return printableLine(parts.join(": ") + (advice === undefined ? "" : `. ${advice}`));
 }
 
-function warningsAbout(setting: Setting, settings: readonly Setting[], { files }: Platform): FileFinding[] {
+function warningsAbout(
+  setting: Setting,
+  settings: readonly Setting[],
+  { files }: Platform,
+  isRollback: boolean,
+): FileFinding[] {
   const { file, line, key, field, value } = setting;
   const texts = [
     hasSecret({ [field]: value }) && isWorldReadable(file, files)
       ? `every user of this host can read the secret. Run: ${shellCommand("chmod o-r", { path: file })}`
       : undefined,
-    findRollbackFault(setting, settings),
+    findOpenServer(setting, settings),
+    findLostProtection(setting, settings),
+    isRollback ? findRollbackFault(setting, settings) : undefined,
     findNoEffect(setting, settings),
   ];
   return texts.flatMap((text) => text === undefined ? [] : { file, line, key, text, isWarning: true });

@@ -23,7 +23,7 @@ export function findNoEffect(setting: Setting, settings: readonly Setting[]): st
   }`;
 }
 
-function isEmpty(value: Setting["value"]): boolean {
+export function isEmpty(value: Setting["value"]): boolean {
   if (typeof value !== "object") return !value;
   return (value instanceof Map ? value.size : (value as readonly unknown[]).length) === 0;
 }

@@ -18,30 +18,33 @@ const PROTECTION: Readonly<Partial<Record<OptionField, string>>> = {
 };
 
 /**
- * Returns the warning about one setting, if it needs one.
+ * Returns a warning if HashiCorp's agent would start without this key or token. Nothing else would report that.
  * @param settings all settings. One of them can already give HashiCorp's agent the same protection.
  */
-export function findRollbackFault(
-  { file, field, value }: Setting,
-  settings: readonly Setting[],
-): string | undefined {
-  const { since }: AgentOption = AGENT_OPTIONS[field];
+export function findLostProtection(setting: Setting, settings: readonly Setting[]): string | undefined {
+  const cure = protectionCure(setting, settings);
+  if (cure === undefined || !setting.file.endsWith(".serf")) return undefined;
+  return `HashiCorp's agent does not read .serf files in a directory, and starts without this. ${cure}`;
+}
+
+/** Returns a warning if HashiCorp's agent cannot use this setting. Only `serf validate -rollback` asks for it. */
+export function findRollbackFault(setting: Setting, settings: readonly Setting[]): string | undefined {
+  const { file, field, value } = setting, { since }: AgentOption = AGENT_OPTIONS[field];
   if (field === "retryJoin" && SRV_NAME.test(`${value}`)) {
     return "HashiCorp's agent cannot resolve this name. Write addresses before a rollback";
   }
+  if (!file.endsWith(".json") || since === undefined && !hasOwnForm(field, value)) return undefined;
+  const versions = typeof since === "string" ? ` before ${since}` : "";
+  const cure = protectionCure(setting, settings) ?? "Remove it before a rollback";
+  return `HashiCorp's agent${versions} does not start with this. ${cure}`;
+}
+
+/** Says how HashiCorp's agent gets the protection of a setting. Undefined if it has it, or if there is none. */
+function protectionCure({ field, value }: Setting, settings: readonly Setting[]): string | undefined {
   const protection = PROTECTION[field];
   const isProtected = protection === undefined || value === "" ||
     settings.some((other) => other.file.endsWith(".json") && other.key === protection && other.value !== "");
-  if (file.endsWith(".json")) {
-    if (since === undefined && !hasOwnForm(field, value)) return undefined;
-    const versions = typeof since === "string" ? ` before ${since}` : "";
-    const cure = isProtected ? "Remove it before a rollback" : replaceText(protection);
-    return `HashiCorp's agent${versions} does not start with this. ${cure}`;
-  }
-  if (isProtected || !file.endsWith(".serf")) return undefined;
-  return `HashiCorp's agent does not read .serf files in a directory, and starts without this. ${
-    replaceText(protection)
-  }`;
+  return isProtected ? undefined : `Before a rollback, write '${protection}' into a .json file instead`;
 }
 
 /** True if HashiCorp's agent has the option, but not this form of its value. */
@@ -49,8 +52,4 @@ function hasOwnForm(field: OptionField, value: unknown): boolean {
   if (field === "rpcAddr") return unixPath(`${value}`) !== undefined;
   if (field === "startJoin") return SRV_NAME.test(`${value}`);
   return field === "eventHandlers" && (value as readonly unknown[]).some((spec) => typeof spec !== "string");
-}
-
-function replaceText(protection: string): string {
-  return `Before a rollback, write '${protection}' into a .json file instead`;
 }

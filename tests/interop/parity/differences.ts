@@ -98,7 +98,11 @@ const COMMANDS: readonly Difference[] = [
   ["Only ours names the unknown command, and suggests words.", /^unknown command .*\n/gm, ""],
   ["The same.", /\. Did you mean -[a-z-]+\?/g, ""],
   ["Only ours warns about arguments without effect, and about an unknown member.", /^Warning: .*\n/gm, ""],
-  ["Only ours says what to do.", /^(?:No agent runs at|Remove the quotes) .*\n/gm, ""],
+  [
+    "Only ours says what to do.",
+    /^(?:No agent runs at|Remove the quotes|The agent requires a|The agent does not know the) .*\n/gm,
+    "",
+  ],
   [
     "Each program has a runtime of its own.",
     /(version"?(?: =|:) "?)(?:go1[0-9.]+|deno [0-9.]+)/,
@@ -123,8 +127,12 @@ const STARTS: readonly Difference[] = [
     /(decode (?:tags|keyring) file: .*?) \(.*\)$/gm,
     "$1",
   ],
-  ["Only our agent says what to do about a port in use.", /^==> Another program, .*\n/gm, ""],
-  ["Only our agent warns about text without effect.", /^==> Warning: .*has no effect.*\n/gm, ""],
+  ["Only our agent says what to do about a port in use.", /^==> listen .*\. Another program, .*\n/gm, ""],
+  [
+    "Only our agent warns about text without effect.",
+    /^==> Warning: .*(?:has no effect|is negative).*\n/gm,
+    "",
+  ],
   ["Only our agent logs administrative commands.", / *TIME \[INFO\] agent\.audit: .*\n/g, ""],
   [
     "HashiCorp's agent logs a failed join twice, and each time in several lines.",

@@ -146,9 +146,11 @@ Deno.test("every client command reports the agent's error after its own prefix, 
     const agent = new FakeAgent(({ command }) => {
       return command === "handshake" ? undefined : { error: "Authentication required" };
     });
-    deepEqual(
-      await run(agent, ...args),
-      { code: 1, out: `${prefix}: Authentication required\n`, err: "" },
+    const { code, out, err } = await run(agent, ...args);
+    deepEqual([code, out], [1, `${prefix}: Authentication required\n`], args.join(" "));
+    match(
+      err,
+      /^The agent requires a token. .*SERF_RPC_AUTH .*SERF_RPC_AUTH_FILE .*-rpc-auth\n$/,
       args.join(" "),
     );
     equal(agent.closed, 1, args.join(" "));
@@ -239,6 +241,12 @@ Deno.test("a wrong token is reported as a connection error", async () => {
   const agent = answering("auth", { error: "Invalid authentication token" });
   const { code, out } = await run(agent, "members", "-rpc-auth=x");
   deepEqual([code, out], [1, "Error connecting to Serf agent: Invalid authentication token\n"]);
+  agent.fake.environment["SERF_RPC_AUTH"] = "y";
+  match((await run(agent, "members")).err, /^The agent does not know the token from SERF_RPC_AUTH\./);
+  match(
+    (await run(agent, "members", "-rpc-auth=x")).err,
+    /^The agent does not know the token from -rpc-auth\./,
+  );
 });
 
 Deno.test("an invalid flag prints its error on standard error and the help on standard output", async () => {

@@ -316,7 +316,8 @@ Deno.test("runAgent() prints one line with the reason why it does not start", as
     [
       {},
       `${starting}==> Error starting RPC listener: listen tcp 127.0.0.1:7373: bind: address already in use\n` +
-      "==> Another program, perhaps another agent, uses this port. Stop it, or change -rpc-addr\n",
+      "==> listen tcp 127.0.0.1:7373: bind: address already in use. " +
+      "Another program, perhaps another agent, uses this port. Stop it, or change -rpc-addr\n",
       { taken: ["127.0.0.1:7373"] },
     ],
     [
@@ -362,7 +363,10 @@ Deno.test("runAgent() says what to check if a member with another label ends the
   const { platform: other } = await start({ nodeName: "other", bind: "10.1.0.2", label: "staging" });
   const platform = new FakePlatform({ network: other.network });
   equal(await inTime(platform, run({ startJoin: ["10.1.0.2"] }, platform)), 1);
-  match(platform.output, /Failed to join 10\.1\.0\.2:7946: EOF\n\n\n==> EOF means .*'label'.*\n$/);
+  match(
+    platform.output,
+    /Failed to join 10\.1\.0\.2:7946: EOF\n\n\n==> Failed to join 10\.1\.0\.2:7946: EOF\. EOF means .*'label'.*\n$/,
+  );
 });
 
 Deno.test("runAgent() prints only log lines at or above the configured level", async () => {

@@ -108,7 +108,70 @@ testShell("JoinCommand ends a command that prints without end, and uses 256 addr
   const { command, logger } = joinCommand("seq -f 10.0.0.%.0f 100000000");
   const addresses = await command.addresses();
   deepEqual([addresses.length, addresses.at(-1)], [256, "10.0.0.256"]);
-  deepEqual(logger.lines, ["WARN agent: join_command 'seq' failed: ended after 65536 bytes of output"]);
+  match(logger.lines[0]!, /join_command 'seq' printed \d+ addresses: only the first 256 are used$/);
+  deepEqual(logger.lines.slice(1), [
+    "WARN agent: join_command 'seq' failed: ended after 65536 bytes of output",
+  ]);
+});
+
+testShell("JoinCommand uses the start of one line without end", async () => {
+  const addresses = await joinCommand("seq -s , -f web%.0f 100000000").command.addresses();
+  deepEqual([addresses.length, addresses.at(-1)], [256, "web256"]);
+});
+
+/** Runs a command that prints `output`. @returns its addresses, and the number of log lines. */
+async function printing(output: string): Promise<[addresses: readonly string[], logged: number]> {
+  const logger = new RecordingLogger();
+  const runScript = (_: string, { onOutput }: ScriptOptions) => {
+    onOutput(new TextEncoder().encode(output));
+    return Promise.resolve({ failure: undefined, inputFailure: undefined });
+  };
+  const command = new JoinCommand("peers", { clock: new SimClock(), runScript }, logger);
+  return [await command.addresses().catch(() => []), logger.lines.length];
+}
+
+Deno.test("JoinCommand reads addresses as tools print them", async () => {
+  for (
+    const output of [
+      "10.0.0.1 10.0.0.2",
+      "10.0.0.1\tNone\t10.0.0.2\nNone\n",
+      "10.0.0.1,10.0.0.2,",
+      "10.0.0.1; 10.0.0.2",
+      '"10.0.0.1"\nnull\n"10.0.0.2"\n',
+      '["10.0.0.1","10.0.0.2"]',
+      '[\r\n  [\r\n    "10.0.0.1"\r\n  ],\r\n  [null],\r\n  ["10.0.0.2"]\r\n]\r\n',
+      "['10.0.0.1', None, '10.0.0.2']",
+      "[10.0.0.1 <nil> 10.0.0.2]",
+      "---\n- 10.0.0.1\n- 10.0.0.2\n",
+      "10.0.0.1/32 10.0.0.2/24",
+      "10.0.0.1\n<none>\nN/A\nnull:7946\n10.0.0.2/32",
+    ]
+  ) deepEqual(await printing(output), [["10.0.0.1", "10.0.0.2"], 0], output);
+  const lists = [
+    ["alpha", "beta", "nullable", "none.example.com"],
+    ["[fd00::1]:7946", "fd00::2", "[::1]"],
+    ["a/10.0.0.1", "b/[::1]:7946"],
+    ["10.0.0.1", "b/10.0.0.2"],
+  ];
+  for (const list of lists) {
+    for (const output of [list.join(" "), JSON.stringify(list)]) deepEqual(await printing(output), [list, 0]);
+  }
+  deepEqual(await printing("fd00::1/128,fd00::2/64"), [["fd00::1", "fd00::2"], 0]);
+});
+
+Deno.test("JoinCommand joins no word of a message, and no network", async () => {
+  for (
+    const output of [
+      "No resources found",
+      "no peers",
+      "Error: 10.0.0.9 refused",
+      "cannot connect to 10.0.0.9",
+      '{"ip": "10.0.0.1"}',
+      "10.0.0.0/24",
+      "10.0.0.1/33",
+      "404",
+    ]
+  ) deepEqual(await printing(output), [[], 1], output);
 });
 
 testShell("JoinCommand.stop() ends the command, and nothing is joined or logged any more", async () => {

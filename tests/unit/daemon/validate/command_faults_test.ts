@@ -81,3 +81,24 @@ Deno.test({
       ]);
     }),
 });
+
+Deno.test({
+  name: "findCommandFaults() and warnOfHandlers() start one shell for 300 handlers",
+  ignore: Deno.build.os === "windows",
+  async fn() {
+    let shells = 0;
+    const counting: typeof platform = {
+      ...platform,
+      runScript: (script, options) => {
+        shells++;
+        return runScript(script, options);
+      },
+    };
+    const specs = Array.from({ length: 300 }, (_, i) => i % 2 === 0 ? `/none/${i}` : `/bin/sh ${i}`);
+    const settings = readSettingsOf("/c", JSON.stringify({ event_handlers: specs }), []);
+    const found = await findCommandFaults(settings, counting), logger = new RecordingLogger();
+    await warnOfHandlers(specs.map(parseEventHandler), new Map(), counting, logger);
+    deepEqual([shells, found.length, logger.lines.length], [2, 150, 150]);
+    deepEqual([found[149]!.key, found[149]!.text.split(" ")[0]], ["event_handlers[298]", "/none/298"]);
+  },
+});

@@ -1,4 +1,4 @@
-import { deepEqual, equal } from "../../../support/assert.ts";
+import { deepEqual, equal, match } from "../../../support/assert.ts";
 import { checkFiles } from "../../../../lib/daemon/validate/config_faults.ts";
 import { runCli } from "../../../../lib/cli/dispatcher.ts";
 import { resolveHost } from "../../../../lib/platform/deno_host.ts";
@@ -6,19 +6,24 @@ import { FakePlatform } from "../../agent/fake_platform.ts";
 
 const KEY = btoa("0123456789abcdef");
 
-const findFaults = async (paths: string[], platform: FakePlatform) =>
-  (await checkFiles(paths, platform)).findings;
+const findFaults = async (paths: string[], platform: FakePlatform, isRollback = false) =>
+  (await checkFiles(paths, platform, isRollback)).findings;
 
 /** The findings in one file `/c.json`, or in the given files, as `F LINE KEY: TEXT`; with `W` for a warning. */
 async function findings(
   files: string | Record<string, string>,
   worldReadable: string[] = [],
+  isRollback = false,
 ): Promise<string[]> {
   const all = typeof files === "string" ? { "/c.json": files } : files;
   const platform = new FakePlatform({ files: all });
   platform.shellFault = new Error("no shell");
   for (const path of worldReadable) platform.files.worldReadable.add(path);
-  const found = await findFaults(Object.keys(all).filter((path) => /c\.|d\//.test(path)), platform);
+  const found = await findFaults(
+    Object.keys(all).filter((path) => /c\.|d\//.test(path)),
+    platform,
+    isRollback,
+  );
   return found.map(({ line, key, text, isWarning }) => `${isWarning ? "W" : "F"} ${line} ${key}: ${text}`);
 }
 
@@ -259,7 +264,9 @@ Deno.test("checkFiles() says how HashiCorp's agent keeps the key and the token a
     ["/c.serf", '{"encrypt_key_file":"/key"}', `encrypt_key_file: ${ignored} ${write("encrypt_key")}`],
   ];
   for (const [file, json, finding] of cases) {
-    deepEqual(await findings({ ...secret, [file]: json }), [`W 1 ${finding}`], json);
+    deepEqual(await findings({ ...secret, [file]: json }, [], true), [`W 1 ${finding}`], json);
+    const isLost = finding.includes(ignored);
+    deepEqual(await findings({ ...secret, [file]: json }), isLost ? [`W 1 ${finding}`] : [], json);
   }
   deepEqual(await findings({ "/c.serf": '{"read_tokens":{"a":"b"}}', "/d/a.json": '{"rpc_auth":"x"}' }), []);
 });
@@ -294,7 +301,7 @@ Deno.test("checkFiles() reports addresses that an agent can never join", async (
     "127.1",
   ];
   const found = await find(JSON.stringify({ start_join: valid, retry_join: valid }));
-  deepEqual(found.filter((text) => !text.includes("HashiCorp")), []);
+  deepEqual(found, []);
 });
 
 Deno.test("checkFiles() reports a path through a link that an agent would not follow", async () => {
@@ -314,7 +321,7 @@ Deno.test("checkFiles() warns of secrets that every user can read, of corrected 
     "/d/c.serf": `{"mdns":{"disable_ipv4":false},"retry_interval":"1ms"}`,
     "/k": `["${KEY}"]`,
   };
-  deepEqual(await findings(files, ["/c.json", "/k"]), [
+  deepEqual(await findings(files, ["/c.json", "/k"], true), [
     "W 1 rpc_auth: every user of this host can read the secret. Run: chmod o-r '/c.json'",
     "W 1 mdns.disable_ipv6: HashiCorp's agent before 0.10.2 does not start with this. " +
     "Remove it before a rollback",
@@ -325,6 +332,50 @@ Deno.test("checkFiles() warns of secrets that every user can read, of corrected 
   deepEqual(await findings('{"encrypt_key":""}', ["/c.json"]), [
     "W 1 encrypt_key: is empty, so it has no effect. Set it, or remove it",
   ]);
+});
+
+Deno.test("checkFiles() warns of numbers that do not count as they are written", async () => {
+  const cases: readonly (readonly [json: string, finding: RegExp])[] = [
+    ['{"gossip_nodes":2.5}', /^W 1 gossip_nodes: the fraction of 2.5 .* counts as 2\./],
+    ['{\n"Retry_Max_Attempts":15e-1}', /^W 2 Retry_Max_Attempts: the fraction of 1.5 /],
+    ['{"retry_max_attempts":-3}', /^W 1 retry_max_attempts: -3 is negative, so there is no limit/],
+    ['{"suspicion_mult":-4}', /^W 1 suspicion_mult: -4 is negative, so it is ignored/],
+    ['{"user_event_size_limit":-1}', /^W 1 user_event_size_limit: -1 is negative, so no message fits/],
+    ['{"query_size_limit":61441}', /^W 1 query_size_limit: a size above 61440 bytes has no effect/],
+    ['{"query_response_size_limit":1e6}', /^W 1 query_response_size_limit: a size above 65507 bytes/],
+  ];
+  for (const [json, finding] of cases) match((await findings(json)).join("\n"), finding);
+  deepEqual(await findings('{"gossip_nodes":2.0,"query_size_limit":61440,"retry_max_attempts":1e2}'), []);
+});
+
+Deno.test("checkFiles() warns of rules for tags that look like a list or a pattern", async () => {
+  const find = (rule: string) => findings(JSON.stringify({ reconnect_timeout_by_tag: { [rule]: "5m" } }));
+  const lists = ["role=web,db", "role=web|db", "role=pod dc=east", "role=[a]", "a,b=c", "role='pod'"];
+  for (const rule of [...lists, "role=pod-*", "role=^pod", "role=~pod", "role!=db", "role==pod"]) {
+    match(
+      (await find(rule)).join(),
+      /^W 1 reconnect_timeout_by_tag: the rule .* is no list or pattern/,
+      rule,
+    );
+  }
+  for (const rule of ["role=pod", "k8s.io/zone=eu-1.a", "role=", "os=Debian 12", "id=YQ=="]) {
+    deepEqual(await find(rule), [], rule);
+  }
+});
+
+Deno.test("checkFiles() warns of servers that other hosts could use without a token", async () => {
+  const open = [["http_addr", "0.0.0.0:7380"], ["http_addr", "[::]:80"], ["http_addr", "10.0.0.1:80"], [
+    "rpc_addr",
+    ":7373",
+  ]];
+  for (const [key, address] of open) {
+    const files = { "/d/1.json": `{"${key}":"${address}"}` };
+    match((await findings(files)).join(), new RegExp(`^W 1 ${key}: these files set no token`));
+    for (const later of ['{"read_tokens":{"a":"b"}}', '{"rpc_auth":"x"}', `{"${key}":"127.0.0.1:1"}`]) {
+      deepEqual(await findings({ ...files, "/d/2.json": later }), [], later);
+    }
+  }
+  deepEqual(await findings('{"http_addr":":7380","rpc_addr":"[::1]:7373"}'), []);
 });
 
 Deno.test("serf validate prints one line for each fault, and fails if there is one", async () => {
@@ -349,6 +400,9 @@ Deno.test("serf validate prints one line for each fault, and fails if there is o
     "/c: '' expected a map, got 'slice'. Write the options between { and }\n1 fault\n",
   ]);
   equal((await run("{}", []))[0], 1);
+  const platform = new FakePlatform({ files: { "/c.json": '{"label":"x"}' } });
+  equal(await runCli(["validate", "-rollback", "/c.json"], platform), 0);
+  match(platform.output, /^\/c.json:1: warning: label: HashiCorp's agent does not start/);
   const { files } = await checkFiles(["/none", "/c"], new FakePlatform({ files: { "/c": "{" } }));
   deepEqual(files, ["/c"], "the missing file is not counted");
 });

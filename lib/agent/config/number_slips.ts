@@ -1,0 +1,29 @@
+/** Finds numbers in a configuration file that an agent accepts, as HashiCorp's does, but does not use as written. */
+import { LONG_MESSAGE_BYTES_MAX } from "../../serf/options.ts";
+import { OPTION_ENTRIES } from "./config_layer.ts";
+
+/** The largest payload of a UDP datagram over IPv4. */
+const DATAGRAM_BYTES_MAX = 65_507;
+
+/** The sizes whose maximum is no error. */
+const SIZES_MAX: Readonly<Record<string, number>> = {
+  query_size_limit: LONG_MESSAGE_BYTES_MAX,
+  query_response_size_limit: DATAGRAM_BYTES_MAX,
+};
+
+/** Returns the warning about a number, if it needs one. @param key in any case. */
+export function findNumberSlip(key: string, value: number): string | undefined {
+  const option = OPTION_ENTRIES.find(([, option]) => option.key === key.toLowerCase())?.[1];
+  if (option?.type !== "int" && option?.type !== "positive") return undefined;
+  if (value < 0) {
+    if (option.type === "positive") {
+      return `${value} is negative, so it is ignored. Remove it, or write 1 or more`;
+    }
+    if (option.unit === "bytes") return `${value} is negative, so no message fits. Write a number of bytes`;
+    return `${value} is negative, so there is no limit. Write 0 for that, or a number of ${option.unit}`;
+  }
+  const most = SIZES_MAX[option.key!] ?? Infinity;
+  if (value > most) return `a size above ${most} bytes has no effect. Write at most ${most}`;
+  if (Number.isInteger(value)) return undefined;
+  return `the fraction of ${value} has no effect, so it counts as ${Math.trunc(value)}. Write a whole number`;
+}

@@ -1,0 +1,48 @@
+/** Finds the addresses in a line that a tool has printed, such as `["10.0.0.1/32", null]`. See interfaces.md 2.13. */
+import { parseIp } from "../../base/address.ts";
+import { attempt } from "../../base/attempt.ts";
+import { splitJoinAddress } from "../../base/host_port.ts";
+import { type IpNetwork, parseNetwork } from "../../base/ip_network.ts";
+
+/** Matches names and IPv4 addresses, but no number. Whether they exist is found out by the join. */
+const HOST = /^(?!\d+$)[\p{L}\p{N}_][\p{L}\p{N}_.-]*$/u;
+/** Matches the text between separators, quotes and the brackets of lists. The brackets of `[::1]:7946` stay. */
+const WORD = /(?:\[[0-9a-f]{0,4}:[0-9a-f]{0,4}:[0-9a-f:.]{0,40}\]|[^\s,;"'[\]])+/gi;
+/** Matches what tools print for a host without an address. A script can have added the port. */
+const NO_VALUE = /^(?:[<(]?(?:none|null|nil)[>)]?|undefined|n\/a|-+)(?::\d+)?$/i;
+/** Matches `NODE/ADDRESS` if the name of the node can be several words, but no list. */
+const NAMED = /^[^/,;"'[\].:\t]+\/[^/\s]+$/;
+/** Matches a message such as `No resources found`. Each of its words could be the name of a host. */
+const SENTENCE = /^\p{Lu}\p{Ll}+ \p{Ll}+\b|(?:^| )(?:no|not|is|to|in|for|error|failed|cannot|denied)(?: |$)/u;
+
+/**
+ * @param line without a comment, and without spaces at its ends.
+ * @returns the addresses in the forms of `retry_join`. Undefined if the line has other text too. Its addresses are then
+ *   not used, because an error message can name a server that is no agent.
+ */
+export function addressesIn(line: string): string[] | undefined {
+  // In YAML, a hyphen begins each item of a list.
+  const text = line.replace(/^- +/, "");
+  if (NAMED.test(text) && !NO_VALUE.test(text) && isAddress(text)) return [text];
+  if (text.includes(" ") && SENTENCE.test(text)) return undefined;
+  const words = (text.match(WORD) ?? []).filter((word) => !NO_VALUE.test(word)).map(withoutPrefixLength);
+  return words.every(isAddress) ? words : undefined;
+}
+
+/** Converts `10.0.0.1/24` to `10.0.0.1`. Leaves a network such as `10.0.0.0/24`, which is no address. */
+function withoutPrefixLength(word: string): string {
+  const network = parseNetwork(word);
+  return network !== undefined && namesHost(network) ? word.split("/")[0]! : word;
+}
+
+function namesHost({ ip, prefixLength }: IpNetwork): boolean {
+  // In a network of one or two addresses, each belongs to a host.
+  if (prefixLength >= 8 * ip.length - 1) return true;
+  return ip.some((byte, index) => (byte & 0xff >> Math.min(8, Math.max(0, prefixLength - 8 * index))) !== 0);
+}
+
+/** True for the forms of `retry_join`. The name of a node can be before a slash. */
+function isAddress(text: string): boolean {
+  const host = attempt(() => splitJoinAddress(text.slice(text.indexOf("/") + 1), 1).host);
+  return host !== undefined && !text.startsWith("/") && (parseIp(host) !== undefined || HOST.test(host));
+}
