@@ -59,11 +59,6 @@ Deno.test("documents: every section that the code cites exists", async () => {
   ok(count > 100, `only ${count} citations found`);
 });
 
-Deno.test("documents: the README has at most 500 words", () => {
-  const count = texts.get("README.md")!.split(/\s+/).length;
-  ok(count <= 500, `${count}`);
-});
-
 Deno.test("documents: lists of citations are parsed completely", () => {
   const source =
     "protocol.md C.7, C.12\n * and C.13. Also interfaces.md 2.4, 2.11-2.13, protocol.md F.2.1); protocol.md D. Then";

@@ -1,4 +1,4 @@
-/** Nothing from the network ends a program that uses the library. hostile_member_long_test.ts has the costly attacks. */
+/** Nothing from the network ends a program that uses the library. member_long_test.ts has the costly attacks. */
 import { ok } from "../support/assert.ts";
 import { runCommand } from "../../lab/agents.ts";
 import { testMembers } from "../support/attacked_members.ts";

@@ -1,4 +1,4 @@
-/** The costly attacks of hostile_streams_test.ts, against a program that uses the library. */
+/** The costly attacks of streams_test.ts, against a program that uses the library. */
 import { testMembers } from "../support/attacked_members.ts";
 import { occupyStreams, sendExpanding, sendNested, sendSlowly } from "../support/hostile_gossip.ts";
 

@@ -1,0 +1,3 @@
+import { testAllJoin } from "./large_cluster.ts";
+
+testAllJoin(1_000);
