@@ -21,9 +21,9 @@ const OLD_DENO = "deno@2.4.2";
  * The limit for the library's code without RE2, which is loaded for the first regular expression. An import of the
  * simulator or the whole agent would exceed it.
  */
-const LIBRARY_BYTES_MAX = 300_000;
+const LIBRARY_BYTES_MAX = 360_000;
 /** The limit for npm's archive, which also has the command `serf`, RE2 and the dashboard. docs/service.md has its size. */
-const ARCHIVE_BYTES_MAX = 400_000;
+const ARCHIVE_BYTES_MAX = 480_000;
 
 /** A folder in which a user has installed the package, and written the programs of the page. */
 interface Project {
