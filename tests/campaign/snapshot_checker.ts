@@ -3,6 +3,7 @@ import { Address } from "../../lib/base/address.ts";
 import { AssertionError } from "../../lib/base/assert.ts";
 import type { SerfEvent } from "../../lib/serf/events.ts";
 import type { LamportTime } from "../../lib/serf/lamport/lamport_clock.ts";
+import { IncomingQuery } from "../../lib/serf/queries/incoming_query.ts";
 import { isRecordable, replaySnapshot, type SnapshotState } from "../../lib/serf/snapshot/snapshot_lines.ts";
 import type { SerfLife } from "../../lib/sim/serf_life.ts";
 import { latestTime } from "./latest_time.ts";
@@ -17,7 +18,7 @@ interface Model {
   readonly alive: Map<string, string>;
   eventTime: LamportTime;
   /**
-   * Lamport time of the newest query that was delivered. The snapshot's clock can be higher, because it also counts
+   * Lamport time of the newest gossiped query that was delivered. The snapshot's clock can be higher, because it also counts
    * queries that were received but not delivered.
    */
   queryTime: LamportTime;
@@ -92,8 +93,11 @@ export class SnapshotChecker {
     model.isChanged = true;
     model.lastChange = { atMs: node.process.nowMs(), content: model.disk.content };
     if (event.type === "user") model.eventTime = latestTime(model.eventTime, event.lTime);
-    else if (event.type === "query") model.queryTime = latestTime(model.queryTime, event.lTime);
-    else {
+    else if (event.type === "query") {
+      // A direct query does not advance the clock. Its age keeps it from running again after a restart.
+      const isDirect = event instanceof IncomingQuery && event.isDirect;
+      if (!isDirect) model.queryTime = latestTime(model.queryTime, event.lTime);
+    } else {
       for (const { name, ip, port } of event.members) {
         if (!isRecordable(name)) continue;
         if (event.type === "member-join") {
@@ -143,7 +147,7 @@ export class SnapshotChecker {
 
   /**
    * The clocks in the file can be behind the node's clocks, because they are written later. The query clock is never
-   * behind the newest delivered query. The member clock must be exact after the end of the node.
+   * behind the newest gossiped query. The member clock must be exact after the end of the node.
    */
   #compareClocks(node: SimNode<SerfLife>, model: Model, { clock, queryClock }: SnapshotState): void {
     const { times, queryTime } = model;
