@@ -10,7 +10,7 @@ export interface LinkState {
 /** The members that cause failed links, by name. The value contains the members at the other ends of these links. */
 export type Culprits = ReadonlyMap<string, readonly string[]>;
 
-/** The maximum number of good links per failed link, for a member that is the cause of its failed links. */
+/** A member counts as the cause of its failed links only if it has at most this many good links for each failed one. */
 const GOOD_PER_FAILED_MAX = 0.25;
 
 /** The members to which one member has good links, and those to which it has failed links. */
@@ -23,7 +23,7 @@ interface Peers {
  * Finds the member that has the most failed links and almost no good ones. Then leaves out all links of this member,
  * and searches for the next one.
  *
- * @returns the found members as `culprits`; the other failed links as `rest`.
+ * @returns the members that were found as `culprits`; the other failed links as `rest`.
  */
 export function findCulprits(
   links: readonly LinkState[],

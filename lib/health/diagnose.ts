@@ -1,7 +1,10 @@
 /** Finds the problems of a cluster in the reports of its agents. */
 import { ReportIndex } from "./report_index.ts";
 import { wrongKeys } from "./checks/keys.ts";
-import { blockedTcp, blockedUdp, unreachable } from "./checks/links.ts";
+import { blockedTcp, blockedUdp } from "./checks/links.ts";
+import { brokenLinks } from "./checks/broken_links.ts";
+import { failedMembers, unreachable } from "./checks/unreachable.ts";
+import { unprovenLoss } from "./checks/unproven_loss.ts";
 import { nameConflicts, wrongAddresses } from "./checks/names.ts";
 import { otherTimings, wrongClocks } from "./checks/differences.ts";
 import { localFaults } from "./checks/local_faults.ts";
@@ -17,12 +20,15 @@ import { slowNetwork } from "./checks/round_trips.ts";
 import { pauses } from "./checks/pauses.ts";
 import { handlers, joins, queues, reloads, snapshots } from "./checks/processes.ts";
 import type { Facts, Finding } from "./finding.ts";
+import type { AgentReport } from "./report.ts";
+
+type Check = (facts: ReportIndex) => Finding[];
 
 /**
- * All checks, in the order in which they run. A check can add a member to {@linkcode ReportIndex.skippedMembers}. Some
- * later checks then skip this member.
+ * The checks whose findings can explain unanswered pings, in the order in which they run. A check can add a member to
+ * {@linkcode ReportIndex.skippedMembers}. Some later checks then skip this member.
  */
-const CHECKS: readonly ((facts: ReportIndex) => Finding[])[] = [
+const LINK_CHECKS: readonly Check[] = [
   localFaults,
   wrongKeys,
   nameConflicts,
@@ -36,7 +42,12 @@ const CHECKS: readonly ((facts: ReportIndex) => Finding[])[] = [
   lostPackets,
   droppedPackets,
   blockedTcp,
+  brokenLinks,
   slowNetwork,
+];
+
+/** The checks that run after them. */
+const OTHER_CHECKS: readonly Check[] = [
   openEncryption,
   joins,
   snapshots,
@@ -54,10 +65,29 @@ const CHECKS: readonly ((facts: ReportIndex) => Finding[])[] = [
  * @returns the errors first, then the warnings; an empty list for a healthy cluster.
  */
 export function diagnose(facts: Facts): Finding[] {
+  return examine(facts).findings;
+}
+
+/** Like {@linkcode diagnose}, but also returns notes about what the reports show without proving a problem. */
+export function examine(facts: Facts): { findings: Finding[]; notes: string[] } {
   const all = new ReportIndex(facts);
-  const findings = CHECKS.flatMap((check) => check(all));
-  return [
-    ...findings.filter(({ severity }) => severity === "error"),
-    ...findings.filter(({ severity }) => severity === "warning"),
-  ];
+  const aboutLinks = LINK_CHECKS.flatMap((check) => check(all));
+  const findings = [...aboutLinks, ...OTHER_CHECKS.flatMap((check) => check(all))];
+  return {
+    findings: [
+      ...findings.filter(({ severity }) => severity === "error"),
+      ...findings.filter(({ severity }) => severity === "warning"),
+    ],
+    notes: unprovenLoss(all, new Set(aboutLinks.flatMap(({ members }) => members))),
+  };
+}
+
+/**
+ * Like {@linkcode diagnose}, for a diagnosis that could not test the links between members. It ignores the link checks in
+ * the reports, and reports each failed member without a cause.
+ */
+export function diagnoseWithoutLinks(self: AgentReport, others: readonly AgentReport[] = []): Finding[] {
+  const withoutChecks = (report: AgentReport) => ({ ...report, checks: [] });
+  const facts = { self: withoutChecks(self), others: others.map(withoutChecks), answeredBy: {} };
+  return [...failedMembers(self), ...diagnose(facts)];
 }

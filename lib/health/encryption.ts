@@ -1,11 +1,11 @@
-/** Tells from a report how far an agent uses encryption. */
+/** Reads from an agent's report whether it uses and enforces encryption. */
 import type { AgentReport } from "./report.ts";
 
 /**
  * - `none`: the agent has no key.
  * - `not_enforced`: it has a key, but accepts or sends unencrypted messages.
  * - `enforced`: it accepts and sends only encrypted messages.
- * - `unknown`: it has a key, and its version does not report more.
+ * - `unknown`: it has a key, but its version does not report whether it enforces encryption.
  */
 export type EncryptionState = "none" | "not_enforced" | "enforced" | "unknown";
 

@@ -1,5 +1,15 @@
 /** The problems that `serf doctor` and `GET /v1/findings` report. */
-import { described, listOf, mapOf, objectOf, type Of, oneOf, type Schema, TEXT } from "../base/schema.ts";
+import {
+  described,
+  FLAG,
+  listOf,
+  mapOf,
+  objectOf,
+  type Of,
+  oneOf,
+  type Schema,
+  TEXT,
+} from "../base/schema.ts";
 import { type AgentReport, LINK_CHECK, TIME } from "./report.ts";
 
 /**
@@ -49,7 +59,10 @@ export const FINDING_CODES = [
 export type FindingCode = typeof FINDING_CODES[number];
 
 const FINDING = objectOf({
-  code: described(TEXT as Schema<FindingCode>, "Stable. docs/troubleshooting.md explains each."),
+  code: described(
+    TEXT as Schema<FindingCode>,
+    "The code never changes. docs/troubleshooting.md explains each one.",
+  ),
   severity: oneOf("error", "warning"),
   /** One sentence that names the hosts and addresses. */
   text: TEXT,
@@ -64,8 +77,8 @@ export type Finding = Of<typeof FINDING>;
 
 /**
  * The input of a diagnosis. The fields `checks` and `heardAtMs` of all reports contain only data that was collected
- * during the diagnosis. Exceptions: a successful check can be up to a second older, and `heardAtMs` of a failed member
- * can be any time since its failure.
+ * during the diagnosis. There are two exceptions: a successful check can be up to a second older, and `heardAtMs` of a
+ * failed member can be any time since its failure.
  */
 export interface Facts {
   /** The report of the agent that runs the diagnosis. */
@@ -84,5 +97,13 @@ export const DIAGNOSIS = objectOf({
   links: described(mapOf(listOf(LINK_CHECK)), "The checked links, by the name of the checking agent."),
   /** Undefined if everything was checked. */
   unchecked: described(TEXT, "What could not be checked, and why."),
-}, ["unchecked"]);
+  /** Undefined if there are none. A note blames nobody, and does not change the exit code of `serf doctor`. */
+  notes: described(listOf(TEXT), "What the agents have seen, but is not yet enough for a finding."),
+  isIncomplete: described(
+    FLAG,
+    "True if the time ran out, so that the links between members were not judged.",
+  ),
+  /** Undefined if an older version has made the diagnosis. */
+  version: described(TEXT, "The version of the program that has made the diagnosis."),
+}, ["unchecked", "notes", "isIncomplete", "version"]);
 export type Diagnosis = Of<typeof DIAGNOSIS>;

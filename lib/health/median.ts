@@ -1,4 +1,4 @@
-/** Returns the middle one of some numbers, or the higher one of the two in the middle; 0 if there are none. */
+/** Returns the median; 0 for an empty list. If the list has two middle values, returns the higher one. */
 export function median(numbers: readonly number[]): number {
   return numbers.toSorted((a, b) => a - b)[numbers.length >> 1] ?? 0;
 }

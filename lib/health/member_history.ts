@@ -17,7 +17,7 @@ const ACCUSERS_MAX = 4;
 const SENDERS_MAX = 16;
 const CONFLICTS_MAX = 16;
 const RETURNS_MAX = 16;
-/** Enough for a median. All members of a large cluster would take so long that the agent's acks would be late. */
+/** This many members are enough for a median. Reading all members of a large cluster would delay the agent's acks. */
 const TYPICAL_MEMBERS_MAX = 32;
 /** The value of a time field if its event has never happened. */
 const NEVER = -1;
@@ -176,7 +176,7 @@ export class MemberHistory implements MemberObserver {
 
   /**
    * Stores the version of a member's agent.
-   * @param version "" if the agent did not send its version. In this case, an earlier version is kept.
+   * @param version "" if the agent did not send its version. In this case, a version that is already known is kept.
    */
   setVersion(member: string, version: string): void {
     const record = this.#records.get(member);

@@ -1,9 +1,9 @@
-/** Remembers which of the last pings of this node's regular probes were answered. Lost packets show in them. */
+/** Remembers which pings of this node's regular probes were answered. The doctor uses them to find packet loss. */
 import type { PingReport } from "./report.ts";
 
 /** Older pings say nothing about the present. */
 const MEMORY_MS = 180_000;
-/** More pings than a node with the profile `lan` sends in {@linkcode MEMORY_MS}. */
+/** This is more than a node with the profile `lan` sends within {@linkcode MEMORY_MS}. */
 const PINGS_MAX = 256;
 
 interface Ping {

@@ -1,15 +1,15 @@
-/** The pings of the regular probes of the last minutes, by link. */
+/** Groups the pings that the regular probes have sent in the last minutes by link. */
 import type { AgentReport } from "./report.ts";
 
-/** The pings between two members, in both directions. The numbers are ages in seconds. */
+/** The pings between two members, in both directions. Each number is the age of one ping, in seconds. */
 export interface PingedLink {
   readonly ends: readonly [string, string];
   readonly answered: readonly number[];
   readonly lost: readonly number[];
 }
 
-/** Joins the pings of both directions. */
-export function pingedLinksOf(reports: readonly AgentReport[]): PingedLink[] {
+/** Returns one entry for each pair of members, with the pings of both directions. */
+export function pingedLinksOf(reports: readonly Pick<AgentReport, "name" | "pings">[]): PingedLink[] {
   const links = new Map<string, PingedLink>();
   for (const { name, pings = [] } of reports) {
     for (const { to, answeredAgoS, lostAgoS } of pings) {

@@ -19,10 +19,10 @@ export const MEMBER = objectOf({
   address: ADDRESS,
   seenFrom: described(
     TEXT,
-    "The source address of its last ping, when that is not the advertised one; else ''.",
+    "The source address of its last ping, or '' if that is its advertised address.",
   ),
   status: oneOf("alive", "leaving", "left", "failed", "none"),
-  /** When the status changed last. */
+  /** When the status last changed. */
   statusAtMs: TIME,
   tags: mapOf(TEXT),
   /** The version of the Serf protocol that the member uses. */
@@ -31,7 +31,10 @@ export const MEMBER = objectOf({
   failures: described(NUMBER, "How often it was declared failed."),
   returns: described(NUMBER, "How often it became alive again."),
   refutations: described(NUMBER, "How often it refuted a suspicion."),
-  returnedAtMs: described(listOf(TIME), "When it became alive again, the last 16 times, the newest first."),
+  returnedAtMs: described(
+    listOf(TIME),
+    "The last 16 times at which it became alive again, the newest first.",
+  ),
   /** The last members that suspected this member, the newest first. At most 4. */
   accusers: listOf(ACCUSER),
   /** This field and the next one are undefined before the first ack over UDP. */
@@ -54,17 +57,20 @@ export const LINK_CHECK = objectOf({
   udpMs: described(NUMBER, "The round-trip time over UDP. Missing when no ping was answered."),
   udpBytes: described(NUMBER, "The largest UDP payload that was answered."),
   udpBytesMax: described(NUMBER, "The largest UDP payload that was sent."),
-  tcpMs: described(NUMBER, "The round-trip time over TCP with the connection. Missing without an answer."),
+  tcpMs: described(
+    NUMBER,
+    "The time of a ping over TCP, including the time to connect. Missing when no ping was answered.",
+  ),
   /** Why the last ping over TCP failed; "" when one was answered. */
   tcpError: TEXT,
 }, ["udpMs", "tcpMs"]);
 
-/** The pings of the regular probes of the last 3 minutes to one member. The ages are seconds. */
+/** The pings that the regular probes have sent to one member in the last 3 minutes. Each number is an age in seconds. */
 const PINGS = objectOf({ to: TEXT, answeredAgoS: listOf(NUMBER), lostAgoS: listOf(NUMBER) });
 
 /** The maximum number of pauses in a report. */
 export const STANDSTILLS_MAX = 16;
-/** The doctor reports the pauses of this last period. */
+/** The doctor reports pauses up to this age. */
 export const STANDSTILL_MEMORY_MS = 600_000;
 
 /** A period in which the process did not run: it was stopped, or had no processor time. `atMs` is its end. */
@@ -79,7 +85,7 @@ const UNDECRYPTABLE_SENDER = objectOf({
   atMs: TIME,
 });
 
-/** The opposites of the options `encrypt_verify_incoming` and `encrypt_verify_outgoing`. */
+/** The negated values of the options `encrypt_verify_incoming` and `encrypt_verify_outgoing`. */
 const ENCRYPTION = objectOf({ acceptsUnencrypted: FLAG, sendsUnencrypted: FLAG });
 
 /** A name that two hosts use, with their addresses. */
@@ -134,7 +140,10 @@ export const REPORT = objectOf({
   startedAtMs: TIME,
   writtenAtMs: TIME,
   /** The newest first, at most 16. Only an agent that keeps its history in a file knows them. */
-  restartedAtMs: described(listOf(TIME), "Its starts of the last hour after it had ended unexpectedly."),
+  restartedAtMs: described(
+    listOf(TIME),
+    "The times in the last hour at which it started after an unexpected end.",
+  ),
   /** From 0 to 7. */
   healthScore: described(NUMBER, "0 is healthy."),
   /** 0 if it is unknown. */
@@ -144,7 +153,7 @@ export const REPORT = objectOf({
   keys: described(listOf(TEXT), "Fingerprints of the encryption keys, the primary key first."),
   /** Undefined without a key, and in the reports of versions without this field. */
   encryption: described(ENCRYPTION, "Encryption is enforced if both fields are false."),
-  /** The newest first, as in the next two fields. At most 16 each. */
+  /** This list and the next two have at most 16 entries each, the newest first. */
   standstills: described(listOf(STANDSTILL), "Periods in which the process did not run."),
   undecryptable: described(listOf(UNDECRYPTABLE_SENDER), "Senders of packets that no key decrypts."),
   nameConflicts: described(listOf(NAME_CONFLICT), "Names that two hosts use at once."),
@@ -163,7 +172,7 @@ export const REPORT = objectOf({
   /** Also defined while a join is running, until a member joins. */
   joinFault: described(
     JOIN_FAULT,
-    "The last join, if it contacted no other member and none has joined since.",
+    "The last join, if it contacted no member and no member has joined this agent since.",
   ),
   joined: described(JOIN, "The last join that contacted a member."),
   /**

@@ -8,12 +8,17 @@ import type { AgentReport, LinkCheck, MemberReport } from "./report.ts";
 /** The result of pings from the agent `from` to another member. */
 export interface CheckedLink extends LinkCheck {
   readonly from: string;
-  /** The time of a round trip: that of the ping over UDP, or else the median of all links. */
+  /** The round-trip time of the ping over UDP. If that got no answer, the median round-trip time of all links. */
   readonly roundTripMs: number;
 }
 
 export function isRefused({ tcpError }: LinkCheck): boolean {
   return /refused/.test(tcpError);
+}
+
+/** True if the ping over TCP, or the pings of some size over UDP, got no answer. */
+export function isFaulty({ udpMs, udpBytes, udpBytesMax, tcpMs }: LinkCheck): boolean {
+  return udpMs === undefined || tcpMs === undefined || udpBytes < udpBytesMax;
 }
 
 export class ReportIndex {
@@ -26,13 +31,15 @@ export class ReportIndex {
   /** Members with a known problem that can explain failed pings. Some functions in `checks/` ignore these members. */
   readonly skippedMembers = new Set<string>();
   /**
-   * Members that lose packets. A single failed check of their links proves nothing else, such as a blocked port.
+   * Members that lose packets. The loss explains a failed check of their links, so that does not prove a blocked port.
    */
   readonly lossyMembers = new Set<string>();
-  /** Members with a limit for UDP. Their lost UDP packets prove nothing else. */
+  /** Members whose firewall limits UDP. The limit explains their lost UDP packets, so other checks ignore these. */
   readonly limitedMembers = new Set<string>();
   /** Failed checks whose cause is a fault of the checking host. {@linkcode unexplainedChecks} leaves them out. */
   readonly explainedChecks = new Set<CheckedLink>();
+  /** Links that are certainly broken, although both ends reach other members. A link can be listed once for each protocol. */
+  readonly brokenLinks: LinkState[] = [];
   readonly #members: ReadonlyMap<string, MemberReport>;
   readonly #reportsByName: ReadonlyMap<string, AgentReport>;
 
@@ -85,7 +92,7 @@ export class ReportIndex {
     );
   }
 
-  /** Like {@linkcode unexplainedChecks}, also without failed checks from or to members that lose packets. */
+  /** Like {@linkcode unexplainedChecks}, but also leaves out the failed checks from or to members that lose packets. */
   steadyChecks(isOk: (check: CheckedLink) => boolean): readonly CheckedLink[] {
     return this.unexplainedChecks().filter((check) =>
       isOk(check) || !this.lossyMembers.has(check.from) && !this.lossyMembers.has(check.to)

@@ -24,7 +24,9 @@ testMixed(
       const doctor = await cluster.by("ours", name, "doctor");
       match(
         doctor.stdout,
-        name === "o1" ? /^No problems found\.\n$/ : /^No problems found\.\nLittle was checked/,
+        name === "o1"
+          ? /^No problems found\.\n.* of h1 and h2 were not checked\./
+          : /^No problems found\.\nLittle was checked/,
       );
       equal(doctor.code, 0);
     }

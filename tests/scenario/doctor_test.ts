@@ -1,12 +1,12 @@
 /** `serf doctor` in simulated clusters without a fault that needs a person. */
-import { deepEqual, ok } from "../support/assert.ts";
+import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { reportingCluster } from "../support/reporting_cluster.ts";
-import { runDiagnosis } from "../../lib/agent/report/run_diagnosis.ts";
+import { type DiagnosingAgent, runDiagnosis } from "../../lib/agent/report/run_diagnosis.ts";
 import type { LinkConditions } from "../../lib/sim/faults.ts";
 import type { Reporter } from "../../lib/agent/report/reporter.ts";
 import type { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import { SeededRandom } from "../../lib/base/seeded_random.ts";
-import type { Finding } from "../../lib/health/finding.ts";
+import type { Diagnosis, Finding } from "../../lib/health/finding.ts";
 
 const MEMBERS = 50;
 const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
@@ -53,16 +53,20 @@ async function askDoctor(
   reporter: Reporter,
   seed: number,
 ): Promise<readonly Finding[]> {
-  let findings: readonly Finding[] | undefined;
+  return (await diagnosisOf(cluster, reporter, seed)).findings;
+}
+
+async function diagnosisOf(cluster: SerfCluster, agent: DiagnosingAgent, seed: number): Promise<Diagnosis> {
+  let diagnosis: Diagnosis | undefined;
   const random = new SeededRandom(seed, "doctor");
-  void runDiagnosis(reporter, { clock: cluster.world.clock, random }, false).then((result) =>
-    findings = result.findings
+  void runDiagnosis(agent, { clock: cluster.world.clock, random }, false).then((result) =>
+    diagnosis = result
   );
-  while (findings === undefined) {
+  while (diagnosis === undefined) {
     cluster.runFor(1);
     await new Promise(setImmediate); // The diagnosis continues in microtasks.
   }
-  return findings;
+  return diagnosis;
 }
 
 Deno.test("cluster: the doctor finds nothing among 50 healthy members, with ten seeds", async () => {
@@ -103,4 +107,57 @@ Deno.test("cluster: with long round trips, the doctor names the profile and no b
     deepEqual(findings.map(({ code }) => code), ["network-slow"], `${roundTripMs} ms`);
   }
   deepEqual(await findingsOf(1, { latencyMs: 200 }, 5), []);
+});
+
+Deno.test("cluster: in the first minute of packet loss, the doctor says what it has seen, and to ask again", async () => {
+  for (const [seed, ms] of [[1, 10_000], [2, 25_000], [3, 50_000]] as const) {
+    const { cluster, reporters } = reportingCluster(seed, 6), lossy = cluster.node(3);
+    cluster.runFor(30_000);
+    const healthy = await diagnosisOf(cluster, reporters.get("n0")!, seed);
+    deepEqual([healthy.notes, healthy.unchecked], [undefined, undefined]);
+    for (const { host } of cluster.nodes) {
+      cluster.world.faults.setLink(host, lossy.host, { lossRatio: 0.3 });
+      cluster.world.faults.setLink(lossy.host, host, { lossRatio: 0.3 });
+    }
+    cluster.runFor(ms);
+    const { findings, notes } = await diagnosisOf(cluster, reporters.get("n0")!, seed);
+    deepEqual(findings, []);
+    match(
+      notes!.join(),
+      /^In the last minute, \d+ of \d+ pings to and from n3 .* Check again in two minutes\.$/,
+    );
+  }
+});
+
+Deno.test("cluster: the doctor names the members that it has not asked", async () => {
+  const { cluster, reporters } = reportingCluster(1, 20);
+  match(
+    (await diagnosisOf(cluster, reporters.get("n0")!, 1)).unchecked!,
+    /pauses of n\d+, n\d+ and n\d+ were not checked/,
+  );
+});
+
+Deno.test("cluster: a diagnosis that cannot finish in time returns what the reports show, and judges no link", async () => {
+  const { cluster, reporters } = reportingCluster(1, 4), reporter = reporters.get("n0")!;
+  cluster.node(3).crash();
+  cluster.runFor(30_000);
+  reporters.get("n1")!.onReload(false);
+  const peers = {
+    slackMs: 0,
+    askFor: reporter.peers.askFor.bind(reporter.peers),
+    whoAnswersFor: reporter.peers.whoAnswersFor.bind(reporter.peers),
+    checkLinks: () => new Promise<void>(() => {}),
+  };
+  const beginMs = cluster.world.clock.nowMs();
+  const { findings, isIncomplete } = await diagnosisOf(
+    cluster,
+    { report: () => reporter.report(), peers },
+    1,
+  );
+  ok(cluster.world.clock.nowMs() - beginMs < 9_400);
+  equal(isIncomplete, true);
+  deepEqual(findings.map(({ code, members }) => `${code} ${members}`), [
+    "member-failed n3",
+    "reload-failed n1",
+  ]);
 });

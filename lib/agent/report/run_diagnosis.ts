@@ -6,16 +6,19 @@
  * 1.8 s   This agent requests the results. If all links work, the diagnosis is complete.
  *         Else all agents check their failed links again, and their links to the members with the most failures.
  * 3.6 s   This agent requests the results of the second check.
+ * 9.0 s   If slow hosts have delayed these steps until now, the diagnosis ends with the reports that have arrived.
  * ```
  */
 import { shuffle } from "../../base/sampling.ts";
 import type { Clock, Random } from "../../base/ports.ts";
-import { uncheckedEncryption } from "../../health/checks/open_encryption.ts";
-import { diagnose } from "../../health/diagnose.ts";
-import type { Diagnosis } from "../../health/finding.ts";
+import { diagnoseWithoutLinks, examine } from "../../health/diagnose.ts";
+import type { Diagnosis, Facts } from "../../health/finding.ts";
 import type { AgentReport, LinkCheck, MemberReport } from "../../health/report.ts";
+import { isFaulty } from "../../health/report_index.ts";
 import { troubleOf } from "../../health/trouble.ts";
-import { sleep } from "../timing.ts";
+import { uncheckedAgents } from "../../health/unchecked.ts";
+import { RELEASE } from "../../version.ts";
+import { sleep, waitAtMost } from "../timing.ts";
 import type { Peers } from "./peers.ts";
 import { REPEAT_MS } from "./requested_checks.ts";
 
@@ -35,6 +38,8 @@ const LINKS_PER_HELPER = 10;
 const SUSPECTS_MAX = 8;
 /** The time to wait for the results of link checks. A check takes at most 1.5 s. {@linkcode Peers.slackMs} is added. */
 const CHECK_MS = 1_800;
+/** The time limit of a diagnosis. `serf doctor` waits half a second longer. */
+const LIMIT_MS = 9_000;
 
 /** Packets that were on their way arrive within this time after the failure of their sender. */
 const UNDERWAY_MS = 3_000;
@@ -45,6 +50,19 @@ export interface DiagnosingAgent {
   readonly peers: Pick<Peers, "checkLinks" | "askFor" | "whoAnswersFor" | "slackMs">;
 }
 
+interface Ports {
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** What a diagnosis has collected so far. */
+interface Progress {
+  /** The last reports of the other agents. */
+  others: readonly AgentReport[];
+  /** Undefined until all steps have ended. */
+  facts: Facts | undefined;
+}
+
 /**
  * Searches for problems in the cluster. Chooses some members, and asks several of them to check their links to the
  * other chosen members.
@@ -53,9 +71,37 @@ export interface DiagnosingAgent {
  */
 export async function runDiagnosis(
   agent: DiagnosingAgent,
-  { clock, random }: { readonly clock: Clock; readonly random: Random },
+  ports: Ports,
   all: boolean,
 ): Promise<Diagnosis> {
+  const progress: Progress = { others: [], facts: undefined };
+  await waitAtMost(ports.clock, collectFacts(agent, ports, all, progress), LIMIT_MS);
+  const { facts, others } = progress, head = { writtenAtMs: ports.clock.wallMs(), version: RELEASE };
+  if (facts === undefined) {
+    // A link that has failed only once proves nothing, so no link is judged.
+    const findings = diagnoseWithoutLinks(agent.report(), others);
+    const unchecked = "The links between members were not checked, because the agents took too long. " +
+      `Their hosts are probably overloaded. ${others.length} of the other agents sent a report in time.`;
+    return { ...head, findings, links: {}, unchecked, isIncomplete: true };
+  }
+  const { findings, notes } = examine(facts), unchecked = uncheckedAgents(facts, findings, RELEASE);
+  const links = Object.fromEntries([facts.self, ...others].map(({ name, checks }) => [name, checks]));
+  return {
+    ...head,
+    findings,
+    links,
+    ...(unchecked !== "" && { unchecked }),
+    ...(notes.length > 0 && { notes }),
+  };
+}
+
+/** Runs the steps of a diagnosis, and stores their results in `progress`. */
+async function collectFacts(
+  agent: DiagnosingAgent,
+  { clock, random }: Ports,
+  all: boolean,
+  progress: Progress,
+): Promise<void> {
   const beginMs = clock.nowMs(), checkMs = CHECK_MS + agent.peers.slackMs;
   const known = agent.report(), self = known.name;
   const chosen = chooseTargets(known, random);
@@ -70,7 +116,7 @@ export async function runDiagnosis(
     const reports = await Promise.all(helpers.map((name) => agent.peers.askFor(name, check(name))));
     const answers = reports.filter((report) => report !== undefined).map(newPart);
     helpers = answers.map(({ name }) => name);
-    return answers;
+    return progress.others = answers;
   };
 
   const sample = (helper: string) => {
@@ -84,11 +130,11 @@ export async function runDiagnosis(
   const checkedMs = clock.nowMs() - beginMs;
   const failed = failedLinksOf(first);
   if (failed.size > 0) {
-    // There is a fault, and older checks can be from before it.
+    // There is a fault. Checks from before this diagnosis no longer count, because they can be older than the fault.
     graceMs = 0;
     const suspects = suspectsOf(failed);
-    // A member with blocked UDP counts as failed, but its agent can still be asked over TCP. Others have not answered
-    // because a packet was lost.
+    // A member with blocked UDP counts as failed, but its agent can still be asked over TCP. Other agents may have
+    // missed the first request because a packet was lost.
     const reachable = first[0]!.checks.filter(({ to, tcpMs }) =>
       tcpMs !== undefined && !helpers.includes(to)
     );
@@ -102,10 +148,7 @@ export async function runDiagnosis(
     [others, answeredBy] = await Promise.all([askAll(() => []), findAnswerers(agent, ownReport())]);
   }
   const [own, ...helped] = [ownReport(), ...others].map((report) => withBestChecks(report, first, checkedMs));
-  const facts = { self: own!, others: helped, answeredBy };
-  const links = Object.fromEntries([facts.self, ...others].map(({ name, checks }) => [name, checks]));
-  const unchecked = uncheckedEncryption(helped);
-  return { writtenAtMs: clock.wallMs(), findings: diagnose(facts), links, ...(unchecked && { unchecked }) };
+  progress.facts = { self: own!, others: helped, answeredBy };
 }
 
 /**
@@ -114,7 +157,7 @@ export async function runDiagnosis(
  * sends them no more pings.
  * @param names the members of this diagnosis.
  * @param elapsedMs the time since the start of this diagnosis.
- * @param graceMs successful checks can be so much older than this diagnosis.
+ * @param graceMs a successful check is kept if it was made at most this time before the diagnosis began.
  */
 function newPartOf(
   report: AgentReport,
@@ -135,7 +178,8 @@ function newPartOf(
 }
 
 /**
- * Joins the checks of each link: what has passed once is not blocked. A single failure can be a lost packet.
+ * Combines the two checks of each link into the better result. A link that has passed once is not blocked, because a
+ * single failure can be a lost packet.
  * @param earlier the reports after the first check.
  * @param elapsedMs the time from the start of the diagnosis to these reports. Older checks do not count.
  */
@@ -198,10 +242,6 @@ function suspectsOf(failed: ReadonlyMap<string, readonly string[]>): string[] {
     for (const name of members.flatMap((to) => [from, to])) failures.set(name, (failures.get(name) ?? 0) + 1);
   }
   return [...failures].sort(([, a], [, b]) => b - a).slice(0, SUSPECTS_MAX).map(([name]) => name);
-}
-
-function isFaulty({ udpMs, udpBytes, udpBytesMax, tcpMs }: LinkCheck): boolean {
-  return udpMs === undefined || tcpMs === undefined || udpBytes < udpBytesMax;
 }
 
 /** Maps the name of each unreachable member to the name of another agent that answers at its address. */

@@ -1,5 +1,9 @@
 import { sleep } from "../../agent/timing.ts";
+import { diagnoseWithoutLinks } from "../../health/diagnose.ts";
 import type { Diagnosis } from "../../health/finding.ts";
+import type { AgentReport } from "../../health/report.ts";
+import { withAgeWarning } from "../../health/unchecked.ts";
+import { RELEASE } from "../../version.ts";
 import { type CommandContext, CommandFailure, defineCommand } from "../command.ts";
 import { flag } from "../flags.ts";
 import { withEitherAgent } from "../health/agent_reports.ts";
@@ -7,13 +11,17 @@ import { doctorText, linksText } from "../health/doctor_text.ts";
 import { foreignDiagnosis } from "../health/foreign_diagnosis.ts";
 import { paintFor } from "../paint.ts";
 import { goJson, type JsonValue, readFormat } from "../output.ts";
-import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
+import { connectToAgent, FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
 
 /** The exit codes that monitoring systems expect: https://www.monitoring-plugins.org/doc/guidelines.html */
 const ExitCode = { healthy: 0, warning: 1, error: 2, notChecked: 3 } as const;
 
 /** The time limit of the command. Monitoring systems stop a check after 10 s. */
-const LIMIT_MS = 9_500;
+const LIMIT_MS = 9_400;
+/** The command waits this much longer. If it was paused itself, it can then read an answer that has already arrived. */
+const GRACE_MS = 100;
+/** If the diagnosis takes longer, the command asks for the agent's report, to have something to show at the time limit. */
+const FALLBACK_MS = 3_000;
 
 /** Searches for problems in the cluster, and prints them with advice. */
 export default defineCommand({
@@ -21,8 +29,8 @@ export default defineCommand({
   args: "[options]",
   ignoresArguments: true,
   about: [
-    "Finds out what is wrong with the cluster: blocked ports, wrong addresses and keys, agents that were paused, failing event handlers and more. For this, the members test their network connections to each other. The command takes at most 10 seconds.",
-    "The output says what to do about each problem. The exit code is 0 if there are no problems, 1 for warnings, 2 for errors, and 3 if the check was not possible.",
+    "Finds out what is wrong with the cluster: blocked ports, wrong addresses and keys, agents that were paused, failing event handlers and more. For this, the members test their network connections to each other. After 10 seconds at most, the command prints what it has found.",
+    "The output says what to do about each problem. The exit code is 0 if there are no problems, 1 for warnings, 2 for errors, and 3 if the check was not possible, or was cut short before it found anything.",
   ],
   flags: [
     flag(
@@ -34,19 +42,61 @@ export default defineCommand({
     FORMAT_FLAG,
     ...RPC_FLAGS,
   ],
-}, (context) => {
+}, async (context) => {
   readFormat(context.flags);
   const { flags, platform: { clock } } = context;
-  const diagnosis = withEitherAgent(
+  let diagnosis: Diagnosis | undefined, fallback = (): AgentReport | undefined => undefined;
+  const asked = withEitherAgent(
     context,
-    async (client) => show(await client.diagnose(flags.bool("all") ?? false), context),
-    async (client) => show(await foreignDiagnosis(client, clock.wallMs()), context),
+    async (client) => {
+      const answer = client.diagnose(flags.bool("all") ?? false);
+      fallback = reportIfLate(context, answer);
+      diagnosis = withAgeWarning(await answer, RELEASE);
+      return 0;
+    },
+    async (client) => {
+      diagnosis = await foreignDiagnosis(client, clock.wallMs());
+      return 0;
+    },
   );
-  const limit = sleep(clock, LIMIT_MS).then(() => {
-    throw new CommandFailure("The agent has not responded in time: its process is stopped or overloaded");
-  });
-  return Promise.race([diagnosis, limit]);
+  await Promise.race([asked, sleep(clock, LIMIT_MS).then(() => sleep(clock, GRACE_MS))]);
+  return show(diagnosis ?? incompleteDiagnosis(fallback()), context);
 }, { failureCode: ExitCode.notChecked });
+
+/**
+ * Asks for the agent's report if `answer` is late. Uses a second connection, because an agent answers the requests of one
+ * connection in order.
+ * @returns a function that returns the report if it has arrived.
+ */
+function reportIfLate(context: CommandContext, answer: Promise<unknown>): () => AgentReport | undefined {
+  let report: AgentReport | undefined;
+  const ask = async () => {
+    const isLate = sleep(context.platform.clock, FALLBACK_MS).then(() => true);
+    if (!await Promise.race([isLate, answer.then(() => false)])) return;
+    const client = await connectToAgent(context);
+    report = await client.report().finally(() => client.close());
+  };
+  // The command reports the error of the diagnosis, or its time limit.
+  ask().catch(() => {});
+  return () => report;
+}
+
+/** Finds what a single report shows. @throws {CommandFailure} if there is no report. */
+function incompleteDiagnosis(report: AgentReport | undefined): Diagnosis {
+  if (report === undefined) {
+    throw new CommandFailure("The agent has not responded in time: its process is stopped or overloaded");
+  }
+  return {
+    writtenAtMs: report.writtenAtMs,
+    version: RELEASE,
+    findings: diagnoseWithoutLinks(report),
+    links: {},
+    unchecked:
+      `Only the report of ${report.name} was checked, because its agent did not finish the check in time. ` +
+      "Its host is probably overloaded. Ask another member too.",
+    isIncomplete: true,
+  };
+}
 
 function show(diagnosis: Diagnosis, { flags, platform }: CommandContext): number {
   const { ui } = platform;
@@ -55,7 +105,7 @@ function show(diagnosis: Diagnosis, { flags, platform }: CommandContext): number
     ui.out(doctorText(diagnosis, ui.size?.columns ?? Infinity, paintFor(platform)));
     if (flags.bool("all") ?? false) ui.out(linksText(diagnosis));
   }
-  const { findings } = diagnosis;
-  if (findings.length === 0) return ExitCode.healthy;
+  const { findings, isIncomplete = false } = diagnosis;
+  if (findings.length === 0) return isIncomplete ? ExitCode.notChecked : ExitCode.healthy;
   return findings.some(({ severity }) => severity === "error") ? ExitCode.error : ExitCode.warning;
 }

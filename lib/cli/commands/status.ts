@@ -40,12 +40,12 @@ export default defineCommand({
     context,
     use({
       report: (client) => client.report(),
-      findings: async (client) => (await client.diagnose(false)).findings,
+      problems: (client) => client.diagnose(false),
     }),
     use({
       report: (client) => hashicorpReport(client, context.platform.clock.wallMs()),
-      // Their agents cannot search, and a query to all members each minute would cost too much.
-      findings: () => Promise.resolve([]),
+      // HashiCorp's agents cannot search for problems, and a query to all members each minute would cost too much.
+      problems: () => Promise.resolve({ findings: [] }),
     }),
   );
 });

@@ -2,6 +2,7 @@
 import { printableLine } from "../../base/printable.ts";
 import type { Diagnosis, Finding } from "../../health/finding.ts";
 import type { LinkCheck } from "../../health/report.ts";
+import { isAllClear, verdictOf } from "../../health/verdict.ts";
 import { type Paint, wrapAdvice, wrapText } from "../paint.ts";
 
 /** The maximum number of problems with the same code that are shown in full. One cause often affects many members. */
@@ -13,14 +14,15 @@ const WIDTH_MAX = 110;
  * Formats the problems that a diagnosis has found.
  * @param width the width of the terminal; Infinity for no line breaks.
  */
-export function doctorText({ findings, unchecked }: Diagnosis, width: number, paint: Paint): string {
+export function doctorText(diagnosis: Diagnosis, width: number, paint: Paint): string {
+  const { findings, notes = [], unchecked } = diagnosis;
   const lineWidth = width === Infinity ? Infinity : Math.min(width, WIDTH_MAX);
-  const note = unchecked === undefined ? "" : `${wrapText(unchecked, lineWidth)}\n`;
-  const count = (severity: string) => findings.filter((finding) => finding.severity === severity).length;
-  const counts = [["error", count("error")], ["warning", count("warning")]] as const;
-  const summary = counts.filter(([, number]) => number > 0)
-    .map(([severity, number]) => `${number} ${severity}${number === 1 ? "" : "s"}`).join(", ");
-  if (summary === "") return paint("green", "No problems found.") + "\n" + note;
+  const note = [...notes, ...unchecked === undefined ? [] : [unchecked]]
+    .map((text) => `${wrapText(text, lineWidth)}\n`).join("");
+  const summary = verdictOf(diagnosis);
+  if (findings.length === 0) {
+    return `${paint(isAllClear(diagnosis) ? "green" : "yellow", `${summary}.`)}\n${note}`;
+  }
   const texts = findings.flatMap((finding, index) => {
     const earlier = findings.slice(0, index).filter(({ code }) => code === finding.code).length;
     if (earlier < ALIKE_MAX) return [findingText(finding, lineWidth, paint)];
@@ -68,7 +70,8 @@ export function linksText({ links }: Diagnosis): string {
     }`;
   });
   const title = `${" ".repeat(numberWidth + 1)}${"from".padEnd(nameWidth)}  ${numbers.join(" ")}`;
-  const legend = "Links: + both protocols, u only UDP, t only TCP, - none, blank not checked";
+  const legend =
+    "Links: + UDP and TCP work, u only UDP works, t only TCP works, - neither works, blank: not checked";
   return `\n${legend}\n${title}\n${lines.map((line) => line.trimEnd()).join("\n")}\n`;
 }
 

@@ -1,11 +1,11 @@
 /** Searches for problems through an agent without the RPC command `diagnose`, such as HashiCorp's. */
-import { removalAdvice } from "../../health/advice.ts";
-import { diagnose } from "../../health/diagnose.ts";
+import { diagnoseWithoutLinks } from "../../health/diagnose.ts";
 import type { Diagnosis, Finding } from "../../health/finding.ts";
 import type { AgentReport, MemberReport } from "../../health/report.ts";
-import { listNames, portOf } from "../../health/text.ts";
+import { listNames } from "../../health/text.ts";
 import { PING_ALL } from "../../rpc/messages.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
+import { RELEASE } from "../../version.ts";
 import { hashicorpReport } from "./agent_reports.ts";
 
 /**
@@ -27,15 +27,12 @@ export async function foreignDiagnosis(client: RpcClient, wallMs: number): Promi
   if (silent.length > 0) silent = silent.filter(isSilent(await ping(client)));
   return {
     writtenAtMs: wallMs,
-    findings: [
-      ...failedMembers(report),
-      ...silentMembers(report, silent),
-      ...diagnose({ self: report, others: [], answeredBy: {} }),
-    ],
+    version: RELEASE,
+    findings: [...diagnoseWithoutLinks(report), ...silentMembers(report, silent)],
     links: {},
     unchecked:
-      "Little was checked, because this agent is HashiCorp's: only which members have failed, and which answer " +
-      "its queries. Ask at a member that runs this program for ports, loss, addresses and clocks.",
+      "Little was checked: only which members have failed, and which answer queries. This agent is HashiCorp's, or an " +
+      "early version. To check ports, packet loss, addresses and clocks, ask a member that runs this version.",
   };
 }
 
@@ -49,19 +46,6 @@ async function ping(client: RpcClient): Promise<ReadonlySet<string>> {
   });
   await Promise.race([done, client.closed]);
   return acks;
-}
-
-function failedMembers({ members }: AgentReport): Finding[] {
-  return members.filter(({ status }) => status === "failed").map(({ name, address }) => ({
-    code: "member-failed",
-    severity: "error",
-    text: `${name} (${address}) has failed: it answers no pings.`,
-    evidence: [],
-    advice: `Check that its agent runs, and that UDP and TCP port ${portOf(address)} are open. ${
-      removalAdvice(name, "it")
-    }`,
-    members: [name],
-  }));
 }
 
 function silentMembers(report: AgentReport, silent: readonly MemberReport[]): Finding[] {

@@ -1,6 +1,7 @@
 /** Formats the output of `serf status`. */
 import { printableLine } from "../../base/printable.ts";
 import { encryptionOf, type EncryptionState } from "../../health/encryption.ts";
+import { ownStateOf } from "../../health/own_state.ts";
 import type { AgentReport, MemberReport } from "../../health/report.ts";
 import { durationText } from "../../health/text.ts";
 import { sortByTrouble, troubleOf } from "../../health/trouble.ts";
@@ -119,7 +120,7 @@ function widthsOf(
 
 /** Describes the cluster in a few words. */
 export function summaryOf(report: AgentReport): string {
-  const { members, name, healthScore } = report;
+  const { members } = report;
   const count = (status: string) => members.filter((member) => member.status === status).length;
   const statuses = ["failed", "leaving", "alive", "left"].filter((status) => count(status) > 0)
     .map((status) => `${count(status)} ${status}`);
@@ -132,7 +133,7 @@ export function summaryOf(report: AgentReport): string {
     `${members.length} ${members.length === 1 ? "member" : "members"}: ${statuses.join(", ")}.`,
     ...hasVersions ? [`Versions: ${versions.join(", ")}.`] : [],
     ENCRYPTION_TEXTS[encryptionOf(report)],
-    healthScore === 0 ? `${name} is healthy.` : `${name} has the health score ${healthScore} (0 is healthy).`,
+    ownStateOf(report),
   ].join(" ");
 }
 

@@ -1,8 +1,8 @@
-/** `serf status -watch`: asks the agent again and again, and connects again when it was restarted. */
+/** `serf status -watch`: asks the agent at regular intervals, and connects again after a restart of the agent. */
 import { sleep } from "../../agent/timing.ts";
 import { errorText } from "../../base/error_text.ts";
 import { Timer } from "../../base/timer_heap.ts";
-import type { Finding } from "../../health/finding.ts";
+import type { Diagnosis } from "../../health/finding.ts";
 import type { AgentReport } from "../../health/report.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import type { CommandContext } from "../command.ts";
@@ -22,18 +22,21 @@ const PAUSE_PER_REPORT = 20;
 const REPORT_MS_MAX = 5_000;
 /** A search for problems takes at most 10 s. */
 const SEARCH_MS_MAX = 30_000;
-/** The pause between two searches for problems, for which members test their connections. */
+/** The pause between two searches for problems. It is long, because members test their connections for each search. */
 const FINDINGS_MS = 60_000;
-/** The pause after a change of the number of failed members. */
+/** The time from a change in the number of failed members to the next search. */
 const FINDINGS_AFTER_CHANGE_MS = 5_000;
 
 /** Control characters that move the cursor to the top left corner, and clear a line. */
 const HOME = "\x1b[H", CLEAR_LINE = "\x1b[2K";
 
+/** The parts of a diagnosis that the screen shows. */
+type Problems = Pick<Diagnosis, "findings" | "notes">;
+
 /** The functions that ask an agent. */
 export interface Questions {
   report(client: RpcClient): Promise<AgentReport>;
-  findings(client: RpcClient): Promise<readonly Finding[]>;
+  problems(client: RpcClient): Promise<Problems>;
 }
 
 /** Shows the state of the cluster until the user quits. @param client is connected to the agent. */
@@ -42,7 +45,7 @@ export async function watchStatus(
   questions: Questions,
   context: CommandContext,
 ): Promise<number> {
-  // Before the screen opens, because this request can fail.
+  // The first request is made before the screen opens, so that its error is printed like that of any command.
   const first = await questions.report(client);
   return await new Watch(client, questions, context, first).run();
 }
@@ -56,9 +59,9 @@ class Watch {
   #report: AgentReport;
   #reportAtMs: number;
   #fault = "";
-  #findings: readonly Finding[] = [];
+  #problems: Problems = { findings: [] };
   #findingsDueMs = 0;
-  /** False after the user has quit. What still runs must not draw on the first screen of the terminal. */
+  /** False after the user has quit. Requests that end later must not draw over the restored terminal. */
   #isOpen = true;
 
   constructor(client: RpcClient, questions: Questions, context: CommandContext, report: AgentReport) {
@@ -78,7 +81,7 @@ class Watch {
     });
     try {
       const work = () => Promise.race([quit, this.#tick(), this.#followReports(), this.#followFindings()]);
-      // All three, because the screen must be closed.
+      // All three signals are caught, because the terminal must be restored before the process ends.
       return await interruptible(platform, () => 0, work, ["SIGINT", "SIGTERM", "SIGHUP"]);
     } finally {
       this.#isOpen = false;
@@ -91,7 +94,8 @@ class Watch {
     const { platform } = this.#context, { ui, clock } = platform;
     const watched = {
       report: this.#report,
-      findings: this.#findings,
+      findings: this.#problems.findings,
+      notes: this.#problems.notes ?? [],
       atMs: this.#reportAtMs,
       fault: this.#fault,
     };
@@ -164,7 +168,7 @@ class Watch {
         this.#findingsDueMs = clock.nowMs() + FINDINGS_MS;
         try {
           const client = await connectToAgent(this.#context);
-          this.#findings = await this.#ask(client, this.#questions.findings, SEARCH_MS_MAX)
+          this.#problems = await this.#ask(client, this.#questions.problems, SEARCH_MS_MAX)
             .finally(() => client.close());
         } catch {
           // The agent is gone, which the next report shows, or the token does not allow the search.

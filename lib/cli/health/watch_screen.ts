@@ -1,22 +1,26 @@
 /** What `serf status -watch` shows: summary and problems on top, below them the members, which scroll. */
 import type { Finding } from "../../health/finding.ts";
+import { groupAlike } from "../../health/finding_groups.ts";
 import { filterMembers } from "../../health/member_filter.ts";
 import type { AgentReport } from "../../health/report.ts";
+import { listNames } from "../../health/text.ts";
 import type { TerminalSize } from "../../platform/platform.ts";
 import { fit, type Paint, wrapText } from "../paint.ts";
 import { statusTable, summaryOf } from "./status_text.ts";
 
-/** The problems have at most this part of the screen. */
+/** The problems take at most this fraction of the lines of the screen. */
 const FINDINGS_PART = 1 / 3;
 const FILTER_CHARS_MAX = 100;
-/** More than any table has. */
+/** No table has this many lines, so scrolling by them reaches its top or its end. */
 const LINES_MAX = 1e9;
 const KEYS_HINT = "arrows scroll, / filters, q quits";
 
-/** What the agent said. */
+/** The last answers of the agent. */
 export interface Watched {
   readonly report: AgentReport;
   readonly findings: readonly Finding[];
+  /** The notes of the last diagnosis. */
+  readonly notes?: readonly string[];
   /** When the report arrived, by the clock of this host. */
   readonly atMs: number;
   /** Why there is no newer report; "" if the report is new. */
@@ -24,7 +28,7 @@ export interface Watched {
 }
 
 interface Table {
-  /** The values from which it was made. */
+  /** The values from which the table was made. It is made again when one of them changes. */
   readonly from: readonly unknown[];
   readonly head: string;
   /** Each line with the index of its member. */
@@ -36,13 +40,13 @@ interface Table {
 export class WatchScreen {
   /** The number of lines that are above the visible part of the table. */
   #top = 0;
-  /** The number of lines of the table that were visible last. */
+  /** The number of lines that the table had when the screen was last drawn. */
   #room = 1;
   #filter = "";
   #isTyping = false;
   #table: Table | undefined;
 
-  /** Takes what the user types, which can be several keys. @returns true if the user wants to quit. */
+  /** Handles what the user has typed, which can be several keys. @returns true if the user wants to quit. */
   onInput(text: string): boolean {
     // deno-lint-ignore no-control-regex
     const keys = text.match(/\x1b[[O][\d;]*[~A-Za-z]|[^]/gu) ?? [];
@@ -79,7 +83,7 @@ export class WatchScreen {
 
   /** @param nowMs the time by the clock of this host. @returns as many lines as the terminal has. */
   lines(watched: Watched, nowMs: number, { columns, rows }: TerminalSize, paint: Paint): string[] {
-    const { report, findings, atMs, fault } = watched;
+    const { report, atMs, fault } = watched;
     const isOld = fault !== "";
     // Old data is dim, without other colours.
     const shade: Paint = isOld ? (_, text) => text : paint;
@@ -90,7 +94,7 @@ export class WatchScreen {
       ...isOld ? wrapText(age, columns).split("\n").map((line) => paint("red", line)) : [],
     ];
     const above = [
-      ...findingLines(findings, columns, Math.floor(rows * FINDINGS_PART), shade),
+      ...findingLines(watched, columns, Math.floor(rows * FINDINGS_PART), shade),
       "",
       head,
     ];
@@ -127,25 +131,33 @@ export class WatchScreen {
   }
 }
 
-/** Formats the problems, errors first, in at most `rowsMax` lines. */
+/** Formats the problems, the worst first, and then the notes, in at most `rowsMax` lines. */
 function findingLines(
-  findings: readonly Finding[],
+  { findings, notes = [] }: Watched,
   columns: number,
   rowsMax: number,
   paint: Paint,
 ): string[] {
-  const sorted = findings.toSorted((a, b) => Number(b.severity === "error") - Number(a.severity === "error"));
+  const entries = [
+    ...groupAlike(findings).map(([first, ...others]) => {
+      const names = others.flatMap(({ members }) => members);
+      const text = names.length === 0 ? first.text : `${first.text} Also on ${listNames(names)}.`;
+      return { word: first.severity.toUpperCase(), text, count: 1 + others.length };
+    }),
+    ...notes.map((text) => ({ word: "NOTE", text, count: 1 })),
+  ];
   const lines: string[] = [];
-  for (const [index, { severity, text }] of sorted.entries()) {
-    const word = severity.toUpperCase();
+  for (const [index, { word, text }] of entries.entries()) {
     const own = wrapText(`${word}: ${text}`, columns).split("\n");
-    const isLast = index === sorted.length - 1;
+    const isLast = index === entries.length - 1;
     if (lines.length + own.length + (isLast ? 0 : 1) > rowsMax) {
-      lines.push(`${sorted.length - index} more: run 'serf doctor'`);
+      lines.push(
+        `${entries.slice(index).reduce((sum, { count }) => sum + count, 0)} more: run 'serf doctor'`,
+      );
       break;
     }
     lines.push(
-      paint(severity === "error" ? "red" : "yellow", word) + own[0]!.slice(word.length),
+      paint(word === "ERROR" ? "red" : "yellow", word) + own[0]!.slice(word.length),
       ...own.slice(1),
     );
   }

@@ -4,7 +4,7 @@ import type { Finding } from "../finding.ts";
 import type { AgentReport } from "../report.ts";
 import { durationText, listNames } from "../text.ts";
 
-/** The reports of one diagnosis are written within seconds. */
+/** The reports of one diagnosis are written within seconds of each other. A greater difference means a wrong clock. */
 const CLOCK_MS_MAX = 60_000;
 
 export function wrongClocks(facts: ReportIndex): Finding[] {
@@ -15,7 +15,7 @@ export function wrongClocks(facts: ReportIndex): Finding[] {
   const right = known.filter(isRight), wrong = known.filter((report) => !isRight(report));
   if (wrong.length === 0) return [];
   const advice =
-    "Let each host synchronise its clock: `timedatectl`. Wrong clocks date logs and the history wrong.";
+    "Turn on time synchronisation on each host: `timedatectl`. A wrong clock puts wrong times into logs and the history.";
   // Without a majority, nobody knows which clock is right.
   if (right.length <= wrong.length) {
     const names = known.map(({ name }) => name);
@@ -25,12 +25,13 @@ export function wrongClocks(facts: ReportIndex): Finding[] {
       text: `The clocks of ${listNames(names)} differ by ${names.length > 2 ? "up to " : ""}${
         durationText(times.at(-1)! - times[0]!)
       }.`,
-      evidence: ["No time is that of most agents, so it is unclear which clocks are right."],
+      evidence: ["No majority of the agents agrees on the time, so it is unclear which clocks are right."],
       advice,
       members: names,
     }];
   }
-  return wrong.map(({ name, writtenAtMs }) => {
+  const errorMs = ({ writtenAtMs }: AgentReport) => Math.abs(writtenAtMs - rightMs);
+  return wrong.sort((a, b) => errorMs(b) - errorMs(a)).map(({ name, writtenAtMs }) => {
     const offsetMs = writtenAtMs - rightMs;
     return {
       code: "clock-wrong",
@@ -38,14 +39,14 @@ export function wrongClocks(facts: ReportIndex): Finding[] {
       text: `The clock of ${facts.describe(name)} is ${durationText(Math.abs(offsetMs))} ${
         offsetMs > 0 ? "ahead" : "behind"
       }.`,
-      evidence: [`Compared with ${listNames(right.map((report) => report.name))}.`],
+      evidence: [`It was compared with the clocks of ${listNames(right.map((report) => report.name))}.`],
       advice,
       members: [name],
     };
   });
 }
 
-/** Finds the agents with another probe timeout than most. It comes from the profile, or from `probe_timeout`. */
+/** Finds the agents whose probe timeout differs from that of most others. The profile or `probe_timeout` sets it. */
 export function otherTimings(facts: ReportIndex): Finding[] {
   const known = facts.reports.filter(({ probeTimeoutMs }) => probeTimeoutMs > 0);
   const groups = [...Map.groupBy(known, ({ probeTimeoutMs }) => probeTimeoutMs)]
@@ -53,7 +54,7 @@ export function otherTimings(facts: ReportIndex): Finding[] {
   const [most, ...others] = groups;
   if (most === undefined || others.length === 0) return [];
   const describe = ([timeoutMs, reports]: typeof most) =>
-    `${listNames(reports.map(({ name }) => name))}: probe timeout ${durationText(timeoutMs)}.`;
+    `The probe timeout is ${durationText(timeoutMs)} on ${listNames(reports.map(({ name }) => name))}.`;
   const isUnclear = others[0]![1].length === most[1].length;
   const names = (isUnclear ? groups : others).flatMap(([, reports]) => reports.map(({ name }) => name));
   return [{
@@ -61,11 +62,13 @@ export function otherTimings(facts: ReportIndex): Finding[] {
     severity: "warning",
     text: isUnclear
       ? `${listNames(names)} do not have the same timings.`
-      : `${listNames(names)} ${names.length === 1 ? "has" : "have"} other timings than the other members.`,
+      : `${listNames(names)} ${
+        names.length === 1 ? "has" : "have"
+      } different timings from the other members.`,
     evidence: groups.slice(0, 8).map(describe),
     advice:
-      "Set the same `profile`, `probe_interval` and `probe_timeout` on all members. If not, some suspect healthy members, " +
-      "and others notice failures late.",
+      "Set the same `profile`, `probe_interval` and `probe_timeout` on all members. Otherwise, some agents suspect " +
+      "healthy members, and others notice failures late.",
     members: names,
   }];
 }

@@ -1,6 +1,6 @@
 /**
- * Finds hosts that lose many of their packets. The pings of the regular probes do not show it: other members often take such a
- * host for failed, and then forget its pings.
+ * Finds hosts that lose a large part of their packets. The pings of the regular probes do not show this, because the other
+ * members often declare such a host failed, and then forget their pings to it.
  */
 import type { CheckedLink, ReportIndex } from "../report_index.ts";
 import { findCulprits } from "../culprits.ts";
@@ -10,13 +10,14 @@ import { lossAdvice } from "./loss.ts";
 import { hasResent } from "./udp_limit.ts";
 
 /**
- * The largest size that passed must have so many different values. With a firewall or a wrong MTU, it has one.
+ * Each check notes the largest packet that has passed. Loss counts as random only if the checks show at least this many
+ * different sizes. With a firewall or a wrong MTU, the size is always the same.
  */
 const LIMITS_MIN = 2;
 const losesUdp = ({ udpBytes, udpBytesMax }: CheckedLink) => udpBytes < udpBytesMax;
 const losesTcp = (check: CheckedLink) => check.tcpMs === undefined || hasResent(check);
 
-/** Later checks ignore these hosts, because their failed checks prove nothing else. */
+/** Later checks ignore the hosts that this one finds, because the loss explains all their failed links. */
 export function heavyLoss(facts: ReportIndex): Finding[] {
   const links = facts.links((check) => !losesUdp(check) && !losesTcp(check));
   // If most links lose packets, the cause is the network between all members.
@@ -41,13 +42,13 @@ export function heavyLoss(facts: ReportIndex): Finding[] {
   });
 }
 
-/** True if chance decides which packets pass, over UDP and over TCP. */
+/** True if packets are lost at random, both over UDP and over TCP. */
 function isErratic(checks: readonly CheckedLink[], name: string): boolean {
   const partial = checks.filter((check) => losesUdp(check) && check.udpBytes > 0);
   const limits = new Set(partial.map(({ udpBytes }) => udpBytes));
   const directions = [checks.filter(({ to }) => to === name), checks.filter(({ from }) => from === name)];
   return limits.size >= LIMITS_MIN && directions.some((oneWay) => {
-    // A firewall stops all connections at the same step: "dial ..." is the first one, and "read ..." the next.
+    // A firewall stops all connections at the same step: either when they connect ("dial"), or when they read.
     const steps = new Set(oneWay.filter(losesTcp).map(({ tcpError }) => tcpError.split(" ")[0]));
     return steps.size > 1;
   });

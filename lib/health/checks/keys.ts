@@ -54,8 +54,8 @@ function refusalsOf(facts: ReportIndex): Refusal[] {
  * Finds the member that sent packets from `address`. If all members on this host have the same address, the port is
  * ignored, because TCP connections come from random ports. Otherwise the port decides.
  *
- * An agent that has changed its name is listed under both names, with the same address. Then the member with the latest
- * change of status is the right one.
+ * An agent that has changed its name is listed under both names, with the same address. In that case, the name whose
+ * status has changed last is returned.
  */
 function memberAt({ self }: ReportIndex, address: string): string | undefined {
   const onHost = self.members.filter((member) => hostOf(member.address) === hostOf(address));
@@ -66,7 +66,7 @@ function memberAt({ self }: ReportIndex, address: string): string | undefined {
 
 function describeKeyFault(facts: ReportIndex, name: string, refusals: readonly Refusal[]): Finding {
   const evidence = refusals.slice(0, 8).map(({ by, from, packets, agoMs }) =>
-    `${by} could not decrypt ${packets} ${packets === 1 ? "packet" : "packets"} of ${from}, the last ${
+    `${by} could not decrypt ${packets} ${packets === 1 ? "packet" : "packets"} from ${from}, most recently ${
       durationText(agoMs)
     } ago.`
   );
@@ -82,7 +82,7 @@ function describeKeyFault(facts: ReportIndex, name: string, refusals: readonly R
       ? `${host} has no encryption key: it sends unencrypted packets to an encrypted cluster.`
       : isUnencrypted
       ? `${host} sends unencrypted packets to an encrypted cluster: it has no key, or encrypt_verify_outgoing is false.`
-      : `${host} has another encryption key than the other members.`,
+      : `${host} has a different encryption key from the other members.`,
     evidence,
     advice:
       advise`Copy the keyring file, or the value of encrypt_key, from ${
@@ -101,7 +101,7 @@ function describeForeignSender(address: string, evidence: readonly string[]): Fi
   return {
     code: "key-wrong",
     severity: "warning",
-    text: `${address} is no member, and sends packets that members cannot decrypt.`,
+    text: `${address} is not a member, and sends packets that members cannot decrypt.`,
     evidence,
     advice:
       "If this host belongs to the cluster, give its agent the cluster's key. If not, block it in the firewall.",

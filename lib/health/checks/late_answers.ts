@@ -1,15 +1,17 @@
-/** Tells a process that does not run all the time from a network that loses packets. */
+/** Distinguishes a process that gets too little processor time from a network that loses packets. */
 import type { ReportIndex } from "../report_index.ts";
 
-/** An answer that takes so long, on a network that is fast enough for the probes, has waited for the process. */
+/** An answer that takes longer than this counts as late. */
 const LATE_MS = 150;
-/** The round trips of a busy process differ by more than this. Those to a distant host do not. */
+/** Two round trips to a busy process differ by more than this. Those to a host that is only far away do not. */
 const JITTER_MS = 50;
+/** At least this many agents must have seen such a difference. */
 const UNEVEN_MIN = 2;
 
 /**
- * True if at least a quarter of the others have waited long for the last answer of this member. Lost packets do not
- * delay an answer. A long distance does, but it delays all answers alike, also those to the checks of this diagnosis.
+ * True if the last answer of this member was late for at least a quarter of the other agents, and the delays vary. Packet
+ * loss cannot be the cause, because it does not delay the answers that arrive. Distance cannot be the cause either,
+ * because it would delay the checks of this diagnosis by the same time.
  */
 export function answersLate(facts: ReportIndex, name: string): boolean {
   const answers = facts.reports.filter((report) => report.name !== name).flatMap(({ members, checks }) => {

@@ -1,157 +1,23 @@
-/** Finds members that cannot be reached, or that can be reached only over one protocol or in one direction. */
-import { advise, removalAdvice } from "../advice.ts";
-import { type CheckedLink, isRefused, type ReportIndex } from "../report_index.ts";
-import { type Culprits, findCulprits, findOneWayCulprits } from "../culprits.ts";
+/** Finds members that can be reached over only one protocol, or in only one direction. */
+import { advise } from "../advice.ts";
+import type { CheckedLink, ReportIndex } from "../report_index.ts";
+import { type Culprits, findCulprits, findOneWayCulprits, type LinkState } from "../culprits.ts";
 import type { Finding } from "../finding.ts";
+import { checkEvidence, isUnanswered, overTcp, overUdp, stuckProcess } from "./link_results.ts";
 import { FILES_ADVICE } from "./local_faults.ts";
 import { silentByChance } from "./silence.ts";
 import { median } from "../median.ts";
-import { durationText, listNames, portOf } from "../text.ts";
+import { listNames, portOf } from "../text.ts";
 
-const overUdp = ({ udpMs }: CheckedLink) => udpMs !== undefined;
 /**
  * A ping over TCP has 1.5 s for two round trips, because the connection needs one. If a round trip over UDP takes about
  * half of this time, a timeout over TCP does not prove that TCP is blocked.
  */
 const TCP_ROUND_TRIP_MS_MAX = 700;
-/** The round trips of links that are equally long differ by less than this factor. */
+/** The round trips on links of the same length differ by less than this factor. */
 const EVENNESS = 1.2;
-const overTcp = ({ tcpMs }: CheckedLink) => tcpMs !== undefined;
-/** A process that answers a ping so soon is not stuck. */
+/** A process that answers a ping within this time is not stuck. */
 const PROMPT_MS = 100;
-/** The members of a group are declared failed within this time after a cut. */
-const TOGETHER_MS = 30_000;
-const overAny = (check: CheckedLink) => overUdp(check) || overTcp(check);
-/** True if the host has accepted the TCP connection, but the agent has not answered. */
-const isUnanswered = ({ tcpError }: CheckedLink) => /^(read|EOF|i\/o)/.test(tcpError);
-
-/** Finds members that answered no ping of any agent. The agents send pings over UDP and over TCP. */
-export function unreachable(facts: ReportIndex): Finding[] {
-  const { self } = facts;
-  const checks = facts.unexplainedChecks();
-  const targets = [...new Set(checks.map(({ to }) => to))];
-  const silent = targets.filter((name) => !checks.some((check) => check.to === name && overAny(check)));
-  const ended = silent.filter((name) => checks.some((check) => check.to === name && isRefused(check)));
-  const reached = targets.filter((name) => !silent.includes(name) && name !== self.name);
-  // If this host reaches nobody, the others are innocent.
-  const known = reached.length === 0
-    ? []
-    : silent.filter((name) => !ended.includes(name) && hasOwnCause(facts, name));
-  const lost = silent.filter((name) => !ended.includes(name) && !known.includes(name));
-  for (const name of ended) facts.skippedMembers.add(name);
-  for (const name of known) facts.skippedMembers.add(name);
-  const findings = [
-    ...ended.map((name) => endedProcess(facts, name)),
-    ...known.map((name) => lostHost(facts, name)),
-  ];
-  // True if this host receives packets, but its own packets do not arrive. Later checks of UDP and TCP report this
-  // problem.
-  const isMute = lost.length > 1 && reached.length === 0 && facts.heardFrom(self.name)!.length > 0;
-  if (lost.length === 0 || isMute) return findings;
-  for (const name of lost) facts.skippedMembers.add(name);
-  if (reached.length === 0 && ended.length === 0 && lost.length > 1) {
-    facts.skippedMembers.add(self.name);
-    return [isolated(facts, lost)];
-  }
-  if (lost.length > 1 && haveFailedTogether(facts, lost)) {
-    return [...findings, partition(facts, lost, [self.name, ...reached])];
-  }
-  return [...findings, ...lost.map((name) => lostHost(facts, name))];
-}
-
-/** True if the host has accepted connections, or if its own pings arrive. Then the network to it is not cut. */
-function hasOwnCause(facts: ReportIndex, name: string): boolean {
-  return facts.hearersOf(name).length > 0 ||
-    facts.checks.some((check) => check.to === name && isUnanswered(check));
-}
-
-/** A cut separates all members at once. Members that failed at different times have different causes. */
-function haveFailedTogether(facts: ReportIndex, names: readonly string[]): boolean {
-  const times = names.map((name) => facts.member(name)!).filter(({ status }) => status === "failed")
-    .map(({ statusAtMs }) => statusAtMs);
-  return times.length < names.length || Math.max(...times) - Math.min(...times) <= TOGETHER_MS;
-}
-
-function endedProcess(facts: ReportIndex, name: string): Finding {
-  return {
-    code: "process-ended",
-    severity: "error",
-    text: `The agent on ${facts.describe(name)} does not run: its host refuses connections.`,
-    evidence: [...statusEvidence(facts, name), ...checkEvidence(facts, name)],
-    advice: `Start it. ${removalAdvice(name)}`,
-    members: [name],
-  };
-}
-
-function isolated(facts: ReportIndex, lost: readonly string[]): Finding {
-  return {
-    code: "isolated",
-    severity: "error",
-    text: `${
-      facts.describe(facts.self.name)
-    } reaches none of the ${lost.length} other members that it knows.`,
-    evidence: lost.slice(0, 3).flatMap((name) => checkEvidence(facts, name)),
-    advice: advise`Check the network of this host, and that UDP and TCP port ${
-      portOf(facts.self.address)
-    } are open in both directions.`,
-    members: [facts.self.name],
-  };
-}
-
-function partition(facts: ReportIndex, lost: readonly string[], reached: readonly string[]): Finding {
-  return {
-    code: "partition",
-    severity: "error",
-    text: `${listNames(reached)} cannot reach ${
-      listNames(lost)
-    }: the network between them is cut, or these hosts are down.`,
-    evidence: lost.slice(0, 8).flatMap((name) => statusEvidence(facts, name)),
-    advice: "Check the network between the two groups. Run `serf doctor` on a member of the other group too.",
-    members: lost,
-  };
-}
-
-function lostHost(facts: ReportIndex, name: string): Finding {
-  const hearers = facts.hearersOf(name);
-  const evidence = [...statusEvidence(facts, name), ...checkEvidence(facts, name)];
-  const host = facts.describe(name), port = portOf(facts.addressOf(name));
-  // Who accepts connections does receive something.
-  const isStuck = facts.checks.some((check) => check.to === name && isUnanswered(check));
-  if (hearers.length > 0 && !isStuck) {
-    return {
-      code: "inbound-blocked",
-      severity: "error",
-      text:
-        `${host} receives nothing on port ${port}, neither over UDP nor over TCP, but its own packets arrive.`,
-      evidence: [`${listNames(hearers)} received pings of ${name}.`, ...evidence],
-      advice: advise`Open port ${port} for inbound UDP and TCP in the firewall of ${name}.`,
-      members: [name],
-    };
-  }
-  if (isStuck) return stuckProcess(facts, name, evidence);
-  return {
-    code: "host-unreachable",
-    severity: "error",
-    text: `${host} cannot be reached: neither over UDP nor over TCP.`,
-    evidence,
-    advice:
-      advise`Check that the host runs, that it has this address and the right netmask, and that UDP and TCP port ${port} are open.`,
-    members: [name],
-  };
-}
-
-function stuckProcess(facts: ReportIndex, name: string, evidence: readonly string[]): Finding {
-  return {
-    code: "process-stuck",
-    severity: "error",
-    text: `The agent on ${
-      facts.describe(name)
-    } does not respond in time: its host accepts connections, but the process does not answer them.`,
-    evidence,
-    advice: "Look whether the process is stopped, or has too little processor time.",
-    members: [name],
-  };
-}
 
 function noFiles(facts: ReportIndex, name: string): Finding {
   return {
@@ -159,14 +25,14 @@ function noFiles(facts: ReportIndex, name: string): Finding {
     severity: "error",
     text: `The agent on ${
       facts.describe(name)
-    } answers over UDP, but takes no TCP connections: it probably has no file descriptors left.`,
+    } answers over UDP, but does not answer TCP connections: it probably has no file descriptors left.`,
     evidence: checkEvidence(facts, name),
     advice: FILES_ADVICE,
     members: [name],
   };
 }
 
-/** Finds members that cannot send or receive over UDP, and pairs of members that cannot reach each other over UDP. */
+/** Finds members that cannot send or receive over UDP. Adds other failed links to {@linkcode ReportIndex.brokenLinks}. */
 export function blockedUdp(facts: ReportIndex): Finding[] {
   const unproven = silentByChance(facts);
   const isLimited = (name: string) => facts.limitedMembers.has(name);
@@ -182,23 +48,19 @@ export function blockedUdp(facts: ReportIndex): Finding[] {
   );
   const names = new Set(blocked.map(([name]) => name));
   const isExplained = (name: string) => names.has(name) || receivesOnlyReplies(facts, name);
-  return [
-    ...blocked.map(([name, peers]) => blockedHost(facts, name, peers)),
-    ...blockedLinks(
-      facts,
-      "UDP",
-      links.filter(({ from, to, isOk }) => !isOk && !names.has(from) && !isExplained(to)),
-    ),
-  ];
+  facts.brokenLinks.push(
+    ...links.filter(({ from, to, isOk }) => !isOk && !names.has(from) && !isExplained(to)),
+  );
+  return blocked.map(([name, peers]) => blockedHost(facts, name, peers));
 }
 
 /**
- * True if a host accepts no connections, and gets datagrams from some members only. Its firewall lets those pass to whom
- * the host has sent one shortly before. {@linkcode blockedTcp} reports it.
+ * True if a host accepts no connections, and receives datagrams from only some members. Its firewall then passes a
+ * datagram only if the host has just sent one to that member. {@linkcode blockedTcp} reports such a host.
  */
 function receivesOnlyReplies(facts: ReportIndex, name: string): boolean {
   const checks = facts.unexplainedChecks().filter(({ to }) => to === name);
-  // The request for its own report may not have arrived.
+  // This list is empty if the request for the host's report has not arrived.
   const own = facts.checks.filter(({ from }) => from === name);
   return !facts.lossyMembers.has(name) && checks.some(overUdp) && !checks.every(overUdp) &&
     checks.every(({ tcpMs, tcpError }) => tcpMs === undefined && tcpError.includes("i/o timeout")) &&
@@ -209,12 +71,13 @@ function blockedHost(facts: ReportIndex, name: string, peers: readonly string[])
   const host = facts.describe(name), port = portOf(facts.addressOf(name));
   const sends = facts.hearersOf(name), receives = facts.heardFrom(name);
   const evidence = [`No ping over UDP between ${name} and ${listNames(peers)} was answered.`];
-  if (sends.length > 0) evidence.push(`${listNames(sends)} received pings of ${name}.`);
+  if (sends.length > 0) evidence.push(`${listNames(sends)} received pings from ${name}.`);
   if (receives !== undefined) {
-    const received = receives.length === 0 ? "no pings" : `pings of ${listNames(receives)}`;
+    const received = receives.length === 0 ? "no pings" : `pings from ${listNames(receives)}`;
     evidence.push(`${name} received ${received}.`);
   }
-  // A packet can have been on its way when the fault began. So the direction in which more members were heard works.
+  // A single ping proves nothing, because it may have been on its way when the fault began. So the direction in which
+  // more pings have arrived counts as the one that works.
   const heard = receives?.length ?? 0;
   const [code, direction, text] = sends.length > 0 && sends.length >= heard
     ? ["udp-inbound-blocked", "inbound", `${host} receives no UDP packets on port ${port}.`] as const
@@ -235,12 +98,13 @@ function blockedHost(facts: ReportIndex, name: string, peers: readonly string[])
   };
 }
 
-/** Finds members that cannot open or accept TCP connections, and pairs of members that cannot connect to each other. */
+/** Finds members that cannot open or accept connections. Adds other failed links to {@linkcode ReportIndex.brokenLinks}. */
 export function blockedTcp(facts: ReportIndex): Finding[] {
   const slow = slowestAnswers(facts.checks);
-  // There, one lost packet is enough for a timeout. So a single link proves nothing.
+  // On the way to such a slow member, one lost packet is enough for a timeout. So a single failed link proves nothing.
   const isHalfAsSlow = (name: string) => (slow.get(name) ?? 0) >= TCP_ROUND_TRIP_MS_MAX / 2;
-  // If the whole network is slow, agents give TCP more time. Then most of them reach others that are as slow.
+  // If the whole network is slow, agents give TCP more time. So slowness excuses a timeout only on a link that is slower
+  // than those on which connections succeed.
   const connectedMs = median(facts.checks.filter(overTcp).map(({ roundTripMs }) => roundTripMs));
   const isTooSlow = ({ to, udpMs = slow.get(to) ?? 0 }: CheckedLink) =>
     udpMs >= Math.max(TCP_ROUND_TRIP_MS_MAX, EVENNESS * connectedMs);
@@ -252,7 +116,8 @@ export function blockedTcp(facts: ReportIndex): Finding[] {
     isOk: isOk(check),
   }));
   const culprits = findOneWayCulprits(links);
-  // As over UDP, a host that has connected in this direction is not blocked. Who waits for an answer has connected.
+  // A host is not blocked in a direction in which one connection was made. That includes a connection that was accepted,
+  // but not answered.
   const checks = facts.unexplainedChecks();
   const accepting = new Set(checks.filter(overTcp).map(({ to }) => to));
   const opening = new Set(
@@ -262,6 +127,10 @@ export function blockedTcp(facts: ReportIndex): Finding[] {
     new Map([...names].filter(([name]) => !good.has(name)));
   const inbound = without(culprits.inbound, accepting), outbound = without(culprits.outbound, opening);
   const rest = links.filter(({ from, to, isOk }) => !isOk && !inbound.has(to) && !outbound.has(from));
+  // If a host accepted the connection, its port is open. So such a link is not reported as blocked.
+  const wasAccepted = ({ from, to }: LinkState) =>
+    facts.checks.some((check) => check.from === from && check.to === to && isUnanswered(check));
+  facts.brokenLinks.push(...rest.filter((link) => !isHalfAsSlow(link.to) && !wasAccepted(link)));
   return [
     ...Array.from(inbound.keys(), (name) => {
       const own = facts.checks.filter(({ to }) => to === name);
@@ -273,17 +142,6 @@ export function blockedTcp(facts: ReportIndex): Finding[] {
         : closedForTcp(facts, name, !outbound.has(name));
     }),
     ...Array.from(outbound, ([name, peers]) => cannotConnect(facts, name, peers)),
-    // If a host accepted the connection, its port is open. So such a link is not reported as blocked.
-    ...blockedLinks(
-      facts,
-      "TCP",
-      rest.filter((link) => {
-        return !isHalfAsSlow(link.to) &&
-          !facts.checks.some((check) =>
-            check.from === link.from && check.to === link.to && isUnanswered(check)
-          );
-      }),
-    ),
   ];
 }
 
@@ -296,10 +154,11 @@ function slowestAnswers(checks: readonly CheckedLink[]): ReadonlyMap<string, num
 
 function closedForTcp(facts: ReportIndex, name: string, canConnect: boolean): Finding {
   const host = facts.describe(name), port = portOf(facts.addressOf(name));
-  // Regular pings keep a firewall that passes only replies open for UDP. Then both causes look alike.
+  // A firewall that passes only replies stays open for UDP as long as the host pings the others regularly. It then looks
+  // like a firewall that blocks only TCP.
   const cause = receivesOnlyReplies(facts, name)
     ? "its firewall passes only replies"
-    : "a firewall blocks them, or passes only replies to this host";
+    : "a firewall blocks them, or passes only replies to packets of this host";
   return {
     code: "tcp-inbound-blocked",
     severity: "error",
@@ -325,47 +184,4 @@ function cannotConnect(facts: ReportIndex, name: string, peers: readonly string[
     advice: advise`Open TCP port ${port} for outbound connections in the firewall of ${name}.`,
     members: [name],
   };
-}
-
-/** Reports the failed links for which no single member is the cause. */
-function blockedLinks(
-  facts: ReportIndex,
-  protocol: "UDP" | "TCP",
-  links: readonly { from: string; to: string }[],
-): Finding[] {
-  if (links.length === 0) return [];
-  const pairs = [...new Set(links.map(({ from, to }) => `${from} to ${to}`))];
-  const members = [...new Set(links.flatMap(({ from, to }) => [from, to]))];
-  return [{
-    code: "link-blocked",
-    severity: "error",
-    text: `Some members do not reach each other over ${protocol}: ${listNames(pairs)}.`,
-    evidence: links.slice(0, 4).flatMap(({ from, to }) => checkEvidence(facts, to, from)),
-    advice: advise`Open ${protocol} port ${
-      portOf(facts.addressOf(links[0]!.to))
-    } between these hosts in both directions.`,
-    members,
-  }];
-}
-
-function statusEvidence(facts: ReportIndex, name: string): string[] {
-  const member = facts.member(name);
-  if (member === undefined || member.status === "alive" || member.statusAtMs === 0) return [];
-  const ago = durationText(facts.self.writtenAtMs - member.statusAtMs);
-  return [`The status of ${name} changed to ${member.status} ${ago} ago.`];
-}
-
-/**
- * Describes the results of pings to the member `name`. One sentence names all agents that had the same result.
- * @param by the agent that sent the pings; undefined for all agents.
- */
-function checkEvidence(facts: ReportIndex, name: string, by?: string): string[] {
-  const checks = facts.checks.filter(({ from, to }) => to === name && (by === undefined || from === by));
-  const byResult = Map.groupBy(checks, ({ address, udpMs, tcpMs, tcpError }) => {
-    const udp = udpMs === undefined ? "no answer" : `answer in ${durationText(udpMs)}`;
-    const tcp = tcpMs === undefined ? tcpError : `answer in ${durationText(tcpMs)}`;
-    return `pinged ${name} at ${address}: over UDP ${udp}, over TCP ${tcp}.`;
-  });
-  return Array.from(byResult, ([result, checks]) => `${listNames(checks.map(({ from }) => from))} ${result}`)
-    .slice(0, 3);
 }

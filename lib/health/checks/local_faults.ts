@@ -1,10 +1,10 @@
-/** Finds hosts whose own system refuses to send or connect. The errors of their checks name the cause. */
+/** Finds hosts whose own operating system refuses to send or to connect. The errors of their checks name the cause. */
 import type { CheckedLink, ReportIndex } from "../report_index.ts";
 import type { Finding, FindingCode } from "../finding.ts";
 import { listNames } from "../text.ts";
 
 export const FILES_ADVICE =
-  "Raise the limit of its service (`LimitNOFILE`, `ulimit -n`), and look which files it has open: `ls -l /proc/PID/fd`.";
+  "Raise the limit of its service (`LimitNOFILE`, `ulimit -n`), and check which files it has open: `ls -l /proc/PID/fd`.";
 
 interface LocalFault {
   readonly code: FindingCode;
@@ -27,8 +27,8 @@ const FAULTS: readonly LocalFault[] = [
     pattern: NO_ROUTE,
     text: (host, peers) => `${host} has no route to ${peers}: its network is unreachable.`,
     advice:
-      "Correct the netmask or the routes of that host: `ip address`, `ip route`. If only one member is concerned, look " +
-      "first whether it advertises the right address.",
+      "Correct the netmask or the routes of that host: `ip address`, `ip route`. If only one member cannot be reached, first " +
+      "check whether that member advertises the right address.",
   },
 ];
 

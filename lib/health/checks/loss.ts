@@ -9,33 +9,35 @@ import { CHANCE_MIN, silentByChance } from "./silence.ts";
 import { hasResent, limitFinding } from "./udp_limit.ts";
 
 /**
- * A member that loses 5 % of its packets in one direction is reported. The limit is lower, because the number of lost
- * pings varies by chance.
+ * A member is reported if it has lost this fraction of its pings, and at least MEMBER_LOST_MIN of them. The aim is to find
+ * a loss of 5 % in one direction. The limit is lower than that, because the number of lost pings varies by chance.
  */
 const MEMBER_RATIO_MIN = 0.03;
 const MEMBER_LOST_MIN = 6;
-/** A lossy member loses more pings than the others by this factor. */
+/** A member is reported only if it loses this many times more pings than the other members. */
 const OTHERS_FACTOR = 2.5;
-/** The limits for one link, which has fewer pings. It is reported from 20 %. */
+/** The same limits for a single link. It has fewer pings, so the aim is to find a loss of 20 %. */
 const LINK_RATIO_MIN = 0.15;
 const LINK_LOST_MIN = 4;
 /**
- * A fault that lasts loses pings in several periods of this length, and also now. A short interruption does not.
+ * The last minutes are divided into periods of this length. Lasting loss shows in at least PERIODS_MIN of them, and a
+ * short interruption in fewer.
  */
 const PERIOD_S = 30;
 const PERIODS_MIN = 3;
-/** The same for a member whose connections lose nothing. Several short faults also lose pings in some periods. */
+/** More periods are needed if the TCP connections of this diagnosis lost nothing: there may have been several short faults. */
 const PERIODS_OF_FAST_MIN = 5;
-/** Fewer periods are enough if so many groups of lost pings have answered ones between them. A short fault is one. */
+/** PERIODS_MIN is enough again if the lost pings form this many groups. A short fault causes only one group. */
 const GROUPS_MIN = 6;
-/** A longer pause of a process loses pings, which are noticed until {@linkcode NOTICED_S} after it. */
+/** A pause of this length makes a process lose pings. The last of them count as lost up to NOTICED_S after the pause. */
 const PAUSE_MS_MIN = 500;
 const NOTICED_S = 5;
-/** The pings to a member with more pauses in the last minutes say nothing about packets. */
+/** If a member has paused more often than this within PINGS_MS, its lost pings say nothing about the network. */
 const PAUSES_MAX = 3;
 const PINGS_MS = 180_000;
+/** Loss is reported only if the last lost ping is at most this old. */
 const RECENT_S = 60;
-/** If more pings are lost in a period, the link was interrupted. That is no loss of single packets. */
+/** If this fraction of the pings of a period is lost, the link was interrupted. That does not count as packet loss. */
 const INTERRUPTED_RATIO = 0.9;
 const INTERRUPTED_LOST_MIN = 5;
 
@@ -57,7 +59,7 @@ export function lostPackets(facts: ReportIndex): Finding[] {
       const periodsMin = losesNow(facts, link) ? PERIODS_MIN : PERIODS_OF_FAST_MIN;
       return isSteady([link], LINK_RATIO_MIN, LINK_LOST_MIN, periodsMin);
     });
-    // A host that has lost packets for a short time only shows first on its worst link.
+    // When a host has only just begun to lose packets, the loss is proven on its worst link first.
     const hosts = new Set(
       bad.flatMap(({ ends }) => ends.filter((name) => isLossy(name, rest, PERIODS_MIN))),
     );
@@ -74,7 +76,7 @@ export function lostPackets(facts: ReportIndex): Finding[] {
   return findings;
 }
 
-/** The members to or from which several connections lost packets. */
+/** Returns the members that are an end of at least two TCP connections that have lost packets. */
 function membersWithSlowConnections(facts: ReportIndex): string[] {
   const ends = Map.groupBy(
     facts.checks.filter(hasResent).flatMap(({ from, to }) => [from, to]),
@@ -84,8 +86,8 @@ function membersWithSlowConnections(facts: ReportIndex): string[] {
 }
 
 /**
- * True if several connections of this diagnosis lost packets. Several short faults in a few minutes look like a lasting one
- * in the pings. A connection to a busy host is slow without any loss.
+ * True if several connections of this diagnosis have lost packets. The pings alone cannot tell several short faults from a
+ * lasting one. Connections to busy hosts do not count, because they are slow without any loss.
  */
 function haveLostNow(facts: ReportIndex): boolean {
   const slow = facts.checks.filter(hasResent);
@@ -93,7 +95,7 @@ function haveLostNow(facts: ReportIndex): boolean {
   return slow.filter(({ to }) => !busy.has(to)).length > 1;
 }
 
-/** The ages in which pings were lost because the process of a member did not run, in seconds. */
+/** For each pause of a member's process, returns the ages of the pings that the pause can have lost, in seconds. */
 function pausesOf(facts: ReportIndex, name: string): { fromS: number; toS: number }[] {
   const { standstills = [], writtenAtMs = 0 } = facts.reportOf(name) ?? {};
   return standstills.filter(({ atMs, lengthMs }) => lengthMs >= PAUSE_MS_MIN && writtenAtMs - atMs < PINGS_MS)
@@ -108,9 +110,12 @@ function busyHost(facts: ReportIndex, name: string, links: readonly PingedLink[]
   return {
     code: "process-paused",
     severity: "warning",
-    text: `The agent on ${facts.describe(name)} answers late or not at all: it does not run all the time.`,
+    text: `The agent on ${
+      facts.describe(name)
+    } answers late or not at all: its process is often not running.`,
     evidence: [`In the last 3 minutes, ${lost} of ${all} pings got no answer in time.`],
-    advice: "Look for a lack of processor time or memory on that host, or a limit of its container.",
+    advice:
+      "Check whether that host lacks processor time or memory, and whether its container has reached a limit.",
     members: [name],
   };
 }
@@ -123,15 +128,15 @@ function losesNow(facts: ReportIndex, { ends }: PingedLink): boolean {
   );
 }
 
-/** True if an answer of the member took longer than the probes wait. Then a lost ping is perhaps a late one. */
+/** True if an answer of the member took longer than the probes wait. Its lost pings may then only have been late. */
 function isSlowNow(facts: ReportIndex, name: string): boolean {
   const timeoutMs = facts.self.probeTimeoutMs || Infinity;
   return facts.checks.some(({ to, udpMs = 0 }) => to === name && udpMs > timeoutMs);
 }
 
 /**
- * True if a host loses pings, and so many connections have lost no packet that this is no chance. A connection shows the
- * loss of two packets, as a ping does: the request and the reply.
+ * True if a host loses pings, but so many of its TCP connections have lost nothing that luck cannot explain it. If the
+ * loss also hit TCP, a connection would show it as often as a ping, because both need a request and a reply.
  */
 function isOnlyUdp(facts: ReportIndex, name: string, links: readonly PingedLink[]): boolean {
   const checks = facts.checks.filter(({ from, to }) => from === name || to === name);
@@ -176,8 +181,8 @@ function isLossy(name: string, links: readonly PingedLink[], periodsMin: number)
 }
 
 /**
- * True if the ends lose hardly any pings on their other links. Otherwise, the cause can be at one of the ends, and this is
- * by chance its worst link. An end without other pings proves nothing, unless these are the only two members.
+ * True if both ends of a link lose hardly any pings on their other links. Otherwise, one end may be the cause, and this
+ * link just happens to be its worst. An end without other links cannot be ruled out, unless the cluster has two members.
  */
 function isOnlyLossyLink(link: PingedLink, links: readonly PingedLink[]): boolean {
   return links.length === 1 || link.ends.every((name) => {
@@ -220,7 +225,7 @@ function passingLinks(facts: ReportIndex): PingedLink[] {
   });
 }
 
-/** True if these links have lost pings again and again until now. */
+/** True if these links have lost pings repeatedly, and still do. */
 function isSteady(
   links: readonly PingedLink[],
   ratioMin: number,
@@ -232,7 +237,7 @@ function isSteady(
     (periods >= periodsMin || periods >= PERIODS_MIN && groupsOfLost(links) >= GROUPS_MIN);
 }
 
-/** Counts the groups of lost pings between which others were answered. */
+/** Counts the groups of lost pings. An answered ping separates two groups. */
 function groupsOfLost(links: readonly PingedLink[]): number {
   const answered = links.flatMap((link) => link.answered).sort((a, b) => a - b);
   let groups = 0, next = 0, lastS = -1;
@@ -291,9 +296,9 @@ function finding(members: string[], where: string, links: readonly PingedLink[])
     evidence: [
       `In the last 3 minutes, ${lost} of ${all} pings were lost.`,
       // A ping and its ack both have to arrive.
-      `So ${percent(1 - Math.sqrt(1 - ratio))} of the packets are lost if both directions lose them, or ${
+      `That is a loss of ${percent(1 - Math.sqrt(1 - ratio))} if both directions lose packets, or of ${
         percent(ratio)
-      } of one direction.`,
+      } if only one does.`,
     ],
     advice: lossAdvice(members),
     members,
@@ -302,11 +307,11 @@ function finding(members: string[], where: string, links: readonly PingedLink[])
 
 export function lossAdvice(members: readonly string[]): string {
   if (members.length > 2) {
-    return "Look at the network that connects the members, and whether it is overloaded.";
+    return "Check the network that connects the members. It may be overloaded.";
   }
   return members.length === 2
-    ? advise`Look at the network between ${listNames(members)}.`
-    : advise`Look at the network interface and the cable of ${members[
+    ? advise`Check the network between ${listNames(members)}.`
+    : advise`Check the network interface and the cable of ${members[
       0
     ]!}, and whether its link or its host is overloaded.`;
 }

@@ -4,8 +4,8 @@ import type { Finding } from "../finding.ts";
 import { durationText, listNames } from "../text.ts";
 
 /**
- * An agent that has run for so long before others learned of it was in another cluster. New ones join sooner: they try it
- * every 30 s.
+ * If an agent ran for this long before this cluster learned of it, it was in another cluster. A new agent joins sooner,
+ * because it tries every 30 s.
  */
 const ALONE_MS = 120_000;
 /** The members of the other cluster become known within this time. */
@@ -27,7 +27,7 @@ export function mergedClusters(facts: ReportIndex): Finding[] {
   const ours = self.members.filter(({ name, status, statusAtMs }) =>
     name === self.name || status === "alive" && self.writtenAtMs - statusAtMs > mergedAgoMs + TOGETHER_MS
   ).map(({ name }) => name);
-  // One agent that was alone for long is no cluster.
+  // A single agent that was alone for a long time does not count as a cluster.
   if (theirs.length < 2 || ours.length < 2 || wereAlone(facts, theirs, mergedAgoMs)) return [];
   const joins = facts.reports.flatMap(({ name, writtenAtMs, joined }) => {
     const isThen = joined !== undefined && joined.addresses.length > 0 &&
@@ -37,16 +37,16 @@ export function mergedClusters(facts: ReportIndex): Finding[] {
   return [{
     code: "clusters-merged",
     severity: "warning",
-    text: `Two clusters have become one ${durationText(mergedAgoMs)} ago: ${listNames(ours)}, with ${
-      listNames(theirs)
-    }.`,
+    text: `Two clusters became one ${durationText(mergedAgoMs)} ago. One had ${
+      listNames(ours)
+    }, and the other had ${listNames(theirs)}.`,
     evidence: joins.slice(0, 8),
     advice: "If this was an accident, give each cluster a `label` of its own, and restart its agents.",
     members: theirs,
   }];
 }
 
-/** True if the newcomers learned of each other only then. A cluster knows its members for longer. */
+/** True if the newcomers learned of each other only at the merge. Members of a cluster would have known each other before. */
 function wereAlone({ reports }: ReportIndex, theirs: readonly string[], mergedAgoMs: number): boolean {
   const knownAgoMs = reports.filter(({ name }) => theirs.includes(name)).flatMap((report) =>
     report.members.filter(({ name, statusAtMs }) =>

@@ -5,7 +5,7 @@ import type { Finding } from "../finding.ts";
 import { durationText, hostOf } from "../text.ts";
 
 const RECENT_MS = 600_000;
-/** Two running hosts with one name are noticed again and again, at least at each push/pull. */
+/** A conflict that was last seen within this time still exists. Agents notice it again at each push/pull, at the latest. */
 const PRESENT_MS = 90_000;
 /** How long messages with a member's old address can still arrive after a restart with a new address. */
 const MOVE_MS = 60_000;
@@ -33,7 +33,7 @@ export function nameConflicts(facts: ReportIndex): Finding[] {
       evidence: [`${by} received messages about ${name} with both addresses.`],
       advice: isPresent
         ? "Give one of them another name: set node_name, and restart its agent."
-        : "Probably one of the agents has ended since. If both are needed, set another node_name on one, and start it.",
+        : "One of the two agents has probably ended since then. If you need both, give one a different node_name, and start it.",
       members: [name],
     });
   }
@@ -83,7 +83,7 @@ function reusedAddress(name: string, address: string, answeredBy: string): Findi
     severity: "warning",
     text: `${name} has failed, and ${answeredBy} now has its address ${address}.`,
     evidence: [],
-    advice: `${removalAdvice(name)} If it runs, correct its advertise.`,
+    advice: `${removalAdvice(name)} If it still runs, correct its option advertise.`,
     members: [name],
   };
 }

@@ -32,7 +32,9 @@ export function openEncryption({ reports }: ReportIndex): Finding[] {
     severity: "warning",
     text: `Encryption is not enforced on ${listNames(members)}: ${effects.join(", and ")}.`,
     evidence: present.map(([names, fault]) => `${fault} on ${listNames(names)}.`),
-    advice: `Finish the change to encryption, each step on all members before the next: ${steps.join("; ")}.`,
+    advice: `Finish the change to encryption. Complete each step on all members before you begin the next: ${
+      steps.join("; ")
+    }.`,
     members,
   }];
 }

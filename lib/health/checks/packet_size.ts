@@ -1,9 +1,14 @@
+/** Finds links on which small UDP packets pass, but large ones do not. The cause is a wrong MTU, or a saturated link. */
 import type { CheckedLink, ReportIndex } from "../report_index.ts";
 import { advise } from "../advice.ts";
 import { findOneWayCulprits } from "../culprits.ts";
 import type { Finding } from "../finding.ts";
-import { listNames } from "../text.ts";
+import { median } from "../median.ts";
+import { durationText, listNames } from "../text.ts";
 import { lateMembers } from "./late_answers.ts";
+
+/** Packets wait in a queue if their round trips take this much longer than three times those on the other links. */
+const QUEUED_MS = 10;
 
 /**
  * Finds members and links that lose large UDP packets. Each ping tests only one direction, because its ack is small.
@@ -28,7 +33,7 @@ export function droppedPackets(facts: ReportIndex): Finding[] {
     const short = checks.filter((check) =>
       losesLargePackets(check) && (check.to === name || check.from === name)
     );
-    return finding(name, where, short);
+    return finding(facts, name, where, short);
   });
   // One direction can lose a packet by chance. So two members are reported only if both directions lose large packets.
   const pairs = rest.filter(({ from, to }) =>
@@ -37,8 +42,10 @@ export function droppedPackets(facts: ReportIndex): Finding[] {
   return [
     ...findings,
     ...pairs.map(({ from, to }) => {
-      const short = checks.filter((check) => check.from === from && check.to === to);
-      return finding(from, `between ${facts.describe(from)} and ${facts.describe(to)}`, short);
+      const short = checks.filter((check) =>
+        [check.from, check.to].every((end) => end === from || end === to)
+      );
+      return finding(facts, from, `between ${facts.describe(from)} and ${facts.describe(to)}`, short);
     }),
   ];
 }
@@ -49,19 +56,55 @@ function losesLargePackets({ udpBytes, udpBytesMax }: CheckedLink): boolean {
 
 /**
  * Creates the finding about lost packets.
- * @param short the results of pings in which small packets were answered, but large packets were not.
+ * @param short the checks in which small packets were answered, but large packets were not.
  */
-function finding(name: string, where: string, short: readonly CheckedLink[]): Finding {
-  const bytes = Math.min(...short.map(({ udpBytes }) => udpBytes));
+function finding(facts: ReportIndex, name: string, where: string, short: readonly CheckedLink[]): Finding {
+  const sizes = short.map(({ udpBytes }) => udpBytes), bytes = Math.min(...sizes);
   const peers = [...new Set(short.map(({ from, to }) => from === name ? to : from))];
+  const roundTripMs = median(short.map(({ roundTripMs }) => roundTripMs));
+  const elsewhere = facts.checks.filter(({ from, to }) => from !== name && to !== name);
+  const isQueued = roundTripMs > 3 * median(elsewhere.map(({ roundTripMs }) => roundTripMs)) + QUEUED_MS;
+  const evidence = [
+    `This was measured between ${name} and ${listNames(peers)}. Round trips there take ${
+      durationText(roundTripMs)
+    }.`,
+  ];
+  // One irregular result can be bad luck, unless packets also wait in a queue.
+  if (irregularCount(short) > (isQueued ? 0 : Math.max(1, short.length / 4))) {
+    return {
+      code: "packet-loss",
+      severity: "warning",
+      text:
+        `Large UDP packets ${where} are lost, but there is no fixed size limit: the link is probably saturated.`,
+      evidence: [
+        `The largest packet that passed had between ${bytes} and ${Math.max(...sizes)} bytes.`,
+        ...evidence,
+      ],
+      advice: advise`Check what else uses the network of ${name}, and whether its bandwidth is limited.`,
+      members: [name],
+    };
+  }
   return {
     code: "large-packets-dropped",
     severity: "error",
     text: `Large UDP packets ${where} are lost: ${bytes} bytes pass, ${short[0]!.udpBytesMax} do not.`,
-    evidence: [`Measured between ${name} and ${listNames(peers)}.`],
+    evidence,
     advice:
+      (isQueued ? "First check whether the link is saturated, because its round trips are long too. " : "") +
       advise`Set the MTU of the network interface on ${name} to what the network carries, or let the firewall pass fragments ` +
       "and ICMP.",
     members: [name],
   };
+}
+
+/**
+ * Counts the results that a wrong MTU does not explain. An MTU is a fixed limit: it is the same on all links of a host, or
+ * at least in both directions of a link. A full queue drops whichever packet does not fit at that moment.
+ */
+function irregularCount(short: readonly CheckedLink[]): number {
+  const usual = median(short.map(({ udpBytes }) => udpBytes));
+  return short.filter(({ from, to, udpBytes }) =>
+    udpBytes !== usual &&
+    !short.some((back) => back.from === to && back.to === from && back.udpBytes === udpBytes)
+  ).length;
 }

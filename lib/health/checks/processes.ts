@@ -10,14 +10,26 @@ const SLOW_HANDLER_MS = 5_000;
 /** A queue with this many messages is a problem. A healthy queue is empty within seconds. */
 const QUEUE_LENGTH_MAX = 1_000;
 
+/** Finds event handlers that fail or are slow, the slowest first. */
 export function handlers(facts: ReportIndex): Finding[] {
-  return facts.reports.flatMap((report) =>
-    report.handlers.flatMap((handler) => handlerFindings(facts, report, handler))
-  );
+  const all = facts.reports.flatMap((report) => report.handlers.map((handler) => ({ report, handler })));
+  return all.sort((a, b) => slownessMs(b.report, b.handler) - slownessMs(a.report, a.handler))
+    .flatMap(({ report, handler }) => handlerFindings(facts, report, handler));
+}
+
+function runningMsOf({ writtenAtMs }: AgentReport, { runningSinceMs }: HandlerReport): number {
+  return runningSinceMs === 0 ? 0 : writtenAtMs - runningSinceMs;
+}
+
+/** The duration of a handler's current or recent run, if that is too long; else 0. */
+function slownessMs(report: AgentReport, handler: HandlerReport): number {
+  const lastMs = report.writtenAtMs - handler.endedAtMs <= RECENT_MS ? handler.lastMs : 0;
+  const longestMs = Math.max(runningMsOf(report, handler), lastMs);
+  return longestMs < SLOW_HANDLER_MS ? 0 : longestMs;
 }
 
 function handlerFindings(facts: ReportIndex, report: AgentReport, handler: HandlerReport): Finding[] {
-  const { command, runs, failures, error, failedAtMs, lastLine, runningSinceMs, waiting } = handler;
+  const { command, runs, failures, error, failedAtMs, lastLine, lastMs, waiting } = handler;
   const host = facts.describe(report.name);
   const members = [report.name];
   const findings: Finding[] = [];
@@ -27,16 +39,17 @@ function handlerFindings(facts: ReportIndex, report: AgentReport, handler: Handl
       severity: "warning",
       text: `The event handler \`${command}\` fails on ${host}: ${error}.`,
       evidence: [
-        `${failures} of ${runs} runs failed, the last ${durationText(report.writtenAtMs - failedAtMs)} ago.`,
+        `${failures} of ${runs} runs failed, most recently ${
+          durationText(report.writtenAtMs - failedAtMs)
+        } ago.`,
         ...(lastLine === undefined ? [] : [`The last line that it printed: ${lastLine}`]),
       ],
       advice: "Its output is in the agent's log at level DEBUG: `serf monitor -log-level=debug`.",
       members,
     });
   }
-  const runningMs = runningSinceMs === 0 ? 0 : report.writtenAtMs - runningSinceMs;
-  const lastMs = report.writtenAtMs - handler.endedAtMs <= RECENT_MS ? handler.lastMs : 0;
-  if (Math.max(runningMs, lastMs) >= SLOW_HANDLER_MS) {
+  const runningMs = runningMsOf(report, handler);
+  if (slownessMs(report, handler) > 0) {
     findings.push({
       code: "handler-slow",
       severity: "warning",
@@ -44,7 +57,8 @@ function handlerFindings(facts: ReportIndex, report: AgentReport, handler: Handl
         ? `The event handler \`${command}\` has been running for ${durationText(runningMs)} on ${host}.`
         : `The event handler \`${command}\` took ${durationText(lastMs)} on ${host}.`,
       evidence: waiting === 0 ? [] : [`${waiting} events wait for it.`],
-      advice: "Events wait until it has ended. Let it start long work in the background, with a time limit.",
+      advice:
+        "Later events wait until it has ended. Give the handler a `timeout`, or let it start long work in the background.",
       members,
     });
   }
@@ -68,7 +82,7 @@ export function snapshots(facts: ReportIndex): Finding[] {
       ],
       advice: isOtherFile
         ? "Restart the agent with another path. If the file is a damaged snapshot, remove it and restart."
-        : "Free space on that disk, or correct the rights of the file. The agent tries again every 30 s.",
+        : "Free space on that disk, or correct the permissions of the file. The agent tries again every 30 s.",
       members: [name],
     }];
   });
@@ -83,10 +97,10 @@ export function reloads(facts: ReportIndex): Finding[] {
       severity: "error",
       text: `The last reload of the agent on ${
         facts.describe(name)
-      } failed. It still runs with its old configuration, but will probably not start again.`,
+      } failed. It still runs with its old configuration, but may not start again.`,
       evidence: [`The reload failed ${durationText(writtenAtMs - reloadFailedAtMs)} ago.`],
       advice:
-        "Correct the configuration on that host, and reload it before the agent is restarted. The agent's log has the reason.",
+        "Run `serf reload` on that host, which prints the reason. Correct the configuration before the agent is restarted.",
       members: [name],
     }];
   });

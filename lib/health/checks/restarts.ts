@@ -1,13 +1,13 @@
-/** Finds agents that end and start again and again. */
+/** Finds agents that keep ending and restarting. */
 import type { ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { durationText, listNames } from "../text.ts";
 
 const HOUR_MS = 3_600_000;
-/** An agent that has run for longer counts as repaired. */
+/** If the last restart is older than this, the problem counts as solved. */
 const RECENT_MS = 300_000;
 const RESTARTS_MIN = 3;
-/** A report has the times of so many restarts at most. There can have been more. */
+/** A report lists at most this many restarts, so the true number can be higher. */
 const LISTED_MAX = 16;
 /** The maximum time from the start of an agent until others have noticed its return. */
 const START_MS = 15_000;
@@ -41,15 +41,15 @@ export function restarts(facts: ReportIndex): Finding[] {
     return [{
       code: "process-restarts",
       severity: "error",
-      text: `The agent on ${facts.describe(name)} ends and starts again: ${
+      text: `The agent on ${facts.describe(name)} keeps restarting: ${
         timesText(most.count)
       } in the last hour, the last time ${durationText(most.lastAgoMs)} ago.`,
       evidence: [
         ...(isDown ? [`It does not run now: the host of ${name} refuses connections.`] : []),
         ...known.map(({ evidence }) => evidence),
       ].slice(0, 8),
-      advice: `Its log has the reason, or that of its service: \`journalctl -u serf\`.${
-        isDown ? " The service can have given up: start it then." : ""
+      advice: `The reason is in the log of the agent or of its service: \`journalctl -u serf\`.${
+        isDown ? " If the service manager has given up, start the agent yourself." : ""
       }`,
       members: [name],
     }];
@@ -73,8 +73,8 @@ function ownCount(facts: ReportIndex, name: string): Restarts[] {
 }
 
 /**
- * The members that have returned often enough in the last hour, by name. A report can have thousands of members, so each
- * is read once.
+ * Finds the members that have returned at least RESTARTS_MIN times in the last hour. Reads each report only once, because
+ * it can have thousands of members.
  */
 function sightingsOf({ reports }: ReportIndex): ReadonlyMap<string, readonly Sighting[]> {
   const sightings = new Map<string, Sighting[]>();

@@ -1,20 +1,20 @@
-/** Tells checks that got no answer by chance from those that prove a blocked network. */
+/** Decides whether a check got no answer by bad luck, or because the link is blocked. */
 import type { CheckedLink, ReportIndex } from "../report_index.ts";
 import { linksByMember, type PingedLink } from "../pinged_links.ts";
 import { lateMembers } from "./late_answers.ts";
 
-/** What is less probable than this does not count as chance. */
+/** Bad luck is accepted as the explanation of an observation only if it has at least this probability. */
 export const CHANCE_MIN = 0.0001;
 
 /**
- * A check sends at least so many pings that all networks carry: three small ones, and three with 576 bytes. If packets are
- * lost one by one, each of them counts.
+ * A check sends at least this many pings of sizes that every network carries: three small ones, and three of 576 bytes.
+ * For a check to get no answer by bad luck, all of them must be lost.
  */
 const PINGS_PER_CHECK = 6;
 
 /**
- * The checks without an answer over UDP that prove nothing: those of a process that pauses now and then, and those on a link
- * that loses many packets.
+ * Returns the checks that got no answer over UDP, but do not prove that the link is blocked. Either the process at one end
+ * pauses now and then, or the link loses many packets.
  */
 export function silentByChance(facts: ReportIndex): ReadonlySet<CheckedLink> {
   const checks = facts.unexplainedChecks(), answered = checks.filter(({ udpMs }) => udpMs !== undefined);
@@ -23,9 +23,9 @@ export function silentByChance(facts: ReportIndex): ReadonlySet<CheckedLink> {
   const silent = checks.filter(({ udpMs }) => udpMs === undefined);
   const links = linksByMember(facts.pingedLinks);
   const linksOf = (name: string) => links.get(name) ?? [];
-  // Who gets no answer from anybody proves nothing about the others.
+  // If an agent gets no answer from anybody, its checks say nothing about the other members.
   const late = lateMembers(facts, silent.filter(({ from }) => hearing.has(from)).map(({ to }) => to));
-  // A busy process answers some checks, or none, because one pause can outlast all of them. So they count as one ping.
+  // One pause of a busy process can outlast all checks, so that it answers none. So all checks together count as one ping.
   const busy = new Set([...late].filter((name) => answering.has(name) || isChance(linksOf(name), 1)));
   const isReached = (name: string) => hearing.has(name) || answering.has(name);
   // An end that loses packets on its other links also loses them on this one.
@@ -42,9 +42,9 @@ export function silentByChance(facts: ReportIndex): ReadonlySet<CheckedLink> {
 }
 
 /**
- * True if these links lost so many of their regular pings, until the last answer, that their silence since then can be
- * chance.
- * @param count the number of pings for which the unanswered checks stand.
+ * True if bad luck can explain why these links have been silent since their last answer. The probability comes from the
+ * fraction of regular pings that they lost before that answer.
+ * @param count the number of lost pings to add for the unanswered checks.
  */
 function isChance(links: readonly PingedLink[], count: number): boolean {
   const answered = links.flatMap((link) => link.answered), lost = links.flatMap((link) => link.lost);

@@ -1,26 +1,27 @@
-/** Finds hosts with a limit for UDP: a part of the packets is lost, but TCP loses nothing. */
+/** Finds hosts whose firewall limits the rate of UDP packets: some of these are lost, but TCP loses nothing. */
 import { advise } from "../advice.ts";
 import type { CheckedLink, ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { listNames } from "../text.ts";
 import { answersLate } from "./late_answers.ts";
 
-/** The number of members to which a host must have lost UDP packets. */
+/** A host is reported only if it has lost UDP packets on its links to at least this many members. */
 const PEERS_MIN = 3;
 /** All networks carry packets of this size. So a lost one was not too large. */
 const SMALL_BYTES = 576;
+/** Packets of that size must be lost on the links to at least this many members. */
 const SMALL_PEERS_MIN = 2;
 /** The shortest time after which Linux sends a lost packet of a TCP connection again. */
 export const RESEND_MS = 180;
 
-/** True if the connection took longer than the network explains. Then a packet of it was lost. */
+/** True if a TCP connection took much longer than its two round trips. One of its packets was then lost and sent again. */
 export function hasResent({ roundTripMs, tcpMs = 0 }: CheckedLink): boolean {
   return tcpMs > 2 * roundTripMs + RESEND_MS;
 }
 
 /**
- * The pings of a check are sent at once. A limit drops some of them, to different members each time. The host is the one
- * that all these links have in common.
+ * A check sends its pings all at once, so a rate limit drops some of them, on different links each time. The host with the
+ * limit is the one that all these links have in common.
  */
 export function limitedUdp(facts: ReportIndex): Finding[] {
   const checks = facts.unexplainedChecks();
@@ -31,9 +32,9 @@ export function limitedUdp(facts: ReportIndex): Finding[] {
     const short = own.filter((check) => check.udpBytes < check.udpBytesMax || check.udpMs === undefined);
     const peers = [...new Set(short.map(peerOf))];
     const isTcpGood = own.every((check) => check.tcpMs !== undefined && !hasResent(check));
-    // A wrong MTU has the same limit on each link, or another one on each path. But all small packets pass.
+    // With a wrong MTU, the largest size that passes can differ between links too. But small packets always pass.
     const sizes = new Set(short.map(({ udpBytes }) => udpBytes));
-    // A peer that loses packets itself explains its own small ones, but not those of others.
+    // Small packets that are lost on only one link prove nothing, because the peer at its other end may be the cause.
     const smallPeers = new Set(short.filter(({ udpBytes }) => udpBytes < SMALL_BYTES).map(peerOf));
     const isBlocked = own.every(({ udpMs }) => udpMs === undefined);
     const isCommon = peers.every((peer) =>
@@ -52,7 +53,7 @@ export function limitedUdp(facts: ReportIndex): Finding[] {
     if (answersLate(facts, name)) return [];
     facts.limitedMembers.add(name);
     return [limitFinding(facts, name, [
-      `${short.length} of ${own.length} checks between ${name} and others lost UDP packets, also small ones.`,
+      `${short.length} of ${own.length} checks between ${name} and others lost UDP packets, including small ones.`,
       `All ${own.length} connections over TCP were fast.`,
       `The lost packets were between ${name} and ${listNames(peers)}.`,
     ])];
@@ -60,8 +61,8 @@ export function limitedUdp(facts: ReportIndex): Finding[] {
 }
 
 /**
- * True if no rule explains which checks got no answer at all: some from the host, some to it, and one on a link that
- * worked for the check from the other side. This happens if one check uses up the limit.
+ * True if no fixed firewall rule explains which checks got no answer: some go from the host, some go to it, and one is on a
+ * link that worked in the opposite direction. This happens if a single check uses up the rate limit.
  */
 function isErratic(name: string, checks: readonly CheckedLink[]): boolean {
   const silent = checks.filter(({ udpMs }) => udpMs === undefined);
@@ -75,10 +76,10 @@ export function limitFinding(facts: ReportIndex, name: string, evidence: readonl
   return {
     code: "udp-limited",
     severity: "error",
-    text: `Only a part of the UDP packets to and from ${facts.describe(name)} arrives, but TCP works.`,
+    text: `Only some of the UDP packets to and from ${facts.describe(name)} arrive, but TCP works.`,
     evidence,
     advice:
-      advise`Look for a limit of UDP packets per second, or rules for single hosts, in the firewall of ${name}.`,
+      advise`Check the firewall of ${name} for a limit on UDP packets per second, and for rules about single hosts.`,
     members: [name],
   };
 }

@@ -1,7 +1,9 @@
 /** `serf status` and `serf doctor`. */
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { runCli } from "../../../lib/cli/dispatcher.ts";
-import type { Finding } from "../../../lib/health/finding.ts";
+import type { Diagnosis, Finding } from "../../../lib/health/finding.ts";
+import type { AgentReport } from "../../../lib/health/report.ts";
+import { RELEASE } from "../../../lib/version.ts";
 import { fakeCheck, fakeMemberReport, fakeReport, NOW_MS } from "../health/fake_reports.ts";
 import { type Answer, FakeAgent, type Request } from "./fake_agent.ts";
 
@@ -26,13 +28,17 @@ const finding = (severity: Finding["severity"]): Finding => ({
   members: ["b"],
 });
 
-function agentWith(report: unknown, findings: readonly Finding[] = []): FakeAgent {
+function agentWith(
+  report: unknown,
+  findings: readonly Finding[] = [],
+  more: Partial<Diagnosis> = { version: RELEASE },
+): FakeAgent {
   return new FakeAgent(({ command }): Answer | undefined => {
     if (command === "stats") return { body: { runtime: { version: "deno 2.9.6" } } };
     if (command === "report") return { body: { Report: JSON.stringify(report) } };
     if (command !== "diagnose") return undefined;
     const links = { a: [fakeCheck("b", { udpMs: undefined as never }), fakeCheck("c")] };
-    return { body: { Diagnosis: JSON.stringify({ writtenAtMs: NOW_MS, findings, links }) } };
+    return { body: { Diagnosis: JSON.stringify({ writtenAtMs: NOW_MS, findings, links, ...more }) } };
   });
 }
 
@@ -173,4 +179,67 @@ Deno.test("doctor -all shows which member reaches which; -format=json has everyt
   const other = agentWith(REPORT, [finding("error")]);
   equal(await runCli(["doctor", "-format=json"], other.fake.platform), 2);
   equal(JSON.parse(other.fake.stdout).findings[0].code, "udp-inbound-blocked");
+});
+
+Deno.test("status calls an agent healthy only if its report shows no problem of its own", async () => {
+  const joinFault = { addresses: ["10.0.0.9"], error: "connection refused", atMs: NOW_MS };
+  const cases: readonly [Partial<AgentReport>, string][] = [
+    [{}, "a is healthy."],
+    [{ joinFault }, "a has not been able to join its cluster: run 'serf doctor'."],
+    [{ joinFault, members: REPORT.members }, "a is healthy."],
+    [{ members: [fakeMemberReport("a"), FAILED] }, "a reaches no other member: run 'serf doctor'."],
+    [{ startedAtMs: 0 }, "a knows no other member."],
+    [
+      { reloadFailedAtMs: NOW_MS, snapshot: { path: "/s", error: "disk full", failedAtMs: NOW_MS } },
+      "a cannot write its snapshot and could not reload its configuration: run 'serf doctor'.",
+    ],
+  ];
+  for (const [changes, state] of cases) {
+    const { fake } = agentWith(fakeReport("a", changes));
+    equal(await runCli(["status"], fake.platform), 0);
+    ok(fake.stdout.includes(`Not encrypted. ${state}\n`), fake.stdout);
+  }
+});
+
+Deno.test("doctor says that no problem was found only as far as it knows", async () => {
+  const cases: readonly [Partial<Diagnosis>, number, RegExp][] = [
+    [{ version: RELEASE, notes: ["Pings were lost."] }, 0, /^There may be a problem\.\nPings were lost\.\n$/],
+    [{ version: RELEASE, isIncomplete: true, unchecked: "Why." }, 3, /^The check was cut short\.\nWhy\.\n$/],
+    [{}, 0, /^No problems found\.\nThis agent runs an older version, .* such as unenforced encryption/],
+    [
+      { version: "1.1.10", unchecked: "More." },
+      0,
+      /cannot find all problems\. For a full check, .* More\.\n$/,
+    ],
+    [{ version: "1.100.0" }, 0, /^No problems found\.\n$/],
+  ];
+  for (const [more, code, text] of cases) {
+    const { fake } = agentWith(REPORT, [], more);
+    equal(await runCli(["doctor"], fake.platform), code);
+    match(fake.stdout, text);
+  }
+});
+
+Deno.test("doctor prints what it has within 10 s, if the agent does not finish its diagnosis", async () => {
+  const cases: readonly [AgentReport | undefined, number, RegExp][] = [
+    [REPORT, 2, /^1 error\n\nERROR: b .* has failed[^]*\nOnly the report of a was checked/],
+    [fakeReport("a"), 3, /^The check was cut short\.\nOnly the report of a was checked/],
+    [undefined, 3, /^The agent has not responded in time/],
+  ];
+  for (const [report, code, text] of cases) {
+    const agent = new FakeAgent(({ command }) => {
+      if (command === "stats") return { body: {} };
+      if (command === "report" && report !== undefined) return { body: { Report: JSON.stringify(report) } };
+      return { isMissing: command !== "handshake" };
+    });
+    const ended = runCli(["doctor"], agent.fake.platform);
+    const settle = () => new Promise((resolve) => setTimeout(resolve));
+    while (!agent.commands.includes("diagnose")) await settle();
+    for (let ms = 0; ms < 10_000; ms += 200) {
+      await settle();
+      agent.fake.clock.runFor(200);
+    }
+    equal(await ended, code);
+    match(agent.fake.stdout, text);
+  }
 });

@@ -160,3 +160,23 @@ Deno.test("status -watch searches for problems again after a search without an a
   fake.type!("q");
   equal(await ended, 0);
 });
+
+Deno.test("one problem on many hosts takes one entry, so that it hides no other problem or note", () => {
+  const warning = (name: string, text: string): Finding => ({
+    ...FINDING,
+    severity: "warning",
+    text: `${name} (10.0.0.${name.at(-1)}:7946) ${text}.`,
+    members: [name],
+  });
+  const findings = [
+    warning("web-009", "did not run for 25 s"),
+    ...names.slice(0, 9).map((name) => warning(name, "did not run for up to 766 ms")),
+    warning("web-001", "has a wrong clock"),
+  ];
+  const watched = { report: REPORT, findings, notes: ["Pings were lost."], atMs: NOW_MS, fault: "" };
+  const text = new WatchScreen().lines(watched, NOW_MS, SIZE, (_, text) => text).join(" ");
+  match(
+    text,
+    /25 s\. Also on web-000, .* and 4 others\. WARNING: web-001 .* clock\. NOTE: Pings were lost\./,
+  );
+});

@@ -1,5 +1,5 @@
 /** Findings for which an error text of an agent names the cause. */
-import { deepEqual, equal, ok } from "../../support/assert.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { diagnose } from "../../../lib/health/diagnose.ts";
 import type { Finding } from "../../../lib/health/finding.ts";
 import type { AgentReport } from "../../../lib/health/report.ts";
@@ -21,7 +21,62 @@ Deno.test("diagnose() calls no host blocked that has a good link, only its faile
   const tcp = (from: string, to: string) => to === "c" && from !== "b" ? TIMEOUT : "";
   const [finding, ...rest] = findingsOf({ tcp });
   deepEqual([finding!.code, rest], ["link-blocked", []]);
-  ok(finding!.text.includes("a to c") && !finding!.text.includes("b to c"), finding!.text);
+  ok(finding!.text.includes(" and a, d, e, f, g and h do not work over TCP."), finding!.text);
+});
+
+/** Breaks the links for which `isCut` is true in both directions, over both protocols. */
+function cut(isCut: (a: string, b: string) => boolean, error = TIMEOUT): Faults {
+  const isBroken = (from: string, to: string) => isCut(from, to) || isCut(to, from);
+  return {
+    udp: (from, to) => isBroken(from, to) ? 0 : 1_400,
+    tcp: (from, to) => isBroken(from, to) ? error : "",
+  };
+}
+
+Deno.test("diagnose() names the host that all broken links share, for a wrong netmask or a duplicate address", () => {
+  for (const error of [TIMEOUT, "dial tcp: connect: connection refused"]) {
+    for (const self of ["a", "c", "g"]) {
+      const findings = findingsOf(cut((a, b) => a === "c" && "fgh".includes(b), error), self);
+      deepEqual(codes(findings), ["link-blocked c"]);
+      match(findings[0]!.text, /do not work over UDP or TCP\. All broken links have c at one end\.$/);
+      match(findings[0]!.advice, /^Run `serf doctor` on c\. .*netmask.*another host has its IP address/);
+    }
+  }
+});
+
+Deno.test("diagnose() advises to open a port only on links on which the other protocol works", () => {
+  const isCd = (a: string, b: string) => a + b === "cd";
+  const dead = cut(isCd), noDatagrams = cut((a, b) => isCd(a, b) || a + b === "gh");
+  const findings = findingsOf({ ...noDatagrams, tcp: dead.tcp! });
+  deepEqual(codes(findings), ["link-blocked cd", "link-blocked gh"]);
+  deepEqual(findings.map(({ advice }) => advice.startsWith("Open UDP port 7946")), [false, true]);
+});
+
+Deno.test("diagnose() advises no slower profile for hosts that lack processor time", () => {
+  const slowWith = (paused: string, lengthMs: number) => {
+    const standstills = [{ atMs: NOW_MS - 20_000, lengthMs }];
+    const { self, others, answeredBy } = factsOf(NAMES, "a", {});
+    const slowed = (report: AgentReport) => ({
+      ...report,
+      ...(paused.includes(report.name) && { standstills }),
+      checks: report.checks.map((check) => ({ ...check, udpMs: 700 })),
+    });
+    return diagnose({ self: slowed(self), others: others.map(slowed), answeredBy })
+      .filter(({ code }) => code === "network-slow").map(({ advice }) => advice);
+  };
+  deepEqual(slowWith(NAMES, 4_000), [], "each has a finding about its pauses");
+  match(slowWith(NAMES, 800).join(), /^The cause is probably not the network, but a lack of processor time/);
+  match(slowWith("c", 4_000).join(), /"profile": "wan"/, "the links between all others are slow too");
+});
+
+Deno.test("diagnose() lists the longest pause first, and the clock with the greatest error", () => {
+  const pausing = (...lengthsMs: number[]) => ({
+    standstills: lengthsMs.map((lengthMs) => ({ atMs: NOW_MS - 20_000, lengthMs })),
+  });
+  const reports = { a: pausing(766, 766, 766, 766), h: pausing(25_000) };
+  deepEqual(codes(findingsOf({ reports })), ["process-paused h", "process-paused a"]);
+  const clocks = { b: { writtenAtMs: NOW_MS + 120_000 }, h: { writtenAtMs: NOW_MS - HOUR_MS } };
+  deepEqual(codes(findingsOf({ reports: clocks })), ["clock-wrong h", "clock-wrong b"]);
 });
 
 Deno.test("diagnose() names what the system of a host says: no file descriptors, no route", () => {
@@ -164,10 +219,22 @@ Deno.test("diagnose() finds two clusters that have merged, and who joined whom",
   };
   const [finding, ...rest] = findingsOf({ members, reports });
   deepEqual([finding!.code, finding!.members, rest], ["clusters-merged", [..."fgh"], []]);
-  equal(finding!.text, "Two clusters have become one 10 min ago: a, b, c, d and e, with f, g and h.");
+  equal(
+    finding!.text,
+    "Two clusters became one 10 min ago. One had a, b, c, d and e, and the other had f, g and h.",
+  );
   deepEqual(finding!.evidence, ["f joined 10.0.0.1 then."]);
   const young = { startedAtMs: mergedAtMs - 1_000 };
   deepEqual(findingsOf({ members, reports: { f: young, g: young, h: young } }), [], "new members");
   const alone = known(mergedAtMs);
   deepEqual(findingsOf({ members, reports: { f: alone, g: alone, h: alone } }), [], "each was alone");
+});
+
+Deno.test("diagnose() doubts that an agent has ended if its address refuses connections, but its pings arrive", () => {
+  const tcp = (_from: string, to: string) => to === "c" ? "dial tcp: connect: connection refused" : "";
+  match(
+    findingsOf({ tcp, udp: noUdp("c", "in") })[0]!.advice,
+    /^If it runs, check whether another host has its IP address/,
+  );
+  match(findingsOf({ tcp, udp: noUdp("c", "both") })[0]!.advice, /^Start it\./);
 });

@@ -1,5 +1,5 @@
-import { deepEqual, ok } from "../../support/assert.ts";
-import { diagnose } from "../../../lib/health/diagnose.ts";
+import { deepEqual, match, ok } from "../../support/assert.ts";
+import { diagnose, examine } from "../../../lib/health/diagnose.ts";
 import type { Finding } from "../../../lib/health/finding.ts";
 import type { AgentReport } from "../../../lib/health/report.ts";
 import { PingLog } from "../../../lib/health/ping_log.ts";
@@ -275,5 +275,42 @@ Deno.test("diagnose() names the loss of a host that loses most packets, and no f
     udp: (from, to) => Math.max(576, udp(from, to)),
     tcp: noTcp("c", "in"),
   }));
-  deepEqual(blocked, ["large-packets-dropped c", "tcp-inbound-blocked c"], "all connections fail alike");
+  deepEqual(blocked, ["tcp-inbound-blocked c", "packet-loss c"], "all connections fail alike");
+});
+
+/** The facts of a cluster in which only packets up to these sizes reach c, by sender. Round trips with c take `udpMs`. */
+function limitedAtC(passed: Readonly<Record<string, number>>, udpMs: number, tcpMs = 2 * udpMs) {
+  const { self, others, answeredBy } = factsOf("abcdef", "a", {
+    udp: (from, to) => to === "c" ? passed[from]! : 1_400,
+  });
+  const slowed = (report: AgentReport) => ({
+    ...report,
+    checks: report.checks.map((check) =>
+      isAt("c")(report.name, check.to) ? { ...check, udpMs, tcpMs } : check
+    ),
+  });
+  return { self: slowed(self), others: others.map(slowed), answeredBy };
+}
+
+// These sizes were measured behind a token bucket filter (`tc ... tbf`) that other traffic kept full.
+const SCATTERED = { a: 1_300, b: 576, d: 1_000, e: 1_000, f: 576 };
+const ALMOST_EVEN = { a: 1_000, b: 1_000, d: 576, e: 1_000, f: 1_000 };
+
+Deno.test("diagnose() tells a saturated link from a wrong MTU", () => {
+  for (const facts of [limitedAtC(SCATTERED, 50), limitedAtC(SCATTERED, 0.5), limitedAtC(ALMOST_EVEN, 50)]) {
+    deepEqual(codes(diagnose(facts)), ["packet-loss c"]);
+    match(diagnose(facts)[0]!.text, /probably saturated/);
+  }
+  const [near] = diagnose(limitedAtC(ALMOST_EVEN, 0.5)),
+    [far] = diagnose(limitedAtC({ ...ALMOST_EVEN, d: 1_000 }, 50));
+  deepEqual(codes([near!, far!]), ["large-packets-dropped c", "large-packets-dropped c"]);
+  match(near!.advice, /^Set the MTU/);
+  match(far!.advice, /^First check whether the link is saturated/);
+});
+
+Deno.test("examine() notes checks that lost packets, unless a finding explains them", () => {
+  const { findings, notes } = examine(limitedAtC(SCATTERED, 50, 400));
+  deepEqual(findings, []);
+  match(notes.join(), /^Just now, 5 of 10 tests of the links to and from c \(/);
+  deepEqual(examine(limitedAtC(SCATTERED, 50)).notes, []);
 });

@@ -1,0 +1,38 @@
+/** Reads and describes the results of link checks, for the checks that look for blocked links. */
+import type { Finding } from "../finding.ts";
+import type { CheckedLink, ReportIndex } from "../report_index.ts";
+import { durationText, listNames } from "../text.ts";
+
+export const overUdp = ({ udpMs }: CheckedLink): boolean => udpMs !== undefined;
+export const overTcp = ({ tcpMs }: CheckedLink): boolean => tcpMs !== undefined;
+export const overAny = (check: CheckedLink): boolean => overUdp(check) || overTcp(check);
+/** True if the host has accepted the TCP connection, but the agent has not answered. */
+export const isUnanswered = ({ tcpError }: CheckedLink): boolean => /^(read|EOF|i\/o)/.test(tcpError);
+
+export function stuckProcess(facts: ReportIndex, name: string, evidence: readonly string[]): Finding {
+  return {
+    code: "process-stuck",
+    severity: "error",
+    text: `The agent on ${
+      facts.describe(name)
+    } does not respond in time: its host accepts connections, but the process does not answer them.`,
+    evidence,
+    advice: "Check whether the process is stopped, or gets too little processor time.",
+    members: [name],
+  };
+}
+
+/**
+ * Describes the results of pings to the member `name`. One sentence names all agents that had the same result.
+ * @param by the agent that sent the pings; undefined for all agents.
+ */
+export function checkEvidence(facts: ReportIndex, name: string, by?: string): string[] {
+  const checks = facts.checks.filter(({ from, to }) => to === name && (by === undefined || from === by));
+  const byResult = Map.groupBy(checks, ({ address, udpMs, tcpMs, tcpError }) => {
+    const udp = udpMs === undefined ? "no answer" : `answer in ${durationText(udpMs)}`;
+    const tcp = tcpMs === undefined ? tcpError : `answer in ${durationText(tcpMs)}`;
+    return `pinged ${name} at ${address}: over UDP ${udp}, over TCP ${tcp}.`;
+  });
+  return Array.from(byResult, ([result, checks]) => `${listNames(checks.map(({ from }) => from))} ${result}`)
+    .slice(0, 3);
+}

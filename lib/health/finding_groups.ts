@@ -1,0 +1,23 @@
+/** Groups the findings that describe one problem on several hosts, for screens that have little room. */
+import type { Finding } from "./finding.ts";
+
+/** Findings whose texts differ only in the host and in measured values, in the order of the diagnosis. */
+export type FindingGroup = readonly [first: Finding, ...others: Finding[]];
+
+/** Matches a duration, a percentage or a count in the text of a finding. */
+const MEASURED = /\b(?:up to |at least )?\d[\d.]* (?:(?:ms|s|min|h|days|times)\b|%)|\bonce\b/g;
+
+/** @returns the groups of errors, then those of warnings, each in the order of the diagnosis. */
+export function groupAlike(findings: readonly Finding[]): FindingGroup[] {
+  const sorted = findings.toSorted((a, b) => Number(b.severity === "error") - Number(a.severity === "error"));
+  return Array.from(Map.groupBy(sorted, keyOf).values(), ([first, ...others]) => [first!, ...others]);
+}
+
+function keyOf(finding: Finding): string | Finding {
+  const { code, severity, text, members } = finding;
+  // A text names its host as `web-1 (10.0.0.5:7946)`. Any other finding forms a group of its own.
+  const begin = members.length === 1 ? text.indexOf(`${members[0]} (`) : -1;
+  if (begin < 0) return finding;
+  const end = text.indexOf(")", begin + members[0]!.length);
+  return `${code} ${severity} ${(text.slice(0, begin) + text.slice(end)).replace(MEASURED, "")}`;
+}

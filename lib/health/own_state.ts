@@ -1,0 +1,41 @@
+/** Describes the state of the agent that has written a report, for the summary of `serf status`. */
+import { pauses } from "./checks/pauses.ts";
+import { handlers, queues, reloads, snapshots } from "./checks/processes.ts";
+import { slowDisks } from "./checks/slow_disks.ts";
+import type { Finding } from "./finding.ts";
+import type { AgentReport } from "./report.ts";
+import { ReportIndex } from "./report_index.ts";
+import { listNames } from "./text.ts";
+
+/** The checks that need only an agent's own report, each with the words that follow the agent's name. */
+const PROBLEMS: readonly (readonly [check: (facts: ReportIndex) => Finding[], words: string])[] = [
+  [snapshots, "cannot write its snapshot"],
+  [reloads, "could not reload its configuration"],
+  [slowDisks, "has waited for its disk"],
+  [pauses, "was paused"],
+  [handlers, "has a failing or slow event handler"],
+  [queues, "has a long queue of messages"],
+];
+
+/** Returns a sentence such as `web-1 is healthy.` It says so only if the report shows no problem of the agent. */
+export function ownStateOf(report: AgentReport): string {
+  const { name, healthScore } = report;
+  // These checks do not read the member list, which can be long.
+  const facts = new ReportIndex({ self: { ...report, members: [] }, others: [], answeredBy: {} });
+  const problems = [
+    ...solitudeOf(report),
+    ...PROBLEMS.filter(([check]) => check(facts).length > 0).map(([, words]) => words),
+  ];
+  const score = healthScore === 0 ? [] : [`has the health score ${healthScore} (0 is healthy)`];
+  if (problems.length > 0) return `${name} ${listNames([...problems, ...score])}: run 'serf doctor'.`;
+  // An agent that does not report its start, such as HashiCorp's, does not report a failed join either.
+  const isUnclear = report.startedAtMs === 0 && report.members.length === 1;
+  return `${name} ${score[0] ?? (isUnclear ? "knows no other member" : "is healthy")}.`;
+}
+
+/** Says why an agent has no other alive member, unless it was meant to be alone, or the others have left. */
+function solitudeOf({ name, members, joinFault }: AgentReport): string[] {
+  if (members.some((member) => member.name !== name && member.status === "alive")) return [];
+  if (members.some(({ status }) => status === "failed")) return ["reaches no other member"];
+  return joinFault === undefined ? [] : ["has not been able to join its cluster"];
+}

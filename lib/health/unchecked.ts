@@ -1,0 +1,53 @@
+/** Says what a diagnosis could not check, so that "No problems found" does not promise more than is known. */
+import { uncheckedEncryption } from "./checks/open_encryption.ts";
+import type { Diagnosis, Facts, Finding } from "./finding.ts";
+import { listNames } from "./text.ts";
+
+/**
+ * Names the alive members whose reports are missing, or are those of an older version.
+ * @param findings members that they name are left out, because their problem explains the missing report.
+ * @param version the version of this program.
+ * @returns whole sentences; "" if all reports are there and complete.
+ */
+export function uncheckedAgents(
+  { self, others }: Facts,
+  findings: readonly Finding[],
+  version: string,
+): string {
+  const known = new Set([self, ...others].map(({ name }) => name));
+  for (const { members } of findings) for (const name of members) known.add(name);
+  const missing = self.members.filter(({ name, status }) => status === "alive" && !known.has(name)).map((
+    { name },
+  ) => name);
+  const older = others.filter((report) => isOlder(report.version, version)).map(({ name }) => name);
+  return [
+    missing.length > 0 &&
+    `The event handlers, disks and pauses of ${listNames(missing.sort())} were not checked. ` +
+      "The doctor asks only some members of a large cluster for that, and HashiCorp's agents do not report it.",
+    older.length > 0 &&
+    `Slow disks and failed reloads on ${
+      listNames(older.sort())
+    } may be missing, because older versions report less.`,
+    uncheckedEncryption(others),
+  ].filter(Boolean).join(" ");
+}
+
+/** Adds a sentence to `unchecked` if an older version than `version` has made the diagnosis. */
+export function withAgeWarning(diagnosis: Diagnosis, version: string): Diagnosis {
+  if (!isOlder(diagnosis.version ?? "", version)) return diagnosis;
+  // Versions that do not name themselves in a diagnosis lack these checks.
+  const examples = diagnosis.version === undefined
+    ? ", such as unenforced encryption, slow disks and failed reloads"
+    : "";
+  const warning = `This agent runs an older version, which cannot find all problems${examples}. ` +
+    `For a full check, ask a member that runs version ${version}.`;
+  return { ...diagnosis, unchecked: [warning, diagnosis.unchecked].filter(Boolean).join(" ") };
+}
+
+/** Compares versions such as `1.10.0` by their numbers. "" is older than all others. */
+function isOlder(version: string, than: string): boolean {
+  const numbersOf = (text: string) => text.split(".").map((part) => parseInt(part) || 0);
+  const own = numbersOf(version);
+  return (numbersOf(than).map((number, i) => (own[i] ?? 0) - number).find((difference) => difference !== 0) ??
+    0) < 0;
+}

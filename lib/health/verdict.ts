@@ -1,0 +1,17 @@
+/** The headline of a diagnosis, for `serf doctor` and the dashboard. */
+import type { Diagnosis } from "./finding.ts";
+
+/** True if the diagnosis has run to its end, and has seen nothing that could be a problem. */
+export function isAllClear({ findings, notes = [], isIncomplete = false }: Diagnosis): boolean {
+  return findings.length === 0 && notes.length === 0 && !isIncomplete;
+}
+
+/** Returns a text without a full stop, such as `2 errors, 1 warning`. */
+export function verdictOf(diagnosis: Diagnosis): string {
+  if (isAllClear(diagnosis)) return "No problems found";
+  const counts = ["error", "warning"].flatMap((severity) => {
+    const { length } = diagnosis.findings.filter((finding) => finding.severity === severity);
+    return length === 0 ? [] : `${length} ${severity}${length === 1 ? "" : "s"}`;
+  });
+  return counts.join(", ") || (diagnosis.isIncomplete ? "The check was cut short" : "There may be a problem");
+}
