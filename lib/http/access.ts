@@ -68,7 +68,8 @@ export function checkAccess(
   return token;
 }
 
-function sentToken(headers: Headers): string {
+/** Returns the token in the header `Authorization`; "" if there is none. */
+export function sentToken(headers: Headers): string {
   return /^Bearer +(.*)$/i.exec(headers.get("authorization") ?? "")?.[1] ?? "";
 }
 

@@ -13,7 +13,7 @@ import { errorText } from "../base/error_text.ts";
 import type { Clock } from "../base/ports.ts";
 import { faultOf } from "../base/schema.ts";
 import type { HttpListener, Platform } from "../platform/platform.ts";
-import { type AccessRules, checkAccess } from "./access.ts";
+import { type AccessRules, checkAccess, sentToken } from "./access.ts";
 import type { ClusterSource } from "./cluster_source.ts";
 import { EventFeed } from "./event_feed.ts";
 import { HttpError } from "./http_error.ts";
@@ -48,6 +48,8 @@ export interface HttpServerOptions extends AccessRules {
   readonly port: number;
   /** Returns text that is added to the answer to `GET /metrics`. */
   readonly metrics?: () => Promise<string>;
+  /** Called with the token of a request before the token is checked. It can add the token to `access`. */
+  readonly admit?: (token: string) => Promise<void>;
 }
 
 /** The part of the platform that the server uses. */
@@ -156,6 +158,7 @@ export class HttpServer {
     const isRead = request.method === "GET" || request.method === "HEAD";
     if (isRead && (pathname === "/" || pathname === "/ui")) return dashboardRedirect();
     const { route, path } = findRoute(ROUTES, request.method, pathname);
+    if (route.isPublic !== true) await this.#options.admit?.(sentToken(request.headers));
     const token = checkAccess(request.headers, this.#options, route, remote);
     // The answer to HEAD has no body, so it needs no stream.
     if (request.method === "HEAD" && route.type === EVENTS_TYPE) return textResponse("", 200, EVENTS_TYPE);

@@ -2,9 +2,14 @@ import { AccessTokens } from "../../access/access_tokens.ts";
 import { resolveListenAddress } from "../../agent/config/address_choice.ts";
 import { encodeBase64 } from "../../base/go_base64.ts";
 import { splitHostPort, unixPath, withLoopback } from "../../base/host_port.ts";
-import { HttpServer } from "../../http/http_server.ts";
+import type { Diagnosis } from "../../health/finding.ts";
+import { withAgeWarning } from "../../health/unchecked.ts";
+import { HttpServer, type HttpServerOptions } from "../../http/http_server.ts";
 import { RpcSource } from "../../http/rpc_source.ts";
+import { Visitors } from "../../http/visitors.ts";
 import type { Platform } from "../../platform/platform.ts";
+import { RpcClient } from "../../rpc/rpc_client.ts";
+import { RELEASE } from "../../version.ts";
 import { type CommandContext, defineCommand, orFail } from "../command.ts";
 import { flag } from "../flags.ts";
 import { hashicorpReport } from "../health/agent_reports.ts";
@@ -31,7 +36,7 @@ export default defineCommand(
     ignoresArguments: true,
     about: [
       "Serves the dashboard: a page with the problems, the members, the latest events and a map of the cluster. Prints its address, and runs until Ctrl-C. The page shows the cluster as the running agent sees it.",
-      "If the agent has an RPC token, the page asks for it.",
+      "If the agent has tokens, the page asks for one. Any token of the agent allows a visitor to read. Only the token of this command allows more.",
     ],
     flags: [
       flag(
@@ -46,9 +51,16 @@ export default defineCommand(
   (context) => interruptible(context.platform, () => 0, () => serve(context)),
 );
 
+/** Adds a warning to the diagnoses of an agent that runs an older version. */
+class DashboardSource extends RpcSource {
+  override async diagnose(all: boolean): Promise<Diagnosis> {
+    return withAgeWarning(await super.diagnose(all), RELEASE);
+  }
+}
+
 async function serve(context: CommandContext): Promise<number> {
   const { platform } = context;
-  const source = new RpcSource(() => connectToAgent(context), platform.clock, {
+  const source = new DashboardSource(() => connectToAgent(context), platform.clock, {
     report: hashicorpReport,
     diagnose: foreignDiagnosis,
   });
@@ -72,13 +84,23 @@ function randomToken({ random }: Platform): string {
   return encodeBase64(bytes);
 }
 
+/** Accepts `token`. If the agent has tokens, also accepts its other ones. */
+function accessRules(context: CommandContext, token: string): Pick<HttpServerOptions, "access" | "admit"> {
+  if (rpcToken(context) === "") return { access: AccessTokens.of(token) };
+  const visitors = new Visitors(
+    token,
+    (other) => RpcClient.connect(context.platform, rpcAddress(context), other),
+  );
+  return { access: visitors.access, admit: (other) => visitors.admit(other) };
+}
+
 async function startServer(source: RpcSource, context: CommandContext, token: string): Promise<HttpServer> {
   const { flags, platform } = context;
   const text = withLoopback(flags.text("http-addr") ?? DEFAULT_ADDRESS);
   const address = await resolveListenAddress(text, platform);
   return await HttpServer.start(source, platform, {
     ...address,
-    access: AccessTokens.of(token),
+    ...accessRules(context, token),
     names: [splitHostPort(text).host.toLowerCase()],
   });
 }
