@@ -75,21 +75,28 @@ export function problemsOf(findings: readonly Finding[]): Problems {
   const problems = new Map<string, Finding>();
   for (const finding of findings) {
     for (const name of finding.members) {
-      if (problems.get(name)?.severity !== "error") problems.set(name, finding);
+      const known = problems.get(name);
+      if (known === undefined || known.severity === "warning" && finding.severity === "error") {
+        problems.set(name, finding);
+      }
     }
   }
   return problems;
 }
 
-/** @returns a sorted copy of `members`. Sorted by status, alive members with problems come before the others. */
+/** @returns a sorted copy of `members`. Sorted by status, it begins with the failed members. Then come the
+ * members with errors, and then those with warnings. */
 export function sortMembers(
   members: readonly MemberReport[],
   { key, isDescending }: Sort,
   problems: Problems = new Map(),
 ): MemberReport[] {
-  const isSound = ({ name }: MemberReport) => Number(!problems.has(name));
+  const hasFailed = ({ status }: MemberReport) => Number(status === "failed");
+  const gravity = ({ name }: MemberReport) =>
+    ({ error: 2, warning: 1, none: 0 })[problems.get(name)?.severity ?? "none"];
   const byStatus = (a: MemberReport, b: MemberReport) =>
-    STATUS_RANK[a.status] - STATUS_RANK[b.status] || isSound(a) - isSound(b) || b.failures - a.failures;
+    hasFailed(b) - hasFailed(a) || gravity(b) - gravity(a) || STATUS_RANK[a.status] - STATUS_RANK[b.status] ||
+    b.failures - a.failures;
   const compare = key === "status" ? byStatus : COMPARE[key], sign = isDescending ? -1 : 1;
   const names = new Intl.Collator("en", { numeric: true });
   return [...members].sort((a, b) => sign * (compare(a, b) || names.compare(a.name, b.name)));

@@ -1,15 +1,21 @@
 /** Shows the findings: the problems that the agent has found in the cluster. */
-import type { ComponentChildren, RefObject } from "preact";
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import type { ComponentChildren } from "preact";
+import { useMemo, useState } from "preact/hooks";
 import type { Finding } from "../lib/health/finding.ts";
+import { type FindingGroup, groupAlike } from "../lib/health/finding_groups.ts";
+import { isAllClear, verdictOf } from "../lib/health/verdict.ts";
 import type { ClusterState } from "./cluster.ts";
-import { ageText, countText, numberText } from "./format.ts";
+import { ageText, countText } from "./format.ts";
 import { Icon } from "./icons.tsx";
 import { Name } from "./name.tsx";
 import { Sentence } from "./visible_text.tsx";
 
 /** The maximum number of members that a finding shows as buttons. */
 const MEMBERS_MAX = 6;
+/** The number of entries that the list shows until the user asks for all. Each entry is always shown whole. */
+const ENTRIES_MAX = 3;
+/** A cluster of up to this many members needs little room for its table. The list then shows twice as many entries. */
+const SMALL_CLUSTER_MAX = 12;
 
 interface FindingsProps {
   readonly cluster: ClusterState;
@@ -18,11 +24,12 @@ interface FindingsProps {
   readonly onMember: (name: string) => void;
 }
 
-/** Shows one line for a healthy cluster, else one entry per finding. */
+/** Shows one line for a healthy cluster, else one entry for each problem. */
 export function Findings({ cluster, nowMs, onCheck, onMember }: FindingsProps) {
   const { diagnosis, isChecking, checkError } = cluster;
   const findings = diagnosis?.findings ?? [];
-  const isCalm = diagnosis !== undefined && findings.length === 0 && checkError === "";
+  const isCalm = diagnosis !== undefined && isAllClear(diagnosis) && checkError === "";
+  const entriesMax = cluster.members.size <= SMALL_CLUSTER_MAX ? 2 * ENTRIES_MAX : ENTRIES_MAX;
   return (
     <section class={isCalm ? "findings calm" : "findings"} aria-labelledby="findings-title">
       <header>
@@ -37,73 +44,55 @@ export function Findings({ cluster, nowMs, onCheck, onMember }: FindingsProps) {
           {isChecking ? "Checking\u2026" : "Check now"}
         </button>
       </header>
+      {diagnosis?.notes?.map((note) => (
+        <p class="note" key={note}>
+          <Sentence text={note} />
+        </p>
+      ))}
       {diagnosis?.unchecked !== undefined && (
         <p class="unchecked quiet">
           <Sentence text={diagnosis.unchecked} />
         </p>
       )}
-      {findings.length > 0 && <FindingList findings={findings} onMember={onMember} />}
+      {findings.length > 0 && <FindingList findings={findings} entriesMax={entriesMax} onMember={onMember} />}
     </section>
   );
 }
 
-function FindingList(
-  { findings, onMember }: { findings: readonly Finding[] } & Pick<FindingsProps, "onMember">,
-) {
-  const list = useRef<HTMLUListElement>(null);
-  const hidden = useHiddenBelow(list, findings);
+interface ListProps extends Pick<FindingsProps, "onMember"> {
+  readonly findings: readonly Finding[];
+  readonly entriesMax: number;
+}
+
+function FindingList({ findings, entriesMax, onMember }: ListProps) {
+  const [isExpanded, setExpanded] = useState(false);
+  const groups = useMemo(() => groupAlike(findings), [findings]);
   return (
     <>
-      <ul ref={list}>
-        {findings.map((finding) => (
-          <FindingEntry key={`${finding.code} ${finding.text}`} finding={finding} onMember={onMember} />
+      <ul>
+        {(isExpanded ? groups : groups.slice(0, entriesMax)).map((group) => (
+          <FindingEntry key={`${group[0].code} ${group[0].text}`} group={group} onMember={onMember} />
         ))}
       </ul>
-      {hidden > 0 && (
+      {groups.length > entriesMax && (
         <button
           type="button"
           class="plain more"
-          onClick={() => list.current!.scrollBy({ top: list.current!.clientHeight, behavior: "smooth" })}
+          aria-expanded={isExpanded}
+          onClick={() => setExpanded(!isExpanded)}
         >
-          {numberText(hidden)} more below
+          {isExpanded
+            ? "Show fewer problems"
+            : `Show ${countText(groups.length - entriesMax, "more problem")}`}
         </button>
       )}
     </>
   );
 }
 
-/** Counts the entries of a scrolled list that cannot be read without scrolling down. */
-function useHiddenBelow(list: RefObject<HTMLUListElement | null>, entries: unknown): number {
-  const [hidden, setHidden] = useState(0);
-  useLayoutEffect(() => {
-    const element = list.current!;
-    const count = () => {
-      const { bottom } = element.getBoundingClientRect();
-      setHidden([...element.children].filter((entry) => middleOf(entry) > bottom).length);
-    };
-    const observer = new ResizeObserver(count);
-    observer.observe(element);
-    element.addEventListener("scroll", count, { passive: true });
-    return () => {
-      observer.disconnect();
-      element.removeEventListener("scroll", count);
-    };
-  }, [entries]);
-  return hidden;
-}
-
-function middleOf(element: Element): number {
-  const { top, bottom } = element.getBoundingClientRect();
-  return (top + bottom) / 2;
-}
-
 function titleOf({ diagnosis, checkError }: ClusterState): string {
   if (checkError !== "") return `The check failed: ${checkError}`;
-  if (diagnosis === undefined) return "Looking for problems\u2026";
-  const errors = diagnosis.findings.filter(({ severity }) => severity === "error").length;
-  const warnings = diagnosis.findings.length - errors;
-  const counts = [errors && countText(errors, "error"), warnings && countText(warnings, "warning")];
-  return counts.filter((each) => each !== 0).join(", ") || "No problems found";
+  return diagnosis === undefined ? "Looking for problems\u2026" : verdictOf(diagnosis);
 }
 
 /** Formats the commands in advice as code. In other texts, a backtick can be part of a name. */
@@ -113,8 +102,17 @@ function withCode(text: string): ComponentChildren[] {
   );
 }
 
-function FindingEntry({ finding, onMember }: { finding: Finding; onMember: (name: string) => void }) {
-  const { severity, text, advice, evidence, members, code } = finding;
+interface EntryProps {
+  readonly group: FindingGroup;
+  /** If it is missing, the entry has no buttons for its members. */
+  readonly onMember?: (name: string) => void;
+}
+
+/** Shows the first finding of a group. The texts of the other findings are among its details. */
+export function FindingEntry({ group, onMember }: EntryProps) {
+  const [{ severity, text, advice, evidence, code }, ...others] = group;
+  const details = [...evidence, ...others.flatMap((other) => [other.text, ...other.evidence])];
+  const members = [...new Set(group.flatMap(({ members }) => members))];
   return (
     <li class={`finding is-${severity}`}>
       <Icon name={severity} />
@@ -122,35 +120,43 @@ function FindingEntry({ finding, onMember }: { finding: Finding; onMember: (name
         <p class="text">
           <strong class="severity">{severity === "error" ? "Error" : "Warning"}</strong>
           <Sentence text={text} />
+          {members.length > 1 && others.length > 0 &&
+            ` Also on ${countText(members.length - 1, "other member")}.`}
         </p>
         <p class="advice">{withCode(advice)}</p>
         <details>
           <summary>
-            {countText(evidence.length, "observation")} <code>{code}</code>
+            {countText(details.length, "observation")} <code>{code}</code>
           </summary>
           <ul>
-            {evidence.map((each) => (
-              <li key={each}>
+            {details.map((each, index) => (
+              <li key={index}>
                 <Sentence text={each} />
               </li>
             ))}
           </ul>
         </details>
       </div>
-      <div class="members">
-        {members.slice(0, MEMBERS_MAX).map((name) => (
-          <button
-            type="button"
-            class="tag"
-            key={name}
-            title={name}
-            onClick={() => onMember(name)}
-          >
-            <Name name={name} />
-          </button>
-        ))}
-        {members.length > MEMBERS_MAX && <span class="quiet">and {members.length - MEMBERS_MAX} more</span>}
-      </div>
+      {onMember !== undefined && <MemberButtons names={members} onMember={onMember} />}
     </li>
+  );
+}
+
+function MemberButtons({ names, onMember }: { names: readonly string[] } & Pick<FindingsProps, "onMember">) {
+  return (
+    <div class="members">
+      {names.slice(0, MEMBERS_MAX).map((name) => (
+        <button
+          type="button"
+          class="tag"
+          key={name}
+          title={name}
+          onClick={() => onMember(name)}
+        >
+          <Name name={name} />
+        </button>
+      ))}
+      {names.length > MEMBERS_MAX && <span class="quiet">and {names.length - MEMBERS_MAX} more</span>}
+    </div>
   );
 }

@@ -1,4 +1,4 @@
-/** The page on which the user enters the agent's token. */
+/** The page on which the user enters a token of the agent. */
 import { useState } from "preact/hooks";
 
 export function Login({ error, onToken }: { error: string; onToken: (token: string) => void }) {
@@ -12,7 +12,7 @@ export function Login({ error, onToken }: { error: string; onToken: (token: stri
         }}
       >
         <h1>serf</h1>
-        <label for="token">The agent's RPC token</label>
+        <label for="token">An RPC token of the agent</label>
         <input
           id="token"
           type="password"

@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 /// <reference lib="dom.iterable" />
-/** The dashboard: one page that an operator leaves open. scripts/dashboard.ts builds it as one HTML file. */
+/** The dashboard: one page that an operator leaves open. scripts/executable/dashboard.ts builds it as one HTML file. */
 import { render } from "preact";
 import { useCallback, useEffect, useMemo, useState } from "preact/hooks";
 import { printableLine } from "../lib/base/printable.ts";
@@ -45,7 +45,7 @@ interface DashboardProps {
   readonly state: ClusterState;
   /** True if the connection to the agent is lost. */
   readonly isOld: boolean;
-  /** The time of the state. Durations such as `12 min` end at it. */
+  /** The time at which the state was current. Durations such as `12 min` are measured up to this time. */
   readonly nowMs: number;
 }
 
@@ -101,6 +101,7 @@ function Dashboard({ cluster, state, isOld, nowMs }: DashboardProps) {
           <Member
             name={selected}
             member={state.members.get(selected)}
+            findings={findings}
             activities={state.activities}
             nowMs={nowMs}
             onClose={() => select("")}

@@ -3,8 +3,9 @@ import { useMemo, useRef, useState } from "preact/hooks";
 import type { MemberReport } from "../lib/health/report.ts";
 import type { MemberCoordinate } from "../lib/http/cluster_source.ts";
 import { countText, roundTripText, shortName } from "./format.ts";
+import { Icon } from "./icons.tsx";
 import { meanOf, type Point, project } from "./projection.ts";
-import { findSites, settledCoordinates, type Site, siteDistanceMs } from "./sites.ts";
+import { findSites, mappedMembers, type Site, siteDistanceMs } from "./sites.ts";
 import { useSize } from "./use_size.ts";
 
 const MARGIN_PX = 44;
@@ -24,6 +25,8 @@ const LINKED_SITES_MAX = 4;
 const MANY = 300;
 /** The maximum number of outliers for which the map shows names. An outlier is a member that belongs to no site. */
 const NAMED_OUTLIERS_MAX = 6;
+/** The maximum number of names of failed members that are listed above the map. */
+const UNPLACED_MAX = 3;
 
 interface MapProps {
   readonly coordinates: readonly MemberCoordinate[];
@@ -44,9 +47,10 @@ export function ClusterMap({ coordinates, members, matching, self, onMember }: M
   const frame = useRef<HTMLDivElement>(null);
   const { width, height } = useSize(frame);
   const [pointed, setPointed] = useState<Place>();
-  const known = useMemo(() => {
-    return settledCoordinates(coordinates.filter(({ name }) => members.has(name)));
-  }, [coordinates, members]);
+  const { placed: known, unplacedFailed } = useMemo(() => mappedMembers(coordinates, members), [
+    coordinates,
+    members,
+  ]);
   const { sites, outliers } = useMemo(() => findSites(known, members), [known]);
   const points = useMemo(() => project(known.map(({ vec }) => vec)), [known]);
   const { places, pxPerSecond } = useMemo(() => arrange(known, points, width, height), [
@@ -70,6 +74,7 @@ export function ClusterMap({ coordinates, members, matching, self, onMember }: M
         <h2>Round trips</h2>
         <span class="quiet">{describe(sites, outliers)}</span>
       </header>
+      <Unplaced names={unplacedFailed} onMember={onMember} />
       <div
         class={pointed === undefined ? "frame" : "frame is-pointing"}
         ref={frame}
@@ -115,6 +120,28 @@ export function ClusterMap({ coordinates, members, matching, self, onMember }: M
         {pointed !== undefined && <Tip place={pointed} member={members.get(pointed.name)} width={width} />}
       </div>
     </section>
+  );
+}
+
+/** Lists the failed members whose position is unknown, because they failed before this agent could measure it. */
+function Unplaced({ names, onMember }: { names: readonly string[] } & Pick<MapProps, "onMember">) {
+  if (names.length === 0) return null;
+  return (
+    <p class="unplaced quiet">
+      Failed, position unknown:
+      {names.slice(0, UNPLACED_MAX).map((name) => (
+        <button
+          type="button"
+          class="tag"
+          key={name}
+          title={name}
+          onClick={() => onMember(name)}
+        >
+          <Icon name="failed" /> <bdi>{shortName(name)}</bdi>
+        </button>
+      ))}
+      {names.length > UNPLACED_MAX && <span>and {names.length - UNPLACED_MAX} more</span>}
+    </p>
   );
 }
 

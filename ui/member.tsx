@@ -1,7 +1,9 @@
-/** The panel with the history of one member. */
+/** The panel with the problems and the history of one member. */
 import { useEffect, useRef } from "preact/hooks";
+import type { Finding } from "../lib/health/finding.ts";
 import type { MemberReport } from "../lib/health/report.ts";
 import type { Activity } from "./activity.ts";
+import { FindingEntry } from "./findings.tsx";
 import { ageText, countText, roundTripText } from "./format.ts";
 import { historyOf } from "./history.ts";
 import { Icon } from "./icons.tsx";
@@ -12,18 +14,25 @@ interface MemberProps {
   readonly name: string;
   /** Undefined if the member was removed from the list. */
   readonly member: MemberReport | undefined;
+  /** The findings of the whole cluster. */
+  readonly findings: readonly Finding[];
   readonly activities: readonly Activity[];
   readonly nowMs: number;
   readonly onClose: () => void;
 }
 
 /**
- * Shows the history of one member in a panel beside the table, or below it. On a narrow screen the panel covers the
+ * Shows one member in a panel beside the table, or below it. On a narrow screen the panel covers the
  * page.
  */
-export function Member({ name, member, activities, nowMs, onClose }: MemberProps) {
+export function Member({ name, member, findings, activities, nowMs, onClose }: MemberProps) {
   const panel = useRef<HTMLElement>(null);
-  useEffect(() => panel.current!.scrollTo(0, 0), [name]);
+  useEffect(() => {
+    panel.current!.scrollTo(0, 0);
+    // A long list of findings can push the panel out of the window.
+    panel.current!.scrollIntoView({ block: "nearest" });
+  }, [name]);
+  const own = findings.filter(({ members }) => members.includes(name));
   return (
     <aside class="member" aria-label={`Member ${name}`} ref={panel}>
       <header>
@@ -32,6 +41,11 @@ export function Member({ name, member, activities, nowMs, onClose }: MemberProps
           <Icon name="close" />
         </button>
       </header>
+      {own.length > 0 && (
+        <ul class="problems" aria-label="Problems">
+          {own.map((finding) => <FindingEntry key={`${finding.code} ${finding.text}`} group={[finding]} />)}
+        </ul>
+      )}
       {member === undefined ? <p class="empty">This member is not in the list.</p> : (
         <div class="parts">
           <Facts member={member} nowMs={nowMs} />
@@ -53,7 +67,10 @@ function Facts({ member, nowMs }: { member: MemberReport; nowMs: number }) {
     ["Failed", countText(member.failures, "time")],
     ["Came back", countText(member.returns, "time")],
     ["Refuted", countText(member.refutations, "suspicion")],
-    ["Last ping", member.heardAtMs === 0 ? "none arrived here" : `${ageText(member.heardAtMs, nowMs)} ago`],
+    [
+      "Last ping",
+      member.heardAtMs === 0 ? "none has reached this agent" : `${ageText(member.heardAtMs, nowMs)} ago`,
+    ],
   ];
   return (
     <div>
@@ -94,7 +111,7 @@ function History({ member, activities, nowMs }: HistoryProps) {
   return (
     <div>
       <h3>History</h3>
-      {entries.length === 0 && <p class="quiet">Nothing is known.</p>}
+      {entries.length === 0 && <p class="quiet">This agent knows of no changes.</p>}
       <ol class="log">
         {entries.map(({ atMs, kind, text }) => (
           <LogEntry key={`${atMs} ${text}`} atMs={atMs} nowMs={nowMs} icon={kind}>{text}</LogEntry>

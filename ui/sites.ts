@@ -46,6 +46,24 @@ export function settledCoordinates(coordinates: readonly MemberCoordinate[]): re
   return settled.length < coordinates.length / 2 ? [] : settled;
 }
 
+/**
+ * Decides which members the map shows. Members that left are not shown, although the agent still has their coordinates.
+ * @returns the coordinates to draw, and the names of the failed members that have no usable coordinate.
+ */
+export function mappedMembers(
+  coordinates: readonly MemberCoordinate[],
+  members: ReadonlyMap<string, MemberReport>,
+): { placed: readonly MemberCoordinate[]; unplacedFailed: readonly string[] } {
+  const placed = settledCoordinates(
+    coordinates.filter(({ name }) => (members.get(name)?.status ?? "left") !== "left"),
+  );
+  const names = new Set(placed.map(({ name }) => name));
+  const unplaced = [...members.values()].filter(({ name, status }) =>
+    status === "failed" && !names.has(name)
+  );
+  return { placed, unplacedFailed: unplaced.map(({ name }) => name) };
+}
+
 /** Divides a cluster into sites. @returns the sites, the largest first, and the members that belong to no site. */
 export function findSites(
   coordinates: readonly MemberCoordinate[],

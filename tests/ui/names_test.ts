@@ -34,7 +34,7 @@ Deno.test({
           await page.getByRole("complementary", { name: `Member ${SHOWN}` }).getByText(
             `Suspected by ${SHOWN}`,
           ).waitFor();
-          deepEqual(await page.locator(".advice code").allInnerTexts(), [
+          deepEqual(await page.locator(".findings .advice code").allInnerTexts(), [
             String.raw`serf force-leave "$(printf 'a\140reboot\140\342\200\256b\033')"`,
             `serf force-leave '${HEBREW}'`,
           ]);

@@ -25,24 +25,36 @@ Deno.test({
 });
 
 Deno.test({
-  name: "dashboard: on a phone, problems that do not fit are counted, and the check can be repeated",
+  name:
+    "dashboard: one problem on several hosts is one entry, no entry is cut, and a member's panel has its problems",
   ignore: !HAS_BROWSER,
   fn: () =>
-    withExamplePage(60, async ({ url, source }) => {
-      const [finding] = source.example.diagnosis.findings;
-      const findings = Array.from({ length: 12 }, (_, index) => ({ ...finding, text: `Problem ${index}` }));
-      Object.assign(source.example.diagnosis, { findings });
+    withExamplePage(60, async ({ url, source: { example: { diagnosis, report } } }) => {
+      const [finding] = diagnosis.findings, hosts = report.members.slice(0, 5);
+      const findings = [
+        ...hosts.map(({ name, address }) => ({
+          ...finding,
+          text: `It fails on ${name} (${address}).`,
+          members: [name],
+        })),
+        ...Array.from({ length: 11 }, (_, index) => ({ ...finding, text: `Problem ${index}` })),
+      ];
+      Object.assign(diagnosis, { findings });
       await withBrowser((browser) =>
         withPage(browser, url, { viewport: { width: 390, height: 844 } }, async (page) => {
-          const more = page.getByRole("button", { name: /^\d+ more below$/ });
-          const hidden = async () => parseInt(await more.innerText());
-          await more.waitFor();
-          const first = await hidden();
-          ok(first > 6 && first < 12, `${first}`);
-          await more.click();
-          await eventually("the list scrolls", 10_000, async () => await hidden() < first);
+          const entries = page.locator(".findings .finding");
+          await entries.first().getByText("Also on 4 other members.").waitFor();
           const check = (await page.getByRole("button", { name: "Check now" }).boundingBox())!;
           ok(check.x + check.width <= 390 && check.y > 0);
+          await page.getByRole("button", { name: "Show 9 more problems" }).click();
+          await page.getByRole("button", { name: "Show fewer problems" }).waitFor();
+          equal(await entries.count(), 12);
+          const list = (await page.locator(".findings").boundingBox())!,
+            last = (await entries.last().boundingBox())!;
+          ok(last.y + last.height <= list.y + list.height);
+          const { name, address } = hosts[2]!;
+          await entries.first().getByRole("button", { name }).click();
+          await page.getByRole("complementary").getByText(`It fails on ${name} (${address}).`).waitFor();
         })
       );
     }),

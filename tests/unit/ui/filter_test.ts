@@ -67,3 +67,15 @@ Deno.test("sortMembers() puts alive members with problems before the others", ()
   const sorted = sortMembers(members, { key: "status", isDescending: false }, problems);
   deepEqual(names(sorted).slice(0, 2), ["web-nyc-08", "web-sgp-09"]);
 });
+
+Deno.test("sortMembers() puts errors before warnings, whatever the status and the number of failures", () => {
+  const about = (severity: "error" | "warning", name: string): Finding => {
+    return { code: "isolated", severity, text: "", evidence: [], advice: "", members: [name] };
+  };
+  const leaving = members.map((member, index) =>
+    index === 1 ? { ...member, status: "leaving" as const } : member
+  );
+  const problems = problemsOf([about("warning", "worker-nyc-05"), about("error", "web-sgp-09")]);
+  const sorted = sortMembers(leaving, { key: "status", isDescending: false }, problems);
+  deepEqual(names(sorted).slice(0, 4), ["web-nyc-08", "web-sgp-09", "worker-nyc-05", "web-nyc-02"]);
+});

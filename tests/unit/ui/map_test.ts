@@ -1,5 +1,5 @@
 import { distance, project } from "../../../ui/projection.ts";
-import { findSites, settledCoordinates, siteDistanceMs } from "../../../ui/sites.ts";
+import { findSites, mappedMembers, settledCoordinates, siteDistanceMs } from "../../../ui/sites.ts";
 import { exampleCluster } from "../../../lab/dashboard/example_cluster.ts";
 import { deepEqual, equal, ok } from "../../support/assert.ts";
 
@@ -42,4 +42,18 @@ Deno.test("findSites() sees one site in a cluster on one network", () => {
   });
   const { sites, outliers } = findSites(coordinates, new Map());
   deepEqual([sites.length, outliers.length], [1, 0]);
+});
+
+Deno.test("mappedMembers() leaves out members that left, and loses no failed member", () => {
+  const { coordinates, report } = exampleCluster(12, 1e12);
+  const members = new Map(report.members.map((member) => [member.name, member]));
+  const failed = "web-nyc-08", { placed, unplacedFailed } = mappedMembers(coordinates, members);
+  deepEqual([...members.keys()].filter((name) => !placed.some((one) => one.name === name)), [
+    "worker-nyc-11",
+  ]);
+  deepEqual(unplacedFailed, []);
+  const unsettled = coordinates.map((one) => one.name === failed ? { ...one, error: 1.5 } : one);
+  for (const known of [unsettled, coordinates.filter(({ name }) => name !== failed), []]) {
+    deepEqual(mappedMembers(known, members).unplacedFailed, [failed]);
+  }
 });
