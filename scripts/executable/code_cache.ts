@@ -21,15 +21,29 @@ const EQUAL_RUNS = 3;
 /** Maximum number of runs for the code cache of one script. The build fails if the runs still make different caches. */
 const RUNS_MAX = 30;
 
+/** The name of the cache file in a run that only helps another one. */
+const UNUSED = "unused";
+
+/** Timeouts up to this length still end while the clock stands still: the pause between two writes of the log. */
+const PAUSE_MS_MAX = 10;
+
 /**
  * The source of the program that makes code caches. The variables `CODE_SCRIPT` and `CODE_CACHE` name a script and its
  * cache file. With arguments, the program runs the script and writes the cache. Without arguments, the program checks
  * the cache: the exit code is 1 if V8 rejects the cache.
+ *
+ * The clock stands still in the runs whose cache is used. Otherwise, more timers would fire on a busy machine, and their
+ * functions would be in the cache.
  */
 const MAKER_TEXT = `import { Script } from "node:vm";
 const filename = Deno.env.get("CODE_SCRIPT") + ".js", path = Deno.env.get("CODE_CACHE");
 const source = Deno.readTextFileSync(import.meta.dirname + "/" + filename);
 Deno.unrefTimer(setTimeout(() => Deno.exit(1), ${RUN_MS_MAX}));
+if (!path.endsWith("/${UNUSED}")) {
+  const setRealTimeout = setTimeout;
+  performance.now = () => 0;
+  globalThis.setTimeout = (callback, ms) => ms <= ${PAUSE_MS_MAX} ? setRealTimeout(callback, ms) : undefined;
+}
 if (Deno.args.length > 0) {
   const script = new Script(source, { filename });
   addEventListener("unload", () => Deno.writeFileSync(path, script.createCachedData()));
@@ -71,7 +85,9 @@ async function makeCaches(directory: string, compile: Compile): Promise<void> {
   const maker = `${directory}/${executableFor(Deno.build.target)}`;
   await Deno.writeTextFile(entry, MAKER_TEXT);
   const texts = SCRIPTS.map((script) => `${directory}/${script}.js`);
-  await compile({ entry, included: texts }, maker);
+  // A cache marks the functions that another thread is just compiling, so it would differ from run to run. V8 accepts
+  // a cache with and without this flag.
+  await compile({ entry, included: texts, v8Flags: ["--no-concurrent-sparkplug"] }, maker);
   const runScript = (script: typeof SCRIPTS[number], cache: string, ...args: string[]) =>
     run(directory, maker, args, { CODE_SCRIPT: script, CODE_CACHE: `${directory}/${cache}` }, true);
 
@@ -94,12 +110,12 @@ async function makeCaches(directory: string, compile: Compile): Promise<void> {
 
   const rpc = `-rpc-addr=127.0.0.1:${freePort()}`;
   let isRunning = true;
-  const agent = runScript("engine", "unused", ...start, rpc).finally(() => isRunning = false);
+  const agent = runScript("engine", UNUSED, ...start, rpc).finally(() => isRunning = false);
   const members = () => runScript("commands", "commands.cache", "members", rpc);
   let listed = await members();
   while (!listed.ok && isRunning) listed = await members();
   if (listed.ok) await repeatUntilEqual(`${directory}/commands.cache`, members);
-  await runScript("commands", "unused", "leave", rpc);
+  await runScript("commands", UNUSED, "leave", rpc);
   const ended = await agent;
   if (!listed.ok || !ended.ok) throw new BuildError(`no code cache: ${listed.text}${ended.text}`);
 
@@ -112,7 +128,7 @@ async function makeCaches(directory: string, compile: Compile): Promise<void> {
 
 /**
  * Repeats `makeCache` until {@linkcode EQUAL_RUNS} successive runs have made the same cache, so that every build has
- * the same bytes. On a busy machine, one run in four makes a different cache.
+ * the same bytes. Input and output can still end in another order, which makes a different cache.
  */
 async function repeatUntilEqual(cache: string, makeCache: () => Promise<unknown>): Promise<void> {
   let last = "";

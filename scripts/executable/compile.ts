@@ -45,6 +45,15 @@ export interface Program {
   readonly entry: string;
   /** The files that the program reads at run time, in `import.meta.dirname`. */
   readonly included: readonly string[];
+  /** Flags for V8, beside those of {@linkcode RUNTIME_OPTIONS}. */
+  readonly v8Flags?: readonly string[];
+}
+
+/** @returns the options with which Deno runs `program`. */
+export function optionsOf({ v8Flags = [] }: Program): string[] {
+  return RUNTIME_OPTIONS.map((option) =>
+    option.startsWith("--v8-flags=") ? [option, ...v8Flags].join() : option
+  );
 }
 
 /** Makes the executable file `file`, which runs `program`. */
@@ -55,17 +64,17 @@ export class UnreachableRuntimeError extends BuildError {
   override readonly name = "UnreachableRuntimeError";
 }
 
-function compileArguments({ entry, included }: Program, target: string, file: string): string[] {
+function compileArguments(program: Program, target: string, file: string): string[] {
   return [
     "compile",
     "--quiet",
-    ...RUNTIME_OPTIONS,
-    ...included.flatMap((path) => ["--include", path]),
+    ...optionsOf(program),
+    ...program.included.flatMap((path) => ["--include", path]),
     "--target",
     target,
     "--output",
     file,
-    entry,
+    program.entry,
   ];
 }
 
