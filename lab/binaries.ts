@@ -25,3 +25,11 @@ export function existing(path: string | undefined): string | undefined {
     return undefined;
   }
 }
+
+/** True for a script in place of an executable, as `deno task build --run-with-deno` writes it. */
+export function isScript(path: string): boolean {
+  using file = Deno.openSync(path);
+  const start = new Uint8Array(2);
+  file.readSync(start);
+  return new TextDecoder().decode(start) === "#!";
+}

@@ -1,7 +1,7 @@
 /** Agents with few open files. `ulimit -n` is 1024 by default on most systems. */
 import { eventually, membersOf, runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
 import { deepEqual, equal } from "../support/assert.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { isScript, testOurs } from "../../lab/binaries.ts";
 import { close } from "../support/hostile_client.ts";
 import { allowOpenFiles } from "../support/process_facts.ts";
 import { command, HANDSHAKE } from "../unit/rpc/conversation.ts";
@@ -72,6 +72,8 @@ testOurs(
     withLimits(ours, "ulimit -S -n 200; ulimit -H -n 2000", "127.15.71.2", async (agent) => {
       await subscribeAll(ours, agent);
       await runCommand(ours, ["event", `-rpc-addr=${agent.rpc}`, "limits"]);
-      await eventually("the handler prints its limits", 10_000, () => /200\s+2000/.test(agent.output));
+      // `deno run` raises the limit before the program can read the old one.
+      const limits = isScript(ours) ? /2000\s+2000/ : /200\s+2000/;
+      await eventually("the handler prints its limits", 10_000, () => limits.test(agent.output));
     }),
 );

@@ -1,7 +1,7 @@
 /** SIGUSR1: both agents print the metrics of the complete intervals to standard error, in the same format. */
 import { deepEqual, ok } from "../support/assert.ts";
 import { sleep } from "../../lab/agents.ts";
-import { testBoth } from "../../lab/binaries.ts";
+import { isScript, testBoth } from "../../lab/binaries.ts";
 import { RunningChild } from "../support/running_child.ts";
 
 /** A little longer than the agents' interval of ten seconds. */
@@ -32,12 +32,17 @@ testBoth("metrics: both agents print the same names at SIGUSR1, in the same form
     const args = ["agent", "-node=a", "-profile=local", `-bind=${host}`, `-rpc-addr=${host}:7373`];
     return new RunningChild(program, args, directory);
   });
+  // If Deno runs the agent, users send SIGUSR2, because Deno opens its debugger at SIGUSR1. An executable must not do that.
+  const signalBoth = () => {
+    agents[0]!.signal("SIGUSR1");
+    agents[1]!.signal(isScript(ours) ? "SIGUSR2" : "SIGUSR1");
+  };
   try {
     for (const agent of agents) await agent.until("Log data will now stream in", LIMIT_MS);
-    for (const agent of agents) agent.signal("SIGUSR1"); // The agents handle this signal from their start.
+    signalBoth(); // The agents handle this signal from their start.
     await sleep(INTERVAL_MS);
     deepEqual(agents.map(({ stderr }) => stderr), ["", ""], "no interval was over");
-    for (const agent of agents) agent.signal("SIGUSR1");
+    signalBoth();
     await sleep(1_000); // there is no sign that the output is complete
     const [wanted, shown] = agents.map(({ stderr }) => kindsIn(stderr));
     ok(wanted!.some((line) => line.includes("serf-agent.serf.member.join")), wanted!.join("\n"));
