@@ -18,8 +18,8 @@ export interface Ui {
   out(text: string): void;
   err(text: string): void;
   /**
-   * Makes {@linkcode out} non-blocking. If the reader is too slow, texts are dropped. When the reader continues, it
-   * receives a line with the number of dropped texts.
+   * Makes {@linkcode out} and {@linkcode err} non-blocking. If the reader is too slow, texts are dropped. When the reader
+   * continues, it receives a line with the number of dropped texts.
    */
   queueOut(): void;
   /** Waits until the queue is written, at most for a second. */

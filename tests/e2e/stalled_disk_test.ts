@@ -52,7 +52,7 @@ async function slowDiskFinding(): Promise<Diagnosis["findings"][number] | undefi
 testOnDisk(
   "an agent with a frozen disk stays a member, and writes everything afterwards",
   (disk) =>
-    withAgentOn(disk, () =>
+    withAgentOn(disk, (agent) =>
       withAgents(async (start) => {
         const changes = await disk.frozen(async () => {
           await start({
@@ -62,6 +62,8 @@ testOnDisk(
             args: [`-encrypt=${KEY}`, `-join=${HOST}`],
           });
           equal((await serf(WITNESS, "event", "deploy")).code, 0);
+          // The agent prints its metrics to standard error.
+          agent.signal("SIGUSR2");
           let answered = 0;
           const changes = ["a=1", "b=2"].map((tag) =>
             serf(HOST, "tags", "-set", tag).finally(() => answered++)

@@ -13,14 +13,17 @@ type StandardOutput = SyncWriter & AsyncWriter & { isTerminal?(): boolean };
  */
 export class DenoUi implements Ui {
   readonly #stdout: StandardOutput;
+  readonly #stderr: SyncWriter & AsyncWriter;
   readonly #direct: DirectOutput;
   #out: Output;
   readonly #err: DirectOutput;
   #queued: QueuedOutput | undefined;
+  #queuedErr: QueuedOutput | undefined;
   #closeScreen: (() => void) | undefined;
 
-  constructor(out: StandardOutput = Deno.stdout, err: SyncWriter = Deno.stderr) {
+  constructor(out: StandardOutput = Deno.stdout, err: SyncWriter & AsyncWriter = Deno.stderr) {
     this.#stdout = out;
+    this.#stderr = err;
     this.#out = this.#direct = new DirectOutput(out);
     this.#err = new DirectOutput(err);
   }
@@ -32,15 +35,16 @@ export class DenoUi implements Ui {
   err(text: string): void {
     // An unexpected error ends the program. Its message must stay on the terminal.
     this.#closeScreen?.();
-    this.#err.write(text);
+    (this.#queuedErr ?? this.#err).write(text);
   }
 
   queueOut(): void {
     this.#out = this.#queued ??= new QueuedOutput(this.#stdout);
+    this.#queuedErr ??= new QueuedOutput(this.#stderr);
   }
 
   async flush(): Promise<void> {
-    await this.#queued?.flush();
+    await Promise.all([this.#queued?.flush(), this.#queuedErr?.flush()]);
   }
 
   get waitingMs(): number {
