@@ -39,3 +39,15 @@ export function writeU32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 2] = value >>> 8;
   bytes[at + 3] = value;
 }
+
+/** Reads a big-endian number of `length` bytes. Above 2^53-1, the result is rounded. */
+export function readUint(bytes: Uint8Array, at: number, length: number): number {
+  let value = 0;
+  for (let i = 0; i < length; i++) value = value * 256 + bytes[at + i]!;
+  return value;
+}
+
+/** Writes a big-endian number of `length` bytes. @param value at most 2^53-1. */
+export function writeUint(bytes: Uint8Array, at: number, length: number, value: number): void {
+  for (let i = length - 1; i >= 0; i--, value = Math.floor(value / 256)) bytes[at + i] = value % 256;
+}

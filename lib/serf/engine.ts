@@ -35,6 +35,9 @@ export type MemberlistCalls = Pick<
   | "onBroadcastQueued"
   | "pingGone"
   | "doubt"
+  | "counters"
+  | "nodes"
+  | "requests"
   | "pushPullWith"
   | "sendLongUser"
   | "sendUser"
@@ -60,7 +63,8 @@ export interface SerfEngine extends SerfPorts {
   readonly intentBuffer: IntentBuffer;
   readonly coordinates: PingCoordinates;
   readonly eventBuffer: EventBuffer;
-  readonly eventSorter: LamportSorter<UserEvent>;
+  /** Passes a user event to the snapshot and the agent. */
+  readonly deliver: (event: UserEvent) => void;
   readonly queryBuffer: QueryBuffer;
   readonly querySorter: LamportSorter<QueryEvent>;
   readonly collector: QueryCollector;
@@ -113,7 +117,7 @@ export function createEngine(
     intentBuffer: new IntentBuffer(memberClock, () => table.size),
     coordinates: new PingCoordinates(clock, random, logger, localName, isMember, metrics),
     eventBuffer: new EventBuffer(eventClock, options.eventBuffer, metrics),
-    eventSorter: new LamportSorter<UserEvent>(clock, eventClock, onEvent),
+    deliver: onEvent,
     queryBuffer: new QueryBuffer(queryClock, options.queryBuffer),
     querySorter: new LamportSorter<QueryEvent>(clock, queryClock, (query) => {
       onEvent(query);

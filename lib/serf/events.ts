@@ -1,4 +1,5 @@
 /** The events that Serf delivers to the agent: member events, user events and queries. They are not coalesced. */
+import type { EventNumber } from "./events/event_messages.ts";
 import type { LamportTime } from "./lamport/lamport_clock.ts";
 import type { MemberEvent } from "./members/member.ts";
 
@@ -11,6 +12,10 @@ export interface UserEvent {
   readonly payload: Uint8Array | null;
   /** True if the receiver may skip this event when a newer event has the same name. */
   readonly coalesce: boolean;
+  /** The place in the sender's log. Missing if an older agent has sent the event, or if it comes from a push/pull. */
+  readonly id?: EventNumber;
+  /** True if the event coalesces, and a newer one with its name was delivered before it. */
+  readonly isOutdated?: boolean;
 }
 
 /** A query with filters that match this node. See protocol.md D.5. */

@@ -9,6 +9,7 @@ import type { LinkCheckEnd } from "../memberlist/detector/link_checks.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
 import { type LocalEndpoint, Memberlist } from "../memberlist/memberlist.ts";
 import { createEngine, type OwnedEngine, type SerfState } from "./engine.ts";
+import type { EventReports } from "./event_log/event_log.ts";
 import type { SerfEvent } from "./events.ts";
 import type { KeyManager } from "./keys/key_manager.ts";
 import type { LamportTime } from "./lamport/lamport_clock.ts";
@@ -73,7 +74,7 @@ export class Serf {
     this.memberlist = new Memberlist(options.memberlist, local, ports, keyring);
     this.#engine = createEngine(options, ports, keyring, this.memberlist, (event) => {
       if (this.state === "shutdown") return;
-      this.#recovery?.onEvent(event);
+      if (!this.#parts.eventLog.onEvent(event)) this.#recovery?.onEvent(event);
       onEvent(event);
     });
     this.#parts = createSerfParts(this.#engine, () => {
@@ -110,6 +111,7 @@ export class Serf {
     eventClock.increment();
     queryClock.increment();
     this.#recovery?.restore();
+    this.#parts.eventLog.start(this.#recovery);
     this.memberlist.start(
       { router, broadcasts, states, coordinates, nodeEvents, conflicts, intents, callerJoin },
       encodeMeta(tags, options.memberlist.delegateProtocol),
@@ -135,7 +137,7 @@ export class Serf {
     const { reaper, reconnector, returnPings, leaveChecker, leaver, conflicts, responder } = this.#parts;
     if (engine.state === "shutdown") return;
     if (engine.state !== "left") engine.logger.log(LogLevel.warn, "serf: Shutdown without a Leave");
-    engine.eventSorter.flush();
+    this.#parts.eventLog.stop();
     engine.querySorter.flush();
     engine.state = "shutdown";
     reaper.stop();
@@ -192,9 +194,11 @@ export class Serf {
     if (this.state !== "alive") throw new StateError("Serf can't Join after Leave or Shutdown");
     const settle = this.#pending.begin(() => done(interruptedJoin(addresses)));
     const { states, intents } = this.#parts;
-    if (ignoreOld) states.beginIgnoringOld();
+    // After a restart with a snapshot, the events that this node has missed are not old.
+    const isReturn = this.remembered.length > 0 && this.memberlist.counters.pushPulls === 0;
+    const endJoin = states.beginJoin(ignoreOld && !isReturn);
     this.memberlist.join(addresses, (result) => {
-      if (ignoreOld) states.endIgnoringOld();
+      endJoin();
       if (!settle()) return;
       if (result.contacted > 0 && this.state === "alive") intents.announceJoin();
       done(result);
@@ -269,16 +273,28 @@ export class Serf {
   }
 
   /**
-   * Sends a user event to all members. The local node delivers the event before this method returns.
+   * Sends a user event to all members. The local node delivers it before this method returns, except in a burst.
    *
    * @param payload is copied; null for no payload.
    * @param coalesce true if receivers may skip this event when a newer event has the same name.
+   * @param done called once, after the first send to another member, or at shutdown.
    * @throws {SizeLimitError} `... exceeds configured limit of N bytes ...`.
    * @throws {StateError} after shutdown.
    */
-  userEvent(name: string, payload: Uint8Array | null, coalesce: boolean): void {
+  userEvent(name: string, payload: Uint8Array | null, coalesce: boolean, done?: () => void): void {
     if (this.state === "shutdown") throw new StateError("User events can't be sent after Shutdown");
-    this.#parts.userEventSender.send(name, payload, coalesce);
+    this.#parts.eventLog.sender.send(name, payload, coalesce, done);
+  }
+
+  /** Gives the user events that only this node may have to others. Takes at most 2 s. A leave includes this. */
+  handOver(done: () => void): void {
+    if (this.state === "shutdown") done();
+    else this.#parts.eventLog.sender.handOver(done);
+  }
+
+  /** The user events that this node has missed, and the journal beside their positions. */
+  get events(): EventReports {
+    return this.#parts.eventLog;
   }
 
   /**

@@ -1,5 +1,6 @@
 /** Creates the objects of the Serf layer of one node, and connects them. */
 import type { SerfEngine } from "./engine.ts";
+import { EventLog } from "./event_log/event_log.ts";
 import { ForceLeaver } from "./intents/force_leaver.ts";
 import { Intents } from "./intents/intents.ts";
 import { KeyManager } from "./keys/key_manager.ts";
@@ -14,7 +15,6 @@ import { QuerySender } from "./queries/query_sender.ts";
 import { Reaper } from "./members/reaper.ts";
 import { Reconnector } from "./members/reconnector.ts";
 import { ReturnPings } from "./members/return_pings.ts";
-import { UserEventSender } from "./events/user_event_sender.ts";
 
 export type SerfParts = ReturnType<typeof createSerfParts>;
 
@@ -26,15 +26,15 @@ export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
   const nodeEvents = new NodeEvents(engine);
   const leaveChecker = new LeaveChecker(engine);
   const intents = new Intents(engine, nodeEvents, reaper, leaveChecker);
-  const states = new StateExchange(engine, intents, nodeEvents);
-  const userEventSender = new UserEventSender(engine);
+  const eventLog = engine.coordinates.trailer = new EventLog(engine);
+  const states = new StateExchange(engine, intents, nodeEvents, eventLog);
   const responder = new QueryResponder(engine);
-  const router = new MessageRouter(engine, intents, responder);
+  const router = new MessageRouter(engine, intents, responder, eventLog);
   const querySender = new QuerySender(engine, router);
   const keys = new KeyManager(engine, querySender);
   const conflicts = new NameConflicts(engine, querySender, onVoteLost);
   const forceLeaver = new ForceLeaver(engine, intents, querySender);
-  const leaver = new Leaver(engine, intents, userEventSender);
+  const leaver = new Leaver(engine, intents, eventLog.sender);
   engine.table.onGone = (member) => {
     reaper.onGone(member);
     reconnector.onFailed();
@@ -49,7 +49,7 @@ export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
     leaveChecker,
     intents,
     states,
-    userEventSender,
+    eventLog,
     responder,
     router,
     querySender,

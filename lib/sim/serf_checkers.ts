@@ -117,7 +117,10 @@ export class SerfChecker {
     const seen = this.#seenBy(observer);
     if (event.type === "user" || event.type === "query") {
       const what = event.type === "user" ? textOf(event.payload) : String(event.id);
-      const identity = `${event.type} ${event.name} of Lamport time ${event.lTime}: ${what}`;
+      const number = event.type === "user" && event.id !== undefined
+        ? ` ${event.id.log}/${event.id.number}`
+        : "";
+      const identity = `${event.type} ${event.name}${number} of Lamport time ${event.lTime}: ${what}`;
       if (seen.delivered.has(identity)) fail(observer, `delivered ${identity} twice`);
       seen.delivered.add(identity);
       return;

@@ -25,6 +25,8 @@ export interface SerfLifeOptions {
   readonly saveKeys?: SerfPorts["saveKeys"] | undefined;
   /** The snapshot file. If undefined, the node has no snapshot. */
   readonly storage?: Storage | undefined;
+  /** The file of the positions of user events. It needs a snapshot. */
+  readonly eventStorage?: Storage | undefined;
   /** Called when another node requests a report about this node. Returns the report, or null if there is none. */
   readonly onReportRequest?: SerfPorts["onReportRequest"] | undefined;
   /**
@@ -68,6 +70,7 @@ export class SerfLife implements SimLife {
       regex: SIM_REGEX,
       saveKeys: chosen.saveKeys,
       storage: chosen.storage,
+      eventStorage: chosen.eventStorage,
       onReportRequest: chosen.onReportRequest,
       observer: this.history,
       onSelfShutdown: () => {

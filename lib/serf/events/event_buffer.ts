@@ -1,6 +1,6 @@
 /**
- * The event buffer. It detects duplicates, so that each user event is delivered and passed on once. See protocol.md
- * D.4.
+ * The event buffer, or ring. It detects duplicates of the user events without a number, and has the events that a
+ * push/pull carries. See protocol.md D.4.
  */
 import { bytesEqual, NO_BYTES } from "../../base/bytes.ts";
 import { type Metric, type MetricsSink, NO_METRICS } from "../../base/metrics.ts";
@@ -12,6 +12,8 @@ export interface StoredEvent {
   readonly name: string;
   /** A copy of the received payload. null means the same as an empty payload. */
   readonly payload: Uint8Array | null;
+  /** Until this time of the monotonic clock, current members get the event from a log. 0 for an event without a number. */
+  readonly loggedUntilMs: number;
 }
 
 /**
@@ -86,24 +88,29 @@ export class EventBuffer {
   /**
    * Adds an event to the buffer if it is new.
    * @param payload is copied.
+   * @param loggedUntilMs see {@linkcode StoredEvent}.
    */
-  record(lTime: LamportTime, name: string, payload: Uint8Array | null): EventVerdict {
+  record(lTime: LamportTime, name: string, payload: Uint8Array | null, loggedUntilMs = 0): EventVerdict {
     const slot = this.#ring.open(lTime);
     if (typeof slot === "string") return slot;
     if (slot.entries.length >= EVENTS_PER_TIME_MAX || slot.entries === DROPPED) return "full";
     const isFirst = slot.entries.length === 0;
     if (!isFirst && this.#isKnown(slot, name, payload)) return "duplicate";
     this.#bytes += weightOf(name, payload);
-    const event = { name, payload: this.copy(payload) };
+    const event = { name, payload: this.copy(payload), loggedUntilMs };
     // Most Lamport times have only one event. `[event]` takes memory for one element. push() on an empty array would
     // take memory for 17 elements.
     if (isFirst) slot.entries = [event];
     else slot.entries.push(event);
     this.#identities.get(lTime)?.add(identityOf(name, payload));
     if (this.#bytes > RING_BYTES_MAX) this.#makeRoom();
+    return "new";
+  }
+
+  /** Counts a new event in the metrics. */
+  count(name: string): void {
     this.#recorded.record(1);
     this.#metrics.counter(`serf.events.${name}`, 1);
-    return "new";
   }
 
   has(lTime: LamportTime, name: string, payload: Uint8Array | null): boolean {

@@ -1,7 +1,8 @@
 /**
- * Encodes and decodes user events: `03 {CC bool, LTime u64, Name, Payload bytes|nil}`. A cluster can send thousands per
+ * Encodes and decodes user events: `03 {CC bool, ID? bytes, LTime u64, Name, Payload bytes|nil}`. A cluster can send thousands per
  * second, so the codec is written by hand, for speed.
  */
+import { readUint, writeUint } from "../../base/bytes.ts";
 import { MsgpackReader } from "../../wire/msgpack_reader.ts";
 import type { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { StructFields } from "../../wire/struct_fields.ts";
@@ -9,6 +10,24 @@ import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { SerfMessageType } from "../gossip/message_type.ts";
 
 const reader = new MsgpackReader();
+
+/** The maximum of an event's number and of its stamp. */
+export const NUMBER_MAX: number = 2 ** 48 - 1;
+
+/** `ID` is `log:u56be | number:u48be`, and `stamp:u48be` if the event coalesces. With its key, it has 17 or 23 bytes. */
+const ID_BYTES = 13;
+const idWithStamp = new Uint8Array(ID_BYTES + 6);
+const idAlone = idWithStamp.subarray(0, ID_BYTES);
+
+/** The place of an event in the log of its sender. */
+export interface EventNumber {
+  /** Differs for each sender, and for each start of it. */
+  readonly log: number;
+  /** 1 for the first event of a log. */
+  readonly number: number;
+  /** Decides which of the coalescing events with one name is the newest. 0 for other events. */
+  readonly stamp: number;
+}
 
 /** The fields of an encoded user event. */
 export interface UserEventMessage {
@@ -18,12 +37,21 @@ export interface UserEventMessage {
   payload: Uint8Array | null;
   /** True if receivers can skip this event when there is a newer one with the same name. */
   coalesce: boolean;
+  /** Older agents do not number their events. They pass the field on. */
+  id?: EventNumber;
 }
 
-const USER_EVENT = new StructFields("LTime", "Name", "Payload", "CC");
+const USER_EVENT = new StructFields("LTime", "Name", "Payload", "CC", "ID");
 
 export function encodeUserEvent(writer: MsgpackWriter, event: Readonly<UserEventMessage>): void {
-  writer.byte(SerfMessageType.userEvent).mapHeader(4).string("CC").bool(event.coalesce);
+  const { id, coalesce } = event;
+  writer.byte(SerfMessageType.userEvent).mapHeader(id === undefined ? 4 : 5).string("CC").bool(coalesce);
+  if (id !== undefined) {
+    writeUint(idWithStamp, 0, 7, id.log);
+    writeUint(idWithStamp, 7, 6, id.number);
+    writeUint(idWithStamp, ID_BYTES, 6, id.stamp);
+    writer.string("ID").bytes(coalesce ? idWithStamp : idAlone);
+  }
   writer.string("LTime").uint64(event.lTime).string("Name").string(event.name);
   writer.string("Payload").bytes(event.payload);
 }
@@ -36,7 +64,19 @@ export function decodeUserEvent(bytes: Uint8Array, start: number, end: number): 
     if (field === 0) event.lTime = reader.uint64();
     else if (field === 1) event.name = reader.string();
     else if (field === 2) event.payload = reader.bytes();
-    else event.coalesce = reader.bool();
+    else if (field === 3) event.coalesce = reader.bool();
+    else readId(bytes, event);
   }
   return event;
+}
+
+/** Ignores a value of another form, as older agents do. */
+function readId(input: Uint8Array, event: UserEventMessage): void {
+  const start = reader.position;
+  reader.skip();
+  const length = reader.position - start - 1;
+  if (length < ID_BYTES || input[start] !== 0xa0 + length) return;
+  const log = readUint(input, start + 1, 7), number = readUint(input, start + 8, 6);
+  const stamp = length >= idWithStamp.length ? readUint(input, start + 1 + ID_BYTES, 6) : 0;
+  if (Number.isSafeInteger(log) && number > 0) event.id = { log, number, stamp };
 }

@@ -1,6 +1,5 @@
 /**
- * Collects the user events that may be coalesced. For each event name, delivers only the events with the latest Lamport
- * time. See protocol.md D.13.
+ * Collects the user events that may be coalesced. For each event name, delivers only the newest event. See protocol.md D.13.
  */
 import type { Clock } from "../../base/ports.ts";
 import { COALESCE_DEFAULTS, type CoalesceOptions, Coalescer } from "./coalescer.ts";
@@ -11,8 +10,8 @@ import { LamportClock } from "../lamport/lamport_clock.ts";
 const EVENTS_MAX = 4096;
 
 /**
- * Collects user events for a short time. Then delivers, for each event name, only the events with the latest Lamport
- * time. Events that must not be coalesced are delivered immediately. So they can overtake collected events.
+ * Collects user events for a short time. Then delivers, for each event name, only the newest event. Of events without a
+ * number, these are all with the latest Lamport time. Events that must not be coalesced are delivered immediately. So they can overtake collected events.
  */
 export class UserCoalescer {
   readonly #window: Coalescer;
@@ -35,7 +34,7 @@ export class UserCoalescer {
 
   onEvent(event: UserEvent): void {
     if (!event.coalesce) return this.#deliver(event);
-    this.#collect(event);
+    if (!event.isOutdated) this.#collect(event);
     // As in HashiCorp's agents, every event extends the time window, even an old event that was not collected.
     this.#window.onEvent();
     if (this.#count >= EVENTS_MAX) this.#window.deliverNow();
@@ -49,7 +48,9 @@ export class UserCoalescer {
   #collect(event: UserEvent): void {
     this.#lamportClock.witness(event.lTime);
     const known = this.#latest.get(event.name);
-    if (known === undefined || this.#lamportClock.isLater(event.lTime, known[0]!.lTime)) {
+    // Serf has compared numbered events: each one that is not outdated is newer than all before it.
+    const isNewest = event.id !== undefined && known?.every(({ id }) => id !== undefined);
+    if (known === undefined || isNewest || this.#lamportClock.isLater(event.lTime, known[0]!.lTime)) {
       this.#latest.set(event.name, [event]);
       this.#count += 1 - (known?.length ?? 0);
     } else if (known[0]!.lTime === event.lTime) {

@@ -6,6 +6,7 @@ import type { Metric } from "../../base/metrics.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
 import type { SerfEngine } from "../engine.ts";
+import type { EventLog } from "../event_log/event_log.ts";
 import { decodeUserEvent } from "../events/event_messages.ts";
 import { decodeJoin, decodeLeave } from "../intents/intent_messages.ts";
 import type { Intents } from "../intents/intents.ts";
@@ -37,6 +38,7 @@ const DECODE_FAULT_TEXTS: readonly string[] = [
   "",
   "",
   "Error decoding relay header",
+  "Error decoding event log message",
 ];
 
 /**
@@ -47,17 +49,19 @@ export class MessageRouter {
   readonly #engine: SerfEngine;
   readonly #intents: Intents;
   readonly #responder: QueryResponder;
+  readonly #events: EventLog;
   readonly #limiter: LogLimiter;
   readonly #details: LogLimiter;
   readonly #receivedBytes: Metric;
   #malformed = 0;
   #unknown = 0;
 
-  constructor(engine: SerfEngine, intents: Intents, responder: QueryResponder) {
+  constructor(engine: SerfEngine, intents: Intents, responder: QueryResponder, events: EventLog) {
     const { clock, logger, metrics } = engine;
     this.#engine = engine;
     this.#intents = intents;
     this.#responder = responder;
+    this.#events = events;
     this.#receivedBytes = metrics.named("sample", "serf.msgs.received");
     this.#limiter = new LogLimiter(clock, logger, LOG_BURST, LOG_PER_SECOND);
     this.#details = new LogLimiter(clock, logger, DETAILS_BURST, DETAILS_PER_SECOND);
@@ -65,7 +69,7 @@ export class MessageRouter {
 
   /** Number of malformed messages. */
   get malformed(): number {
-    return this.#malformed;
+    return this.#malformed + this.#events.malformed;
   }
 
   /** Number of messages with an unknown type, or with a type that is only valid in a payload or in a push/pull. */
@@ -78,20 +82,32 @@ export class MessageRouter {
    * @param message Serf's type byte and body. The caller can reuse the bytes after the call.
    */
   onMessage(message: Uint8Array): void {
-    if (message.length === 0) return;
+    this.#handle(message, false);
+  }
+
+  /** Like {@linkcode onMessage}, for a message on a stream. @returns the reply, or null for no reply. */
+  onRequest(message: Uint8Array): Uint8Array | null {
+    return this.#handle(message, true);
+  }
+
+  /** Handles a query that the local node sends. @param message as for {@linkcode onMessage}. */
+  onOwnQuery(message: Uint8Array): void {
+    this.#onQuery(message, true);
+  }
+
+  #handle(message: Uint8Array, isRequest: boolean): Uint8Array | null {
+    if (message.length === 0) return null;
     this.#receivedBytes.record(message.length);
     try {
+      const isLog = message[0] === SerfMessageType.eventLog && this.#events.intake.isCurrent;
+      if (isLog) return this.#events.onMessage(message, isRequest);
       this.#dispatch(message);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       this.#malformed++;
       this.#limiter.log(LogLevel.error, `serf: ${DECODE_FAULT_TEXTS[message[0]!]}: ${error.message}`);
     }
-  }
-
-  /** Handles a query that the local node sends. @param message as for {@linkcode onMessage}. */
-  onOwnQuery(message: Uint8Array): void {
-    this.#onQuery(message, true);
+    return null;
   }
 
   #dispatch(message: Uint8Array): void {
@@ -126,15 +142,11 @@ export class MessageRouter {
   }
 
   #onUserEvent(message: Uint8Array): void {
-    const { eventBuffer, eventSorter, broadcasts, eventClock } = this.#engine;
-    const { lTime, name, payload, coalesce } = decodeUserEvent(message, 1, message.length);
+    const event = decodeUserEvent(message, 1, message.length), { name, lTime } = event;
     this.#debug("messageUserEventType", name);
-    const verdict = eventBuffer.record(lTime, name, payload);
-    if (verdict === "old") this.#warnOfOld("event", name, lTime, eventClock.time);
+    const verdict = this.#events.intake.onGossip(event, message);
+    if (verdict === "old") this.#warnOfOld("event", name, lTime, this.#engine.eventClock.time);
     if (verdict === "full") this.#warnOfFull("event", name, lTime);
-    if (verdict !== "new") return;
-    broadcasts.passOn("event", message);
-    eventSorter.add({ type: "user", lTime, name, payload: eventBuffer.copy(payload), coalesce });
   }
 
   #onQuery(message: Uint8Array, isOwn: boolean): void {

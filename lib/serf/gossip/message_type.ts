@@ -15,5 +15,7 @@ export const SerfMessageType = {
   keyRequest: 7,
   keyResponse: 8,
   relay: 9,
+  /** Only current members know this type. */
+  eventLog: 10,
 } as const;
 export type SerfMessageType = typeof SerfMessageType[keyof typeof SerfMessageType];

@@ -2,8 +2,8 @@
  * Encodes and decodes Serf's part of a push/pull: Lamport times, members that left, and user events.
  *
  * ```
- * 02 {EventLTime, Events [nil | {Events: [{Name, Payload}], LTime}], FailedMembers?, LTime, LeftMembers, QueryLTime,
- *     StatusLTimes {name: u64}}
+ * 02 {EventLTime, Events [nil | {Events: [{N?, Name, Payload}], LTime}], FailedMembers?, LTime, LeftMembers,
+ *     Log? [name, summary], QueryLTime, StatusLTimes {name: u64}}
  * ```
  * It has an entry for each member of the cluster, so its codec is written by hand, for speed. See protocol.md D.
  */
@@ -32,6 +32,14 @@ export interface BufferedEvent {
   name: string;
   /** null means the same as an empty payload. */
   payload: Uint8Array | null;
+  /** True if current members get the event from the log of its sender. */
+  isNumbered?: boolean;
+}
+
+/** The name of a current member, and the summary of its logs. */
+export interface LogState {
+  readonly name: string;
+  readonly summary: Uint8Array;
 }
 
 /** The buffered user events that have the same Lamport time. */
@@ -65,6 +73,8 @@ export interface PushPullState {
    */
   events: readonly (BufferedEvents | null)[];
   queryLTime: LamportTime;
+  /** Older agents neither send nor read this. */
+  log?: LogState | undefined;
 }
 
 const STATE = new StructFields(
@@ -75,16 +85,17 @@ const STATE = new StructFields(
   "Events",
   "QueryLTime",
   "FailedMembers",
+  "Log",
 );
 const EVENTS = new StructFields("LTime", "Events");
-const EVENT = new StructFields("Name", "Payload");
+const EVENT = new StructFields("Name", "Payload", "N");
 
 export function encodePushPull(
   writer: MsgpackWriter,
   state: Readonly<Omit<PushPullState, "statusLTimes"> & { statusLTimes: StatusLTimes }>,
 ): void {
-  const { failedMembers = [], leftMembers } = state;
-  const fieldCount = failedMembers.length === 0 ? 6 : 7;
+  const { failedMembers = [], leftMembers, log } = state;
+  const fieldCount = 6 + Number(failedMembers.length > 0) + Number(log !== undefined);
   writer.byte(SerfMessageType.pushPull).mapHeader(fieldCount).string("EventLTime").uint64(state.eventLTime);
   writer.string("Events").arrayHeader(state.events.length);
   for (const slot of state.events) {
@@ -93,6 +104,7 @@ export function encodePushPull(
   }
   if (failedMembers.length > 0) writeNames(writer.string("FailedMembers"), failedMembers);
   writeNames(writer.string("LTime").uint64(state.lTime).string("LeftMembers"), leftMembers);
+  if (log !== undefined) writer.string("Log").arrayHeader(2).string(log.name).bytes(log.summary);
   writer.string("QueryLTime").uint64(state.queryLTime).string("StatusLTimes").mapHeader(
     state.statusLTimes.size,
   );
@@ -107,7 +119,9 @@ function writeNames(writer: MsgpackWriter, names: readonly string[]): void {
 function writeEvents(writer: MsgpackWriter, slot: Readonly<BufferedEvents>): void {
   writer.mapHeader(2).string("Events").arrayHeader(slot.events.length);
   for (const event of slot.events) {
-    writer.mapHeader(2).string("Name").string(event.name).string("Payload").bytes(event.payload);
+    if (event.isNumbered) writer.mapHeader(3).string("N").bool(true);
+    else writer.mapHeader(2);
+    writer.string("Name").string(event.name).string("Payload").bytes(event.payload);
   }
   writer.string("LTime").uint64(slot.lTime);
 }
@@ -156,6 +170,7 @@ export function* readPushPull(
       } else if (field === 3) state.eventLTime = reader.uint64();
       else if (field === 4) state.events = readSlots();
       else if (field === 5) state.queryLTime = reader.uint64();
+      else if (field === 7) state.log = readLog();
       else {
         failedStart = reader.position;
         skipNames();
@@ -175,6 +190,11 @@ export function* readPushPull(
     state.statusLTimes = yield* readStatusLTimes(names, gone, isNews);
   }
   return state;
+}
+
+function readLog(): LogState {
+  if (reader.arrayHeader() !== 2) throw new WireError("expected a name and a summary", reader.position);
+  return { name: reader.string(), summary: reader.bytes() ?? NO_BYTES };
 }
 
 function skipStatusLTimes(): void {
@@ -248,7 +268,8 @@ function readEvent(): BufferedEvent {
   reader.beginStruct(EVENT);
   for (let field = reader.nextField(); field >= 0; field = reader.nextField()) {
     if (field === 0) event.name = reader.string();
-    else event.payload = reader.bytes();
+    else if (field === 1) event.payload = reader.bytes();
+    else event.isNumbered = reader.bool();
   }
   return event;
 }

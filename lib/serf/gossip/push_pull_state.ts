@@ -6,6 +6,8 @@ import { WireError } from "../../base/errors.ts";
 import type { Steps } from "../../base/sliced_work.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { SerfEngine } from "../engine.ts";
+import type { EventLog } from "../event_log/event_log.ts";
+import type { StoredEvent } from "../events/event_buffer.ts";
 import type { Intents } from "../intents/intents.ts";
 import { type LamportTime, nextTime } from "../lamport/lamport_clock.ts";
 import { MemberStatus } from "../members/member.ts";
@@ -26,30 +28,32 @@ export class StateExchange {
   readonly #engine: SerfEngine;
   readonly #intents: Intents;
   readonly #nodeEvents: NodeEvents;
+  readonly #events: EventLog;
   /** Returns true if a join message with this Lamport time can change anything on this node. */
   readonly #isNews = (name: string, lTime: LamportTime): boolean => {
     const { memberClock, table } = this.#engine;
     const known = table.get(name);
     return known === undefined || memberClock.isLater(lTime, known.statusTime) || memberClock.isUnused(lTime);
   };
-  #joinsIgnoringOld = 0;
+  /** The numbers of running joins. */
+  readonly #joins = { ignoresOld: 0, replays: 0 };
 
-  constructor(engine: SerfEngine, intents: Intents, nodeEvents: NodeEvents) {
+  constructor(engine: SerfEngine, intents: Intents, nodeEvents: NodeEvents, events: EventLog) {
+    this.#events = events;
     this.#nodeEvents = nodeEvents;
     this.#engine = engine;
     this.#intents = intents;
   }
 
   /**
-   * From now on, after each push/pull of a join, this node ignores the user events that are older than the push/pull.
-   * Each call needs a later call of {@linkcode endIgnoringOld}.
+   * Call this method when a join begins.
+   * @param ignoreOld true to ignore, after each push/pull of a join, the user events that are older than the push/pull.
+   * @returns a function to call at the end of the join.
    */
-  beginIgnoringOld(): void {
-    this.#joinsIgnoringOld++;
-  }
-
-  endIgnoringOld(): void {
-    this.#joinsIgnoringOld--;
+  beginJoin(ignoreOld: boolean): () => void {
+    const kind = ignoreOld ? "ignoresOld" : "replays";
+    this.#joins[kind]++;
+    return () => this.#joins[kind]--;
   }
 
   /**
@@ -60,8 +64,13 @@ export class StateExchange {
    * @returns Serf's type byte and the state; valid until the next call on any instance.
    */
   encode(): Uint8Array {
-    const { memberClock, eventClock, queryClock, table, eventBuffer } = this.#engine;
-    const members = table.all;
+    const { memberClock, eventClock, queryClock, table, eventBuffer, clock, localName } = this.#engine;
+    const members = table.all, summary = this.#events.summary(), nowMs = clock.nowMs();
+    const sent = ({ name, payload, loggedUntilMs }: StoredEvent) => ({
+      name,
+      payload,
+      isNumbered: nowMs < loggedUntilMs,
+    });
     encodePushPull(writer.reset(), {
       lTime: memberClock.time,
       // Not a map, because that would be a copy of a large table.
@@ -73,9 +82,10 @@ export class StateExchange {
       failedMembers: table.failed.map(({ name }) => name),
       eventLTime: eventClock.time,
       events: eventBuffer.slots.map((slot) =>
-        slot === undefined ? null : { lTime: slot.lTime, events: slot.entries }
+        slot === undefined ? null : { lTime: slot.lTime, events: slot.entries.map(sent) }
       ),
       queryLTime: queryClock.time,
+      log: summary.length === 0 ? undefined : { name: localName, summary },
     });
     return writer.view();
   }
@@ -89,13 +99,22 @@ export class StateExchange {
    */
   *merge(bytes: Uint8Array, join: boolean): Steps {
     checkPrefix(bytes);
+    const isFirst = this.#events.beginMerge();
     const state = yield* readPushPull(bytes, 1, bytes.length, this.#isNews);
     this.#mergeClocks(state);
     // This comes before #mergeIntents(), because #mergeIntents() pauses. Another member can send the old events during
     // a pause.
-    if (join && this.#joinsIgnoringOld > 0 && state.eventLTime > 0n) {
+    const ownJoin = !join
+      ? "none"
+      : this.#joins.ignoresOld > 0
+      ? "ignoresOld"
+      : this.#joins.replays > 0
+      ? "replays"
+      : "none";
+    if (ownJoin === "ignoresOld" && state.eventLTime > 0n) {
       this.#engine.eventBuffer.ignoreUntil(state.eventLTime - 1n);
     }
+    this.#events.onPushPull(state, isFirst, ownJoin);
     yield* this.#mergeFailures(state);
     yield* this.#mergeIntents(state);
     yield* this.#mergeEvents(state);
@@ -162,13 +181,12 @@ export class StateExchange {
    * not say which events may be coalesced.
    */
   *#mergeEvents(state: PushPullState): Steps {
-    const { eventClock, eventSorter, eventBuffer } = this.#engine;
+    const { eventClock } = this.#engine;
     const slots = state.events.filter((slot) => slot !== null);
     slots.sort((a, b) => eventClock.compare(a.lTime, b.lTime));
     for (const { lTime, events } of slots) {
-      for (const { name, payload } of events) {
-        if (eventBuffer.record(lTime, name, payload) !== "new") continue;
-        eventSorter.add({ type: "user", lTime, name, payload: eventBuffer.copy(payload), coalesce: false });
+      for (const event of events) {
+        this.#events.intake.onCopy(lTime, event);
         yield;
       }
     }

@@ -3,7 +3,7 @@ import { StateError } from "../../base/errors.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { SerfEngine } from "../engine.ts";
-import type { UserEventSender } from "../events/user_event_sender.ts";
+import type { EventSender } from "../event_log/event_sender.ts";
 import type { Intents } from "./intents.ts";
 
 /** The steps of a leave, in this order. */
@@ -16,16 +16,17 @@ export type LeavePhase = "idle" | "intent" | "memberlist" | "propagating" | "don
  * ```
  * Serf's leave message is sent first (`intent`), then memberlist's leave message (`memberlist`). One of
  * HashiCorp's agents that receives only memberlist's message reports this node as failed. If a step takes too long, the next step starts anyway.
+ * At last, the user events that only this node may have are handed over.
  */
 export class Leaver {
   readonly #engine: SerfEngine;
   readonly #intents: Intents;
-  readonly #events: Pick<UserEventSender, "handOver">;
-  readonly #timer = new Timer(() => this.#finish());
+  readonly #events: Pick<EventSender, "handOver">;
+  readonly #timer = new Timer(() => this.#events.handOver(() => this.#finish()));
   #phase: LeavePhase = "idle";
   #done: ((error?: Error) => void) | undefined = undefined;
 
-  constructor(engine: SerfEngine, intents: Intents, events: Pick<UserEventSender, "handOver">) {
+  constructor(engine: SerfEngine, intents: Intents, events: Pick<EventSender, "handOver">) {
     this.#engine = engine;
     this.#intents = intents;
     this.#events = events;
@@ -64,7 +65,6 @@ export class Leaver {
       logger.log(LogLevel.warn, `serf: timeout waiting for leave broadcast: ${error.message}`);
     }
     this.#phase = "propagating";
-    this.#events.handOver();
     clock.arm(this.#timer, options.leavePropagateDelayMs);
   }
 

@@ -2,6 +2,7 @@
  * Sends the network coordinate of this node in acks, and reads the coordinates of peers from their acks. The distance
  * between two coordinates is an estimate of the round-trip time. See protocol.md D.12.
  */
+import { NO_BYTES } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
 import { type MetricsSink, NO_METRICS } from "../../base/metrics.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
@@ -38,8 +39,15 @@ const before = emptyCoordinate();
 const OPTIONS = resolveCoordinateOptions();
 const ORIGIN = freshCoordinate(OPTIONS);
 
+/** The bytes after the coordinate in an ack: the summary of the log of user events. Older agents ignore them. */
+export interface AckTrailer {
+  summary(): Uint8Array;
+  onSummary(node: string, bytes: Uint8Array): void;
+}
+
 /** Keeps the network coordinates of the local node and of the other members. */
 export class PingCoordinates {
+  trailer: AckTrailer = { summary: () => NO_BYTES, onSummary: () => {} };
   readonly #client: CoordinateClient;
   readonly #limiter: LogLimiter;
   readonly #localName: string;
@@ -48,6 +56,7 @@ export class PingCoordinates {
   #payload: Uint8Array = new Uint8Array(0);
   /** True if `#payload` contains the current coordinate. The coordinate is only encoded again after it has changed. */
   #encoded = false;
+  #trailerBytes = 0;
 
   /**
    * Keeps only the coordinates of nodes for which `isMember` returns true. Call {@linkcode forget} when a member is
@@ -75,12 +84,16 @@ export class PingCoordinates {
 
   /** The payload for an ack. Valid until the next call. */
   payload(): Uint8Array {
-    if (!this.#encoded) {
+    const trailer = this.trailer.summary();
+    if (!this.#encoded || trailer.length !== this.#trailerBytes) {
       encodeCoordinatePayloadInto(writer.reset(), this.#client.coordinate);
+      writer.raw(trailer);
+      this.#trailerBytes = trailer.length;
       if (this.#payload.length === writer.length) this.#payload.set(writer.view());
       else this.#payload = writer.copy();
       this.#encoded = true;
     }
+    this.#payload.set(trailer, this.#payload.length - trailer.length);
     return this.#payload;
   }
 
@@ -96,6 +109,7 @@ export class PingCoordinates {
     }
     try {
       const other = decodeCoordinatePayload(reader, payload, received);
+      this.trailer.onSummary(node, reader.rest());
       copyCoordinateInto(before, this.#client.coordinate);
       const fault = this.#client.update(node, rttMs / 1000, other);
       if (fault === undefined) this.#onMoved(rttMs);

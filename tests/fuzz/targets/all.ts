@@ -1,5 +1,6 @@
 /** All targets of the fuzzer. */
 import type { Target } from "../support/target.ts";
+import { EVENT_LOG_TARGETS } from "./event_log_targets.ts";
 import { FILE_TARGETS } from "./file_targets.ts";
 import { FOREIGN_TARGETS } from "./foreign_targets.ts";
 import { MEMBERLIST_TARGETS } from "./memberlist_targets.ts";
@@ -16,6 +17,7 @@ export const TARGETS: readonly Target[] = [
   ...MEMBERLIST_TARGETS,
   ...WRAPPER_TARGETS,
   ...SERF_TARGETS,
+  ...EVENT_LOG_TARGETS,
   ...RPC_TARGETS,
   ...RPC_PEER_TARGETS,
   ...FILE_TARGETS,

@@ -46,11 +46,10 @@ Deno.test("MemberEventSource counts member events, but no force-leaves", () => {
   deepEqual(names, ["serf.member.join", "serf.member.failed", "serf.member.left", "serf.member.update"]);
 });
 
-Deno.test("EventBuffer counts each event once, in total and by name", () => {
+Deno.test("EventBuffer counts an event in total and by name", () => {
   const { names, sink } = record();
   const events = new EventBuffer(new LamportClock(), 512, sink);
-  events.record(1n, "deploy", null);
-  events.record(1n, "deploy", null);
+  events.count("deploy");
   deepEqual(names, ["serf.events", "serf.events.deploy"]);
 });
 

@@ -69,10 +69,14 @@ Deno.test("D.4: a slot is reused for a later time, and has the events for push/p
   const { events } = fixture(4);
   events.record(1n, "old", null);
   events.record(5n, "a", ascii("p"));
-  events.record(5n, "b", null);
+  events.record(5n, "b", null, 7);
   equal(events.slots.length, 4);
   equal(events.slots[1]!.lTime, 5n);
-  deepEqual(events.slots[1]!.entries, [{ name: "a", payload: ascii("p") }, { name: "b", payload: null }]);
+  deepEqual(events.slots[1]!.entries, [{ name: "a", payload: ascii("p"), loggedUntilMs: 0 }, {
+    name: "b",
+    payload: null,
+    loggedUntilMs: 7,
+  }]);
   equal(events.slots[0], undefined);
 });
 

@@ -221,9 +221,9 @@ Deno.test("D.8: a join that ignores old events drops all events from before the 
   const f = partsFixture();
   const old = { lTime: 8n, events: [{ name: "old", payload: null }] };
   const fresh = { lTime: 9n, events: [{ name: "new", payload: null }] };
-  f.states.beginIgnoringOld();
+  const endJoin = f.states.beginJoin(true);
   learn(f, stateOf({ eventLTime: 9n, events: [old, fresh] }), true);
-  f.states.endIgnoringOld();
+  endJoin();
   equal(f.eventBuffer.slots[8], undefined);
   equal(f.eventBuffer.slots[9]!.entries.length, 1);
   equal(f.eventBuffer.record(8n, "old", null), "ignored");
@@ -232,9 +232,9 @@ Deno.test("D.8: a join that ignores old events drops all events from before the 
 Deno.test("D.8: old events from a push/pull are delivered, except in a join that ignores them", () => {
   const f = partsFixture();
   const events = [{ lTime: 8n, events: [{ name: "old", payload: null }] }];
-  f.states.beginIgnoringOld();
+  const endJoin = f.states.beginJoin(true);
   learn(f, stateOf({ eventLTime: 9n, events }), false);
-  f.states.endIgnoringOld();
+  endJoin();
   learn(f, stateOf({ eventLTime: 9n, events: [{ lTime: 7n, events: events[0]!.events }] }), true);
   equal(f.eventBuffer.slots[8]!.entries.length, 1);
   equal(f.eventBuffer.slots[7]!.entries.length, 1);
@@ -286,7 +286,11 @@ Deno.test("D.8: a node merges the encoded state of another", () => {
   learn(other, one.states.encode(), true);
   equal(other.view()["gone"], "left");
   equal(other.eventClock.time, 4n);
-  deepEqual(other.eventBuffer.slots[3]!.entries, [{ name: "deploy", payload: ascii("v1") }]);
+  deepEqual(other.eventBuffer.slots[3]!.entries, [{
+    name: "deploy",
+    payload: ascii("v1"),
+    loggedUntilMs: 0,
+  }]);
 });
 
 Deno.test("D.8: if a name occurs twice, its last status time counts, even if it is not the newest", () => {
@@ -328,7 +332,7 @@ Deno.test("D.8: a join that ignores old events also drops old events that anothe
   const f = partsFixture();
   const events = [{ lTime: 5n, events: [{ name: "old", payload: null }] }];
   const statusLTimes = new Map([["a", 1n], ["b", 1n]]);
-  f.states.beginIgnoringOld();
+  f.states.beginJoin(true);
   const join = f.states.merge(stateOf({ lTime: 2n, eventLTime: 9n, statusLTimes, events }), true);
   while (f.eventClock.time === 0n) join.next();
   learn(f, stateOf({ eventLTime: 9n, events }), false);
@@ -356,6 +360,6 @@ Deno.test("events are merged in the order of their Lamport times across the wrap
     stateOf({ events: events.map(([lTime, name]) => ({ lTime, events: [{ name, payload: null }] })) }),
     false,
   );
-  f.eventSorter.flush();
+  f.clock.runFor(0);
   deepEqual(f.heardEvents.map(({ name }) => name), ["before", "after"]);
 });

@@ -29,7 +29,7 @@ function fixture() {
     trace.push(`announce ${timeoutMs}`);
     pending.intent = done;
   };
-  const leaver = new Leaver(engine, intents, { handOver: () => {} });
+  const leaver = new Leaver(engine, intents, { handOver: (done) => done() });
   const start = () =>
     leaver.start((error) => trace.push(error === undefined ? "done" : `error ${error.message}`));
   return { clock, logger, trace, pending, leaver, start };

@@ -66,13 +66,13 @@ Deno.test("D.5: consecutive queries have different Lamport times", () => {
 Deno.test("events and queries still work after the Lamport time 2^64-1", () => {
   const f = partsFixture();
   const last = 2n ** 64n - 1n;
-  f.userEventSender.send("reload", NONE, false);
+  f.eventLog.sender.send("reload", NONE, false);
   for (const clock of [f.queryClock, f.eventClock]) {
     for (const time of [last / 2n, last - 1n]) clock.witness(time);
   }
   for (let i = 0; i < 3; i++) {
     f.querySender.send("load", NONE, QUERY_DEFAULTS, SINK);
-    f.userEventSender.send("reload", NONE, false);
+    f.eventLog.sender.send("reload", NONE, false);
   }
   deepEqual(f.heardQueries.map(({ lTime }) => lTime), [last, 0n, 1n]);
   // The first event had the time 0. Peers would drop an equal event with this time as a duplicate.
@@ -118,13 +118,13 @@ Deno.test("interfaces 3.4: queries need protocol 4", () => {
 
 Deno.test("interfaces 6.2: the size limit of user events applies before and after encoding", () => {
   const f = partsFixture([], { userEventBytesMax: 100 });
-  throws(() => f.userEventSender.send("abc", new Uint8Array(98), true), {
+  throws(() => f.eventLog.sender.send("abc", new Uint8Array(98), true), {
     message: "user event exceeds configured limit of 100 bytes before encoding",
   });
-  throws(() => f.userEventSender.send("abc", new Uint8Array(97), true), {
+  throws(() => f.eventLog.sender.send("abc", new Uint8Array(97), true), {
     message: "encoded user event exceeds configured limit of 100 bytes after encoding",
   });
-  throws(() => f.userEventSender.send("\u00e9".repeat(51), NONE, true), { message: /before encoding/ });
+  throws(() => f.eventLog.sender.send("\u00e9".repeat(51), NONE, true), { message: /before encoding/ });
   deepEqual(f.heardEvents, []);
   equal(f.eventClock.time, 0n);
   equal(f.broadcasts.waiting, false);
@@ -133,7 +133,7 @@ Deno.test("interfaces 6.2: the size limit of user events applies before and afte
 Deno.test("D.4: an event of the local node has a new Lamport time, and is gossiped and delivered once", () => {
   const f = partsFixture();
   f.eventClock.increment();
-  f.userEventSender.send("deploy", ascii("v1"), true);
+  f.eventLog.sender.send("deploy", ascii("v1"), true);
   equal(f.eventClock.time, 2n);
   const [message] = f.queued();
   deepEqual(decodeUserEvent(message!, 1, message!.length), {

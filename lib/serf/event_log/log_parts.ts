@@ -1,0 +1,39 @@
+/** Creates the objects that make up the log of user events of one node, and connects them. */
+import type { SerfEngine } from "../engine.ts";
+import { Announcer } from "./announcer.ts";
+import { Courier } from "./courier.ts";
+import { Delivery } from "./delivery.ts";
+import { FetchServer } from "./fetch_server.ts";
+import { Fetcher } from "./fetcher.ts";
+import { GapReports } from "./gap_reports.ts";
+import { LogStore } from "./log_store.ts";
+import { NewestEvents } from "./newest_events.ts";
+import { Peers } from "./peers.ts";
+import { StartingPoint } from "./starting_point.ts";
+
+export type LogParts = Readonly<ReturnType<typeof createLogParts>>;
+
+export function createLogParts(engine: SerfEngine) {
+  const store = new LogStore(engine);
+  const start = new StartingPoint(engine, store);
+  const peers = new Peers(engine, start);
+  const newest = new NewestEvents();
+  const delivery = new Delivery(engine, newest);
+  const gaps = new GapReports(engine, { store, start, peers, delivery });
+  store.onCrowded = (log) => {
+    gaps.report(log, Infinity);
+    delivery.flush();
+  };
+  return {
+    store,
+    start,
+    peers,
+    newest,
+    delivery,
+    gaps,
+    announcer: new Announcer(engine, peers),
+    fetcher: new Fetcher(engine, { store, start, peers }),
+    server: new FetchServer(engine, store),
+    courier: new Courier(engine, peers),
+  };
+}

@@ -1,0 +1,202 @@
+/** All logs of a node, with their digest, their limits and their expiry. */
+import { readU32, writeU32 } from "../../base/bytes.ts";
+import { Timer } from "../../base/timer_heap.ts";
+import type { SerfEngine } from "../engine.ts";
+import { BUCKETS_MAX } from "./log_messages.ts";
+import { countWhile, type LoggedEvent, type Moment, SenderLog, weightOf } from "./sender_log.ts";
+
+const HOUR_MS = 60 * 60 * 1_000;
+/** The time for which events are kept and missed events are wanted. The events of the ring stay while the log is active. */
+const KEEP_MS = HOUR_MS;
+/** A log is active for this time after its last event. Only active logs are in the digest. */
+export const ACTIVE_MS: number = 24 * HOUR_MS;
+/** A log is remembered much longer than it is active, so that no member learns it anew from another one. */
+export const REMEMBER_MS: number = 72 * HOUR_MS;
+/** The maximum memory of all stored events. */
+const BYTES_MAX = 16 * 1024 * 1024;
+/** The maximum number of logs. Above it, those that have been idle for the longest time are forgotten. */
+export const LOGS_MAX = 16_384;
+/** When a limit is exceeded, this part of it is freed, so that the search is rare. */
+const FREED_PART = 1 / 32;
+/** The minimum and maximum time between two searches for what has expired. */
+const SWEEP_MS_MIN = 1_000;
+const SWEEP_MS_MAX = 60_000;
+const LOGS_PER_BUCKET = 4;
+
+export class LogStore {
+  /** The logs with gaps. */
+  readonly lacking = new Set<SenderLog>();
+  /** Called before events that still wait are dropped. It must deliver them. */
+  onCrowded: (log: SenderLog) => void = () => {};
+  readonly #engine: SerfEngine;
+  // At most LOGS_MAX entries.
+  readonly #logs = new Map<number, SenderLog>();
+  /** The active logs, each with its part of the digest. */
+  readonly #active = new Map<SenderLog, number>();
+  readonly #timer = new Timer(() => this.#sweep());
+  #digest = 0;
+  #bytes = 0;
+  /** Unknown logs that have been idle since this time are refused, because this node may have forgotten them. */
+  #forgottenMs = -Infinity;
+
+  constructor(engine: SerfEngine) {
+    this.#engine = engine;
+  }
+
+  /** An unsigned hash of the heads of all active logs. */
+  get digest(): number {
+    return this.#digest >>> 0;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get size(): number {
+    return this.#logs.size;
+  }
+
+  all(): Iterable<SenderLog> {
+    return this.#logs.values();
+  }
+
+  get(id: number): SenderLog | undefined {
+    return this.#logs.get(id);
+  }
+
+  isActive(log: SenderLog): boolean {
+    return this.#active.has(log);
+  }
+
+  /**
+   * Returns a log, and creates it if it is new. Call {@linkcode update} after each change of it.
+   * @param last when its last known event was sent.
+   */
+  open(id: number, last: Moment): SenderLog | undefined {
+    const known = this.#logs.get(id);
+    if (known !== undefined || last.atMs < this.#forgottenMs) return known;
+    if (this.#logs.size >= LOGS_MAX) this.#forgetIdlest();
+    const log = new SenderLog(id, last);
+    this.#logs.set(id, log);
+    if (!this.#timer.armed) this.#engine.clock.arm(this.#timer, SWEEP_MS_MAX);
+    return log;
+  }
+
+  /** Stores an event that the log lacks. @returns false if the log has refused it. */
+  add(log: SenderLog, event: LoggedEvent, nowMs: number): boolean {
+    if (this.#bytes > BYTES_MAX) this.#cutLargest();
+    const isAdded = log.add(event, nowMs);
+    if (isAdded) this.#bytes += weightOf(event);
+    this.update(log, nowMs);
+    return isAdded;
+  }
+
+  update(log: SenderLog, nowMs: number): void {
+    if (log.gaps.length > 0) this.lacking.add(log);
+    else this.lacking.delete(log);
+    this.#setActive(log, log.head > 0 && nowMs - log.last.atMs < ACTIVE_MS);
+  }
+
+  /** The digests of groups of logs. Their size is bounded, and they show roughly in which logs two members differ. */
+  buckets(count = Math.min(BUCKETS_MAX, 1 + Math.floor(this.#active.size / LOGS_PER_BUCKET))): Uint8Array {
+    const buckets = new Uint8Array(4 * count);
+    for (const [{ id }, hash] of this.#active) {
+      const at = 4 * (id % count);
+      writeU32(buckets, at, readU32(buckets, at) ^ hash);
+    }
+    return buckets;
+  }
+
+  /** The active logs in the buckets that differ from those of another member. At most `countMax`, in whole buckets. */
+  differing(theirs: Uint8Array, countMax: number): SenderLog[] {
+    const count = Math.min(BUCKETS_MAX, theirs.length >>> 2);
+    if (count === 0) return [];
+    const ours = this.buckets(count);
+    const logs = [...this.#active.keys()].filter(({ id }) =>
+      readU32(ours, 4 * (id % count)) !== readU32(theirs, 4 * (id % count))
+    );
+    if (logs.length <= countMax) return logs;
+    const first = this.#engine.random.below(count);
+    const rank = ({ id }: SenderLog) => (id % count + first) % count;
+    return logs.sort((a, b) => rank(a) - rank(b)).slice(0, countMax);
+  }
+
+  stop(): void {
+    this.#engine.clock.disarm(this.#timer);
+  }
+
+  #setActive(log: SenderLog, isActive: boolean): void {
+    const hash = isActive ? hashOf(log) : 0;
+    this.#digest ^= (this.#active.get(log) ?? 0) ^ hash;
+    if (isActive) this.#active.set(log, hash);
+    else this.#active.delete(log);
+  }
+
+  #drop(log: SenderLog, count: number): void {
+    if (count === 0) return;
+    if (log.events.some((event, index) => index < count && log.isWaiting(event))) this.onCrowded(log);
+    this.#bytes -= log.bytes;
+    log.drop(count);
+    this.#bytes += log.bytes;
+  }
+
+  /** Drops the oldest events of the largest logs. So a flood of one sender does not displace the events of others. */
+  #cutLargest(): void {
+    let excess = this.#bytes - BYTES_MAX * (1 - FREED_PART);
+    for (const log of [...this.#logs.values()].sort((a, b) => b.bytes - a.bytes)) {
+      let count = 0;
+      while (excess > 0 && count < log.events.length / 2) excess -= weightOf(log.events[count++]!);
+      this.#drop(log, count);
+    }
+  }
+
+  #forgetIdlest(): void {
+    const logs = [...this.#logs.values()].sort((a, b) => a.last.atMs - b.last.atMs);
+    for (const log of logs.slice(0, LOGS_MAX * FREED_PART)) this.#forget(log);
+  }
+
+  #forget(log: SenderLog): void {
+    this.#drop(log, log.events.length);
+    this.#setActive(log, false);
+    this.lacking.delete(log);
+    this.#logs.delete(log.id);
+    this.#forgottenMs = Math.max(this.#forgottenMs, log.last.atMs);
+  }
+
+  #sweep(): void {
+    const { clock } = this.#engine;
+    const nowMs = clock.nowMs();
+    let delayMs = SWEEP_MS_MAX;
+    for (const log of this.#logs.values()) {
+      const idleMs = nowMs - log.last.atMs;
+      if (idleMs >= REMEMBER_MS) this.#forget(log);
+      else this.#expire(log, nowMs);
+      // Until all members have taken a log out of their digests, they compare their heads in vain.
+      if (idleMs < ACTIVE_MS) delayMs = Math.min(delayMs, ACTIVE_MS - idleMs);
+    }
+    if (this.#logs.size > 0) clock.arm(this.#timer, Math.max(SWEEP_MS_MIN, delayMs));
+  }
+
+  #expire(log: SenderLog, nowMs: number): void {
+    const { eventClock, options } = this.#engine;
+    while (log.gaps[0]?.isReported && nowMs - log.gaps[0].dueMs >= KEEP_MS) {
+      log.skip(log.gaps[0].to, log.last);
+    }
+    this.update(log, nowMs);
+    const ringSize = this.isActive(log) ? options.eventBuffer : 0;
+    const isOld = ({ atMs, lTime }: LoggedEvent) =>
+      nowMs - atMs >= KEEP_MS && eventClock.age(lTime) >= ringSize;
+    this.#drop(log, countWhile(log.events, isOld));
+  }
+}
+
+function hashOf({ id, head }: SenderLog): number {
+  return mix(mix(mix(id >>> 0) ^ (id / 2 ** 32)) ^ head);
+}
+
+/** The finalizer of MurmurHash3. */
+function mix(value: number): number {
+  value = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
+  value = Math.imul(value ^ (value >>> 13), 0xc2b2ae35);
+  return value ^ (value >>> 16);
+}

@@ -1,0 +1,100 @@
+/** Chooses the members with which this node exchanges events, and sends them messages. */
+import { WireError } from "../../base/errors.ts";
+import { isGone } from "../../memberlist/membership/node_state.ts";
+import { MessageType } from "../../memberlist/messages/message_type.ts";
+import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
+import type { SerfEngine } from "../engine.ts";
+import { SerfMessageType } from "../gossip/message_type.ts";
+import { MemberStatus } from "../members/member.ts";
+import type { MemberRecord } from "../members/member_table.ts";
+import { isWrittenBy } from "./log_id.ts";
+import { createLogMessage, decodeLogMessage, encodeLogMessage, type LogMessage } from "./log_messages.ts";
+import type { SenderLog } from "./sender_log.ts";
+import type { StartingPoint } from "./starting_point.ts";
+
+// Only one message is encoded at a time, so all instances can share the writer.
+const writer = new MsgpackWriter(2048);
+
+export class Peers {
+  /** The number of replies that were malformed. */
+  malformed = 0;
+  readonly #engine: SerfEngine;
+  readonly #start: StartingPoint;
+
+  constructor(engine: SerfEngine, start: StartingPoint) {
+    this.#engine = engine;
+    this.#start = start;
+  }
+
+  /** The member with this name, if it is another member that runs and understands the messages of logs. */
+  get(name: string | undefined): MemberRecord | undefined {
+    const { table, memberlist, localName } = this.#engine;
+    if (name === undefined || name === localName || memberlist.liveNode(name) === undefined) return undefined;
+    const member = table.get(name);
+    return member?.isCurrent ? member : undefined;
+  }
+
+  /** Up to `count` random other members that are alive. @param accept by default, accepts the current members. */
+  sample(count: number, accept = (member: MemberRecord) => member.isCurrent): MemberRecord[] {
+    const { table, memberlist: { nodes }, localName, random } = this.#engine;
+    const chosen: MemberRecord[] = [];
+    // Each member has its nodes in another order, which changes all the time.
+    const first = nodes.length > 0 ? random.below(nodes.length) : 0;
+    for (let i = 0; i < nodes.length && chosen.length < count; i++) {
+      const node = nodes[(first + i) % nodes.length]!;
+      const member = isGone(node) || node.name === localName ? undefined : table.get(node.name);
+      if (member?.status === MemberStatus.alive && accept(member)) chosen.push(member);
+    }
+    return chosen;
+  }
+
+  /** The name of the member that writes a log; empty if this node does not list it. */
+  senderOf(log: SenderLog): string {
+    if (log.sender !== undefined) return log.sender;
+    const names = this.#engine.table.all.map(({ name }) => name).filter((name) => isWrittenBy(log.id, name));
+    return names.length === 0 ? "" : log.sender = names.slice(0, 3).join(" or ");
+  }
+
+  /** Encodes a message to the member `to`. @returns Serf's type byte and the body, valid until the next call. */
+  encode(to: string, fields: Partial<LogMessage>, head?: number): Uint8Array {
+    const { cluster, met } = this.#start;
+    const { table: { size: members }, localName: from } = this.#engine;
+    writer.reset();
+    if (head !== undefined) writer.byte(head);
+    encodeLogMessage(writer, {
+      ...createLogMessage(),
+      from,
+      to,
+      cluster,
+      members,
+      metTime: met.lTime,
+      ...fields,
+    });
+    return writer.view();
+  }
+
+  sendDatagram({ name, address }: MemberRecord, fields: Partial<LogMessage>): void {
+    this.#engine.memberlist.sendUser(address, this.encode(name, fields, MessageType.user));
+  }
+
+  /** Sends a request over TCP. @param done gets the reply, or undefined. Not called after a shutdown. */
+  request(
+    { name, address }: MemberRecord,
+    fields: Partial<LogMessage>,
+    done: (reply?: LogMessage) => void,
+  ): void {
+    this.#engine.memberlist.requests.send(address, this.encode(name, fields), (reply) => {
+      if (this.#engine.state !== "shutdown") done(reply === undefined ? undefined : this.#decode(reply));
+    });
+  }
+
+  #decode(reply: Uint8Array): LogMessage | undefined {
+    try {
+      if (reply[0] === SerfMessageType.eventLog) return decodeLogMessage(reply, 1, reply.length);
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error;
+    }
+    this.malformed++;
+    return undefined;
+  }
+}

@@ -1,0 +1,246 @@
+/** The events that one member has sent between two of its starts, as far as this node has them. */
+import type { LamportTime } from "../lamport/lamport_clock.ts";
+
+/** The maximum time for which a gap holds back the events after it. */
+export const HOLD_MS = 5_000;
+/** The maximum number of gaps in a log. An event that would open a further one is refused, and is fetched later. */
+const GAPS_MAX = 64;
+/** The memory of a stored event in addition to its message, in bytes. */
+const EVENT_OVERHEAD_BYTES = 200;
+
+/** A moment in the life of the cluster: a time of this node's monotonic clock, and the last Lamport time used by then. */
+export interface Moment {
+  readonly atMs: number;
+  readonly lTime: LamportTime;
+}
+
+/** `atMs` is when the event was sent. It is late by the time that the network took. */
+export interface LoggedEvent extends Moment {
+  readonly number: number;
+  /** The user event as gossip carries it, with its type byte. */
+  readonly message: Uint8Array;
+  /** True if this node has sent the event, or has received it by gossip. */
+  isGossiped: boolean;
+}
+
+/** The numbers `from` to `to`, which this node knows of and lacks. */
+export interface Gap {
+  from: number;
+  to: number;
+  /** When the gap is reported. */
+  dueMs: number;
+  /** A reported gap holds nothing back, but its events are still wanted. */
+  isReported: boolean;
+}
+
+/**
+ * Each number from 1 to {@linkcode head} is in one of three states:
+ * ```
+ * in a gap --add--> waiting --take--> done        in a gap --skip--> done
+ * ```
+ */
+export class SenderLog {
+  /** The highest number that this node has heard of. */
+  head = 0;
+  /** The events up to this number were sent before two clusters merged. Members that never had them skip them. */
+  mark = 0;
+  /** The estimated memory of the stored events. */
+  bytes = 0;
+  /** A member that has announced events which this node lacks. */
+  source: string | undefined = undefined;
+  /** The name of the sender, once it was looked up. */
+  sender: string | undefined = undefined;
+  /** The name under which its last gap was reported. */
+  reportedAs = "";
+  /** In ascending order. At most {@linkcode GAPS_MAX}. */
+  readonly gaps: Gap[] = [];
+  /** The stored events, by number. The store of all logs limits their size. */
+  readonly events: LoggedEvent[] = [];
+  /** The stored events that are not delivered yet, by number. */
+  readonly #waiting: LoggedEvent[] = [];
+  /** The events up to this number were sent by the moment `#baseMoment`. This is known without the events themselves. */
+  #base = 0;
+  #baseMoment: Moment;
+
+  /** @param last when the event with the number {@linkcode head} was sent. */
+  constructor(readonly id: number, public last: Moment) {
+    this.#baseMoment = last;
+  }
+
+  /** False while this node does not know whether the first events of the log were sent before it joined. */
+  get isAnchored(): boolean {
+    return this.head > 0 && this.gaps[0]?.from !== 1;
+  }
+
+  /** The event that can be delivered now. */
+  get next(): LoggedEvent | undefined {
+    const event = this.#waiting[0];
+    if (event === undefined || this.gaps.length === 0) return event;
+    return this.gaps.some((gap) => !gap.isReported && gap.from < event.number) ? undefined : event;
+  }
+
+  /** Records that {@linkcode next} is delivered. */
+  take(): void {
+    this.#waiting.shift();
+  }
+
+  lacks(number: number): boolean {
+    return number > this.head || this.gapOf(number) !== undefined;
+  }
+
+  gapOf(number: number): Gap | undefined {
+    return this.gaps.find(({ from, to }) => from <= number && number <= to);
+  }
+
+  find(number: number): LoggedEvent | undefined {
+    const event = this.events[indexOf(this.events, number)];
+    return event?.number === number ? event : undefined;
+  }
+
+  /** The index in {@linkcode events} of the first event that has at least this number. */
+  indexOf(number: number): number {
+    return indexOf(this.events, number);
+  }
+
+  isWaiting({ number }: LoggedEvent): boolean {
+    return this.#waiting[indexOf(this.#waiting, number)]?.number === number;
+  }
+
+  /** Learns that the log has the event `number`, which was sent at `sent`. */
+  raise(number: number, sent: Moment, nowMs: number): void {
+    if (number <= this.head) return;
+    const last = this.gaps.at(-1);
+    if (last?.to === this.head && !last.isReported) last.to = number;
+    else if (this.#hasRoomForGap()) {
+      this.gaps.push({ from: this.head + 1, to: number, dueMs: nowMs + HOLD_MS, isReported: false });
+    } else return;
+    this.#setHead(number, sent);
+  }
+
+  /** Stores an event that the log {@linkcode lacks}. @returns false if the log has too many gaps for it. */
+  add(event: LoggedEvent, nowMs: number): boolean {
+    const { number } = event;
+    if (number === this.head + 1) {
+      this.#setHead(number, event);
+    } else {
+      this.raise(number, event, nowMs);
+      if (!this.#fill(number, nowMs)) return false;
+    }
+    insert(this.events, event);
+    insert(this.#waiting, event);
+    this.bytes += weightOf(event);
+    return true;
+  }
+
+  /** Makes the missing events up to `number` done, without a delivery. They were sent by the moment `sent`. */
+  skip(number: number, sent: Moment): void {
+    while (this.gaps.length > 0 && this.gaps[0]!.to <= number) this.gaps.shift();
+    const first = this.gaps[0];
+    if (first !== undefined) first.from = Math.max(first.from, number + 1);
+    this.#setBase(number, sent);
+  }
+
+  /** Removes the first `count` stored events. None of them may be waiting. */
+  drop(count: number): void {
+    for (const event of this.events.splice(0, count)) {
+      this.bytes -= weightOf(event);
+      this.#setBase(event.number, event);
+    }
+  }
+
+  /**
+   * The highest number that was certainly sent before a moment; 0 for none. Neither clock decides alone: times arrive
+   * late, and the other side of a partition uses low Lamport times.
+   */
+  lastBefore({ atMs, lTime }: Moment): number {
+    const isBefore = (sent: Moment) => sent.atMs <= atMs && sent.lTime <= lTime;
+    if (isBefore(this.last)) return this.head;
+    const stored = this.events[countWhile(this.events, isBefore) - 1];
+    return Math.max(stored?.number ?? 0, isBefore(this.#baseMoment) ? this.#base : 0);
+  }
+
+  /** The numbers that are done, as a list `[from, to, from, to, ...]`. */
+  doneRanges(): number[] {
+    const waiting = this.#waiting.map(({ number }) => ({ from: number, to: number }));
+    const ranges: number[] = [];
+    let next = 1;
+    for (const { from, to } of [...this.gaps, ...waiting].sort((a, b) => a.from - b.from)) {
+      if (from > next) ranges.push(next, from - 1);
+      next = to + 1;
+    }
+    if (next <= this.head) ranges.push(next, this.head);
+    return ranges;
+  }
+
+  /** Makes numbers done that an earlier run has delivered. That run has reported the gaps between them. */
+  restore(from: number, to: number, nowMs: number): void {
+    const isNew = from > this.head + 1;
+    const gaps = this.gaps.splice(0);
+    if (isNew) gaps.push({ from: this.head + 1, to: from - 1, dueMs: nowMs, isReported: true });
+    for (const gap of gaps.slice(-GAPS_MAX)) {
+      if (gap.from < from) this.gaps.push({ ...gap, to: Math.min(gap.to, from - 1) });
+      if (gap.to > to) this.gaps.push({ ...gap, from: Math.max(gap.from, to + 1) });
+    }
+    this.head = this.#base = Math.max(this.head, to);
+    this.#baseMoment = this.last;
+  }
+
+  #setHead(number: number, { atMs, lTime }: Moment): void {
+    this.head = number;
+    this.last = { atMs: Math.max(this.last.atMs, atMs), lTime };
+  }
+
+  #setBase(number: number, sent: Moment): void {
+    if (number <= this.#base) return;
+    this.#base = number;
+    this.#baseMoment = { atMs: sent.atMs, lTime: sent.lTime };
+  }
+
+  /** Takes a number out of its gap. @returns false if that is not possible. */
+  #fill(number: number, nowMs: number): boolean {
+    const gap = this.gapOf(number);
+    if (gap === undefined) return false;
+    const isInside = gap.from < number && number < gap.to;
+    if (isInside && !(this.#hasRoomForGap() && this.gaps.includes(gap))) return false;
+    // A gap at the end of the log has held nothing back so far.
+    if (gap.to === this.head && !gap.isReported) gap.dueMs = nowMs + HOLD_MS;
+    const index = this.gaps.indexOf(gap);
+    if (isInside) this.gaps.splice(index + 1, 0, { ...gap, from: number + 1 });
+    if (gap.from === number) gap.from++;
+    else gap.to = number - 1;
+    if (gap.from > gap.to) this.gaps.splice(index, 1);
+    return true;
+  }
+
+  /** If half of the possible gaps are reported, gives the oldest one up. Otherwise they would block the log. */
+  #hasRoomForGap(): boolean {
+    const { gaps } = this;
+    if (gaps.length >= GAPS_MAX && gaps[0]!.isReported && gaps[GAPS_MAX / 2]!.isReported) gaps.shift();
+    return gaps.length < GAPS_MAX;
+  }
+}
+
+export function weightOf({ message }: LoggedEvent): number {
+  return EVENT_OVERHEAD_BYTES + message.length;
+}
+
+function insert(events: LoggedEvent[], event: LoggedEvent): void {
+  const last = events.at(-1);
+  if (last === undefined || last.number < event.number) events.push(event);
+  else events.splice(indexOf(events, event.number), 0, event);
+}
+
+function indexOf(events: readonly LoggedEvent[], number: number): number {
+  return countWhile(events, (event) => event.number < number);
+}
+
+/** The number of events for which `holds` is true, by binary search. These events must come first. */
+export function countWhile(events: readonly LoggedEvent[], holds: (event: LoggedEvent) => boolean): number {
+  let low = 0, high = events.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (holds(events[middle]!)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

@@ -1,0 +1,116 @@
+/**
+ * Decides which events were sent before this node belonged to its cluster. It does not fetch them, and does not report
+ * them as missed. See protocol.md D.4.
+ *
+ * A node tells others when it has joined, and they tell it where each log begins for it. When two clusters merge, that
+ * is not enough: their members have joined long ago. So each cluster has a number, and the members of the younger one
+ * take the number of the older one. With it, they move their starting point to the merge, and mark their own logs.
+ */
+import type { SerfEngine } from "../engine.ts";
+import type { LamportTime } from "../lamport/lamport_clock.ts";
+import { isWrittenBy } from "./log_id.ts";
+import type { LogStore } from "./log_store.ts";
+import type { Moment } from "./sender_log.ts";
+
+const NEVER: Moment = { atMs: -Infinity, lTime: 0n };
+const LAMPORT_TIME_MAX = 2n ** 64n - 1n;
+
+export class StartingPoint {
+  /** When the cluster was founded, by the wall clock. The smaller number is older. 0 until this node knows it. */
+  cluster = 0;
+  /** Events before this moment are not for this node, unless it knows their log. */
+  joined: Moment = NEVER;
+  /** When this node last listed a member that was new to it. If there was a merge, it has happened by then. */
+  met: Moment = NEVER;
+  /** Called after a change of {@linkcode cluster} or {@linkcode joined}. */
+  onChanged: () => void = () => {};
+  readonly #engine: SerfEngine;
+  readonly #store: LogStore;
+  #isRestored = false;
+
+  constructor(engine: SerfEngine, store: LogStore) {
+    this.#engine = engine;
+    this.#store = store;
+  }
+
+  /** False until this node has exchanged its state with another member. It fetches nothing before that. */
+  get isKnown(): boolean {
+    return this.#isRestored || this.#engine.memberlist.counters.pushPulls > 0;
+  }
+
+  /** True during the push/pull that makes this node a member of a cluster. */
+  get isJoining(): boolean {
+    return !this.#isRestored && this.#engine.memberlist.counters.pushPulls === 1;
+  }
+
+  /** Continues as the member of an earlier run. */
+  restore(cluster: number, joined: Moment): void {
+    this.cluster = cluster;
+    this.joined = this.met = joined;
+    this.#isRestored = true;
+  }
+
+  /** Records that this node has listed a member that was new to it. */
+  onStranger(): void {
+    const { clock, eventClock, memberlist } = this.#engine;
+    // After a restart, the first members are those of the earlier run.
+    if (this.#isRestored && memberlist.counters.pushPulls === 0) return;
+    this.met = { atMs: clock.nowMs(), lTime: eventClock.time > 0n ? eventClock.time - 1n : 0n };
+  }
+
+  /** Chooses a number if the cluster has none. Only a node that is asked does this, so that all its joiners get the same. */
+  found(): void {
+    const { clock, random } = this.#engine;
+    if (this.cluster === 0 && this.isKnown) {
+      this.adopt(Math.floor(Math.abs(clock.wallMs())) % 2 ** 42 * 1024 + random.below(1024) + 1);
+    }
+  }
+
+  /** Takes the number of a cluster if it is older, or if this node has none. Events are not affected. */
+  adopt(cluster: number): void {
+    const isFirst = this.cluster === 0 && cluster !== 0 && this.isKnown;
+    if (!isFirst && !this.isYoungerThan(cluster)) return;
+    this.cluster = cluster;
+    this.onChanged();
+  }
+
+  isYoungerThan(cluster: number): boolean {
+    return cluster !== 0 && cluster < this.cluster;
+  }
+
+  /** Makes this moment the starting point, until {@linkcode join} knows its Lamport time. */
+  beginJoin(): void {
+    this.joined = { atMs: this.#engine.clock.nowMs(), lTime: LAMPORT_TIME_MAX };
+  }
+
+  /** Makes this moment the starting point. @param lTime the last Lamport time that the joined cluster has used. */
+  join(cluster: number, lTime: LamportTime): void {
+    this.#move(cluster, { atMs: this.#engine.clock.nowMs(), lTime });
+  }
+
+  /** Makes this node a member of an older cluster. @param lTime the Lamport time of `met` at a member of that cluster. */
+  merge(cluster: number, lTime: LamportTime): void {
+    this.met = { atMs: this.met.atMs, lTime: later(this.met.lTime, lTime) };
+    this.#move(cluster, { atMs: this.met.atMs, lTime: later(this.met.lTime, this.joined.lTime) });
+  }
+
+  #move(cluster: number, joined: Moment): void {
+    this.joined = joined;
+    this.adopt(cluster);
+    // The other cluster gets the events of the ring, as with HashiCorp's agents.
+    const beforeRing = {
+      atMs: joined.atMs,
+      lTime: this.met.lTime - BigInt(this.#engine.options.eventBuffer),
+    };
+    for (const log of this.#store.all()) {
+      // A node that joins for the first time can already have events of its new cluster.
+      if (this.isJoining && !isWrittenBy(log.id, this.#engine.localName)) continue;
+      log.mark = Math.max(log.mark, log.lastBefore(beforeRing));
+    }
+    this.onChanged();
+  }
+}
+
+function later(a: LamportTime, b: LamportTime): LamportTime {
+  return a > b ? a : b;
+}

@@ -1,0 +1,259 @@
+/** Gaps, starting points, acknowledgements and limits of the log of user events, in simulated clusters. */
+import { deepEqual, equal, ok } from "../support/assert.ts";
+import type { EventGap } from "../../lib/serf/event_log/gap_reports.ts";
+import { ANY_HOST, CutKind } from "../../lib/sim/faults.ts";
+import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
+import type { SerfLife, SerfLifeOptions } from "../../lib/sim/serf_life.ts";
+import type { SimNode } from "../../lib/sim/sim_node.ts";
+import { SimDisk } from "../../lib/sim/sim_storage.ts";
+
+type Node = SimNode<SerfLife>;
+const HOUR_MS = 3_600_000;
+
+/** Creates `size` nodes, of which the first `members` form a cluster. */
+function create(size: number, members = size, choose: (node: Node) => SerfLifeOptions = () => ({})) {
+  const cluster = new SerfCluster({ seed: 3, size, checked: false, traced: false }, choose);
+  form(cluster, cluster.nodes.slice(0, members));
+  return cluster;
+}
+
+function form(cluster: SerfCluster, nodes: readonly Node[]): void {
+  for (const node of nodes) node.start();
+  for (const node of nodes.slice(1)) cluster.join(node, nodes[0]!);
+  cluster.runFor(3_000);
+}
+
+function send(node: Node, prefix: string, count = 1, bytes = 0, done?: () => void): string[] {
+  const names = Array.from({ length: count }, (_, i) => `${prefix}${i}`);
+  for (const name of names) node.life.serf.userEvent(name, new Uint8Array(bytes), false, done);
+  return names;
+}
+
+const heard = (node: Node) => node.life.userEvents.map(({ name }) => name);
+
+function gapsOf(node: Node): Omit<EventGap, "log">[] {
+  const gaps: Omit<EventGap, "log">[] = [];
+  node.life.serf.events.onGap = ({ sender, count }) => gaps.push({ sender, count });
+  return gaps;
+}
+
+/** Gives nodes a snapshot and a file of positions. */
+function withDisks() {
+  const disks = new Map<string, SimDisk>();
+  const diskOf = (name: string) => disks.get(name) ?? disks.set(name, new SimDisk()).get(name)!;
+  const files = ({ name }: Node) => ({
+    storage: diskOf(name).open(),
+    eventStorage: diskOf(`${name}.events`).open(),
+  });
+  return { diskOf, files };
+}
+
+Deno.test("event log: a gap holds later events back for 5 s, is then reported, and a late event is still delivered", () => {
+  const cluster = create(3), { faults } = cluster.world, [a, , c] = cluster.nodes, gaps = gapsOf(c!);
+  faults.cut(ANY_HOST, c!.host);
+  send(a!, "first");
+  cluster.runFor(1_500);
+  faults.repair(ANY_HOST, c!.host, CutKind.datagrams);
+  send(a!, "second");
+  cluster.runFor(3_400);
+  deepEqual([heard(c!), gaps], [[], []]);
+  cluster.runFor(1_700);
+  deepEqual([heard(c!), gaps], [["second0"], [{ sender: "n0", count: 1 }]]);
+  equal(c!.logger.lines.filter((line) => line.includes("Missed 1 user event of n0")).length, 1);
+  faults.heal();
+  cluster.runFor(10_000);
+  deepEqual(heard(c!), ["second0", "first0"]);
+  const { missed, late } = c!.life.serf.events.missed.get("n0")!;
+  deepEqual([missed, late], [1, 1]);
+});
+
+Deno.test("event log: a member reports the events that were cut from all logs, and a flood does not displace others", () => {
+  const cluster = create(3, 3, () => ({ options: { userEventBytesMax: 9_216 } })), [a, b, c] = cluster.nodes;
+  const gaps = gapsOf(c!);
+  cluster.partition([[0, 1], [2]]);
+  send(b!, "quiet");
+  for (let i = 0; i < 20; i++) {
+    send(a!, `flood${i} `, 100, 9_000);
+    cluster.runFor(100);
+  }
+  for (const { life } of [a!, b!]) ok(life.serf.events.sizes.bytes < 16.1 * 2 ** 20);
+  cluster.world.faults.heal();
+  cluster.runFor(20_000);
+  ok(heard(c!).includes("quiet0"));
+  deepEqual(gaps, [{ sender: "n0", count: 2_001 - heard(c!).length }]);
+  ok(gaps[0]!.count < 400);
+});
+
+Deno.test("event log: a joiner gets no earlier event, and with replay the last 512", () => {
+  const cluster = create(5, 3), [a, b, , plain, replaying] = cluster.nodes;
+  const old = send(a!, "old", 700);
+  cluster.runFor(100);
+  for (const node of [plain!, replaying!]) node.start();
+  plain!.life.serf.join([b!.address], true, () => {});
+  replaying!.life.serf.join([b!.address], false, () => {});
+  cluster.runFor(10);
+  const fresh = send(a!, "new", 50);
+  cluster.runFor(70_000);
+  deepEqual(heard(plain!), fresh);
+  deepEqual(heard(replaying!), [...old.slice(-512), ...fresh]);
+  for (const { life } of cluster.nodes) equal(life.serf.events.missed.size, 0);
+});
+
+Deno.test("event log: a member that joins during a partition sends to both sides", () => {
+  const cluster = create(4, 3), [a, , c, joiner] = cluster.nodes;
+  cluster.partition([[0, 1, 3], [2]]);
+  cluster.runFor(20_000);
+  joiner!.start();
+  cluster.join(joiner!, a!);
+  cluster.runFor(1_000);
+  const sent = send(joiner!, "e", 700);
+  cluster.runFor(5_000);
+  cluster.world.faults.heal();
+  c!.life.serf.join([joiner!.address], true, () => {});
+  cluster.runFor(10_000);
+  deepEqual(heard(c!), sent);
+});
+
+for (const [from, to] of [[0, 3], [3, 0]] as const) {
+  Deno.test(`event log: two clusters that merge exchange at most the last 512 events, when n${from} joins n${to}`, () => {
+    const cluster = create(6, 3);
+    form(cluster, cluster.nodes.slice(3));
+    send(cluster.node(1), "a", 1_500);
+    send(cluster.node(4), "b", 900);
+    cluster.runFor(2_000);
+    cluster.join(cluster.node(from), cluster.node(to));
+    cluster.runFor(65_000);
+    const after = [...send(cluster.node(1), "after a", 30), ...send(cluster.node(4), "after b", 30)];
+    cluster.runFor(5_000);
+    cluster.nodes.forEach((node, index) => {
+      const foreign = heard(node).filter((name) => (index < 3 ? /^b\d/ : /^a\d/).test(name));
+      ok(foreign.length <= 512, `${node.name}: ${foreign.length}`);
+      deepEqual(heard(node).filter((name) => name.startsWith("after")).sort(), after.toSorted());
+      equal(node.life.serf.events.missed.size, 0);
+    });
+  });
+}
+
+Deno.test("event log: a coalescing event is newer than those before it, also after a sender whose clock is a year ahead", () => {
+  const cluster = create(4, 3), [a, b, c, joiner] = cluster.nodes;
+  const { process } = a!, wallMs = process.wallMs.bind(process);
+  process.wallMs = () => wallMs() + 365 * 24 * HOUR_MS;
+  const deploy = (node: Node) => {
+    node.life.serf.userEvent("deploy", null, true);
+    cluster.runFor(2_000);
+  };
+  deploy(a!);
+  deploy(b!);
+  joiner!.start();
+  joiner!.life.serf.join([c!.address], true, () => {});
+  cluster.runFor(100);
+  deploy(joiner!);
+  deepEqual(c!.life.userEvents.map(({ isOutdated }) => isOutdated), [false, false, false]);
+});
+
+Deno.test("event log: replies wait only while more than 1 MiB has reached no other member", () => {
+  const cluster = create(3), a = cluster.node(0);
+  let answered = 0;
+  cluster.partition([[0], [1, 2]]);
+  send(a, "e", 3_000, 400, () => answered++);
+  cluster.runFor(1_000);
+  ok(answered > 2_000 && answered < 2_600, `${answered}`);
+  cluster.world.faults.heal();
+  cluster.runFor(2_000);
+  equal(answered, 3_000);
+});
+
+Deno.test("event log: a member without reachable members replies at once, and ends its hand-over", () => {
+  const cluster = create(2), a = cluster.node(0);
+  let answered = 0, isHandedOver = false;
+  cluster.node(1).crash();
+  cluster.runFor(20_000);
+  send(a, "e", 3_000, 400, () => answered++);
+  a.life.serf.handOver(() => isHandedOver = true);
+  cluster.runFor(0);
+  deepEqual([answered, isHandedOver], [3_000, true]);
+});
+
+Deno.test("event log: a burst is delivered in portions that the queues of streams can hold", () => {
+  const cluster = create(3);
+  send(cluster.node(0), "e", 3_000);
+  cluster.runFor(1_000);
+  for (const { events } of cluster.nodes) {
+    const times = events.filter(({ type }) => type === "user").map(({ atMs }) => atMs);
+    equal(times.length, 3_000);
+    ok(times.every((atMs, i) => i < 256 || atMs - times[i - 256]! >= 5));
+  }
+});
+
+Deno.test("event log: events expire after an hour and positions after three days, without a repeat or a gap", () => {
+  const slow = { probeIntervalMs: 600_000, pushPullIntervalMs: HOUR_MS };
+  const cluster = create(2, 2, () => ({ memberlist: slow })), [a, b] = cluster.nodes;
+  const sent = send(a!, "e", 600), sizes = () => b!.life.serf.events.sizes;
+  cluster.runFor(1_000);
+  const { bytes } = sizes();
+  cluster.runFor(2 * HOUR_MS);
+  ok(sizes().bytes < bytes * 513 / 600 && sizes().bytes > bytes * 510 / 600);
+  cluster.runFor(71 * HOUR_MS);
+  deepEqual(sizes(), { logs: 0, bytes: 0, lacking: 0 });
+  sent.push(...send(a!, "again"));
+  cluster.runFor(6_000);
+  deepEqual([heard(b!), b!.life.serf.events.missed.size], [sent, 0]);
+});
+
+Deno.test("event log: the journal and the positions reach the disk together, and a torn line counts for neither", () => {
+  const { diskOf, files } = withDisks();
+  const cluster = create(2, 2, (node) => ({
+    ...files(node),
+    onEvent: (event) => event.type === "user" && node.life.serf.events.journal!.append(event.name),
+  }));
+  const [a, b] = cluster.nodes, disk = diskOf("n1.events");
+  send(a!, "first");
+  cluster.runFor(100);
+  send(a!, "second");
+  cluster.runFor(100);
+  b!.crash();
+  disk.content = disk.content.slice(0, -3);
+  b!.start();
+  deepEqual(b!.life.serf.events.journal!.restored, ["first0"]);
+  cluster.runFor(3_000);
+  deepEqual(heard(b!), ["second0"]);
+});
+
+Deno.test("event log: the positions are discarded if an older program has advanced the snapshot", () => {
+  const { files } = withDisks();
+  let isOlder = false;
+  const cluster = create(
+    2,
+    2,
+    (node) => isOlder ? { storage: files(node).storage, memberlist: { delegateProtocol: 2 } } : files(node),
+  );
+  const [a, b] = cluster.nodes;
+  const restart = (older: boolean, name: string) => {
+    b!.shutdown();
+    isOlder = older;
+    send(a!, name);
+    cluster.runFor(2_000);
+    b!.start();
+    cluster.runFor(5_000);
+    deepEqual(heard(b!), [`${name}0`]);
+  };
+  restart(false, "first");
+  restart(true, "rolled back");
+  restart(false, "upgraded");
+});
+
+Deno.test("event log: after a leave without rejoin_after_leave, a member starts anew", () => {
+  const cluster = create(3, 3, withDisks().files), [a, b] = cluster.nodes;
+  send(a!, "before");
+  cluster.leave(b!);
+  cluster.runFor(5_000);
+  b!.shutdown();
+  send(a!, "away", 5);
+  cluster.runFor(2_000);
+  b!.start();
+  b!.life.serf.join([a!.address], true, () => {});
+  cluster.runFor(100);
+  send(a!, "after");
+  cluster.runFor(40_000);
+  deepEqual([heard(b!), b!.life.serf.events.missed.size], [["after0"], 0]);
+});
