@@ -1,0 +1,22 @@
+/** The promise about user events, and the checker that holds simulated clusters to it. */
+import { deepEqual, equal, ok } from "../support/assert.ts";
+import { CASES } from "../../lab/events/cases.ts";
+import { runEvents } from "../../lab/events/random_run.ts";
+import { EventWorld } from "../../lab/events/world.ts";
+
+for (const { name, play } of CASES) {
+  Deno.test(`events: all arrive once and in order when ${name}`, () => {
+    const world = new EventWorld({ seed: 1, size: 7 });
+    play(world);
+    deepEqual(world.settle(), []);
+    for (const { life } of world.cluster.running) equal(life.serf.events.missed.size, 0);
+  });
+}
+
+Deno.test("events: 20 random runs keep the promise", () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const { breaches, deliveries } = runEvents(seed);
+    deepEqual(breaches, [], `deno run -A scripts/events.ts --seed ${seed}`);
+    ok(deliveries > 0);
+  }
+});
