@@ -330,11 +330,11 @@ export class Agent {
     return this.#outlet.subscribe(listener);
   }
 
-  /** Broadcasts a user event. @param payload is copied. @throws the errors of Serf.userEvent(). */
-  userEvent(name: string, payload: Uint8Array | null, coalesce: boolean): void {
+  /** Broadcasts a user event. The parameters and the errors are those of Serf.userEvent(). */
+  userEvent(name: string, payload: Uint8Array | null, coalesce: boolean, done?: () => void): void {
     const text = `Requesting user event send: ${name}. Coalesced: ${coalesce}. Payload: ${goText(payload)}`;
     this.#log(LogLevel.debug, text);
-    this.#attempt("failed to send user event", () => this.serf.userEvent(name, payload, coalesce));
+    this.#attempt("failed to send user event", () => this.serf.userEvent(name, payload, coalesce, done));
   }
 
   /**

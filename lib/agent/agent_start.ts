@@ -17,6 +17,7 @@ import type { AgentOption } from "./config/agent_option.ts";
 import { AGENT_OPTIONS } from "./config/agent_options.ts";
 import { orExplain, orExplainAsync, toConfigError } from "./config/config_error.ts";
 import type { DiskWatch } from "./disk_watch.ts";
+import { openEventFile } from "./event_file.ts";
 import { readKeyringFile, writeKeyringFile } from "./keyring_file.ts";
 import { Re2Matcher } from "./regex/re2_matcher.ts";
 import { createKeyring, supportAes192Soon } from "./gossip_keys.ts";
@@ -55,13 +56,15 @@ export async function startSerf(
   return await orExplainAsync("Failed to start the Serf agent: Error creating Serf", async () => {
     const options = serfOptions(config, tags);
     const storage = await openSnapshot(config, disk);
+    const eventStorage = await openEventFile(storage, disk, logger);
     try {
       const keyring = await createKeyring(keys);
       if (keyring !== undefined) setVerification(keyring, config, logger);
-      const files = { storage, saveKeys: keySaver(config, platform, disk) };
+      const files = { storage, eventStorage, saveKeys: keySaver(config, platform, disk) };
       return await bindAndStart(config, options, keyring, files, platform, logger, metrics, listener);
     } catch (error) {
       storage?.close();
+      eventStorage?.close();
       throw error;
     }
   });
@@ -178,7 +181,7 @@ async function bindAndStart(
   config: AgentConfig,
   options: SerfOptions,
   keyring: Keyring | undefined,
-  files: Pick<SerfPorts, "storage" | "saveKeys">,
+  files: Pick<SerfPorts, "storage" | "eventStorage" | "saveKeys">,
   platform: Platform,
   logger: Logger,
   metrics: MetricsSink,

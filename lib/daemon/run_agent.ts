@@ -150,6 +150,7 @@ async function runServices(process: AgentProcess, signals: SignalWatch): Promise
     await waitForHandlers(process, signals);
     http?.close();
     rpc?.close();
+    await new Promise<void>((resolve) => agent.serf.handOver(resolve));
     agent.shutdown();
     collector.stop();
     await agent.disk.finish();

@@ -94,9 +94,8 @@ export class AgentSource implements ClusterSource {
     return this.#agent.onEvent((event) => onEvent(clusterEvent(event, this.#clock.wallMs())));
   }
 
-  // deno-lint-ignore require-await
-  async sendEvent({ name, payload, coalesce }: NewEvent): Promise<void> {
-    this.#agent.userEvent(name, nullIfEmpty(payload), coalesce);
+  sendEvent({ name, payload, coalesce }: NewEvent): Promise<void> {
+    return new Promise((resolve) => this.#agent.userEvent(name, nullIfEmpty(payload), coalesce, resolve));
   }
 
   async sendQuery(query: NewQuery, onResult: (result: QueryResult) => void): Promise<() => void> {

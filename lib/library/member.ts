@@ -100,6 +100,8 @@ export class Member implements Cluster {
   readonly #expressions: FilterCheck;
   #resolveClosed!: (reason: Error | undefined) => void;
   #leaving: Promise<void> | undefined = undefined;
+  /** The number of calls of `emit` that wait. */
+  #unsent = 0;
   /** Why the member cannot be used any more. */
   #end: string | undefined = undefined;
 
@@ -138,7 +140,9 @@ export class Member implements Cluster {
     this.#checkOpen();
     checkName(name);
     // Receivers may not skip a message because a newer one has the same name.
-    await Promise.resolve(this.#serf.userEvent(name, optionalPayload(payload), false));
+    const bytes = optionalPayload(payload);
+    this.#unsent++;
+    await finished((done) => this.#serf.userEvent(name, bytes, false, done)).finally(() => this.#unsent--);
   }
 
   query(
@@ -182,7 +186,7 @@ export class Member implements Cluster {
   }
 
   /**
-   * Tells the others that this member leaves, passes up to 500 unsent messages on, and closes it. Takes a few seconds.
+   * Tells the others that this member leaves, passes unsent messages on, and closes it. Takes a few seconds.
    * @throws {Error} if the member is closed before that.
    */
   leave(): Promise<void> {
@@ -190,8 +194,8 @@ export class Member implements Cluster {
   }
 
   /**
-   * Closes the member without a leave, so that the others see a failure. Messages that are not sent yet are lost. With a
-   * snapshot, the program can then start again as the same member. Wait for {@linkcode closed} before you end the
+   * Closes the member without a leave, so that the others see a failure. If calls of `emit` still wait, their messages
+   * are passed on first, for 2 s at most. With a snapshot, the program can then start again as the same member. Wait for {@linkcode closed} before you end the
    * process. Idempotent.
    */
   close(): void {
@@ -213,6 +217,12 @@ export class Member implements Cluster {
     if (this.#end !== undefined) return;
     this.#end = reason?.message ?? `The member ${this.name} is closed`;
     this.#joins.stop();
+    // Without unsent messages, the port is free when this method returns.
+    if (this.#unsent > 0) this.#serf.handOver(() => queueMicrotask(() => this.#shutDown(reason)));
+    else this.#shutDown(reason);
+  }
+
+  #shutDown(reason: Error | undefined): void {
     this.#serf.shutdown();
     this.#transport.close();
     this.#streams.end(reason);

@@ -7,6 +7,7 @@ import {
   resolveHostPort,
 } from "../agent/config/address_choice.ts";
 import { DiskWatch } from "../agent/disk_watch.ts";
+import { openEventFile } from "../agent/event_file.ts";
 import { logLoss } from "../agent/packet_loss.ts";
 import { Re2Matcher } from "../agent/regex/re2_matcher.ts";
 import type { Address } from "../base/address.ts";
@@ -50,6 +51,7 @@ export async function openMember(
   const storage = options.snapshot === undefined
     ? undefined
     : await explained("snapshot", () => disk.open(options.snapshot!));
+  const eventStorage = await openEventFile(storage, disk, logger);
   let transport: GossipTransport | undefined;
   try {
     const { tcpTimeoutMs } = serfOptions.memberlist;
@@ -63,7 +65,7 @@ export async function openMember(
       () => advertised(options, bind, transport!, platform, logger),
     );
     const { clock, random } = platform;
-    const ports = { clock, random, transport, logger, storage, regex: new Re2Matcher(clock) };
+    const ports = { clock, random, transport, logger, storage, eventStorage, regex: new Re2Matcher(clock) };
     const serf = new Serf(
       options.name === undefined ? withPortInName(serfOptions, transport.bound.port) : serfOptions,
       { address, bindPort: transport.bound.port },
@@ -80,6 +82,7 @@ export async function openMember(
   } catch (error) {
     transport?.close();
     storage?.close();
+    eventStorage?.close();
     throw error;
   }
 }

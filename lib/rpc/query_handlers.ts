@@ -15,7 +15,7 @@ const NS_PER_MS = 1e6;
 
 export const QUERY_HANDLERS = {
   event(session, seq, { name, payload, coalesce }) {
-    session.reply(seq, errorOf(() => session.context.backend.userEvent(name, payload, coalesce)));
+    session.eventReplies.add(seq, (done) => session.context.backend.userEvent(name, payload, coalesce, done));
   },
 
   query(session, seq, request) {

@@ -76,9 +76,10 @@ export interface RpcBackend {
   /**
    * Broadcasts a user event.
    * @param payload the caller can change the array after the call.
+   * @param done called once, after the first send of the event to another member.
    * @throws {SizeLimitError} if the event is too large. The client receives the text of the error.
    */
-  userEvent(name: string, payload: Uint8Array | null, coalesce: boolean): void;
+  userEvent(name: string, payload: Uint8Array | null, coalesce: boolean, done: () => void): void;
   /**
    * Sends a query to all members that match the filters.
    * @throws {Error} if the query was not sent. The client receives the text of the error.

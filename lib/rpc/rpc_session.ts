@@ -30,6 +30,7 @@ import type { StreamConnection } from "../platform/platform.ts";
 import type { MsgpackWriter } from "../wire/msgpack_writer.ts";
 import type { BudgetedClient, ClientAccount } from "./client_budget.ts";
 import type { EvictableClient } from "./client_eviction.ts";
+import { EventReplies } from "./event_replies.ts";
 import type { EventStream } from "./event_stream.ts";
 import { FrameDecoder } from "./frame_decoder.ts";
 import type { LogStream } from "./log_stream.ts";
@@ -81,6 +82,10 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   /** The queries that this client has received in its event streams, and can still answer. */
   readonly pendingQueries: PendingQueries;
   readonly outbox: Outbox;
+  readonly eventReplies: EventReplies = new EventReplies((replies) => {
+    if (this.#state === "closed") return;
+    this.outbox.compose(() => replies.forEach(({ seq, error }) => this.reply(seq, error!)));
+  });
 
   readonly #commands: ReadonlyMap<string, ServedCommand>;
   readonly #connection: StreamConnection;
@@ -101,6 +106,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
    * request.
    */
   #isWaitingForOutbox = false;
+  /** True if the last header is handled only after the replies to the events before it. */
+  #isHeaderDeferred = false;
   #receivedBytes = 0;
   #lastRequest: number;
 
@@ -144,7 +151,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
 
   get isBusy(): boolean {
     return this.streams.size > 0 || this.monitor !== undefined || this.queries.size > 0 ||
-      this.#pending !== undefined || this.outbox.heldBytes > 0;
+      this.#pending !== undefined || this.eventReplies.idle !== undefined || this.outbox.heldBytes > 0;
   }
 
   get lastRequest(): number {
@@ -278,7 +285,9 @@ export class RpcSession implements BudgetedClient, EvictableClient {
       if (chunk === null) return this.#onEndOfStream();
       this.onBytes(chunk);
       // Also after the session was closed, wait for the current request, because its error must be caught.
-      while (this.#pending !== undefined || (this.isOpen && this.outbox.isFull)) {
+      while (
+        (this.#pending ??= this.eventReplies.idle) !== undefined || (this.isOpen && this.outbox.isFull)
+      ) {
         await this.#waitUntilFree();
         this.outbox.compose(this.#handleRequests);
       }
@@ -310,8 +319,9 @@ export class RpcSession implements BudgetedClient, EvictableClient {
       const bytesMax = this.#state === "ready" ? REQUEST_BYTES_MAX : EARLY_REQUEST_BYTES_MAX;
       const replied = this.context.replies.length;
       try {
-        if (!this.#decoder.next(bytesMax)) return;
-        this.#onValue();
+        if (this.#isHeaderDeferred) this.#onHeader();
+        else if (this.#decoder.next(bytesMax)) this.#onValue();
+        else return;
       } catch (error) {
         this.context.replies.truncate(replied); // discard a partial reply
         if (this.#expected === "header") this.#failHeader(error);
@@ -332,6 +342,9 @@ export class RpcSession implements BudgetedClient, EvictableClient {
 
   #onHeader(): void {
     const { command: name, seq } = this.#header;
+    if (name !== "event") this.#pending = this.eventReplies.idle;
+    this.#isHeaderDeferred = this.#pending !== undefined;
+    if (this.#isHeaderDeferred) return;
     this.#lastRequest = ++this.context.counters.commands;
     this.context.commands.record(1);
     const command = this.#commands.get(name);

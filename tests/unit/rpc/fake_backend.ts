@@ -148,9 +148,10 @@ export class FakeBackend implements RpcBackend {
   coordinateOf(node: string): Coordinate | undefined {
     return this.coordinates.get(node);
   }
-  userEvent(name: string, payload: Uint8Array | null, coalesce: boolean): void {
+  userEvent(name: string, payload: Uint8Array | null, coalesce: boolean, done: () => void): void {
     this.calls.push(["userEvent", name, payload?.slice() ?? null, coalesce]);
     if (this.failure !== undefined) throw this.failure;
+    done();
   }
   query(name: string, payload: Uint8Array | null, params: QueryParams, sink: QuerySink): RunningQuery {
     this.calls.push(["query", name, payload?.slice() ?? null, params]);
