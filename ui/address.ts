@@ -1,4 +1,4 @@
-/** Keeps in the address of the page what it shows, so that it can be shared, reloaded, and left with Back. */
+/** Stores the selected member and the filters in the page's address, so that a view can be shared and reloaded, and Back works. */
 import { useCallback, useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { STATUS_RANK } from "../lib/health/trouble.ts";
 
@@ -24,7 +24,7 @@ export function viewOf(hash: string): View {
   };
 }
 
-/** @returns such as `#member=web-3&status=failed`; "" if nothing is chosen. */
+/** @returns a text such as `#member=web-3&status=failed`; "" if nothing is chosen. */
 export function hashOf(view: View): string {
   const fields = Object.entries(view).filter(([, value]) => value !== "");
   return fields.length === 0 ? "" : `#${new URLSearchParams(fields)}`;
@@ -47,7 +47,7 @@ export class AddressWriter {
     else history.pushState(null, "", address);
   }
 
-  /** The browser shows another entry. The next change gets an entry of its own. */
+  /** Called when the browser shows another entry of its history. The next change then gets an entry of its own. */
   onMoved(): void {
     clearTimeout(this.#timer);
     this.#changedAtMs = -Infinity;
@@ -61,7 +61,7 @@ export function useView(): [View, (change: Partial<View>) => void] {
   const current = useRef(view);
   const writer = useMemo(() => new AddressWriter(), []);
   useEffect(() => {
-    // Back, Forward, or an address that the user has edited.
+    // The user has pressed Back or Forward, or has edited the address.
     const onPopState = () => {
       writer.onMoved();
       setView(current.current = viewOf(location.hash));
