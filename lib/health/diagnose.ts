@@ -18,7 +18,8 @@ import { restarts } from "./checks/restarts.ts";
 import { slowDisks } from "./checks/slow_disks.ts";
 import { slowNetwork } from "./checks/round_trips.ts";
 import { pauses } from "./checks/pauses.ts";
-import { handlers, joins, queues, reloads, snapshots } from "./checks/processes.ts";
+import { handlers, joins, reloads, snapshots } from "./checks/processes.ts";
+import { queues, quietStorms } from "./checks/queues.ts";
 import type { Facts, Finding } from "./finding.ts";
 import type { AgentReport } from "./report.ts";
 
@@ -78,7 +79,7 @@ export function examine(facts: Facts): { findings: Finding[]; notes: string[] } 
       ...findings.filter(({ severity }) => severity === "error"),
       ...findings.filter(({ severity }) => severity === "warning"),
     ],
-    notes: unprovenLoss(all, new Set(aboutLinks.flatMap(({ members }) => members))),
+    notes: [...unprovenLoss(all, new Set(aboutLinks.flatMap(({ members }) => members))), ...quietStorms(all)],
   };
 }
 

@@ -12,6 +12,7 @@ import { wallMsAt } from "../base/wall_time.ts";
 import { median } from "./median.ts";
 import { PingLog } from "./ping_log.ts";
 import type { Accuser, MemberReport, NameConflict, PingReport, UndecryptableSender } from "./report.ts";
+import { Traffic } from "./traffic.ts";
 
 const ACCUSERS_MAX = 4;
 const SENDERS_MAX = 16;
@@ -59,6 +60,9 @@ const NO_RECORD = new MemberRecord();
 const NO_PROBLEMS = new Problems();
 
 export class MemberHistory implements MemberObserver {
+  /** Who has sent how many user events, and how many queries. */
+  readonly events: Traffic;
+  readonly queries: Traffic;
   readonly #clock: Clock;
   // At most one entry for each member in the member list.
   readonly #records = new Map<string, MemberRecord>();
@@ -74,6 +78,8 @@ export class MemberHistory implements MemberObserver {
 
   /** @param onConflict called for each report that two hosts use one name. */
   constructor(clock: Clock, onConflict: (conflict: NameConflict) => void = () => {}) {
+    this.events = new Traffic(clock, "events");
+    this.queries = new Traffic(clock, "queries");
     this.#clock = clock;
     this.#onConflict = onConflict;
   }

@@ -1,6 +1,7 @@
 /** Describes the state of the agent that has written a report, for the summary of `serf status`. */
 import { pauses } from "./checks/pauses.ts";
-import { handlers, queues, reloads, snapshots } from "./checks/processes.ts";
+import { handlers, reloads, snapshots } from "./checks/processes.ts";
+import { queues } from "./checks/queues.ts";
 import { slowDisks } from "./checks/slow_disks.ts";
 import type { Finding } from "./finding.ts";
 import type { AgentReport } from "./report.ts";

@@ -4,6 +4,7 @@
  */
 import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { SLOW_WRITE } from "./slow_write.ts";
+import { STORM } from "./traffic.ts";
 
 export const TIME = described(NUMBER, "Milliseconds since the Unix epoch. 0 means never.");
 const MS = described(NUMBER, "Milliseconds.");
@@ -158,6 +159,8 @@ export const REPORT = objectOf({
   undecryptable: described(listOf(UNDECRYPTABLE_SENDER), "Senders of packets that no key decrypts."),
   nameConflicts: described(listOf(NAME_CONFLICT), "Names that two hosts use at once."),
   queues: described(mapOf(NUMBER), "The number of messages that wait to be sent, by queue."),
+  /** Undefined if there is none. */
+  storms: described(listOf(STORM), "The kinds of messages of which 1000 or more have just arrived."),
   /** The event handlers that have run at least once. */
   handlers: listOf(HANDLER),
   /** Undefined if the agent has no snapshot file. */
@@ -189,6 +192,7 @@ export const REPORT = objectOf({
   "encryption",
   "snapshot",
   "slowWrites",
+  "storms",
   "reloadFailedAtMs",
   "joinFault",
   "joined",

@@ -1,7 +1,7 @@
 /**
  * Injects faults. `serf doctor` must find each fault, on a healthy member and on the faulty member, and nothing else.
  */
-import { deepEqual, ok } from "../support/assert.ts";
+import { deepEqual, match, ok } from "../support/assert.ts";
 import { eventually, runCommand, sleep } from "../../lab/agents.ts";
 import { OURS } from "../../lab/binaries.ts";
 import { CpuQuota } from "../support/cpu_quota.ts";
@@ -158,7 +158,8 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
   await step("more events than gossip can spread", async () => {
     await Promise.all(Array.from({ length: EVENTS }, (_, i) => cluster.agent("o01").event(`burst-${i}`)));
     const { findings } = await diagnose(cluster, "o01");
-    ok(findings.some(({ code, members }) => code === "queue-long" && members.includes("o01")));
+    const long = findings.find(({ code, members }) => code === "queue-long" && members.includes("o01"));
+    match(long?.text ?? JSON.stringify(findings), / o01 sent \d+ of them, such as "burst-\d+"/);
   });
 }
 

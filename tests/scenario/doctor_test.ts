@@ -161,3 +161,17 @@ Deno.test("cluster: a diagnosis that cannot finish in time returns what the repo
     "reload-failed n1",
   ]);
 });
+
+Deno.test("cluster: the doctor names the sender and the event of a storm, until it is over", async () => {
+  const { cluster, reporters } = reportingCluster(1, 3);
+  cluster.runFor(5_000);
+  for (let i = 0; i < 1_200; i++) {
+    cluster.node(i % 10 === 0 ? 1 : 2).life.serf.userEvent(i % 4 === 0 ? `other-${i}` : "deploy", null, true);
+    cluster.runFor(5);
+  }
+  cluster.runFor(5_000);
+  const ask = () => diagnosisOf(cluster, reporters.get("n0")!, 1);
+  match((await ask()).notes!.join(), /^At least 1200 events .* n2 sent 1080 of them, such as "deploy"\./);
+  cluster.runFor(120_000);
+  equal((await ask()).notes, undefined);
+});

@@ -1,5 +1,5 @@
 /** Simulated clusters with agent reports. */
-import { Reporter } from "../../lib/agent/report/reporter.ts";
+import { countTraffic, Reporter } from "../../lib/agent/report/reporter.ts";
 import type { Clock } from "../../lib/base/ports.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import type { SerfLife } from "../../lib/sim/serf_life.ts";
@@ -12,9 +12,12 @@ export function reporterOf(clock: Clock, { serf, history }: SerfLife): Reporter 
 /** Forms a cluster in which each member answers requests for reports. @returns also the reporters, by member name. */
 export function reportingCluster(seed: number, size: number) {
   const reporters = new Map<string, Reporter>();
-  const cluster = new SerfCluster({ seed, size }, ({ name }) => ({
+  const cluster = new SerfCluster({ seed, size }, (node) => ({
     remembers: true,
-    onReportRequest: (request) => reporters.get(name)!.answer(request),
+    onEvent: (event) => {
+      if (reporters.has(node.name)) countTraffic(node.life.history!, event);
+    },
+    onReportRequest: (request) => reporters.get(node.name)!.answer(request),
   }));
   cluster.formAtOnce();
   for (const { name, life } of cluster.nodes) reporters.set(name, reporterOf(cluster.world.clock, life));

@@ -41,6 +41,12 @@ export interface ReportSources {
   readonly past?: { readonly restartedAtMs: number[] };
 }
 
+/** Counts a user event or a query for the reports. Call it before events are coalesced, which would hide a storm. */
+export function countTraffic(history: MemberHistory, event: SerfEvent): void {
+  if (event.type === "user") history.events.add(event.id?.log ?? "", event.name);
+  else if (event.type === "query") history.queries.add(event.sourceNode, event.name);
+}
+
 /** Creates reports about this agent and its cluster. */
 export class Reporter {
   readonly peers: Peers;
@@ -145,6 +151,9 @@ export class Reporter {
     const { clock, serf, history, handlers, snapshotPath, past } = this.#sources;
     const { memberlist, snapshotFault } = serf, { keyring } = memberlist;
     const slowWrites = this.#sources.slowWrites?.() ?? [];
+    const storms = [history.events, history.queries].flatMap((traffic) =>
+      traffic.storm((log) => serf.events.senderOf(log)) ?? []
+    );
     const dated = <T extends { readonly atMs: number }>(entry: T) => ({
       ...entry,
       atMs: wallMsAt(clock, entry.atMs),
@@ -170,6 +179,7 @@ export class Reporter {
       undecryptable: history.undecryptable,
       nameConflicts: history.nameConflicts,
       queues: this.#queues(),
+      ...(storms.length > 0 && { storms }),
       handlers: handlers.reports(),
       ...(snapshotPath !== "" && {
         snapshot: {

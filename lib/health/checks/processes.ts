@@ -1,14 +1,11 @@
-/** Finds the problems that an agent reports about itself: handlers, snapshot, reloads, queues and joins. */
-import { advise } from "../advice.ts";
+/** Finds the problems that an agent reports about itself: handlers, snapshot, reloads and joins. */
 import type { ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { type AgentReport, type HandlerReport, NOT_A_SNAPSHOT } from "../report.ts";
-import { durationText, listNames } from "../text.ts";
+import { durationText } from "../text.ts";
 
 const RECENT_MS = 600_000;
 const SLOW_HANDLER_MS = 5_000;
-/** A queue with this many messages is a problem. A healthy queue is empty within seconds. */
-const QUEUE_LENGTH_MAX = 1_000;
 
 /** Finds event handlers that fail or are slow, the slowest first. */
 export function handlers(facts: ReportIndex): Finding[] {
@@ -102,33 +99,6 @@ export function reloads(facts: ReportIndex): Finding[] {
       advice:
         "Run `serf reload` on that host, which prints the reason. Correct the configuration before the agent is restarted.",
       members: [name],
-    }];
-  });
-}
-
-/**
- * Finds long message queues. Messages spread to all members, so the same queue is usually long on many members. One
- * finding lists all of them.
- */
-export function queues(facts: ReportIndex): Finding[] {
-  const kinds = new Set(facts.reports.flatMap(({ queues }) => Object.keys(queues)));
-  return [...kinds].flatMap((kind) => {
-    const lengthOf = ({ queues }: AgentReport) => queues[kind] ?? 0;
-    const long = facts.reports.filter((report) => lengthOf(report) >= QUEUE_LENGTH_MAX)
-      .sort((a, b) => lengthOf(b) - lengthOf(a));
-    if (long.length === 0) return [];
-    const names = long.map(({ name }) => name);
-    return [{
-      code: "queue-long",
-      severity: "warning",
-      text: `Up to ${lengthOf(long[0]!)} messages about ${kind} wait on ${
-        listNames(names)
-      }: more are sent than gossip can spread.`,
-      evidence: [],
-      advice: kind === "members"
-        ? "Many members change at once. Look for members that fail and return."
-        : advise`Send fewer ${kind}.`,
-      members: names,
     }];
   });
 }

@@ -1,0 +1,106 @@
+/** Counts user events and queries by sender, so that the doctor can say who floods the cluster, and with what. */
+import type { Clock } from "../base/ports.ts";
+import { described, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
+
+/** The counts cover the current window of this length, and the one before it. */
+const WINDOW_MS = 60_000;
+/** Fewer messages than this in both windows are no storm, and are not reported. */
+const STORM_COUNT_MIN = 1_000;
+/** The maximum number of senders in a window. Messages of further senders count only towards the total. */
+const SENDERS_MAX = 256;
+const REPORTED_SENDERS_MAX = 3;
+const NAME_CHARS_MAX = 100;
+
+const SENDER = objectOf({
+  name: described(TEXT, "The name of the member; '' if it is unknown, as for the events of older agents."),
+  count: NUMBER,
+  example: described(
+    TEXT,
+    "The name of one of its messages. If most of them have the same name, it is that one.",
+  ),
+});
+
+export const STORM = objectOf({
+  kind: oneOf("events", "queries"),
+  count: described(NUMBER, "How many have arrived in the last one to two minutes."),
+  senders: described(listOf(SENDER), "The three members that have sent the most, in that order."),
+});
+export type Storm = Of<typeof STORM>;
+
+/** The name of a member, or the number of its log of events. */
+type SenderKey = string | number;
+
+interface Sent {
+  count: number;
+  example: string;
+  /** How many more messages had the name `example` than another one (Boyer and Moore's majority vote). */
+  lead: number;
+}
+
+interface Window {
+  /** Counts the windows since the start of the monotonic clock. */
+  readonly index: number;
+  count: number;
+  readonly senders: Map<SenderKey, Sent>;
+}
+
+/** Counts the messages of one kind. */
+export class Traffic {
+  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #kind: Storm["kind"];
+  /** At most two, the newest last. */
+  #windows: Window[] = [];
+
+  constructor(clock: Pick<Clock, "nowMs">, kind: Storm["kind"]) {
+    this.#clock = clock;
+    this.#kind = kind;
+  }
+
+  add(sender: SenderKey, name: string): void {
+    const index = this.#index();
+    let window = this.#windows.at(-1);
+    if (window?.index !== index) {
+      this.#windows = [...this.#windows.slice(-1), window = { index, count: 0, senders: new Map() }];
+    }
+    window.count++;
+    let sent = window.senders.get(sender);
+    if (sent === undefined) {
+      if (window.senders.size >= SENDERS_MAX) return;
+      window.senders.set(sender, sent = { count: 0, example: name, lead: 0 });
+    }
+    if (sent.lead === 0) sent.example = name;
+    sent.lead += sent.example === name ? 1 : -1;
+    sent.count++;
+  }
+
+  /**
+   * @param nameOf returns the name of the member that writes a log of events.
+   * @returns undefined if only few messages have arrived.
+   */
+  storm(nameOf: (log: number) => string): Storm | undefined {
+    const windows = this.#windows.filter(({ index }) => index >= this.#index() - 1);
+    const count = sumOf(windows);
+    if (count < STORM_COUNT_MIN) return undefined;
+    const byName = Map.groupBy(
+      windows.flatMap(({ senders }) => [...senders]),
+      ([key]) => typeof key === "number" ? nameOf(key) : key,
+    );
+    const senders = Array.from(byName, ([name, entries]) => {
+      const parts = entries.map(([, sent]) => sent).sort((a, b) => b.count - a.count);
+      return { name, count: sumOf(parts), example: parts[0]!.example.slice(0, NAME_CHARS_MAX) };
+    });
+    return {
+      kind: this.#kind,
+      count,
+      senders: senders.sort((a, b) => b.count - a.count).slice(0, REPORTED_SENDERS_MAX),
+    };
+  }
+
+  #index(): number {
+    return Math.floor(this.#clock.nowMs() / WINDOW_MS);
+  }
+}
+
+function sumOf(parts: readonly { readonly count: number }[]): number {
+  return parts.reduce((sum, { count }) => sum + count, 0);
+}
