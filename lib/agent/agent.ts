@@ -31,7 +31,7 @@ import type { AgentReport } from "../health/report.ts";
 import type { LogRing } from "./log/log_ring.ts";
 import { type Contact, contact } from "./contact.ts";
 import { joinFaultText } from "./join_fault.ts";
-import { Reporter } from "./report/reporter.ts";
+import { countTraffic, Reporter } from "./report/reporter.ts";
 import { waitAtMost } from "./timing.ts";
 import { Turns } from "./turns.ts";
 
@@ -103,6 +103,7 @@ export class Agent {
       const started = await startSerf(config, platform, logger, metrics, disk, {
         observer: observed,
         onEvent: (event) => {
+          countTraffic(observed, event);
           history.onEvent(event);
           outlet.onEvent(event);
         },
