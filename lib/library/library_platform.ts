@@ -1,16 +1,21 @@
 import type { Platform } from "../platform/platform.ts";
 
 /** The part of the platform that a member or a client in another program needs (lib/library). */
-export type LibraryPlatform = Pick<
-  Platform,
-  | "clock"
-  | "random"
-  | "hostname"
-  | "interfaces"
-  | "resolveHost"
-  | "resolveService"
-  | "bindGossip"
-  | "openStorage"
-  | "dialStream"
-  | "dialUnix"
->;
+export type LibraryPlatform =
+  & Pick<
+    Platform,
+    | "clock"
+    | "random"
+    | "hostname"
+    | "interfaces"
+    | "resolveHost"
+    | "resolveService"
+    | "bindGossip"
+    | "openStorage"
+    | "dialStream"
+    | "dialUnix"
+  >
+  & {
+    /** True in a test network, whose time stands still while the test awaits `emit`. */
+    readonly isTimeVirtual?: boolean;
+  };

@@ -98,6 +98,7 @@ export class Member implements Cluster {
   readonly #answers: Answers;
   readonly #joins: MemberJoins;
   readonly #expressions: FilterCheck;
+  readonly #isTimeVirtual: boolean;
   #resolveClosed!: (reason: Error | undefined) => void;
   #leaving: Promise<void> | undefined = undefined;
   /** The number of calls of `emit` that wait. */
@@ -119,6 +120,7 @@ export class Member implements Cluster {
     this.#serf = serf;
     this.#transport = transport;
     this.#disk = disk;
+    this.#isTimeVirtual = platform.isTimeVirtual ?? false;
     this.#streams = new EventStreams(() => Promise.resolve(this.#list()));
     this.#answers = new Answers(platform.clock, logger);
     this.#expressions = new FilterCheck(platform.clock);
@@ -139,8 +141,9 @@ export class Member implements Cluster {
   async emit(name: string, payload?: string | Uint8Array): Promise<void> {
     this.#checkOpen();
     checkName(name);
-    // Receivers may not skip a message because a newer one has the same name.
     const bytes = optionalPayload(payload);
+    // Receivers may not skip a message because a newer one has the same name.
+    if (this.#isTimeVirtual) return this.#serf.userEvent(name, bytes, false);
     this.#unsent++;
     await finished((done) => this.#serf.userEvent(name, bytes, false, done)).finally(() => this.#unsent--);
   }

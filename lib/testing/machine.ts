@@ -36,6 +36,7 @@ export class Machine {
     const process = this.#process = new SimProcess(this.#world.clock);
     return {
       clock: process,
+      isTimeVirtual: true,
       random: new SeededRandom(this.#world.seed, `${this.name}#${this.#lives++}`),
       hostname: () => this.name,
       interfaces: () => [{ interfaceName: "eth0", host: this.address.host, prefixLength: 8 }],
