@@ -33,6 +33,8 @@ export interface Activity {
   readonly names: readonly string[];
   /** The payload of a user event or a query, as text, or the sentence of a note. For all other entries, "". */
   readonly payload: string;
+  /** True for user events that the page has not received itself. The agents remember only their names and number. */
+  readonly isRemembered?: true;
 }
 
 /** The maximum number of entries that the page keeps. */
@@ -103,7 +105,7 @@ export function isMessage({ kind }: Activity): boolean {
 }
 
 function canMerge(last: Activity, next: Activity): boolean {
-  return last.kind === next.kind && next.atMs - last.atMs < MERGE_MS &&
+  return last.kind === next.kind && last.isRemembered === undefined && next.atMs - last.atMs < MERGE_MS &&
     (!isMessage(next) || last.names[0] === next.names[0] && last.payload === next.payload);
 }
 

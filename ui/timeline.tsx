@@ -90,6 +90,7 @@ function Change({ kind, count, names, onMember }: Activity & { onMember: (name: 
 }
 
 function Message({ kind, names, payload, count }: Activity) {
+  if (names.length === 0) return <>{countText(count, "event")} with other names</>;
   return (
     <>
       {kind === "event" ? "Event" : "Query"}{" "}

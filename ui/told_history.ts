@@ -1,7 +1,10 @@
 /** Creates entries of the timeline from what the agents remember. */
-import type { EntryKind } from "../lib/health/history/entry.ts";
-import type { ClusterHistory, Incident } from "../lib/health/history/schema.ts";
-import { isCertain, tellHistory } from "../lib/health/history/story.ts";
+import { type EntryKind, lastMsOf, OTHER_NAMES } from "../lib/health/history/entry.ts";
+import { isEvent } from "../lib/health/history/event_share.ts";
+import { SPREAD_MS } from "../lib/health/history/reports.ts";
+import { type ClusterHistory, type Incident, isCertain } from "../lib/health/history/schema.ts";
+import { tellHistory } from "../lib/health/history/story.ts";
+import { eventName } from "../lib/health/history/tally.ts";
 import {
   ACTIVITIES_MAX,
   type Activity,
@@ -21,12 +24,9 @@ const KINDS: Readonly<Partial<Record<EntryKind, ActivityKind>>> = {
   removed: "reap",
 };
 
-/** All members hear of a change within this time. Before, it is unknown whether they agree. */
-const SPREAD_MS = 30_000;
-
 /**
  * Adds a history to the timeline. It replaces the changes that the page has noted in the period of the history, except
- * changed tags, which no history has.
+ * changed tags, which no history has. The user events that the page has received remain, because they have payloads.
  * @param list the newest first.
  * @param self the name of the agent that serves the page.
  * @param nextId returns a number for a new entry.
@@ -47,19 +47,21 @@ export function withHistory(
       other.kind === kind && Math.abs(atMs - other.atMs) < MERGE_MS &&
       names.every((name) => other.names.includes(name))
     );
-  const others = list.filter((each) =>
+  const others = list.filter((each) => each.isRemembered === undefined).filter((each) =>
     isMessage(each) || each.kind === "update" || each.atMs < beginMs ||
     each.atMs > writtenAtMs && !isTold(each)
   );
-  const all = [...others, ...told];
+  const all = [...others, ...told, ...missedEvents(others, history, nextId)];
   return all.sort((a, b) => b.atMs - a.atMs).slice(0, ACTIVITIES_MAX);
 }
 
 function toldActivities(history: ClusterHistory, self: string, nextId: () => number): readonly Activity[] {
   const { writtenAtMs } = history;
   const isSettled = (incident: Incident) => isCertain(incident) || incident.atMs <= writtenAtMs - SPREAD_MS;
-  // Of what is too new for a majority, the timeline has what the page's own agent has seen.
-  const incidents = history.incidents.filter((each) => isSettled(each) || each.seenBy.includes(self));
+  // If an incident is too new for a majority, the timeline shows what the page's own agent has seen.
+  const incidents = history.incidents.filter((each) =>
+    !isEvent(each) && each.isFromSplit !== true && (isSettled(each) || each.seenBy.includes(self))
+  );
   const isChange = (incident: Incident) =>
     KINDS[incident.kind] !== undefined && (isCertain(incident) || !isSettled(incident));
   let changes: readonly Activity[] = [];
@@ -67,12 +69,37 @@ function toldActivities(history: ClusterHistory, self: string, nextId: () => num
     const next = { id: nextId(), kind: KINDS[kind]!, atMs, count: 1, names: [about], payload: "" };
     changes = withActivity(changes, next);
   }
-  const rest = incidents.filter((incident) => !isChange(incident));
-  const sentences = tellHistory(rest, (ms) => clockText(ms, writtenAtMs));
+  // The sentences need the certain changes too, for example to tell how long a restart took.
+  const settled = incidents.filter((each) => isSettled(each) || !isChange(each));
+  const sentences = tellHistory({ ...history, incidents: settled }, (ms) => clockText(ms, writtenAtMs))
+    .filter(({ incidents }) => incidents.length === 0 || !incidents.every(isChange));
   return [
     ...changes,
     ...sentences.map(({ atMs, text, isTrouble }): Activity => {
       return { id: nextId(), kind: isTrouble ? "warning" : "note", atMs, count: 1, names: [], payload: text };
     }),
   ];
+}
+
+/** Returns entries for the user events that the agents have counted, but that the page has not received. */
+function missedEvents(list: readonly Activity[], history: ClusterHistory, nextId: () => number): Activity[] {
+  const received = list.filter(({ kind }) => kind === "event").reverse()
+    .map(({ atMs, names, count }) => ({ atMs, name: names[0]!, unmatched: count }));
+  const events = history.incidents.filter(isEvent);
+  const hasName = ({ detail }: Incident) => detail !== OTHER_NAMES;
+  // The counts without names come last, because they match the received events of any name.
+  return [...events.filter(hasName), ...events.filter((event) => !hasName(event))].flatMap((event) => {
+    let count = event.count ?? 1;
+    for (const own of received) {
+      const isNear = own.atMs >= event.atMs - 2 * MERGE_MS && own.atMs <= lastMsOf(event) + MERGE_MS;
+      const matched = isNear && (!hasName(event) || eventName(own.name) === event.about)
+        ? Math.min(count, own.unmatched)
+        : 0;
+      own.unmatched -= matched;
+      count -= matched;
+    }
+    const names = hasName(event) ? [event.about] : [];
+    if (count === 0) return [];
+    return [{ id: nextId(), kind: "event", atMs: event.atMs, count, names, payload: "", isRemembered: true }];
+  });
 }

@@ -65,8 +65,9 @@ export class SimAgent {
       { clock: process, runScript: (_, options) => this.#runScript(options) },
       logger,
     );
-    this.past = new AgentHistory(process, name, new Journal(process, logger, storage));
+    this.past = new AgentHistory(process, name, new Journal(process, logger, { storage, node: name }));
     this.past.onStart();
+    this.handlers.onFailure = (command, failure) => this.past.onHandlerFailure(command, failure);
     const sources = {
       clock: process,
       serf,
@@ -84,6 +85,11 @@ export class SimAgent {
     this.past.onEvent(event);
     this.reporter.onEvent(event);
     this.handlers.onEvent(event);
+  }
+
+  /** Answers the request of another agent for a history or a report. */
+  answer(request: Uint8Array): Uint8Array | null {
+    return this.past.answer(request) ?? this.reporter.answer(request);
   }
 
   /** The process did not run for this time. */

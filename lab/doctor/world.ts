@@ -34,6 +34,8 @@ export class DoctorWorld {
   /** Machines that are no members. */
   readonly spares: readonly Member[];
   readonly members: readonly Member[];
+  /** The number of user events that {@linkcode beginEvents} has sent. */
+  eventsSent = 0;
   readonly #seed: number;
   readonly #key: Uint8Array | undefined;
   // These four have an entry for each machine.
@@ -63,7 +65,11 @@ export class DoctorWorld {
   /** Starts machines as one cluster. */
   form(members: readonly Member[] = this.members): void {
     this.cluster.formAtOnce(members);
-    for (const member of members) this.#onStarted(member);
+    for (const member of members) {
+      this.#onStarted(member);
+      // The member lists were written before the agents existed.
+      this.agentOf(member).past.onEvent({ type: "member-join", members: member.life.serf.members() });
+    }
   }
 
   start(member: Member, changes: Partial<AgentSettings> = {}): void {
@@ -73,16 +79,21 @@ export class DoctorWorld {
   }
 
   /** Ends an agent in an orderly way, and starts it with other settings. */
-  restart(member: Member, changes: Partial<AgentSettings> = {}): void {
+  restart(member: Member, changes: Partial<AgentSettings> = {}, awayMs = RESTART_MS): void {
     this.agentOf(member).past.onStop();
     member.shutdown();
-    this.later(RESTART_MS, () => this.start(member, changes));
+    this.later(awayMs, () => this.start(member, changes));
   }
 
   /** Kills an agent. systemd starts it again. */
-  crashAndRestart(member: Member): void {
+  crashAndRestart(member: Member, awayMs = RESTART_MS): void {
     member.crash();
-    this.later(RESTART_MS, () => this.start(member));
+    this.later(awayMs, () => this.start(member));
+  }
+
+  /** Makes the next agent of a member start without the history of the earlier ones. */
+  removeHistory(member: Member): void {
+    this.#histories.delete(member);
   }
 
   agentOf(member: Member): SimAgent {
@@ -128,7 +139,10 @@ export class DoctorWorld {
     const send = () => {
       const { running } = this.cluster;
       const { life } = running[random.below(running.length)]!;
-      if (life.serf.state === "alive") life.serf.userEvent("deploy", null, false);
+      if (life.serf.state === "alive") {
+        life.serf.userEvent("deploy", null, false);
+        this.eventsSent++;
+      }
       this.later(EVENT_INTERVAL_MS, send);
     };
     this.later(EVENT_INTERVAL_MS, send);
@@ -168,8 +182,9 @@ export class DoctorWorld {
       storage: this.diskOf(member).open(),
       onReportRequest: isHashicorp
         ? undefined
-        : (request) => this.#agents.get(member)?.reporter.answer(request) ?? null,
+        : (request) => this.#agents.get(member)?.answer(request) ?? null,
       onEvent: (event) => this.#agents.get(member)?.onEvent(event),
+      onNameConflict: (conflict) => this.#agents.get(member)?.past.onNameConflict(conflict),
       // The agent lost the vote about its name, and ends.
       onQuit: () => this.later(0, () => this.restart(member)),
     };

@@ -309,7 +309,7 @@ export class Agent {
     return running;
   }
 
-  /** Finds out what happened in the cluster. Asks several other members. Takes at most 1.5 s. */
+  /** Finds out what happened in the cluster. Asks several other members. Takes at most 4 s. */
   async findHistory(period: HistoryPeriod): Promise<ClusterHistory> {
     // Loaded on demand, because most agents are never asked.
     const { findClusterHistory } = await import("./history/cluster_history.ts");
@@ -373,7 +373,7 @@ export class Agent {
     const { runDiagnosis } = await import("./report/run_diagnosis.ts");
     const diagnosis = await runDiagnosis(this.reporter, this.#platform, all);
     this.lastDiagnosis = diagnosis;
-    if (!this.#isShutDown) this.history.onDiagnosis(diagnosis.findings);
+    if (!this.#isShutDown) this.history.onDiagnosis(diagnosis.findings, diagnosis.isIncomplete);
     return diagnosis;
   }
 

@@ -56,6 +56,7 @@ export class Reloader {
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
       faults = await configFailure(error, commandLine, platform);
+      agent.history.onReloadFailure(faults[0] ?? error.message);
       for (const line of faults) say(line, LogLevel.error);
       say("Failed to reload configs", LogLevel.error);
       say("The agent keeps its old configuration", LogLevel.error);

@@ -89,7 +89,7 @@ export interface ClusterSource {
    * @param all true: each of the other agents checks its links to many members. false: to only a few members.
    */
   diagnose(all: boolean): Promise<Diagnosis>;
-  /** Finds out what happened in the cluster, as `serf history` does. Takes at most 1.5 s. */
+  /** Finds out what happened in the cluster, as `serf history` does. Takes at most 4 s. */
   history(period: HistoryPeriod): Promise<ClusterHistory>;
   /** Returns the network coordinates of the members. Members without a known coordinate are left out. */
   coordinates(): Promise<readonly MemberCoordinate[]>;

@@ -1,6 +1,6 @@
 /** Reads the parameters after the `?` of a request. Each error names the parameter. */
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
-import { pointInTime } from "../agent/history/point_in_time.ts";
+import { periodOf } from "../agent/history/point_in_time.ts";
 import { parseGoDuration } from "../base/go_duration.ts";
 import { HttpError } from "./http_error.ts";
 
@@ -27,7 +27,9 @@ export function portNumber(query: URLSearchParams): number {
 /** Reads the parameters `since`, `until` and `member`. The default is the last day. @throws {HttpError} 400. */
 export function historyPeriod(query: URLSearchParams, nowMs: number): HistoryPeriod {
   refuseOthers(query, ["since", "until", "member"]);
-  const beginAgeMs = age(query, "since", "24h", nowMs), endAgeMs = age(query, "until", "0s", nowMs);
+  const since = single(query, "since"), until = single(query, "until");
+  const { beginMs, endMs } = periodOf(since, until, nowMs);
+  const beginAgeMs = age("since", since, nowMs - beginMs), endAgeMs = age("until", until, nowMs - endMs);
   if (beginAgeMs <= endAgeMs) throw new HttpError(400, "'since' must be earlier than 'until' and now.");
   const member = single(query, "member") ?? "";
   if (member.length > NAME_CHARS_MAX) {
@@ -52,17 +54,18 @@ export function single(query: URLSearchParams, name: string): string | undefined
   return value;
 }
 
-/** Reads an age or a point in time. @returns its age in milliseconds; 0 for a time to come. */
-function age(query: URLSearchParams, name: string, missing: string, nowMs: number): number {
-  const text = single(query, name) ?? missing;
+/**
+ * Returns the age of one end of a period in milliseconds, or 0 for a time to come.
+ * @param readMs the age that {@linkcode periodOf} has read. If it is NaN, the text can still be a duration such as `0`.
+ */
+function age(name: string, text: string | undefined, readMs: number): number {
+  if (!Number.isNaN(readMs)) return Math.max(0, readMs);
   try {
-    const ms = Math.round(parseGoDuration(text));
+    const ms = Math.round(parseGoDuration(text ?? ""));
     if (ms >= 0) return ms;
   } catch {
-    // It can be a time.
+    // The error below says what to write.
   }
-  const atMs = pointInTime(text, nowMs);
-  if (!Number.isNaN(atMs)) return Math.max(0, nowMs - atMs);
   throw new HttpError(
     400,
     `Write the parameter '${name}' as an age, such as 90m or 24h, or as a time, such as 01:40.`,

@@ -125,7 +125,7 @@ export const ROUTES: readonly Route[] = [
       "What happened in the cluster, as several members saw it. A result of the last 10 s can be given again.",
     parameters: {
       since:
-        "The begin of the period: an age such as 90m, or a time such as 01:40 on the agent's host. The default is 24h.",
+        "The start of the period: an age such as 90m, or a time such as 01:40 or yesterday on the agent's host. The default is 24h.",
       until: "The end of the period, written in the same way. The default is 0s.",
       member: "Only what happened to the member of this name.",
     },

@@ -1,6 +1,6 @@
 /** `serf history` and the file of the option `-history`. */
-import { match, ok } from "../support/assert.ts";
-import { type AgentSpec, eventually, runCommand, withAgents } from "../../lab/agents.ts";
+import { equal, match, ok } from "../support/assert.ts";
+import { type AgentSpec, commandAt, eventually, runCommand, withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
 
 testOurs("e2e: after a restart of all agents, history tells what happened before", async (ours) => {
@@ -30,11 +30,9 @@ testOurs("e2e: after a restart of all agents, history tells what happened before
     await Promise.all(specs.map(start));
     await tells(
       "127.0.84.3",
-      /as web1, web2 and web3 saw it:\n[^]* web3 failed\.\n[^]* web3 returned after /,
+      /as web1, web2 and web3 saw it:\n[^]* The agent on web3 ended unexpectedly, and started again/,
     );
-    const history = await historyOf("127.0.84.3");
-    match(history, /The agents on web1 and web2 stopped\.\n/);
-    match(history, /The agent on web3 started again after it had ended unexpectedly\.\n/);
+    match(await historyOf("127.0.84.3"), /The agents on web1 and web2 restarted, from [\d:]+ until /);
     const found = JSON.parse(await historyOf("127.0.84.2", "-format=json", "-member=web3"));
     ok(
       found.incidents.some(({ kind, about }: Record<string, unknown>) =>
@@ -44,3 +42,42 @@ testOurs("e2e: after a restart of all agents, history tells what happened before
   });
   await Deno.remove(directory, { recursive: true });
 });
+
+testOurs(
+  "e2e: a history in the configuration directory has a failed reload and the user events",
+  async (ours) => {
+    const directory = await Deno.makeTempDir(), history = `-history=${directory}/history.json`;
+    const spec = {
+      binary: ours,
+      name: "web1",
+      host: "127.0.84.11",
+      args: [`-config-dir=${directory}`, history],
+    };
+    await Deno.writeTextFile(`${directory}/a.json`, "{}");
+    await withAgents(async (start) => {
+      const first = await start(spec);
+      for (const version of ["1", "2"]) await commandAt(ours, first, "event", "deploy", version);
+      await Deno.writeTextFile(`${directory}/a.json`, '{"retry_jion": []}');
+      equal((await runCommand(ours, ["reload", `-rpc-addr=${first.rpc}`])).code, 1);
+      await Deno.writeTextFile(`${directory}/a.json`, "{}");
+      await first.signal("SIGTERM");
+
+      const second = await start(spec);
+      const told = await commandAt(ours, second, "history", "-since=5min");
+      match(told, /The user event `deploy` arrived 2 times until /);
+      match(told, /A reload of the configuration failed on web1: \S+a\.json:1: retry_jion: unknown key/);
+      match(told, /The agent on web1 restarted, which took /);
+      match(await commandAt(ours, second, "history", "-member=wbe1"), /^No such member: /);
+
+      // Where the runtime has locks for files, the lock refuses the second agent before the name does.
+      const other = await start({ ...spec, name: "web2", host: "127.0.84.12" });
+      ok(!(await commandAt(ours, other, "history")).includes("unexpectedly"));
+      await eventually(
+        "the warning",
+        10_000,
+        () => Promise.resolve(other.output.includes("kept in memory only")),
+      );
+    });
+    await Deno.remove(directory, { recursive: true });
+  },
+);

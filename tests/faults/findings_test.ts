@@ -53,8 +53,10 @@ testFaults(
       await doctor.comesToFind(HEALTHY, ["packet-loss o02"]);
     });
 
-    // The last one: the history dates a move too early if a witness has started less than 30 s before it.
     await step("a host that returns at a new address, with other timings and a failing handler", async () => {
+      // A witness that has just started reports the old address as news. That must not become the time of the move.
+      await cluster.agent("o05").leave();
+      await cluster.start(["o05"]);
       await cluster.kill("o03");
       const script = `${cluster.directory}/go.sh`, address = `${lab.addressOf(cluster.hostOf(SPARE))}:7946`;
       await Deno.writeTextFile(script, "echo no database >&2; exit 3");

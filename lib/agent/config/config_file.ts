@@ -25,6 +25,9 @@ const LEFTOVER = /^\.[_#]/;
 /** The start of a snapshot file. Snapshots that end in `.serf` are common, and are no configuration. */
 const SNAPSHOT = /^(?:(?:alive|not-alive|clock|event-clock|query-clock|coordinate): |leave(?:\n|$))/;
 
+/** The start of a history file. People give it either ending, because its lines are JSON. */
+const HISTORY = /^serf-history \d+\n/;
+
 /** The content of a snapshot before its first line is written. After a power failure, it can consist of zeros. */
 const EMPTY = /^[\s\0]*$/;
 
@@ -105,6 +108,7 @@ function readDirectoryEntry(file: string, name: string, files: Files): ConfigFil
     return { file, error: new ConfigFileError(text) };
   }
   const found = readConfigFile(file, files);
+  if ("json" in found && HISTORY.test(found.json)) return skip("it is a history");
   if (!("json" in found) || !name.endsWith(".serf")) return found;
   if (SNAPSHOT.test(found.json)) return skip("it is a snapshot");
   return EMPTY.test(found.json) ? skip("it is empty") : found;

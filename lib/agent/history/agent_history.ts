@@ -2,13 +2,14 @@
 import { ipText, joinHostPort } from "../../base/address.ts";
 import { errorText } from "../../base/error_text.ts";
 import { StorageError } from "../../base/errors.ts";
-import { setNewest } from "../../base/newest_entries.ts";
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import type { Finding } from "../../health/finding.ts";
-import { type Entry, type EntryKind, isOwn } from "../../health/history/entry.ts";
-import { Journal } from "../../health/history/journal.ts";
+import { type Entry, isOwn, lastMsOf } from "../../health/history/entry.ts";
+import { isEvent } from "../../health/history/event_share.ts";
+import { isUnfinished, Journal } from "../../health/history/journal.ts";
+import { problemId } from "../../health/history/problem_id.ts";
 import { MemberRecorder } from "../../health/history/recorder.ts";
-import { problemId } from "../../health/history/story.ts";
+import { Tally } from "../../health/history/tally.ts";
 import type { NameConflict } from "../../health/report.ts";
 import { durationText } from "../../health/text.ts";
 import type { SerfEvent } from "../../serf/events.ts";
@@ -23,29 +24,25 @@ import {
   limitPart,
 } from "./history_exchange.ts";
 
-/** Something that happens all the time, such as the failure of a handler at each event, has one entry in this time. */
-const REPEAT_MS = 60_000;
-/** The number of such things that are remembered. */
-const REPEATED_MAX = 64;
 const HOUR_MS = 3_600_000;
 /** The maximum number of restarts in a report. */
 const RESTARTS_MAX = 16;
 /** Shorter pauses of the process are normal on a busy host. */
 const PAUSE_MS_MIN = 1_000;
 
+/** A finding of `serf doctor`. */
+type Problem = { readonly code: string; readonly text: string };
+
 export class AgentHistory {
   readonly #clock: Clock;
   readonly #self: string;
   readonly #journal: Journal;
   readonly #members: MemberRecorder;
-  /** When each thing that can repeat itself was written down, by kind and name. */
-  readonly #repeated = new Map<string, number>();
-  /** The texts of the problems of the last diagnosis, by code, members and {@linkcode problemId}. */
-  #problems: ReadonlyMap<string, string> = new Map();
+  readonly #tally: Tally;
+  /** The findings since the last complete diagnosis, by {@linkcode problemId}. */
+  #problems: Map<string, Problem>;
 
-  /**
-   * Opens the file of the history. If that fails, the history is kept in memory, and the log says why.
-   */
+  /** Opens the file of the history. If that fails, the history is kept in memory, and the log says why. */
   static async open(
     { historyPath: path, nodeName }: Pick<AgentConfig, "historyPath" | "nodeName">,
     clock: Clock,
@@ -56,7 +53,7 @@ export class AgentHistory {
     const storage = await disk.open(path, { isExclusive: true }).catch((error) => error as Error);
     try {
       if (storage instanceof Error) throw storage;
-      return new AgentHistory(clock, nodeName, new Journal(clock, logger, storage));
+      return new AgentHistory(clock, nodeName, new Journal(clock, logger, { storage, node: nodeName }));
     } catch (error) {
       if (!(storage instanceof Error)) storage.close();
       const cause = error instanceof StorageError ? errorText(error) : `${path}: ${errorText(error)}`;
@@ -66,25 +63,26 @@ export class AgentHistory {
     }
   }
 
-  /** @param self the name of this agent's own member, about which it only writes down its starts and stops. */
+  /** @param self the name of this agent. The history leaves out the member events about this name. */
   constructor(clock: Clock, self: string, journal: Journal) {
     this.#self = self;
     this.#clock = clock;
     this.#journal = journal;
-    this.#members = new MemberRecorder(journal, journal.between(0, Infinity));
+    this.#tally = new Tally(clock, journal);
+    const past = journal.between(0, Infinity);
+    this.#members = new MemberRecorder(journal, past);
+    this.#problems = openProblems(past);
   }
 
   /** The agent has its sockets, and will run. */
   onStart(): void {
-    const lastRun = this.#journal.between(0, Infinity).findLast(({ kind }) =>
-      kind === "started" || kind === "stopped"
-    );
-    this.#journal.add("started", "", lastRun?.kind === "started" ? "unexpectedly" : "");
-    // An agent that ends within a second, again and again, is what an operator searches for.
+    const hasCrashed = isUnfinished(this.#journal.between(0, Infinity));
+    this.#journal.add("started", "", hasCrashed ? "unexpectedly" : "");
+    // The entry is written at once, because an agent in a crash loop can end before the next regular write.
     this.#journal.flush();
   }
 
-  /** The last starts of the last hour after an unexpected end, the newest first. */
+  /** The times in the last hour at which the agent started after an unexpected end, the newest first. */
   get restartedAtMs(): number[] {
     const nowMs = this.#clock.wallMs();
     return this.#journal.between(nowMs - HOUR_MS, nowMs)
@@ -99,7 +97,8 @@ export class AgentHistory {
   }
 
   onEvent(event: SerfEvent): void {
-    if (event.type === "user" || event.type === "query") return;
+    if (event.type === "user") return this.#tally.countEvent(event.name);
+    if (event.type === "query") return;
     for (const { name, ip, port } of event.members) {
       if (name === this.#self) continue;
       if (event.type === "member-reap") this.#members.onRemoved(name);
@@ -110,36 +109,42 @@ export class AgentHistory {
   }
 
   onNameConflict({ name, addresses }: Pick<NameConflict, "name" | "addresses">): void {
-    this.#addSometimes("conflict", name, addresses.join(" and "));
+    this.#tally.count("conflict", name, addresses.join(" and "), "");
   }
 
   /** The process did not run for this time. */
   onStall(lengthMs: number): void {
-    if (lengthMs >= PAUSE_MS_MIN) this.#journal.add("paused", "", durationText(lengthMs));
+    if (lengthMs < PAUSE_MS_MIN) return;
+    // Only pauses of a similar length share an entry, so that a long one among many short ones keeps its time.
+    const magnitude = Math.floor(Math.log2(lengthMs / PAUSE_MS_MIN) / 2);
+    this.#tally.count("paused", "", durationText(lengthMs), `${magnitude}`, lengthMs);
   }
 
-  /** @param command without its arguments, which can contain secrets. */
+  /** @param command the handler without its arguments, which can contain secrets. */
   onHandlerFailure(command: string, failure: string): void {
-    this.#addSometimes("handler-failed", command, failure);
+    this.#tally.count("handler-failed", command, failure);
   }
 
-  /** Writes down which problems a diagnosis has found, if the one before it has not, and which are over. */
-  onDiagnosis(findings: readonly Finding[]): void {
+  /** The agent has refused a new configuration, and keeps its old one. */
+  onReloadFailure(reason: string): void {
+    this.#tally.count("reload-failed", "", reason);
+  }
+
+  /**
+   * Writes down which findings are new since the previous diagnosis, and which are gone.
+   * @param isIncomplete true if the diagnosis ran out of time. A problem that it has not found can still be there.
+   */
+  onDiagnosis(findings: readonly Finding[], isIncomplete = false): void {
     const before = this.#problems;
-    this.#problems = new Map(
-      findings.map(({ code, members, text }) => [JSON.stringify([code, members, problemId(text)]), text]),
-    );
-    const add = (
-      kind: EntryKind,
-      from: ReadonlyMap<string, string>,
-      without: ReadonlyMap<string, string>,
-    ) => {
-      for (const [key, text] of from) {
-        if (!without.has(key)) this.#journal.add(kind, JSON.parse(key)[0], text);
-      }
-    };
-    add("problem", this.#problems, before);
-    add("solved", before, this.#problems);
+    this.#problems = new Map(findings.map(({ code, text }) => [problemId(code, text), { code, text }]));
+    for (const [id, { code, text }] of this.#problems) {
+      if (!before.has(id)) this.#tally.count("problem", code, text, id);
+    }
+    for (const [id, problem] of before) {
+      if (this.#problems.has(id)) continue;
+      if (isIncomplete) this.#problems.set(id, problem);
+      else this.#tally.count("solved", problem.code, problem.text, id);
+    }
   }
 
   /** How often this agent was started again in the last `periodMs`, as far as its history goes back. */
@@ -156,33 +161,40 @@ export class AgentHistory {
   }
 
   /**
-   * The entries of a period. If it asks about one member, there are also those that show when this agent ran, because
-   * only then could it see the member.
+   * Returns the entries of a period. Entries about other members than the requested one are left out only if the answer
+   * would be too long, because they show whether the cluster was split.
    */
   partOf({ beginAgeMs, endAgeMs, member }: HistoryPeriod): HistoryPart {
     const writtenAtMs = this.#clock.wallMs(), askedMs = writtenAtMs - beginAgeMs;
-    const isWanted = ({ kind, about }: Entry) => (isOwn(kind) ? this.#self : about) === member;
+    const isWanted = (entry: Entry) =>
+      !isEvent(entry) && (isOwn(entry.kind) ? this.#self : entry.about) === member;
     const entries = this.#journal.between(askedMs, writtenAtMs - endAgeMs);
-    return limitPart({
+    const part = {
       writtenAtMs,
       beginMs: Math.max(askedMs, Math.min(this.#journal.beginMs, writtenAtMs)),
       isCut: false,
-      entries: member === ""
-        ? entries
-        : entries.filter((entry, i) =>
-          isWanted(entry) || entry.kind === "started" || entries[i + 1]?.kind === "started"
-        ),
-    });
+      knowsMember: member !== "" && this.#journal.between(0, Infinity).some(isWanted),
+    };
+    const whole = limitPart({ ...part, entries });
+    if (member === "" || !whole.isCut) return whole;
+    // Each start and the entry before it show when this agent ran, and so when it could see the member.
+    const isNeeded = (entry: Entry, i: number) =>
+      isWanted(entry) || entry.kind === "started" || entries[i + 1]?.kind === "started";
+    return limitPart({ ...part, entries: entries.filter(isNeeded) });
   }
 
   close(): void {
     this.#journal.close();
   }
+}
 
-  #addSometimes(kind: EntryKind, about: string, detail: string): void {
-    const key = `${kind} ${about}`, nowMs = this.#clock.nowMs();
-    if (nowMs - (this.#repeated.get(key) ?? -Infinity) < REPEAT_MS) return;
-    setNewest(this.#repeated, key, nowMs, REPEATED_MAX);
-    this.#journal.add(kind, about, detail);
+/** Returns the findings of the last diagnosis before a restart, so that the next diagnosis can tell their end. */
+function openProblems(past: readonly Entry[]): Map<string, Problem> {
+  const problems = new Map<string, Problem>();
+  const entries = past.filter(({ kind }) => kind === "problem" || kind === "solved");
+  for (const { kind, about: code, detail: text } of entries.sort((a, b) => lastMsOf(a) - lastMsOf(b))) {
+    if (kind === "problem") problems.set(problemId(code, text), { code, text });
+    else problems.delete(problemId(code, text));
   }
+  return problems;
 }

@@ -1,9 +1,11 @@
-/** Finds out what happened in a cluster: asks several members, because one of them can have been cut off. */
+/** Finds out what happened in a cluster. It asks several members, because any one of them can have been cut off. */
 import { shuffle } from "../../base/sampling.ts";
 import type { Clock, Random } from "../../base/ports.ts";
-import { isOwn } from "../../health/history/entry.ts";
-import { mergeHistories, type Witness } from "../../health/history/merge.ts";
-import type { ClusterHistory } from "../../health/history/schema.ts";
+import { type Entry, isOwn, lastMsOf } from "../../health/history/entry.ts";
+import { isEvent } from "../../health/history/event_share.ts";
+import { mergeHistories } from "../../health/history/merge.ts";
+import { LEARNING_MS, type Witness } from "../../health/history/reports.ts";
+import type { ClusterHistory, Happenings, Incident } from "../../health/history/schema.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { parseJson } from "../report/report_exchange.ts";
@@ -12,8 +14,15 @@ import { encodeHistoryRequest, type HistoryPeriod, witnessOf } from "./history_e
 
 /** The number of other members that are asked. More would hardly change what a majority says. */
 const WITNESSES_MAX = 15;
-/** The time limit for an answer. */
-const ANSWER_MS = 1_500;
+/** The time limit for an answer. It is long, because the members with the slowest answers have the most to tell. */
+const ANSWER_MS = 4_000;
+/** The period is widened by this time, because the times of other hosts are not exact. */
+const CLOCK_ERROR_MS = 1_500;
+/**
+ * The witnesses are asked for this much more at both ends of the period. Without it, a start just before the period would
+ * be unknown, and only the first witness of an incident at its end would be heard.
+ */
+const MARGIN_MS = LEARNING_MS;
 
 /** @param inTurn runs the part that takes long, as Turns.take() does. */
 export async function findClusterHistory(
@@ -23,32 +32,59 @@ export async function findClusterHistory(
   period: HistoryPeriod,
   inTurn: <T>(work: () => T) => Promise<T>,
 ): Promise<ClusterHistory> {
-  const { name: self } = serf.localMember();
-  const others = serf.members().filter(({ name, status }) => name !== self && status === MemberStatus.alive)
+  const { name: self } = serf.localMember(),
+    { beginAgeMs, endAgeMs, member } = period,
+    members = serf.members();
+  const others = members.filter(({ name, status }) => name !== self && status === MemberStatus.alive)
     .map(({ name }) => name);
   shuffle(others, random);
-  const asked = others.slice(0, WITNESSES_MAX);
-  const ownPart = own.partOf(period), { writtenAtMs } = ownPart;
-  const answers = await Promise.all(asked.map((name) => ask(serf, clock, name, period)));
+  // Only the requested member itself knows of its pauses, handlers and restarts.
+  const asked = others.sort((a, b) => Number(b === member) - Number(a === member)).slice(0, WITNESSES_MAX);
+  const wider = { beginAgeMs: beginAgeMs + MARGIN_MS, endAgeMs: Math.max(0, endAgeMs - MARGIN_MS), member };
+  const ownPart = own.partOf(wider), { writtenAtMs } = ownPart;
+  const answers = await Promise.all(asked.map((name) => ask(serf, clock, name, wider)));
+  const beginMs = writtenAtMs - beginAgeMs, endMs = writtenAtMs - endAgeMs + CLOCK_ERROR_MS;
   const witnesses = [
     { name: self, clockAheadMs: 0, ...ownPart },
     ...answers.filter((answer) => answer !== undefined),
-  ];
-  const { beginAgeMs, endAgeMs, member } = period;
-  const incidents = await inTurn(() => mergeHistories(witnesses));
+  ]
+    .map((witness) => within(witness, beginMs - MARGIN_MS, endMs + MARGIN_MS));
+  const found = select(await inTurn(() => mergeHistories(witnesses)), beginMs, endMs, member);
+  const isKnown = member === "" || members.some(({ name }) => name === member) ||
+    witnesses.some(({ knowsMember }) => knowsMember) || found.incidents.length > 0;
   return {
     writtenAtMs,
-    witnesses: witnesses.map(({ name, beginMs, isCut, clockAheadMs }) => ({
-      name,
-      beginMs,
-      isCut,
-      clockAheadMs,
-    })),
+    witnesses: witnesses.map(({ name, beginMs: ownMs, isCut, clockAheadMs }) => {
+      const askedMs = beginMs + clockAheadMs;
+      return { name, beginMs: Math.max(ownMs, askedMs), isCut: isCut && ownMs > askedMs, clockAheadMs };
+    }),
     silent: asked.filter((_, i) => answers[i] === undefined),
-    // A witness can send other times and members than those that it was asked for.
-    incidents: incidents.filter(({ atMs, kind, about, seenBy }) =>
-      atMs >= writtenAtMs - beginAgeMs - ANSWER_MS && atMs <= writtenAtMs - endAgeMs + ANSWER_MS &&
-      (member === "" || member === (isOwn(kind) ? seenBy[0] : about))
+    ...others.length > asked.length && { unasked: others.length - asked.length },
+    ...!isKnown && { isUnknownMember: true },
+    ...found,
+  };
+}
+
+/** Removes the entries outside of a period. A faulty witness can send other times than those that it was asked for. */
+function within<W extends Witness>(witness: W, beginMs: number, endMs: number): W {
+  const { entries, clockAheadMs } = witness;
+  const isInside = (entry: Entry) =>
+    lastMsOf(entry) - clockAheadMs >= beginMs && entry.atMs - clockAheadMs <= endMs;
+  return { ...witness, entries: entries.filter(isInside) };
+}
+
+/** Selects what happened in a period. @param member "" for all members. */
+function select(all: Required<Happenings>, beginMs: number, endMs: number, member: string): Happenings {
+  const isAbout = (incident: Incident) =>
+    !isEvent(incident) && member === (isOwn(incident.kind) ? incident.seenBy[0] : incident.about);
+  return {
+    incidents: all.incidents.filter((incident) =>
+      lastMsOf(incident) >= beginMs - CLOCK_ERROR_MS && incident.atMs <= endMs &&
+      (member === "" || isAbout(incident))
+    ),
+    splits: all.splits.filter((split) =>
+      (split.endMs ?? Infinity) >= beginMs && split.atMs <= endMs &&
+      (member === "" || split.sides.some((side) => side.includes(member)))
     ),
   };
 }
@@ -58,7 +94,7 @@ function ask(
   clock: Clock,
   name: string,
   period: HistoryPeriod,
-): Promise<Witness | undefined> {
+): Promise<ReturnType<typeof witnessOf>> {
   const askedMs = clock.wallMs();
   return new Promise((resolve) =>
     serf.ask(name, encodeHistoryRequest(period), ANSWER_MS, (_, answer) => {

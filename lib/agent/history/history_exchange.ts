@@ -1,30 +1,35 @@
-/** Requests between agents for a part of their histories, as JSON. protocol.md C.15 describes the messages around it. */
+/** Agents ask each other for a part of their histories in JSON. protocol.md C.15 describes the messages that carry it. */
 import { type Entry, fromArray, toArray } from "../../health/history/entry.ts";
-import type { Witness } from "../../health/history/merge.ts";
+import { isEvent, limitEvents } from "../../health/history/event_share.ts";
+import type { Witness } from "../../health/history/reports.ts";
 import { ANSWER_BYTES_MAX } from "../../memberlist/messages/messages.ts";
 import { encodeText } from "../../wire/text.ts";
 
 /** The maximum length of an answer without its entries. */
-const OVERHEAD_BYTES = 128;
-/** The maximum number of entries in an answer. Nobody reads more. */
+const OVERHEAD_BYTES = 160;
+/** The maximum number of entries in an answer. It limits the time for merging. */
 const ENTRIES_MAX = 1_500;
+/** User events can have this many of the entries, and this many bytes. */
+const EVENTS_MAX = 256, EVENT_BYTES_MAX = ANSWER_BYTES_MAX / 3;
 
 /** The period that somebody asks about. Ages have the same meaning on hosts with different clocks. */
 export interface HistoryPeriod {
   /** The age of the oldest and of the newest wanted entry, in milliseconds. */
   readonly beginAgeMs: number;
   readonly endAgeMs: number;
-  /** Only entries about this member; "" for all. */
+  /** The name of the member whose entries are wanted, or "" for all entries. */
   readonly member: string;
 }
 
 /** The part of an agent's history that it gives to others. */
 export interface HistoryPart {
   readonly writtenAtMs: number;
-  /** The time from which the part is complete: later than asked for if it is too long, or if the history is younger. */
+  /** The time from which the part is complete. It is later than requested if the part was cut, or the history is young. */
   readonly beginMs: number;
   /** True if older entries of the period are left out, because the part would be too long. */
   readonly isCut: boolean;
+  /** True if the history has an entry about the requested member, in any period. */
+  readonly knowsMember: boolean;
   readonly entries: readonly Entry[];
 }
 
@@ -43,34 +48,44 @@ export function historyPeriodOf(request: unknown): HistoryPeriod | undefined {
   return { beginAgeMs, endAgeMs, member };
 }
 
-/** @param part from {@linkcode limitPart}. */
+/** @param part a result of {@linkcode limitPart}. */
 export function encodeHistoryPart(part: HistoryPart): Uint8Array {
   return encodeText(JSON.stringify({ ...part, entries: part.entries.map(toArray) }));
 }
 
-/** Leaves out the oldest entries of a part that is too long for a message. */
+/** Shortens a part that is too long for a message. It adds up old user events first, and then cuts the oldest entries. */
 export function limitPart(part: HistoryPart): HistoryPart {
+  const eventBytes = (entries: readonly Entry[]) =>
+    entries.filter(isEvent).reduce((sum, entry) => sum + bytesOf(entry), 0);
+  let entries = limitEvents(part.entries, EVENTS_MAX);
+  for (let max = EVENTS_MAX / 2; max >= 2 && eventBytes(entries) > EVENT_BYTES_MAX; max /= 2) {
+    entries = limitEvents(entries, max);
+  }
   let bytes = ANSWER_BYTES_MAX - OVERHEAD_BYTES;
-  const first = part.entries.findLastIndex((entry, i) => {
-    bytes -= encodeText(JSON.stringify(toArray(entry))).length + 1;
-    return bytes < 0 || i < part.entries.length - ENTRIES_MAX;
-  }) + 1;
-  if (first === 0) return part;
-  return { ...part, beginMs: part.entries[first]!.atMs, isCut: true, entries: part.entries.slice(first) };
+  const first =
+    entries.findLastIndex((entry, i) => (bytes -= bytesOf(entry)) < 0 || i < entries.length - ENTRIES_MAX) +
+    1;
+  if (first === 0) return { ...part, entries };
+  return { ...part, beginMs: entries[first]!.atMs, isCut: true, entries: entries.slice(first) };
+}
+
+/** Returns the length of an entry in an answer, with its comma. */
+function bytesOf(entry: Entry): number {
+  return encodeText(JSON.stringify(toArray(entry))).length + 1;
 }
 
 /**
  * @param answer the parsed JSON of an answer.
  * @param askedMs when the request was sent, and `answeredMs` when the answer arrived, by the clock of this host.
- * @returns undefined if the other agent has sent no history, as early versions do.
+ * @returns undefined if the answer is not a history. Early versions answer with their report.
  */
 export function witnessOf(
   name: string,
   answer: unknown,
   askedMs: number,
   answeredMs: number,
-): Witness | undefined {
-  const { writtenAtMs, beginMs, isCut, entries } = (answer ?? {}) as Partial<
+): Witness & Pick<HistoryPart, "knowsMember"> | undefined {
+  const { writtenAtMs, beginMs, isCut, knowsMember, entries } = (answer ?? {}) as Partial<
     Record<keyof HistoryPart, unknown>
   >;
   if (typeof writtenAtMs !== "number" || typeof beginMs !== "number" || !Array.isArray(entries)) {
@@ -83,6 +98,7 @@ export function witnessOf(
     name,
     beginMs,
     isCut: isCut === true,
+    knowsMember: knowsMember === true,
     entries: entries.slice(-ENTRIES_MAX).map(fromArray).filter((entry) => entry !== undefined),
     clockAheadMs: isKnown ? Math.round(aheadMs) : 0,
   };

@@ -1,16 +1,52 @@
-/** Reads a point in time, as people write it. */
+/** Reads points in time and periods, as people write them. */
 import { parseGoDuration } from "../../base/go_duration.ts";
 
-/** A date, a time of the day, or both. The date can have slashes, as in the agent's log. */
-const LOCAL = /^(?:(\d{4})[-/](\d\d)[-/](\d\d)(?:[ T](?=\d)|$))?(?:(\d\d?):(\d\d)(?::(\d\d))?)?$/;
+/** A day, a time of the day, or both. The date can have slashes, as in the agent's log. */
+const LOCAL =
+  /^(?:(?:(\d{4})[-/](\d\d)[-/](\d\d)|(today|yesterday))(?:[ T](?=\d)|$))?(?:(\d\d?):(\d\d)(?::(\d\d))?)?$/i;
+const TIME_OF_DAY = /^\s*\d\d?:[\d:]+\s*$/;
 /** A time with its zone, as in the agent's log in JSON. */
 const ZONED = /^\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d)$/;
 const AGE = /^[0-9.]+(?:ms|s|m|h)/;
+/** A part of an age whose unit can be written out, such as `5min` or `2 hours`. */
+const AGE_PART =
+  /(\d{1,7}(?:\.\d+)?) ?(sec(?:ond)?s?|min(?:ute)?s?|hours?|hrs?|days?|weeks?|[smhdw])(?![a-z]) ?/g;
+const DAY_MS = 86_400_000;
 
 /**
- * @param text an age such as `90m` or `7d`, a time of the last 24 hours such as `01:40`, or a date, which can have a time.
- *   Without a zone, these are local times.
- * @returns whole milliseconds since the Unix epoch; NaN if it is none of them.
+ * Reads the two ends of a period. If one end is only a time of the day, its day follows from the other end: the period
+ * from `2026-12-23 01:30` to `06:00` is that night.
+ * @param since undefined for the last 24 hours. If `until` is earlier, these are the 24 hours before `until`.
+ * @param until undefined for now.
+ * @returns the results of {@linkcode pointInTime}, but the end is never later than now.
+ */
+export function periodOf(
+  since: string | undefined,
+  until: string | undefined,
+  nowMs: number,
+): { readonly beginMs: number; readonly endMs: number } {
+  let endMs = pointInTime(until ?? "now", nowMs);
+  if (since === undefined) {
+    return {
+      beginMs: (endMs > nowMs - DAY_MS ? nowMs : endMs || nowMs) - DAY_MS,
+      endMs: Math.min(endMs, nowMs),
+    };
+  }
+  const isEndOpen = TIME_OF_DAY.test(until ?? "") && !Number.isNaN(endMs);
+  const isBeginOpen = TIME_OF_DAY.test(since) && !isEndOpen && endMs < nowMs &&
+    Number.isNaN(ageOf(until!.trim()));
+  const beginMs = pointInTime(since, isBeginOpen ? endMs : nowMs);
+  if (isEndOpen && !Number.isNaN(beginMs) && Number.isNaN(ageOf(since.trim()))) {
+    const nextDay = new Date(beginMs);
+    endMs = pointInTime(until!, nextDay.setDate(nextDay.getDate() + 1));
+  }
+  return { beginMs, endMs: Math.min(endMs, nowMs) };
+}
+
+/**
+ * @param text an age such as `90m`, `5min` or `7d`; a time of the last 24 hours such as `01:40`; or a day such as
+ *   `2026-12-24` or `yesterday`, which can be followed by a time. Times without a zone are local times.
+ * @returns whole milliseconds since the Unix epoch, or NaN if the text is none of these.
  */
 export function pointInTime(text: string, nowMs: number): number {
   const written = text.trim();
@@ -19,33 +55,31 @@ export function pointInTime(text: string, nowMs: number): number {
   );
 }
 
-/** @returns undefined if the text has another form; NaN for a time that does not exist, such as `25:00`. */
+/** @returns undefined if the text has another form, and NaN for a time that does not exist, such as `25:00`. */
 function localTime(text: string, nowMs: number): number | undefined {
   const match = text === "" ? null : LOCAL.exec(text);
   if (match === null) return undefined;
-  const [year, month, day, hour = 0, minute = 0, second = 0] = match.slice(1).map((part) =>
-    part && Number(part)
-  ) as (
-    | number
-    | undefined
-  )[];
+  const [year, month, day] = match.slice(1, 4).map(Number) as [number, number, number];
+  const [hour, minute, second] = match.slice(5).map((part) => Number(part ?? 0)) as [number, number, number];
   if (hour > 23 || minute > 59 || second > 59) return NaN;
-  if (year !== undefined) {
-    // At noon, because a change of the clocks can move another time to the next day.
-    const noon = new Date(year, month! - 1, day, 12);
-    const isReal = noon.getMonth() === month! - 1 && noon.getDate() === day;
-    return isReal ? new Date(year, month! - 1, day, hour, minute, second).getTime() : NaN;
+  if (!Number.isNaN(year)) {
+    // The date is checked at noon, because a change of the clocks can move another time to the next day.
+    const noon = new Date(year, month - 1, day, 12);
+    const isReal = noon.getMonth() === month - 1 && noon.getDate() === day;
+    return isReal ? new Date(year, month - 1, day, hour, minute, second).getTime() : NaN;
   }
-  const now = new Date(nowMs);
-  const onDay = (date: number) =>
-    new Date(now.getFullYear(), now.getMonth(), date, hour, minute, second).getTime();
-  const today = onDay(now.getDate());
-  return today <= nowMs ? today : onDay(now.getDate() - 1);
+  const now = new Date(nowMs), word = match[4]?.toLowerCase();
+  const daysAgo = (days: number) =>
+    new Date(now.getFullYear(), now.getMonth(), now.getDate() - days, hour, minute, second).getTime();
+  return daysAgo(word === "yesterday" || word === undefined && daysAgo(0) > nowMs ? 1 : 0);
 }
 
-/** @returns milliseconds; NaN if the text is no age. */
+/** @returns milliseconds, or NaN if the text is not an age. */
 function ageOf(text: string): number {
-  const duration = text.replace(/^(\d{1,6})d/, (_, days) => `${24 * days}h`);
+  if (text === "now") return 0;
+  const duration = text.replace(/ ago$/, "").replace(AGE_PART, (_, figure: string, [unit]: string) => {
+    return unit === "d" || unit === "w" ? `${Number(figure) * (unit === "d" ? 24 : 168)}h` : figure + unit;
+  });
   if (!AGE.test(duration)) return NaN;
   try {
     return parseGoDuration(duration);

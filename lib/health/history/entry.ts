@@ -1,28 +1,49 @@
-/** An entry of an agent's history: one thing that happened, and when. */
+/** An entry of an agent's history says what happened, and when. */
 
-/** What happened to a member, as this agent saw it. */
+/** These kinds say what happened to a member, as this agent saw it. */
 const MEMBER_KINDS = ["joined", "returned", "moved", "failed", "left", "removed", "conflict"] as const;
-/** What happened to the agent itself. */
-const OWN_KINDS = ["started", "stopped", "paused", "handler-failed", "problem", "solved"] as const;
+/** These kinds say what happened to the agent itself. */
+const OWN_KINDS = [
+  "started",
+  "stopped",
+  "paused",
+  "handler-failed",
+  "problem",
+  "solved",
+  "reload-failed",
+] as const;
 
-export const ENTRY_KINDS = [...MEMBER_KINDS, ...OWN_KINDS] as const;
+export const ENTRY_KINDS = [...MEMBER_KINDS, ...OWN_KINDS, "user-event"] as const;
 export type EntryKind = typeof ENTRY_KINDS[number];
 
 export interface Entry {
   /** Milliseconds since the Unix epoch, by the clock of the agent's host. */
   readonly atMs: number;
   readonly kind: EntryKind;
-  /** The member, the command of the handler without its arguments, or the code of the problem. "" for the agent itself. */
+  /**
+   * The name of the member or of the user event, the command of the handler without its arguments, or the code of the
+   * problem. It is "" if the entry is about the agent itself.
+   */
   readonly about: string;
-  /** More about it, such as the new address of a member that moved; often "". */
+  /** A further fact, such as the new address of a member that moved. It is often "". */
   readonly detail: string;
+  /** How often it happened from `atMs` to `lastMs`. Entries that are not counted have neither field. */
+  readonly count?: number;
+  readonly lastMs?: number;
+  /** The length of the longest of the counted pauses. */
+  readonly longestMs?: number;
 }
+
+/** The detail of an entry that counts user events without their names. */
+export const OTHER_NAMES = "other names";
 
 const OWN: ReadonlySet<string> = new Set(OWN_KINDS);
 const KINDS: ReadonlySet<string> = new Set(ENTRY_KINDS);
 
-/** The maximum length of the two texts of an entry, in characters. Other members choose some of them. */
+/** The maximum length of the two texts of an entry, in characters. Other members choose some of these texts. */
 const TEXT_MAX = 256;
+/** No entry covers more than ten years. The limit keeps the times that other agents send within the range of dates. */
+const SPAN_MS_MAX = 3_650 * 86_400_000;
 
 export function createEntry(atMs: number, kind: EntryKind, about: string, detail = ""): Entry {
   return { atMs: Math.round(atMs), kind, about: about.slice(0, TEXT_MAX), detail: detail.slice(0, TEXT_MAX) };
@@ -33,16 +54,36 @@ export function isOwn(kind: EntryKind): boolean {
   return OWN.has(kind);
 }
 
-/** An entry as it is stored and sent: an array in JSON. */
-export function toArray({ atMs, kind, about, detail }: Entry): readonly (number | string)[] {
-  return detail === "" ? [atMs, kind, about] : [atMs, kind, about, detail];
+/** True for the kinds that say that a member is alive. The kind depends on what the agent knew of the member before. */
+export function isAlive(kind: EntryKind): boolean {
+  return kind === "joined" || kind === "returned" || kind === "moved";
 }
 
-/** @returns undefined if `value` is no entry, or has a kind of a later version. */
+/** Returns the time at which it happened last. */
+export function lastMsOf({ atMs, lastMs }: Pick<Entry, "atMs" | "lastMs">): number {
+  return lastMs ?? atMs;
+}
+
+/** Returns the array in which an entry is stored and sent. Earlier versions read only its first four elements. */
+export function toArray(entry: Entry): readonly (number | string)[] {
+  const { atMs, kind, about, detail, count, longestMs } = entry;
+  if (count === undefined) return detail === "" ? [atMs, kind, about] : [atMs, kind, about, detail];
+  const counted = [atMs, kind, about, detail, count, lastMsOf(entry) - atMs];
+  return longestMs === undefined ? counted : [...counted, longestMs];
+}
+
+/** @returns undefined if `value` is not an entry, or if only a later version knows its kind. */
 export function fromArray(value: unknown): Entry | undefined {
   if (!Array.isArray(value)) return undefined;
-  const [atMs, kind, about, detail = ""] = value as unknown[];
+  const [atMs, kind, about, detail = "", count, spanMs, longestMs] = value as unknown[];
   if (typeof atMs !== "number" || !Number.isFinite(atMs) || typeof about !== "string") return undefined;
   if (typeof kind !== "string" || !KINDS.has(kind) || typeof detail !== "string") return undefined;
-  return createEntry(atMs, kind as EntryKind, about, detail);
+  const entry = createEntry(atMs, kind as EntryKind, about, detail);
+  if (!isWhole(count, 1, Number.MAX_SAFE_INTEGER) || !isWhole(spanMs, 0, SPAN_MS_MAX)) return entry;
+  const counted = { ...entry, count, lastMs: entry.atMs + spanMs };
+  return isWhole(longestMs, 0, SPAN_MS_MAX) ? { ...counted, longestMs } : counted;
+}
+
+function isWhole(value: unknown, min: number, max: number): value is number {
+  return typeof value === "number" && Number.isInteger(value) && value >= min && value <= max;
 }

@@ -1,109 +1,145 @@
 /**
- * Merges the histories of several agents. Each agent is a witness: it can be cut off, overloaded, or have a wrong
+ * Merges the histories of several agents. Each agent is a witness that can be cut off, be overloaded, or have a wrong
  * clock. So the result says how many of the witnesses agree.
  */
-import { type Entry, type EntryKind, isOwn } from "./entry.ts";
-import type { Incident } from "./schema.ts";
-import { isCertain } from "./story.ts";
+import { type EntryKind, isAlive, isOwn } from "./entry.ts";
+import { isEvent } from "./event_share.ts";
+import { type Report, reportsOf, SPREAD_MS, watchOf, type Witness } from "./reports.ts";
+import { type Happenings, type Incident, isCertain } from "./schema.ts";
+import { findSplits } from "./splits.ts";
 
-export interface Witness {
-  readonly name: string;
-  /** The entries of the requested period, the oldest first. */
-  readonly entries: readonly Entry[];
-  /** The time from which the entries are complete. */
-  readonly beginMs: number;
-  /** True if there were older entries in the period, but too many for one answer. */
-  readonly isCut: boolean;
-  /** How far its clock is ahead of the clock of the agent that merges. */
-  readonly clockAheadMs: number;
-}
+/** The reports of different witnesses about one incident, the oldest first. */
+type Group = [Report, ...Report[]];
 
-interface Report extends Entry {
-  readonly by: string;
-  /** True if the agent had just started. What it reports can have happened before. */
-  readonly isFresh: boolean;
-}
+/** Witnesses that knew a member differently well report its arrival with different kinds. The last kind says the most. */
+const ARRIVALS: readonly EntryKind[] = ["joined", "returned", "moved"];
 
-/** What the witnesses call differently, because one of them did not know the member before. */
-const ALIVE: readonly EntryKind[] = ["joined", "returned", "moved"];
-/** All members hear of a change within this time. After a cut, it takes longer than usual. */
-const SPREAD_MS = 30_000;
-/** After its start, an agent learns of members that the others have known for long. */
-const LEARNING_MS = 60_000;
+/** Most members that can reach each other hear of a failure within this time. */
+const FAILURE_SPREAD_MS = 5_000;
 
-/** @returns the incidents in the order of their times. */
-export function mergeHistories(witnesses: readonly Witness[]): Incident[] {
-  const reports = witnesses.flatMap(reportsOf).sort((a, b) => a.atMs - b.atMs);
-  /** In the order in which they began. A member can fail and return within a millisecond. */
-  const groups: [Report, ...Report[]][] = [];
-  const newest = new Map<string, [Report, ...Report[]]>();
-  for (const report of reports) {
-    const topic = topicOf(report);
-    const open = newest.get(topic);
-    const isSame = open !== undefined && report.atMs - open[0].atMs <= SPREAD_MS &&
-      !open.some(({ by }) => by === report.by);
-    if (isSame) open.push(report);
-    else {
-      const group: [Report] = [report];
-      groups.push(group);
-      newest.set(topic, group);
-    }
-  }
-  const starts = Map.groupBy(reports.filter(({ kind }) => kind === "started"), ({ by }) => by);
-  const names = new Set(witnesses.map(({ name }) => name));
+/** @returns the incidents and the splits, each in the order of their times. */
+export function mergeHistories(witnesses: readonly Witness[]): Required<Happenings> {
+  const byWitness = witnesses.map(reportsOf);
+  const { splits, explained } = findSplits(byWitness);
+  const reports = [...byWitness.flat().filter((report) => !isEvent(report)), ...bestEvents(byWitness)]
+    .sort((a, b) => a.atMs - b.atMs);
+  const groups = groupsOf(reports, explained).sort((a, b) => timeOf(a) - timeOf(b));
   const watches = witnesses.map((witness) => ({ name: witness.name, couldSee: watchOf(witness) }));
-  groups.sort((a, b) => timeOf(a) - timeOf(b));
-  return groups.flatMap((group) => {
+  const isNews = newsTest(witnesses, reports);
+  const incidents = groups.flatMap((group): Incident[] => {
     const atMs = timeOf(group), seenBy = group.map(({ by }) => by);
-    const { kind, about, detail } = group.toSorted((a, b) =>
-      ALIVE.indexOf(b.kind) - ALIVE.indexOf(a.kind)
-    )[0]!;
-    // All watches are asked, because each expects the times in their order.
+    const { by: _by, isFresh: _isFresh, firstList: _firstList, ...entry } = mostTelling(group);
+    // Each watch must be asked for each time, because it expects the times in their order.
     const able = watches.filter(({ name, couldSee }) =>
-      couldSee(atMs) && name !== about || seenBy.includes(name)
+      couldSee(atMs) && name !== entry.about || seenBy.includes(name)
     );
-    const incident = { atMs, kind, about, detail, seenBy, witnesses: isOwn(kind) ? 1 : able.length };
-    if (isOwn(kind) || !group.every(({ isFresh }) => isFresh)) return [incident];
-    if (!isCertain(incident)) return [];
-    if (kind !== "joined") return [incident];
-    const hasStarted = names.has(about)
-      ? starts.get(about)?.some((start) => Math.abs(start.atMs - atMs) <= SPREAD_MS) === true
-      : seenBy.length > 1;
-    return hasStarted ? [incident] : [];
+    const incident = {
+      ...entry,
+      atMs,
+      seenBy,
+      witnesses: isLocal(entry) ? 1 : able.length,
+      ...explained.has(group[0]) && { isFromSplit: true },
+    };
+    return isLocal(entry) || isNews(incident, group) ? [incident] : [];
   });
+  return { incidents, splits };
 }
 
-/** When the first agent saw it. An agent that had just started learns of the member, not of what happened to it. */
-function timeOf(group: readonly [Report, ...Report[]]): number {
-  return (group.find(({ isFresh }) => !isFresh) ?? group[0]).atMs;
-}
-
-function reportsOf({ name, entries, clockAheadMs }: Witness): Report[] {
-  let startMs = -Infinity;
-  return entries.map((entry) => {
-    if (entry.kind === "started") startMs = entry.atMs;
-    const isFresh = entry.atMs - startMs <= LEARNING_MS;
-    return { ...entry, atMs: Math.round(entry.atMs - clockAheadMs), by: name, isFresh };
-  });
+/** True for the reports that are not compared with those of other witnesses. */
+function isLocal(report: Pick<Report, "kind">): boolean {
+  return isOwn(report.kind) || isEvent(report);
 }
 
 /**
- * Returns a function that tells whether the agent ran at a time, and remembers it. It must be called with the times in
- * their order. An agent that did not end properly gave its last sign of life with the entry before its next start.
+ * Returns the user events of the witness that has counted the most. The counts of different witnesses cannot be
+ * combined, because one event can reach them in different minutes.
  */
-function watchOf({ entries, beginMs, clockAheadMs }: Witness): (atMs: number) => boolean {
-  const absences = entries.flatMap(({ kind, atMs }, i) =>
-    kind === "started" ? [{ fromMs: entries[i - 1]?.atMs ?? -Infinity, toMs: atMs }] : []
-  );
-  let next = 0;
-  return (atMs) => {
-    const ownMs = atMs + clockAheadMs;
-    while (next < absences.length && absences[next]!.toMs <= ownMs) next++;
-    return ownMs >= beginMs && !(absences[next] !== undefined && absences[next]!.fromMs < ownMs);
-  };
+function bestEvents(witnesses: readonly (readonly Report[])[]): readonly Report[] {
+  const sum = (events: readonly Report[]) => events.reduce((sum, { count = 1 }) => sum + count, 0);
+  const candidates = witnesses.map((reports) => {
+    const events = reports.filter(isEvent), starts = reports.filter(({ kind }) => kind === "started").length;
+    // After a restart, an agent can receive old events for a second time.
+    return { events, starts, sure: sum(events.filter(({ isFresh }) => !isFresh)), all: sum(events) };
+  }).filter(({ all }) => all > 0);
+  return candidates.sort((a, b) => b.sure - a.sure || a.starts - b.starts || b.all - a.all)[0]?.events ?? [];
 }
 
-/** Reports of different agents with the same topic are about the same incident if they are from the same time. */
-function topicOf({ kind, about, by }: Report): string {
-  return isOwn(kind) ? `own ${by}` : `${ALIVE.includes(kind) ? "alive" : kind} ${about}`;
+/** @returns the groups in the order in which they began. A member can fail and return within one millisecond. */
+function groupsOf(reports: readonly Report[], explained: ReadonlySet<Report>): Group[] {
+  const groups: Group[] = [];
+  /** The index of the newest group of each topic, and of the group with each witness's last report about a member. */
+  const newest = new Map<string, number>(), previous = new Map<string, number>();
+  for (const report of reports) {
+    const { kind, about, by } = report;
+    if (isLocal(report)) {
+      groups.push([report]);
+      continue;
+    }
+    const topic = `${explained.has(report)} ${isAlive(kind) ? "alive" : kind} ${about}`;
+    const view = JSON.stringify([by, about, kind === "conflict"]);
+    let index = newest.get(topic) ?? -1;
+    const isOutdated = (newest.get(`false ${isAlive(kind) ? "left" : "alive"} ${about}`) ?? -1) > index;
+    // What a witness reports later cannot belong to an incident before its previous report.
+    if (index > (previous.get(view) ?? -1) && fits(report, groups[index]!, isOutdated)) {
+      groups[index]!.push(report);
+    } else newest.set(topic, index = groups.push([report]) - 1);
+    previous.set(view, index);
+  }
+  return groups;
+}
+
+/** @param isOutdated true if the member has left since it arrived, or has arrived since it left. */
+function fits(report: Report, group: Group, isOutdated: boolean): boolean {
+  const { atMs, kind, detail, firstList } = report;
+  if (isAlive(kind) && detail !== "" && group.some((other) => ![detail, ""].includes(other.detail))) {
+    return false;
+  }
+  // A witness that was cut off hears of joins, moves and leaves when it returns, however late that is.
+  const canBeLate = (kind === "joined" || kind === "moved" || kind === "left") && firstList === undefined &&
+    !isOutdated && group.some((other) => other.kind === kind);
+  return canBeLate || atMs - group[0].atMs <= SPREAD_MS;
+}
+
+function mostTelling(group: Group): Report {
+  return group.toSorted((a, b) => ARRIVALS.indexOf(b.kind) - ARRIVALS.indexOf(a.kind))[0]!;
+}
+
+/** Returns when the first witness saw it happen. A witness that had just started can report it much later. */
+function timeOf(group: Group): number {
+  // A witness that was cut off can have reported a failure long before the member really failed.
+  const earliestMs = group[0].kind === "failed"
+    ? group[group.length >> 1]!.atMs - FAILURE_SPREAD_MS
+    : -Infinity;
+  const seen = group.filter(({ atMs, firstList }) => firstList === undefined && atMs >= earliestMs);
+  return (seen.find(({ isFresh }) => !isFresh) ?? seen[0] ?? group[0]).atMs;
+}
+
+/**
+ * Returns a function that is false for an incident that agents have only learned of because they started. It must be
+ * called with the incidents in their order.
+ */
+function newsTest(
+  witnesses: readonly Witness[],
+  reports: readonly Report[],
+): (incident: Incident, group: Group) => boolean {
+  const names = new Set(witnesses.map(({ name }) => name));
+  const starts = Map.groupBy(reports.filter(({ kind }) => kind === "started"), ({ by }) => by);
+  /** The kind of the last incident of each member, and its last address. */
+  const kinds = new Map<string, EntryKind>(), addresses = new Map<string, string>();
+  // If a first list has a member that sent no history, the cluster can be older than all that the witnesses remember.
+  const isFounding = ({ about, atMs }: Incident, group: Group) =>
+    starts.get(about)?.some((start) => Math.abs(start.atMs - atMs) <= SPREAD_MS) === true &&
+    group.every(({ firstList }) => firstList!.every((name) => names.has(name)));
+  return (incident, group) => {
+    const { kind, about, detail } = incident;
+    if (kind === "conflict") return true;
+    if (kind === "moved" && addresses.get(about) === detail) return false;
+    const isNews = group.every(({ firstList }) => firstList !== undefined)
+      ? isCertain(incident) && isFounding(incident, group)
+      : group.some(({ isFresh }) => !isFresh) ||
+        isCertain(incident) && (kind === "moved" || kinds.get(about) !== kind);
+    if (isNews) kinds.set(about, kind);
+    if (isNews && isAlive(kind) && detail !== "" && isCertain(incident)) addresses.set(about, detail);
+    return isNews;
+  };
 }

@@ -1,15 +1,16 @@
-/** Writes down what happens to the members of a cluster. Leaves out what an agent only learns again after its restart. */
-import type { Entry } from "./entry.ts";
+/** Writes down what happens to the members of a cluster. It leaves out what an agent learns again after its restart. */
+import { type Entry, isAlive } from "./entry.ts";
 import type { Journal } from "./journal.ts";
 
 interface Known {
+  /** It is "" if the entry with the address has been dropped from the history. */
   readonly address: string;
   readonly state: "alive" | "failed" | "left";
 }
 
 export class MemberRecorder {
   readonly #journal: Pick<Journal, "add">;
-  /** The members, as the history describes them last. At most one entry for each member in the member list. */
+  /** The last state that the history has for each member. A member is deleted when it leaves the member list. */
   readonly #known = new Map<string, Known>();
 
   /** @param past the entries of earlier runs, the oldest first. */
@@ -18,13 +19,13 @@ export class MemberRecorder {
     for (const entry of past) this.#replay(entry);
   }
 
-  /** A member is alive, at first or again, or has changed its address. */
+  /** A member has joined, has returned, or has changed its address. */
   onAlive(name: string, address: string): void {
     const known = this.#known.get(name);
     this.#known.set(name, { address, state: "alive" });
-    if (known === undefined || known.state === "left" && known.address === address) {
+    if (known === undefined || known.state === "left" && [address, ""].includes(known.address)) {
       this.#journal.add("joined", name, address);
-    } else if (known.address !== address) this.#journal.add("moved", name, address);
+    } else if (known.address !== address && known.address !== "") this.#journal.add("moved", name, address);
     else if (known.state === "failed") this.#journal.add("returned", name);
   }
 
@@ -42,9 +43,8 @@ export class MemberRecorder {
 
   #replay({ kind, about, detail }: Entry): void {
     const address = detail === "" ? this.#known.get(about)?.address ?? "" : detail;
-    if (kind === "joined" || kind === "returned" || kind === "moved") {
-      this.#known.set(about, { address, state: "alive" });
-    } else if (kind === "failed" || kind === "left") this.#known.set(about, { address, state: kind });
+    if (isAlive(kind)) this.#known.set(about, { address, state: "alive" });
+    else if (kind === "failed" || kind === "left") this.#known.set(about, { address, state: kind });
     else if (kind === "removed") this.#known.delete(about);
   }
 }

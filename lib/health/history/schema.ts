@@ -3,24 +3,37 @@ import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from 
 import { TIME } from "../report.ts";
 import { ENTRY_KINDS } from "./entry.ts";
 
-/** Something that happened, with everybody who reports it. */
+/** Something that happened, with all agents that report it. */
 const INCIDENT = objectOf({
   atMs: described(NUMBER, "When the first witness saw it, in milliseconds since the Unix epoch."),
-  kind: oneOf(...ENTRY_KINDS),
+  kind: described(oneOf(...ENTRY_KINDS), "Later versions can add kinds."),
   about: described(
     TEXT,
-    "The member, the command of the handler, or the code of the problem; '' for an agent itself.",
+    "The member, the user event, the command of the handler, or the code of the problem. It is '' for an agent itself.",
   ),
-  detail: described(TEXT, "More about it, such as the new address of a member that moved; often ''."),
+  detail: described(TEXT, "A further fact, such as the new address of a member that moved. It is often ''."),
   seenBy: described(
     listOf(TEXT),
-    "The agents that report it. For what happened to an agent itself: this agent.",
+    "The agents that report it. If it happened to an agent itself, this is that agent.",
   ),
   witnesses: described(
     NUMBER,
     "The number of agents that ran at this time and remember it, without the member itself.",
   ),
-});
+  count: described(NUMBER, "How often it happened from atMs to lastMs, if repeats were counted."),
+  lastMs: described(NUMBER, "When it happened last, if repeats were counted."),
+  longestMs: described(NUMBER, "The length of the longest of the counted pauses."),
+  isFromSplit: described(FLAG, "True if the member only seemed to fail or return, because of a split."),
+}, ["count", "lastMs", "longestMs", "isFromSplit"]);
+
+const SPLIT = objectOf({
+  atMs: described(NUMBER, "When the sides began to take each other for failed."),
+  endMs: described(NUMBER, "When they found each other again. It is missing if they had not yet."),
+  sides: described(
+    listOf(listOf(TEXT)),
+    "The members that are known to have been on each side, the largest side first.",
+  ),
+}, ["endMs"]);
 
 export const CLUSTER_HISTORY = objectOf({
   writtenAtMs: TIME,
@@ -37,8 +50,27 @@ export const CLUSTER_HISTORY = objectOf({
     listOf(TEXT),
     "The members that were asked, but sent no history: they are not reachable, or run another program.",
   ),
-  incidents: described(listOf(INCIDENT), "The oldest first, by the clock of the answering agent."),
-});
+  unasked: described(
+    NUMBER,
+    "The number of alive members that were not asked, because the cluster is large.",
+  ),
+  isUnknownMember: described(FLAG, "True if neither the member list nor a history has the requested member."),
+  incidents: described(listOf(INCIDENT), "The oldest comes first, by the clock of the answering agent."),
+  splits: described(listOf(SPLIT), "The times in which running members could not reach each other."),
+}, ["unasked", "isUnknownMember", "splits"]);
 
 export type Incident = Of<typeof INCIDENT>;
+export type Split = Of<typeof SPLIT>;
 export type ClusterHistory = Of<typeof CLUSTER_HISTORY>;
+/** The result of merging the histories of several agents. */
+export type Happenings = Pick<ClusterHistory, "incidents" | "splits">;
+
+/**
+ * True if enough of the agents that could see an incident report it. An agent that is cut off takes all others for failed,
+ * so a failure or a return needs a majority. Other incidents need only half, because they are reported only after a
+ * message about them.
+ */
+export function isCertain({ kind, seenBy, witnesses }: Incident): boolean {
+  const isDoubtful = kind === "failed" || kind === "returned";
+  return isDoubtful ? 2 * seenBy.length > witnesses : 2 * seenBy.length >= witnesses;
+}

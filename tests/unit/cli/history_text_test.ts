@@ -8,10 +8,10 @@ import { type Answer, FakeAgent } from "./fake_agent.ts";
 const HOUR = 3_600_000;
 const NOON = new Date(2026, 11, 24, 12).getTime();
 
-function textOf(history: Partial<ClusterHistory>, width = Infinity): string {
+function textOf(history: Partial<ClusterHistory>, member = ""): string {
   const witness = { name: "a", beginMs: 0, isCut: false, clockAheadMs: 0 };
   const whole = { writtenAtMs: NOON, witnesses: [witness], silent: [], incidents: [], ...history };
-  return historyText(whole, NOON - 24 * HOUR, NOON, width, (_, text) => text);
+  return historyText(whole, { beginMs: NOON - 24 * HOUR, endMs: NOON, member }, Infinity, (_, text) => text);
 }
 
 const failed = (about: string, atMs: number) =>
@@ -32,10 +32,10 @@ Deno.test("history: the sentences have headings for the days", () => {
 });
 
 Deno.test("history: a time of another day has its date", () => {
-  const incidents = [13, 12.9, 12.8, 1].map((hours) => failed("b", NOON - hours * HOUR));
+  const incidents = [13, 12.9, 12.8, 11.9, 5, 1].map((hours) => failed("b", NOON - hours * HOUR));
   match(
     textOf({ incidents }),
-    /23:00:00 {2}b failed 4 times until 2026-12-24 11:00:00, and did not return the last time\./,
+    /23:00:00 {2}b failed 6 times until 2026-12-24 11:00:00, and did not return the last time\./,
   );
 });
 
@@ -78,4 +78,38 @@ Deno.test("serf history asks for whole milliseconds, and refuses an empty period
   match(agent.fake.stdout, /Nothing happened\./);
   equal(await run("-since=5m", "-until=10m"), 1);
   match(agent.fake.stdout, /The period is empty: -since must be earlier than -until and now\n$/);
+});
+
+Deno.test("history: each witness whose history is cut or young is named, unless it is a new member", () => {
+  const witness = (name: string, beginMs: number, isCut = false) => ({
+    name,
+    beginMs,
+    isCut,
+    clockAheadMs: 0,
+  });
+  const text = textOf({
+    witnesses: [
+      witness("a", 0),
+      witness("b", NOON - 8 * HOUR, true),
+      witness("c", NOON - HOUR),
+      witness("d", NOON - HOUR),
+    ],
+    incidents: [{ ...failed("d", NOON - HOUR), kind: "joined" }],
+    unasked: 84,
+  });
+  match(text, /\nThe history of c begins only at 2026-12-24 11:00:00\.\n/);
+  match(
+    text,
+    /\nWhat b saw before 2026-12-24 04:00:00 does not fit into one answer\. To see it, use -until=/,
+  );
+  match(text, /\n84 more members were not asked\./);
+});
+
+Deno.test("history: an unknown member is not called quiet", () => {
+  match(textOf({ isUnknownMember: true }, "wbe1"), /^No such member: .* 'wbe1'\./);
+});
+
+Deno.test("history: incidents of a kind that a later version has added are left out", () => {
+  const later = { ...failed("b", NOON - HOUR), kind: "teleported" as "failed" };
+  ok(!textOf({ incidents: [later, failed("c", NOON - HOUR)] }).includes("undefined"));
 });

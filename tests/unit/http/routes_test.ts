@@ -130,7 +130,7 @@ Deno.test("HTTP API: the history of a period is found, and a wrong period is ref
       { beginAgeMs: 86_400_000, endAgeMs: 0, member: "" },
     ]);
     const faults = {
-      "since=yesterday":
+      "since=tomorrow":
         "Write the parameter 'since' as an age, such as 90m or 24h, or as a time, such as 01:40.",
       "until=-1h": "Write the parameter 'until' as an age, such as 90m or 24h, or as a time, such as 01:40.",
       "since=1h&until=2h": "'since' must be earlier than 'until' and now.",

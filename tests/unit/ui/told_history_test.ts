@@ -71,3 +71,35 @@ Deno.test("withHistory() tells in a sentence what only one of several members sa
   equal(newest!.kind, "fail");
   deepEqual([older!.kind, older!.payload], ["warning", "Only a of 3 members reported that b failed."]);
 });
+
+Deno.test("withHistory() shows the user events from before the page was opened, and counts none twice", () => {
+  const events = (minutesAgo: number, count: number) => ({
+    ...incident(minutesAgo, "user-event", "x"),
+    count,
+  });
+  const history = historyOf([events(30, 5_000), events(5, 3)]), received = [entry("event", 5)];
+  const counts = (list: readonly Activity[]) =>
+    list.map(({ kind, names, count }) => `${kind} ${names} ${count}`);
+  const list = told(received, history);
+  deepEqual(counts(list), ["event x 1", "event x 2", "event x 5000"]);
+  deepEqual(counts(told(list, history)), counts(list));
+});
+
+Deno.test("withHistory() shows a failed reload, and a split in place of its failures", () => {
+  const history = historyOf([
+    { ...incident(9, "failed", "b"), isFromSplit: true },
+    { ...incident(5, "reload-failed", "", ["a"]), detail: "a.json:3: unknown key", witnesses: 1 },
+  ]);
+  const splits = [{
+    atMs: NOW_MS - 9 * MINUTE_MS,
+    endMs: NOW_MS - 8 * MINUTE_MS,
+    sides: [["a", "c"], ["b"]],
+  }];
+  deepEqual(
+    told([entry("fail", 9)], { ...history, splits }).map(({ kind, payload }) => `${kind}: ${payload}`),
+    [
+      "warning: A reload of the configuration failed on a: a.json:3: unknown key.",
+      "warning: b was cut off from the other members for 60 s. Its agent kept running.",
+    ],
+  );
+});

@@ -186,6 +186,8 @@ Deno.test("readConfigPaths() does not read files of other programs in a director
     "/d/.hidden.json": '{"node_name":"hidden"}',
     "/d/local.serf": "alive: web1 10.0.0.1:7946\nclock: 4\n",
     "/d/left.serf": "leave\n",
+    "/d/history.json": 'serf-history 1\n[1,"started",""]\n',
+    "/d/history.serf": "serf-history 1\n",
     "/d/new.serf": "",
     "/d/lost.serf": "\0\0\n",
   });
@@ -194,6 +196,8 @@ Deno.test("readConfigPaths() does not read files of other programs in a director
   deepEqual(skipped.map(({ file, skipped }) => `${file}: ${skipped}`), [
     "/d/.#a.json: not read, because it belongs to another program",
     "/d/._a.json: not read, because it belongs to another program",
+    "/d/history.json: not read, because it is a history",
+    "/d/history.serf: not read, because it is a history",
     "/d/left.serf: not read, because it is a snapshot",
     "/d/local.serf: not read, because it is a snapshot",
     "/d/lost.serf: not read, because it is empty",

@@ -57,13 +57,13 @@ Deno.test("AgentHistory: a file of something else is neither changed nor quoted 
   ok(decodeText(disk.content, 0, disk.content.length).startsWith("T9jn"));
 });
 
-Deno.test("AgentHistory: what happened to the agent itself belongs to the history of its member", () => {
+Deno.test("AgentHistory: a long answer about one member has only this member, and the agent's runs", () => {
   const { history } = create();
   history.onStart();
   history.onStall(5_000);
-  history.onNameConflict({ name: "b", addresses: ["10.0.0.1:1", "10.0.0.2:1"] });
+  for (let i = 0; i < 2_000; i++) history.onNameConflict({ name: `b${i}`, addresses: [] });
   deepEqual(kindsOf(history, "a"), ["started", "paused"]);
-  deepEqual(kindsOf(history, "b"), ["started", "conflict b"]);
+  deepEqual(kindsOf(history, "b0"), ["started", "conflict b0"]);
 });
 
 Deno.test("AgentHistory: two problems with one code are two; one with other numbers is the same", () => {
@@ -82,10 +82,10 @@ Deno.test("AgentHistory: an answer that would be too long has the newest entries
     clock.runFor(1);
   }
   const part = history.partOf(ALL);
-  deepEqual([part.entries.length, part.entries.at(-1)!.about, part.isCut], [1_500, "2999", true]);
+  deepEqual([part.entries.length > 1_400, part.entries.at(-1)!.about, part.isCut], [true, "2999", true]);
   equal(part.beginMs, part.entries[0]!.atMs);
   const answer = history.answer(encodeText(JSON.stringify({ history: ALL })))!;
-  equal(JSON.parse(decodeText(answer, 0, answer.length)).entries.length, 1_500);
+  equal(JSON.parse(decodeText(answer, 0, answer.length)).entries.length, part.entries.length);
   equal(history.answer(encodeText('{"check":[]}')), undefined);
 });
 
@@ -146,4 +146,13 @@ Deno.test("AgentHistory: an agent that crashes at once is known to have ended un
   };
   await start();
   deepEqual((await start()).partOf(ALL).entries.map(({ detail }) => detail), ["", "unexpectedly"]);
+});
+
+Deno.test("AgentHistory: a diagnosis that ran out of time does not end a finding", () => {
+  const { history } = create(), found = [finding("packet-loss", "b loses packets.")];
+  history.onDiagnosis(found);
+  history.onDiagnosis([], true);
+  deepEqual(kindsOf(history), ["problem packet-loss"]);
+  history.onDiagnosis([]);
+  deepEqual(kindsOf(history), ["problem packet-loss", "solved packet-loss"]);
 });

@@ -3,15 +3,18 @@ import { deepEqual, equal, ok, throws } from "../../../support/assert.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { SimDisk } from "../../../../lib/sim/sim_storage.ts";
 import { Journal } from "../../../../lib/health/history/journal.ts";
+import { Tally } from "../../../../lib/health/history/tally.ts";
 import { MemberRecorder } from "../../../../lib/health/history/recorder.ts";
 
 const SILENT = { enabled: () => true, log: () => {} };
+
+const fileOn = (disk: SimDisk, node = "me") => ({ storage: disk.open(), node });
 
 function setUp(disk = new SimDisk()) {
   const clock = new SimClock();
   const lines: string[] = [];
   const open = () =>
-    new Journal(clock, { enabled: () => true, log: (_, text) => lines.push(text) }, disk.open());
+    new Journal(clock, { enabled: () => true, log: (_, text) => lines.push(text) }, fileOn(disk));
   return { clock, disk, lines, open, journal: open() };
 }
 
@@ -45,12 +48,12 @@ Deno.test("Journal: a file that is no history is refused and kept; kinds of late
   const write = (text: string) => disk.content = new TextEncoder().encode(text);
   write("alive: web1 10.0.0.1:7946\n");
   throws(
-    () => new Journal(new SimClock(), SILENT, disk.open()),
+    () => new Journal(new SimClock(), SILENT, fileOn(disk)),
     /^Error: the file has no history that this version can read$/,
   );
   equal(textOf(disk), "alive: web1 10.0.0.1:7946\n");
   write('serf-history 1\n[1,"teleported","a"]\n[2,"left","b"]\nnonsense\n[3,4,5]\n');
-  deepEqual(kinds(new Journal(new SimClock(), SILENT, disk.open())), ["left b"]);
+  deepEqual(kinds(new Journal(new SimClock(), SILENT, fileOn(disk))), ["left b"]);
 });
 
 Deno.test("Journal: it keeps the newest 10 000 entries, in memory and in at most 2 MB", () => {
@@ -86,11 +89,11 @@ Deno.test("Journal: long texts neither fill the disk, nor make it write the whol
 Deno.test("Journal: zeros after a power failure cost only the entries that they replace", () => {
   const disk = new SimDisk();
   disk.content = new TextEncoder().encode('serf-history 1\n[1,"left","a"]\n\0\0\0\0');
-  deepEqual(kinds(new Journal(new SimClock(), SILENT, disk.open())), ["left a"]);
+  deepEqual(kinds(new Journal(new SimClock(), SILENT, fileOn(disk))), ["left a"]);
   disk.content = new Uint8Array(50);
-  const journal = new Journal(new SimClock(), SILENT, disk.open());
+  const journal = new Journal(new SimClock(), SILENT, fileOn(disk));
   journal.close();
-  equal(textOf(disk), "serf-history 1\n");
+  equal(textOf(disk), 'serf-history 1\n{"node":"me"}\n');
 });
 
 Deno.test("Journal: after a clock was set back, the history begins with its oldest entry", () => {
@@ -98,13 +101,13 @@ Deno.test("Journal: after a clock was set back, the history begins with its olde
   disk.content = new TextEncoder().encode(
     'serf-history 1\n[900,"left","a"]\n[5,"left","b"]\n[7,"left","c"]\n',
   );
-  equal(new Journal(new SimClock(), SILENT, disk.open()).beginMs, 5);
+  equal(new Journal(new SimClock(), SILENT, fileOn(disk)).beginMs, 5);
 });
 
 Deno.test("Journal: a file that is much too large is not read", () => {
   const disk = new SimDisk();
   disk.content = new Uint8Array(9_000_000);
-  throws(() => new Journal(new SimClock(), SILENT, disk.open()), /no history that this version can read/);
+  throws(() => new Journal(new SimClock(), SILENT, fileOn(disk)), /no history that this version can read/);
 });
 
 Deno.test("Journal: after a full disk, the whole history is written as soon as there is space", () => {
@@ -148,4 +151,75 @@ Deno.test("MemberRecorder: only changes are news; what an agent learns again aft
     "joined a",
     "removed a",
   ]);
+});
+
+Deno.test("MemberRecorder: a member whose address has been dropped from the history has not moved", () => {
+  const { journal } = setUp();
+  journal.add("failed", "a");
+  new MemberRecorder(journal, journal.between(0, Infinity)).onAlive("a", "10.0.0.1:7946");
+  deepEqual(kinds(journal), ["failed a", "returned a"]);
+});
+
+Deno.test("Journal: the file of another running agent is refused and kept", () => {
+  const { clock, disk, journal } = setUp();
+  journal.add("started", "");
+  clock.runFor(1_500);
+  const before = textOf(disk);
+  throws(
+    () => new Journal(clock, SILENT, fileOn(disk, "other")),
+    /belongs to the node "me". Give each agent its own/,
+  );
+  equal(textOf(disk), before);
+});
+
+Deno.test("Journal: a renamed node takes its file over with a warning, and a file without a name in silence", () => {
+  const disk = new SimDisk();
+  const entries =
+    '[1,"started",""]\n[2,"left","b"]\n[3,"joined","me"]\n[4,"paused","","5 s"]\n[5,"stopped",""]\n';
+  disk.content = new TextEncoder().encode(`serf-history 1\n{"node":"old"}\n${entries}`);
+  const renamed = setUp(disk);
+  deepEqual(kinds(renamed.journal), ["left b"]);
+  ok(renamed.lines.length === 1 && renamed.lines[0]!.includes('written by the node "old"'));
+  disk.content = new TextEncoder().encode(`serf-history 1\n${entries}`);
+  const { journal, lines } = setUp(disk);
+  journal.close();
+  deepEqual([lines, textOf(disk)], [[], `serf-history 1\n{"node":"me"}\n${entries}`]);
+});
+
+const countsOf = (journal: Journal) => journal.between(0, Infinity).map(({ count }) => count ?? 0);
+
+Deno.test("Tally: repeats share an entry for an hour, until a break, and their count survives a crash", () => {
+  const { clock, journal, open } = setUp(), tally = new Tally(clock, journal);
+  for (const minutes of [...Array(89).fill(1), 11, 0]) {
+    tally.count("handler-failed", "go", "exit status 1");
+    clock.runFor(minutes * 60_000);
+  }
+  deepEqual(countsOf(journal), [60, 30, 1]);
+  deepEqual(open().between(0, Infinity), journal.between(0, Infinity));
+});
+
+Deno.test("Tally: 5 000 user events a second cause six writes a minute, and are all counted", () => {
+  const { clock, disk, journal, open } = setUp(), tally = new Tally(clock, journal);
+  for (let second = 0; second < 60; second++) {
+    for (let i = 0; i < 5_000; i++) tally.countEvent("deploy");
+    clock.runFor(1_000);
+  }
+  journal.close();
+  ok(textOf(disk).split("\n").length <= 12, textOf(disk));
+  equal(countsOf(open()).reduce((a, b) => a + b), 300_000);
+});
+
+Deno.test("Tally: user events with ever new names keep their share, and push no failure out", () => {
+  const { clock, journal, open } = setUp(), tally = new Tally(clock, journal);
+  journal.add("failed", "a");
+  for (let minute = 0; minute < 720; minute++) {
+    for (let i = 0; i < 20; i++) tally.countEvent(`${minute} ${i} ${"x".repeat(300)}`);
+    clock.runFor(60_000);
+  }
+  journal.close();
+  for (const kept of [journal, open()]) {
+    equal(kinds(kept)[0], "failed a");
+    ok(kinds(kept).length <= 2_001);
+    equal(countsOf(kept).reduce((a, b) => a + b), 720 * 20);
+  }
 });

@@ -1,21 +1,8 @@
 /** The histories of several agents, merged and told. */
 import { deepEqual, ok } from "../../../support/assert.ts";
-import { createEntry, type Entry, type EntryKind } from "../../../../lib/health/history/entry.ts";
-import { mergeHistories, type Witness } from "../../../../lib/health/history/merge.ts";
+import { mergeHistories } from "../../../../lib/health/history/merge.ts";
 import { tellHistory } from "../../../../lib/health/history/story.ts";
-
-const MINUTE = 60_000;
-
-function witness(name: string, entries: readonly Entry[], more: Partial<Witness> = {}): Witness {
-  return { name, entries, beginMs: 0, isCut: false, clockAheadMs: 0, ...more };
-}
-
-const at = (ms: number, kind: EntryKind, about = "", detail = "") => createEntry(ms, kind, about, detail);
-
-function tell(...witnesses: Witness[]): string[] {
-  const sentences = tellHistory(mergeHistories(witnesses), (ms) => `${Math.floor(ms / MINUTE)} min`);
-  return sentences.map(({ atMs, text }) => `${Math.round(atMs / MINUTE)}: ${text}`);
-}
+import { at, MINUTE, tell, witness } from "./witnesses.ts";
 
 Deno.test("history: what several agents saw within seconds is told once, with the time of the absence", () => {
   const saw = (delayMs: number) => [
@@ -32,10 +19,9 @@ Deno.test("history: what several agents saw within seconds is told once, with th
 
 Deno.test("history: what only one of several agents saw is told as its report, not as a fact", () => {
   const lost = ["b", "c", "d"].map((name, i) => at(10 * MINUTE + i * 100, "failed", name));
-  const others = [at(10 * MINUTE + 500, "failed", "a")];
   deepEqual(
-    tell(witness("a", lost), witness("b", others), witness("c", others), witness("d", others)),
-    ["10: Only a of 3 members reported that b, c and d failed.", "10: a failed."],
+    tell(witness("a", lost), witness("b", []), witness("c", []), witness("d", [])),
+    ["10: Only a of 3 members reported that b, c and d failed."],
   );
 });
 
@@ -156,7 +142,7 @@ Deno.test("history: one of three that was cut off does not turn the others into 
       witness("b", [at(MINUTE, "failed", "a")]),
       witness("c", [at(MINUTE, "failed", "a")]),
     ),
-    ["1: Only a of 2 members reported that b and c failed.", "1: a failed."],
+    ["1: a was cut off from the other members until the end of this period. Its agent kept running."],
   );
 });
 
@@ -166,10 +152,8 @@ Deno.test("history: a member that failed before the period is not left out when 
     ...i < 3 ? [at((10 * i + 5) * MINUTE, "failed", "b")] : [],
   ]);
   deepEqual(tell(witness("a", entries)), [
-    "0: b returned. This happened again and again until 30 min.",
-    "5: b failed.",
-    "15: b failed.",
-    "25: b failed.",
+    "0: b returned.",
+    "5: b failed 3 times until 25 min, and returned each time.",
   ]);
 });
 
@@ -177,8 +161,8 @@ Deno.test("history: a problem ends with one full stop, and repeats only itself",
   const found = (minute: number, name: string) =>
     at(minute * MINUTE, "problem", "handler-failed", `${name} fails since ${minute} min.`);
   deepEqual(tell(witness("a", [1, 2, 3, 4].flatMap((minute) => [found(minute, "x"), found(minute, "y")]))), [
-    "1: `serf doctor` on a found: x fails since 1 min. This happened again and again until 4 min.",
-    "1: `serf doctor` on a found: y fails since 1 min. This happened again and again until 4 min.",
+    "1: `serf doctor` on a found: x fails since 1 min. This finding appeared 4 times, the last time at 4 min.",
+    "1: `serf doctor` on a found: y fails since 1 min. This finding appeared 4 times, the last time at 4 min.",
   ]);
 });
 
@@ -186,16 +170,15 @@ Deno.test("history: when a busy host delays several agents, one sentence tells i
   deepEqual(
     tell(witness("a", [at(0, "paused", "", "1.1 s")]), witness("b", [at(5, "paused", "", "1.4 s")])),
     [
-      "0: The agents on a and b did not run for some seconds or longer: their processes were stopped or had no processor time.",
+      "0: The agents on a and b did not run for 1.1 s to 1.4 s: their processes were stopped or had no processor time.",
     ],
   );
 });
 
-Deno.test("history: what happens twice within seconds is told twice", () => {
+Deno.test("history: a restart just after a start is not lost", () => {
   deepEqual(tell(witness("a", [at(0, "started"), at(3_000, "stopped"), at(4_000, "started")])), [
     "0: The agent on a started.",
-    "0: The agent on a stopped.",
-    "0: The agent on a started.",
+    "0: The agent on a restarted, which took 1.0 s.",
   ]);
 });
 
@@ -204,7 +187,7 @@ Deno.test("history: thousands of failures at once are told without delay", () =>
     return { atMs: i, kind: "failed", about: `web-${i}`, detail: "", seenBy: ["a"], witnesses: 9 } as const;
   });
   const beganMs = performance.now();
-  deepEqual(tellHistory(incidents, String).length, 1);
+  deepEqual(tellHistory({ writtenAtMs: 0, witnesses: [], silent: [], incidents }, String).length, 1);
   // It took 5 s when each was compared with each.
   ok(performance.now() - beganMs < 1_000);
 });
@@ -220,5 +203,120 @@ Deno.test("history: an agent that has just started does not date a move before t
   deepEqual(tell(witness("a", [old, ...saw]), witness("b", [old, ...saw]), witness("d", late)).slice(-2), [
     "40: c failed.",
     "40: c moved to 10.0.0.9:7946.",
+  ]);
+});
+
+Deno.test("history: a move is not dated too early if all witnesses have just started", () => {
+  const young = (name: string, ...then: ReturnType<typeof at>[]) =>
+    witness(name, [
+      at(MINUTE - 25_000, "started"),
+      at(MINUTE - 24_000, "joined", "c", "10.0.0.3:7946"),
+      ...then,
+    ]);
+  const move = at(MINUTE + 5_000, "moved", "c", "10.0.0.9:7946"), failure = at(MINUTE, "failed", "c");
+  // The third witness has learned of the member only after its move.
+  const late = witness("d", [
+    at(MINUTE + 2_000, "started"),
+    at(MINUTE + 5_500, "joined", "c", "10.0.0.9:7946"),
+  ]);
+  for (const then of [[failure, move], [move]]) {
+    const { incidents } = mergeHistories([young("a", ...then), young("b", ...then), late]);
+    const changes = incidents.filter(({ about }) => about === "c");
+    deepEqual(changes.map(({ kind, atMs }) => [kind, atMs]), then.map(({ kind, atMs }) => [kind, atMs]));
+  }
+});
+
+Deno.test("history: upgraded agents do not say that the members of their old cluster joined", () => {
+  // The agents c and d keep no history, and a and b kept none before.
+  const upgraded = (name: string, ms: number, aloneMs: number) =>
+    witness(name, [
+      at(ms, "started"),
+      ...["a", "b", "c", "d"].filter((other) => other !== name).map((other) =>
+        at(ms + aloneMs, "joined", other)
+      ),
+    ], { beginMs: ms });
+  for (const aloneMs of [100, 5 * MINUTE]) {
+    deepEqual(tell(upgraded("a", MINUTE, aloneMs), upgraded("b", MINUTE + 3_000, aloneMs)), [
+      "1: The agents on a and b started.",
+    ]);
+  }
+  deepEqual(tell(upgraded("a", MINUTE, 100)), ["1: The agent on a started."]);
+});
+
+Deno.test("history: a member without a history that joins a young agent is news", () => {
+  const entries = [at(0, "started"), at(100, "joined", "b"), at(20_000, "joined", "c")];
+  deepEqual(tell(witness("a", entries)), ["0: The agent on a started.", "0: c joined the cluster."]);
+  deepEqual(
+    tell(witness("a", [at(0, "started"), at(9 * MINUTE, "joined", "b")])).at(-1),
+    "9: b joined the cluster.",
+  );
+});
+
+Deno.test("history: a finding has one line with its duration, wherever and however often it was found", () => {
+  const text = (percent: number) => `web-1 (10.0.0.1:7946) loses ${percent} % of its packets.`;
+  const seen = (fromMs: number, toMs: number) => [
+    at(fromMs, "problem", "packet-loss", text(30)),
+    at(toMs, "solved", "packet-loss", text(12)),
+  ];
+  deepEqual(tell(witness("a", seen(MINUTE, 12 * MINUTE)), witness("b", seen(2 * MINUTE, 13 * MINUTE))), [
+    "1: `serf doctor` on a and b found: web-1 (10.0.0.1:7946) loses 30 % of its packets. 12 min later, it no longer found this.",
+  ]);
+  const cron = Array.from({ length: 26 }, (_, i) => seen(2 * i * MINUTE, (2 * i + 1) * MINUTE)).flat();
+  const other = at(0, "problem", "packet-loss", text(30).replaceAll("1", "2"));
+  deepEqual(tell(witness("a", [...cron, other])), [
+    "0: `serf doctor` on a found: web-1 (10.0.0.1:7946) loses 30 % of its packets. This finding appeared 26 times, and it was gone at 51 min.",
+    "0: `serf doctor` on a found: web-2 (20.0.0.2:7946) loses 30 % of its packets.",
+  ]);
+});
+
+Deno.test("history: a finding has no line if another line says the same about the same member", () => {
+  const found = (name: string) =>
+    at(2 * MINUTE, "problem", "process-paused", `The agent on ${name} (x) did not run.`);
+  const fails = (command: string) =>
+    at(
+      2 * MINUTE,
+      "problem",
+      "handler-failed",
+      `The event handler \`${command}\` fails on b (x): exit status 1.`,
+    );
+  const own = [at(MINUTE, "paused", "", "12 s"), at(MINUTE, "handler-failed", "go", "exit status 1")];
+  deepEqual(tell(witness("a", [found("b"), found("bb"), fails("go"), fails("stop")]), witness("b", own)), [
+    "1: The agent on b did not run for 12 s: its process was stopped or had no processor time.",
+    "1: The event handler `go` failed on b: exit status 1.",
+    "2: `serf doctor` on a found: The agent on bb (x) did not run.",
+    "2: `serf doctor` on a found: The event handler `stop` fails on b (x): exit status 1.",
+  ]);
+});
+
+Deno.test("history: the failures of a handler on several hosts have one line, with 'at least' for early versions", () => {
+  const failure = at(MINUTE, "handler-failed", "go", "exit status 1");
+  const counted = witness("a", [{ ...failure, count: 40, lastMs: 9 * MINUTE, detail: "timeout" }]);
+  deepEqual(tell(counted, witness("b", [failure])), [
+    "1: The event handler `go` failed on a and b at least 41 times until 9 min. The last reason: timeout.",
+  ]);
+});
+
+Deno.test("history: a user event that reaches the witnesses in different minutes counts once", () => {
+  const event = (ms: number) => ({ ...at(ms, "user-event", "deploy"), count: 1, lastMs: ms });
+  const restarted = [
+    event(5 * MINUTE),
+    at(9 * MINUTE, "started", "", "unexpectedly"),
+    event(9 * MINUTE + 500),
+  ];
+  deepEqual(
+    tell(witness("c", restarted), witness("a", [event(5 * MINUTE - 1)]), witness("b", [event(7 * MINUTE)]))
+      .filter((line) => line.includes("event")),
+    ["5: The user event `deploy` arrived."],
+  );
+});
+
+Deno.test("history: user events of many names do not fill the screen", () => {
+  const lines = tell(
+    witness("a", Array.from({ length: 100 }, (_, i) => at(i * MINUTE, "user-event", `e${i}`))),
+  );
+  deepEqual([lines.length, lines[0], lines.at(-1)], [
+    13,
+    "0: 88 more user events arrived until 87 min. Their names are left out.",
+    "99: The user event `e99` arrived.",
   ]);
 });

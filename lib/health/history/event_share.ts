@@ -1,0 +1,36 @@
+/** Limits the share that user events have in a history. Old entries become less exact, but every event stays counted. */
+import { type Entry, lastMsOf, OTHER_NAMES } from "./entry.ts";
+
+const HOUR_MS = 3_600_000;
+
+export function isEvent({ kind }: Pick<Entry, "kind">): boolean {
+  return kind === "user-event";
+}
+
+/**
+ * Reduces the entries for user events to `max`, if there are more. The newest half of `max` remains unchanged. Older
+ * entries are added up by name and hour. If these are still too many, the oldest of them are added up without names.
+ * @param entries the oldest first.
+ * @param max at least 2.
+ */
+export function limitEvents(entries: readonly Entry[], max: number): readonly Entry[] {
+  const events = entries.filter(isEvent);
+  if (events.length <= max) return entries;
+  const half = Math.floor(max / 2), old = events.slice(0, -half);
+  const hourOf = ({ atMs, about, detail }: Entry) => `${Math.floor(atMs / HOUR_MS)} ${detail} ${about}`;
+  const hours = [...Map.groupBy(old, hourOf).values()];
+  const unnamed = new Set(hours.splice(0, hours.length > half ? hours.length - half + 1 : 0).flat());
+  // Each sum takes the place of its first entry, so that the order remains.
+  const sums = new Map(hours.map((same) => [same[0]!, sumOf(same)]));
+  if (unnamed.size > 0) sums.set(old[0]!, { ...sumOf([...unnamed]), about: "", detail: OTHER_NAMES });
+  const replaced = new Set(old);
+  return entries.flatMap((entry) => replaced.has(entry) ? sums.get(entry) ?? [] : entry);
+}
+
+function sumOf(entries: readonly Entry[]): Entry {
+  return {
+    ...entries[0]!,
+    count: entries.reduce((sum, { count = 1 }) => sum + count, 0),
+    lastMs: entries.reduce((latest, entry) => Math.max(latest, lastMsOf(entry)), -Infinity),
+  };
+}

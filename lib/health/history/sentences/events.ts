@@ -1,0 +1,31 @@
+/** Tells which user events arrived. */
+import { OTHER_NAMES } from "../entry.ts";
+import { isEvent } from "../event_share.ts";
+import type { Incident } from "../schema.ts";
+import {
+  countOf,
+  type Sentence,
+  sentenceOf,
+  seriesOf,
+  timesText,
+  type TimeText,
+  untilText,
+} from "./sentence.ts";
+
+/** Only the names that were used last have their own sentences, so that user events do not hide the incidents. */
+const NAMES_MAX = 12;
+
+export function tellEvents(incidents: readonly Incident[], timeText: TimeText): Sentence[] {
+  const events = incidents.filter(isEvent), named = events.filter(({ detail }) => detail !== OTHER_NAMES);
+  const names = new Set([...new Set(named.map(({ about }) => about).reverse())].slice(0, NAMES_MAX));
+  const isShown = ({ about, detail }: Incident) => detail !== OTHER_NAMES && names.has(about);
+  const sentences = seriesOf(events.filter(isShown), ({ about }) => about).map((same) =>
+    sentenceOf(same, `The user event \`${same[0]!.about}\` arrived${timesText(same, timeText)}.`, false)
+  );
+  const others = events.filter((event) => !isShown(event)), count = countOf(others);
+  if (count === 0) return sentences;
+  const text = count === 1
+    ? "One more user event arrived, whose name is left out."
+    : `${count} more user events arrived ${untilText(others, timeText)}. Their names are left out.`;
+  return [...sentences, sentenceOf(others, text, false)];
+}

@@ -1,0 +1,25 @@
+/** Pairs the failure or the leave of a member with its return. */
+import { isAlive } from "../entry.ts";
+import type { Incident } from "../schema.ts";
+
+export interface Outage {
+  /** The reports that the member failed or left, the oldest first. There are several if the witnesses disagree. */
+  readonly gone: [Incident, ...Incident[]];
+  /** The first report after them that the member is alive. */
+  back: Incident | undefined;
+}
+
+/** @param incidents the oldest first. @returns the outages of each member, the oldest first. */
+export function outagesOf(incidents: readonly Incident[]): ReadonlyMap<string, readonly Outage[]> {
+  const outages = new Map<string, Outage[]>();
+  for (const incident of incidents) {
+    const { kind, about } = incident, last = outages.get(about)?.at(-1);
+    const open = last?.back === undefined ? last : undefined;
+    if (isAlive(kind) && open !== undefined) open.back = incident;
+    if (kind !== "failed" && kind !== "left") continue;
+    if (open !== undefined) open.gone.push(incident);
+    else if (last === undefined) outages.set(about, [{ gone: [incident], back: undefined }]);
+    else outages.get(about)!.push({ gone: [incident], back: undefined });
+  }
+  return outages;
+}

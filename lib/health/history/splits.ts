@@ -1,0 +1,182 @@
+/**
+ * Finds the times in which a cluster was split. If two running agents take each other for failed at the same time,
+ * neither of them has failed: the network between them is cut.
+ */
+import { isAlive } from "./entry.ts";
+import { type Report, SPREAD_MS } from "./reports.ts";
+import type { Split } from "./schema.ts";
+
+/** A time in which the agent `by` took the member `about` for failed. */
+interface Loss {
+  readonly by: string;
+  readonly about: string;
+  readonly fromMs: number;
+  /** Infinity if the member has not returned. */
+  toMs: number;
+  /** True if the loss has ended without a return, for example because the agent `by` has stopped. */
+  isBrokenOff: boolean;
+  /** The report of the failure, and that of the return. */
+  readonly reports: Report[];
+}
+
+/** Two losses of opposite directions, and the time that they have in common. */
+interface MutualLoss {
+  readonly losses: readonly [Loss, Loss];
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** After the repair of a network, all members find each other within this time. */
+const HEALING_MS = 60_000;
+/** A running member refutes old gossip about its failure within this time. */
+const ECHO_MS = 10_000;
+/** A shorter overlap of two losses can come from the error in the measured difference of two clocks. */
+const OVERLAP_MS_MIN = 500;
+
+/**
+ * @param witnesses the reports of each witness, the oldest first.
+ * @returns the splits, and the reports of failures and returns that are only their effects.
+ */
+export function findSplits(
+  witnesses: readonly (readonly Report[])[],
+): { readonly splits: Split[]; readonly explained: ReadonlySet<Report> } {
+  const losses = witnesses.flatMap(lossesOf), mutual = mutualLosses(losses);
+  const paired = new Set(mutual.flatMap(({ losses }) => losses));
+  const names = new Set(witnesses.flatMap((reports) => reports[0]?.by ?? []));
+  const explained = new Set<Report>();
+  const splits = healedTogether(mutual).map((pairs): Split => {
+    const core = pairs.flatMap(({ losses }) => losses), healedMs = pairs[0]!.toMs;
+    const beginMs = medianOf(core.map(({ fromMs }) => fromMs)),
+      endMs = medianOf(pairs.map(({ toMs }) => toMs));
+    // Some losses have no counterpart: the split was short, or the other member has no history, or has restarted.
+    const single = losses.filter((loss) =>
+      !paired.has(loss) && loss.fromMs >= beginMs - HEALING_MS && loss.fromMs < healedMs &&
+      (loss.isBrokenOff ? loss.toMs >= beginMs - SPREAD_MS : loss.toMs >= healedMs - SPREAD_MS) &&
+      loss.toMs <= healedMs + HEALING_MS
+    );
+    const sides = sidesOf(pairs);
+    addOthers(sides, single, names);
+    const sideOf = new Map(sides.flatMap((side, i) => [...side].map((name) => [name, i])));
+    const isAcross = ({ by, about }: Loss) =>
+      sideOf.has(by) && sideOf.has(about) && sideOf.get(by) !== sideOf.get(about);
+    const across = [...core, ...single.filter(isAcross)];
+    // When the sides meet again, old gossip of one side can make the other side take its own members for failed.
+    const echoes = losses.filter(({ about, fromMs, toMs }) =>
+      sideOf.has(about) && fromMs >= healedMs - OVERLAP_MS_MIN && fromMs <= endMs + SPREAD_MS &&
+      toMs - fromMs <= ECHO_MS
+    );
+    for (const { reports } of [...across, ...echoes]) for (const report of reports) explained.add(report);
+    return splitOf(
+      sides,
+      Map.groupBy(across, ({ by, about }) => `${[sideOf.get(by), sideOf.get(about)].sort()}`),
+    );
+  });
+  return { splits: splits.sort((a, b) => a.atMs - b.atMs), explained };
+}
+
+function lossesOf(reports: readonly Report[]): Loss[] {
+  const losses: Loss[] = [], open = new Map<string, Loss>();
+  const end = (loss: Loss, toMs: number, comeback?: Report) => {
+    Object.assign(loss, { toMs, isBrokenOff: comeback === undefined });
+    if (comeback?.kind === "returned") loss.reports.push(comeback);
+    open.delete(loss.about);
+  };
+  for (const [i, report] of reports.entries()) {
+    const { by, kind, about, atMs } = report, loss = open.get(about);
+    if (kind === "started") { for (const each of open.values()) end(each, reports[i - 1]!.atMs); }
+    else if (loss !== undefined && isAlive(kind)) end(loss, atMs, report);
+    else if (loss !== undefined && (kind === "left" || kind === "removed")) end(loss, atMs);
+    else if (loss === undefined && kind === "failed") {
+      losses.push({ by, about, fromMs: atMs, toMs: Infinity, isBrokenOff: false, reports: [report] });
+      open.set(about, losses.at(-1)!);
+    }
+  }
+  return losses;
+}
+
+function mutualLosses(losses: readonly Loss[]): MutualLoss[] {
+  const whole = losses.filter(({ isBrokenOff }) => !isBrokenOff);
+  const byLink = Map.groupBy(whole, ({ by, about }) => JSON.stringify([by, about]));
+  return whole.filter(({ by, about }) => by < about).flatMap((a) =>
+    (byLink.get(JSON.stringify([a.about, a.by])) ?? [])
+      .filter((b) => Math.min(a.toMs, b.toMs) - Math.max(a.fromMs, b.fromMs) >= OVERLAP_MS_MIN)
+      .map((b) => ({ losses: [a, b], fromMs: Math.max(a.fromMs, b.fromMs), toMs: Math.min(a.toMs, b.toMs) }))
+  );
+}
+
+/** Groups the pairs by split. Splits can overlap, so their ends tell them apart. In each group, the first end is first. */
+function healedTogether(mutual: readonly MutualLoss[]): MutualLoss[][] {
+  const groups: MutualLoss[][] = [];
+  for (const pair of mutual.toSorted((a, b) => a.toMs === b.toMs ? 0 : a.toMs - b.toMs)) {
+    const healedMs = groups.at(-1)?.[0]?.toMs ?? -Infinity;
+    if (pair.fromMs < healedMs + OVERLAP_MS_MIN && pair.toMs <= healedMs + HEALING_MS) {
+      groups.at(-1)!.push(pair);
+    } else groups.push([pair]);
+  }
+  return groups;
+}
+
+/** Puts each member on the first side on which it has lost nobody. Members with many losses come first. */
+function sidesOf(pairs: readonly MutualLoss[]): Set<string>[] {
+  const lost = Map.groupBy(pairs.flatMap(({ losses }) => losses), ({ by }) => by);
+  const sides: Set<string>[] = [];
+  for (const [name, losses] of [...lost].sort(([, a], [, b]) => b.length - a.length)) {
+    const side = sides.find((side) => !losses.some(({ about }) => side.has(about)));
+    if (side === undefined) sides.push(new Set([name]));
+    else side.add(name);
+  }
+  return sides;
+}
+
+/**
+ * Adds each further member that lost contact with all sides but one. A witness is placed by its own reports, because it
+ * can have been lost for a reason of its own, such as a pause. Other members are placed by the reports about them.
+ */
+function addOthers(
+  sides: readonly Set<string>[],
+  losses: readonly Loss[],
+  witnesses: ReadonlySet<string>,
+): void {
+  const place = (name: string, lost: readonly string[], known: readonly ReadonlySet<string>[]) => {
+    const possible = sides.filter((_, i) => !lost.some((other) => known[i]!.has(other)));
+    if (possible.length === 1 && !sides.some((side) => side.has(name))) possible[0]!.add(name);
+  };
+  // Witnesses of one side can have lost each other in a restart, so only the members that are placed already count.
+  const first = sides.map((side) => new Set(side));
+  for (const [name, own] of Map.groupBy(losses, ({ by }) => by)) {
+    place(
+      name,
+      own.map(({ about }) => about),
+      first,
+    );
+  }
+  const returned = losses.filter(({ about, isBrokenOff }) => !isBrokenOff && !witnesses.has(about));
+  for (const [name, others] of Map.groupBy(returned, ({ about }) => about)) {
+    place(name, others.map(({ by }) => by), sides);
+  }
+}
+
+/**
+ * Describes the time in which all sides were apart. If there are more than two, they can have parted at different times.
+ * @param borders the losses between each two sides.
+ */
+function splitOf(sides: readonly Set<string>[], borders: ReadonlyMap<string, readonly Loss[]>): Split {
+  const times = [...borders.values()].map((losses) => ({
+    fromMs: losses.reduce((first, { fromMs }) => Math.min(first, fromMs), Infinity),
+    toMs: medianOf(losses.filter(({ isBrokenOff }) => !isBrokenOff).map(({ toMs }) => toMs)),
+  }));
+  const atMs = Math.max(...times.map(({ fromMs }) => fromMs));
+  const ends = times.map(({ toMs }) => toMs).filter((toMs) => toMs > atMs);
+  const endMs = ends.length === 0 ? atMs : Math.min(...ends);
+  const lists = sides.map((side) => [...side].sort());
+  return {
+    atMs,
+    ...endMs < Infinity && { endMs },
+    sides: lists.sort((a, b) => b.length - a.length || (a[0]! < b[0]! ? -1 : 1)),
+  };
+}
+
+/** Returns the middle value, or the lower one of the two in the middle. The values can be Infinity. */
+function medianOf(values: readonly number[]): number {
+  return Float64Array.from(values).sort()[(values.length - 1) >> 1]!;
+}
