@@ -180,11 +180,17 @@ export const RPC_COMMANDS = {
    */
   "diagnose": { request: single("All", flag), reply: single("Diagnosis", text) },
   /**
-   * The ages of the oldest and of the newest wanted entry, in milliseconds, and a member or "". The reply is a
-   * ClusterHistory in JSON. HashiCorp's agents do not have this command.
+   * The ages of the oldest and of the newest wanted entry, in milliseconds, a member or "", and whether the client
+   * skips incidents of a kind that it does not know. The reply is a ClusterHistory in JSON.
+   * HashiCorp's agents do not have this command.
    */
   "history": {
-    request: record({ beginAgeMs: ["Begin", int], endAgeMs: ["End", int], member: ["Member", text] }),
+    request: record({
+      beginAgeMs: ["Begin", int],
+      endAgeMs: ["End", int],
+      member: ["Member", text],
+      skipsUnknown: ["SkipsUnknown", flag],
+    }),
     reply: single("History", text),
   },
 } satisfies Readonly<Record<string, Bodies>>;

@@ -8,17 +8,28 @@ import type { Seq } from "./headers.ts";
 import { RPC_COMMANDS } from "./messages.ts";
 import type { Handlers, RpcSession } from "./rpc_session.ts";
 
+/** The kinds of incidents that the first released client knows. It would print `undefined` for any other kind. */
+const RELEASED_KINDS: readonly string[] =
+  "joined returned moved failed left removed conflict started stopped paused handler-failed problem solved"
+    .split(" ");
+
 export const REPORT_HANDLERS = {
   report: (session, seq) =>
     replyWithJson(session, seq, RPC_COMMANDS.report.reply, () => session.context.backend.report()),
   diagnose: (session, seq, all) =>
     replyWithJson(session, seq, RPC_COMMANDS.diagnose.reply, () => session.context.backend.diagnose(all)),
-  history: (session, seq, period) =>
+  history: (session, seq, { skipsUnknown, ...period }) =>
     replyWithJson(
       session,
       seq,
       RPC_COMMANDS.history.reply,
-      () => session.context.backend.findHistory(period),
+      async () => {
+        const history = await session.context.backend.findHistory(period);
+        const incidents = history.incidents.filter(({ kind }) =>
+          skipsUnknown || RELEASED_KINDS.includes(kind)
+        );
+        return { ...history, incidents };
+      },
     ),
 } satisfies Partial<Handlers>;
 

@@ -193,7 +193,7 @@ export class RpcClient {
    * @throws {RpcError} `Unsupported command` if the agent is HashiCorp's. The agent then closes the connection.
    */
   async history(period: HistoryPeriod): Promise<ClusterHistory> {
-    return JSON.parse(await this.#call("history", period));
+    return JSON.parse(await this.#call("history", { ...period, skipsUnknown: true }));
   }
 
   /** @returns the network coordinate of a node; undefined if the agent does not know it. */
