@@ -43,12 +43,13 @@ export const QUERY_HANDLERS = {
 function startQuery(
   session: RpcSession,
   seq: Seq,
-  { name, payload, timeoutNs, progress = false, ...filters }: RequestOf<"query">,
+  { name, payload, timeoutNs, progress, ...filters }: RequestOf<"query">,
 ): string {
   const params = { ...filters, timeoutMs: Number(timeoutNs) / NS_PER_MS };
   return errorOf(() => {
     if (session.queries.size >= QUERIES_MAX) throw new Error(`More than ${QUERIES_MAX} queries`);
-    const stream = new QueryStream(seq, session.outbox, progress, (ended) => session.queries.delete(ended));
+    const onEnd = (ended: QueryStream) => session.queries.delete(ended);
+    const stream = new QueryStream(seq, session.outbox, session.context.clock, progress, onEnd);
     // Outbox.compose() sends the reply to this request before any result of the query.
     stream.begin(session.context.backend.query(name, payload?.slice() ?? null, params, stream));
     session.queries.add(stream);

@@ -1,9 +1,18 @@
 import { NO_BYTES } from "../base/bytes.ts";
+import type { Clock } from "../base/ports.ts";
+import { Timer } from "../base/timer_heap.ts";
 import type { QuerySink, RunningQuery } from "../serf/queries/query_collector.ts";
 import { MsgpackWriter } from "../wire/msgpack_writer.ts";
 import type { Seq } from "./headers.ts";
 import { QUERY_RECORD, type QueryRecord } from "./messages.ts";
 import type { RecordSink, RecordSource } from "./record_queue.ts";
+
+/**
+ * The minimum time from the last result to `done`, for clients that send no `Progress`. HashiCorp's client puts acks and
+ * responses into two channels, and `done` closes both. Its `serf query` stops at the first closed one, and so loses the
+ * results that it has not read yet.
+ */
+const DONE_GAP_MS = 50;
 
 /** A buffer for encoding the results of all queries. It is used for one result at a time. */
 const writer = new MsgpackWriter(256, "new");
@@ -17,19 +26,25 @@ export class QueryStream implements RecordSource, QuerySink {
   isStopped = false;
   readonly #sink: RecordSink;
   readonly #onEnd: (stream: QueryStream) => void;
+  readonly #clock: Clock;
   #running: RunningQuery | undefined;
+  #lastResultMs = -Infinity;
+  #doneTimer: Timer | undefined;
 
   /**
-   * @param progress true to also tell the client which members are asked, and which will not respond.
+   * @param progress true to also tell the client which members are asked, and which will not respond. Undefined if
+   *   the request lacks this field.
    * @param onEnd called when the query has ended.
    */
   constructor(
     readonly seq: Seq,
     sink: RecordSink,
-    readonly progress: boolean,
+    clock: Clock,
+    readonly progress: boolean | undefined,
     onEnd: (stream: QueryStream) => void,
   ) {
     this.#sink = sink;
+    this.#clock = clock;
     this.#onEnd = onEnd;
   }
 
@@ -42,6 +57,7 @@ export class QueryStream implements RecordSource, QuerySink {
   stop(): void {
     this.isStopped = true;
     this.#running?.cancel();
+    if (this.#doneTimer !== undefined) this.#clock.disarm(this.#doneTimer);
   }
 
   onAck(from: string): void {
@@ -61,11 +77,17 @@ export class QueryStream implements RecordSource, QuerySink {
   }
 
   onDone(lost?: ReadonlyMap<string, string>): void {
-    this.#sink.offerLast(this, encoded({ type: "done", from: "", payload: NO_BYTES, lost }));
-    this.#onEnd(this);
+    const finish = () => {
+      this.#sink.offerLast(this, encoded({ type: "done", from: "", payload: NO_BYTES, lost }));
+      this.#onEnd(this);
+    };
+    const waitMs = this.#lastResultMs + DONE_GAP_MS - this.#clock.nowMs();
+    if (this.progress !== undefined || waitMs <= 0) return finish();
+    this.#clock.arm(this.#doneTimer = new Timer(finish), waitMs);
   }
 
   #offer(record: QueryRecord): void {
+    this.#lastResultMs = this.#clock.nowMs();
     if (!this.#sink.offer(this, encoded(record))) this.#sink.reportDrop("query results");
   }
 }

@@ -237,8 +237,8 @@ export class RpcClient {
     timeoutNs: bigint,
     onRecord: (record: QueryRecord) => void,
   ): Promise<void> {
-    // HashiCorp's agents do not know `progress`, so the request contains it only if it is true.
-    const request = { ...query, timeoutNs, progress: query.progress || undefined };
+    // With the field `progress`, the agent sends `done` without a pause. HashiCorp's agents ignore the field.
+    const request = { ...query, timeoutNs, progress: query.progress ?? false };
     const seq = this.#lastSeq + 1;
     await this.#begin("query", request, (reader) => {
       const record = QUERY_RECORD.read(reader);

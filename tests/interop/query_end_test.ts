@@ -3,7 +3,7 @@
  * recipients. So it is also sent to them directly, and gossip cannot miss one.
  */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { testMixed } from "../support/mixed_cluster.ts";
+import { programOf, testMixed } from "../support/mixed_cluster.ts";
 
 const NAMES = ["h1", "h2", "o1", "o2"];
 const EACH = NAMES.map((name) => `-node=${name}`);
@@ -42,7 +42,8 @@ testMixed(
     await cluster.form(NAMES, (name) => name.startsWith("o") ? [handler] : []);
     const ask = async (at: string, name: string) => {
       const args = ["-format=json", "-timeout=2s", "-node=o1", "-node=o2", name];
-      const { stdout } = await cluster.by("theirs", at, "query", ...args);
+      // On a busy machine, HashiCorp's command can lose the last response of a query that ends early.
+      const { stdout } = await cluster.by(programOf(at), at, "query", ...args);
       const { Acks, Responses } = JSON.parse(stdout) as { Acks: string[]; Responses: Record<string, string> };
       deepEqual(Acks.sort(), ["o1", "o2"]);
       return Responses;

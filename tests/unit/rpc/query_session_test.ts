@@ -81,6 +81,7 @@ Deno.test("RpcSession: query sends results between other replies, and one final 
   first!.onResponse("a", text("up"));
   first!.onResponse("c", new Uint8Array(0));
   first!.onDone();
+  talk.clock.expire();
   await settle();
   deepEqual(values(talk.connection.fetched()), [
     done(2),
@@ -100,6 +101,22 @@ Deno.test("RpcSession: query sends results between other replies, and one final 
   second!.onDone();
   equal(talk.session.heldBytes, 0);
   equal(talk.connection.fetched().length, 0);
+});
+
+Deno.test("RpcSession: HashiCorp's client gets time to read the last response before done", async () => {
+  const talk = await Conversation.begun();
+  await talk.say(query(2), query(3, 0n, { progress: false }));
+  for (const sink of talk.backend.querySinks) {
+    sink.onResponse("a", text("up"));
+    sink.onDone();
+  }
+  for (const expected of [[2, "response", 3, "response", 3, "done"], [2, "done"]]) {
+    await settle();
+    deepEqual(values(talk.connection.fetched()).map((value) => value["Seq"] ?? value["Type"]), expected);
+    talk.clock.expire();
+  }
+  equal(talk.session.queries.size, 0);
+  await talk.hangUp();
 });
 
 Deno.test("RpcSession: query reports which members are asked and which decline, only on request", async () => {
@@ -181,6 +198,7 @@ Deno.test("RpcSession: a slow client loses results of a query, but not its final
   const large = new Uint8Array(1000);
   for (let i = 0; i < 3000; i++) sink.onResponse(`n${i}`, large);
   sink.onDone();
+  talk.clock.expire();
   await settle();
   const lost = talk.context.counters.resultsDropped;
   ok(lost > 1000, `${lost}`);
