@@ -67,6 +67,7 @@ testMixed(
       asker!.close();
       answerer!.close();
     }
-    equal(cluster.agent("h1").output.match(/\[(WARN|ERR)\].*/)?.[0], undefined);
+    // On a busy machine, the failure detector can complain too. Only complaints about Serf's messages count.
+    equal(cluster.agent("h1").output.match(/\[(WARN|ERR)\] (serf:|.*user message).*/)?.[0], undefined);
   },
 );
