@@ -135,8 +135,8 @@ export class Fetcher {
 
   #choose(): MemberRecord | undefined {
     const { store: { lacking }, peers } = this.#parts;
-    const log = lacking.values().find(({ source }) => this.#idle(source) !== undefined) ??
-      lacking.values().next().value!;
+    const logs = [...lacking];
+    const log = logs.find(({ source }) => this.#idle(source) !== undefined) ?? logs[0]!;
     // The logs take turns.
     lacking.delete(log);
     lacking.add(log);
