@@ -6,5 +6,6 @@ testMembers("a member survives expanding, nested, slow and occupying streams", "
   sendExpanding,
   sendNested,
   sendSlowly,
-  occupyStreams,
+  // A member has at most 256 streams. So 1200 clients displace the push/pulls from their own address until they stop.
+  occupyStreams: (host) => occupyStreams(host, false),
 });

@@ -124,8 +124,11 @@ async function occupy(host: string, beginning: Uint8Array, isOver: () => boolean
   }
 }
 
-/** Occupies the streams of the target, and checks that it still answers push/pulls from the same address. */
-export async function occupyStreams(host: string): Promise<void> {
+/**
+ * Occupies the streams of the target, and sends push/pulls from the same address.
+ * @param mustAnswer true if the target must answer each of them during the attack.
+ */
+export async function occupyStreams(host: string, mustAnswer = true): Promise<void> {
   const unfinished = new Uint8Array(17 << 20);
   unfinished.set(LIES[0]!);
   for (const [count, beginning] of [[3, unfinished], [1200, new Uint8Array(0)]] as const) {
@@ -133,10 +136,13 @@ export async function occupyStreams(host: string): Promise<void> {
     const occupiers = Array.from({ length: count }, () => occupy(host, beginning, () => isOver));
     await sleep(2000);
     const answers: number[] = [];
-    for (let i = 0; i < 10; i++) answers.push(await injectMembers(host, 0, 0));
+    for (let i = 0; i < 10; i++) answers.push(await injectMembers(host, 0, 0).catch(() => 0));
     isOver = true;
     await Promise.all(occupiers);
-    ok(answers.every((bytes) => bytes > 0), `${count} streams: the answers have ${answers} bytes`);
+    ok(
+      !mustAnswer || answers.every((bytes) => bytes > 0),
+      `${count} streams: the answers have ${answers} bytes`,
+    );
   }
 }
 
