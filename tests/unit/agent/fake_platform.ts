@@ -168,6 +168,8 @@ const FIRST_PORT = 40_001;
 
 /** Uses no resources of the operating system. */
 export class FakePlatform implements Platform {
+  /** As in a test network, `emit` does not wait. A test that lets the time pass for it can turn this off. */
+  isTimeVirtual = true;
   readonly network: SimNetwork;
   readonly simClock: SimClock;
   readonly clock: Clock;

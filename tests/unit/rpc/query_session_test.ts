@@ -58,6 +58,18 @@ Deno.test("RpcSession: event passes its arguments to the agent, and reports erro
   await talk.hangUp();
 });
 
+Deno.test("RpcSession: the reply to event follows the first send, and other commands wait for it", async () => {
+  const talk = await Conversation.begun(), sends: (() => void)[] = [];
+  talk.backend.userEvent = (_name, _payload, _coalesce, onSent) => void sends.push(onSent);
+  deepEqual(values(await talk.say(event(2, "a"), event(3, "b"), stream(4, "user"), event(5, "c"))), []);
+  equal(sends.length, 2);
+  for (const onSent of sends.splice(0)) onSent();
+  deepEqual(values(await talk.say()), [done(2), done(3), done(4)]);
+  sends.pop()!();
+  deepEqual(values(await talk.say()), [done(5)]);
+  await talk.hangUp();
+});
+
 Deno.test("RpcSession: a query with an invalid expression is refused, because members would ignore it", async () => {
   const talk = await Conversation.begun();
   const invalid = query(2, 0n, { filterTags: new Map([["zone", "a"], ["role", "("]]) });
