@@ -61,7 +61,8 @@ Deno.test("RpcSession: event passes its arguments to the agent, and reports erro
 Deno.test("RpcSession: the reply to event follows the first send, and other commands wait for it", async () => {
   const talk = await Conversation.begun(), sends: (() => void)[] = [];
   talk.backend.userEvent = (_name, _payload, _coalesce, onSent) => void sends.push(onSent);
-  deepEqual(values(await talk.say(event(2, "a"), event(3, "b"), stream(4, "user"), event(5, "c"))), []);
+  const chunk = Uint8Array.of(...event(2, "a"), ...event(3, "b"), ...stream(4, "user"), ...event(5, "c"));
+  deepEqual(values(await talk.say(chunk)), []);
   equal(sends.length, 2);
   for (const onSent of sends.splice(0)) onSent();
   deepEqual(values(await talk.say()), [done(2), done(3), done(4)]);
