@@ -30,6 +30,7 @@ Deno.test({
         await startWithoutPrivateAddress(debian);
         await refuseFaultyConfiguration(debian);
         await startExample(debian);
+        await reloadWithToken(debian);
         await notifyReload(debian);
         await changeAtStart(debian);
         await balance(debian);
@@ -70,6 +71,25 @@ async function startExample(debian: BootedDebian): Promise<void> {
   await debian.run("cp /etc/serf/serf.json.example /etc/serf/serf.json && systemctl restart serf");
   const host = (await debian.run("hostname")).trim();
   ok((await debian.run("serf members")).startsWith(`${host} `), "the node has the host's name");
+}
+
+/** The unit knows no token. `serf validate` accepts the last configuration, but the agent refuses it. */
+async function reloadWithToken(debian: BootedDebian): Promise<void> {
+  const write = (config: object) => debian.run(`echo '${JSON.stringify(config)}' >/etc/serf/serf.json`);
+  for (const token of ["first", "second"]) {
+    await write({ rpc_auth: token, tags: { token } });
+    await debian.run("systemctl reload serf");
+    match(await debian.run(`serf members -rpc-auth=${token}`), new RegExp(`token=${token}`));
+  }
+  await write({});
+  equal((await debian.try("systemctl reload serf")).code, 1);
+  await debian.run("systemctl is-active serf && serf members -rpc-auth=second");
+
+  await write({ rpc_auth: "third" });
+  await debian.run("rm /run/serf/reload-*.sock && systemctl reload serf");
+  await eventually("without its socket, the agent gets the signal", 30_000, async () => {
+    return (await debian.try("serf members -rpc-auth=third")).code === 0;
+  });
 }
 
 async function notifyReload(debian: BootedDebian): Promise<void> {
