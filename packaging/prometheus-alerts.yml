@@ -14,6 +14,17 @@ groups:
             `serf status` names it, and `serf doctor` looks for the cause. If its host will not return, remove it with
             `serf force-leave -prune NAME`.
 
+      - alert: SerfMemberFlaps
+        # At least half of the agents have seen four failures. increase() extrapolates, so three can count as 3.1.
+        expr: >-
+          count by (job, member) (increase(serf_member_failures_total[30m]) > 3.5)
+          >= on (job) group_left count by (job) (serf_ready) / 2
+        labels:
+          severity: warning
+        annotations:
+          summary: The member {{ $labels.member }} fails and returns again and again.
+          description: "`serf history -since=1h` tells when and why, and `serf doctor` what to do."
+
       - alert: SerfAgentNotReady
         expr: serf_ready == 0 or up{job="serf"} == 0
         for: 5m
@@ -26,7 +37,7 @@ groups:
             member.
 
       - alert: SerfProblemFound
-        # Needs a regular `serf doctor`. The metric lasts for 10 minutes, so this alert needs more than one diagnosis.
+        # Needs the option `diagnosis_interval` on an agent. One `serf doctor` is not enough: its findings last 10 minutes.
         expr: max by (job, code) (serf_findings{severity="error"}) > 0
         for: 12m
         labels:
@@ -34,6 +45,20 @@ groups:
         annotations:
           summary: "`serf doctor` finds the problem {{ $labels.code }}."
           description: Run `serf doctor` on any member. It names the hosts, and what to do.
+
+      - alert: SerfDiagnosisStale
+        # Only in a cluster in which an agent has `diagnosis_interval`. An agent that no longer answers counts for a day.
+        expr: >-
+          time() - max by (job) (max_over_time(serf_last_diagnosis_timestamp_seconds[1d]))
+          > 2 * min by (job) (last_over_time(serf_diagnosis_interval_seconds[1d]) > 0) + 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: No agent searches for problems any more, so SerfProblemFound cannot fire.
+          description: >-
+            Check that an agent with `diagnosis_interval` runs, that Prometheus reads its metrics, and that its clock is
+            right. Its log says why a diagnosis has failed.
 
       - alert: SerfAgentRestarts
         expr: serf_restarts_last_hour > 3
@@ -55,8 +80,12 @@ groups:
             that fail and return again and again, with `serf history -since=1h`.
 
       - alert: SerfHandlerFails
-        # Some scripts fail for events that do not concern them. So most runs must fail.
-        expr: increase(serf_handler_failures_total[30m]) / increase(serf_handler_runs_total[30m]) > 0.5
+        # Some scripts fail for events that do not concern them. So most runs must fail. increase() misses the runs
+        # between the start of an agent and the first scrape, so the second condition counts all runs since the start.
+        expr: >-
+          increase(serf_handler_failures_total[30m]) / increase(serf_handler_runs_total[30m]) > 0.5
+          or serf_handler_failures_total / serf_handler_runs_total > 0.5
+          and time() - serf_handler_last_failure_timestamp_seconds < 30 * 60
         labels:
           severity: warning
         annotations:
@@ -72,7 +101,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A host sends messages to {{ $labels.instance }} that are encrypted with another key.
+          summary: A host sends messages to {{ $labels.instance }} that are encrypted with another key, or not at all.
           description: >-
             `serf doctor` names the host. Copy the keyring file or `encrypt_key` of another member to it, and restart its
             agent.

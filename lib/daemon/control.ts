@@ -1,5 +1,6 @@
-/** Handles the signals that a running agent receives. See interfaces.md 2.11 and 2.12. */
+/** Controls a running agent: its signals, reloads and regular diagnoses. See interfaces.md 2.11 and 2.12. */
 import type { AgentSettings } from "../agent/config/agent_config.ts";
+import { diagnoseRegularly } from "./regular_diagnosis.ts";
 import { serveReloads } from "./reload_socket.ts";
 import { Reloader } from "./reloader.ts";
 import { SIGNAL_TEXTS, type SignalWatch } from "./signals.ts";
@@ -40,9 +41,11 @@ export class AgentControl {
     this.#started.resolve();
     // The first call of `signals.next()` ends the start, so it does not wait for the socket.
     const socket = serveReloads(this.#process);
+    const endDiagnoses = diagnoseRegularly(this.#process);
     try {
       return await this.#handle(signals);
     } finally {
+      endDiagnoses();
       (await socket)?.close();
     }
   }

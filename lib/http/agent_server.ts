@@ -21,8 +21,17 @@ export async function serveAgent(agent: Agent, platform: Platform): Promise<Http
   const source = new AgentSource(agent, platform.clock, isJoining);
   const names = [splitHostPort(text).host.toLowerCase()];
   const metrics = processMetrics(agent, platform);
+  const handlerNames = () => agent.handlers.names();
   const audit = new AuditLog(platform.clock, agent.logger);
-  const server = await HttpServer.start(source, platform, { host, port, access, names, audit, metrics });
+  const server = await HttpServer.start(source, platform, {
+    host,
+    port,
+    access,
+    names,
+    audit,
+    metrics,
+    handlerNames,
+  });
   warnIfOpen(agent.logger, access, host, `HTTP server at ${server.url}`, "send events");
   return server;
 }

@@ -50,6 +50,8 @@ export interface HttpServerOptions extends AccessRules {
   readonly metrics?: () => Promise<string>;
   /** Called with the token of a request before the token is checked. It can add the token to `access`. */
   readonly admit?: (token: string) => Promise<void>;
+  /** Returns the names of all configured event handlers, for `GET /metrics`. */
+  readonly handlerNames?: () => readonly string[];
 }
 
 /** The part of the platform that the server uses. */
@@ -109,7 +111,8 @@ export class HttpServer {
       keys: shared(clock, () => source.keys()),
       metrics: async () => {
         const isReady = await source.readiness() === "";
-        return reportMetrics(await source.report(), isReady) + (await options.metrics?.() ?? "");
+        const text = reportMetrics(await source.report(), isReady, options.handlerNames?.());
+        return text + (await options.metrics?.() ?? "");
       },
       page: () => platform.readDashboard(),
       follow: (stream) => this.#feed.add(stream),

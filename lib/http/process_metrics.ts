@@ -6,8 +6,10 @@ import { type Metrics, metricsText } from "./metric_text.ts";
 
 const EVENT_TYPES = EVENT_KINDS.filter((kind) => kind !== "*");
 
-/** An older diagnosis is not shown, because its findings can be over. */
+/** An older diagnosis is not shown, because its findings can be over. But it lasts until the next regular one. */
 const DIAGNOSIS_MS_MAX = 10 * 60_000;
+/** The time that a regular diagnosis has to end. */
+const DIAGNOSIS_SLACK_MS = 60_000;
 const HOUR_MS = 3_600_000;
 
 /** @returns a function that returns the current values in the text format of Prometheus. */
@@ -55,7 +57,7 @@ function trafficMetrics({ serf, transport }: Agent): Metrics {
       "Accepted TCP connections that were refused because of a limit, or ended without a valid request.",
       sockets.streamsRefused + sockets.streamsFailed + counters.streamsFailed,
     ],
-    serf_refused_messages_total: ["Received messages that were dropped, by the reason.", {
+    serf_refused_messages_total: ["Received packets and TCP requests that were dropped, by the reason.", {
       by: "reason",
       values: [
         ["wrong_key", counters.undecryptable],
@@ -88,14 +90,15 @@ function detectorMetrics({ serf: { memberlist: { counters } } }: Agent): Metrics
   };
 }
 
-function findingMetrics({ lastDiagnosis }: Agent, wallMs: number): Metrics {
+function findingMetrics({ config: { diagnosisIntervalMs }, lastDiagnosis }: Agent, wallMs: number): Metrics {
   const { writtenAtMs = 0, findings = [] } = lastDiagnosis ?? {};
-  const recent = wallMs - writtenAtMs <= DIAGNOSIS_MS_MAX ? findings : [];
+  const ageMsMax = Math.max(DIAGNOSIS_MS_MAX, diagnosisIntervalMs + DIAGNOSIS_SLACK_MS);
+  const recent = wallMs - writtenAtMs <= ageMsMax ? findings : [];
   const groups = Map.groupBy(recent, ({ code, severity }) => `${code} ${severity}`);
   return {
     serf_findings: [
-      "The problems that the last `serf doctor` or `GET /v1/findings` of this agent found. After 10 minutes, they are " +
-      "not shown any more.",
+      "The problems that the last diagnosis of this agent found. They are shown for 10 minutes, or until the next " +
+      "diagnosis of diagnosis_interval is due.",
       {
         by: ["code", "severity"],
         values: groups.entries().map(([key, { length }]) => [key.split(" "), length]),
@@ -104,6 +107,10 @@ function findingMetrics({ lastDiagnosis }: Agent, wallMs: number): Metrics {
     serf_last_diagnosis_timestamp_seconds: [
       "When this agent last searched for problems, since the Unix epoch. 0 means never.",
       writtenAtMs / 1_000,
+    ],
+    serf_diagnosis_interval_seconds: [
+      "The option diagnosis_interval. 0 means that the agent does not search for problems by itself.",
+      diagnosisIntervalMs / 1_000,
     ],
   };
 }

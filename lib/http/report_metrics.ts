@@ -13,19 +13,27 @@ const STATUSES = ["alive", "leaving", "left", "failed"] as const;
 /**
  * Derives metrics from an agent's report.
  * @param isReady whether `GET /readyz` answers with `ok`.
+ * @param commands the configured event handlers. A report has only those that have run. But Prometheus does not see the
+ *   first increase of a counter that did not exist before.
  * @returns text in the format of Prometheus.
  */
-export function reportMetrics(report: AgentReport, isReady: boolean): string {
+export function reportMetrics(
+  report: AgentReport,
+  isReady: boolean,
+  commands: readonly string[] = [],
+): string {
   const { healthScore, handlers, members, queues, snapshot, version } = report;
   const statuses = STATUSES.map((status): [string, number] => {
     return [status, members.filter((member) => member.status === status).length];
   });
-  const unstable = unstableMembers(members);
+  const listed = listedMembers(members);
+  const idle = commands.filter((command) => !handlers.some((handler) => handler.command === command));
   const byMember = (key: "failures" | "returns" | "refutations"): Labelled => {
-    return { by: "member", values: unstable.map((member) => [member.name, member[key]]) };
+    return { by: "member", values: listed.map((member) => [member.name, member[key]]) };
   };
   const byCommand = (valueOf: (handler: HandlerReport) => number): Labelled => {
-    return { by: "command", values: handlers.map((handler) => [handler.command, valueOf(handler)]) };
+    const values = handlers.map((handler) => [handler.command, valueOf(handler)] as const);
+    return { by: "command", values: [...values, ...idle.map((command) => [command, 0] as const)] };
   };
   return metricsText({
     serf_build_info: ["The version of the program. The value is always 1.", {
@@ -47,7 +55,7 @@ export function reportMetrics(report: AgentReport, isReady: boolean): string {
       values: Object.entries(queues),
     }],
     serf_member_failures_total: [
-      `How often a member was declared failed. Only the ${MEMBERS_MAX} most unstable members are listed.`,
+      `How often a member was declared failed. Of more than ${MEMBERS_MAX} members, only the most unstable ones are listed.`,
       byMember("failures"),
     ],
     serf_member_returns_total: ["How often a failed member became alive again.", byMember("returns")],
@@ -62,6 +70,10 @@ export function reportMetrics(report: AgentReport, isReady: boolean): string {
     serf_handler_failures_total: [
       "The number of failed runs of an event handler.",
       byCommand(({ failures }) => failures),
+    ],
+    serf_handler_last_failure_timestamp_seconds: [
+      "When an event handler last failed, since the Unix epoch. 0 means never.",
+      byCommand(({ failedAtMs }) => failedAtMs / 1_000),
     ],
     serf_handler_waiting_events: [
       "The number of events that wait for an event handler.",
@@ -86,11 +98,13 @@ function encryptionStates(report: AgentReport): Labelled {
 }
 
 /**
- * The members with the most failures and refutations, at most {@linkcode MEMBERS_MAX}. Prometheus accepts only valid
- * Unicode, so members with other names are left out.
+ * All members of a small cluster, so that their counters exist before the first failure. In a large one, the members
+ * with the most failures and refutations, at most {@linkcode MEMBERS_MAX}. Prometheus accepts only valid Unicode,
+ * so members with other names are left out.
  */
-function unstableMembers(members: readonly MemberReport[]): MemberReport[] {
+function listedMembers(members: readonly MemberReport[]): MemberReport[] {
   const trouble = ({ failures, refutations }: MemberReport) => failures + refutations;
-  return members.filter((member) => trouble(member) > 0 && member.name.isWellFormed())
+  const isSmall = members.length <= MEMBERS_MAX;
+  return members.filter((member) => (isSmall || trouble(member) > 0) && member.name.isWellFormed())
     .sort((a, b) => trouble(b) - trouble(a)).slice(0, MEMBERS_MAX);
 }

@@ -14,9 +14,9 @@ export class MemberlistCounters {
 
   /** Datagrams, streams and alive messages with an address outside of the allowed networks. */
   addressesRefused = 0;
-  /** Datagrams that do not have the label of this cluster, see `MemberlistOptions.label`. */
+  /** Datagrams and TCP requests that do not have the label of this cluster, see `MemberlistOptions.label`. */
   labelMismatches = 0;
-  /** Datagrams that no installed key can decrypt. In an encrypted cluster, these include datagrams in plaintext. */
+  /** Datagrams and TCP requests that no installed key can decrypt. In an encrypted cluster, also those in plaintext. */
   undecryptable = 0;
   /** Datagrams with a wrong CRC. */
   badChecksums = 0;

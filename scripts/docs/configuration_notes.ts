@@ -51,7 +51,9 @@ export const OPTION_NOTES: Readonly<Record<string, string>> = {
 function timingsTable(): string {
   const profiles = Object.entries(PROFILES);
   const row = (cells: readonly string[]) => `| ${cells.join(" | ")} |`;
-  const timings = Object.entries<AgentOption>(AGENT_OPTIONS).filter(([, { range }]) => range !== undefined);
+  const timings = Object.entries<AgentOption>(AGENT_OPTIONS).filter(([field, { range }]) =>
+    range !== undefined && field in PROFILES.lan
+  );
   return [
     row(["option", ...profiles.map(([name]) => `\`${name}\``)]),
     row(["---", ...profiles.map(() => "---")]),

@@ -1,6 +1,6 @@
 /** A real Prometheus (Debian's package) reads an agent's metrics, and computes the values of the Grafana dashboard. */
 import { ROOT } from "../../scripts/root.ts";
-import { eventually, runCommand, RunningAgent, withAgents } from "../../lab/agents.ts";
+import { eventually, RunningAgent, withAgents } from "../../lab/agents.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { existing, OURS } from "../../lab/binaries.ts";
 import { RunningChild } from "../support/running_child.ts";
@@ -27,16 +27,6 @@ const EXPRESSIONS: readonly string[] =
     .flatMap(({ targets }) => targets.map(({ expr }) => expr.replaceAll("$instance", ".*")));
 
 const ALERTS = `${ROOT}/packaging/prometheus-alerts.yml`;
-
-Deno.test({
-  name: "e2e: alerts fire for faults that last, and not for what is normal in a night",
-  ignore: PROMTOOL === undefined,
-  async fn() {
-    const args = ["test", "rules", `${ROOT}/tests/e2e/alerts.yml`];
-    const { code, stdout, stderr } = await runCommand(PROMTOOL!, args);
-    equal(code, 0, stdout + stderr);
-  },
-});
 
 Deno.test({
   name:

@@ -5,6 +5,7 @@
  */
 import { SERF_DEFAULTS } from "../../serf/option_defaults.ts";
 import { type AgentOption, option } from "./agent_option.ts";
+import { OBSERVING } from "./observing_options.ts";
 
 const NODE = {
   nodeName: option(
@@ -360,39 +361,6 @@ const EVENTS = {
       reload: true,
     },
     "The largest response that this agent sends in a datagram. Longer ones, up to 60 KiB, reach only members that run this program. Raise the limit if others must receive them.",
-  ),
-};
-
-const OBSERVING = {
-  logLevel: option({
-    key: "log_level",
-    flag: "log-level",
-    hint: "=info",
-    type: "text",
-    default: "INFO",
-    values: ["trace", "debug", "info", "warn", "err"],
-    reload: true,
-  }, "The lowest level to log: trace, debug, info, warn or err."),
-  logFormat: option(
-    { key: "log_format", type: "text", default: "text", since: false },
-    "The format of the agent's output: 'text', or 'json' for one JSON object in each line, with 'time', 'level' and " +
-      "'message'.",
-  ),
-  enableSyslog: option(
-    { key: "enable_syslog", flag: "syslog", type: "bool" },
-    "Also send the log to syslog.",
-  ),
-  syslogFacility: option(
-    { key: "syslog_facility", type: "text", default: "LOCAL0" },
-    "The syslog facility, such as DAEMON or LOCAL0 to LOCAL7.",
-  ),
-  statsiteAddr: option(
-    { key: "statsite_addr", type: "text" },
-    "The 'host:port' of a statsite server. The agent sends its metrics there over TCP.",
-  ),
-  statsdAddr: option(
-    { key: "statsd_addr", type: "text" },
-    "The 'host:port' of a statsd server. The agent sends its metrics there over UDP.",
   ),
 };
 

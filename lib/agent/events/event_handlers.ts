@@ -89,6 +89,11 @@ export class EventHandlers {
     for (const script of this.#histories.keys()) if (isRemoved(script)) this.#histories.delete(script);
   }
 
+  /** Returns the names of all configured scripts, as {@linkcode reports} has them. */
+  names(): string[] {
+    return [...nameScripts(this.#handlers.map(({ script }) => script)).values()];
+  }
+
   /** Returns statistics about each configured script that has run at least once. */
   reports(): HandlerReport[] {
     const names = nameScripts(this.#handlers.map(({ script }) => script));

@@ -19,7 +19,7 @@ export const STREAM_MESSAGE_BYTES_MAX: number = 40 * 1024 * 1024;
 /**
  * The possible type bytes of an unencrypted message on a stream. An encrypted message begins with another type byte.
  */
-const TYPES: readonly number[] = [
+export const PLAIN_TYPES: readonly number[] = [
   MessageType.pushPull,
   MessageType.user,
   MessageType.ping,
@@ -87,7 +87,7 @@ export class StreamFrameReader implements FrameReader {
       this.#end = this.#position + 4 + size;
       return;
     }
-    if (!TYPES.includes(type)) throw new WireError("unknown message type");
+    if (!PLAIN_TYPES.includes(type)) throw new WireError("unknown message type");
     const start = this.#position;
     yield* this.#passValues(1);
     const reader = new MsgpackReader().reset(this.#bytes, start, this.#position);

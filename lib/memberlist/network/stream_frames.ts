@@ -27,7 +27,12 @@ import {
 } from "../messages/envelope_messages.ts";
 import type { Keyring } from "./keyring.ts";
 import { MessageType } from "../messages/message_type.ts";
-import { ENCRYPTED_BYTES_MAX, ENCRYPTED_HEADER_BYTES, StreamFrameReader } from "./stream_frame_reader.ts";
+import {
+  ENCRYPTED_BYTES_MAX,
+  ENCRYPTED_HEADER_BYTES,
+  PLAIN_TYPES,
+  StreamFrameReader,
+} from "./stream_frame_reader.ts";
 
 /** The member that opens the connection sends the request, which begins with the label. The reply has no label. */
 export type StreamDirection = "request" | "reply";
@@ -38,6 +43,12 @@ export type StreamDirection = "request" | "reply";
  * a reply.
  */
 export class StreamUnwrapError extends WireError {}
+
+/** Thrown when the sender has another key, or when only one side has a key. */
+export class WrongKeyError extends StreamUnwrapError {}
+
+/** Thrown when a request does not have the label of this cluster. */
+export class WrongLabelError extends WireError {}
 
 /** The parameters that all streams of a node share. */
 export interface StreamFramesConfig {
@@ -127,8 +138,7 @@ export class StreamFrames {
    * @throws {WireError} when the label is wrong, or when `bytes` is empty or contains only a label.
    */
   decode(bytes: Uint8Array, direction: StreamDirection, from?: Address): Uint8Array {
-    const { label } = this.#config;
-    const start = direction === "request" ? label.strip(bytes, 0, bytes.length) : 0;
+    const start = direction === "request" ? this.#stripLabel(bytes) : 0;
     if (start === bytes.length) throw new WireError("empty stream message", start);
     try {
       let message = this.#decrypt(bytes, start, from);
@@ -147,8 +157,17 @@ export class StreamFrames {
       }
       return message;
     } catch (error) {
-      if (error instanceof WireError) throw new StreamUnwrapError(error.message, error.offset);
-      throw error;
+      if (!(error instanceof WireError) || error instanceof StreamUnwrapError) throw error;
+      throw new StreamUnwrapError(error.message, error.offset);
+    }
+  }
+
+  /** @returns the offset after the label. */
+  #stripLabel(bytes: Uint8Array): number {
+    try {
+      return this.#config.label.strip(bytes, 0, bytes.length);
+    } catch (error) {
+      throw error instanceof WireError ? new WrongLabelError(error.message, error.offset) : error;
     }
   }
 
@@ -162,7 +181,9 @@ export class StreamFrames {
       throw new WireError("Encryption is configured but remote state is not encrypted", start);
     } catch (error) {
       if (from !== undefined) observer?.onUndecryptable(from, !isEncrypted);
-      throw error;
+      // Another program, such as the health check of a load balancer, has no wrong key.
+      const isAgent = isEncrypted || PLAIN_TYPES.includes(bytes[start]!);
+      throw isAgent && error instanceof WireError ? new WrongKeyError(error.message, error.offset) : error;
     }
   }
 

@@ -21,7 +21,7 @@ import {
   type Ping,
 } from "../messages/messages.ts";
 import type { PushPull } from "../push_pull/push_pull.ts";
-import { type StreamFrames, StreamUnwrapError } from "./stream_frames.ts";
+import { type StreamFrames, StreamUnwrapError, WrongKeyError, WrongLabelError } from "./stream_frames.ts";
 import { encodeUserFrame } from "./user_requests.ts";
 
 /** The start of the log text for a failed request, by message type. */
@@ -76,6 +76,8 @@ export class StreamServer {
       return reply;
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
+      if (error instanceof WrongKeyError) counters.undecryptable++;
+      if (error instanceof WrongLabelError) counters.labelMismatches++;
       this.#onFailed(from, what + error.message);
       // Only a StreamUnwrapError causes an err reply, as in HashiCorp's agents.
       return error instanceof StreamUnwrapError ? this.#frames.encodeErr(error.message) : null;

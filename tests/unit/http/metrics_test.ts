@@ -42,6 +42,18 @@ Deno.test("reportMetrics() lists only the hundred most unstable members, and no 
   ok(text.includes(`serf_members{status="alive"} 202\n`));
 });
 
+Deno.test("reportMetrics() has the counters of members and handlers before their first failure", () => {
+  const report = (size: number) =>
+    fakeReport({ members: Array.from({ length: size }, (_, i) => fakeMemberReport(`m${i}`)) });
+  const text = reportMetrics(report(100), true, ["deploy.sh"]);
+  for (
+    const series of ['member_failures_total{member="m99"}', 'handler_failures_total{command="deploy.sh"}']
+  ) {
+    ok(text.includes(`serf_${series} 0\n`), series);
+  }
+  ok(!reportMetrics(report(101), true).includes("serf_member_failures_total{"));
+});
+
 Deno.test("reportMetrics() shows handlers, queues, a failed snapshot, and whether the agent is ready", () => {
   const handler = {
     command: "deploy.sh",

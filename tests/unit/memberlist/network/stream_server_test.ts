@@ -182,3 +182,14 @@ Deno.test("inbound streams are logged at debug level, at a bounded rate", () => 
   const lines = world.logger.matching("DEBUG memberlist: Stream connection from=127.0.0.9:5000").length;
   ok(lines > 0 && lines <= 50, `${lines}`);
 });
+
+Deno.test("a stream with another label or key is counted as such, and one of another program is not", () => {
+  const counted = (world: World, request: Uint8Array) => {
+    ask(world, request);
+    const { labelMismatches, undecryptable, streamsFailed } = world.memberlist.counters;
+    return [labelMismatches, undecryptable, streamsFailed];
+  };
+  deepEqual(counted(new World(QUIET), Uint8Array.of(0xf4, 1, 0x61, 0, 0x80)), [1, 0, 1]);
+  deepEqual(counted(new World(QUIET), Uint8Array.of(10, 0, 0, 0, 1, 0)), [0, 1, 1]);
+  deepEqual(counted(new World(QUIET), Uint8Array.of(0x47, 0x45, 0x54)), [0, 0, 1]);
+});

@@ -1,0 +1,23 @@
+/** The option `diagnosis_interval`: the agent runs the diagnosis of `serf doctor` by itself, for metrics and history. */
+import { faultText } from "../base/error_text.ts";
+import { LogLevel } from "../base/ports.ts";
+import { Timer } from "../base/timer_heap.ts";
+import type { AgentProcess } from "./services.ts";
+
+/** The first diagnosis begins at most this long after the start. Earlier, it could see a join that is still running. */
+const FIRST_MS_MAX = 60_000;
+
+/** Starts the diagnoses, if the agent has the option. @returns a function that ends them. */
+export function diagnoseRegularly({ agent, config, logger, platform: { clock } }: AgentProcess): () => void {
+  const { diagnosisIntervalMs } = config;
+  const timer = new Timer(() => {
+    clock.arm(timer, diagnosisIntervalMs);
+    if (agent.serf.state !== "alive") return;
+    // If the last diagnosis is still running, this call starts no other.
+    agent.diagnose(false).catch((error) => {
+      if (timer.armed) logger.log(LogLevel.error, `agent: The diagnosis has failed: ${faultText(error)}`);
+    });
+  });
+  if (diagnosisIntervalMs > 0) clock.arm(timer, Math.min(diagnosisIntervalMs, FIRST_MS_MAX));
+  return () => clock.disarm(timer);
+}
