@@ -191,11 +191,18 @@ function isOnlyLossyLink(link: PingedLink, links: readonly PingedLink[]): boolea
   });
 }
 
-/** True if at least three quarters of the members lose packets. */
+/** True if at least three quarters of the members lose packets, and not only on their links to one member. */
 function isEverywhere(links: readonly PingedLink[]): boolean {
   const ratios = namesOf(links).map((name) => lostRatio(linksWith(links, name))).sort((a, b) => a - b);
   return links.length > 1 && ratios[ratios.length >> 2]! >= MEMBER_RATIO_MIN &&
-    isSteady(links, MEMBER_RATIO_MIN, MEMBER_LOST_MIN);
+    isSteady(links, MEMBER_RATIO_MIN, MEMBER_LOST_MIN) &&
+    namesOf(links).every((name) => losesWithout(name, links));
+}
+
+/** True if the links between the other members lose pings too, or if there are no such links. */
+function losesWithout(name: string, links: readonly PingedLink[]): boolean {
+  const foreign = links.filter(({ ends }) => !ends.includes(name));
+  return foreign.length === 0 || lostRatio(foreign) >= MEMBER_RATIO_MIN / 2;
 }
 
 function namesOf(links: readonly PingedLink[]): string[] {

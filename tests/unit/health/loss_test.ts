@@ -10,13 +10,13 @@ const NAMES = "abcdefgh";
 /**
  * Runs the diagnosis of `a`. Each member has pinged each other one every 6 s.
  * @param isLost decides for a ping of this age in seconds.
- * @param tcpMs how long each connection took.
+ * @param tcpMs how long each connection took; null for the times in `faults`.
  * @param udpMs how long each answer over UDP took.
  */
 function findingsOf(
   isLost: (from: string, to: string, ageS: number) => boolean,
   faults: Faults = {},
-  tcpMs = 1,
+  tcpMs: number | null = 1,
   udpMs = 0.5,
 ): Finding[] {
   const ages = Array.from({ length: 30 }, (_, i) => 6 * i);
@@ -35,7 +35,7 @@ function findingsOf(
     checks: report.checks.map((check) => ({
       ...check,
       ...(check.udpMs !== undefined && { udpMs }),
-      ...(check.tcpMs !== undefined && { tcpMs }),
+      ...(check.tcpMs !== undefined && tcpMs !== null && { tcpMs }),
     })),
   });
   return diagnose({ self: slowed(self), others: others.map(slowed), answeredBy });
@@ -54,6 +54,17 @@ Deno.test("diagnose() names the member, the link or the network that loses pings
   const everywhere = (tcpMs: number) => codes(findingsOf((_from, _to, ageS) => ageS % 60 === 0, {}, tcpMs));
   deepEqual(everywhere(220), ["packet-loss abcdefgh"]);
   deepEqual(everywhere(1), [], "no connection has lost a packet, so the faults are over");
+});
+
+Deno.test("diagnose() does not blame the network when one host has just begun to lose many pings", () => {
+  const isLost = (from: string, to: string, ageS: number) =>
+    isAt("c")(from, to) && ageS < 66 && ageS % 18 !== 12;
+  // Only two connections have lost packets. They do not show which end is the cause.
+  const reports = Object.fromEntries(["ab", "de"].map(([from, to]) => {
+    const { checks } = factsOf(NAMES, from!, {}).self;
+    return [from, { checks: checks.map((check) => check.to === to ? { ...check, tcpMs: 220 } : check) }];
+  }));
+  deepEqual(codes(findingsOf(isLost, { reports }, null)), ["packet-loss c"]);
 });
 
 Deno.test("diagnose() reports no packet loss that is over, short, rare, or an interruption", () => {
