@@ -216,7 +216,7 @@ async function finds(
     console.log(`${fault}, asked at ${asker}: ${seconds} s: ${found}`);
     const wanted = expected[asker]!;
     const news = found.filter((one) => wanted.includes(one) || !lasting.has(one));
-    deepEqual(news, wanted, `at ${asker}: ${JSON.stringify(findings, null, 2)}`);
+    deepEqual(news.sort(), wanted.toSorted(), `at ${asker}: ${JSON.stringify(findings, null, 2)}`);
   }
 }
 

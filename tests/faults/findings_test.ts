@@ -1,7 +1,7 @@
 /** Injects faults. Only the error texts of the agents name the cause. `serf doctor` must name it, and accuse nobody else. */
 import { deepEqual, ok } from "../support/assert.ts";
 import { Doctor } from "../support/doctor.ts";
-import { eventually, runCommand, sleep } from "../../lab/agents.ts";
+import { eventually, runCommand } from "../../lab/agents.ts";
 import { CAN_FILTER, Firewall } from "../../lab/network/firewall.ts";
 import { testFaults } from "../../lab/faults/fault_cluster.ts";
 
@@ -32,14 +32,12 @@ testFaults(
 
     await step("an agent without file descriptors", async () => {
       const { pid } = cluster.agent("o06");
-      const open = [...Deno.readDirSync(`/proc/${pid}/fd`)].length;
       const limit = async (soft: string) => {
         const { code, stderr } = await runCommand("/usr/bin/prlimit", [`--pid=${pid}`, `--nofile=${soft}:`]);
         deepEqual([code, stderr], [0, ""]);
       };
-      await limit(String(open - 2));
-      await sleep(3_000); // RPC cannot show the state: it needs a file descriptor too
-      await doctor.finds(HEALTHY, ["files-exhausted o06"]).finally(() => limit("1024"));
+      await limit("3"); // The standard streams have these.
+      await doctor.comesToFind(HEALTHY, ["files-exhausted o06"]).finally(() => limit("1024"));
     });
 
     await step("a firewall that limits UDP", async () => {
