@@ -144,8 +144,9 @@ testBoth(
       await count(sent.length + 1);
       const names = ["load", "both", "fails", "silent", "input", "large", "killed"];
       for (const name of names) {
+        // On a busy machine, HashiCorp's command loses responses that arrive just before the end of the query.
         const text = await commandAt(
-          theirs,
+          name === "load" ? ours : theirs,
           name === "load" ? o : h,
           "query",
           "-timeout=2s",

@@ -64,7 +64,7 @@ Deno.test("diagnose() does not blame the network when one host has just begun to
     const { checks } = factsOf(NAMES, from!, {}).self;
     return [from, { checks: checks.map((check) => check.to === to ? { ...check, tcpMs: 220 } : check) }];
   }));
-  deepEqual(codes(findingsOf(isLost, { reports }, null)), ["packet-loss c"]);
+  deepEqual(codes(findingsOf(isLost, { reports }, null)), [], "the loss of c is not proven yet");
 });
 
 Deno.test("diagnose() reports no packet loss that is over, short, rare, or an interruption", () => {
