@@ -24,6 +24,11 @@ export class AsyncQueue<T> implements AsyncIterableIterator<T, undefined> {
     return this.#items.length;
   }
 
+  /** The newest item that waits. */
+  get last(): T | undefined {
+    return this.#items.at(-1);
+  }
+
   push(item: T): void {
     if (this.#isEnded) return;
     const reader = this.#readers.shift();

@@ -21,8 +21,8 @@ export interface MemberInfo {
 }
 
 /**
- * The present members. Each stream begins with this event. It also follows each gap: after a client has connected
- * again, and after a program was too slow to read all events.
+ * The present members. Each stream begins with this event. It also follows each gap: if messages of another member have
+ * not arrived in time, if the program was too slow to read all events, and after a client has connected again.
  *
  * @example
  * ```ts
@@ -173,7 +173,8 @@ export interface Cluster {
   members(): Promise<readonly MemberInfo[]>;
   /**
    * The changes from now on. The first event lists the present members. The stream ends when the program leaves the
-   * loop, or after {@linkcode close}.
+   * loop, or after {@linkcode close}. The first stream of a member with a snapshot also has the messages that have
+   * arrived since its start.
    */
   events(): AsyncIterableIterator<ClusterEvent>;
   /**

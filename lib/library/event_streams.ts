@@ -32,7 +32,7 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
   markGap(): void {
     if (this.#queue.size >= WAITING_EVENTS_MAX) this.#queue.clear();
     this.#awaitsList = true;
-    this.#queue.push("gap");
+    if (this.#queue.last !== "gap") this.#queue.push("gap");
   }
 
   end(error: Error | undefined): void {
@@ -74,6 +74,8 @@ export class EventStreams {
   // The program decides how many there are.
   readonly #streams = new Set<EventStream>();
   readonly #list: () => Promise<readonly MemberInfo[]>;
+  /** The stream that the next call of {@linkcode open} returns. */
+  #early: AsyncIterableIterator<ClusterEvent, undefined> | undefined = undefined;
 
   /** @param list returns the present members. */
   constructor(list: () => Promise<readonly MemberInfo[]>) {
@@ -84,8 +86,16 @@ export class EventStreams {
     return this.#streams.size;
   }
 
-  /** Starts a stream. @param onEnd called when the program leaves its loop. */
+  /** Starts the first stream now, so that it has the messages that arrive before the program asks for it. */
+  openEarly(): void {
+    this.#early = this.open();
+  }
+
+  /** Starts a stream. @param onEnd called when the program leaves its loop, unless the stream was started early. */
   open(onEnd: () => void = () => {}): AsyncIterableIterator<ClusterEvent, undefined> {
+    const early = this.#early;
+    this.#early = undefined;
+    if (early !== undefined) return early;
     const stream = new EventStream(this.#list, () => {
       if (this.#streams.delete(stream)) onEnd();
     });

@@ -62,6 +62,8 @@ export class Member implements Cluster {
         },
       });
       member = new Member(started, join, platform, logger);
+      // The messages that were sent since the earlier run arrive during the join.
+      if (options.snapshot !== undefined) member.#streams.openEarly();
       await member.#joins.start(started.rejoined);
       return member;
     };
@@ -122,6 +124,7 @@ export class Member implements Cluster {
     this.#disk = disk;
     this.#isTimeVirtual = platform.isTimeVirtual ?? false;
     this.#streams = new EventStreams(() => Promise.resolve(this.#list()));
+    serf.events.onGap = () => this.#streams.markGap();
     this.#answers = new Answers(platform.clock, logger);
     this.#expressions = new FilterCheck(platform.clock);
     this.#joins = new MemberJoins(serf, join, platform, logger);

@@ -4,6 +4,7 @@ import { loadRe2 } from "../../../lib/agent/regex/re2_engine.ts";
 import { WAITING_EVENTS_MAX } from "../../../lib/library/event_streams.ts";
 import { type Member, startMember } from "../../../lib/library/member.ts";
 import type { Log, MemberOptions } from "../../../lib/library/member_options.ts";
+import { ANY_HOST, CutKind } from "../../../lib/sim/faults.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { FakePlatform, type FakeWorld, inTime, pass, settle } from "../agent/fake_platform.ts";
 
@@ -394,4 +395,48 @@ Deno.test("Member: errors of calls say what is wrong", async () => {
   a.close();
   await settle();
   await rejects(a.members(), { message: "The member a is closed" });
+});
+
+/** Reads a stream up to the message `last`. @returns the names of the messages, and `gap` for each gap. */
+async function readUntil(platform: FakePlatform, events: AsyncIterator<ClusterEvent>, last: string) {
+  const seen: string[] = [];
+  while (seen.at(-1) !== last) {
+    const event = await next(platform, events);
+    if (event.type === "user") seen.push(event.name);
+    else if (event.type === "members" && event.afterGap) seen.push("gap");
+  }
+  return seen;
+}
+
+Deno.test("Member: a gap is marked before the later messages of its sender", async () => {
+  const { platform, start, a, b } = await pairOf(), c = await start("c", "10.0.0.3", { join: ["10.0.0.1"] });
+  const { faults } = platform.network, events = c.events();
+  await inTime(platform, a.emit("before"));
+  await pass(platform, 1_000);
+  faults.cut(ANY_HOST, "10.0.0.3:7946");
+  for (const sender of [a, b]) await inTime(platform, sender.emit("lost"));
+  await pass(platform, 1_500);
+  // Gossip arrives again, but nothing can be fetched.
+  faults.repair(ANY_HOST, "10.0.0.3:7946", CutKind.datagrams);
+  for (const sender of [a, b]) await inTime(platform, sender.emit("after"));
+  await pass(platform, 6_000);
+  await inTime(platform, a.emit("end"));
+  const seen = await readUntil(platform, events, "end");
+  match(seen.join(), /^before,gap,after,(gap,)?after,end$/);
+});
+
+Deno.test("Member: after a restart with a snapshot, the first stream has the messages that were sent meanwhile", async () => {
+  const { platform, start, a, b } = await pairOf({ snapshot: "/a" });
+  await inTime(platform, b.emit("old"));
+  await pass(platform, 1_000);
+  a.close();
+  await inTime(platform, a.closed);
+  await inTime(platform, b.emit("meanwhile"));
+  await pass(platform, 5_000);
+  const again = await start("a", "10.0.0.1", { snapshot: "/a" });
+  await pass(platform, 3_000);
+  const first = again.events(), second = again.events();
+  await inTime(platform, b.emit("end"));
+  deepEqual(await readUntil(platform, first, "end"), ["meanwhile", "end"]);
+  deepEqual(await readUntil(platform, second, "end"), ["end"]);
 });
