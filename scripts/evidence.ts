@@ -4,13 +4,14 @@
  * ```
  * deno task evidence NAME
  * ```
- * NAME is swim, lifeguard, dissemination, vivaldi, eager, crash, loss, truth, doctor or agents.
+ * NAME is swim, lifeguard, dissemination, vivaldi, eager, crash, loss, truth, doctor, history or agents.
  */
 import { agentsTable } from "./evidence/agents.ts";
 import { crashTable } from "./evidence/crash.ts";
 import { disseminationTable } from "./evidence/dissemination.ts";
 import { doctorTables } from "./evidence/doctor.ts";
 import { eagerTables } from "./evidence/eager.ts";
+import { historyTable } from "./evidence/history.ts";
 import { lifeguardTable } from "./evidence/lifeguard.ts";
 import { lossTable } from "./evidence/loss.ts";
 import { swimTables } from "./evidence/swim.ts";
@@ -28,6 +29,7 @@ const TABLES: Readonly<Record<string, (progress: Progress) => string | Promise<s
   loss: lossTable,
   truth: truthTable,
   doctor: doctorTables,
+  history: historyTable,
   agents: agentsTable,
 };
 
