@@ -3,7 +3,7 @@
  * because events do not contain everything.
  */
 import { repair } from "../lib/base/schema.ts";
-import type { Diagnosis } from "../lib/health/finding.ts";
+import type { Diagnosis, Finding } from "../lib/health/finding.ts";
 import type { ClusterHistory } from "../lib/health/history/schema.ts";
 import { type AgentReport, MEMBER, type MemberReport } from "../lib/health/report.ts";
 import type { MemberCoordinate, SourceEvent } from "../lib/http/cluster_source.ts";
@@ -63,7 +63,7 @@ const SETTLE_MS = 5000, SETTLE_MS_PER_MEMBER = 5;
  * after a join, failure, leave or reap of a member.
  */
 const FINDINGS_MS = 10_000;
-/** The minimum time between two requests for the history, for which the agent asks 15 others. */
+/** The time between two regular requests for the history, for which the agent asks 15 others. */
 const HISTORY_MS = 300_000;
 const RETRY_MS = 2000;
 /** The agent sends something every 15 s. After this silence, it or its host is gone. */
@@ -153,6 +153,11 @@ export class ClusterFeed {
     this.#set({ isChecking: true });
     try {
       const diagnosis = await get<Diagnosis>("findings");
+      // No event announces a failed reload or a pause. A new finding is the sign that the history has something new.
+      const known = this.state.diagnosis?.findings.map(subjectOf);
+      if (known && diagnosis.findings.some((finding) => !known.includes(subjectOf(finding)))) {
+        void this.#loadHistory();
+      }
       this.#set({ diagnosis, checkError: "" });
       const isOutdated = diagnosis.writtenAtMs < this.#changedAtMs + SETTLE_MS;
       if (isOutdated) this.#refreshAfter(FINDINGS_MS);
@@ -273,6 +278,10 @@ function applyChange(
       members.set(name, { ...member, status: "failed", statusAtMs: atMs, failures: member.failures + 1 });
     } else members.set(name, { ...member, status: "left", statusAtMs: atMs });
   }
+}
+
+function subjectOf({ code, members }: Finding): string {
+  return JSON.stringify([code, members]);
 }
 
 function returned({ status }: MemberReport): number {

@@ -88,7 +88,7 @@ Deno.test("withHistory() shows the user events from before the page was opened, 
 Deno.test("withHistory() shows a failed reload, and a split in place of its failures", () => {
   const history = historyOf([
     { ...incident(9, "failed", "b"), isFromSplit: true },
-    { ...incident(5, "reload-failed", "", ["a"]), detail: "a.json:3: unknown key", witnesses: 1 },
+    { ...incident(5, "reload-failed", "", ["a"]), detail: "a.json:3: Did you mean x?", witnesses: 1 },
   ]);
   const splits = [{
     atMs: NOW_MS - 9 * MINUTE_MS,
@@ -98,7 +98,7 @@ Deno.test("withHistory() shows a failed reload, and a split in place of its fail
   deepEqual(
     told([entry("fail", 9)], { ...history, splits }).map(({ kind, payload }) => `${kind}: ${payload}`),
     [
-      "warning: A reload of the configuration failed on a: a.json:3: unknown key.",
+      "warning: A reload of the configuration failed on a: a.json:3: Did you mean x?",
       "warning: b was cut off from the other members for 60 s. Its agent kept running.",
     ],
   );

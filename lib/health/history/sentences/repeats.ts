@@ -25,11 +25,11 @@ const WORDINGS: Readonly<Partial<Record<EntryKind, Wording>>> = {
     // Early versions write down one failure in a minute, and do not count the others.
     const times = timesText(same, timeText), isExact = same.every(({ count }) => count !== undefined);
     const where = namesText(same.map(subjectOf)), atLeast = isExact || times === "" ? "" : " at least";
-    return `The event handler \`${same[0]!.about}\` failed on ${where}${atLeast}${times}${reasonText(same)}.`;
+    return `The event handler \`${same[0]!.about}\` failed on ${where}${atLeast}${times}${reasonText(same)}`;
   },
   "reload-failed": (same, timeText) =>
     `A reload of the configuration failed on ${namesText(same.map(subjectOf))}${timesText(same, timeText)}` +
-    `${reasonText(same)}.`,
+    `${reasonText(same)}`,
   "conflict": (same, timeText) => {
     const { about, detail, witnesses } = same[0]!;
     const what = `${about} was the name of two hosts${detail === "" ? "" : `: ${detail}`}`;
@@ -54,10 +54,12 @@ export function tellRepeats(incidents: readonly Incident[], timeText: TimeText):
   ];
 }
 
+/** Returns the end of a sentence about failures, with their reason. A reason can be a question: `Did you mean ...?` */
 function reasonText(same: readonly Incident[]): string {
   const { detail } = same.reduce((a, b) => lastMsOf(b) >= lastMsOf(a) ? b : a);
-  if (same.some((other) => other.detail !== detail)) return `. The last reason: ${clause(detail)}`;
-  return detail === "" ? "" : `: ${clause(detail)}`;
+  if (detail === "") return ".";
+  const reason = detail.endsWith("?") ? detail : `${clause(detail)}.`;
+  return same.some((other) => other.detail !== detail) ? `. The last reason: ${reason}` : `: ${reason}`;
 }
 
 function tellPauses(pauses: readonly Incident[], timeText: TimeText): Sentence[] {
