@@ -6,14 +6,17 @@ import { COALESCE_DEFAULTS, type CoalesceOptions, Coalescer } from "./coalescer.
 import type { UserEvent } from "../events.ts";
 import { LamportClock } from "../lamport/lamport_clock.ts";
 
-/** Maximum number of collected events. At this number, all of them are delivered early. */
+/** Maximum number and size of the collected events. At either limit, all of them are delivered early. */
 const EVENTS_MAX = 4096;
+const BYTES_MAX = 4 * 1024 * 1024;
 
 /**
  * Collects user events for a short time. Then delivers, for each event name, only the newest event. Of events without a
  * number, these are all with the latest Lamport time. Events that must not be coalesced are delivered immediately. So they can overtake collected events.
  */
 export class UserCoalescer {
+  /** Called when an event is collected, and again before it is delivered or when a newer one replaces it. */
+  onHeld: (event: UserEvent, isHeld: boolean) => void = () => {};
   readonly #window: Coalescer;
   readonly #deliver: (event: UserEvent) => void;
   /** Compares the Lamport times of events. After the maximum, Lamport times continue at 0, so `<` would be wrong. */
@@ -21,6 +24,7 @@ export class UserCoalescer {
   // At most EVENTS_MAX events for all names together.
   readonly #latest = new Map<string, UserEvent[]>();
   #count = 0;
+  #bytes = 0;
 
   /** @param deliver called within {@linkcode onEvent} or {@linkcode deliverNow}, or from a timer. */
   constructor(
@@ -37,7 +41,7 @@ export class UserCoalescer {
     if (!event.isOutdated) this.#collect(event);
     // As in HashiCorp's agents, every event extends the time window, even an old event that was not collected.
     this.#window.onEvent();
-    if (this.#count >= EVENTS_MAX) this.#window.deliverNow();
+    if (this.#count >= EVENTS_MAX || this.#bytes >= BYTES_MAX) this.#window.deliverNow();
   }
 
   /** Delivers the collected events now. Call this when the agent ends. */
@@ -51,18 +55,28 @@ export class UserCoalescer {
     // Serf has compared numbered events: each one that is not outdated is newer than all before it.
     const isNewest = event.id !== undefined && known?.every(({ id }) => id !== undefined);
     if (known === undefined || isNewest || this.#lamportClock.isLater(event.lTime, known[0]!.lTime)) {
+      for (const old of known ?? []) this.#hold(old, false);
+      // Numbered events keep the order of their sender, also across names.
+      if (event.id !== undefined) this.#latest.delete(event.name);
       this.#latest.set(event.name, [event]);
-      this.#count += 1 - (known?.length ?? 0);
+      this.#hold(event, true);
     } else if (known[0]!.lTime === event.lTime) {
       known.push(event);
-      this.#count++;
+      this.#hold(event, true);
     }
+  }
+
+  #hold(event: UserEvent, isHeld: boolean): void {
+    const sign = isHeld ? 1 : -1;
+    this.#count += sign;
+    this.#bytes += sign * (event.name.length + (event.payload?.length ?? 0));
+    this.onHeld(event, isHeld);
   }
 
   #flush(): void {
     const events = [...this.#latest.values()].flat();
     this.#latest.clear();
-    this.#count = 0;
+    for (const event of events) this.#hold(event, false);
     for (const event of events) this.#deliver(event);
   }
 }

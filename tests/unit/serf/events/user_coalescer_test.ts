@@ -75,3 +75,29 @@ Deno.test("UserCoalescer treats Lamport time 0 as newer than 2^64-1, because Lam
   f.clock.runFor(1000);
   deepEqual(f.heard, ["deploy@0:0"]);
 });
+
+Deno.test("UserCoalescer delivers numbered events in the order of sending, also if one has replaced another", () => {
+  const f = fixture();
+  ["deploy", "backup", "deploy"].forEach((name, index) => {
+    const id = { log: 7, number: index + 1, stamp: index + 1 };
+    f.coalescer.onEvent({
+      type: "user",
+      lTime: BigInt(index + 1),
+      name,
+      payload: ascii(""),
+      coalesce: true,
+      id,
+    });
+  });
+  f.clock.runFor(1000);
+  deepEqual(f.heard, ["backup@2:0", "deploy@3:0"]);
+});
+
+Deno.test("UserCoalescer delivers early at 4 MiB, which replaced events do not count for", () => {
+  const f = fixture(), payload = "x".repeat(64 * 1024);
+  for (let i = 1; i <= 100; i++) f.tell("same", i, true, payload);
+  for (let i = 1; i <= 62; i++) f.tell(`e${i}`, i, true, payload);
+  deepEqual(f.heard, []);
+  f.tell("last", 1, true, payload);
+  deepEqual(f.heard.length, 64);
+});
