@@ -47,6 +47,17 @@ Deno.test("HTTP access: requests from pages of other sites are refused, with and
   });
 });
 
+Deno.test("HTTP access: an image or a link of another site reaches only the public routes", async () => {
+  await withServer({}, async ({ port }) => {
+    const statusesOf = (path: string) =>
+      Promise.all(["same-origin", "none", "same-site", "cross-site"].map(async (site) => {
+        return (await send(port, `GET ${path}`, { "Sec-Fetch-Site": site })).status;
+      }));
+    deepEqual(await statusesOf("/v1/report"), [200, 200, 403, 403]);
+    deepEqual(await statusesOf("/healthz"), [200, 200, 200, 200]);
+  });
+});
+
 Deno.test("HTTP access: no answer allows other sites to read it", async () => {
   await withServer({}, async ({ port }) => {
     const preflight = { Origin: "http://evil.example.com", "Access-Control-Request-Method": "POST" };
