@@ -25,7 +25,7 @@ export function troubleOf(member: MemberReport, nowMs: number): string[] {
   // TCP errors that happened before the member became alive are not shown.
   const hasFailedSince = member.status !== "alive" || member.tcpFailedAtMs >= member.statusAtMs;
   if (isRecent(member.tcpFailedAtMs) && hasFailedSince) {
-    notes.push(`no TCP ${durationText(nowMs - member.tcpFailedAtMs)} ago: ${member.tcpError}`);
+    notes.push(`TCP failed ${durationText(nowMs - member.tcpFailedAtMs)} ago: ${member.tcpError}`);
   }
   if (member.seenFrom !== "" && hostOf(member.seenFrom) !== hostOf(member.address)) {
     notes.push(`sends from ${member.seenFrom}`);

@@ -23,7 +23,7 @@ export function uncheckedAgents(
   return [
     missing.length > 0 &&
     `The event handlers, disks and pauses of ${listNames(missing.sort())} were not checked. ` +
-      "The doctor asks only some members of a large cluster for that, and HashiCorp's agents do not report it.",
+      "Their agents were not asked, could not be reached, or are HashiCorp's, which send no reports.",
     older.length > 0 &&
     `Slow disks and failed reloads on ${
       listNames(older.sort())

@@ -29,8 +29,7 @@ function aboutHost(facts: ReportIndex, name: string, checks: readonly CheckedLin
   return {
     code: "link-blocked",
     severity: "error",
-    text:
-      `The links between ${facts.describe(name)} and ${listNames(peers)} do not work over ${protocols}. ` +
+    text: `The links of ${facts.describe(name)} with ${listNames(peers)} do not work over ${protocols}. ` +
       `All broken links have ${name} at one end.`,
     evidence: evidenceOf(facts, checks),
     // A firewall can block one protocol alone. If both fail, the packets more often go to the wrong place.

@@ -31,7 +31,7 @@ export function checkEvidence(facts: ReportIndex, name: string, by?: string): st
   const byResult = Map.groupBy(checks, ({ address, udpMs, tcpMs, tcpError }) => {
     const udp = udpMs === undefined ? "no answer" : `answer in ${durationText(udpMs)}`;
     const tcp = tcpMs === undefined ? tcpError : `answer in ${durationText(tcpMs)}`;
-    return `pinged ${name} at ${address}: over UDP ${udp}, over TCP ${tcp}.`;
+    return `pinged ${name} at ${address}. UDP: ${udp}. TCP: ${tcp}.`;
   });
   return Array.from(byResult, ([result, checks]) => `${listNames(checks.map(({ from }) => from))} ${result}`)
     .slice(0, 3);

@@ -21,7 +21,7 @@ Deno.test("diagnose() calls no host blocked that has a good link, only its faile
   const tcp = (from: string, to: string) => to === "c" && from !== "b" ? TIMEOUT : "";
   const [finding, ...rest] = findingsOf({ tcp });
   deepEqual([finding!.code, rest], ["link-blocked", []]);
-  ok(finding!.text.includes(" and a, d, e, f, g and h do not work over TCP."), finding!.text);
+  ok(finding!.text.includes(" with a, d, e, f, g and h do not work over TCP."), finding!.text);
 });
 
 /** Breaks the links for which `isCut` is true in both directions, over both protocols. */
