@@ -136,13 +136,7 @@ export class Agent {
     this.logger = logger;
     this.logRing = logger.ring;
     this.metrics = metrics;
-    this.handlers = new EventHandlers(
-      config.eventHandlers,
-      serf,
-      platform,
-      logger,
-      metrics,
-    );
+    this.handlers = new EventHandlers(config.eventHandlers, serf, platform, logger, metrics, serf.events);
     this.reporter = new Reporter({
       clock: platform.clock,
       serf,
@@ -169,6 +163,8 @@ export class Agent {
     this.#reportTurns = new Turns(platform.clock);
     this.#finish = resolve;
     metrics.start(() => ({ activities: this.#activities(), queues: this.#queues() }));
+    outlet.onHeld = (event, isHeld) => this.handlers.onHeld(event, isHeld);
+    for (const event of this.handlers.restore()) outlet.onEvent(event);
   }
 
   /** True if this agent has an encryption key for gossip. */
@@ -357,10 +353,11 @@ export class Agent {
     if (this.#isShutDown) return;
     this.#isShutDown = true;
     this.#log(LogLevel.info, "requesting serf shutdown");
+    // Serf closes the file in which the handlers save their events.
+    this.handlers.close();
     this.serf.shutdown();
     this.transport.close();
-    // This call drops the events that wait to be coalesced. HashiCorp's agent does the same.
-    this.#outlet.close();
+    this.#outlet.close((event) => this.handlers.onEvent(event));
     this.handlers.stop();
     this.metrics.stop();
     this.history.onStop();

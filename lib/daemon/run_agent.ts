@@ -133,6 +133,7 @@ async function runServices(process: AgentProcess, signals: SignalWatch): Promise
     // could block the agent for ever.
     files.refusePipes();
     logger.openGate();
+    agent.handlers.resume();
     void warnOfHandlers(config.eventHandlers, agent.serf.tags, platform, logger);
     isolation = createIsolationWatches(process, joinCommand);
     retry = startRetryJoin(process, joinCommand, () => control.end(1));

@@ -3,37 +3,53 @@ import { type MetricsSink, NO_METRICS } from "../../base/metrics.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
 import type { HandlerReport } from "../../health/report.ts";
-import type { SerfEvent } from "../../serf/events.ts";
+import type { EventReports } from "../../serf/event_log/event_log.ts";
+import type { SerfEvent, UserEvent } from "../../serf/events.ts";
 import { type Candidates, localShare } from "./chosen_member.ts";
-import { nameScripts } from "./script_names.ts";
+import { type DroppedRun, DroppedRuns } from "./dropped_runs.ts";
+import { SavedEvents } from "./saved_events.ts";
+import { hashScript, type SavedEvent } from "./saved_records.ts";
+import { commandOf, nameScripts } from "./script_names.ts";
+import { ScriptQueue, type ScriptRun } from "./script_queue.ts";
 import { type EventHandler, handlersFor, hasTags } from "./event_handler.ts";
 import { runScriptFor, type ScriptPlatform } from "./script_runner.ts";
 import { ScriptHistory } from "./script_history.ts";
 
-/** The maximum number of events that wait for one script. If there are more, the oldest is dropped. */
-const WAITING_MAX = 1_024;
+/**
+ * The maximum memory of the runs that wait, for all scripts together. Above it, the longest queue loses its oldest run.
+ * The file of positions can have 2.7 times the size of its events, and must stay below STORAGE_BYTES_MAX.
+ */
+const WAITING_BYTES_MAX = 16 * 1024 * 1024;
 
-/** The maximum number of log lines about dropped events: in a short time, and per second on average. */
-const DROP_LINES_BURST = 3;
-const DROP_LINES_PER_SECOND = 0.1;
 /** The maximum number of log lines about runs of scripts: in a short time, and per second on average. */
 const RUN_LINES_BURST = 1_000;
 const RUN_LINES_PER_SECOND = 10;
+
+/** What handlers use of the log of user events. */
+export type HandledLog = Pick<EventReports, "journal" | "senderOf">;
+
+const NO_EVENT_LOG: HandledLog = { journal: undefined, senderOf: () => "" };
 
 /**
  * Runs the scripts in the background. Different scripts can run at the same time. One script handles one event after
  * another, oldest first. With the option `parallel`, it can handle several events at the same time.
  */
 export class EventHandlers {
+  readonly dropped: DroppedRuns;
   readonly #cluster: Candidates;
+  readonly #eventLog: HandledLog;
   readonly #platform: ScriptPlatform;
+  readonly #logger: Logger;
   readonly #runLines: LogLimiter;
   readonly #metrics: MetricsSink;
-  readonly #dropLines: LogLimiter;
+  /** Undefined without a snapshot. */
+  readonly #saved: SavedEvents | undefined;
+  // The saved events that wait to be coalesced. The coalescer bounds their number.
+  readonly #held = new Map<UserEvent, SavedEvent>();
   // One entry for each handler in the configuration.
   #handlers: readonly EventHandler[];
   #stats: Readonly<Record<string, string>> | undefined;
-  // One entry for each script that is running.
+  // One entry for each script with runs that have not ended.
   readonly #queues = new Map<string, ScriptQueue>();
   // One entry for each configured script that has run at least once.
   readonly #histories = new Map<string, ScriptHistory>();
@@ -48,25 +64,83 @@ export class EventHandlers {
     platform: ScriptPlatform,
     logger: Logger,
     metrics: MetricsSink = NO_METRICS,
+    eventLog: HandledLog = NO_EVENT_LOG,
   ) {
     this.#metrics = metrics;
     this.#handlers = handlers;
     this.#cluster = cluster;
     this.#platform = platform;
     this.#runLines = new LogLimiter(platform.clock, logger, RUN_LINES_BURST, RUN_LINES_PER_SECOND);
-    this.#dropLines = new LogLimiter(platform.clock, logger, DROP_LINES_BURST, DROP_LINES_PER_SECOND);
+    this.#logger = logger;
+    this.#eventLog = eventLog;
+    this.#saved = eventLog.journal && new SavedEvents(eventLog.journal, platform.clock, logger);
+    this.dropped = new DroppedRuns(platform.clock, logger, metrics);
   }
 
   /** Called when a handler has failed. @param command the name of its command without arguments. */
   onFailure: (command: string, failure: string) => void = () => {};
 
+  /**
+   * Queues the runs that waited at the end of the earlier run. Call this method once, before the first event. They start
+   * at {@linkcode resume}.
+   * @returns the events that waited to be coalesced.
+   */
+  restore(): UserEvent[] {
+    const held: UserEvent[] = [];
+    const hashes = new Map(this.#handlers.map(({ script }) => [script, hashScript(script)]));
+    const self = this.#cluster.localMember();
+    for (const saved of this.#saved?.all() ?? []) {
+      const { event, script, sender } = saved;
+      const handlers = handlersFor(event, this.#handlers)
+        .filter((handler) => hashes.get(handler.script) === script?.hash);
+      // The tags have chosen this member before the restart. Now they only choose among handlers with one script.
+      const handler = handlers.find(({ tags }) => hasTags(self, tags)) ?? handlers[0];
+      if (handler !== undefined) {
+        this.#queueOf(handler.script).isPaused = true;
+        this.#enqueue({ handler, event, saved });
+        continue;
+      }
+      this.#saved?.remove(saved);
+      if (script === undefined) held.push(event);
+      else this.dropped.add(script.command, sender, "removed");
+    }
+    this.dropped.tell();
+    return held;
+  }
+
+  /** Starts the restored runs. Call this method when the agent answers RPC requests, which handlers often send. */
+  resume(): void {
+    for (const queue of this.#queues.values()) {
+      if (!queue.isPaused) continue;
+      this.#logWaiting(queue, "from before the restart");
+      queue.isPaused = false;
+      this.#startWaiting(queue);
+    }
+  }
+
+  /** Saves an event while it waits to be coalesced, because Serf will not deliver it again. */
+  onHeld(event: UserEvent, isHeld: boolean): void {
+    if (this.#saved === undefined) return;
+    const saved = this.#held.get(event);
+    if (saved !== undefined) this.#saved.remove(saved);
+    this.#held.delete(event);
+    if (isHeld && handlersFor(event, this.#handlers).length > 0) {
+      this.#held.set(event, this.#saved.add(event, ""));
+    }
+  }
+
   /** Runs each script once for each of its filters that matches the event. Does not wait for the scripts. */
   onEvent(event: SerfEvent): void {
-    if (this.#isClosed) return;
+    if (this.#isStopped || this.#isClosed && event.type !== "user") return;
     for (const handler of handlersFor(event, this.#handlers)) {
       if (!hasTags(this.#cluster.localMember(), handler.tags)) continue;
       const share = handler.once ? localShare(event, handler.tags, this.#cluster) : event;
-      if (share !== undefined) this.#enqueue(handler, share);
+      if (share === undefined) continue;
+      if (share.type === "query") share.claim();
+      const saved = share.type === "user"
+        ? this.#saved?.add(share, this.#senderOf(share), handler.script)
+        : undefined;
+      this.#enqueue({ handler, event: share, saved });
     }
   }
 
@@ -80,12 +154,14 @@ export class EventHandlers {
     this.#stats = undefined;
     const isRemoved = (script: string) => !handlers.some((handler) => handler.script === script);
     for (const [script, queue] of this.#queues) {
-      if (isRemoved(script)) queue.waiting.splice(0).forEach(releaseQuery);
+      if (isRemoved(script)) queue.takeAll().forEach((run) => this.#drop(run, "removed"));
       for (const run of queue.waiting) {
         run.handler = handlers.find((handler) => haveSameFilters(handler, run.handler)) ?? run.handler;
       }
       this.#startWaiting(queue);
+      if (queue.isIdle) this.#queues.delete(script);
     }
+    this.dropped.tell();
     for (const script of this.#histories.keys()) if (isRemoved(script)) this.#histories.delete(script);
   }
 
@@ -110,16 +186,28 @@ export class EventHandlers {
     return this.#stats ??= this.#describe();
   }
 
-  /** Starts no more scripts. Running scripts continue. Idempotent. */
+  /** Starts no more scripts. Running scripts continue, and user events are still queued. Idempotent. */
   close(): void {
     this.#isClosed = true;
-    for (const { waiting } of this.#queues.values()) waiting.splice(0).forEach(releaseQuery);
+    for (const queue of this.#queues.values()) {
+      queue.undoStarts();
+      // Members that have asked must not wait for this one.
+      for (const run of queue.takeAll()) {
+        if (run.event.type === "user") queue.add(run);
+        else this.#drop(run, "ended");
+      }
+    }
   }
 
-  /** Starts no more scripts, and ignores the results of running scripts. Idempotent. */
+  /** Also drops the runs that are not saved, and ignores the results of running scripts. Idempotent. */
   stop(): void {
     this.close();
     this.#isStopped = true;
+    for (const queue of this.#queues.values()) {
+      if (this.#saved !== undefined) this.#logWaiting(queue, "saved for the next start");
+      for (const run of queue.takeAll()) if (run.saved === undefined) this.#drop(run, "ended");
+    }
+    this.dropped.tell();
   }
 
   get runningCount(): number {
@@ -142,26 +230,60 @@ export class EventHandlers {
     return Object.fromEntries(Array.from(scripts, ([key, texts]) => [key, texts.join(", ")]));
   }
 
-  #enqueue(handler: EventHandler, event: SerfEvent): void {
-    const { script } = handler;
-    if (event.type === "query") event.claim();
+  #queueOf(script: string): ScriptQueue {
     const queue = this.#queues.get(script) ?? new ScriptQueue();
     this.#queues.set(script, queue);
-    queue.waiting.push({ handler, event });
+    return queue;
+  }
+
+  #enqueue(run: ScriptRun): void {
+    const queue = this.#queueOf(run.handler.script);
+    queue.add(run);
     this.#startWaiting(queue);
-    if (queue.waiting.length <= WAITING_MAX) return;
-    releaseQuery(queue.waiting.shift()!);
-    const text =
-      `agent: Script '${script}' does not keep up, ${WAITING_MAX} events wait for it: dropping the oldest`;
-    this.#dropLines.log(LogLevel.warn, text);
+    const queues = [...this.#queues.values()];
+    while (queues.reduce((sum, { bytes }) => sum + bytes, 0) > WAITING_BYTES_MAX) {
+      this.#drop(queues.reduce((a, b) => b.bytes > a.bytes ? b : a).take(), "full");
+      this.dropped.tellSoon();
+    }
+  }
+
+  #drop({ handler, event, saved }: ScriptRun, cause: DroppedRun["cause"]): void {
+    releaseQuery(event);
+    if (saved !== undefined) this.#saved?.remove(saved);
+    this.dropped.add(commandOf(handler.script), saved?.sender || this.#senderOf(event), cause);
+  }
+
+  #senderOf(event: SerfEvent): string {
+    if (event.type === "query") return event.sourceNode;
+    return event.type === "user" && event.id !== undefined ? this.#eventLog.senderOf(event.id.log) : "";
+  }
+
+  #logWaiting({ waiting }: ScriptQueue, what: string): void {
+    const count = waiting.filter(({ saved }) => saved !== undefined).length;
+    if (count === 0) return;
+    const command = commandOf(waiting[0]!.handler.script);
+    this.#logger.log(LogLevel.info, `agent: User events that wait for '${command}', ${what}: ${count}`);
   }
 
   /** Starts the script for waiting events, oldest first, until `parallel` processes of the script are running. */
   #startWaiting(queue: ScriptQueue): void {
-    while (queue.running < (queue.waiting[0]?.handler.parallel ?? 0)) {
-      const run = this.#run(queue.waiting.shift()!, queue).finally(() => this.#runs.delete(run));
-      this.#runs.add(run);
+    while (!this.#isClosed && queue.canStart) {
+      const run = queue.take(), start = { run, undo: () => {} };
+      if (run.saved === undefined) this.#launch(run, queue);
+      else {
+        queue.starting.push(start);
+        start.undo = this.#saved!.begin(run.saved, () => {
+          // The disk can refuse a later write before it answers an earlier one. The runs keep their order.
+          const ready = queue.starting.splice(0, queue.starting.indexOf(start) + 1);
+          for (const each of ready) this.#launch(each.run, queue);
+        });
+      }
     }
+  }
+
+  #launch(run: ScriptRun, queue: ScriptQueue): void {
+    const ended = this.#run(run, queue).finally(() => this.#runs.delete(ended));
+    this.#runs.add(ended);
   }
 
   async #run({ handler, event }: ScriptRun, queue: ScriptQueue): Promise<void> {
@@ -178,12 +300,12 @@ export class EventHandlers {
       this.#runLines,
       () => this.#isStopped,
     );
-    void answered.then(() => releaseQuery({ event }));
+    void answered.then(() => releaseQuery(event));
     queue.running--;
     this.#metrics.sample(`agent.invoke.${script}`, history.onEnd(start, failure, lastLine));
-    if (failure !== "") this.onFailure(nameScripts([script]).get(script)!, failure);
+    if (failure !== "") this.onFailure(commandOf(script), failure);
     this.#startWaiting(queue);
-    if (queue.running === 0) this.#queues.delete(script);
+    if (queue.isIdle) this.#queues.delete(script);
   }
 }
 
@@ -192,21 +314,7 @@ function haveSameFilters(a: EventHandler, b: EventHandler): boolean {
   return a.script === b.script && JSON.stringify(a.filters) === JSON.stringify(b.filters);
 }
 
-/** An event, and the handler that runs for it. */
-interface ScriptRun {
-  /** Not readonly, because a reload can replace the handler. */
-  handler: EventHandler;
-  readonly event: SerfEvent;
-}
-
-/** The events that wait for one script, and the number of running processes of this script. */
-class ScriptQueue {
-  running = 0;
-  // At most WAITING_MAX entries.
-  readonly waiting: ScriptRun[] = [];
-}
-
 /** If the event is a query, tells Serf that this script will not respond. Has no effect after a response. */
-function releaseQuery({ event }: Pick<ScriptRun, "event">): void {
+function releaseQuery(event: SerfEvent): void {
   if (event.type === "query") event.release();
 }

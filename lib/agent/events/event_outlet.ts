@@ -1,7 +1,7 @@
 /** Coalesces and logs Serf's events, and passes them to handlers and streams. See handlers.md. */
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
-import type { SerfEvent } from "../../serf/events.ts";
+import type { SerfEvent, UserEvent } from "../../serf/events.ts";
 import { MemberCoalescer } from "../../serf/events/member_coalescer.ts";
 import { UserCoalescer } from "../../serf/events/user_coalescer.ts";
 
@@ -14,17 +14,21 @@ export type EventListener = (event: SerfEvent) => void;
 
 /** Passes Serf's events to listeners. Coalesces member events and user events first. Never delays queries. */
 export class EventOutlet {
+  /** Called when a user event begins to wait to be coalesced, and when it no longer waits. */
+  onHeld: (event: UserEvent, isHeld: boolean) => void = () => {};
   readonly #log: LogLimiter;
   readonly #members: MemberCoalescer;
   readonly #users: UserCoalescer;
   // At most one listener for each part of the agent that uses events, such as the RPC server.
   readonly #listeners = new Set<EventListener>();
-  #isClosed = false;
+  /** Undefined until {@linkcode close}. */
+  #onUndelivered: ((event: UserEvent) => void) | undefined = undefined;
 
   constructor(clock: Clock, logger: Logger) {
     this.#log = new LogLimiter(clock, logger, LINES_BURST, LINES_PER_SECOND);
     this.#members = new MemberCoalescer(clock, (event) => this.#deliver(event));
     this.#users = new UserCoalescer(clock, (event) => this.#deliver(event));
+    this.#users.onHeld = (event, isHeld) => this.onHeld(event, isHeld);
   }
 
   get listenerCount(): number {
@@ -49,15 +53,20 @@ export class EventOutlet {
     this.#users.deliverNow();
   }
 
-  /** Drops the events that wait to be coalesced, and all later events. */
-  close(): void {
-    // From here on, #deliver() does nothing. So flush() drops the waiting events.
-    this.#isClosed = true;
+  /**
+   * Delivers no more events to the listeners.
+   * @param onUndelivered gets the user events that wait to be coalesced. Member events are dropped.
+   */
+  close(onUndelivered: (event: UserEvent) => void): void {
+    this.#onUndelivered = onUndelivered;
     this.flush();
   }
 
   #deliver(event: SerfEvent): void {
-    if (this.#isClosed) return;
+    if (this.#onUndelivered !== undefined) {
+      if (event.type === "user") this.#onUndelivered(event);
+      return;
+    }
     this.#log.log(LogLevel.info, `agent: Received event: ${describeEvent(event)}`);
     for (const listener of [...this.#listeners]) listener(event);
   }

@@ -8,6 +8,11 @@ export function programOf(script: string): string | undefined {
   return PROGRAM.exec(script)?.[0];
 }
 
+/** The name of one script. Other scripts can have the same. */
+export function commandOf(script: string): string {
+  return programOf(script) ?? "shell command";
+}
+
 /**
  * Returns a name for each script: its program, such as `deploy.sh`. Further scripts with the same program get the names
  * `deploy.sh #2`, `deploy.sh #3` and so on.
@@ -16,7 +21,7 @@ export function nameScripts(scripts: Iterable<string>): ReadonlyMap<string, stri
   const names = new Map<string, string>();
   const counts = new Map<string, number>();
   for (const script of new Set(scripts)) {
-    const program = programOf(script) ?? "shell command";
+    const program = commandOf(script);
     const count = (counts.get(program) ?? 0) + 1;
     counts.set(program, count);
     names.set(script, count === 1 ? program : `${program} #${count}`);

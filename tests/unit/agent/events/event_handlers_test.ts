@@ -92,28 +92,6 @@ Deno.test("EventHandlers keeps the order of events for each script, and runs dif
   deepEqual(fixture.platform.scripts.map(({ env }) => env["SERF_EVENT"]), ["member-leave", "member-leave"]);
 });
 
-Deno.test("EventHandlers drops the oldest waiting event of a script that hangs, and logs this at a bounded rate", async () => {
-  const fixture = new Fixture("hang", "other");
-  for (let i = 0; i < 3_000; i++) {
-    fixture.handlers.onEvent(userEvent("e", String(i)));
-    for (const script of fixture.platform.scripts.filter(({ text }) => text === "other")) {
-      await fixture.end(script);
-    }
-  }
-  const drops = fixture.lines.filter((line) => line.includes("dropping"));
-  equal(drops.length, 3, "of two thousand");
-  equal(
-    drops[0],
-    "[WARN] agent: Script 'hang' does not keep up, 1024 events wait for it: dropping the oldest",
-  );
-  const inputs = [];
-  while (fixture.running.length > 0) {
-    inputs.push(Number(fixture.script.input));
-    await fixture.end(fixture.script);
-  }
-  deepEqual(inputs, [0, ...Array.from({ length: 1_024 }, (_, i) => 3_000 - 1_024 + i)]);
-});
-
 Deno.test("EventHandlers: ten thousand events for a script that fails leave a bounded log", async () => {
   const fixture = new Fixture("x");
   for (let i = 0; i < 10_000; i++) {
@@ -288,7 +266,7 @@ Deno.test("EventHandlers.replace() keeps one run at a time of a script that is r
   equal(fixture.script.env["SERF_EVENT"], "member-leave");
 });
 
-Deno.test("EventHandlers.stop() does not kill running scripts, starts none, and logs nothing more", async () => {
+Deno.test("EventHandlers.stop() does not kill running scripts, starts none, and logs only what it drops", async () => {
   const fixture = new Fixture("x");
   let answered = false;
   fixture.handlers.onEvent(queryEvent("q", () => answered = true));
@@ -299,7 +277,8 @@ Deno.test("EventHandlers.stop() does not kill running scripts, starts none, and 
   fixture.script.print("1");
   await fixture.end(fixture.script, "exit status 1");
   deepEqual(fixture.running, []);
-  deepEqual(fixture.lines, []);
+  equal(fixture.lines.length, 1);
+  match(fixture.lines[0]!, /^\[WARN\] agent: Dropped 1 run of 'x': the agent ends/);
   ok(!answered);
 });
 

@@ -1,0 +1,80 @@
+/** Counts and logs the runs of handlers that were dropped. See handlers.md. */
+import type { MetricsSink } from "../../base/metrics.ts";
+import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
+import { Timer } from "../../base/timer_heap.ts";
+
+/** The maximum number of senders that a log line names. */
+const NAMED_MAX = 3;
+/** The minimum time between two log lines about a full queue. */
+const PAUSE_MS = 10_000;
+
+/** Why a run was dropped, and what the log says about it. */
+const CAUSES = {
+  full: "it does not keep up, and the queue is full. Make it faster, or set 'parallel'",
+  removed: "the handler is no longer configured",
+  ended: "the agent ends. Only user events are saved, and only with snapshot_path",
+} as const;
+
+export interface DroppedRun {
+  /** The member that sent the event. Empty if it is unknown, and for member events. */
+  readonly sender: string;
+  /** The name of the script without arguments. */
+  readonly command: string;
+  readonly count: number;
+  readonly cause: keyof typeof CAUSES;
+}
+
+/** The dropped runs of one script that the log does not mention yet. */
+interface Untold extends Pick<DroppedRun, "command" | "cause"> {
+  count: number;
+  /** At most NAMED_MAX + 1 entries. */
+  readonly senders: Set<string>;
+}
+
+export class DroppedRuns {
+  /** Called for each dropped run. */
+  onDropped: (run: DroppedRun) => void = () => {};
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #metrics: MetricsSink;
+  // At most one entry for each script and cause.
+  readonly #untold = new Map<string, Untold>();
+  readonly #pause = new Timer(() => this.tellSoon());
+
+  constructor(clock: Clock, logger: Logger, metrics: MetricsSink) {
+    this.#clock = clock;
+    this.#logger = logger;
+    this.#metrics = metrics;
+  }
+
+  /** Counts one run. Call {@linkcode tell} or {@linkcode tellSoon} after the last one. */
+  add(command: string, sender: string, cause: DroppedRun["cause"]): void {
+    this.#metrics.counter("agent.handlers.dropped", 1);
+    const key = `${cause} ${command}`;
+    const untold = this.#untold.get(key) ?? { command, cause, count: 0, senders: new Set() };
+    this.#untold.set(key, untold);
+    untold.count++;
+    if (sender !== "" && untold.senders.size <= NAMED_MAX) untold.senders.add(sender);
+    this.onDropped({ sender, command, count: 1, cause });
+  }
+
+  /** Logs the runs that were added. Leaves no timer. */
+  tell(): void {
+    this.#clock.disarm(this.#pause);
+    for (const untold of this.#untold.values()) this.#logger.log(LogLevel.warn, lineOf(untold));
+    this.#untold.clear();
+  }
+
+  /** Like {@linkcode tell}, at a bounded rate. Each run is in one line. */
+  tellSoon(): void {
+    if (this.#pause.armed || this.#untold.size === 0) return;
+    this.tell();
+    this.#clock.arm(this.#pause, PAUSE_MS);
+  }
+}
+
+function lineOf({ command, cause, count, senders }: Untold): string {
+  const names = [...senders].slice(0, NAMED_MAX).join(", ") + (senders.size > NAMED_MAX ? " and others" : "");
+  const runs = `${count} ${count === 1 ? "run" : "runs"} of '${command}'`;
+  return `agent: Dropped ${runs}${names === "" ? "" : ` for events of ${names}`}: ${CAUSES[cause]}`;
+}

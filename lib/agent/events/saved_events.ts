@@ -1,0 +1,95 @@
+/** Keeps the user events that wait for handlers on the disk, so that they run after a restart. See handlers.md. */
+import { LogLimiter } from "../../base/log_limiter.ts";
+import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
+import { Timer } from "../../base/timer_heap.ts";
+import type { EventJournal } from "../../serf/event_log/position_file.ts";
+import type { UserEvent } from "../../serf/events.ts";
+import { decodeRecords, encodeDone, encodeWaiting, hashScript, type SavedEvent } from "./saved_records.ts";
+import { commandOf } from "./script_names.ts";
+
+/** The maximum time for which a run waits until its start is on the disk. */
+const START_MS = 5_000;
+/** The maximum burst and rate of log lines about starts that are not on the disk. */
+const LINES_BURST = 3;
+const LINES_PER_SECOND = 0.1;
+
+export class SavedEvents {
+  readonly #journal: EventJournal;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  // The queues of the scripts and the coalescer bound their size.
+  readonly #waiting: Set<SavedEvent>;
+  #lastKey: number;
+
+  /** Begins with the events that waited at the end of the earlier run. */
+  constructor(journal: EventJournal, clock: Clock, logger: Logger) {
+    const { waiting, malformed } = decodeRecords(journal.restored);
+    this.#journal = journal;
+    this.#clock = clock;
+    this.#logger = new LogLimiter(clock, logger, LINES_BURST, LINES_PER_SECOND);
+    this.#waiting = new Set(waiting);
+    this.#lastKey = waiting.at(-1)?.key ?? 0;
+    journal.records = () => Array.from(this.#waiting, encodeWaiting);
+    if (malformed === 0) return;
+    logger.log(
+      LogLevel.warn,
+      `agent: Ignored damaged records of events that waited for handlers: ${malformed}`,
+    );
+  }
+
+  /** The events that wait. */
+  all(): SavedEvent[] {
+    return [...this.#waiting];
+  }
+
+  /**
+   * Call this method during the delivery of the event, so that the record reaches the disk with the event's position.
+   * @param script undefined if the event waits to be coalesced.
+   */
+  add(event: UserEvent, sender: string, script?: string): SavedEvent {
+    const target = script === undefined
+      ? undefined
+      : { hash: hashScript(script), command: commandOf(script) };
+    const saved = { key: ++this.#lastKey, event, sender, script: target };
+    this.#keep(saved);
+    return saved;
+  }
+
+  remove(saved: SavedEvent): void {
+    this.#waiting.delete(saved);
+    this.#journal.append(encodeDone(saved));
+  }
+
+  /**
+   * Removes an event because its run begins. The run may be the one that reboots the host, so it must not be repeated.
+   * @param start called when the removal is on the disk, has failed, or has taken too long.
+   * @returns a function that lets the event wait again, for use before `start` is called.
+   */
+  begin(saved: SavedEvent, start: () => void): () => void {
+    let isOver = false;
+    const end = (fault?: string) => {
+      if (isOver) return;
+      isOver = true;
+      this.#clock.disarm(timer);
+      if (fault !== undefined) {
+        const text = `'${saved.script?.command}' starts, but its start is not saved: ${fault}`;
+        this.#logger.log(LogLevel.warn, `agent: ${text}. A restart can repeat this run`);
+      }
+      start();
+    };
+    const timer = new Timer(() => end(`the disk has not answered for ${START_MS / 1_000}s`));
+    this.#clock.arm(timer, START_MS);
+    this.remove(saved);
+    this.#journal.sync((error) => end(error?.message));
+    return () => {
+      isOver = true;
+      this.#clock.disarm(timer);
+      this.#keep(saved);
+    };
+  }
+
+  #keep(saved: SavedEvent): void {
+    this.#waiting.add(saved);
+    this.#journal.append(encodeWaiting(saved));
+  }
+}

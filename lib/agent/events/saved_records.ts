@@ -1,0 +1,99 @@
+/** The records of waiting user events in the file of positions. See interfaces.md 5. */
+import { Buffer } from "node:buffer";
+import { createHash } from "node:crypto";
+import type { UserEvent } from "../../serf/events.ts";
+import { decodeText, encodeText } from "../../wire/text.ts";
+
+/** The script that an event waits for. The file lacks its arguments, which can contain secrets. */
+export interface SavedScript {
+  /** See {@linkcode hashScript}. */
+  readonly hash: string;
+  /** The name of the script without arguments. */
+  readonly command: string;
+}
+
+export interface SavedEvent {
+  /** Unique in the file, and higher for later events. */
+  readonly key: number;
+  readonly event: UserEvent;
+  /** Empty if it is unknown. */
+  readonly sender: string;
+  /** Undefined while the event waits to be coalesced. */
+  readonly script: SavedScript | undefined;
+}
+
+export function hashScript(script: string): string {
+  return createHash("sha256").update(script).digest("hex").slice(0, 32);
+}
+
+/** The record that an event waits. */
+export function encodeWaiting({ key, event, sender, script }: SavedEvent): unknown {
+  const { lTime, name, payload, coalesce, id } = event;
+  return {
+    key,
+    script: script && [script.hash, script.command],
+    sender,
+    id: id && [id.log, id.number, id.stamp],
+    lTime: `${lTime}`,
+    // In JSON, a character of a name could take six bytes.
+    name: toBase64(encodeText(name)),
+    payload: payload && toBase64(payload),
+    coalesce,
+  };
+}
+
+/** The record that an event no longer waits. */
+export function encodeDone({ key }: SavedEvent): unknown {
+  return { done: key };
+}
+
+/** Returns the events that still wait after all records, oldest first, and the number of malformed records. */
+export function decodeRecords(records: readonly unknown[]): { waiting: SavedEvent[]; malformed: number } {
+  const waiting = new Map<number, SavedEvent>();
+  let malformed = 0;
+  for (const record of records) {
+    const fields: Record<string, unknown> = Object(record), saved = decodeWaiting(fields);
+    if (saved !== undefined) waiting.set(saved.key, saved);
+    else if (isCount(fields["done"])) waiting.delete(fields["done"]);
+    else malformed++;
+  }
+  return { waiting: [...waiting.values()].sort((a, b) => a.key - b.key), malformed };
+}
+
+function decodeWaiting(fields: Record<string, unknown>): SavedEvent | undefined {
+  const { key, script, sender, id, lTime, name, payload, coalesce } = fields;
+  const isValid = isCount(key) && isText(sender) && isText(lTime) && /^\d{1,20}$/.test(lTime) &&
+    isText(name) && (payload === null || isText(payload)) && typeof coalesce === "boolean" &&
+    (script === undefined || isList(script, 2, isText)) && (id === undefined || isList(id, 3, isCount));
+  if (!isValid) return undefined;
+  const nameBytes = fromBase64(name);
+  const event: UserEvent = {
+    type: "user",
+    lTime: BigInt(lTime),
+    name: decodeText(nameBytes, 0, nameBytes.length),
+    payload: payload === null ? null : fromBase64(payload),
+    coalesce,
+    ...(id && { id: { log: id[0]!, number: id[1]!, stamp: id[2]! } }),
+  };
+  return { key, event, sender, script: script && { hash: script[0]!, command: script[1]! } };
+}
+
+function isText(value: unknown): value is string {
+  return typeof value === "string";
+}
+
+function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
+}
+
+function isList<T>(value: unknown, length: number, isItem: (item: unknown) => item is T): value is T[] {
+  return Array.isArray(value) && value.length === length && value.every(isItem);
+}
+
+function toBase64(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("base64");
+}
+
+function fromBase64(text: string): Uint8Array {
+  return new Uint8Array(Buffer.from(text, "base64"));
+}

@@ -1,0 +1,80 @@
+/** The runs of one script that have not ended. */
+import type { SerfEvent } from "../../serf/events.ts";
+import type { EventHandler } from "./event_handler.ts";
+import type { SavedEvent } from "./saved_records.ts";
+
+/** About the memory of a waiting event without its name and payload, and of each member in a member event. */
+const RUN_BYTES = 512;
+const MEMBER_BYTES = 256;
+/** The most that UTF-8 needs for one UTF-16 unit. */
+const CHAR_BYTES = 3;
+
+/** An event, and the handler that runs for it. */
+export interface ScriptRun {
+  /** Not readonly, because a reload can replace the handler. */
+  handler: EventHandler;
+  readonly event: SerfEvent;
+  /** Only user events are saved, and only with a snapshot. */
+  readonly saved?: SavedEvent | undefined;
+}
+
+export class ScriptQueue {
+  /** The number of running processes. */
+  running = 0;
+  /** The runs that wait until their start is on the disk, oldest first. At most `parallel` entries. */
+  readonly starting: { readonly run: ScriptRun; undo: () => void }[] = [];
+  /** True while the runs from before a restart wait for the agent's services. */
+  isPaused = false;
+  // The owner bounds the bytes of all queues together.
+  readonly #waiting: ScriptRun[] = [];
+  #bytes = 0;
+
+  /** Oldest first. */
+  get waiting(): readonly ScriptRun[] {
+    return this.#waiting;
+  }
+
+  /** About the memory of the waiting runs. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get canStart(): boolean {
+    return !this.isPaused && this.running + this.starting.length < (this.#waiting[0]?.handler.parallel ?? 0);
+  }
+
+  get isIdle(): boolean {
+    return this.running + this.starting.length + this.#waiting.length === 0;
+  }
+
+  add(run: ScriptRun): void {
+    this.#waiting.push(run);
+    this.#bytes += bytesOf(run.event);
+  }
+
+  /** Removes the oldest waiting run. There must be one. */
+  take(): ScriptRun {
+    const run = this.#waiting.shift()!;
+    this.#bytes -= bytesOf(run.event);
+    return run;
+  }
+
+  takeAll(): ScriptRun[] {
+    this.#bytes = 0;
+    return this.#waiting.splice(0);
+  }
+
+  /** Lets the starting runs wait again. */
+  undoStarts(): void {
+    for (const { run, undo } of this.starting.splice(0).reverse()) {
+      undo();
+      this.#waiting.unshift(run);
+      this.#bytes += bytesOf(run.event);
+    }
+  }
+}
+
+function bytesOf(event: SerfEvent): number {
+  if (event.type !== "user" && event.type !== "query") return RUN_BYTES + event.members.length * MEMBER_BYTES;
+  return RUN_BYTES + event.name.length * CHAR_BYTES + (event.payload?.length ?? 0);
+}
