@@ -1,4 +1,4 @@
-/** Compares, hashes, reads and writes bytes. */
+/** Compares, joins, hashes, reads and writes bytes. */
 
 /** An empty array that all callers can share. */
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
@@ -13,6 +13,17 @@ export function containsAt(part: Uint8Array, bytes: Uint8Array, start: number): 
   const length = part.length;
   for (let i = 0; i < length; i++) if (part[i] !== bytes[start + i]) return false;
   return true;
+}
+
+/** Copies the parts into one new array. */
+export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
+  const bytes = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
+  let end = 0;
+  for (const part of parts) {
+    bytes.set(part, end);
+    end += part.length;
+  }
+  return bytes;
 }
 
 /**

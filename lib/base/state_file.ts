@@ -1,4 +1,5 @@
 /** Keeps a state that is in memory in a file too, and never waits for the disk. */
+import { concatBytes } from "./bytes.ts";
 import { StorageError } from "./errors.ts";
 import type { Clock, Storage, WriteMode } from "./ports.ts";
 import { Timer } from "./timer_heap.ts";
@@ -126,7 +127,7 @@ export class StateFile {
 
   #write(mode: WriteMode): void {
     const startMs = this.#clock.nowMs(), wasOutdated = this.#isOutdated;
-    const records = joined(this.#records.splice(0), this.#recordBytes), syncs = this.#syncs.splice(0);
+    const records = concatBytes(this.#records.splice(0)), syncs = this.#syncs.splice(0);
     const bytes = mode === "replace" ? this.#owner.content() : records;
     this.#clock.disarm(this.#timer);
     this.#recordBytes = 0;
@@ -165,14 +166,4 @@ export function tooManyWrites(path: string): StorageError {
   return new StorageError(
     `write ${path}: the disk is slow, and too many writes wait for it. Try again later`,
   );
-}
-
-function joined(parts: readonly Uint8Array[], length: number): Uint8Array {
-  const bytes = new Uint8Array(length);
-  let end = 0;
-  for (const part of parts) {
-    bytes.set(part, end);
-    end += part.length;
-  }
-  return bytes;
 }

@@ -1,3 +1,4 @@
+import { concatBytes } from "../base/bytes.ts";
 import { HttpError } from "./http_error.ts";
 
 /** The maximum size of a request body. Every event and every query that a cluster accepts is smaller. */
@@ -35,11 +36,5 @@ async function readBytes(request: Request): Promise<Uint8Array> {
     if (length > BODY_BYTES_MAX) throw new HttpError(413, `The body has more than ${BODY_BYTES_MAX} bytes.`);
     chunks.push(chunk);
   }
-  const bytes = new Uint8Array(length);
-  let at = 0;
-  for (const chunk of chunks) {
-    bytes.set(chunk, at);
-    at += chunk.length;
-  }
-  return bytes;
+  return concatBytes(chunks);
 }

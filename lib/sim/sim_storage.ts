@@ -1,14 +1,13 @@
 /** A simulated disk with one file. It can be full, refuse operations, stall, and lose power. */
 import { assert } from "../base/assert.ts";
+import { concatBytes, NO_BYTES } from "../base/bytes.ts";
 import { StorageError } from "../base/errors.ts";
 import { type Random, type Storage, STORAGE_BYTES_MAX, type WriteMode } from "../base/ports.ts";
-
-const NOTHING = new Uint8Array(0);
 
 /** A simulated disk with one file. Several processes can open the file, one after the other. */
 export class SimDisk {
   /** The content of the file, including bytes that a power failure would destroy. */
-  content: Uint8Array = NOTHING;
+  content: Uint8Array = NO_BYTES;
   /** The maximum size of the file in bytes. Larger writes fail. */
   capacityBytes = Infinity;
   failsToSync = false;
@@ -46,7 +45,7 @@ export class SimDisk {
   /** Replaces the disk by an empty one. */
   wipe(): void {
     this.#owner = undefined;
-    this.content = NOTHING;
+    this.content = NO_BYTES;
     this.syncedBytes = 0;
   }
 
@@ -73,7 +72,7 @@ export class SimDisk {
     if (this.failsToWrite) throw this.#fault("write snapshot: input/output error");
     const fits = Math.max(0, Math.min(bytes.length, this.capacityBytes - this.content.length));
     const written = Math.min(fits, Math.floor(bytes.length * this.tornAt));
-    this.content = joined(this.content, bytes.subarray(0, written));
+    this.content = concatBytes([this.content, bytes.subarray(0, written)]);
     if (written < fits) throw this.#fault("write snapshot: input/output error");
     if (fits < bytes.length) throw this.#fault("write snapshot: no space left on device");
   }
@@ -147,7 +146,7 @@ export class SimStorage implements Storage {
   }
 
   read(): Uint8Array {
-    return this.size > STORAGE_BYTES_MAX ? NOTHING : this.#disk.content.slice();
+    return this.size > STORAGE_BYTES_MAX ? NO_BYTES : this.#disk.content.slice();
   }
 
   write(mode: WriteMode, bytes: Uint8Array, done: (error?: StorageError) => void): void {
@@ -176,11 +175,4 @@ export class SimStorage implements Storage {
       throw error;
     }
   }
-}
-
-function joined(head: Uint8Array, tail: Uint8Array): Uint8Array {
-  const whole = new Uint8Array(head.length + tail.length);
-  whole.set(head);
-  whole.set(tail, head.length);
-  return whole;
 }
