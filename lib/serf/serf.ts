@@ -62,7 +62,6 @@ export class Serf {
    * @param local the announced address, and the port on which the transport receives packets.
    * @param onEvent called for each event. Events are not coalesced. The first event is the join of the local node.
    * @param keyring the keys of an encrypted cluster; undefined for a cluster without encryption.
-   * @throws {StorageError} when there is a snapshot that cannot be read.
    */
   constructor(
     options: SerfOptions,

@@ -223,7 +223,7 @@ Deno.test({
     inFolder(async (folder) => {
       await run(folder, "npm", "install", "--allow-git=all", `git+file://${ROOT}`, ...PACKAGES);
       await testTypes(folder);
-      // Without --unstable-net, the library uses Deno's modules for Node.js.
+      // Without --unstable-net, the library uses `node:dgram` for UDP.
       const projects: Project[] = [
         { folder, runtime: [Deno.execPath(), "run", "--allow-net", "--unstable-net"], network: "127.20.74" },
         { folder, runtime: [await oldDeno(), "run", "--allow-net", "--allow-sys"], network: "127.20.75" },

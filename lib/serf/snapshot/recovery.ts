@@ -19,11 +19,7 @@ export class Recovery {
   readonly #snapshot: Snapshot;
   readonly #rejoiner: Rejoiner;
 
-  /**
-   * Reads the snapshot of an earlier run.
-   *
-   * @throws {StorageError} when the snapshot cannot be read.
-   */
+  /** Reads the snapshot of an earlier run. */
   constructor(engine: SerfEngine, storage: Storage, join: JoinMember) {
     this.#engine = engine;
     this.#snapshot = new Snapshot(engine, storage);
