@@ -34,7 +34,8 @@ testOurs(
   "e2e: an agent runs without a snapshot and a history of 64 GiB, and leaves them alone",
   (ours) =>
     withAgents(async (start) => {
-      const files = [await Deno.makeTempFile(), await Deno.makeTempFile()];
+      const dir = await Deno.makeTempDir();
+      const files = [await Deno.makeTempFile({ dir }), await Deno.makeTempFile({ dir })];
       try {
         for (const file of files) await Deno.truncate(file, 2 ** 36);
         const args = [`-snapshot=${files[0]}`, `-history=${files[1]}`];
@@ -48,7 +49,7 @@ testOurs(
           ok((await Deno.stat(file)).size === 2 ** 36);
         }
       } finally {
-        for (const file of files) await Deno.remove(file);
+        await Deno.remove(dir, { recursive: true });
       }
     }),
 );
