@@ -1,11 +1,13 @@
 /** A member of a cluster in the user's program. */
 import type { DiskWatch } from "../agent/disk_watch.ts";
 import { FilterCheck } from "../agent/regex/filter_check.ts";
+import { isLiteral } from "../agent/regex/re2_engine.ts";
 import { sleep } from "../agent/timing.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import type { Logger } from "../base/ports.ts";
 import type { GossipTransport } from "../platform/platform.ts";
 import type { QueryEvent, SerfEvent } from "../serf/events.ts";
+import type { RunningQuery } from "../serf/queries/query_collector.ts";
 import type { Serf } from "../serf/serf.ts";
 import { Answers } from "./answers.ts";
 import { AsyncQueue } from "./async_queue.ts";
@@ -160,14 +162,22 @@ export class Member implements Cluster {
     checkQueryName(name);
     const params = toQueryParams(options);
     if (params === undefined) return noAnswers();
+    // The program can reuse its array before the query is sent.
+    const bytes = optionalPayload(payload), kept = bytes && new Uint8Array(bytes);
+    let running: RunningQuery | undefined;
     // Serf passes at most one answer of each member.
-    const answers = new AsyncQueue<Answer>(() => running.cancel());
-    const checked = this.#expressions.check(params.filterTags).catch((error) => answers.end(error));
-    const running = this.#serf.query(name, optionalPayload(payload), params, {
-      onAck: () => {},
-      onResponse: (from, payload) => answers.push({ from, payload, text: payloadText(payload) }),
-      onDone: () => void checked.then(() => answers.end()),
-    });
+    const answers = new AsyncQueue<Answer>(() => running?.cancel());
+    const send = (): void => {
+      if (this.#end !== undefined) return answers.end();
+      running = this.#serf.query(name, kept, params, {
+        onAck: () => {},
+        onResponse: (from, payload) => answers.push({ from, payload, text: payloadText(payload) }),
+        onDone: () => answers.end(),
+      });
+    };
+    // The check comes first, because HashiCorp's agents would run a query whose filter is too large for this member.
+    if ([...params.filterTags.values()].every(isLiteral)) send();
+    else this.#expressions.check(params.filterTags).then(send).catch((error) => answers.end(error));
     return answers;
   }
 
@@ -201,8 +211,8 @@ export class Member implements Cluster {
 
   /**
    * Closes the member without a leave, so that the others see a failure. If calls of `emit` still wait, their messages
-   * are passed on first, for 2 s at most. With a snapshot, the program can then start again as the same member. Wait for {@linkcode closed} before you end the
-   * process. Idempotent.
+   * are passed on first, for 2 s at most. With a snapshot, the program can then start again as the same member. Wait
+   * for {@linkcode closed} before you end the process. Idempotent.
    */
   close(): void {
     this.#close(undefined);
