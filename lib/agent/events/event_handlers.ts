@@ -90,9 +90,9 @@ export class EventHandlers {
     const hashes = new Map(this.#handlers.map(({ script }) => [script, hashScript(script)]));
     const self = this.#cluster.localMember();
     for (const saved of this.#saved?.all() ?? []) {
-      const { event, script, sender } = saved;
-      const handlers = handlersFor(event, this.#handlers)
-        .filter((handler) => hashes.get(handler.script) === script?.hash);
+      const { event, script, sender, isHeld } = saved;
+      const matching = handlersFor(event, this.#handlers);
+      const handlers = matching.filter((handler) => !isHeld && hashes.get(handler.script) === script.hash);
       // The tags have chosen this member before the restart. Now they only choose among handlers with one script.
       const handler = handlers.find(({ tags }) => hasTags(self, tags)) ?? handlers[0];
       if (handler !== undefined) {
@@ -101,7 +101,7 @@ export class EventHandlers {
         continue;
       }
       this.#saved?.remove(saved);
-      if (script === undefined) held.push(event);
+      if (isHeld && matching.length > 0) held.push(event);
       else this.dropped.add(script.command, sender, "removed");
     }
     this.dropped.tell();
@@ -124,9 +124,9 @@ export class EventHandlers {
     const saved = this.#held.get(event);
     if (saved !== undefined) this.#saved.remove(saved);
     this.#held.delete(event);
-    if (isHeld && handlersFor(event, this.#handlers).length > 0) {
-      this.#held.set(event, this.#saved.add(event, ""));
-    }
+    const [handler] = isHeld ? handlersFor(event, this.#handlers) : [];
+    if (handler === undefined) return;
+    this.#held.set(event, this.#saved.add(event, this.#senderOf(event), handler.script, true));
   }
 
   /** Runs each script once for each of its filters that matches the event. Does not wait for the scripts. */

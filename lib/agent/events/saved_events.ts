@@ -42,15 +42,10 @@ export class SavedEvents {
     return [...this.#waiting];
   }
 
-  /**
-   * Call this method during the delivery of the event, so that the record reaches the disk with the event's position.
-   * @param script undefined if the event waits to be coalesced.
-   */
-  add(event: UserEvent, sender: string, script?: string): SavedEvent {
-    const target = script === undefined
-      ? undefined
-      : { hash: hashScript(script), command: commandOf(script) };
-    const saved = { key: ++this.#lastKey, event, sender, script: target };
+  /** Call this method during the delivery of the event, so that the record reaches the disk with the event's position. */
+  add(event: UserEvent, sender: string, text: string, isHeld = false): SavedEvent {
+    const script = { hash: hashScript(text), command: commandOf(text) };
+    const saved = { key: ++this.#lastKey, event, sender, script, isHeld };
     this.#keep(saved);
     return saved;
   }
@@ -72,7 +67,7 @@ export class SavedEvents {
       isOver = true;
       this.#clock.disarm(timer);
       if (fault !== undefined) {
-        const text = `'${saved.script?.command}' starts, but its start is not saved: ${fault}`;
+        const text = `'${saved.script.command}' starts, but its start is not saved: ${fault}`;
         this.#logger.log(LogLevel.warn, `agent: ${text}. A restart can repeat this run`);
       }
       start();

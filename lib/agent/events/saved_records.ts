@@ -18,8 +18,9 @@ export interface SavedEvent {
   readonly event: UserEvent;
   /** Empty if it is unknown. */
   readonly sender: string;
-  /** Undefined while the event waits to be coalesced. */
-  readonly script: SavedScript | undefined;
+  readonly script: SavedScript;
+  /** True while the event waits to be coalesced. `script` is then the first one with a matching filter. */
+  readonly isHeld: boolean;
 }
 
 export function hashScript(script: string): string {
@@ -27,11 +28,12 @@ export function hashScript(script: string): string {
 }
 
 /** The record that an event waits. */
-export function encodeWaiting({ key, event, sender, script }: SavedEvent): unknown {
+export function encodeWaiting({ key, event, sender, script, isHeld }: SavedEvent): unknown {
   const { lTime, name, payload, coalesce, id } = event;
   return {
     key,
-    script: script && [script.hash, script.command],
+    script: [script.hash, script.command],
+    isHeld,
     sender,
     id: id && [id.log, id.number, id.stamp],
     lTime: `${lTime}`,
@@ -61,10 +63,10 @@ export function decodeRecords(records: readonly unknown[]): { waiting: SavedEven
 }
 
 function decodeWaiting(fields: Record<string, unknown>): SavedEvent | undefined {
-  const { key, script, sender, id, lTime, name, payload, coalesce } = fields;
+  const { key, script, isHeld, sender, id, lTime, name, payload, coalesce } = fields;
   const isValid = isCount(key) && isText(sender) && isText(lTime) && /^\d{1,20}$/.test(lTime) &&
     isText(name) && (payload === null || isText(payload)) && typeof coalesce === "boolean" &&
-    (script === undefined || isList(script, 2, isText)) && (id === undefined || isList(id, 3, isCount));
+    isList(script, 2, isText) && typeof isHeld === "boolean" && (id === undefined || isList(id, 3, isCount));
   if (!isValid) return undefined;
   const nameBytes = fromBase64(name);
   const event: UserEvent = {
@@ -75,7 +77,7 @@ function decodeWaiting(fields: Record<string, unknown>): SavedEvent | undefined 
     coalesce,
     ...(id && { id: { log: id[0]!, number: id[1]!, stamp: id[2]! } }),
   };
-  return { key, event, sender, script: script && { hash: script[0]!, command: script[1]! } };
+  return { key, event, sender, script: { hash: script[0]!, command: script[1]! }, isHeld };
 }
 
 function isText(value: unknown): value is string {

@@ -219,6 +219,13 @@ Deno.test("a restart without the handler drops its runs, and says so once", asyn
   }
 });
 
+Deno.test("a restart without a handler for an event that waited to be coalesced says so", async () => {
+  const first = await Life.start(X);
+  await first.send(["v1", "v2"], true);
+  const second = await Life.start([], first.stop());
+  equal(second.logged(/Dropped 1 run of 'x' for events of a: the handler is no longer/).length, 1);
+});
+
 Deno.test("a reload without the handler drops its runs, and says so", async () => {
   const life = await Life.start(X);
   await life.send(numbers(2));
@@ -265,7 +272,7 @@ Deno.test("a record keeps every byte of an event, and damaged records are counte
   const name = decodeText(Uint8Array.of(0, 10, 0xff, 0xc3, 0xa9), 0, 5), id = { log: 1, number: 2, stamp: 3 };
   const waiting = [null, new Uint8Array(0), Uint8Array.of(0, 255)].map((payload, key) => {
     const event = { type: "user", lTime: 2n ** 64n - 1n, name, payload, coalesce: true, id } as const;
-    return { key, event, sender: "b", script: { hash: "h", command: "x" } };
+    return { key, event, sender: "b", script: { hash: "h", command: "x" }, isHeld: false };
   });
   const records = JSON.parse(JSON.stringify(waiting.map(encodeWaiting)));
   const damaged = [
