@@ -3,7 +3,7 @@
  * false if no incident explains it (lab/history/expected.ts and lab/history/incidents.ts).
  *
  * ```
- * deno run -A scripts/history.ts --seeds 500 --from 10001 --workers 2
+ * deno run -A scripts/history.ts --seeds 500 --from 20001 --workers 2
  * deno run -A scripts/history.ts --seeds 20 --only healed-partition,paused --count 2
  * deno run -A scripts/history.ts --seed 14
  * ```

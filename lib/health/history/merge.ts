@@ -124,8 +124,8 @@ function newsTest(
 ): (incident: Incident, group: Group) => boolean {
   const names = new Set(witnesses.map(({ name }) => name));
   const starts = Map.groupBy(reports.filter(({ kind }) => kind === "started"), ({ by }) => by);
-  /** The kind of the last incident of each member, and its last address. */
-  const kinds = new Map<string, EntryKind>(), addresses = new Map<string, string>();
+  /** The last incident of each member, and its last address. */
+  const lasts = new Map<string, Incident>(), addresses = new Map<string, string>();
   // If a first list has a member that sent no history, the cluster can be older than all that the witnesses remember.
   const isFounding = ({ about, atMs }: Incident, group: Group) =>
     starts.get(about)?.some((start) => Math.abs(start.atMs - atMs) <= SPREAD_MS) === true &&
@@ -134,11 +134,14 @@ function newsTest(
     const { kind, about, detail } = incident;
     if (kind === "conflict") return true;
     if (kind === "moved" && addresses.get(about) === detail) return false;
+    // An agent that has restarted without its history takes each member that it meets late for a new one.
+    const last = lasts.get(about);
+    if (kind === "joined" && last !== undefined && (isAlive(last.kind) || last.isFromSplit)) return false;
     const isNews = group.every(({ firstList }) => firstList !== undefined)
       ? isCertain(incident) && isFounding(incident, group)
       : group.some(({ isFresh }) => !isFresh) ||
-        isCertain(incident) && (kind === "moved" || kinds.get(about) !== kind);
-    if (isNews) kinds.set(about, kind);
+        isCertain(incident) && (kind === "moved" || last?.kind !== kind);
+    if (isNews) lasts.set(about, incident);
     if (isNews && isAlive(kind) && detail !== "" && isCertain(incident)) addresses.set(about, detail);
     return isNews;
   };

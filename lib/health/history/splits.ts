@@ -2,7 +2,7 @@
  * Finds the times in which a cluster was split. If two running agents take each other for failed at the same time,
  * neither of them has failed: the network between them is cut.
  */
-import { isAlive } from "./entry.ts";
+import { isAlive, lastMsOf } from "./entry.ts";
 import { type Report, SPREAD_MS } from "./reports.ts";
 import type { Split } from "./schema.ts";
 
@@ -26,6 +26,17 @@ interface MutualLoss {
   readonly toMs: number;
 }
 
+interface Evidence {
+  readonly losses: readonly Loss[];
+  /** The losses that are not mutual. */
+  readonly unpaired: readonly Loss[];
+  /** The losses of witnesses that ran all the time, which only the network can have caused. */
+  readonly cuts: readonly Loss[];
+  readonly witnesses: ReadonlySet<string>;
+}
+
+/** The first and the typical member of a side notice a split within this time of each other. */
+const DETECTION_MS = 10_000;
 /** After the repair of a network, all members find each other within this time. */
 const HEALING_MS = 60_000;
 /** A running member refutes old gossip about its failure within this time. */
@@ -42,36 +53,53 @@ export function findSplits(
 ): { readonly splits: Split[]; readonly explained: ReadonlySet<Report> } {
   const losses = witnesses.flatMap(lossesOf), mutual = mutualLosses(losses);
   const paired = new Set(mutual.flatMap(({ losses }) => losses));
-  const names = new Set(witnesses.flatMap((reports) => reports[0]?.by ?? []));
-  const explained = new Set<Report>();
-  const splits = healedTogether(mutual).map((pairs): Split => {
-    const core = pairs.flatMap(({ losses }) => losses), healedMs = pairs[0]!.toMs;
-    const beginMs = medianOf(core.map(({ fromMs }) => fromMs)),
-      endMs = medianOf(pairs.map(({ toMs }) => toMs));
-    // Some losses have no counterpart: the split was short, or the other member has no history, or has restarted.
-    const single = losses.filter((loss) =>
-      !paired.has(loss) && loss.fromMs >= beginMs - HEALING_MS && loss.fromMs < healedMs &&
-      (loss.isBrokenOff ? loss.toMs >= beginMs - SPREAD_MS : loss.toMs >= healedMs - SPREAD_MS) &&
-      loss.toMs <= healedMs + HEALING_MS
-    );
-    const sides = sidesOf(pairs);
-    addOthers(sides, single, names);
-    const sideOf = new Map(sides.flatMap((side, i) => [...side].map((name) => [name, i])));
-    const isAcross = ({ by, about }: Loss) =>
-      sideOf.has(by) && sideOf.has(about) && sideOf.get(by) !== sideOf.get(about);
-    const across = [...core, ...single.filter(isAcross)];
-    // When the sides meet again, old gossip of one side can make the other side take its own members for failed.
-    const echoes = losses.filter(({ about, fromMs, toMs }) =>
-      sideOf.has(about) && fromMs >= healedMs - OVERLAP_MS_MIN && fromMs <= endMs + SPREAD_MS &&
-      toMs - fromMs <= ECHO_MS
-    );
-    for (const { reports } of [...across, ...echoes]) for (const report of reports) explained.add(report);
-    return splitOf(
-      sides,
-      Map.groupBy(across, ({ by, about }) => `${[sideOf.get(by), sideOf.get(about)].sort()}`),
-    );
+  const gaps = new Map(
+    witnesses.filter((reports) => reports.length > 0).map((reports) => {
+      return [reports[0]!.by, reports.filter(({ kind }) => kind === "started" || kind === "paused")];
+    }),
+  );
+  const hasRun = ({ about, fromMs, toMs }: Loss) =>
+    gaps.get(about)?.every((gap) => lastMsOf(gap) < fromMs - DETECTION_MS || gap.atMs > toMs + DETECTION_MS);
+  const evidence: Evidence = {
+    losses,
+    unpaired: losses.filter((loss) => !paired.has(loss)),
+    cuts: losses.filter((loss) => paired.has(loss) || hasRun(loss)),
+    witnesses: new Set(gaps.keys()),
+  };
+  const found = healedTogether(mutual).map((pairs) => examine(pairs, evidence));
+  return {
+    splits: found.map(({ split }) => split).sort((a, b) => a.atMs - b.atMs),
+    explained: new Set(found.flatMap(({ effects }) => effects.flatMap(({ reports }) => reports))),
+  };
+}
+
+/** Returns the split to which some mutual losses belong, and all losses that are its effects. */
+function examine(
+  pairs: readonly MutualLoss[],
+  { losses, unpaired, cuts, witnesses }: Evidence,
+): { readonly split: Split; readonly effects: readonly Loss[] } {
+  const core = pairs.flatMap(({ losses }) => losses), healedMs = pairs[0]!.toMs;
+  const beginMs = medianOf(core.map(({ fromMs }) => fromMs)), endMs = medianOf(pairs.map(({ toMs }) => toMs));
+  // Some losses have no counterpart: the split was short, or the other member has no history, or has restarted.
+  const single = unpaired.filter(({ fromMs, toMs, isBrokenOff }) =>
+    fromMs >= beginMs - (isBrokenOff ? DETECTION_MS : HEALING_MS) && fromMs < healedMs &&
+    (isBrokenOff || toMs >= healedMs - SPREAD_MS) && toMs <= healedMs + HEALING_MS
+  );
+  const lastApartMs = healedMs - OVERLAP_MS_MIN;
+  const sides = sidesOf(core, cuts.filter(({ fromMs, toMs }) => fromMs < lastApartMs && toMs >= lastApartMs));
+  addOthers(sides, single, witnesses);
+  const sideOf = new Map(sides.flatMap((side, i) => [...side].map((name) => [name, i])));
+  const bordersOf = ({ by, about }: Loss) => [sideOf.get(by), sideOf.get(about)];
+  const across = [...core, ...single].filter((loss) => {
+    const [from, to] = bordersOf(loss);
+    return from !== undefined && to !== undefined && from !== to;
   });
-  return { splits: splits.sort((a, b) => a.atMs - b.atMs), explained };
+  // When the sides meet again, old gossip of one side can make the other side take its own members for failed.
+  const echoes = losses.filter(({ about, fromMs, toMs }) =>
+    sideOf.has(about) && fromMs >= lastApartMs && fromMs <= endMs + SPREAD_MS && toMs - fromMs <= ECHO_MS
+  );
+  const split = splitOf(sides, Map.groupBy(across, (loss) => `${bordersOf(loss).sort()}`));
+  return { split, effects: [...across, ...echoes] };
 }
 
 function lossesOf(reports: readonly Report[]): Loss[] {
@@ -116,12 +144,17 @@ function healedTogether(mutual: readonly MutualLoss[]): MutualLoss[][] {
   return groups;
 }
 
-/** Puts each member on the first side on which it has lost nobody. Members with many losses come first. */
-function sidesOf(pairs: readonly MutualLoss[]): Set<string>[] {
-  const lost = Map.groupBy(pairs.flatMap(({ losses }) => losses), ({ by }) => by);
+/**
+ * Puts each member of `core` on the first side with which it had contact. Members with many losses come first.
+ * @param cuts further losses of the same time that show who had no contact.
+ */
+function sidesOf(core: readonly Loss[], cuts: readonly Loss[]): Set<string>[] {
+  const apart = new Set([...core, ...cuts].map(({ by, about }) => JSON.stringify([by, about].sort())));
   const sides: Set<string>[] = [];
-  for (const [name, losses] of [...lost].sort(([, a], [, b]) => b.length - a.length)) {
-    const side = sides.find((side) => !losses.some(({ about }) => side.has(about)));
+  for (const [name] of [...Map.groupBy(core, ({ by }) => by)].sort(([, a], [, b]) => b.length - a.length)) {
+    const side = sides.find((side) =>
+      ![...side].some((other) => apart.has(JSON.stringify([name, other].sort())))
+    );
     if (side === undefined) sides.push(new Set([name]));
     else side.add(name);
   }
@@ -162,7 +195,7 @@ function addOthers(
  */
 function splitOf(sides: readonly Set<string>[], borders: ReadonlyMap<string, readonly Loss[]>): Split {
   const times = [...borders.values()].map((losses) => ({
-    fromMs: losses.reduce((first, { fromMs }) => Math.min(first, fromMs), Infinity),
+    fromMs: firstOf(losses.map(({ fromMs }) => fromMs)),
     toMs: medianOf(losses.filter(({ isBrokenOff }) => !isBrokenOff).map(({ toMs }) => toMs)),
   }));
   const atMs = Math.max(...times.map(({ fromMs }) => fromMs));
@@ -174,6 +207,12 @@ function splitOf(sides: readonly Set<string>[], borders: ReadonlyMap<string, rea
     ...endMs < Infinity && { endMs },
     sides: lists.sort((a, b) => b.length - a.length || (a[0]! < b[0]! ? -1 : 1)),
   };
+}
+
+/** Returns the earliest time that is close to the median. A much earlier loss had another cause. */
+function firstOf(timesMs: readonly number[]): number {
+  const medianMs = medianOf(timesMs);
+  return timesMs.reduce((first, ms) => ms >= medianMs - DETECTION_MS ? Math.min(first, ms) : first, medianMs);
 }
 
 /** Returns the middle value, or the lower one of the two in the middle. The values can be Infinity. */

@@ -119,3 +119,14 @@ Deno.test("history: an agent that restarts during a split stays on its side", ()
   ]);
   deepEqual(tell(restarted, ...others), [HALVES, "10: The agent on a restarted, which took 500 ms."]);
 });
+
+Deno.test("history: a member is not put beside one that it has lost, even if that one has not lost it", () => {
+  const witnesses = [
+    ...["a", "b"].map((name) => witness(name, lost(["x", "y", "z"], FROM, TO))),
+    ...["x", "y"].map((name) => witness(name, lost(["a", "b", "z"], FROM, TO))),
+    witness("z", lost(["x"], FROM, TO)),
+  ];
+  deepEqual(tell(...witnesses), [
+    "10: The cluster was split for 24 s: a and b were on one side, x and y on another, z on another.",
+  ]);
+});

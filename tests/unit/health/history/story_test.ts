@@ -320,3 +320,24 @@ Deno.test("history: user events of many names do not fill the screen", () => {
     "99: The user event `e99` arrived.",
   ]);
 });
+
+Deno.test("history: a finding is the same if it lists its members in another order", () => {
+  const found = (minute: number, lists: string) =>
+    at(minute * MINUTE, "problem", "partition", `${lists}: it is cut.`);
+  const many = (names: string) => `${names} and 4 others cannot reach x`;
+  const lines = tell(witness("a", [
+    found(1, "a, b and c cannot reach x and y"),
+    found(2, "c, a and b cannot reach y and x"),
+    found(3, many("a, b, c, d, e")),
+    found(4, many("f, b, g, d, a")),
+  ]));
+  deepEqual(lines.map((line) => line.includes("appeared 2 times")), [true, true]);
+});
+
+Deno.test("history: a member has not joined only because a restarted agent meets it late", () => {
+  const forgetful = [at(0, "started"), at(100, "joined", "b"), at(9 * MINUTE, "joined", "c")];
+  deepEqual(
+    tell(witness("a", forgetful), witness("b", [at(5 * MINUTE, "returned", "c")])).join().includes("joined"),
+    false,
+  );
+});
