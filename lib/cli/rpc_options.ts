@@ -38,7 +38,7 @@ export const RPC_FLAGS: readonly FlagSpec[] = [
       "rpc-auth",
       "text",
       '=""',
-      "The agent's RPC token, if its configuration sets 'rpc_auth'. Every user of the host can see the value of this " +
+      "A token of the agent, if it has tokens, such as 'rpc_auth'. Every user of the host can see the value of this " +
         "flag. It is safer to set the environment variable SERF_RPC_AUTH to the token, or SERF_RPC_AUTH_FILE to the path of a " +
         "file with the token.",
     ),
@@ -130,7 +130,7 @@ export function adviseOnToken({ flags, platform }: CommandContext, error: unknow
       ? "SERF_RPC_AUTH"
       : "SERF_RPC_AUTH_FILE";
     ui.err(
-      `The agent does not know the token from ${source}. Use one of its configuration, such as 'rpc_auth'\n`,
+      `The agent does not know the token from ${source}. Use a token from its configuration, such as 'rpc_auth'\n`,
     );
   } else if (failure.endsWith(RpcErrorText.authRequired)) {
     ui.err(

@@ -77,7 +77,10 @@ export class RpcSource implements ClusterSource {
         await client.closed;
       }
     }
-    throw new HttpError(501, "This agent keeps no history. Ask an agent of another program version.");
+    throw new HttpError(
+      501,
+      "This agent keeps no history. Ask one that runs a newer version of this program.",
+    );
   }
 
   async coordinates(): Promise<readonly MemberCoordinate[]> {

@@ -13,10 +13,10 @@ export const GROUP_NOTES: Readonly<Record<string, string>> = {
 
 ${timingsTable()}
 
-Set the same timings on all members. HashiCorp's agents always have these defaults. So keep them in a mixed cluster.`,
+Set the same timings on all members. HashiCorp's agents always have these defaults. So keep the defaults in a mixed cluster.`,
 
   Access:
-    `By default, clients need no token. With at least one, also that of [\`rpc_auth\`](#rpc_auth), every command needs one.
+    `By default, clients need no token. As soon as the agent has one, even just [\`rpc_auth\`](#rpc_auth), every command needs one.
 Each token has a name, which the log shows: \`"read_tokens": { "grafana": "SECRET" }\`.
 [access.md](access.md#tokens) says what each allows, and how clients send it. HashiCorp's agent has only \`rpc_auth\`:
 without this option, its clients need no token.`,
@@ -36,7 +36,7 @@ export const OPTION_NOTES: Readonly<Record<string, string>> = {
   tagsFile: `It also cannot be combined with \`tags\` or \`role\` in a file. ${NOT_IN_CONFIG_DIR}`,
   advertise: "`serf members` shows the address that is in use.",
   probeTimeoutMs:
-    "If only `probe_interval` is set, and is shorter than that of the profile, the default is shortened in the same ratio.",
+    "If you shorten `probe_interval` and do not set this option, its default is shortened in the same ratio.",
   encryptVerifyIncoming: ENCRYPTION_STEPS,
   encryptVerifyOutgoing: ENCRYPTION_STEPS,
   keyringFile:

@@ -49,7 +49,7 @@ const INTRODUCTION = `# Configuration of the agent
 
 <!-- ${GENERATED} -->
 
-An option is a key in a JSON file, a flag of \`serf agent\`, or both. Booleans without another default are \`false\`.
+An option is a key in a JSON file, a flag of \`serf agent\`, or both. A boolean is \`false\` unless a default is given.
 
 ## Files
 
@@ -65,7 +65,7 @@ with its file and line:
 serf validate -config-dir=/etc/serf
 \`\`\`
 
-A complete example. Add \`encrypt_key\` with a key from \`serf keygen\`, the same on all hosts: without one, every host
+Here is a complete example. Add \`encrypt_key\` with a key from \`serf keygen\`, the same on all hosts: without one, every host
 that reaches port 7946 can join.
 
 \`\`\`json
@@ -78,16 +78,16 @@ ${JSON.stringify(EXAMPLE, null, 2)}
 - **Empty values** (\`""\`, \`0\`, \`false\`) override nothing. So neither a later file nor a flag such as
   \`-rejoin=false\` turns off an option that a file turns on. Only options with the default \`true\` can be turned off.
   An agent with an empty key or token runs without it, and warns at the start.
-- **Unknown options** prevent the start. Upper and lower case are the same.
+- **Unknown options** prevent the start. The names of options are not case-sensitive.
 - **\`.serf\` files** are JSON too, but HashiCorp's agent does not read them. Use them only for options that it does not
   know. Keep \`encrypt_key\` and \`rpc_auth\` in a \`.json\` file, or you lose them when you go back to that agent.
 - **Nested keys.** \`mdns.interface\` is the key \`interface\` in the object \`mdns\`.
 - **Durations** are strings with a unit: \`"500ms"\`, \`"30s"\`, \`"1h30m"\`.
 - **Reload.** At \`serf reload\`, \`systemctl reload serf\` or SIGHUP, the agent reads its files again, and applies the options with
   "Reload: yes". The others need a restart. If a file has an error, nothing changes. The same holds if the reload would
-  remove the last token or the last of \`allowed_networks\`, or finds no file any more: that needs a restart.
-- **HashiCorp's Serf** 0.9.4 and later accepts all options except those with "HashiCorp's Serf: no", or "since" a later
-  version. It does not start with an unknown option. Some values work only here: a Unix socket in \`rpc_addr\`, a name with
+  remove the last token or the last entry of \`allowed_networks\`, or finds no file any more: that needs a restart.
+- **HashiCorp's Serf** 0.9.4 and later accepts all options except those marked "HashiCorp's Serf: no" or
+  "since" a later version. It does not start with an unknown option. Some values work only in this program: a Unix socket in \`rpc_addr\`, a name with
   SRV records in \`retry_join\`, and an object in \`event_handlers\`.
 `;
 

@@ -41,10 +41,10 @@ const NETWORK = {
   ),
   advertise: option(
     { key: "advertise", flag: "advertise", hint: "=0.0.0.0", type: "text" },
-    "The address at which other members reach this node, such as 10.0.0.5 or 10.0.0.5:7946. The default is " +
-      "the address of -bind or, if that is 0.0.0.0, a private address of this host, if possible from the " +
-      "network interface with the default route. The default port is that of -bind if this host has the " +
-      "address, else 7946. Set it if other members cannot reach the default, for example behind NAT.",
+    "The address at which other members reach this node, such as 10.0.0.5 or 10.0.0.5:7946. Set it if " +
+      "they cannot reach the default, for example behind NAT. The default is the address of -bind. If that is " +
+      "0.0.0.0, the agent chooses a private address of this host, and prefers the interface with the default route. " +
+      "An address without a port gets the port of -bind if it belongs to this host, and 7946 otherwise.",
   ),
   rpcAddr: option(
     { key: "rpc_addr", flag: "rpc-addr", hint: "=127.0.0.1:7373", type: "text", default: "127.0.0.1:7373" },
@@ -60,15 +60,15 @@ const NETWORK = {
   ),
   allowedNetworks: option(
     { key: "allowed_networks", type: "list", reload: true, since: false },
-    "The networks of the cluster, such as '10.0.0.0/8'. Packets, connections and members from others are " +
-      "refused, counted and logged. By default all are allowed. The option protects only the port of -bind, not " +
+    "The networks of the cluster, such as '10.0.0.0/8'. Packets, connections and members from other networks are " +
+      "refused, counted and logged. By default all networks are allowed. The option protects only the port of -bind, not " +
       "those of -rpc-addr and -http-addr. List every network from which members send. If a reload removes the " +
       "network of running members, they are reported as failed, and return after a reload with the correct list.",
   ),
   label: option(
     { key: "label", type: "text", since: false },
-    "A name that all packets of the cluster carry, at most 255 bytes. It keeps clusters apart that can reach " +
-      "each other. It is no secret. Agents with different labels, or with and without one, cannot communicate, " +
+    "A name that all packets of the cluster carry, at most 255 bytes. It separates clusters that can reach " +
+      "each other, but it is not a secret. Agents can only communicate if they have the same label or both have none, " +
       "so stop all agents before you add or change it. HashiCorp's agents cannot have a label.",
   ),
   httpAddr: option(
@@ -126,8 +126,8 @@ const TIMINGS = {
   ),
   gossipNodes: option(
     { key: "gossip_nodes", type: "positive", range: [1, 16], reload: true, since: false },
-    "The number of members that get the messages of one round. A higher value spreads messages faster, and costs as " +
-      "many more packets.",
+    "The number of members that get the messages of one round. A higher value spreads messages faster, and sends more " +
+      "packets in proportion.",
   ),
 };
 
@@ -199,7 +199,7 @@ const MEMBERS = {
   ),
   reconnectTimeoutByTag: option(
     { key: "reconnect_timeout_by_tag", type: "map", reload: true, since: false },
-    "Another 'reconnect_timeout' for members with a tag, such as '{\"role=pod\": \"5m\"}'. If a member has several of " +
+    "A different 'reconnect_timeout' for members with a certain tag, such as '{\"role=pod\": \"5m\"}'. If a member has several of " +
       "the tags, the first entry counts. Each agent applies only its own list.",
   ),
   tombstoneTimeoutMs: option(
@@ -209,7 +209,7 @@ const MEMBERS = {
   disableNameResolution: option(
     { key: "disable_name_resolution", type: "bool", reload: true },
     "Keep running when another node has the same name. By default the members vote on which of the two nodes " +
-      "has to shut down. This option does not concern DNS.",
+      "has to shut down. Despite its name, this option has nothing to do with DNS.",
   ),
 };
 
@@ -225,14 +225,14 @@ const JOINING = {
   ),
   retryJoin: option(
     { key: "retry_join", flag: "retry-join", hint: "=addr", type: "list" },
-    "As -join, but the agent keeps running and retries until a join succeeds. Use it if all hosts may boot at " +
-      "the same time. An address can be a DNS name, also one with SRV records such as '_serf._tcp.example.com'. " +
+    "Like -join, but the agent keeps running and retries until a join succeeds. Use it if all hosts may boot at " +
+      "the same time. An address can be a DNS name, including one with SRV records such as '_serf._tcp.example.com'. " +
       "Each attempt resolves it again and contacts all its addresses.",
   ),
   joinCommand: option(
     { key: "join_command", type: "text", since: false },
-    "A command that prints addresses to join as with 'retry_join': in lines, separated by spaces or commas, or as a " +
-      "JSON list. It runs again at each attempt, for at most 30s. At most 256 addresses are used.",
+    "A command that prints addresses, which the agent joins like those of 'retry_join'. It can print one address in " +
+      "each line, several separated by spaces or commas, or a JSON list. It runs again at each attempt, for at most 30s. At most 256 addresses are used.",
   ),
   retryIntervalMs: option({
     key: "retry_interval",
@@ -247,7 +247,7 @@ const JOINING = {
     hint: "=0",
     type: "int",
     unit: "retries",
-  }, "The maximum number of retries of -retry-join. Then the agent exits. 0 means no limit."),
+  }, "The maximum number of retries of -retry-join. If all fail, the agent exits. 0 means no limit."),
   preferFamily: option(
     { key: "prefer_family", type: "text", since: false },
     "The address family for joins: 'ipv4' or 'ipv6'. If a name has addresses of this family, the agent contacts only " +
@@ -360,7 +360,8 @@ const EVENTS = {
       default: SERF_DEFAULTS.responseBytesMax,
       reload: true,
     },
-    "The largest response that this agent sends in a datagram. Longer ones, up to 60 KiB, reach only members that run this program. Raise the limit if others must receive them.",
+    "The largest response that this agent sends in a datagram. Longer ones, up to 60 KiB, go over TCP, and only " +
+      "agents of this program receive them. Raise the limit if HashiCorp's agents must receive longer responses.",
   ),
 };
 

@@ -62,7 +62,7 @@ export const HANDLER_KEYS: Readonly<Record<string, HandlerKey>> = {
   timeout: {
     type: "duration",
     about:
-      "The time limit of a run. Then all processes of the command get SIGTERM, and 5 s later SIGKILL, and the " +
+      "The time limit of a run. When it is reached, all processes of the command get SIGTERM, and 5 s later SIGKILL, and the " +
       "agent logs a failure. Without this key there is no limit.",
     read: (value) => ({ timeoutMs: durationOf(value) }),
   },

@@ -26,7 +26,7 @@ const UNLIKELY_TAG = /[,;|*?^$[\](){}"'!~]/;
 /** Returns a warning if a rule looks like a list or a pattern. It is no error, because a tag can have such a value. */
 export function findRuleSlip({ tag, value }: TagTimeout): string | undefined {
   if (!UNLIKELY_TAG.test(tag) && !UNLIKELY_VALUE.test(value)) return undefined;
-  return `the rule '${tag}=${value}' is no list or pattern: it matches only members whose tag '${tag}' is exactly ` +
+  return `the rule '${tag}=${value}' is not read as a list or pattern: it matches only members whose tag '${tag}' is exactly ` +
     `'${value}'. Write one rule for each value`;
 }
 

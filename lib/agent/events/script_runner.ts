@@ -124,7 +124,7 @@ export async function runScriptFor(
 /** The warning about a background process that has lost its output. See `cutOff` in lib/platform/platform.ts. */
 export function cutOffText(script: string): string {
   const name = nameScripts([script]).get(script);
-  return `agent: A background process of '${name}' has lost its output, because many others keep theirs open. Redirect it`;
+  return `agent: Closed the output of a background process of '${name}', because too many keep theirs open. Redirect their output`;
 }
 
 /** Waits until the output has ended, or is complete for another reason. */

@@ -128,7 +128,7 @@ export class JoinCommand {
     const text = lastLineOf(encodeText(line), this.#command);
     if (this.#badLines.has(text) || this.#badLines.size === BAD_LINES_MAX) return;
     this.#badLines.add(text);
-    this.#warn("printed a line that is no address", text);
+    this.#warn("printed a line that is not an address", text);
   }
 
   #warn(what: string, detail: string): void {

@@ -61,7 +61,10 @@ testShell(
     deepEqual(await command.addresses(), ["10.0.0.2"]);
     equal(logger.lines.length, count);
     equal(world.runs, 2);
-    match(logger.lines[0]!, /agent: join_command 'printf' printed a line that is no address: no: \.\.\.$/);
+    match(
+      logger.lines[0]!,
+      /agent: join_command 'printf' printed a line that is not an address: no: \.\.\.$/,
+    );
     equal(logger.lines.some((line) => line.includes("s3cret")), false);
   },
 );

@@ -354,7 +354,7 @@ Deno.test("checkFiles() warns of rules for tags that look like a list or a patte
   for (const rule of [...lists, "role=pod-*", "role=^pod", "role=~pod", "role!=db", "role==pod"]) {
     match(
       (await find(rule)).join(),
-      /^W 1 reconnect_timeout_by_tag: the rule .* is no list or pattern/,
+      /^W 1 reconnect_timeout_by_tag: the rule .* is not read as a list or pattern/,
       rule,
     );
   }
