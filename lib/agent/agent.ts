@@ -1,5 +1,4 @@
 /** An agent: Serf with real sockets, a log and files. Methods that wait for the cluster return promises. */
-import { goQuote } from "../base/go_text.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { errorText } from "../base/error_text.ts";
 import { JoinError } from "../base/errors.ts";
@@ -11,10 +10,10 @@ import type { QuerySink, RunningQuery } from "../serf/queries/query_collector.ts
 import { INTERNAL_PREFIX, PING_QUERY } from "../serf/queries/internal_queries.ts";
 import type { QueryParams } from "../serf/queries/query_sender.ts";
 import type { Serf } from "../serf/serf.ts";
-import { decodeText } from "../wire/text.ts";
 import type { AgentConfig, ReloadResult } from "./config/agent_config.ts";
 import { AgentKeys } from "./agent_keys.ts";
 import { AgentLogger } from "./log/agent_logger.ts";
+import { RequestLog } from "./log/request_log.ts";
 import { AgentMetrics, type AgentReadings } from "./metrics/agent_metrics.ts";
 import { type AgentStats, AgentStatsReport } from "./agent_stats.ts";
 import { type StartedSerf, startSerf } from "./agent_start.ts";
@@ -75,6 +74,7 @@ export class Agent {
   readonly finished: Promise<void>;
   readonly #platform: Platform;
   readonly #outlet: EventOutlet;
+  readonly #requests: RequestLog;
   readonly #stats: AgentStatsReport;
   readonly #reportTurns: Turns;
   readonly #finish: () => void;
@@ -135,6 +135,7 @@ export class Agent {
     this.serf = serf;
     this.logger = logger;
     this.logRing = logger.ring;
+    this.#requests = new RequestLog(platform.clock, logger);
     this.metrics = metrics;
     this.handlers = new EventHandlers(config.eventHandlers, serf, platform, logger, metrics, serf.events);
     this.reporter = new Reporter({
@@ -329,8 +330,7 @@ export class Agent {
 
   /** Broadcasts a user event. The parameters and the errors are those of Serf.userEvent(). */
   userEvent(name: string, payload: Uint8Array | null, coalesce: boolean, done?: () => void): void {
-    const text = `Requesting user event send: ${name}. Coalesced: ${coalesce}. Payload: ${goText(payload)}`;
-    this.#log(LogLevel.debug, text);
+    this.#requests.onEvent(name, payload, coalesce);
     this.#attempt("failed to send user event", () => this.serf.userEvent(name, payload, coalesce, done));
   }
 
@@ -344,7 +344,7 @@ export class Agent {
     if (name.startsWith(INTERNAL_PREFIX) && (name !== PING_QUERY || payload !== null)) {
       throw new Error(`Queries cannot contain the '${INTERNAL_PREFIX}' prefix`);
     }
-    this.#log(LogLevel.debug, `Requesting query send: ${name}. Payload: ${goText(payload)}`);
+    this.#requests.onQuery(name, payload);
     return this.#attempt("failed to start user query", () => this.serf.query(name, payload, params, sink));
   }
 
@@ -419,9 +419,4 @@ export class Agent {
   #log(level: LogLevel, text: string, lines?: string): void {
     this.logger.log(level, `agent: ${text}`, lines);
   }
-}
-
-/** Formats a payload for the log, as HashiCorp's agent does. */
-function goText(bytes: Uint8Array | null): string {
-  return goQuote(bytes === null ? "" : decodeText(bytes, 0, bytes.length));
 }

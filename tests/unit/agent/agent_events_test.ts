@@ -26,7 +26,7 @@ async function create(flags: CommandLine, world: FakeWorld = {}) {
   logger.ring.subscribe(LogLevel.trace, (line) => lines.push(line.slice("2026/11/23 03:44:02 ".length)));
   const heard: string[] = [];
   agent.onEvent((event) => heard.push(describe(event)));
-  return { agent, platform, lines, heard };
+  return { agent, platform, lines, heard, logger };
 }
 
 function describe(event: SerfEvent): string {
@@ -71,6 +71,16 @@ Deno.test("Agent.userEvent() reaches all members; a coalesced event is delivered
     ),
   );
   stop();
+});
+
+Deno.test("a flood of requests is logged line by line only at the level debug", async () => {
+  for (const [level, count] of [[LogLevel.info, 1_000], [LogLevel.debug, 1_500]] as const) {
+    const { agent, lines, logger } = await create(A);
+    logger.level = level;
+    for (let i = 0; i < 1_500; i++) agent.userEvent("note", null, false);
+    equal(lines.filter((line) => line.includes("Requesting user event send")).length, count);
+    agent.shutdown();
+  }
 });
 
 Deno.test("Agent.userEvent() rejects long events with HashiCorp's messages", async () => {
