@@ -94,14 +94,15 @@ export class StreamFrames {
    * Encodes a message for the transport.
    *
    * @param message begins with its type byte; copied.
+   * @param mayCompress false to send the message uncompressed, even if compression is on.
    * @throws {SizeLimitError} when the encrypted message is larger than peers accept.
    */
-  encode(message: Uint8Array, direction: StreamDirection): Uint8Array {
+  encode(message: Uint8Array, direction: StreamDirection, mayCompress = true): Uint8Array {
     const { label, random, compression } = this.#config;
     const keyring = this.#sealingKeyring;
     const header = direction === "request" ? label.header : NO_BYTES;
     const writer = new MsgpackWriter(header.length + message.length + 32).raw(header);
-    if (compression) compressMessage(writer, message, false);
+    if (compression && mayCompress) compressMessage(writer, message, false);
     else writer.raw(message);
     if (keyring === undefined) return slab.copy(writer.view());
     const inner = writer.view().subarray(header.length);

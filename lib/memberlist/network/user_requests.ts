@@ -9,14 +9,19 @@ import type { StreamDirection, StreamFrames } from "./stream_frames.ts";
 // Only one message is encoded at a time, so all callers can share the writer.
 const writer = new MsgpackWriter();
 
-/** @param message Serf's type byte and body; copied. Agents of this program accept at most 64 KiB. */
+/**
+ * The frame is not compressed. A batch of events would be compressed once for each member that fetches it, and that
+ * takes about a fifth of the processor time of its sender.
+ *
+ * @param message Serf's type byte and body; copied. Agents of this program accept at most 64 KiB.
+ */
 export function encodeUserFrame(
   frames: StreamFrames,
   message: Uint8Array,
   direction: StreamDirection,
 ): Uint8Array {
   encodeUserHeader(writer.reset(), message.length);
-  return frames.encode(writer.raw(message).view(), direction);
+  return frames.encode(writer.raw(message).view(), direction, false);
 }
 
 export class UserRequests {
