@@ -6,13 +6,16 @@
  *                     [--baseline [FILE]] [--write-baseline [FILE]]
  */
 import { THEIRS } from "../lab/binaries.ts";
+import { CAN_MAKE_NETWORKS } from "../lab/network/network_lab.ts";
 import { LARGE_GROUP, pingGroup, REQUEST_GROUP } from "./bench/agent_cases.ts";
+import { BURST_GROUP } from "./bench/burst_cases.ts";
 import { CLUSTER_GROUP } from "./bench/cluster_cases.ts";
 import { EVENT_GROUP } from "./bench/event_cases.ts";
 import { MEMBER_GROUP, REST_GROUP, SIZE_GROUP, START_GROUP } from "./bench/footprint_cases.ts";
 import { type Group, measureGroup } from "./bench/meter.ts";
 import { READY_GROUP } from "./bench/ready_case.ts";
 import { type BenchOptions, findProgram, parseBenchOptions } from "./bench/options.ts";
+import { REPAIR_GROUP } from "./bench/repair_cases.ts";
 import { prepareSides } from "./bench/subjects.ts";
 import {
   type Baseline,
@@ -23,6 +26,7 @@ import {
   type Row,
   toBaseline,
 } from "./bench/table.ts";
+import { TRAFFIC_GROUP } from "./bench/traffic_cases.ts";
 import { ROOT } from "./root.ts";
 
 /** All groups of measurements. Those that start whole clusters are the last ones, because they take the longest time. */
@@ -38,7 +42,12 @@ const GROUPS: readonly Group[] = [
   SIZE_GROUP,
   EVENT_GROUP,
   CLUSTER_GROUP,
+  BURST_GROUP,
+  REPAIR_GROUP,
+  TRAFFIC_GROUP,
 ];
+/** The groups that give each agent a network namespace. */
+const LAB_GROUPS: readonly Group[] = [REPAIR_GROUP, TRAFFIC_GROUP];
 /**
  * When a benchmark with `--quick` has run for this time, it starts no further group of measurements. This limits the
  * duration of the benchmark to about 90 s.
@@ -64,6 +73,10 @@ async function measure(options: BenchOptions): Promise<Row[]> {
     if (options.only.length > 0 && !options.only.some((part) => group.name.includes(part))) continue;
     if (options.isQuick && performance.now() - startMs > QUICK_OPENS_MS) {
       console.error(`left out, for time: ${group.name}`);
+      continue;
+    }
+    if (LAB_GROUPS.includes(group) && !CAN_MAKE_NETWORKS) {
+      console.error(`left out, because it needs root and /dev/net/tun: ${group.name}`);
       continue;
     }
     await measureGroup(group, sides, effort, (row) => {

@@ -1,4 +1,4 @@
-/** Ten agents of one implementation, ours or HashiCorp's, in one cluster. */
+/** Agents of one implementation, ours or HashiCorp's, in one cluster. */
 import { RunningAgent } from "../../lab/agents.ts";
 import { cpuMicros } from "./measure.ts";
 import type { Side } from "./meter.ts";
@@ -6,8 +6,7 @@ import type { Side } from "./meter.ts";
 export const CLUSTER_SIZE = 10;
 
 /**
- * Ten agents that have joined each other. If `side.network` is 127.0.60, their addresses are 127.0.60.11 to
- * 127.0.60.20.
+ * Agents that have joined each other. If `side.network` is 127.0.60, their addresses begin at 127.0.60.11.
  */
 export class BenchCluster {
   readonly agents: RunningAgent[] = [];
@@ -15,10 +14,10 @@ export class BenchCluster {
 
   private constructor(readonly side: Side) {}
 
-  static async start(side: Side): Promise<BenchCluster> {
+  static async start(side: Side, size: number = CLUSTER_SIZE): Promise<BenchCluster> {
     const cluster = new BenchCluster(side);
     try {
-      for (let i = 0; i < CLUSTER_SIZE; i++) await cluster.startAgent(i);
+      for (let i = 0; i < size; i++) await cluster.startAgent(i);
       return cluster;
     } catch (error) {
       await cluster.stop();
@@ -42,7 +41,7 @@ export class BenchCluster {
   /** The mean CPU time of the agents since their start, in microseconds. */
   async cpuMicros(): Promise<number> {
     const each = await Promise.all(this.agents.map((agent) => cpuMicros(agent.pid)));
-    return each.reduce((sum, micros) => sum + micros, 0) / CLUSTER_SIZE;
+    return each.reduce((sum, micros) => sum + micros, 0) / each.length;
   }
 
   async stop(): Promise<void> {

@@ -4,12 +4,14 @@ import { table } from "../../lib/sim/experiments/report_text.ts";
 /**
  * The goal for a value of our executable. The value is compared with that of HashiCorp's executable (`peer`), or with
  * that of the runtime alone (`floor`). `ratioMax` is the maximum ratio, and `plus` the maximum difference. A value up
- * to `enough` always reaches the goal.
+ * to `enough` always reaches the goal. A `limit` is a fixed minimum or maximum.
  */
 export type Goal =
   | { readonly of: "peer"; readonly ratioMax: number; readonly enough?: number }
   | { readonly of: "floor"; readonly ratioMax: number }
-  | { readonly of: "floor"; readonly plus: number };
+  | { readonly of: "floor"; readonly plus: number }
+  | { readonly of: "limit"; readonly max: number }
+  | { readonly of: "limit"; readonly min: number };
 
 /** The results of one measurement with up to three executables. A value that was not measured is NaN. */
 export interface Row {
@@ -23,14 +25,16 @@ export interface Row {
 
 const HEAD = ["what", "ours", "HashiCorp's", "ratio", "floor", "of floor", "goal", ""];
 
-/** Divides our value by that of HashiCorp's executable or by that of the runtime alone, as the goal says. */
-export function goalRatio(row: Row): number {
-  return row.ours / (row.goal.of === "peer" ? row.peer : row.floor);
+/** Divides our value by that of HashiCorp's executable, by that of the runtime alone, or by a limit, as the goal says. */
+export function goalRatio({ goal, ours, peer, floor }: Row): number {
+  if (goal.of === "limit") return ours / ("max" in goal ? goal.max : goal.min);
+  return ours / (goal.of === "peer" ? peer : floor);
 }
 
 /** True if our value reaches its goal; undefined if one of the values was not measured. */
 export function isReached(row: Row): boolean | undefined {
   const { goal } = row;
+  if (goal.of === "limit") return "max" in goal ? row.ours <= goal.max : row.ours >= goal.min;
   const ratio = goalRatio(row);
   if (!Number.isFinite(ratio)) return undefined;
   if ("plus" in goal) return row.ours - row.floor <= goal.plus;
@@ -43,6 +47,7 @@ function verdict(row: Row): string {
 }
 
 function goalText({ goal, unit }: Row): string {
+  if (goal.of === "limit") return "max" in goal ? `<= ${goal.max} ${unit}` : `>= ${goal.min} ${unit}`;
   if ("plus" in goal) return `floor + ${goal.plus} ${unit}`;
   const bound = `<= ${goal.ratioMax.toFixed(2)}`;
   if (goal.of === "floor") return `${bound} of floor`;
@@ -55,6 +60,7 @@ export function threeDigits(value: number): string {
 }
 
 function figure(value: number, unit: string): string {
+  if (value === Infinity) return "never";
   return Number.isFinite(value) ? `${threeDigits(value)} ${unit}` : "-";
 }
 
