@@ -17,6 +17,7 @@ import { encodeResponseHeader } from "./headers.ts";
 import { LOG_RECORD } from "./messages.ts";
 import {
   type DroppedKind,
+  QUEUED_RECORDS_MAX,
   type RecordBody,
   RecordQueue,
   type RecordSink,
@@ -95,11 +96,14 @@ export class Outbox implements RecordSink {
   }
 
   /**
-   * Sends the buffered replies if their total size is at least {@linkcode WRITE_BYTES}. Call this method within
-   * {@linkcode compose} after each reply.
+   * Sends the buffered replies if their total size is at least {@linkcode WRITE_BYTES}. Sends the records too
+   * if many wait, because each request of a chunk can cause one. Call this method within {@linkcode compose} after each
+   * reply.
    */
   onReplyComposed(): void {
-    if (this.#context.replies.length >= WRITE_BYTES) this.#sendReplies();
+    const hasMany = this.#queue.length >= QUEUED_RECORDS_MAX / 2;
+    if (hasMany || this.#context.replies.length >= WRITE_BYTES) this.#sendReplies();
+    if (hasMany) this.#sendRecords();
   }
 
   offer(source: RecordSource, body: RecordBody): boolean {

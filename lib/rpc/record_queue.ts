@@ -52,6 +52,10 @@ export class RecordQueue {
     return this.#bytes;
   }
 
+  get length(): number {
+    return this.#records.length - this.#head;
+  }
+
   get isEmpty(): boolean {
     return this.#head === this.#records.length;
   }

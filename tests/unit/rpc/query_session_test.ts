@@ -71,6 +71,19 @@ Deno.test("RpcSession: the reply to event follows the first send, and other comm
   await talk.hangUp();
 });
 
+Deno.test("RpcSession: a client that sends more events at once than its stream holds receives them all", async () => {
+  const talk = await Conversation.begun(), count = 2_000;
+  talk.backend.userEvent = (name, payload, coalesce, onSent) => {
+    talk.backend.emit({ type: "user", lTime: 1n, name, payload, coalesce });
+    onSent();
+  };
+  await talk.say(stream(2, "user"));
+  const chunk = Uint8Array.from(Array.from({ length: count }, (_, i) => [...event(3 + i, "a")]).flat());
+  // Each event causes a reply, and a record with a header and a body.
+  equal(values(await talk.say(chunk)).length, 3 * count);
+  await talk.hangUp();
+});
+
 Deno.test("RpcSession: a query with an invalid expression is refused, because members would ignore it", async () => {
   const talk = await Conversation.begun();
   const invalid = query(2, 0n, { filterTags: new Map([["zone", "a"], ["role", "("]]) });
