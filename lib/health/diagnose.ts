@@ -10,6 +10,7 @@ import { otherTimings, wrongClocks } from "./checks/differences.ts";
 import { localFaults } from "./checks/local_faults.ts";
 import { heavyLoss } from "./checks/heavy_loss.ts";
 import { lostPackets } from "./checks/loss.ts";
+import { lateEvents, lostEvents } from "./checks/lost_events.ts";
 import { limitedUdp } from "./checks/udp_limit.ts";
 import { droppedPackets } from "./checks/packet_size.ts";
 import { openEncryption } from "./checks/open_encryption.ts";
@@ -55,6 +56,7 @@ const OTHER_CHECKS: readonly Check[] = [
   reloads,
   slowDisks,
   handlers,
+  lostEvents,
   queues,
   wrongClocks,
   otherTimings,
@@ -79,7 +81,11 @@ export function examine(facts: Facts): { findings: Finding[]; notes: string[] } 
       ...findings.filter(({ severity }) => severity === "error"),
       ...findings.filter(({ severity }) => severity === "warning"),
     ],
-    notes: [...unprovenLoss(all, new Set(aboutLinks.flatMap(({ members }) => members))), ...quietStorms(all)],
+    notes: [
+      ...unprovenLoss(all, new Set(aboutLinks.flatMap(({ members }) => members))),
+      ...quietStorms(all),
+      ...lateEvents(all),
+    ],
   };
 }
 

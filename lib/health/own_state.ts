@@ -1,4 +1,5 @@
 /** Describes the state of the agent that has written a report, for the summary of `serf status`. */
+import { lostEvents } from "./checks/lost_events.ts";
 import { pauses } from "./checks/pauses.ts";
 import { handlers, reloads, snapshots } from "./checks/processes.ts";
 import { queues } from "./checks/queues.ts";
@@ -15,6 +16,7 @@ const PROBLEMS: readonly (readonly [check: (facts: ReportIndex) => Finding[], wo
   [slowDisks, "has waited for its disk"],
   [pauses, "was paused"],
   [handlers, "has a failing or slow event handler"],
+  [lostEvents, "has lost events"],
   [queues, "has a long queue of messages"],
 ];
 

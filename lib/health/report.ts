@@ -3,6 +3,7 @@
  * JSON. Other agents receive a shortened report.
  */
 import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
+import { LOSS } from "./loss_report.ts";
 import { SLOW_WRITE } from "./slow_write.ts";
 import { STORM } from "./traffic.ts";
 
@@ -161,6 +162,11 @@ export const REPORT = objectOf({
   queues: described(mapOf(NUMBER), "The number of messages that wait to be sent, by queue."),
   /** Undefined if there is none. */
   storms: described(listOf(STORM), "The kinds of messages of which 1000 or more have just arrived."),
+  /** Undefined if there are none. */
+  losses: described(
+    listOf(LOSS),
+    "Missed or dropped events, until an hour after the last one of their kind.",
+  ),
   /** The event handlers that have run at least once. */
   handlers: listOf(HANDLER),
   /** Undefined if the agent has no snapshot file. */
@@ -193,6 +199,7 @@ export const REPORT = objectOf({
   "snapshot",
   "slowWrites",
   "storms",
+  "losses",
   "reloadFailedAtMs",
   "joinFault",
   "joined",

@@ -10,6 +10,7 @@ import { isUnfinished, Journal } from "../../health/history/journal.ts";
 import { problemId } from "../../health/history/problem_id.ts";
 import { MemberRecorder } from "../../health/history/recorder.ts";
 import { Tally } from "../../health/history/tally.ts";
+import type { LossKind } from "../../health/loss_report.ts";
 import type { NameConflict } from "../../health/report.ts";
 import { durationText } from "../../health/text.ts";
 import type { SerfEvent } from "../../serf/events.ts";
@@ -123,6 +124,11 @@ export class AgentHistory {
   /** @param command the handler without its arguments, which can contain secrets. */
   onHandlerFailure(command: string, failure: string): void {
     this.#tally.count("handler-failed", command, failure);
+  }
+
+  /** The agent has missed events of `sender`, or has not passed them on. */
+  onLoss(kind: LossKind, sender: string, count: number, detail: string): void {
+    this.#tally.add(kind, sender, detail, count);
   }
 
   /** The agent has refused a new configuration, and keeps its old one. */

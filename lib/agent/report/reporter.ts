@@ -4,6 +4,7 @@ import { JoinError, type JoinFailure } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Clock } from "../../base/ports.ts";
 import { wallMsAt } from "../../base/wall_time.ts";
+import type { LossReport } from "../../health/loss_report.ts";
 import type { MemberHistory } from "../../health/member_history.ts";
 import {
   type AgentReport,
@@ -37,6 +38,7 @@ export interface ReportSources {
   /** The path of the snapshot file; "" if there is none. */
   readonly snapshotPath: string;
   readonly slowWrites?: () => SlowWrite[];
+  readonly losses?: () => LossReport[];
   /** What the agent remembers of its earlier runs. */
   readonly past?: { readonly restartedAtMs: number[] };
 }
@@ -150,7 +152,7 @@ export class Reporter {
   #reportAbout(members: readonly ListedMember[]): AgentReport {
     const { clock, serf, history, handlers, snapshotPath, past } = this.#sources;
     const { memberlist, snapshotFault } = serf, { keyring } = memberlist;
-    const slowWrites = this.#sources.slowWrites?.() ?? [];
+    const slowWrites = this.#sources.slowWrites?.() ?? [], losses = this.#sources.losses?.() ?? [];
     const storms = [history.events, history.queries].flatMap((traffic) =>
       traffic.storm((log) => serf.events.senderOf(log)) ?? []
     );
@@ -180,6 +182,7 @@ export class Reporter {
       nameConflicts: history.nameConflicts,
       queues: this.#queues(),
       ...(storms.length > 0 && { storms }),
+      ...(losses.length > 0 && { losses }),
       handlers: handlers.reports(),
       ...(snapshotPath !== "" && {
         snapshot: {

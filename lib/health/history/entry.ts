@@ -1,4 +1,5 @@
 /** An entry of an agent's history says what happened, and when. */
+import { LOSS_KINDS } from "../loss_report.ts";
 
 /** These kinds say what happened to a member, as this agent saw it. */
 const MEMBER_KINDS = ["joined", "returned", "moved", "failed", "left", "removed", "conflict"] as const;
@@ -11,6 +12,7 @@ const OWN_KINDS = [
   "problem",
   "solved",
   "reload-failed",
+  ...LOSS_KINDS,
 ] as const;
 
 export const ENTRY_KINDS = [...MEMBER_KINDS, ...OWN_KINDS, "user-event"] as const;
@@ -21,8 +23,8 @@ export interface Entry {
   readonly atMs: number;
   readonly kind: EntryKind;
   /**
-   * The name of the member or of the user event, the command of the handler without its arguments, or the code of the
-   * problem. It is "" if the entry is about the agent itself.
+   * The name of the member or of the user event, the command of the handler without its arguments, the code of the
+   * problem, or the sender of lost events. It is "" if the entry is about the agent itself.
    */
   readonly about: string;
   /** A further fact, such as the new address of a member that moved. It is often "". */
@@ -36,6 +38,9 @@ export interface Entry {
 
 /** The detail of an entry that counts user events without their names. */
 export const OTHER_NAMES = "other names";
+
+/** The detail of an entry that counts missed events that have arrived afterwards. */
+export const ARRIVED_LATE = "arrived late";
 
 const OWN: ReadonlySet<string> = new Set(OWN_KINDS);
 const KINDS: ReadonlySet<string> = new Set(ENTRY_KINDS);

@@ -40,14 +40,16 @@ export class Tally {
    * @param lengthMs the length of a pause.
    */
   count(kind: EntryKind, about: string, detail: string, variant = detail, lengthMs?: number): void {
-    const key = JSON.stringify([kind, about, variant]), nowMs = Math.round(this.#clock.wallMs());
-    const open = this.#open.get(key);
-    const isRepeat = open !== undefined && nowMs >= open.lastMs && nowMs - open.lastMs <= BREAK_MS &&
-      nowMs - open.atMs < SPAN_MS;
-    const entry = isRepeat ? open : counted(nowMs, kind, about, detail);
+    const nowMs = Math.round(this.#clock.wallMs()),
+      entry = this.#entryFor(nowMs, kind, about, detail, variant);
     if (lengthMs !== undefined) entry.longestMs = Math.max(entry.longestMs ?? 0, Math.round(lengthMs));
-    setNewest(this.#open, key, entry, OPEN_MAX);
     this.#raise(entry, nowMs);
+  }
+
+  /** Counts several occurrences at once. @param amount at least 1. */
+  add(kind: EntryKind, about: string, detail: string, amount: number): void {
+    const nowMs = Math.round(this.#clock.wallMs());
+    this.#raise(this.#entryFor(nowMs, kind, about, detail, detail), nowMs, amount);
   }
 
   /** Counts a user event by its name and minute. This runs for each event, so a repeat creates no entry and no text. */
@@ -65,10 +67,20 @@ export class Tally {
     this.#raise(entry, nowMs);
   }
 
-  #raise(entry: CountedEntry, nowMs: number): void {
-    entry.count++;
+  /** Returns the entry that still counts such occurrences, or else a new one. */
+  #entryFor(nowMs: number, kind: EntryKind, about: string, detail: string, variant: string): CountedEntry {
+    const key = JSON.stringify([kind, about, variant]), open = this.#open.get(key);
+    const isRepeat = open !== undefined && nowMs >= open.lastMs && nowMs - open.lastMs <= BREAK_MS &&
+      nowMs - open.atMs < SPAN_MS;
+    const entry = isRepeat ? open : counted(nowMs, kind, about, detail);
+    setNewest(this.#open, key, entry, OPEN_MAX);
+    return entry;
+  }
+
+  #raise(entry: CountedEntry, nowMs: number, amount = 1): void {
+    entry.count += amount;
     entry.lastMs = Math.max(entry.lastMs, nowMs);
-    if (entry.count === 1) this.#journal.insert(entry);
+    if (entry.count === amount) this.#journal.insert(entry);
     else this.#journal.onChanged(entry);
   }
 }

@@ -20,6 +20,9 @@ import {
 const SAME_AS: Readonly<Partial<Record<FindingCode, readonly (EntryKind | "split")[]>>> = {
   "handler-failed": ["handler-failed"],
   "reload-failed": ["reload-failed"],
+  "events-missed": ["events-missed"],
+  "runs-dropped": ["runs-dropped"],
+  "stream-dropped": ["stream-dropped"],
   "name-conflict": ["conflict"],
   "process-paused": ["paused"],
   "process-stuck": ["paused"],

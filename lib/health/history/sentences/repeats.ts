@@ -2,6 +2,7 @@
 import { durationText } from "../../text.ts";
 import { type EntryKind, lastMsOf } from "../entry.ts";
 import { type Incident, isCertain } from "../schema.ts";
+import { droppedRecordsText, droppedRunsText, missedText } from "./losses.ts";
 import {
   agentsText,
   clause,
@@ -30,6 +31,9 @@ const WORDINGS: Readonly<Partial<Record<EntryKind, Wording>>> = {
   "reload-failed": (same, timeText) =>
     `A reload of the configuration failed on ${namesText(same.map(subjectOf))}${timesText(same, timeText)}` +
     `${reasonText(same)}`,
+  "events-missed": missedText,
+  "runs-dropped": (same, timeText) => `${droppedRunsText(same, timeText)}${reasonText(same)}`,
+  "stream-dropped": droppedRecordsText,
   "conflict": (same, timeText) => {
     const { about, detail, witnesses } = same[0]!;
     const what = `${about} was the name of two hosts${detail === "" ? "" : `: ${detail}`}`;

@@ -1,0 +1,33 @@
+/** What an agent reports about events that it has missed, or has not passed on. */
+import { described, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
+
+/**
+ * Where events were lost: before the agent, before its handlers, or before its RPC clients. Each kind is also the code
+ * of a finding, and a kind of the history.
+ */
+export const LOSS_KINDS = ["events-missed", "runs-dropped", "stream-dropped"] as const;
+export type LossKind = typeof LOSS_KINDS[number];
+
+/** The losses of one kind that followed each other without a break of an hour. */
+export const LOSS = objectOf({
+  kind: described(TEXT, `One of ${LOSS_KINDS.join(", ")}. Later versions can add kinds.`),
+  beginMs: described(NUMBER, "The time of the first loss, in milliseconds since the Unix epoch."),
+  atMs: described(NUMBER, "The time of the last loss."),
+  reason: described(TEXT, "Why the last run of a handler was dropped; '' for the other kinds."),
+  senders: described(
+    listOf(objectOf({
+      name: described(TEXT, "'' stands for unknown senders, and for those after the first 16."),
+      count: described(NUMBER, "The lost events of this sender, without the late ones."),
+      late: described(NUMBER, "The events that were reported as missed, and have arrived afterwards."),
+    })),
+    "The members that have sent the events.",
+  ),
+});
+export type LossReport = Of<typeof LOSS>;
+
+/** Returns a text such as `1 user event`, `3 runs of event handlers`. */
+export function lostText(kind: LossKind, count: number): string {
+  const s = count === 1 ? "" : "s";
+  if (kind === "runs-dropped") return `${count} run${s} of ${count === 1 ? "an " : ""}event handler${s}`;
+  return `${count} ${kind === "events-missed" ? "user " : ""}event${s}`;
+}
