@@ -128,3 +128,33 @@ groups:
           description: >-
             `serf doctor` names the cause: a full disk, the rights of the file, or the path of another file. After a
             restart, the agent would search for members where they were when the last write succeeded.
+
+      - alert: SerfEventsMissed
+        # Missed events can still arrive. If they do not, this alert and the next two last for an hour.
+        expr: sum by (job, instance) (serf_recent_losses{kind="events-missed"}) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The agent at {{ $labels.instance }} has missed {{ $value }} user events.
+          description: >-
+            `serf history` names their senders. Repeat on this host what the events would have done, or send them again.
+
+      - alert: SerfHandlerRunsDropped
+        expr: sum by (job, instance) (serf_recent_losses{kind="runs-dropped"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: The agent at {{ $labels.instance }} has dropped {{ $value }} runs of event handlers.
+          description: >-
+            `serf history` names the handlers and the reason. Repeat on this host what they would have done.
+
+      - alert: SerfStreamDropped
+        expr: sum by (job, instance) (serf_recent_losses{kind="stream-dropped"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: The agent at {{ $labels.instance }} has dropped {{ $value }} events for RPC clients that read too slowly.
+          description: >-
+            Its log has the addresses of the clients, after `Dropping event to ipc.client`. Let these programs read without
+            a pause, or ask for fewer events.

@@ -30,6 +30,7 @@ import type { AgentReport } from "../health/report.ts";
 import type { LogRing } from "./log/log_ring.ts";
 import { type Contact, contact } from "./contact.ts";
 import { joinFaultText } from "./join_fault.ts";
+import { Losses } from "./losses.ts";
 import { countTraffic, Reporter } from "./report/reporter.ts";
 import { waitAtMost } from "./timing.ts";
 import { Turns } from "./turns.ts";
@@ -62,6 +63,7 @@ export class Agent {
   readonly metrics: AgentMetrics;
   /** Runs the configured scripts when events arrive. */
   readonly handlers: EventHandlers;
+  readonly losses: Losses;
   /** Changes and lists the encryption keys of the whole cluster. */
   readonly keys: AgentKeys;
   /** Creates reports about this agent and its cluster. */
@@ -138,6 +140,7 @@ export class Agent {
     this.#requests = new RequestLog(platform.clock, logger);
     this.metrics = metrics;
     this.handlers = new EventHandlers(config.eventHandlers, serf, platform, logger, metrics, serf.events);
+    this.losses = new Losses(platform.clock, serf.events, this.handlers.dropped, history);
     this.reporter = new Reporter({
       clock: platform.clock,
       serf,
@@ -145,6 +148,7 @@ export class Agent {
       handlers: this.handlers,
       snapshotPath: config.snapshotPath,
       slowWrites: () => disk.slowWrites(platform.ui.waitingMs),
+      losses: () => this.losses.recent(),
       past: history,
     });
     this.history = history;

@@ -2,6 +2,7 @@
 import type { Agent } from "../agent/agent.ts";
 import { EVENT_KINDS } from "../agent/events/event_filter.ts";
 import type { OpenFiles, Platform } from "../platform/platform.ts";
+import { lossMetrics } from "./loss_metrics.ts";
 import { type Metrics, metricsText } from "./metric_text.ts";
 
 const EVENT_TYPES = EVENT_KINDS.filter((kind) => kind !== "*");
@@ -23,6 +24,7 @@ export function processMetrics(agent: Agent, platform: Platform): () => Promise<
         by: "type",
         values: events,
       }],
+      ...lossMetrics(agent.losses),
       ...trafficMetrics(agent),
       ...detectorMetrics(agent),
       ...findingMetrics(agent, platform.clock.wallMs()),

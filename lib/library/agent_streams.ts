@@ -5,6 +5,8 @@ import { CLIENT_CLOSED, type EventRecord, type RpcClient } from "../rpc/rpc_clie
 
 export interface RecordListener {
   onRecord(record: EventRecord, client: RpcClient): void;
+  /** If set, the agent is asked to tell where events are missing. Older agents and HashiCorp's do not tell. */
+  onGap?(): void;
   /** The agent refuses the stream. */
   onRefused(reason: string): void;
 }
@@ -36,7 +38,9 @@ export class AgentStreams {
   }
 
   #start(filter: string, listener: RecordListener, client: RpcClient): void {
-    const started = client.stream(filter, (record) => listener.onRecord(record, client));
+    const onRecord = (record: EventRecord) =>
+      record.get("Event") === "gap" ? listener.onGap?.() : listener.onRecord(record, client);
+    const started = client.stream(filter, onRecord, listener.onGap !== undefined);
     this.#open.set(
       filter,
       started.catch((error) => {

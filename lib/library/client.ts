@@ -120,7 +120,8 @@ export class Client implements Cluster {
       const onRecord = (record: Parameters<typeof eventsOf>[0]) => {
         for (const event of eventsOf(record)) this.#streams.push(event);
       };
-      this.#agentStreams.add(EVENT_FILTER, { onRecord, onRefused }, this.#link.client);
+      const onGap = () => this.#streams.markGap();
+      this.#agentStreams.add(EVENT_FILTER, { onRecord, onGap, onRefused }, this.#link.client);
     }
     return this.#streams.open(() => {
       if (this.#streams.size === 0) this.#agentStreams.remove(EVENT_FILTER, this.#link.client);

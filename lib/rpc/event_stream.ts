@@ -7,19 +7,24 @@ import type { MemberEvent } from "../serf/members/member.ts";
 import { MsgpackWriter } from "../wire/msgpack_writer.ts";
 import type { MemberEncoder } from "./member_encoding.ts";
 import type { Seq } from "./headers.ts";
-import { QUERY_EVENT_RECORD, USER_EVENT_RECORD } from "./messages.ts";
+import { GAP_RECORD, QUERY_EVENT_RECORD, USER_EVENT_RECORD } from "./messages.ts";
 import type { PendingQueries } from "./pending_queries.ts";
 import type { RecordSink, RecordSource } from "./record_queue.ts";
 import type { RpcBackend } from "./rpc_backend.ts";
+
+const GAP = encodedGap();
 
 /** A client's `stream` request, which asks for events. */
 export class EventStream implements RecordSource {
   queued = 0;
   isStopped = false;
+  /** True if the newest record of this stream is the mark of a gap. */
+  #endsWithGap = false;
 
   /**
    * @param pendingQueries stores the queries that the client can answer. All streams of a connection share this object.
    * @param canRespond true if the client's role allows responses to queries.
+   * @param wantsGaps true if the client has asked for marks of gaps. Other clients do not know such records.
    */
   constructor(
     readonly seq: Seq,
@@ -27,7 +32,26 @@ export class EventStream implements RecordSource {
     readonly sink: RecordSink,
     readonly pendingQueries: PendingQueries,
     readonly canRespond: boolean,
+    readonly wantsGaps: boolean,
   ) {}
+
+  /** Queues an event. @returns false if it was dropped because the client reads too slowly. */
+  offer(body: Uint8Array): boolean {
+    if (this.sink.offer(this, body)) {
+      this.#endsWithGap = false;
+      return true;
+    }
+    this.sink.reportDrop("event");
+    this.markGap();
+    return false;
+  }
+
+  /** Tells the client that events are missing here. A mark that still waits stands for all losses after it. */
+  markGap(): void {
+    if (!this.wantsGaps || this.#endsWithGap && this.queued > 0) return;
+    this.#endsWithGap = true;
+    this.sink.offerLast(this, GAP);
+  }
 }
 
 /**
@@ -40,7 +64,7 @@ export class EventHub {
   readonly #scratch = new MsgpackWriter(256, "new");
   /** The streams of all clients. The server limits the number of clients, and the number of streams of each client. */
   readonly #streams = new Set<EventStream>();
-  #unsubscribe: (() => void) | undefined;
+  #unsubscribe: (() => void)[] = [];
 
   constructor(backend: RpcBackend, encoder: MemberEncoder) {
     this.#backend = backend;
@@ -50,7 +74,11 @@ export class EventHub {
   /** Starts sending events to `stream`. */
   add(stream: EventStream): void {
     this.#streams.add(stream);
-    this.#unsubscribe ??= this.#backend.onEvent((event) => this.#onEvent(event));
+    if (this.#unsubscribe.length > 0) return;
+    this.#unsubscribe = [
+      this.#backend.onEvent((event) => this.#onEvent(event)),
+      this.#backend.losses.onGap(() => this.#onGap()),
+    ];
   }
 
   /** Stops sending events to `stream`. Queued events are not sent either. */
@@ -58,18 +86,25 @@ export class EventHub {
     stream.isStopped = true;
     this.#streams.delete(stream);
     if (this.#streams.size > 0) return;
-    this.#unsubscribe?.();
-    this.#unsubscribe = undefined;
+    for (const unsubscribe of this.#unsubscribe.splice(0)) unsubscribe();
   }
 
   #onEvent(event: SerfEvent): void {
-    let body: Uint8Array | undefined;
+    let body: Uint8Array | undefined, dropped = 0;
     for (const stream of this.#streams) {
       if (!stream.filters.some((filter) => acceptsEvent(filter, event))) continue;
       const isTaken = event.type === "query"
         ? this.#offerQuery(stream, event)
-        : stream.sink.offer(stream, body ??= this.#encoded(event));
-      if (!isTaken) stream.sink.reportDrop("event");
+        : stream.offer(body ??= this.#encoded(event));
+      if (!isTaken) dropped++;
+    }
+    if (dropped > 0) this.#backend.losses.onStreamDrop(event, dropped);
+  }
+
+  /** The agent has missed user events. It does not know their names, so each filter for user events is affected. */
+  #onGap(): void {
+    for (const stream of this.#streams) {
+      if (stream.filters.some(({ kind }) => kind === "user" || kind === "*")) stream.markGap();
     }
   }
 
@@ -81,7 +116,7 @@ export class EventHub {
     const { type, lTime, name, payload } = query;
     const id = stream.pendingQueries.nextId;
     QUERY_EVENT_RECORD.write(this.#scratch.reset(), { type, id, lTime, name, payload });
-    if (!stream.sink.offer(stream, this.#scratch.copy())) return false;
+    if (!stream.offer(this.#scratch.copy())) return false;
     if (!stream.canRespond) return true;
     stream.pendingQueries.add(query);
     query.claim();
@@ -93,4 +128,10 @@ export class EventHub {
     USER_EVENT_RECORD.write(this.#scratch.reset(), event);
     return this.#scratch.copy();
   }
+}
+
+function encodedGap(): Uint8Array {
+  const writer = new MsgpackWriter(16, "new");
+  GAP_RECORD.write(writer, "gap");
+  return writer.copy();
 }

@@ -138,8 +138,14 @@ export const RPC_COMMANDS = {
     request: single("Node", text),
     reply: record({ coordinate: ["Coord", coordinate], isKnown: ["Ok", flag] }),
   },
-  /** Event types, separated by commas; "" for all events. */
-  "stream": { request: single("Type", text) },
+  "stream": {
+    request: record({
+      /** Event types, separated by commas; "" for all events. */
+      types: ["Type", text],
+      /** True if the client wants a GAP_RECORD where events are missing. HashiCorp's agents do not know this field. */
+      wantsGaps: ["Gaps", optional(flag)],
+    }),
+  },
   /** The log level, in upper or lower case. */
   "monitor": { request: single("LogLevel", text) },
   /** The number of the request that started the stream or monitor. */
@@ -230,6 +236,9 @@ export const USER_EVENT_RECORD = record({
   payload: ["Payload", payload],
   coalesce: ["Coalesce", flag],
 });
+
+/** A record of the command `stream` that stands for one or more missing events. Its value is `gap`. */
+export const GAP_RECORD = single("Event", text);
 
 /** A query, as a record of the command `stream`. The client's response must contain the identifier. */
 export const QUERY_EVENT_RECORD = record({

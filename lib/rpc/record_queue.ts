@@ -40,7 +40,7 @@ export interface QueuedRecord {
  *
  * At most {@linkcode QUEUED_RECORDS_MAX} records for each request, and {@linkcode QUEUED_BYTES_MAX} bytes in total. Two
  * kinds of records can exceed these limits: a record that is added to an empty queue, and the last record of each
- * query.
+ * query or of a stream that has a gap.
  */
 export class RecordQueue {
   #records: QueuedRecord[] = [];
@@ -105,7 +105,7 @@ function costOf(body: RecordBody): number {
 export interface RecordSink {
   /** Queues a record. @returns false if the queue is full. Then the record is dropped. */
   offer(source: RecordSource, body: RecordBody): boolean;
-  /** Queues the last record of a query, even if the queue is full. */
+  /** Queues the last record of a query, or the mark of a gap, even if the queue is full. */
   offerLast(source: RecordSource, body: RecordBody): void;
   /** Counts a dropped record, and logs it at a bounded rate. */
   reportDrop(what: DroppedKind): void;

@@ -205,10 +205,12 @@ export class RpcClient {
   /**
    * Starts to receive events. The first events can arrive before the returned promise resolves.
    * @param filter event types, separated by commas; "" for all events.
+   * @param wantsGaps true to get a record of the type `gap` where events are missing, if the agent can send one.
    * @returns the number for {@linkcode stop}.
    */
-  stream(filter: string, onRecord: (record: EventRecord) => void): Promise<Seq> {
-    return this.#begin("stream", filter, (reader, bytes) => onRecord(decodeValueMap(reader, bytes)));
+  stream(filter: string, onRecord: (record: EventRecord) => void, wantsGaps = false): Promise<Seq> {
+    const request = { types: filter, ...(wantsGaps && { wantsGaps }) };
+    return this.#begin("stream", request, (reader, bytes) => onRecord(decodeValueMap(reader, bytes)));
   }
 
   /**

@@ -119,7 +119,7 @@ const HANDLERS: Handlers = {
     reply.write(session.reply(seq, ""), { coordinate, isKnown: coordinate !== undefined });
   },
 
-  stream(session, seq, types) {
+  stream(session, seq, { types, wantsGaps = false }) {
     const filters = parseEventFilters(types);
     if (filters === undefined) session.reply(seq, RpcErrorText.invalidFilter);
     else if (session.streams.has(seq)) session.reply(seq, RpcErrorText.streamExists);
@@ -127,7 +127,14 @@ const HANDLERS: Handlers = {
     else {
       session.reply(seq, "");
       const { outbox, pendingQueries } = session;
-      const stream = new EventStream(seq, filters, outbox, pendingQueries, session.allows("respond"));
+      const stream = new EventStream(
+        seq,
+        filters,
+        outbox,
+        pendingQueries,
+        session.allows("respond"),
+        wantsGaps,
+      );
       session.streams.set(seq, stream);
       session.context.events.add(stream);
     }

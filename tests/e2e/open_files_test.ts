@@ -21,7 +21,7 @@ async function readUntil(conn: Deno.Conn, text: string): Promise<void> {
 
 /** Opens streams of events, and checks that each gets an event that `serf event` sends afterwards. */
 async function subscribeAll(ours: string, { spec: { host }, rpc }: RunningAgent): Promise<void> {
-  const opening = concat([HANDSHAKE, command("stream", 2, "user")]);
+  const opening = concat([HANDSHAKE, command("stream", 2, { types: "user" })]);
   const conns: Deno.Conn[] = [];
   try {
     for (let i = 0; i < SUBSCRIBERS; i++) {

@@ -28,7 +28,7 @@ import { createLogParts, type LogParts } from "./log_parts.ts";
 import { type EventJournal, PositionFile } from "./position_file.ts";
 
 /** What the agent and the library use of the log. */
-export type EventReports = Pick<EventLog, "onGap" | "missed" | "senderOf" | "sizes" | "journal">;
+export type EventReports = Pick<EventLog, "onGap" | "onLate" | "missed" | "senderOf" | "sizes" | "journal">;
 
 /** Whether a push/pull can belong to a join that this node has begun, and how that join treats earlier events. */
 export type OwnJoin = "none" | "replays" | "ignoresOld";
@@ -38,6 +38,8 @@ export class EventLog {
   readonly sender: EventSender;
   /** Called for events that have not arrived in time, before the later events of their sender are delivered. */
   onGap: (gap: EventGap) => void = () => {};
+  /** Called for each of these events that arrives afterwards. */
+  onLate: (sender: string) => void = () => {};
   /** The file of positions; undefined without a snapshot. */
   #file: PositionFile | undefined = undefined;
   readonly #engine: SerfEngine;
@@ -50,6 +52,7 @@ export class EventLog {
     this.intake = new EventIntake(engine, parts);
     this.sender = new EventSender(engine, parts, this.intake);
     parts.gaps.onGap = (gap) => this.onGap(gap);
+    parts.gaps.onCountedLate = (sender) => this.onLate(sender);
     parts.fetcher.onReply = (reply) => this.#onReply(reply);
   }
 

@@ -44,6 +44,7 @@ export class GapReports {
   /** By the name of the sender. At most SENDERS_MAX entries, those with the latest gaps. */
   readonly missed = new Map<string, MissedEvents>();
   onGap: (gap: EventGap) => void = () => {};
+  onCountedLate: (sender: string) => void = () => {};
   readonly #engine: SerfEngine;
   readonly #parts: Parts;
   readonly #limiter: LogLimiter;
@@ -80,6 +81,7 @@ export class GapReports {
     this.#engine.metrics.counter("serf.user_events.late", 1);
     if (known === undefined || known.late === known.missed) return;
     this.missed.set(sender, { ...known, late: known.late + 1 });
+    this.onCountedLate(sender);
     if (known.late + 1 < known.missed) return;
     this.#limiter.log(LogLevel.info, `serf: All missed user events of ${describe(sender)} have arrived`);
   }

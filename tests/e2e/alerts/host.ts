@@ -13,6 +13,8 @@ import type { SimNetwork, SimTransport } from "../../../lib/sim/sim_network.ts";
 import { SimProcess } from "../../../lib/sim/sim_process.ts";
 import type { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { FakePlatform } from "../../unit/agent/fake_platform.ts";
+import { command, HANDSHAKE } from "../../unit/rpc/conversation.ts";
+import { FakeConnection, FakeListener } from "../../unit/rpc/fake_stream.ts";
 
 const CONFIG_PATH = "/etc/serf/serf.json";
 
@@ -22,6 +24,8 @@ export class Host {
   readonly disks = new Map<string, SimDisk>();
   /** Decides whether the next run of an event handler fails. */
   handlerFails = (): boolean => false;
+  /** If true, runs of event handlers never end. */
+  handlerHangs = false;
   readonly #network: SimNetwork;
   #config: object;
   #starts = 0;
@@ -77,11 +81,23 @@ export class Host {
     return text;
   }
 
+  /** Connects an RPC client that asks for all events, and reads none. */
+  connectStalledClient(): void {
+    const connection = this.#run!.rpc.connect(new FakeConnection());
+    connection.isFetching = false;
+    connection.send(HANDSHAKE, command("stream", 2, { types: "*" }));
+  }
+
   #boot(): Run {
     const network = this.#network, process = new SimProcess(network.clock);
     // promtool counts its time from the Unix epoch.
     process.wallSkewMs = network.clock.nowMs() - network.clock.wallMs();
-    const run: Run = { process, platform: new FakePlatform({ network }), isSignalled: false };
+    const run: Run = {
+      process,
+      platform: new FakePlatform({ network }),
+      rpc: new FakeListener(),
+      isSignalled: false,
+    };
     const parts: Partial<Platform> = {
       clock: process,
       random: new SeededRandom(this.#starts++, this.name),
@@ -89,12 +105,14 @@ export class Host {
         run.transport = network.attach(this.address, process);
         return Promise.resolve(Object.assign(run.transport, { counters: new TransportCounters() }));
       },
+      listenStream: () => run.rpc,
       serveHttp: (_host, port, _limits, serve) => {
         run.serve = serve;
         return Promise.resolve({ port, connectionCount: 0, close: () => run.serve = undefined });
       },
       runScript: (_script, { env }) => {
         // The shell that checks the configuration has no event.
+        if ("SERF_EVENT" in env && this.handlerHangs) return new Promise(() => {});
         const failure = "SERF_EVENT" in env && this.handlerFails() ? "exit status 1" : undefined;
         return Promise.resolve({ failure, inputFailure: undefined });
       },
@@ -108,6 +126,7 @@ export class Host {
 interface Run {
   readonly process: SimProcess;
   readonly platform: FakePlatform;
+  readonly rpc: FakeListener;
   isSignalled: boolean;
   transport?: SimTransport;
   serve?: HttpHandler | undefined;

@@ -4,7 +4,7 @@
  */
 import { encodeText } from "../../../lib/base/byte_text.ts";
 import { Address } from "../../../lib/base/address.ts";
-import { CutKind } from "../../../lib/sim/faults.ts";
+import { ANY_HOST, CutKind } from "../../../lib/sim/faults.ts";
 import type { Host } from "./host.ts";
 import { MINUTE, type ScrapedCluster, SECOND } from "./scraped_cluster.ts";
 
@@ -149,6 +149,36 @@ export const FAULTS: readonly Situation[] = [
       await cluster.repeat(7, MINUTE, () => cluster.sendEvent("deploy"));
     },
   },
+  {
+    name: "a host misses an event, and cannot fetch it",
+    alerts: ["SerfEventsMissed c"],
+    async play(cluster) {
+      await cluster.start();
+      await missEvent(cluster, 4 * MINUTE);
+    },
+  },
+  {
+    name: "a handler hangs, and a reload removes it while events wait",
+    alerts: ["SerfHandlerRunsDropped c"],
+    async play(cluster) {
+      await cluster.start();
+      cluster.c.handlerHangs = true;
+      await cluster.repeat(3, SECOND, () => cluster.sendEvent("deploy"));
+      cluster.c.configure({ event_handlers: [] });
+      cluster.c.signal("SIGHUP");
+      await cluster.run(2 * MINUTE);
+    },
+  },
+  {
+    name: "an RPC client stops reading its events",
+    alerts: ["SerfStreamDropped c"],
+    async play(cluster) {
+      await cluster.start();
+      cluster.c.connectStalledClient();
+      for (let i = 0; i < 1_400; i++) await cluster.sendEvent("news", "x".repeat(450));
+      await cluster.run(2 * MINUTE);
+    },
+  },
 ];
 
 /** What is normal in a night. */
@@ -171,6 +201,16 @@ export const HEALTHY: readonly Situation[] = [
       await cluster.run(15 * MINUTE);
     },
   })),
+  {
+    name: "a missed event arrives a minute late",
+    isVariant: true,
+    alerts: [],
+    async play(cluster) {
+      await cluster.start();
+      await missEvent(cluster, MINUTE);
+      await cluster.run(4 * MINUTE);
+    },
+  },
   {
     name: "a host is cut off for four minutes, and somebody asks the doctor once",
     isVariant: true,
@@ -202,6 +242,16 @@ export const HEALTHY: readonly Situation[] = [
     },
   },
 ];
+
+/** Lets c miss an event. For `lengthMs`, it then gets datagrams, but cannot fetch the event over TCP. */
+async function missEvent(cluster: ScrapedCluster, lengthMs: number): Promise<void> {
+  const { faults } = cluster.network, address = `${cluster.c.address}`;
+  faults.cut(ANY_HOST, address);
+  await cluster.repeat(1, 1.5 * SECOND, () => cluster.sendEvent("deploy"));
+  faults.repair(ANY_HOST, address, CutKind.datagrams);
+  await cluster.repeat(1, lengthMs, () => cluster.sendEvent("deploy"));
+  faults.heal();
+}
 
 /** @param atEnd called 15 s before the end of the cut. */
 async function cutOff(

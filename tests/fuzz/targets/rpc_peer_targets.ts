@@ -93,7 +93,7 @@ async function validResponses(): Promise<Uint8Array> {
     command("join", 5, { addresses: ["a"], replay: false }),
     command("get-coordinate", 6, "x"),
     command("monitor", 7, "debug"),
-    command("stream", 8, "*"),
+    command("stream", 8, { types: "*" }),
   ];
   for (const each of valid) talk.connection.send(each);
   await settle();

@@ -188,7 +188,7 @@ const REQUESTS: readonly Codec[] = [
     fc.record({ tags: textMap, status: text, name: text }),
   ),
   described(RPC_COMMANDS.monitor.request, text),
-  described(RPC_COMMANDS.stream.request, text),
+  described(RPC_COMMANDS.stream.request, fc.record({ types: text, wantsGaps: flag })),
   described(RPC_COMMANDS.stop.request, seq),
   described(RPC_COMMANDS.tags.request, fc.record({ set: textMap, remove: texts })),
   described(RPC_COMMANDS["get-coordinate"].request, text),

@@ -72,7 +72,7 @@ Deno.test("RpcSession: only the role admin sees the commands of event handlers",
 Deno.test("RpcSession: only a client that may respond makes a query wait for its response", async () => {
   const claimsFor = async (token: string) => {
     const talk = await authenticated(token);
-    await talk.say(command("stream", 3, "query"));
+    await talk.say(command("stream", 3, { types: "query" }));
     let claims = 0;
     const answers = { claim: () => void claims++, release: () => void claims--, respond() {} };
     const about = { lTime: 9n, id: 1, name: "load", payload: null, sourceNode: "n", deadlineMs: 5_000 };

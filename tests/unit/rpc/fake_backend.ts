@@ -64,6 +64,7 @@ export class FakeBackend implements RpcBackend {
   readonly lines: string[] = [];
   readonly logRing = new LogRing();
   readonly metrics = NO_METRICS;
+  readonly losses = { onGap: () => () => {}, onStreamDrop: () => {} };
   readonly logger: Logger = {
     enabled: () => true,
     log: (level, text) => this.log(level, text),

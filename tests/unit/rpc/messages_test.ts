@@ -61,7 +61,8 @@ Deno.test("RPC: request bodies are decoded correctly, also by a general MessageP
     Name: "n",
   });
   check(RPC_COMMANDS.monitor.request, "info", { LogLevel: "info" });
-  check(RPC_COMMANDS.stream.request, "*", { Type: "*" });
+  check(RPC_COMMANDS.stream.request, { types: "*" }, { Type: "*" });
+  check(RPC_COMMANDS.stream.request, { types: "*", wantsGaps: true }, { Gaps: true, Type: "*" });
   check(RPC_COMMANDS.stop.request, 5, { Stop: 5 });
   check(RPC_COMMANDS.tags.request, { set: tags, remove: ["x"] }, {
     Tags: { role: "w.*", dc: "" },

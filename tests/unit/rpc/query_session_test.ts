@@ -26,7 +26,7 @@ const event = (seq: number, name: string, payload = text("x"), coalesce = true) 
 const query = (seq: number, timeoutNs = 0n, more: Partial<RpcQuery> = {}) =>
   command("query", seq, { ...QUESTION, ...more, timeoutNs });
 const respond = (seq: number, id: Seq, payload = text("answer")) => command("respond", seq, { id, payload });
-const stream = (seq: number, filter: string) => command("stream", seq, filter);
+const stream = (seq: number, filter: string) => command("stream", seq, { types: filter });
 const key = (name: "install-key" | "use-key" | "remove-key", seq: number, word: string) =>
   command(name, seq, word);
 

@@ -15,7 +15,7 @@ const ok_ = (seq: number) => ({ Error: "", Seq: seq });
 const failed = (seq: number, error: string) => ({ Error: error, Seq: seq });
 
 const join = (seq: number, ...addresses: string[]) => command("join", seq, { addresses, replay: true });
-const stream = (seq: number, filter: string) => command("stream", seq, filter);
+const stream = (seq: number, filter: string) => command("stream", seq, { types: filter });
 const monitor = (seq: number, level: string) => command("monitor", seq, level);
 const stop = (seq: number, stopped: number) => command("stop", seq, stopped);
 const filtered = (seq: number, name: string) =>

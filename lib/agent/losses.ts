@@ -1,0 +1,127 @@
+/** Counts the events that an agent has missed, or has not passed on, for its report, its metrics and its history. */
+import type { Clock } from "../base/ports.ts";
+import { wallMsAt } from "../base/wall_time.ts";
+import { ARRIVED_LATE } from "../health/history/entry.ts";
+import type { LossKind, LossReport } from "../health/loss_report.ts";
+import type { EventReports } from "../serf/event_log/event_log.ts";
+import type { SerfEvent } from "../serf/events.ts";
+import type { DroppedRun, DroppedRuns } from "./events/dropped_runs.ts";
+import type { AgentHistory } from "./history/agent_history.ts";
+
+/** A series of losses ends after a break of this length. Lost events do not return, so somebody must have time to look. */
+const BREAK_MS = 3_600_000;
+/** The maximum number of names in a series. It bounds the labels of metrics, and the entries of the history. */
+const SENDERS_MAX = 16;
+
+const REASONS: Readonly<Record<DroppedRun["cause"], string>> = {
+  full: "did not keep up",
+  removed: "was no longer configured",
+  ended: "had not begun when the agent ended",
+};
+
+/** The losses of one kind. The times are those of the monotonic clock. */
+interface Series {
+  readonly beginMs: number;
+  atMs: number;
+  reason: string;
+  /** At most SENDERS_MAX names, and "" for all other senders. */
+  readonly senders: Map<string, { count: number; late: number }>;
+}
+
+export class Losses {
+  /** The losses since the start. The missed events include those that have arrived late. */
+  readonly totals: Record<LossKind | "late", number> = {
+    "events-missed": 0,
+    "runs-dropped": 0,
+    "stream-dropped": 0,
+    "late": 0,
+  };
+  readonly #clock: Clock;
+  readonly #events: EventReports;
+  readonly #history: Pick<AgentHistory, "onLoss">;
+  readonly #series = new Map<LossKind, Series>();
+  // At most one for each RPC server.
+  readonly #gapListeners = new Set<() => void>();
+
+  constructor(
+    clock: Clock,
+    events: EventReports,
+    runs: Pick<DroppedRuns, "onDropped">,
+    history: Pick<AgentHistory, "onLoss">,
+  ) {
+    this.#clock = clock;
+    this.#events = events;
+    this.#history = history;
+    events.onGap = ({ sender, count }) => {
+      this.#add("events-missed", sender, count);
+      for (const listener of this.#gapListeners) listener();
+    };
+    events.onLate = (sender) => this.#onLate(sender);
+    runs.onDropped = ({ sender, command, count, cause }) =>
+      this.#add("runs-dropped", sender, count, `\`${command}\` ${REASONS[cause]}`);
+  }
+
+  /**
+   * Calls `listener` when user events were missed, before the later events of their sender are delivered.
+   * @returns a function that removes the listener.
+   */
+  onGap(listener: () => void): () => void {
+    this.#gapListeners.add(listener);
+    return () => this.#gapListeners.delete(listener);
+  }
+
+  /** Counts an event that was not sent to `streams` RPC streams, because their clients read too slowly. */
+  onStreamDrop(event: SerfEvent, streams: number): void {
+    this.#add("stream-dropped", this.#senderOf(event), streams);
+  }
+
+  /** Returns the series whose last loss was within an hour. */
+  recent(): LossReport[] {
+    return [...this.#series].filter(([, series]) => this.#isOpen(series)).map(([kind, series]) => ({
+      kind,
+      beginMs: wallMsAt(this.#clock, series.beginMs),
+      atMs: wallMsAt(this.#clock, series.atMs),
+      reason: series.reason,
+      senders: Array.from(series.senders, ([name, counts]) => ({ name, ...counts })),
+    }));
+  }
+
+  #add(kind: LossKind, sender: string, count: number, reason = ""): void {
+    const nowMs = this.#clock.nowMs(), known = this.#series.get(kind);
+    const series = known !== undefined && this.#isOpen(known)
+      ? known
+      : { beginMs: nowMs, atMs: nowMs, reason, senders: new Map() };
+    this.#series.set(kind, Object.assign(series, { atMs: nowMs, reason }));
+    const name = nameIn(series, sender), counts = series.senders.get(name) ?? { count: 0, late: 0 };
+    series.senders.set(name, counts);
+    counts.count += count;
+    this.totals[kind] += count;
+    this.#history.onLoss(kind, name, count, reason);
+  }
+
+  #onLate(sender: string): void {
+    this.totals.late++;
+    const series = this.#series.get("events-missed");
+    if (series === undefined) return;
+    const name = nameIn(series, sender), counts = series.senders.get(name);
+    // The event can belong to an earlier series.
+    if (counts === undefined || counts.count === 0) return;
+    counts.count--;
+    counts.late++;
+    this.#history.onLoss("events-missed", name, 1, ARRIVED_LATE);
+  }
+
+  #isOpen({ atMs }: Series): boolean {
+    return this.#clock.nowMs() - atMs <= BREAK_MS;
+  }
+
+  #senderOf(event: SerfEvent): string {
+    if (event.type === "query") return event.sourceNode;
+    return event.type === "user" && event.id !== undefined ? this.#events.senderOf(event.id.log) : "";
+  }
+}
+
+/** Returns the name under which a series counts a sender. */
+function nameIn({ senders }: Series, sender: string): string {
+  return senders.has(sender) || senders.size - Number(senders.has("")) < SENDERS_MAX ? sender : "";
+}

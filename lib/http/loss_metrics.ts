@@ -1,0 +1,31 @@
+/** Metrics about the events that an agent has missed, or has not passed on. */
+import type { Losses } from "../agent/losses.ts";
+import { LOSS_KINDS } from "../health/loss_report.ts";
+import type { Metrics } from "./metric_text.ts";
+
+export function lossMetrics(losses: Losses): Metrics {
+  const { totals } = losses, recent = losses.recent();
+  const bySender = LOSS_KINDS.flatMap((kind) => {
+    const counts = new Map([["", 0]]);
+    for (const { name, count } of recent.find((loss) => loss.kind === kind)?.senders ?? []) {
+      // Prometheus accepts only valid Unicode.
+      const label = name.isWellFormed() ? name : "";
+      counts.set(label, (counts.get(label) ?? 0) + count);
+    }
+    return Array.from(counts, ([sender, count]) => [[kind, sender], count] as const);
+  });
+  return {
+    serf_user_events_missed_total: ["User events that did not arrive in time.", totals["events-missed"]],
+    serf_user_events_late_total: ["Missed user events that have arrived afterwards.", totals.late],
+    serf_handler_dropped_runs_total: ["Runs of event handlers that were dropped.", totals["runs-dropped"]],
+    serf_rpc_dropped_events_total: [
+      "Events that were not sent to an RPC client, because it read too slowly.",
+      totals["stream-dropped"],
+    ],
+    serf_recent_losses: [
+      "Missed or dropped events by their sender, until an hour after the last one of their kind. Late events do not count. " +
+      "The empty name stands for unknown senders, and for those after the first 16.",
+      { by: ["kind", "sender"], values: bySender },
+    ],
+  };
+}
