@@ -180,7 +180,7 @@ export class EventWorld {
     return {
       options: { userEventBytesMax: 9_216, replayOnReturn: false },
       // With Serf protocol 2, a member cannot tell that it is current, and follows the old rules.
-      memberlist: life.isOlder ? { delegateProtocol: 2 } : {},
+      memberlist: { compression: false, ...life.isOlder && { delegateProtocol: 2 } },
       storage: snapshot.open(),
       eventStorage: events.open(),
       onEvent: (event) => {

@@ -257,3 +257,32 @@ Deno.test("event log: after a leave without rejoin_after_leave, a member starts 
   cluster.runFor(40_000);
   deepEqual([heard(b!), b!.life.serf.events.missed.size], [["after0"], 0]);
 });
+
+Deno.test("event log: a cluster gets the last 512 of the events that a joiner has sent while it was alone", () => {
+  const cluster = create(3, 2), [a, b, joiner] = cluster.nodes;
+  joiner!.start();
+  const alone = send(joiner!, "alone", 900);
+  cluster.runFor(1_000);
+  cluster.join(joiner!, a!);
+  cluster.runFor(5);
+  const fresh = send(joiner!, "new", 100);
+  cluster.runFor(6_000);
+  for (const node of [a!, b!]) {
+    deepEqual(heard(node).slice(-612), [...alone.slice(-512), ...fresh]);
+    // The queue of gossip has the first 16.
+    ok(heard(node).length <= 612 + 16, `${heard(node).length}`);
+  }
+});
+
+Deno.test("event log: a member whose snapshot is from another cluster does not fetch the past of its new one", () => {
+  const cluster = create(4, 2, withDisks().files), [a, , old, mover] = cluster.nodes;
+  form(cluster, [old!, mover!]);
+  for (const node of [old!, mover!]) node.shutdown();
+  send(a!, "e", 900);
+  cluster.runFor(2_000);
+  mover!.start();
+  mover!.life.serf.join([a!.address], true, () => {});
+  cluster.runFor(6_000);
+  ok(heard(mover!).length <= 512, `${heard(mover!).length}`);
+  equal(mover!.life.serf.events.missed.size, 0);
+});

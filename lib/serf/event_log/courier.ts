@@ -6,7 +6,7 @@ import type { SerfEngine } from "../engine.ts";
 import type { MemberRecord } from "../members/member_table.ts";
 import { BATCH_BYTES_MAX, type BatchedEvent, EVENT_FRAME_BYTES, EVENTS_MAX } from "./log_messages.ts";
 import type { Peers } from "./peers.ts";
-import type { LoggedEvent } from "./sender_log.ts";
+import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 
 /** Above this size of the events that no other member has confirmed, their senders wait. */
 const UNCONFIRMED_BYTES_MAX = 1024 * 1024;
@@ -21,6 +21,7 @@ const HEADER_BYTES = 80;
 const writer = new MsgpackWriter();
 
 interface Parcel {
+  readonly log: SenderLog;
   readonly event: LoggedEvent;
   readonly isGossiped: boolean;
   /** The size of all events up to this one, since the start. It is also the position in the sequence of events. */
@@ -65,8 +66,8 @@ export class Courier {
   }
 
   /** @param done called once, after the first send of the event, or at {@linkcode stop}. */
-  add(event: LoggedEvent, isGossiped: boolean, done: () => void): void {
-    const parcel = { event, isGossiped, end: this.#added += sizeOf(event), done };
+  add(log: SenderLog, event: LoggedEvent, isGossiped: boolean, done: () => void): void {
+    const parcel = { log, event, isGossiped, end: this.#added += sizeOf(event), done };
     this.#unconfirmed.push(parcel);
     this.#fresh.push(parcel);
     this.#unanswered.push(parcel);
@@ -153,6 +154,10 @@ export class Courier {
   /** Begins the push that is due, and answers those who need not wait any longer. */
   #continue(): void {
     const keeper = this.#chooseKeeper();
+    // A cluster that this node has joined since gets no more of the earlier events than their mark allows.
+    if (this.#unconfirmed[0]?.log.mark) {
+      this.#confirm(this.#unconfirmed.findLast(({ log, event }) => event.number <= log.mark)?.end ?? 0);
+    }
     const isDue = this.#confirmed < this.#urgent || this.#added - this.#confirmed >= BATCH_BYTES_MAX;
     if (keeper === undefined) {
       // The log still has these events. Members fetch them when they return.

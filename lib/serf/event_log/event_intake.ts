@@ -137,10 +137,13 @@ export class EventIntake {
     const log = number > 0 ? this.#parts.store.open(id, last) : undefined;
     if (log === undefined) return undefined;
     log.mark = Math.max(log.mark, Math.min(mark, number));
-    const isAnchored = log.isAnchored, hasGrown = this.#raise(log, number, last);
-    const skipped = Math.min(number, Math.max(mark, start));
-    if (!isAnchored && skipped > 0) {
-      this.#skip(log, skipped, start < mark || start === number ? last : this.#parts.start.joined, stamp);
+    const { joined, met } = this.#parts.start, { isAnchored } = log;
+    const hasGrown = this.#raise(log, number, last);
+    // Gossip can bring the first events of a log right after a merge.
+    const isForeign = !isAnchored || log.openedMs >= met.atMs;
+    const skipped = Math.min(number, Math.max(isForeign ? mark : 0, isAnchored ? 0 : start));
+    if (skipped >= (log.gaps[0]?.from ?? Infinity)) {
+      this.#skip(log, skipped, start < mark || start === number ? last : joined, stamp);
     }
     return hasGrown ? log : undefined;
   }

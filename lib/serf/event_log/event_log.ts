@@ -10,6 +10,7 @@
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
+import { once } from "../../base/once.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { SerfEvent } from "../events.ts";
 import type { PushPullState } from "../gossip/push_pull_messages.ts";
@@ -42,6 +43,8 @@ export class EventLog {
   onLate: (sender: string) => void = () => {};
   /** The file of positions; undefined without a snapshot. */
   #file: PositionFile | undefined = undefined;
+  /** The names of the members of the earlier run. */
+  #remembered = (): ReadonlySet<string> | undefined => undefined;
   readonly #engine: SerfEngine;
   readonly #parts: LogParts;
   readonly #summary = new Uint8Array(SUMMARY_BYTES);
@@ -62,7 +65,7 @@ export class EventLog {
   }
 
   /** Continues the earlier run, if there is a snapshot and a file of positions. */
-  start(recovery: Pick<Recovery, "isUsable" | "earlier" | "onEvent"> | undefined): void {
+  start(recovery: Pick<Recovery, "isUsable" | "earlier" | "onEvent" | "remembered"> | undefined): void {
     const { eventStorage } = this.#engine;
     if (eventStorage === undefined || !recovery?.isUsable) return eventStorage?.close();
     const file = this.#file = new PositionFile(
@@ -73,6 +76,7 @@ export class EventLog {
     );
     this.intake.onSkipped = (log) => file.onSkipped(log);
     file.start(recovery.earlier);
+    this.#remembered = once(() => new Set(recovery.remembered.map(({ name }) => name)));
   }
 
   /** Handles an event that Serf delivers. @returns true if the file of positions will pass it to the snapshot. */
@@ -178,7 +182,8 @@ export class EventLog {
   #onJoin(name: string): void {
     const { table, localName } = this.#engine;
     const { start, store, fetcher } = this.#parts;
-    if (name !== localName && table.get(name)?.goneMs === 0) start.onStranger();
+    const isNew = name !== localName && table.get(name)?.goneMs === 0;
+    if (isNew && !this.#remembered()?.has(name)) start.onStranger();
     // The member may have events that nobody else had.
     if (store.lacking.size > 0) fetcher.hurry(false);
   }

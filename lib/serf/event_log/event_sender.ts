@@ -126,7 +126,7 @@ export class EventSender {
     if (isBurst || broadcasts.isLong(logged.message.length)) this.#burstEndMs = nowMs + BURST_GAP_MS;
     if (isGossiped) this.#gossip(logged.message);
     if (isBurst) announcer.announce(log, true);
-    courier.add(logged, isGossiped, done);
+    courier.add(log, logged, isGossiped, done);
   }
 
   #nextNumber({ name, coalesce }: UserEventMessage): EventNumber {

@@ -44,6 +44,8 @@ export class SenderLog {
   head = 0;
   /** The events up to this number were sent before two clusters merged. Members that never had them skip them. */
   mark = 0;
+  /** When the first of its events arrived in this run. */
+  openedMs = -Infinity;
   /** The estimated memory of the stored events. */
   bytes = 0;
   /** A member that has announced events which this node lacks. */
@@ -120,6 +122,7 @@ export class SenderLog {
   /** Stores an event that the log {@linkcode lacks}. @returns false if the log has too many gaps for it. */
   add(event: LoggedEvent, nowMs: number): boolean {
     const { number } = event;
+    if (this.head === 0) this.openedMs = nowMs;
     if (number === this.head + 1) {
       this.#setHead(number, event);
     } else {

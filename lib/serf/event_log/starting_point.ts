@@ -52,9 +52,7 @@ export class StartingPoint {
 
   /** Records that this node has listed a member that was new to it. */
   onStranger(): void {
-    const { clock, eventClock, memberlist } = this.#engine;
-    // After a restart, the first members are those of the earlier run.
-    if (this.#isRestored && memberlist.counters.pushPulls === 0) return;
+    const { clock, eventClock } = this.#engine;
     this.met = { atMs: clock.nowMs(), lTime: eventClock.time > 0n ? eventClock.time - 1n : 0n };
   }
 
