@@ -130,9 +130,9 @@ export class Ledger {
       );
       const lost = missing.find((sent) => sent.isPromised || lives.some(({ held }) => held.has(sent)));
       if (lost !== undefined) return [breachOf("lost", member, lost, `, and ${missing.length - 1} more`)];
-      const known = missing.filter((sent) =>
-        lives.some(({ member: other }) => other !== sent.sender.member && other.delivered.has(sent))
-      );
+      const others = (sent: Sent) =>
+        lives.filter(({ member, isOlder }) => member !== sent.sender.member && (this.#isOrdered || !isOlder));
+      const known = missing.filter((sent) => others(sent).some(({ member }) => member.delivered.has(sent)));
       return known.length > member.reported ? [breachOf("silent", member, known[0]!)] : [];
     });
   }

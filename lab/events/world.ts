@@ -136,7 +136,11 @@ export class EventWorld {
         0,
       );
       const lacking = this.ledger.sent.filter(({ atMs }) => atMs >= member.earliestMs)
-        .reduce((sum, sent) => sum + sent.copies - (member.delivered.get(sent)?.count ?? 0), 0);
+        .reduce(
+          (sum, sent) =>
+            sum + sent.copies - (member.unsaved.has(sent) ? 0 : member.delivered.get(sent)?.count ?? 0),
+          0,
+        );
       return open > lacking
         ? [{ kind: "false gap", text: `at ${node.name}: ${open} reported, ${lacking} lacking` }]
         : [];

@@ -105,8 +105,14 @@ Deno.test("CampaignWorld finds a member that is removed while alive and was not 
 
 Deno.test("CampaignWorld finds an event that a member delivers again after a restart", () => {
   const { world, nodes: [a, b] } = agreedWorld();
-  world.recordOf(b).startEventTime = 1n;
   a.life.serf.userEvent("old", new Uint8Array(0), false);
+  world.cluster.runFor(1_000);
+  // This node has forgotten the event, although its snapshot seems to have it.
+  b.crash();
+  world.disks.get(b.name)?.wipe();
+  b.start();
+  world.recordOf(b).startEventTime = 1n;
+  world.join(b, 1);
   throws(() => world.cluster.runFor(60_000), /n1 delivered old of Lamport time 1 again/);
 });
 

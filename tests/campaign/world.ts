@@ -62,6 +62,8 @@ export class CampaignWorld {
   /** Called when a member delivers a query. */
   onQuery: (member: Member, query: QueryEvent) => void = () => {};
   // Bounded: one per member.
+  /** The numbered events that members have delivered in any of their lives. */
+  readonly #delivered = new Set<string>();
   readonly #records = new Map<Member, LifeRecord>();
   // Bounded: the pending actions of the faults and of the workload.
   readonly #pending = new Set<Timer>();
@@ -214,7 +216,12 @@ export class CampaignWorld {
 
   /** Throws if a member delivers an event again after a restart. The snapshot must prevent that. */
   #checkNotDelivered(member: Member, event: SerfEvent): void {
-    if (event.type !== "user" || event.lTime > this.recordOf(member).startEventTime) return;
+    if (event.type !== "user") return;
+    // A numbered event can be new although its Lamport time is low, for example after a partition.
+    const key = `${member.name} ${event.id?.log} ${event.id?.number}`;
+    const isKnown = event.id === undefined || this.#delivered.has(key);
+    this.#delivered.add(key);
+    if (!isKnown || event.lTime > this.recordOf(member).startEventTime) return;
     throw new AssertionError(
       `${member.name} delivered ${event.name} of Lamport time ${event.lTime} again`,
     );

@@ -286,3 +286,17 @@ Deno.test("event log: a member whose snapshot is from another cluster does not f
   ok(heard(mover!).length <= 512, `${heard(mover!).length}`);
   equal(mover!.life.serf.events.missed.size, 0);
 });
+
+Deno.test("event log: two members that restart without snapshots and meet each other first do not fetch the past", () => {
+  const cluster = create(4), [a, , c, d] = cluster.nodes;
+  send(a!, "e", 900);
+  cluster.runFor(2_000);
+  cluster.partition([[0, 1], [2, 3]]);
+  for (const node of [c!, d!]) node.crash();
+  form(cluster, [c!, d!]);
+  cluster.world.faults.heal();
+  cluster.runFor(40_000);
+  for (const node of [c!, d!]) {
+    deepEqual([heard(node).length <= 512, node.life.serf.events.missed.size], [true, 0]);
+  }
+});

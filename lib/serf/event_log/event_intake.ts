@@ -5,7 +5,7 @@ import type { SerfEngine } from "../engine.ts";
 import type { EventVerdict } from "../events/event_buffer.ts";
 import { decodeUserEvent, type EventNumber, type UserEventMessage } from "../events/event_messages.ts";
 import { SerfMessageType } from "../gossip/message_type.ts";
-import type { BufferedEvent } from "../gossip/push_pull_messages.ts";
+import { type BufferedEvent, Numbered } from "../gossip/push_pull_messages.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import type { BatchedEvent, Head, LogMessage } from "./log_messages.ts";
 import type { LogParts } from "./log_parts.ts";
@@ -65,14 +65,22 @@ export class EventIntake {
     return undefined;
   }
 
-  /** Handles an event in the ring of a push/pull. It has neither a number nor the flag for coalescing. */
-  onCopy(lTime: LamportTime, { name, payload, isNumbered = false }: BufferedEvent): void {
+  /**
+   * Handles an event in the ring of a push/pull. It has neither a number nor the flag for coalescing.
+   * @param isLevel true if the logs of that member have nothing for this node.
+   */
+  onCopy(
+    lTime: LamportTime,
+    { name, payload, numbered = Numbered.no }: BufferedEvent,
+    isLevel: boolean,
+  ): void {
     const { eventBuffer, clock } = this.#engine;
     const { start, delivery } = this.#parts;
-    const isLogged = isNumbered && this.isCurrent;
-    // The log brings the original, unless it was sent before this node joined.
-    if (isLogged && lTime > start.joined.lTime) return;
-    if (eventBuffer.record(lTime, name, payload, isLogged ? clock.nowMs() + ACTIVE_MS : 0) !== "new") return;
+    const isLogged = numbered !== Numbered.no && this.isCurrent;
+    // The log brings the original, unless it was sent before this node joined, or only copies have survived.
+    if (isLogged && lTime > start.joined.lTime && !(numbered === Numbered.copy && isLevel)) return;
+    const logged = isLogged ? { untilMs: clock.nowMs() + ACTIVE_MS, isCopy: true } : undefined;
+    if (eventBuffer.record(lTime, name, payload, logged) !== "new") return;
     eventBuffer.count(name);
     delivery.addPlain(
       { type: "user", lTime, name, payload: eventBuffer.copy(payload), coalesce: false },
@@ -189,16 +197,12 @@ export class EventIntake {
     isOwed: boolean,
   ): Added | undefined {
     const { eventBuffer, clock } = this.#engine;
-    const { store, start, gaps, newest, delivery } = this.#parts;
+    const { store, gaps, newest, delivery } = this.#parts;
     const { lTime, name, payload, coalesce } = event, { number } = id;
     const log = store.open(id.log, { atMs, lTime });
     if (log === undefined || !log.lacks(number)) return undefined;
-    const verdict = eventBuffer.record(lTime, name, payload, atMs + ACTIVE_MS);
-    if (!isOwed && !log.isAnchored && verdict !== "new" && lTime <= start.joined.lTime) {
-      // A fetch will tell whether the event was sent before this node joined.
-      this.#raise(log, number, { atMs, lTime });
-      return undefined;
-    }
+    const verdict = eventBuffer.record(lTime, name, payload, { untilMs: atMs + ACTIVE_MS, isCopy: false });
+    if (verdict !== "new" && this.#mayBePast(log, number, { atMs, lTime }, verdict, isOwed)) return undefined;
     const opensGap = number > log.head + 1, isLate = log.gapOf(number)?.isReported;
     const logged = { number, lTime, atMs, message: this.#copy(log, bytes), isGossiped: false };
     const isAdded = store.add(log, logged, clock.nowMs());
@@ -209,6 +213,20 @@ export class EventIntake {
     eventBuffer.count(name);
     delivery.addLog(log);
     return { log, logged };
+  }
+
+  /**
+   * Handles an event that the ring has refused, if it can be from before this node joined.
+   * @returns true if the event was skipped, or if a fetch must tell its age.
+   */
+  #mayBePast(log: SenderLog, number: number, sent: Moment, verdict: EventVerdict, isOwed: boolean): boolean {
+    const { joined } = this.#parts.start;
+    if (sent.lTime > joined.lTime || log.isAnchored && verdict !== "ignored") return false;
+    const isPast = verdict === "ignored" && sent.atMs <= joined.atMs;
+    if (isOwed && !isPast) return false;
+    this.#raise(log, number, sent);
+    if (isPast) this.#skip(log, number, sent, 0);
+    return true;
   }
 
   /** A single event of a quiet log gets a buffer of its own. It would keep a shared one alive after a flood is cut. */

@@ -13,7 +13,7 @@ import { WireError } from "../../base/errors.ts";
 import { once } from "../../base/once.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { SerfEvent } from "../events.ts";
-import type { PushPullState } from "../gossip/push_pull_messages.ts";
+import type { LogState, PushPullState } from "../gossip/push_pull_messages.ts";
 import type { Recovery } from "../snapshot/recovery.ts";
 import { EventIntake } from "./event_intake.ts";
 import { EventSender } from "./event_sender.ts";
@@ -67,6 +67,7 @@ export class EventLog {
   /** Continues the earlier run, if there is a snapshot and a file of positions. */
   start(recovery: Pick<Recovery, "isUsable" | "earlier" | "onEvent" | "remembered"> | undefined): void {
     const { eventStorage } = this.#engine;
+    if (recovery !== undefined) this.#parts.start.followSnapshot(recovery.earlier.eventTime);
     if (eventStorage === undefined || !recovery?.isUsable) return eventStorage?.close();
     const file = this.#file = new PositionFile(
       this.#engine,
@@ -154,6 +155,13 @@ export class EventLog {
     if (start.cluster === 0 && join !== "none") fetcher.compare(log.name);
   }
 
+  /** True if the sender of a push/pull knows the same heads, and this node waits for none of their events. */
+  isLevelWith(state: LogState | undefined): boolean {
+    const { digest, lacking } = this.#parts.store;
+    return readSummary(state?.summary ?? NO_BYTES)?.digest === digest &&
+      [...lacking].every(({ gaps }) => gaps.at(-1)!.isReported);
+  }
+
   /**
    * Handles a message of the log.
    * @returns the reply if `isRequest`, valid until the next call; null if there is none.
@@ -203,7 +211,7 @@ export class EventLog {
   }
 
   /** @returns true if the sender's cluster is older, so that this node now belongs to it. */
-  #meet({ from, cluster, members, metTime }: LogMessage): boolean {
+  #meet({ from, cluster, members, time }: LogMessage): boolean {
     const { table } = this.#engine, { start } = this.#parts;
     if (!start.isYoungerThan(cluster)) {
       start.adopt(cluster);
@@ -211,7 +219,7 @@ export class EventLog {
     }
     // The news of the merge can be faster than that of the members.
     if (members > table.size || table.get(from) === undefined) start.onStranger();
-    start.merge(cluster, metTime);
+    start.merge(cluster, time);
     return true;
   }
 }

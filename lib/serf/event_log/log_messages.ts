@@ -125,10 +125,10 @@ const LOG_MESSAGE = record({
   from: ["From", text],
   /** The name of the receiver. Any other node ignores the message. */
   to: ["To", text],
-  // The sender's cluster, the length of its member list, and its starting point: see starting_point.ts.
+  // The sender's cluster, the length of its member list, its Lamport time, and its starting point: see starting_point.ts.
   cluster: ["Cluster", omitEmpty(id)],
   members: ["Members", omitEmpty(id)],
-  metTime: ["MetLTime", omitEmpty(uint64)],
+  time: ["LTime", omitEmpty(uint64)],
   joinedAgeMs: ["JoinedAge", omitEmpty(age)],
   joinedTime: ["JoinedLTime", omitEmpty(uint64)],
   /** The highest stamp of a coalescing event that the sender has seen. Only in a reply. */

@@ -57,7 +57,7 @@ export class Peers {
 
   /** Encodes a message to the member `to`. @returns Serf's type byte and the body, valid until the next call. */
   encode(to: string, fields: Partial<LogMessage>, head?: number): Uint8Array {
-    const { cluster, met } = this.#start;
+    const { cluster, time } = this.#start;
     const { table: { size: members }, localName: from } = this.#engine;
     writer.reset();
     if (head !== undefined) writer.byte(head);
@@ -67,7 +67,7 @@ export class Peers {
       to,
       cluster,
       members,
-      metTime: met.lTime,
+      time,
       ...fields,
     });
     return writer.view();

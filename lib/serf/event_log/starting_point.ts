@@ -27,6 +27,7 @@ export class StartingPoint {
   readonly #engine: SerfEngine;
   readonly #store: LogStore;
   #isRestored = false;
+  #snapshotTime: LamportTime = 0n;
 
   constructor(engine: SerfEngine, store: LogStore) {
     this.#engine = engine;
@@ -43,6 +44,18 @@ export class StartingPoint {
     return !this.#isRestored && this.#engine.memberlist.counters.pushPulls === 1;
   }
 
+  /** The last Lamport time that the cluster has used, as far as this node knows. */
+  get time(): LamportTime {
+    const { lTime } = this.joined;
+    return later(this.#engine.eventClock.time - 1n, lTime === LAMPORT_TIME_MAX ? 0n : lTime);
+  }
+
+  /** After a restart without positions, only the Lamport time of the snapshot tells what was delivered. */
+  followSnapshot(lTime: LamportTime): void {
+    this.joined = { atMs: this.#engine.clock.nowMs(), lTime };
+    this.#snapshotTime = lTime;
+  }
+
   /** Continues as the member of an earlier run. */
   restore(cluster: number, joined: Moment): void {
     this.cluster = cluster;
@@ -52,8 +65,7 @@ export class StartingPoint {
 
   /** Records that this node has listed a member that was new to it. */
   onStranger(): void {
-    const { clock, eventClock } = this.#engine;
-    this.met = { atMs: clock.nowMs(), lTime: eventClock.time > 0n ? eventClock.time - 1n : 0n };
+    this.met = { atMs: this.#engine.clock.nowMs(), lTime: this.time };
   }
 
   /** Chooses a number if the cluster has none. Only a node that is asked does this, so that all its joiners get the same. */
@@ -83,13 +95,12 @@ export class StartingPoint {
 
   /** Makes this moment the starting point. @param lTime the last Lamport time that the joined cluster has used. */
   join(cluster: number, lTime: LamportTime): void {
-    this.#move(cluster, { atMs: this.#engine.clock.nowMs(), lTime });
+    this.#move(cluster, { atMs: this.#engine.clock.nowMs(), lTime: later(lTime, this.#snapshotTime) });
   }
 
-  /** Makes this node a member of an older cluster. @param lTime the Lamport time of `met` at a member of that cluster. */
+  /** Makes this node a member of an older cluster. @param lTime the {@linkcode time} of a member of that cluster. */
   merge(cluster: number, lTime: LamportTime): void {
-    this.met = { atMs: this.met.atMs, lTime: later(this.met.lTime, lTime) };
-    this.#move(cluster, { atMs: this.met.atMs, lTime: later(this.met.lTime, this.joined.lTime) });
+    this.#move(cluster, { atMs: this.met.atMs, lTime: later(lTime, this.joined.lTime) });
   }
 
   #move(cluster: number, joined: Moment): void {

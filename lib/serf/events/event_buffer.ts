@@ -8,12 +8,20 @@ import { Slab } from "../../base/slab.ts";
 import type { LamportClock, LamportTime } from "../lamport/lamport_clock.ts";
 import { LamportRing, type RingRefusal, type RingSlot } from "../lamport/lamport_ring.ts";
 
+/** What the ring knows about a numbered event. */
+export interface Logged {
+  /** Until this time of the monotonic clock, current members get the event from a log. */
+  readonly untilMs: number;
+  /** True if this node has the event only from a push/pull, and not in its log. */
+  readonly isCopy: boolean;
+}
+
 export interface StoredEvent {
   readonly name: string;
   /** A copy of the received payload. null means the same as an empty payload. */
   readonly payload: Uint8Array | null;
-  /** Until this time of the monotonic clock, current members get the event from a log. 0 for an event without a number. */
-  readonly loggedUntilMs: number;
+  /** Undefined for an event without a number. */
+  readonly logged?: Logged;
 }
 
 /**
@@ -88,16 +96,16 @@ export class EventBuffer {
   /**
    * Adds an event to the buffer if it is new.
    * @param payload is copied.
-   * @param loggedUntilMs see {@linkcode StoredEvent}.
    */
-  record(lTime: LamportTime, name: string, payload: Uint8Array | null, loggedUntilMs = 0): EventVerdict {
+  record(lTime: LamportTime, name: string, payload: Uint8Array | null, logged?: Logged): EventVerdict {
     const slot = this.#ring.open(lTime);
     if (typeof slot === "string") return slot;
     if (slot.entries.length >= EVENTS_PER_TIME_MAX || slot.entries === DROPPED) return "full";
     const isFirst = slot.entries.length === 0;
     if (!isFirst && this.#isKnown(slot, name, payload)) return "duplicate";
     this.#bytes += weightOf(name, payload);
-    const event = { name, payload: this.copy(payload), loggedUntilMs };
+    const copy = this.copy(payload),
+      event = logged === undefined ? { name, payload: copy } : { name, payload: copy, logged };
     // Most Lamport times have only one event. `[event]` takes memory for one element. push() on an empty array would
     // take memory for 17 elements.
     if (isFirst) slot.entries = [event];

@@ -28,12 +28,15 @@ const EVENTS_MAX = 131_072;
 const NAMES_PER_STEP = 256;
 const reader = new MsgpackReader();
 
+/** Whether the sender of a push/pull has a numbered event in its log, or only as a copy from another push/pull. */
+export const Numbered = { no: 0, inLog: 1, copy: 2 } as const;
+
 export interface BufferedEvent {
   name: string;
   /** null means the same as an empty payload. */
   payload: Uint8Array | null;
-  /** True if current members get the event from the log of its sender. */
-  isNumbered?: boolean;
+  /** Set if current members get the event from the log of its sender: see {@linkcode Numbered}. */
+  numbered?: number;
 }
 
 /** The name of a current member, and the summary of its logs. */
@@ -119,7 +122,7 @@ function writeNames(writer: MsgpackWriter, names: readonly string[]): void {
 function writeEvents(writer: MsgpackWriter, slot: Readonly<BufferedEvents>): void {
   writer.mapHeader(2).string("Events").arrayHeader(slot.events.length);
   for (const event of slot.events) {
-    if (event.isNumbered) writer.mapHeader(3).string("N").bool(true);
+    if (event.numbered) writer.mapHeader(3).string("N").uint(event.numbered);
     else writer.mapHeader(2);
     writer.string("Name").string(event.name).string("Payload").bytes(event.payload);
   }
@@ -269,7 +272,7 @@ function readEvent(): BufferedEvent {
   for (let field = reader.nextField(); field >= 0; field = reader.nextField()) {
     if (field === 0) event.name = reader.string();
     else if (field === 1) event.payload = reader.bytes();
-    else event.isNumbered = reader.bool();
+    else event.numbered = reader.uint(0xff);
   }
   return event;
 }

@@ -14,7 +14,7 @@ import { MemberStatus } from "../members/member.ts";
 import type { MemberRecord } from "../members/member_table.ts";
 import type { NodeEvents } from "../members/node_events.ts";
 import { SerfMessageType } from "./message_type.ts";
-import { encodePushPull, type PushPullState, readPushPull } from "./push_pull_messages.ts";
+import { encodePushPull, Numbered, type PushPullState, readPushPull } from "./push_pull_messages.ts";
 
 // Only one push/pull is encoded at a time, so all instances can share this object. The buffer grows with the cluster.
 const writer = new MsgpackWriter(2048);
@@ -66,10 +66,14 @@ export class StateExchange {
   encode(): Uint8Array {
     const { memberClock, eventClock, queryClock, table, eventBuffer, clock, localName } = this.#engine;
     const members = table.all, summary = this.#events.summary(), nowMs = clock.nowMs();
-    const sent = ({ name, payload, loggedUntilMs }: StoredEvent) => ({
+    const sent = ({ name, payload, logged }: StoredEvent) => ({
       name,
       payload,
-      isNumbered: nowMs < loggedUntilMs,
+      numbered: logged === undefined || nowMs >= logged.untilMs
+        ? Numbered.no
+        : logged.isCopy
+        ? Numbered.copy
+        : Numbered.inLog,
     });
     encodePushPull(writer.reset(), {
       lTime: memberClock.time,
@@ -182,11 +186,12 @@ export class StateExchange {
    */
   *#mergeEvents(state: PushPullState): Steps {
     const { eventClock } = this.#engine;
+    const isLevel = this.#events.isLevelWith(state.log);
     const slots = state.events.filter((slot) => slot !== null);
     slots.sort((a, b) => eventClock.compare(a.lTime, b.lTime));
     for (const { lTime, events } of slots) {
       for (const event of events) {
-        this.#events.intake.onCopy(lTime, event);
+        this.#events.intake.onCopy(lTime, event, isLevel);
         yield;
       }
     }

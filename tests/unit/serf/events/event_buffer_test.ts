@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
-import { fc } from "../../../support/property.ts";
+import fc from "fast-check";
 import { LamportClock } from "../../../../lib/serf/lamport/lamport_clock.ts";
 import { EventBuffer } from "../../../../lib/serf/events/event_buffer.ts";
 import { ascii } from "../fakes.ts";
@@ -69,14 +69,10 @@ Deno.test("D.4: a slot is reused for a later time, and has the events for push/p
   const { events } = fixture(4);
   events.record(1n, "old", null);
   events.record(5n, "a", ascii("p"));
-  events.record(5n, "b", null, 7);
+  events.record(5n, "b", null);
   equal(events.slots.length, 4);
   equal(events.slots[1]!.lTime, 5n);
-  deepEqual(events.slots[1]!.entries, [{ name: "a", payload: ascii("p"), loggedUntilMs: 0 }, {
-    name: "b",
-    payload: null,
-    loggedUntilMs: 7,
-  }]);
+  deepEqual(events.slots[1]!.entries, [{ name: "a", payload: ascii("p") }, { name: "b", payload: null }]);
   equal(events.slots[0], undefined);
 });
 

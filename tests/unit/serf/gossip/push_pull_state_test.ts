@@ -286,11 +286,7 @@ Deno.test("D.8: a node merges the encoded state of another", () => {
   learn(other, one.states.encode(), true);
   equal(other.view()["gone"], "left");
   equal(other.eventClock.time, 4n);
-  deepEqual(other.eventBuffer.slots[3]!.entries, [{
-    name: "deploy",
-    payload: ascii("v1"),
-    loggedUntilMs: 0,
-  }]);
+  deepEqual(other.eventBuffer.slots[3]!.entries, [{ name: "deploy", payload: ascii("v1") }]);
 });
 
 Deno.test("D.8: if a name occurs twice, its last status time counts, even if it is not the newest", () => {
