@@ -1,5 +1,6 @@
 /** Controls a running agent: its signals, reloads and regular diagnoses. See interfaces.md 2.11 and 2.12. */
 import type { AgentSettings } from "../agent/config/agent_config.ts";
+import { waitAtMost } from "../agent/timing.ts";
 import { diagnoseRegularly } from "./regular_diagnosis.ts";
 import { serveReloads } from "./reload_socket.ts";
 import { Reloader } from "./reloader.ts";
@@ -10,6 +11,11 @@ import type { AgentProcess } from "./services.ts";
 
 /** The time limit for a graceful leave. After this time, the agent exits even if it has not left. */
 const GRACEFUL_TIMEOUT_MS = 3_000;
+/**
+ * SIGINT and SIGTERM wait this long for the reload of an earlier SIGHUP, which can change whether the agent leaves. A
+ * reload that takes longer waits for a disk, for DNS or for gossip.
+ */
+const RELOAD_WAIT_MS = 1_000;
 
 /**
  * Reacts to the signals that the process of an agent receives:
@@ -24,6 +30,8 @@ export class AgentControl {
   readonly #end = Promise.withResolvers<number>();
   readonly #started = Promise.withResolvers<void>();
   readonly #reloader: Reloader;
+  /** The reload of the last SIGHUP. Undefined before the first SIGHUP, and when the agent is ending. */
+  #lastReload: Promise<unknown> | undefined;
 
   constructor(process: AgentProcess) {
     this.#process = process;
@@ -45,13 +53,14 @@ export class AgentControl {
     try {
       return await this.#handle(signals);
     } finally {
+      this.#lastReload = undefined;
       endDiagnoses();
       (await socket)?.close();
     }
   }
 
   async #handle(signals: SignalWatch): Promise<number> {
-    const { agent, service } = this.#process;
+    const { agent, platform: { clock }, service } = this.#process;
     // If another node takes the agent's name, the agent ends. The exit code 1 makes the service manager start the agent
     // again. By then, the host may have a new name.
     void agent.finished.then(() => this.end(service.isPresent && agent.hasLostName ? 1 : 0));
@@ -60,15 +69,23 @@ export class AgentControl {
       if (typeof cause === "number") return cause;
       this.#process.say(`Caught signal: ${SIGNAL_TEXTS[cause]}`);
       if (cause === "SIGHUP") {
-        await service.reloading();
-        await this.#reloader.reload();
-        service.ready();
+        this.#beginReload();
         continue;
       }
+      if (this.#lastReload !== undefined) await waitAtMost(clock, this.#lastReload, RELOAD_WAIT_MS);
       const code = leavesAt(this.#reloader.settings)[cause] ? await this.#leave(signals) : 1;
       // With a service manager, the exit code after a signal is 0, because the manager would report 1 as a failure.
       return service.isPresent ? 0 : code;
     }
+  }
+
+  /** Reloads in the background, so that further signals are handled. Tells the service manager when the last reload ends. */
+  #beginReload(): void {
+    const { service } = this.#process;
+    const reload = this.#lastReload = service.reloading().then(() => this.#reloader.reload());
+    reload.then(() => {
+      if (this.#lastReload === reload) service.ready();
+    }, this.#end.reject);
   }
 
   /**

@@ -14,7 +14,7 @@ const ADDRESSES = ["bind", "advertise", "rpcAddr", "httpAddr"] as const;
 
 /**
  * Checks whether an agent could start with the new settings. Resolves only host names that have changed, because a
- * failure of DNS must not prevent a reload, or delay a SIGTERM that arrives during the reload.
+ * failure of DNS must not prevent a reload.
  * @param before the settings with which the agent has started.
  * @throws {ConfigError} with the reason why an agent with this configuration would not start.
  */

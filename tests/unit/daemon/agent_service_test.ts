@@ -35,6 +35,43 @@ Deno.test("serf agent tells systemd when it is ready, reloads and stops", async 
   equal(platform.simClock.armedCount, 0);
 });
 
+Deno.test("serf agent ends at a signal while a reload waits for a disk or for DNS", async () => {
+  for (const config of ['{"tags":{"x":"1"}}', '{"advertise":"slow"}']) {
+    for (const signal of ["SIGTERM", "SIGINT"] as const) {
+      const files = { "/c": '{"tags_file":"/t"}' };
+      const { platform, messages, exit } = startService({ configPaths: ["/c"] }, { files });
+      await pass(platform, 1_500);
+      const answer = Promise.withResolvers<void>();
+      platform.files.stall = answer.promise;
+      platform.resolveHost = () => answer.promise.then(() => ["10.1.0.1"]);
+      platform.files.set("/c", config);
+      platform.signal("SIGHUP");
+      await pass(platform, 200);
+      platform.signal(signal);
+      await pass(platform, 4_500);
+      equal(messages.at(-1), "STOPPING=1", `${config} ${signal}`);
+      answer.resolve();
+      equal(await inTime(platform, exit), 0);
+      equal(messages.at(-1), "STOPPING=1");
+    }
+  }
+});
+
+Deno.test("serf agent is ready again after the last of two reloads, which a following SIGTERM obeys", async () => {
+  const { platform, messages, exit } = startService({ configPaths: ["/c"] }, { files: { "/c": "{}" } });
+  await pass(platform, 1_500);
+  messages.splice(0);
+  platform.signal("SIGHUP");
+  platform.signal("SIGHUP");
+  await pass(platform, 200);
+  equal(messages.indexOf("READY=1"), messages.length - 1);
+  platform.files.set("/c", '{"leave_on_terminate":true}');
+  platform.signal("SIGHUP");
+  platform.signal("SIGTERM");
+  await inTime(platform, exit);
+  ok(platform.output.includes("Gracefully shutting down agent"), platform.output);
+});
+
 Deno.test("serf agent is ready after its first join, and at the latest after 15 s", async () => {
   const network = new SimNetwork(new SimClock(), 1);
   const first = startService({}, { network });
