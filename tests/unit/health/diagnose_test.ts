@@ -262,6 +262,19 @@ Deno.test("diagnose() names the files that wait for a disk, and those that did i
   ok(log.text.endsWith("its log.") && log.advice.includes("reads the output"), log.advice);
 });
 
+Deno.test("diagnose() lists the slowest disk first, and names the longest write in its evidence first", () => {
+  const writes = (endedAtMs: number, ...lengthsMs: number[]) => ({
+    slowWrites: lengthsMs.map((lengthMs) => ({ path: `/var/${lengthMs}`, lengthMs, endedAtMs })),
+  });
+  for (const endedAtMs of [0, NOW_MS - 1_000]) {
+    const reports = { b: writes(endedAtMs, 9_000), c: writes(endedAtMs, 4_000, 50_000) };
+    deepEqual(codes({ reports }), ["disk-slow c", "disk-slow b"]);
+    ok(only({ reports: { c: reports.c } }).evidence[0]!.includes("/var/50000"));
+  }
+  const reports = { b: writes(NOW_MS - 1_000, 90_000), c: writes(0, 4_000) };
+  deepEqual(codes({ reports }), ["disk-slow c", "disk-slow b"], "a write that still waits is worse");
+});
+
 Deno.test("diagnose() reports failed snapshots, long queues, and an agent that could not join", () => {
   const snapshot = {
     path: "/var/s",
