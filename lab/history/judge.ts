@@ -57,6 +57,8 @@ function isTrue(claim: Claim, truths: readonly Truth[], events: number): boolean
   // A rolling restart has the time of its first member. Any other sentence must not be older than any of its causes.
   const begun = causes.filter((truth) => atMs >= truth.atMs - EARLY_MS);
   const isIn = (name: string) => (truth: Truth) => truth.members.includes(name);
+  const isTooOften = (truth: Truth) => times > (truth.times ?? Infinity);
+  if (kind !== "doubt" && members.some((name) => causes.filter(isIn(name)).some(isTooOften))) return false;
   if (kind === "restarted" && !members.some((name) => begun.some(isIn(name)))) return false;
   const hasCause = (name: string) => (kind === "restarted" ? causes : begun).some(isIn(name));
   // The report of a few witnesses is told as such. It is true if they had a fault themselves, of whatever kind.

@@ -44,3 +44,16 @@ Deno.test("history: its judge calls a sentence false if the cause, the member, t
   for (const text of wrong) deepEqual(verdict(text), "false", text);
   deepEqual(verdict(split("n4, n5 and n6", "n1, n2 and n3"), 0), "false");
 });
+
+Deno.test("history: its judge calls a count false if it is too high, and the incident missed if it is too low", () => {
+  const truths: Truth[] = [
+    { name: "killed-often", members: ["n1"], atMs: 0, times: 4, right: ["crashed"], alsoTrue: ["failed"] },
+  ];
+  const verdict = (text: string) => {
+    const { told, falseClaims } = judge([claimOf(1_000, text)], truths, 0);
+    return [told.length, falseClaims.length];
+  };
+  const crashed = (times: number) => verdict(`The agent on n1 ended unexpectedly ${times} times until 9 s.`);
+  deepEqual([3, 4, 5].map(crashed), [[0, 0], [1, 0], [0, 1]]);
+  deepEqual(verdict("n1 failed 5 times until 9 s, and returned each time."), [0, 1]);
+});
