@@ -60,6 +60,42 @@ Deno.test({
     }),
 });
 
+Deno.test({
+  name: "dashboard: an open page loads the history again when a finding appears, and only then",
+  ignore: !HAS_BROWSER,
+  fn: () =>
+    withExamplePage(
+      60,
+      ({ url, source }) =>
+        withBrowser((browser) =>
+          withPage(browser, url, {}, async (page) => {
+            const { diagnosis, report: { name } } = source.example, history = await source.history();
+            const check = page.getByRole("button", { name: "Check now" });
+            await page.locator(".findings .finding").first().waitFor();
+            // The server gives its last answers again for 10 s, so the test answers in its place.
+            const failure = { atMs: history.writtenAtMs, kind: "reload-failed", about: "", detail: "a typo" };
+            const incidents = [...history.incidents, { ...failure, seenBy: [name], witnesses: 1 }];
+            let findings: readonly object[] = [{ ...diagnosis.findings[0], text: "The same problem." }];
+            let requests = 0;
+            await page.route(
+              "**/v1/findings",
+              (route) => route.fulfill({ json: { ...diagnosis, findings } }),
+            );
+            await page.route("**/v1/history", (route) => {
+              requests++;
+              return route.fulfill({ json: { ...history, incidents } });
+            });
+            await check.click();
+            await page.getByText("The same problem.").waitFor();
+            findings = [...findings, { ...diagnosis.findings[0], code: "reload-failed", members: [name] }];
+            await check.click();
+            await page.getByText(`A reload of the configuration failed on ${name}: a typo.`).waitFor();
+            equal(requests, 1);
+          })
+        ),
+    ),
+});
+
 async function followAddress(page: Page): Promise<void> {
   const panel = page.getByRole("complementary", { name: "Member worker-nyc-05" });
   const search = page.getByRole("searchbox");
