@@ -56,7 +56,7 @@ export class Reloader {
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
       faults = await configFailure(error, commandLine, platform);
-      agent.history.onReloadFailure(faults[0] ?? error.message);
+      agent.history.onReloadFailure(withoutCommand(faults[0]!));
       for (const line of faults) say(line, LogLevel.error);
       say("Failed to reload configs", LogLevel.error);
       say("The agent keeps its old configuration", LogLevel.error);
@@ -103,4 +103,12 @@ export class Reloader {
       note(`Failed to update tags: ${errorText(error)}`, LogLevel.error);
     }
   }
+}
+
+/**
+ * Cuts a fault before it quotes an event handler, whose command can contain a secret. Other members and clients with the
+ * role `read` see the history.
+ */
+function withoutCommand(fault: string): string {
+  return fault.replace(/(?<=Invalid event (?:script|handler)).*/s, "");
 }

@@ -1,5 +1,6 @@
 /** `serf reload` against a whole agent, in virtual time. */
 // Agent and command line load these modules on demand. Here they are loaded before, because time is virtual.
+import "../../../lib/agent/history/cluster_history.ts";
 import "../../../lib/daemon/validate/config_faults.ts";
 import reloadCommand from "../../../lib/cli/commands/reload.ts";
 import { runAgent } from "../../../lib/daemon/run_agent.ts";
@@ -90,6 +91,25 @@ Deno.test("serf reload fails with every reason for which the agent refuses", asy
     match(out, /^Error reloading: the agent keeps its old configuration\n/);
     match(out, reason);
   }
+});
+
+Deno.test("the history of a failed reload does not show the command of a handler to the role read", async () => {
+  const tokens = { rpc_auth: "t", read_tokens: { screen: "r" } };
+  await using host = new Host(tokens);
+  await pass(host.platform, 100);
+  const command = "notify --token=SECRET";
+  for (
+    const handler of [`usr:x=${command}`, command.replace("=", " SECRET a="), { command, timeuot: "1s" }]
+  ) {
+    host.write({ ...tokens, event_handlers: [handler] });
+    match((await host.reload("-rpc-auth=t")).out, /SECRET/);
+  }
+  const period = { beginAgeMs: 60_000, endAgeMs: 0, member: "" };
+  const { incidents } = await inTime(host.platform, (await host.connect("r")).history(period));
+  deepEqual(incidents.filter(({ kind }) => kind === "reload-failed").map(({ detail }) => detail), [
+    "/d/a.json:1: event_handlers[0]: Invalid event script",
+    "/d/a.json:1: event_handlers[0]: Invalid event handler",
+  ]);
 });
 
 Deno.test("serf reload needs the role admin", async () => {
