@@ -17,7 +17,7 @@ import type { AgentOption } from "./config/agent_option.ts";
 import { AGENT_OPTIONS } from "./config/agent_options.ts";
 import { orExplain, orExplainAsync, toConfigError } from "./config/config_error.ts";
 import type { DiskWatch } from "./disk_watch.ts";
-import { openEventFile } from "./event_file.ts";
+import { withEventFile } from "./event_file.ts";
 import { readKeyringFile, writeKeyringFile } from "./keyring_file.ts";
 import { Re2Matcher } from "./regex/re2_matcher.ts";
 import { createKeyring, supportAes192Soon } from "./gossip_keys.ts";
@@ -55,8 +55,7 @@ export async function startSerf(
   logger.log(LogLevel.info, "agent: Serf agent starting");
   return await orExplainAsync("Failed to start the Serf agent: Error creating Serf", async () => {
     const options = serfOptions(config, tags);
-    const storage = await openSnapshot(config, disk);
-    const eventStorage = await openEventFile(storage, disk, logger);
+    const { storage, eventStorage } = await withEventFile(await openSnapshot(config, disk), disk, logger);
     try {
       const keyring = await createKeyring(keys);
       if (keyring !== undefined) setVerification(keyring, config, logger);

@@ -1,18 +1,34 @@
 /** Opens the file beside the snapshot that has the positions of user events. */
+import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
+import { isUsableSnapshot } from "../serf/snapshot/snapshot.ts";
 import type { DiskWatch } from "./disk_watch.ts";
 
 /**
- * @returns undefined without a snapshot, or if the file cannot be opened. That does not prevent the start, because
- *   earlier versions need only the snapshot itself.
+ * Creates nothing beside a file that is not a snapshot, because its path is a mistake.
+ * @returns the files for Serf. `storage` replaces `snapshot`, whose content can be read only once.
  */
-export async function openEventFile(
+export async function withEventFile(
   snapshot: Storage | undefined,
   disk: DiskWatch,
   logger: Logger,
+): Promise<{ storage: Storage | undefined; eventStorage: Storage | undefined }> {
+  if (snapshot === undefined) return { storage: undefined, eventStorage: undefined };
+  const unread = [snapshot.read()];
+  const isUsable = isUsableSnapshot(snapshot, unread[0]!);
+  return {
+    storage: { ...snapshot, read: () => unread.pop() ?? NO_BYTES },
+    eventStorage: isUsable ? await openEventFile(snapshot, disk, logger) : undefined,
+  };
+}
+
+/** A failure does not prevent the start, because earlier versions need only the snapshot itself. */
+async function openEventFile(
+  snapshot: Storage,
+  disk: DiskWatch,
+  logger: Logger,
 ): Promise<Storage | undefined> {
-  if (snapshot === undefined) return undefined;
   try {
     // The file can have the payloads of events that wait for a handler.
     return await disk.open(`${snapshot.path}.events`, { mode: 0o600 });

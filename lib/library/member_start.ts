@@ -7,7 +7,7 @@ import {
   resolveHostPort,
 } from "../agent/config/address_choice.ts";
 import { DiskWatch } from "../agent/disk_watch.ts";
-import { openEventFile } from "../agent/event_file.ts";
+import { withEventFile } from "../agent/event_file.ts";
 import { logLoss } from "../agent/packet_loss.ts";
 import { Re2Matcher } from "../agent/regex/re2_matcher.ts";
 import type { Address } from "../base/address.ts";
@@ -48,10 +48,10 @@ export async function openMember(
   const keyring = await createKeyring(decodeKeys(options.encryptKey));
   const bind = await explained("bind", () => resolveHostPort(options.bind ?? `:${DEFAULT_PORT}`, platform));
   const disk = new DiskWatch(platform, logger);
-  const storage = options.snapshot === undefined
+  const snapshot = options.snapshot === undefined
     ? undefined
     : await explained("snapshot", () => disk.open(options.snapshot!));
-  const eventStorage = await openEventFile(storage, disk, logger);
+  const { storage, eventStorage } = await withEventFile(snapshot, disk, logger);
   let transport: GossipTransport | undefined;
   try {
     const { tcpTimeoutMs } = serfOptions.memberlist;

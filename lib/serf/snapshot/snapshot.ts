@@ -48,6 +48,11 @@ export interface SnapshotFault {
   readonly atMs: number;
 }
 
+/** @param content the result of `storage.read()`. */
+export function isUsableSnapshot(storage: Storage, content: Uint8Array): boolean {
+  return storage.size <= STORAGE_BYTES_MAX && isSnapshot(content);
+}
+
 /**
  * Records alive members and Lamport times in a file, with these states:
  * ```
@@ -85,7 +90,7 @@ export class Snapshot {
     });
     const limiter = new LogLimiter(clock, logger, WARN_BURST, WARN_PER_SECOND);
     const bytes = storage.read();
-    this.isUsable = storage.size <= STORAGE_BYTES_MAX && isSnapshot(bytes);
+    this.isUsable = isUsableSnapshot(storage, bytes);
     const { state, isClean, hasLeft } = replaySnapshot(this.isUsable ? bytes : NO_BYTES, {
       rejoinAfterLeave,
       warn: (text) => limiter.log(LogLevel.warn, `serf: ${text}`),

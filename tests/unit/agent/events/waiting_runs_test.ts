@@ -206,6 +206,15 @@ Deno.test("each script continues at its own place, also after the file was writt
   equal((await second.drain()).length, 59 + 58);
 });
 
+Deno.test("no file of events is created beside a file that is not a snapshot", async () => {
+  const disk = new SimDisk();
+  disk.replace(encodeText("{}"));
+  const life = await Life.start(X, new Map([["/s", disk]]));
+  await life.send(["0"]);
+  deepEqual([life.running, life.stop().has("/s.events")], [["0"], false]);
+  equal(life.logged(/The snapshot is not used/).length, 1);
+});
+
 Deno.test("a restart without the handler drops its runs, and says so once", async () => {
   for (const handlers of [[], ["user=x --token=OTHER"], ["user:backup=x --token=SECRET"]]) {
     const first = await Life.start(X);
