@@ -133,7 +133,7 @@ export class Snapshot {
 
   onMemberEvent(event: MemberEvent): void {
     if (this.#hasLeft || this.#isStopped) return;
-    const { alive } = this.#state;
+    const { alive } = this.#state, isNew = alive.size === 0;
     for (const { name, ip, port } of event.members) {
       if (!isRecordable(name)) continue;
       if (event.type === "member-join") {
@@ -151,6 +151,8 @@ export class Snapshot {
       }
     }
     this.#recordClock();
+    // If a power failure left the snapshot empty, the next start would discard the file of positions.
+    if (isNew && alive.size > 0) this.#file.sync();
   }
 
   onUserEvent(lTime: LamportTime): void {

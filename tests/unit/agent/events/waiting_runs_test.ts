@@ -80,11 +80,11 @@ class Life {
     return this.platform.disks;
   }
 
-  /** What a kill leaves on the disks; with `isPowerCut`, the file of events has only what was synced. */
+  /** What a kill leaves on the disks; with `isPowerCut`, the files have only what was synced. */
   kill(isPowerCut = false): Disks {
     return new Map(Array.from(this.platform.disks, ([path, { content, syncedBytes }]) => {
       const disk = new SimDisk();
-      disk.replace(isPowerCut && path === "/s.events" ? content.subarray(0, syncedBytes) : content);
+      disk.replace(isPowerCut ? content.subarray(0, syncedBytes) : content);
       return [path, disk];
     }));
   }

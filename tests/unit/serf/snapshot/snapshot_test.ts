@@ -273,7 +273,7 @@ Deno.test("Snapshot: if an incomplete file cannot be replaced, an error is logge
 
 Deno.test("Snapshot.stop() leaves no armed timer", () => {
   const world = new World().start();
-  world.member("member-join", "a", "b");
+  for (const name of ["a", "b"]) world.member("member-join", name);
   equal(world.process.armedCount, 1);
   world.snapshot.stop();
   equal(world.process.armedCount, 0);
