@@ -49,7 +49,7 @@ import { pingGone } from "./detector/send_ping.ts";
 import { pingOverTcp, type PingTarget } from "./detector/stream_ping.ts";
 import { StreamServer } from "./network/stream_server.ts";
 import { UserRequests } from "./network/user_requests.ts";
-import { encodeUserRequest, sendUserRequest } from "./network/user_stream.ts";
+import { encodeUserFrame, sendUserRequest } from "./network/user_stream.ts";
 
 /** Limits the rate of log lines that packets of other members can cause. */
 const PEER_LINES_BURST = 50;
@@ -288,7 +288,7 @@ export class Memberlist implements TransportSink {
   sendLongUser(to: Address, message: Uint8Array, done: (error?: Error) => void): void {
     const { engine, frames } = this.#parts;
     if (this.#state !== "running") return;
-    sendUserRequest(engine, to, encodeUserRequest(frames, message.subarray(1)), done, true);
+    sendUserRequest(engine, to, encodeUserFrame(frames, message.subarray(1), "request", true), done, true);
   }
 
   /**

@@ -6,7 +6,7 @@ import type { MemberlistEngine } from "../engine.ts";
 import { transmitLimit } from "../formulas.ts";
 import { isGone, type NodeState } from "../membership/node_state.ts";
 import type { StreamFrames } from "../network/stream_frames.ts";
-import { encodeUserRequest, sendUserRequest } from "../network/user_stream.ts";
+import { encodeUserFrame, sendUserRequest } from "../network/user_stream.ts";
 
 /** The maximum number of open connections with long messages. */
 const PARALLEL_MAX = 64;
@@ -69,7 +69,7 @@ export class LongGossiper {
   send(message: Uint8Array, startsHere: boolean): void {
     const { clock, random, options } = this.#engine;
     const number = this.#nextNumber++;
-    this.#messages.set(number, encodeUserRequest(this.#frames, message));
+    this.#messages.set(number, encodeUserFrame(this.#frames, message, "request", true));
     if (this.#messages.size > WAITING_MAX) this.#dropOldest();
     if (startsHere) return this.#sendTo(Infinity, [number]);
     add(this.#received, [number]);

@@ -1,28 +1,9 @@
 /** Sends a message of Serf over TCP, and reads the reply, which has the same form. See protocol.md B. */
 import type { Address } from "../../base/address.ts";
 import { WireError } from "../../base/errors.ts";
-import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { DetectorParts } from "../detector/detector_parts.ts";
-import { decodeUserStream, encodeUserHeader, MessageType } from "../messages/messages.ts";
-import type { StreamDirection, StreamFrames } from "./stream_frames.ts";
-
-// Only one message is encoded at a time, so all callers can share the writer.
-const writer = new MsgpackWriter();
-
-/**
- * The frame is not compressed. A batch of events would be compressed once for each member that fetches it, and that
- * takes about a fifth of the processor time of its sender.
- *
- * @param message Serf's type byte and body; copied. Agents of this program accept at most 64 KiB.
- */
-export function encodeUserFrame(
-  frames: StreamFrames,
-  message: Uint8Array,
-  direction: StreamDirection,
-): Uint8Array {
-  encodeUserHeader(writer.reset(), message.length);
-  return frames.encode(writer.raw(message).view(), direction, false);
-}
+import { decodeUserStream, MessageType } from "../messages/messages.ts";
+import { encodeUserFrame } from "./user_stream.ts";
 
 export class UserRequests {
   readonly #parts: DetectorParts;

@@ -2,7 +2,7 @@ import { deepEqual, equal } from "../../../support/assert.ts";
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
 import { decodeUserStream, MessageType } from "../../../../lib/memberlist/messages/messages.ts";
 import { StreamFrames } from "../../../../lib/memberlist/network/stream_frames.ts";
-import { encodeUserFrame } from "../../../../lib/memberlist/network/user_requests.ts";
+import { encodeUserFrame } from "../../../../lib/memberlist/network/user_stream.ts";
 import { Label } from "../../../../lib/wire/label.ts";
 
 Deno.test("encodeUserFrame() does not compress, even if compression is on", () => {
