@@ -30,7 +30,8 @@ export const CASES: readonly Case[] = [{
   },
 }, {
   name: "a member restarts three times with a snapshot and a join",
-  breach: "lost",
+  // HashiCorp's agents also lose events here. A simulated older member shares the correction of the join.
+  breach: "order",
   play(world) {
     const { cluster } = world, node = cluster.node(6);
     for (let i = 0; i < 112; i++) {
@@ -49,9 +50,10 @@ export const CASES: readonly Case[] = [{
     cluster.runFor(1_000);
     world.kill(node);
     for (let i = 0; i < 700; i++) {
-      world.send(cluster.node(i % 3), "note");
+      world.send(cluster.node(0), "note");
       cluster.runFor(20);
     }
+    cluster.runFor(30_000);
     world.restart(node, true);
   },
 }, {

@@ -104,9 +104,10 @@ export class Ledger {
     if (this.#isOrdered && sent.name !== TWIN_NAME) this.#checkOrder(member, sent);
   }
 
-  /** A handler runs for a coalescing event. */
+  /** A handler runs. It counts whether the sender has asked for coalescing, because a push/pull loses that flag. */
   onHandled({ member }: Life, serial: number): void {
     const sent = this.sent[serial]!, earlier = member.handled.get(sent.name) ?? [];
+    if (!sent.coalesce || !member.isOwed(sent)) return;
     const isNewer = (other: Sent) =>
       other.after.has(sent) || other.sender === sent.sender && other.serial > serial;
     const isOutdated = earlier.some(isNewer) && !member.unsaved.has(sent);

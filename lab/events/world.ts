@@ -178,7 +178,7 @@ export class EventWorld {
 
   #configure(node: Node): SerfLifeOptions {
     const life = this.#lives.get(node)!, [snapshot, events] = this.#disks.get(node)!;
-    const onHandled = (event: UserEvent) => event.coalesce && this.ledger.onHandled(life, serialOf(event));
+    const onHandled = (event: UserEvent) => this.ledger.onHandled(life, serialOf(event));
     const coalescer = new UserCoalescer(this.cluster.world.clock, onHandled);
     this.#coalescers.set(node, coalescer);
     return {

@@ -300,3 +300,12 @@ Deno.test("event log: two members that restart without snapshots and meet each o
     deepEqual([heard(node).length <= 512, node.life.serf.events.missed.size], [true, 0]);
   }
 });
+
+Deno.test("event log: a member that is paused with an open gap fills it before it reports anything", () => {
+  const cluster = create(3), [a, , c] = cluster.nodes;
+  const sent = send(a!, "e", 2_000);
+  ok(cluster.runUntil(() => c!.life.serf.events.sizes.lacking > 0, 1_000, 0));
+  c!.process.blockFor(8_000);
+  cluster.runFor(20_000);
+  deepEqual([heard(c!), c!.life.serf.events.missed.size], [sent, 0]);
+});

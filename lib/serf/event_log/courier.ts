@@ -12,6 +12,8 @@ import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 const UNCONFIRMED_BYTES_MAX = 1024 * 1024;
 /** The maximum number of pushes that wait for a reply. */
 const RUNNING_MAX = 16;
+/** The time after a push of several events in which the next one is collected, unless it is full. */
+const PUSH_GAP_MS = 10;
 /** The maximum number of datagrams that the events of one turn of the event loop take, if they cannot go over TCP. */
 const DATAGRAMS_MAX = 32;
 /** The size of a message of the log without its events and the two names. */
@@ -41,6 +43,7 @@ export class Courier {
   readonly #peers: Peers;
   readonly #turnEnd = new Timer(() => this.#onTurnEnd());
   readonly #patience = new Timer(() => this.#onStuck());
+  readonly #gap = new Timer(() => this.#continue());
   /** The events that no member has confirmed. Their senders wait above UNCONFIRMED_BYTES_MAX. */
   readonly #unconfirmed: Parcel[] = [];
   /** The events of this turn. */
@@ -86,6 +89,7 @@ export class Courier {
     const { clock } = this.#engine;
     clock.disarm(this.#turnEnd);
     clock.disarm(this.#patience);
+    clock.disarm(this.#gap);
     this.#sendDatagrams(this.#unconfirmed.filter(({ end }) => end > this.#sent));
     for (const { done } of this.#unanswered.splice(0)) done();
   }
@@ -158,7 +162,8 @@ export class Courier {
     if (this.#unconfirmed[0]?.log.mark) {
       this.#confirm(this.#unconfirmed.findLast(({ log, event }) => event.number <= log.mark)?.end ?? 0);
     }
-    const isDue = this.#confirmed < this.#urgent || this.#added - this.#confirmed >= BATCH_BYTES_MAX;
+    const isDue = this.#confirmed < this.#urgent && !this.#gap.armed ||
+      this.#added - this.#confirmed >= BATCH_BYTES_MAX;
     if (keeper === undefined) {
       // The log still has these events. Members fetch them when they return.
       this.#confirm(this.#added - UNCONFIRMED_BYTES_MAX / 2);
@@ -178,6 +183,7 @@ export class Courier {
     const events = this.#batchOf(this.#unconfirmed, 0, (bytes) => bytes <= BATCH_BYTES_MAX);
     const { end } = this.#unconfirmed[events.length - 1]!;
     this.#running.add(name);
+    if (events.length > 1) clock.arm(this.#gap, PUSH_GAP_MS);
     this.#peers.request(keeper, { events }, (reply) => {
       this.#running.delete(name);
       if (reply === undefined) return this.#onFailed(name);

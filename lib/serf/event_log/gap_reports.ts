@@ -12,6 +12,8 @@ import type { StartingPoint } from "./starting_point.ts";
 
 /** The maximum number of senders whose missed events are counted. */
 const SENDERS_MAX = 256;
+/** If the timer is this late, the process was paused. It then gets this time once more, to fetch the events. */
+const PAUSE_MS = 500;
 /** The maximum burst and rate of log lines. */
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 1;
@@ -49,6 +51,7 @@ export class GapReports {
   readonly #parts: Parts;
   readonly #limiter: LogLimiter;
   readonly #timer = new Timer(() => this.#onTimer());
+  #isAfterPause = false;
 
   constructor(engine: SerfEngine, parts: Parts) {
     this.#engine = engine;
@@ -107,6 +110,8 @@ export class GapReports {
   #onTimer(): void {
     const { clock } = this.#engine;
     const nowMs = Math.max(clock.nowMs(), this.#timer.deadlineMs);
+    this.#isAfterPause = !this.#isAfterPause && nowMs - this.#timer.deadlineMs >= PAUSE_MS;
+    if (this.#isAfterPause) return clock.arm(this.#timer, PAUSE_MS);
     let nextMs = Infinity;
     for (const log of this.#parts.store.lacking) {
       this.report(log, nowMs);

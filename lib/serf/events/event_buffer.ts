@@ -58,7 +58,7 @@ const ONE_TO_ONE = new TextDecoder("windows-1252");
 /** Estimated memory for an event in addition to its name and payload, in bytes. */
 const EVENT_OVERHEAD_BYTES = 64;
 /** The size of the buffers in which short payloads are stored together. */
-const CHUNK_BYTES = 1024;
+const CHUNK_BYTES = 4096;
 
 /**
  * Remembers the latest user events. Two messages are the same event if they have the same Lamport time, name and
