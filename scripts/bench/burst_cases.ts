@@ -28,7 +28,7 @@ interface Outcome {
   readonly lateMs: number;
   /** The events that all agents have, per second until the last of them. */
   readonly wholePerSecond: number;
-  /** The mean CPU time of an agent for one event. */
+  /** The CPU time of all agents, divided by the deliveries that happened. */
   readonly cpuMicros: number;
 }
 
@@ -41,7 +41,7 @@ export const BURST_GROUP: Group = {
     ...RATES.flatMap((rate) => [
       figure(`${rate} events a second to 7 agents, missing deliveries`, "%", NONE_MISSING),
       figure(`${rate} events a second, 99th percentile`, "ms", { of: "limit", max: 100 }),
-      figure(`${rate} events a second, CPU per event and agent`, "us", { of: "peer", ratioMax: 1 }),
+      figure(`${rate} events a second, CPU per delivery`, "us", { of: "peer", ratioMax: 1 }),
     ]),
     figure("events without a pause, missing deliveries", "%", NONE_MISSING),
     figure("events without a pause that reach all 7 agents", "/s", { of: "limit", min: 5_000 }),
@@ -77,7 +77,8 @@ async function measure(side: Side, count: number, rate: number): Promise<Outcome
     clients.push(await RpcClient.connect(createPlatform(), cluster.agents[0]!.rpc, ""));
     const cpuMicros = await cluster.cpuMicros();
     await series.play(clients.at(-1)!);
-    return { ...series.outcome(), cpuMicros: (await cluster.cpuMicros() - cpuMicros) / count };
+    const outcome = series.outcome(), eventsPerAgent = count * (1 - outcome.missingPercent / 100);
+    return { ...outcome, cpuMicros: (await cluster.cpuMicros() - cpuMicros) / eventsPerAgent };
   } finally {
     for (const client of clients) client.close();
     await cluster.stop();
