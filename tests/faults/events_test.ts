@@ -16,7 +16,7 @@ async function sendAtOnce(cluster: FaultCluster, sender: string, names: readonly
   await Promise.all(names.map((name) => cluster.agent(sender).event(name)));
 }
 
-/** Waits until all running agents have the events. @returns each agent's events, in the order of their arrival. */
+/** Waits until all running agents have each event once. @returns each agent's events, in the order of their arrival. */
 async function arrivals(cluster: FaultCluster, names: readonly string[]): Promise<string[][]> {
   const wanted = new Set(names), agents = [...cluster.agents.values()];
   const lists = () => agents.map(({ received }) => [...received.keys()].filter((name) => wanted.has(name)));
@@ -30,7 +30,7 @@ async function arrivals(cluster: FaultCluster, names: readonly string[]): Promis
         `${error.message}: of ${names.length}, they have ${lists().map(({ length }) => length)}`,
       );
     });
-  cluster.nothingCameTwice();
+  for (const { received } of agents) deepEqual(names.filter((name) => received.get(name) !== 1), []);
   return lists();
 }
 
@@ -63,8 +63,6 @@ async function newestWins(cluster: FaultCluster): Promise<void> {
     equal(tap.received.findLast(({ name }) => name === "deploy")?.payload, "v2");
   } finally {
     tap.close();
-    // v1 may have come before v2, which has the same name.
-    for (const { received } of cluster.agents.values()) received.delete("deploy");
   }
 }
 
@@ -106,7 +104,6 @@ async function restarts(cluster: FaultCluster): Promise<void> {
   await send(4);
   await eventually("the last run", SPREAD_MS, async () => (await handled()).includes(sent.at(-1)!));
   deepEqual(await handled(), sent);
-  for (const { received } of cluster.agents.values()) received.delete("step");
 }
 
 testFaults(
@@ -153,8 +150,7 @@ testFaults(
       lab.setAll({ delayMs: 200 });
       await Promise.all(["o01", "o02"].map((sender) => cluster.agent(sender).event("twin")));
       for (const { name, received } of cluster.agents.values()) {
-        await eventually(`both at ${name}`, SPREAD_MS, () => received.get("twin") === 2)
-          .finally(() => received.delete("twin"));
+        await eventually(`both at ${name}`, SPREAD_MS, () => received.get("twin") === 2);
       }
     });
 
