@@ -28,16 +28,16 @@ export class Answers {
   accepts(name: string): boolean {
     if (!this.#functions.has(name)) return false;
     if (this.#running < RUNNING_MAX) return true;
-    this.#logFailure(LogLevel.error, name, `${RUNNING_MAX} others are not ready yet`);
+    this.#logFailure(LogLevel.error, name, `${RUNNING_MAX} other answers are still being prepared`);
     return false;
   }
 
   /** @returns a function that removes the answer, and returns false if that has already happened. @throws {Error} if the name has an answer, or is reserved. */
   add(name: string, answer: Answering): () => boolean {
     checkQueryName(name);
-    if (typeof answer !== "function") throw new TypeError("An answer is a function");
+    if (typeof answer !== "function") throw new TypeError("An answer must be a function");
     if (this.#functions.has(name)) {
-      throw new Error(`The query "${name}" has an answer already: end that one first`);
+      throw new Error(`The query "${name}" already has an answer: remove that one first`);
     }
     const entry = { answer };
     this.#functions.set(name, entry);

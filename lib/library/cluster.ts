@@ -172,14 +172,14 @@ export interface Cluster {
   /** The known members, this one included. */
   members(): Promise<readonly MemberInfo[]>;
   /**
-   * The changes from now on. The first event lists the present members. The stream ends when the program leaves the
+   * The changes from now on. The first event lists the current members. The stream ends when the program leaves the
    * loop, or after {@linkcode close}. The first stream of a member with a snapshot also has the messages that have
    * arrived since its start.
    */
   events(): AsyncIterableIterator<ClusterEvent>;
   /**
-   * Sends a message to all members, this one included. Resolves when it is on its way. If more than 500 are on their
-   * way at once, the others miss some: one message can say more, for example that all entries are old.
+   * Sends a message to all members, this one included. Resolves when it has been sent to another member, or at
+   * once if none is reachable. A member that misses a message is told so by `afterGap`.
    * @param payload at most 470 bytes together with the name.
    */
   emit(name: string, payload?: string | Uint8Array): Promise<void>;
@@ -192,7 +192,7 @@ export interface Cluster {
   /**
    * Answers the queries with this name from now on. If `answer` throws or returns undefined, there is no answer.
    * An answer can have 60 000 bytes, but only about 950 if HashiCorp's agent asks or answers.
-   * @returns a function that ends this.
+   * @returns a function that stops answering.
    */
   answer(
     name: string,

@@ -31,15 +31,15 @@ const MEMBER_OPTIONS: OptionTypes<MemberOptions> = {
  */
 export function checkOptions<T extends object>(options: T, types: OptionTypes<T>): void {
   if (typeOf(options) !== "object" || options === null) {
-    throw new TypeError(`The options are an object with the fields ${Object.keys(types).join(", ")}`);
+    throw new TypeError(`The options must be an object with the fields ${Object.keys(types).join(", ")}`);
   }
   for (const [name, value] of Object.entries(options)) {
     if (!Object.hasOwn(types, name)) {
-      throw new TypeError(`There is no option "${name}", only ${Object.keys(types).join(", ")}`);
+      throw new TypeError(`There is no option "${name}". The options are ${Object.keys(types).join(", ")}`);
     }
     const type = types[name as keyof T];
     if (value !== undefined && !type.split(" or ").includes(typeOf(value))) {
-      throw new TypeError(`The option "${name}" is no ${type}`);
+      throw new TypeError(`The option "${name}" must be ${type === "object" ? "an" : "a"} ${type}`);
     }
   }
 }
@@ -53,7 +53,7 @@ function typeOf(value: unknown): string {
 export function toSerfOptions(options: MemberOptions, platform: LibraryPlatform): SerfOptions {
   checkOptions(options, MEMBER_OPTIONS);
   const { name = platform.hostname(), profile = "lan", label = "" } = options;
-  if (!Object.hasOwn(PROFILES, profile)) throw new Error(`profile is lan, wan or local, not ${profile}`);
+  if (!Object.hasOwn(PROFILES, profile)) throw new Error(`profile must be lan, wan or local, not ${profile}`);
   const tags = toTags(options.tags ?? {});
   // A program leaves whenever it ends, and is still to find the others after its next start.
   return resolveSerfOptions({ memberlist: { name, profile, label }, tags, rejoinAfterLeave: true });
@@ -64,7 +64,7 @@ export function toAddresses(join: readonly string[] | undefined): readonly strin
   if (join === undefined) return [];
   // Programs often split a variable such as "10.0.0.1, 10.0.0.2".
   if (Array.isArray(join) && join.every(hasHost)) return join.map((address) => address.trim());
-  throw new TypeError(`join is a list of addresses, such as ["10.0.0.1"], not ${JSON.stringify(join)}`);
+  throw new TypeError(`join must be a list of addresses, such as ["10.0.0.1"], not ${JSON.stringify(join)}`);
 }
 
 /** A URL, or several addresses in one text. A name of a member, before a slash, can have any characters. */
@@ -78,7 +78,7 @@ function hasHost(address: string): boolean {
 /** @throws {TypeError} for a list, a `Map`, and a value that is no string. JavaScript programs can pass them. */
 export function toTags(tags: Readonly<Record<string, string>>): Map<string, string> {
   if (typeof tags !== "object" || tags === null || Symbol.iterator in tags) {
-    throw new TypeError('Tags are an object, such as { role: "api" }');
+    throw new TypeError('Tags must be an object, such as { role: "api" }');
   }
   const entries = Object.entries(tags);
   const wrong = entries.find(([, value]) => typeof value !== "string");
@@ -97,5 +97,7 @@ export function decodeKeys(encryptKey: MemberOptions["encryptKey"]): Uint8Array[
 function decodeKey(encryptKey: string): Uint8Array {
   const key = attempt(() => decodeGoBase64(encryptKey.trim()));
   if (key !== undefined && isKeyLength(key.length)) return key;
-  throw new Error("encryptKey is not a key: it has 16, 24 or 32 bytes in base64, as `serf keygen` prints it");
+  throw new Error(
+    "encryptKey is not a key: it must have 16, 24 or 32 bytes in base64, as `serf keygen` prints it",
+  );
 }

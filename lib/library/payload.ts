@@ -7,7 +7,7 @@ const BYTES_MAX = 500_000;
 
 /** @throws {TypeError} for a name that is no string. JavaScript programs can pass an unset variable. */
 export function checkName(name: string): void {
-  if (typeof name !== "string") throw new TypeError(`A name is a string, not ${name}`);
+  if (typeof name !== "string") throw new TypeError(`A name must be a string, not ${name}`);
 }
 
 /** @throws {TypeError} for another type, which JavaScript programs can pass. @throws {RangeError} if it is far too long. */
@@ -15,11 +15,13 @@ export function encodePayload(payload: string | Uint8Array): Uint8Array {
   const bytes = typeof payload === "string" ? encoder.encode(payload) : payload;
   if (!(bytes instanceof Uint8Array)) {
     throw new TypeError(
-      `A payload is a string or a Uint8Array, not ${bytes === null ? "null" : typeof bytes}`,
+      `A payload must be a string or a Uint8Array, not ${bytes === null ? "null" : typeof bytes}`,
     );
   }
   if (bytes.length <= BYTES_MAX) return bytes;
-  throw new RangeError(`A payload of ${bytes.length} bytes is too long: send the location of the data`);
+  throw new RangeError(
+    `A payload of ${bytes.length} bytes is too long: store the data elsewhere, and send its location`,
+  );
 }
 
 export function payloadText(payload: Uint8Array): string {

@@ -25,7 +25,7 @@ export function toQueryParams(options: QueryOptions): QueryParams | undefined {
   checkOptions(options, { timeoutMs: "number", nodes: "list of strings", tags: "object" });
   const { timeoutMs, nodes, tags } = options;
   if (timeoutMs !== undefined && !(timeoutMs > 0 && timeoutMs < Infinity)) {
-    throw new RangeError(`timeoutMs is a number of milliseconds above 0, not ${timeoutMs}`);
+    throw new RangeError(`timeoutMs must be a number of milliseconds above 0, not ${timeoutMs}`);
   }
   const filters = { filterNodes: nodes ?? [], filterTags: toTags(tags ?? {}) };
   if (nodes?.length === 0) return undefined;

@@ -70,7 +70,7 @@ export class VirtualTime {
 
   #after(durationMs: number): number {
     if (durationMs >= 0 && durationMs < Infinity) return this.#clock.nowMs() + durationMs;
-    throw new RangeError(`A time is a number of milliseconds, not ${durationMs}`);
+    throw new RangeError(`A time must be a number of milliseconds, not ${durationMs}`);
   }
 }
 

@@ -11,5 +11,5 @@ Deno.test("Answers: if a program never finishes its answers, the log says why fu
     void answers.prepare("load", new Uint8Array(), () => {});
   }
   equal(answers.accepts("other"), false);
-  deepEqual(lines, ['library: No answer to the query "load": 1024 others are not ready yet']);
+  deepEqual(lines, ['library: No answer to the query "load": 1024 other answers are still being prepared']);
 });

@@ -171,7 +171,10 @@ Deno.test("Client: a request succeeds if the agent is back, however long it was 
 
 Deno.test("Client: mistakes are errors of their call, and the connection stays", async () => {
   const agent = new Agent();
-  await rejects(agent.connect("web1:7373" as ClientOptions), /options are an object with the fields address/);
+  await rejects(
+    agent.connect("web1:7373" as ClientOptions),
+    /options must be an object with the fields address/,
+  );
   const client = await agent.connect();
   await rejects(client.emit("x", "y".repeat(1_100_000)), /A payload of 1100000 bytes is too long/);
   await rejects(client.query("x", "", { tags: { role: "(" } }).next(), /error parsing regexp/);
@@ -282,7 +285,10 @@ Deno.test("Client: a wrong or missing key is an error that says so", async () =>
   const message = 'The agent at 127.0.0.1:7373 refuses the login: set "authKey" to one of its tokens';
   await rejects(agent.connect(), { message });
   await rejects(agent.connect({ authKey: "wrong" }), { message });
-  await rejects(agent.connect({ authkey: "secret" } as ClientOptions), /no option "authkey", only address/);
+  await rejects(
+    agent.connect({ authkey: "secret" } as ClientOptions),
+    /no option "authkey"\. The options are address/,
+  );
   const client = await agent.connect({ authKey: "secret" });
   throws(() => client.answer("a,b", () => ""), /comma/);
   client.close();

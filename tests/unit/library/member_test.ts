@@ -203,7 +203,7 @@ Deno.test("Member: queries end at once when all have answered or declined", asyn
     throw new Error("no idea");
   });
   deepEqual(await ask("load"), ["b x!"]);
-  throws(() => b.answer("load", () => "2"), /has an answer already/);
+  throws(() => b.answer("load", () => "2"), /already has an answer/);
   end();
   b.answer("load", () => undefined);
   end();
@@ -340,33 +340,36 @@ Deno.test("Member: an invalid option is an error of one line", async () => {
   const { start } = newNetwork({ taken: ["10.0.0.9:7946"] });
   const cases: [MemberOptions, RegExp][] = [
     [{ name: "" }, /^The node name must not be empty$/],
-    [{ encryptKey: "secret" }, /^encryptKey is not a key: it has 16, 24 or 32 bytes in base64/],
+    [{ encryptKey: "secret" }, /^encryptKey is not a key: it must have 16, 24 or 32 bytes in base64/],
     [
       { bind: "10.0.0.9" },
       /^bind: listen tcp 10.0.0.9:7946: bind: address already in use. "bind" with port 0 takes a free port$/,
     ],
     [{ bind: "1:2:3" }, /^bind: address 1:2:3: too many colons in address$/],
     [{ snapshot: "/none/x" }, /^snapshot: open \/none\/x: no such file or directory$/],
-    [{ profile: "lna" as "lan" }, /^profile is lan, wan or local, not lna$/],
+    [{ profile: "lna" as "lan" }, /^profile must be lan, wan or local, not lna$/],
     [{ tags: { port: 80 as unknown as string } }, /^The tag "port" is not a string$/],
     [{ tags: { a: "x".repeat(600) } }, /512 bytes/],
     [
       { tags: new Map([["role", "api"]]) as unknown as Record<string, string> },
-      /^Tags are an object, such as/,
+      /^Tags must be an object, such as/,
     ],
-    [{ join: "10.0.0.1" as unknown as string[] }, /^join is a list of addresses/],
-    [{ join: [undefined as unknown as string] }, /^join is a list of addresses/],
-    [{ join: [" "] }, /^join is a list of addresses/],
-    [{ join: [":7946"] }, /^join is a list of addresses, such as \["10.0.0.1"\], not \[":7946"\]$/],
-    [{ join: ["10.0.0.1:79460"] }, /^join is a list of addresses/],
-    [{ join: ["http://10.0.0.2:7946"] }, /^join is a list of addresses/],
-    [{ join: ["10.0.0.2,10.0.0.3"] }, /^join is a list of addresses/],
-    [{ join: ["10.0.0.2 10.0.0.3"] }, /^join is a list of addresses/],
+    [{ join: "10.0.0.1" as unknown as string[] }, /^join must be a list of addresses/],
+    [{ join: [undefined as unknown as string] }, /^join must be a list of addresses/],
+    [{ join: [" "] }, /^join must be a list of addresses/],
+    [{ join: [":7946"] }, /^join must be a list of addresses, such as \["10.0.0.1"\], not \[":7946"\]$/],
+    [{ join: ["10.0.0.1:79460"] }, /^join must be a list of addresses/],
+    [{ join: ["http://10.0.0.2:7946"] }, /^join must be a list of addresses/],
+    [{ join: ["10.0.0.2,10.0.0.3"] }, /^join must be a list of addresses/],
+    [{ join: ["10.0.0.2 10.0.0.3"] }, /^join must be a list of addresses/],
     [{ encryptKey: [] }, /^encryptKey is not a key/],
     [{ encryptKey: [KEYS[0]!, ""] }, /^encryptKey is not a key/],
-    [{ encryptkey: "x" } as MemberOptions, /^There is no option "encryptkey", only name, bind, .*, log$/],
-    [{ bind: 7946 as unknown as string }, /^The option "bind" is no string$/],
-    [{ log: true as unknown as Log }, /^The option "log" is no function$/],
+    [
+      { encryptkey: "x" } as MemberOptions,
+      /^There is no option "encryptkey"\. The options are name, bind, .*, log$/,
+    ],
+    [{ bind: 7946 as unknown as string }, /^The option "bind" must be a string$/],
+    [{ log: true as unknown as Log }, /^The option "log" must be a function$/],
   ];
   for (const [options, message] of cases) await rejects(start("a", "10.0.0.1", options), { message });
 });
@@ -375,22 +378,31 @@ Deno.test("Member: errors of calls say what is wrong", async () => {
   const { platform, a } = await pairOf();
   await rejects(a.emit("x", "y".repeat(600)), /exceeds configured limit of 512 bytes/);
   await a.emit("x", "y".repeat(469));
-  await rejects(a.emit("x", 5 as unknown as string), /A payload is a string or a Uint8Array, not number/);
-  throws(() => a.answer("load", "0.5" as unknown as () => string), /^TypeError: An answer is a function$/);
+  await rejects(
+    a.emit("x", 5 as unknown as string),
+    /A payload must be a string or a Uint8Array, not number/,
+  );
+  throws(
+    () => a.answer("load", "0.5" as unknown as () => string),
+    /^TypeError: An answer must be a function$/,
+  );
   const unset = undefined as unknown as string;
-  await rejects(a.emit(unset), /^TypeError: A name is a string, not undefined$/);
-  throws(() => a.query(unset), /^TypeError: A name is a string, not undefined$/);
-  throws(() => a.answer(unset, () => ""), /^TypeError: A name is a string, not undefined$/);
+  await rejects(a.emit(unset), /^TypeError: A name must be a string, not undefined$/);
+  throws(() => a.query(unset), /^TypeError: A name must be a string, not undefined$/);
+  throws(() => a.answer(unset, () => ""), /^TypeError: A name must be a string, not undefined$/);
   await rejects(
     a.setTags("api" as unknown as Record<string, string>),
-    /^TypeError: Tags are an object, such as/,
+    /^TypeError: Tags must be an object, such as/,
   );
   const nodes = [5] as unknown as string[];
-  throws(() => a.query("x", "", { nodes }), /^TypeError: The option "nodes" is no list of strings$/);
+  throws(() => a.query("x", "", { nodes }), /^TypeError: The option "nodes" must be a list of strings$/);
   throws(() => a.query("_serf_ping"), /Names that begin with _serf_ are reserved/);
-  throws(() => a.query("x", "", { timeoutMs: -1 }), /timeoutMs is a number of milliseconds above 0, not -1/);
+  throws(
+    () => a.query("x", "", { timeoutMs: -1 }),
+    /timeoutMs must be a number of milliseconds above 0, not -1/,
+  );
   throws(() => a.query("x", "", { timeout: 5 } as QueryOptions), /^TypeError: There is no option "timeout"/);
-  await rejects(a.join("10.0.0.2" as unknown as string[]), /join is a list of addresses/);
+  await rejects(a.join("10.0.0.2" as unknown as string[]), /join must be a list of addresses/);
   await rejects(inTime(platform, a.join(["nowhere"])), /^Error: Failed to resolve nowhere: lookup nowhere/);
   a.close();
   await settle();

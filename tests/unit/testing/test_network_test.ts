@@ -156,7 +156,7 @@ Deno.test("errors name the wrong member or the condition", async () => {
   assert.throws(() => network.cut("a" as unknown as string[]), /^TypeError: cut\(\) takes lists of names/);
   assert.throws(
     () => new TestNetwork({ sed: 1 } as { seed?: number }),
-    /There is no option "sed", only seed$/,
+    /There is no option "sed"\. The options are seed$/,
   );
   await assert.rejects(network.start({} as { name: string }), /^TypeError: Each member of a test network/);
   assert.throws(() => network.lose(2), /between 0 and 1/);

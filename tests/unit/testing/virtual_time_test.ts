@@ -62,7 +62,7 @@ Deno.test("until() passes errors on, and has a limit", async () => {
 Deno.test("a time that is no number of milliseconds is an error", async () => {
   const { clock, time } = newTime();
   for (const wrong of [-1, NaN, Infinity]) {
-    await assert.rejects(time.run(wrong), /^RangeError: A time is a number of milliseconds, not /);
+    await assert.rejects(time.run(wrong), /^RangeError: A time must be a number of milliseconds, not /);
     await assert.rejects(time.until(() => true, wrong), RangeError);
   }
   assert.equal(clock.nowMs(), 0);
