@@ -20,8 +20,8 @@ const BY_TIMEOUT: readonly ProfileName[] = ["local", "lan", "wan"];
 
 export class SlowLinks {
   readonly #engine: MemberlistEngine;
-  /** The latest round-trip times, at most ACKS entries. */
-  readonly #latestMs: number[] = [];
+  /** The latest round trips, at most ACKS entries. */
+  readonly #latest: { readonly name: string; readonly tookMs: number }[] = [];
   /** The number of late acks in a row, for members whose last ack was late. At most one entry for each member. */
   readonly #late = new Map<string, number>();
   #nextLineMs = -Infinity;
@@ -33,8 +33,8 @@ export class SlowLinks {
   /** Call this method after each probe that the member `name` has answered itself. */
   onRoundTrip(name: string, tookMs: number): void {
     const { options: { probeTimeoutMs }, table } = this.#engine;
-    const latestMs = this.#latestMs;
-    if (latestMs.push(tookMs) > ACKS) latestMs.shift();
+    const latest = this.#latest;
+    if (latest.push({ name, tookMs }) > ACKS) latest.shift();
     if (tookMs <= probeTimeoutMs) {
       this.#late.delete(name);
       return;
@@ -43,10 +43,13 @@ export class SlowLinks {
     if (this.#late.size >= table.size) this.#late.clear();
     const inARow = 1 + (this.#late.get(name) ?? 0);
     this.#late.set(name, inARow);
-    if (latestMs.length < ACKS) return;
-    const lateCount = latestMs.filter((ms) => ms > probeTimeoutMs).length;
-    if (lateCount > ACKS / 2) {
-      this.#log("most members", Math.max(...latestMs), adviceFor(Math.max(...latestMs)));
+    if (latest.length < ACKS) return;
+    const late = latest.filter((ack) => ack.tookMs > probeTimeoutMs);
+    // In a cluster of three, most of the latest acks can come from the one slow member.
+    const isOnlyThisMember = table.size > 2 && late.every((ack) => ack.name === name);
+    if (late.length > ACKS / 2 && !isOnlyThisMember) {
+      const longestMs = Math.max(...late.map((ack) => ack.tookMs));
+      this.#log("most members", longestMs, adviceFor(longestMs));
     } else if (inARow >= LATE_IN_A_ROW) {
       this.#log(name, tookMs, "its host is overloaded, or the network to it is slow");
     }
