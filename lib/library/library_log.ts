@@ -8,11 +8,12 @@ const LEVEL_NAMES = { [LogLevel.info]: "info", [LogLevel.warn]: "warn", [LogLeve
 
 /**
  * The lines about mistakes in a program or its options, which no call can throw: the library's own errors, a name that
- * two members have and keep, a snapshot path that names another kind of file, and changes that are not written at the
- * end. The engine's other errors also occur in a healthy program, such as when a member crashes.
+ * two members have and keep, and a snapshot path that names another kind of file. Also the lines about losses that the
+ * program cannot see: responses to its queries, and changes that are not written at the end. The engine's other errors
+ * also occur in a healthy program, such as when a member crashes.
  */
 const MISTAKE =
-  /^(?:error library: |warn serf: (?=No member answered which agent owns the name)|error serf: (?=The snapshot is not used)|error agent: (?=The last changes of))/;
+  /^(?:error library: |warn (?:serf|library): (?=Lost the response)|warn serf: (?=No member answered which agent owns the name)|error serf: (?=The snapshot is not used)|error agent: (?=The last changes of))/;
 
 /** The log of a program that passes none. */
 function printMistakes(level: string, text: string): void {

@@ -145,7 +145,7 @@ Deno.test("Member: without a log, late and crashed members and foreign clusters 
   deepEqual(lines, []);
 });
 
-Deno.test("Member: an answer that is too long is printed, but a late one is not", async () => {
+Deno.test("Member: an answer that is too long is printed at both ends, but a late one is not", async () => {
   const lines = await printedBy(async () => {
     const { platform, a, b } = await pairOf();
     let answerLate = (_: string) => {};
@@ -155,8 +155,9 @@ Deno.test("Member: an answer that is too long is printed, but a late one is not"
     await pass(platform, 5_000);
     answerLate("x");
   });
-  equal(lines.length, 1, lines.join("\n"));
+  equal(lines.length, 2, lines.join("\n"));
   match(lines[0]!, /"long": .*exceeds limit/);
+  match(lines[1]!, /^serf-agent: Lost the response of a to the query long: .*exceeds limit/);
 });
 
 Deno.test("Member: an answer that throws is printed, unless the program has a log", async () => {
