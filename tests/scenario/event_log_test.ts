@@ -200,6 +200,30 @@ Deno.test("event log: events expire after an hour and positions after three days
   deepEqual([heard(b!), b!.life.serf.events.missed.size], [sent, 0]);
 });
 
+for (const absence of ["was down", "was cut off", "was cut off and restarts"] as const) {
+  Deno.test(`event log: after four days, a member that ${absence} gets no event of a continuing log twice`, () => {
+    const { files } = withDisks(), slow = { probeIntervalMs: 600_000, pushPullIntervalMs: HOUR_MS };
+    const options = { reconnectIntervalMs: HOUR_MS };
+    const cluster = create(2, 2, (node) => ({ ...files(node), options, memberlist: slow }));
+    const [a, b] = cluster.nodes, away: string[] = [];
+    send(a!, "before", 3);
+    cluster.runFor(2_000);
+    if (absence === "was down") b!.shutdown();
+    else cluster.partition([[0], [1]]);
+    for (let i = 0; i < 8; i++) {
+      cluster.runFor(12 * HOUR_MS);
+      away.push(...send(a!, `away${i} `));
+    }
+    if (absence === "was cut off and restarts") b!.shutdown();
+    cluster.world.faults.heal();
+    if (!b!.running) b!.start();
+    const earlier = heard(b!).length;
+    b!.life.serf.join([a!.address], true, () => {});
+    cluster.runFor(10_000);
+    deepEqual([heard(b!).slice(earlier), b!.life.serf.events.missed.size], [away, 0]);
+  });
+}
+
 Deno.test("event log: the journal and the positions reach the disk together, and a torn line counts for neither", () => {
   const { diskOf, files } = withDisks();
   const cluster = create(2, 2, (node) => ({

@@ -24,6 +24,7 @@ export function createLogParts(engine: SerfEngine) {
     gaps.report(log, Infinity);
     delivery.flush();
   };
+  store.onExpired = (last) => start.advance(last);
   return {
     store,
     start,

@@ -11,7 +11,7 @@ const KEEP_MS = HOUR_MS;
 /** A log is active for this time after its last event. Only active logs are in the digest. */
 export const ACTIVE_MS: number = 24 * HOUR_MS;
 /** A log is remembered much longer than it is active, so that no member learns it anew from another one. */
-export const REMEMBER_MS: number = 72 * HOUR_MS;
+const REMEMBER_MS = 72 * HOUR_MS;
 /** The maximum memory of all stored events. */
 const BYTES_MAX = 16 * 1024 * 1024;
 /** The maximum number of logs. Above it, those that have been idle for the longest time are forgotten. */
@@ -28,6 +28,8 @@ export class LogStore {
   readonly lacking = new Set<SenderLog>();
   /** Called before events that still wait are dropped. It must deliver them. */
   onCrowded: (log: SenderLog) => void = () => {};
+  /** Called after a log was forgotten because of its age. @param last when its last known event was sent. */
+  onExpired: (last: Moment) => void = () => {};
   readonly #engine: SerfEngine;
   // At most LOGS_MAX entries.
   readonly #logs = new Map<number, SenderLog>();
@@ -169,8 +171,10 @@ export class LogStore {
     let delayMs = SWEEP_MS_MAX;
     for (const log of this.#logs.values()) {
       const idleMs = nowMs - log.last.atMs;
-      if (idleMs >= REMEMBER_MS) this.#forget(log);
-      else this.#expire(log, nowMs);
+      if (idleMs >= REMEMBER_MS) {
+        this.#forget(log);
+        this.onExpired(log.last);
+      } else this.#expire(log, nowMs);
       // Until all members have taken a log out of their digests, they compare their heads in vain.
       if (idleMs < ACTIVE_MS) delayMs = Math.min(delayMs, ACTIVE_MS - idleMs);
     }

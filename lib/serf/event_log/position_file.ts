@@ -10,7 +10,6 @@ import type { UserEvent } from "../events.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { COPIES_MAX } from "./delivery.ts";
 import type { LogParts } from "./log_parts.ts";
-import { REMEMBER_MS } from "./log_store.ts";
 import { keyOf } from "./newest_events.ts";
 import { parsePositions, type PositionLine, POSITIONS_HEADER } from "./position_lines.ts";
 import type { Moment, SenderLog } from "./sender_log.ts";
@@ -177,7 +176,7 @@ export class PositionFile implements EventJournal {
   #restoreLog(id: number, last: Moment, mark: number, ranges: readonly number[]): void {
     const { store } = this.#parts;
     const nowMs = this.#engine.clock.nowMs();
-    const log = nowMs - last.atMs < REMEMBER_MS || store.get(id) ? store.open(id, last) : undefined;
+    const log = store.open(id, last);
     if (log === undefined) return;
     log.last = last;
     log.mark = mark;

@@ -14,6 +14,8 @@ import type { Moment } from "./sender_log.ts";
 
 const NEVER: Moment = { atMs: -Infinity, lTime: 0n };
 const LAMPORT_TIME_MAX = 2n ** 64n - 1n;
+/** More than the times that two members have for one event can differ. */
+const SLACK_MS = 60 * 60 * 1_000;
 
 export class StartingPoint {
   /** When the cluster was founded, by the wall clock. The smaller number is older. 0 until this node knows it. */
@@ -101,6 +103,19 @@ export class StartingPoint {
   /** Makes this node a member of an older cluster. @param lTime the {@linkcode time} of a member of that cluster. */
   merge(cluster: number, lTime: LamportTime): void {
     this.#move(cluster, { atMs: this.met.atMs, lTime: later(lTime, this.joined.lTime) });
+  }
+
+  /**
+   * Moves the starting point past the last event of a forgotten log. If this node has been away for days, the log may
+   * have continued, and others still have the events that this node has delivered.
+   */
+  advance(last: Moment): void {
+    const { atMs, lTime } = this.joined, { time } = this;
+    this.joined = {
+      atMs: Math.max(atMs, last.atMs + SLACK_MS),
+      lTime: later(lTime, last.lTime < time ? last.lTime : time),
+    };
+    this.onChanged();
   }
 
   #move(cluster: number, joined: Moment): void {
