@@ -14,6 +14,8 @@ import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 const BURST = 128;
 const PER_SECOND = 20_000;
 const PAUSE_MS = 5;
+/** The maximum number of logs among which the earliest event is chosen. The others wait their turn. */
+const COMPARED_MAX = 256;
 /** The maximum number of events without a number that wait. Above it, they are delivered without a pause. */
 const PLAIN_MAX = 4096;
 /** The maximum number of copies that wait for their numbered twin. */
@@ -90,9 +92,11 @@ export class Delivery {
     }
     this.#isSorted = true;
     let first: SenderLog | undefined, lTime = this.#plain.at(-1)?.event.lTime;
+    let compared = 0;
     for (const log of this.#logs) {
       const { next } = log;
       if (next === undefined) this.#logs.delete(log);
+      else if (++compared > COMPARED_MAX) break;
       else if (lTime === undefined || next.lTime < lTime) [first, lTime] = [log, next.lTime];
     }
     if (first !== undefined) this.#deliverLogged(first, first.next!);
