@@ -17,6 +17,7 @@ const REASONS: Readonly<Record<DroppedRun["cause"], string>> = {
   full: "did not keep up",
   removed: "was no longer configured",
   ended: "had not begun when the agent ended",
+  discarded: "had not begun when the snapshot was replaced",
 };
 
 /** The losses of one kind. The times are those of the monotonic clock. */

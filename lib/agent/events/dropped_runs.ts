@@ -13,6 +13,7 @@ const CAUSES = {
   full: "it does not keep up, and the queue is full. Make it faster, or set 'parallel'",
   removed: "the handler is no longer configured",
   ended: "the agent ends. Only user events are saved, and only with snapshot_path",
+  discarded: "the snapshot is new, or an earlier version has used it since the events were saved",
 } as const;
 
 export interface DroppedRun {

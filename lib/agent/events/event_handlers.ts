@@ -104,6 +104,9 @@ export class EventHandlers {
       if (isHeld && matching.length > 0) held.push(event);
       else this.dropped.add(script.command, sender, "removed");
     }
+    for (const { script, sender } of this.#saved?.discarded() ?? []) {
+      this.dropped.add(script.command, sender, "discarded");
+    }
     this.dropped.tell();
     return held;
   }

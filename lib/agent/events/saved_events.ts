@@ -42,6 +42,11 @@ export class SavedEvents {
     return [...this.#waiting];
   }
 
+  /** The events that waited in a file that does not belong to the snapshot. */
+  discarded(): SavedEvent[] {
+    return decodeRecords(this.#journal.discarded).waiting;
+  }
+
   /** Call this method during the delivery of the event, so that the record reaches the disk with the event's position. */
   add(event: UserEvent, sender: string, text: string, isHeld = false): SavedEvent {
     const script = { hash: hashScript(text), command: commandOf(text) };

@@ -1,7 +1,7 @@
 /** Records which user events this node has delivered, so that it continues there after a restart. */
 import type { StorageError } from "../../base/errors.ts";
 import { setNewest } from "../../base/newest_entries.ts";
-import { LogLevel, type Storage, STORAGE_BYTES_MAX } from "../../base/ports.ts";
+import { LogLevel, type Storage } from "../../base/ports.ts";
 import { StateFile } from "../../base/state_file.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { decodeText, encodeText } from "../../wire/text.ts";
@@ -25,6 +25,8 @@ const BYTES_MAX = 256 * 1024;
 export interface EventJournal {
   /** The records of the earlier run, in order. They come from a file, so check them. Empty before Serf has started. */
   readonly restored: readonly unknown[];
+  /** Like `restored`, but of a file that does not belong to the snapshot. They are lost, and the user must learn that. */
+  readonly discarded: readonly unknown[];
   /** Returns the records that replace all earlier ones when the file is written anew. At first, it returns `restored`. */
   records: () => readonly unknown[];
   /** Adds a JSON value. It is in one line with the positions of the events of this turn of the event loop. */
@@ -42,6 +44,7 @@ export interface EarlierRun {
 
 export class PositionFile implements EventJournal {
   restored: readonly unknown[] = [];
+  discarded: readonly unknown[] = [];
   records = (): readonly unknown[] => this.restored;
   readonly #engine: SerfEngine;
   readonly #parts: LogParts;
@@ -86,7 +89,7 @@ export class PositionFile implements EventJournal {
     const { delivery, start } = this.#parts;
     const lines = this.#read(earlier);
     this.#clock = earlier.eventTime;
-    this.restored = lines.flatMap(({ records = [] }) => records);
+    this.restored = recordsOf(lines);
     if (earlier.ending === "stopped" && lines.length > 0) this.#restore(lines);
     delivery.onTaken = (log, number) => this.#onTaken(log, number);
     delivery.onCopy = (key) => {
@@ -137,10 +140,10 @@ export class PositionFile implements EventJournal {
 
   #read({ ending, eventTime }: EarlierRun): PositionLine[] {
     const storage = this.#storage;
-    if (ending === "none" || storage.size > STORAGE_BYTES_MAX) return [];
     const bytes = storage.read(), lines = parsePositions(decodeText(bytes, 0, bytes.length));
-    const isCurrent = lines.length > 0 && BigInt(lines.at(-1)!.clock) >= eventTime;
-    if (isCurrent || bytes.length === 0) return lines;
+    if (ending !== "none" && lines.length > 0 && BigInt(lines.at(-1)!.clock) >= eventTime) return lines;
+    this.discarded = recordsOf(lines);
+    if (ending === "none" || storage.size === 0) return [];
     const text =
       `${storage.path} is damaged or older than the snapshot. User events continue from the snapshot`;
     this.#engine.logger.log(LogLevel.info, `serf: ${text}`);
@@ -276,4 +279,8 @@ export class PositionFile implements EventJournal {
     const text = `Failed to save the positions of user events: ${error.message}`;
     logger.log(LogLevel.error, `serf: ${text}. After a restart, events can be lost or repeated`);
   }
+}
+
+function recordsOf(lines: readonly PositionLine[]): unknown[] {
+  return lines.flatMap(({ records = [] }) => records);
 }

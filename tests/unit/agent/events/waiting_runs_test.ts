@@ -215,6 +215,22 @@ Deno.test("no file of events is created beside a file that is not a snapshot", a
   equal(life.logged(/The snapshot is not used/).length, 1);
 });
 
+for (const [what, snapshot] of [["empty", ""], ["ahead", "alive: a 10.1.0.1:7946\nevent-clock: 99\n"]]) {
+  Deno.test(`a restart with a snapshot that is ${what} drops the saved runs, and says so once`, async () => {
+    const first = await Life.start(X);
+    await first.send(numbers(3));
+    const disks = first.kill();
+    disks.get("/s")!.replace(encodeText(snapshot!));
+    const second = await Life.start(X, disks);
+    deepEqual(await second.drain(), []);
+    match(
+      second.logged(/Dropped/).join(),
+      /^\[WARN\] agent: Dropped 2 runs of 'x' for events of a: the snapshot is new/,
+    );
+    deepEqual((await Life.start(X, second.stop())).logged(/Dropped/), []);
+  });
+}
+
 Deno.test("a restart without the handler drops its runs, and says so once", async () => {
   for (const handlers of [[], ["user=x --token=OTHER"], ["user:backup=x --token=SECRET"]]) {
     const first = await Life.start(X);
