@@ -1,6 +1,6 @@
 /**
  * The log of user events: each sender numbers its events, so that a member sees what it lacks, and fetches it. See
- * protocol.md D.4.
+ * protocol.md D.14.
  *
  * ```
  * event_sender --> gossip, or announcer; courier

@@ -1,4 +1,4 @@
-/** Sends the user events of the local node. See protocol.md D.4 and interfaces.md 6.2. */
+/** Sends the user events of the local node. See protocol.md D.14 and interfaces.md 6.2. */
 import { isTextWithin } from "../../base/byte_text.ts";
 import { SizeLimitError } from "../../base/errors.ts";
 import { Timer } from "../../base/timer_heap.ts";

@@ -1,6 +1,6 @@
 /**
  * Decides which events were sent before this node belonged to its cluster. It does not fetch them, and does not report
- * them as missed. See protocol.md D.4.
+ * them as missed. See protocol.md D.14.
  *
  * A node tells others when it has joined, and they tell it where each log begins for it. When two clusters merge, that
  * is not enough: their members have joined long ago. So each cluster has a number, and the members of the younger one
