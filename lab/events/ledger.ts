@@ -122,6 +122,8 @@ export class Ledger {
 
   /** What the running members lack, although they must get it. @param isAsked selects the pairs that are promised. */
   lacking(lives: readonly Life[], isAsked: (life: Life, sent: Sent) => boolean): Breach[] {
+    // Nobody can fetch from an older member.
+    const holders = lives.filter(({ isOlder }) => this.#isOrdered || !isOlder);
     return lives.flatMap((life) => {
       const { member } = life;
       const missing = this.sent.filter((sent) =>
@@ -129,11 +131,11 @@ export class Ledger {
         (member.delivered.get(sent)?.count ?? 0) < Math.min(sent.copies, this.#needed(sent, lives)) &&
         isAsked(life, sent)
       );
-      const lost = missing.find((sent) => sent.isPromised || lives.some(({ held }) => held.has(sent)));
+      const lost = missing.find((sent) => sent.isPromised || holders.some(({ held }) => held.has(sent)));
       if (lost !== undefined) return [breachOf("lost", member, lost, `, and ${missing.length - 1} more`)];
-      const others = (sent: Sent) =>
-        lives.filter(({ member, isOlder }) => member !== sent.sender.member && (this.#isOrdered || !isOlder));
-      const known = missing.filter((sent) => others(sent).some(({ member }) => member.delivered.has(sent)));
+      const known = missing.filter((sent) =>
+        holders.some(({ member }) => member !== sent.sender.member && member.delivered.has(sent))
+      );
       return known.length > member.reported ? [breachOf("silent", member, known[0]!)] : [];
     });
   }

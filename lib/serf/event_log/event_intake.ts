@@ -233,6 +233,6 @@ export class EventIntake {
   #copy(log: SenderLog, bytes: Uint8Array): Uint8Array {
     const isRun = log === this.#lastLog;
     this.#lastLog = log;
-    return isRun ? this.#slab.copy(bytes) : bytes.slice();
+    return isRun ? this.#slab.copy(bytes) : new Uint8Array(bytes);
   }
 }
