@@ -102,7 +102,7 @@ export class GapReports {
     const what = `${count} user event${count === 1 ? "" : "s"} of ${describe(sender)}`;
     this.#limiter.log(
       LogLevel.warn,
-      `serf: Missed ${what}. What another member still has will be delivered late`,
+      `serf: Missed ${what}. Those that another member still has will be delivered late`,
     );
     this.onGap({ sender, log: log.id, count });
   }
