@@ -70,7 +70,7 @@ export const ROUTES: readonly Route[] = [
     method: "GET",
     path: "/v1/members",
     command: "members",
-    summary: "The members of the cluster. Those that match all parameters, if there are some.",
+    summary: "The members of the cluster. If parameters are given, only the members that match all of them.",
     parameters: {
       status: "The status: alive, leaving, left or failed.",
       tag: TAG,
@@ -112,7 +112,7 @@ export const ROUTES: readonly Route[] = [
     path: "/v1/findings",
     command: "diagnose",
     summary:
-      "Finds out what is wrong with the cluster. Takes up to 10 s. A result of the last 10 s is given again.",
+      "Finds out what is wrong with the cluster. Takes up to 10 s. A result that is less than 10 s old is reused.",
     parameters: { all: "'true' to check the links between all members." },
     schema: DIAGNOSIS,
     answer: async ({ context, query }) => jsonResponse(await context.diagnose(query.get("all") === "true")),
@@ -122,7 +122,7 @@ export const ROUTES: readonly Route[] = [
     path: "/v1/history",
     command: "history",
     summary:
-      "What happened in the cluster, as several members saw it. A result of the last 10 s can be given again.",
+      "What happened in the cluster, as several members saw it. A result that is less than 10 s old may be reused.",
     parameters: {
       since:
         "The start of the period: an age such as 90m, or a time such as 01:40 or yesterday on the agent's host. The default is 24h.",

@@ -13,7 +13,7 @@ export default defineCommand({
   args: "[options]",
   ignoresArguments: true,
   about: [
-    "Tells what happened in the cluster: when it was split, which members failed, restarted, moved or left, whose process was paused, which handlers and reloads failed, and which user events arrived. It asks up to 16 members, because a single one can have been cut off. If only a few of them saw something, it names them.",
+    "Tells what happened in the cluster: when it was split, which members failed, restarted, moved or left, whose process was paused, which handlers and reloads failed, and which user events arrived. It asks up to 16 members, because a single one may have been cut off. If only a few of them saw something, it names them.",
     "An agent remembers its history after a restart if it has the option -history.",
   ],
   flags: [
