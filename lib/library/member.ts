@@ -210,7 +210,7 @@ export class Member implements Cluster {
   }
 
   /**
-   * Closes the member without a leave, so that the others see a failure. If calls of `emit` still wait, their messages
+   * Closes the member without a leave, so that the others see a failure. Messages that are not sent yet
    * are passed on first, for 2 s at most. With a snapshot, the program can then start again as the same member. Wait
    * for {@linkcode closed} before you end the process. Idempotent.
    */
@@ -234,7 +234,8 @@ export class Member implements Cluster {
     this.#end = reason?.message ?? `The member ${this.name} is closed`;
     this.#joins.stop();
     // Without unsent messages, the port is free when this method returns.
-    if (this.#unsent > 0) this.#serf.handOver(() => queueMicrotask(() => this.#shutDown(reason)));
+    const hasUnsent = this.#unsent > 0 || this.#serf.events.isBehind;
+    if (hasUnsent) this.#serf.handOver(() => queueMicrotask(() => this.#shutDown(reason)));
     else this.#shutDown(reason);
   }
 

@@ -68,6 +68,11 @@ export class Courier {
     this.#peers = peers;
   }
 
+  /** True if senders have been answered while the courier was stuck, although their events still wait for a push. */
+  get isBehind(): boolean {
+    return this.#isStuck && this.#keeper !== undefined && this.#confirmed < this.#urgent;
+  }
+
   /** @param done called once, after the first send of the event, or at {@linkcode stop}. */
   add(log: SenderLog, event: LoggedEvent, isGossiped: boolean, done: () => void): void {
     const parcel = { log, event, isGossiped, end: this.#added += sizeOf(event), done };

@@ -29,7 +29,10 @@ import { createLogParts, type LogParts } from "./log_parts.ts";
 import { type EventJournal, PositionFile } from "./position_file.ts";
 
 /** What the agent and the library use of the log. */
-export type EventReports = Pick<EventLog, "onGap" | "onLate" | "missed" | "senderOf" | "sizes" | "journal">;
+export type EventReports = Pick<
+  EventLog,
+  "onGap" | "onLate" | "missed" | "senderOf" | "sizes" | "journal" | "isBehind"
+>;
 
 /** Whether a push/pull can belong to a join that this node has begun, and how that join treats earlier events. */
 export type OwnJoin = "none" | "replays" | "ignoresOld";
@@ -97,6 +100,11 @@ export class EventLog {
   get sizes(): { readonly logs: number; readonly bytes: number; readonly lacking: number } {
     const { size, bytes, lacking } = this.#parts.store;
     return { logs: size, bytes, lacking: lacking.size };
+  }
+
+  /** True if acknowledged events of this node may have reached no other member. They need a hand-over. */
+  get isBehind(): boolean {
+    return this.#parts.courier.isBehind;
   }
 
   /** The number of replies that were malformed. */

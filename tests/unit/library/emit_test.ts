@@ -1,7 +1,7 @@
 /** When `emit` resolves, and what becomes of its message if the member ends. */
 import { deepEqual, equal } from "../../support/assert.ts";
 import { startMember } from "../../../lib/library/member.ts";
-import { FakePlatform, inTime } from "../agent/fake_platform.ts";
+import { FakePlatform, inTime, pass, settle } from "../agent/fake_platform.ts";
 
 async function pair() {
   const platform = new FakePlatform();
@@ -17,7 +17,7 @@ async function pair() {
     for await (const event of events) if (event.type === "user" && texts.push(event.text) === count) break;
     return texts;
   };
-  return { platform, a, heard: (count: number) => inTime(platform, read(count)) };
+  return { platform, a, b, heard: (count: number) => inTime(platform, read(count)) };
 }
 
 Deno.test("Member: a message arrives if the member closes when emit() has resolved", async () => {
@@ -36,4 +36,31 @@ Deno.test("Member: close() first passes on the messages of calls of emit() that 
   a.close();
   equal(await inTime(platform, Promise.all(calls).then(() => a.closed)), undefined);
   deepEqual(await heard(500), texts);
+});
+
+Deno.test("Member: close() passes a burst on, although its first receiver has just crashed", async () => {
+  const { platform, a, b } = await pair();
+  // The only other member gets the first message, and stays the first receiver.
+  await inTime(platform, a.emit("first"));
+  const c = await inTime(
+    platform,
+    startMember({ name: "c", bind: "10.0.0.3", join: ["10.0.0.1"] }, platform),
+  );
+  await pass(platform, 1_000);
+  const events = Array.fromAsync(c.events());
+  b.close();
+  const calls = Array.from({ length: 600 }, () => a.emit("clear", new Uint8Array(400)));
+  let isClosing = false;
+  void Promise.all(calls).then(() => {
+    a.close();
+    isClosing = true;
+  });
+  // In longer steps, the next member would have the burst before the program continues.
+  while (!isClosing) {
+    platform.simClock.runFor(0.1);
+    await settle();
+  }
+  await pass(platform, 3_000);
+  c.close();
+  equal((await events).filter(({ type }) => type === "user").length, 600);
 });
