@@ -1,6 +1,6 @@
 /** Unix sockets for RPC. The mode of the socket file decides which users can connect. */
 import { dirname } from "node:path";
-import { removeQuietly } from "../files/file_writing.ts";
+import { attempt } from "../../base/attempt.ts";
 import { dialError, listenError } from "../go_errors.ts";
 import { acceptStreams } from "./deno_stream.ts";
 import { QueuedConnection } from "./queued_connection.ts";
@@ -27,7 +27,7 @@ function acceptUntilClosed(path: string, listener: Deno.UnixListener): StreamLis
   const close = () => {
     // Remove the file before closing the listener. Once the listener is closed, another agent can create its own file
     // at this path, and this agent would remove that file.
-    if (!isClosed) removeQuietly(Deno, path);
+    if (!isClosed) removeNow(path);
     isClosed = true;
     streams.close();
   };
@@ -49,11 +49,16 @@ function bindWithMode(path: string, mode: number): Deno.UnixListener {
     return listener;
   } catch (error) {
     if (listener !== undefined) closeQuietly(listener);
-    removeQuietly(Deno, socket);
+    removeNow(socket);
     throw error;
   } finally {
-    removeQuietly(Deno, directory);
+    removeNow(directory);
   }
+}
+
+/** Removes a file or an empty directory, if it can. Unlike the files of the agent, a socket must be gone at once. */
+function removeNow(path: string): void {
+  attempt(() => Deno.removeSync(path));
 }
 
 /** True if `path` must not be replaced: a process listens on the socket, or the file is no socket. */
