@@ -119,8 +119,13 @@ export class EventWorld {
     const lives = cluster.running.map((node) => this.#lives.get(node)!);
     const isAsked = (life: Life, { sender }: Sent) =>
       this.#options.isStrict || !life.isOlder && !sender.isOlder;
-    cluster.runUntil(() => ledger.lacking(lives, isAsked).length === 0, SETTLE_MS, 2_000);
-    cluster.runFor(QUIET_MS);
+    const isWhole = () => ledger.lacking(lives, isAsked).length === 0;
+    const endMs = this.nowMs + SETTLE_MS;
+    // A member can deliver events in the quiet time that a gap has held back. The others then need them too.
+    do {
+      cluster.runUntil(isWhole, endMs - this.nowMs, 2_000);
+      cluster.runFor(QUIET_MS);
+    } while (!isWhole() && this.nowMs < endMs);
     ledger.checkNewest(lives);
     return [...ledger.breaches, ...ledger.lacking(lives, isAsked), ...this.#falseGaps(), ...this.#noise()];
   }
