@@ -64,9 +64,10 @@ async function installFresh(debian: BootedDebian): Promise<void> {
   await observes(debian, "alive");
   match(await debian.run("systemctl status serf"), /Status: "2 members"/);
   equal(await debian.run("ps -o user= -C serf"), "_serf\n");
-  equal(
+  // The first agent had the host's name, so the second one warns once of its history.
+  match(
     await debian.run("journalctl -t serf -p warning -o cat | grep -v 'Shutdown without a Leave' || true"),
-    "",
+    /^\[WARN\] agent: The history in \S+ was written by the node .*\n$/,
   );
 
   await debian.run("systemctl restart serf");
