@@ -6,6 +6,7 @@ import { FOREIGN_TARGETS } from "./foreign_targets.ts";
 import { MEMBERLIST_TARGETS } from "./memberlist_targets.ts";
 import { RPC_PEER_TARGETS } from "./rpc_peer_targets.ts";
 import { RPC_TARGETS } from "./rpc_targets.ts";
+import { SAVED_RECORDS_TARGET } from "./saved_records_target.ts";
 import { SERF_TARGETS } from "./serf_targets.ts";
 import { MEMBERLIST_PEER_TARGETS } from "./memberlist_peer_targets.ts";
 import { TEXT_TARGETS } from "./text_targets.ts";
@@ -18,6 +19,7 @@ export const TARGETS: readonly Target[] = [
   ...WRAPPER_TARGETS,
   ...SERF_TARGETS,
   ...EVENT_LOG_TARGETS,
+  SAVED_RECORDS_TARGET,
   ...RPC_TARGETS,
   ...RPC_PEER_TARGETS,
   ...FILE_TARGETS,
