@@ -29,6 +29,11 @@ export class AsyncQueue<T> implements AsyncIterableIterator<T, undefined> {
     return this.#items.at(-1);
   }
 
+  /** True if a waiting item passes the test. */
+  some(test: (item: T) => boolean): boolean {
+    return this.#items.some(test);
+  }
+
   push(item: T): void {
     if (this.#isEnded) return;
     const reader = this.#readers.shift();

@@ -23,6 +23,7 @@ export interface MemberInfo {
 /**
  * The present members. Each stream begins with this event. It also follows each gap: if messages of another member have
  * not arrived in time, if the program was too slow to read all events, and after a client has connected again.
+ * With a snapshot, the first one has `afterGap` if the earlier run may have left messages unread.
  *
  * @example
  * ```ts

@@ -10,16 +10,22 @@ type ListMark = "start" | "gap";
 
 /** One stream of events, which begins with the list of members. */
 class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
-  readonly #queue: AsyncQueue<MemberChange | UserMessage | ListMark>;
+  readonly #queue = new AsyncQueue<MemberChange | UserMessage | ListMark>();
+  readonly #onReturn: () => void;
   readonly #list: () => Promise<readonly MemberInfo[]>;
   /** True while a mark waits. The list will then include all changes of members. */
   #awaitsList = true;
   #isEnded = false;
 
-  constructor(list: () => Promise<readonly MemberInfo[]>, onReturn: (stream: EventStream) => void) {
+  constructor(list: () => Promise<readonly MemberInfo[]>, first: ListMark, onReturn: () => void) {
     this.#list = list;
-    this.#queue = new AsyncQueue(() => onReturn(this));
-    this.#queue.push("start");
+    this.#onReturn = onReturn;
+    this.#queue.push(first);
+  }
+
+  /** True if a message or a gap waits. */
+  get hasUnread(): boolean {
+    return this.#queue.some((item) => typeof item === "object" ? item.type === "user" : item === "gap");
   }
 
   push(event: MemberChange | UserMessage): void {
@@ -60,6 +66,7 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
   }
 
   async return(): Promise<IteratorResult<ClusterEvent, undefined>> {
+    this.#onReturn();
     await this.#queue.return();
     return { done: true, value: undefined };
   }
@@ -76,6 +83,8 @@ export class EventStreams {
   readonly #list: () => Promise<readonly MemberInfo[]>;
   /** The stream that the next call of {@linkcode open} returns. */
   #early: AsyncIterableIterator<ClusterEvent, undefined> | undefined = undefined;
+  /** True if a message or a gap has found no stream, or waited when the program left its last loop. */
+  #hasDropped = false;
 
   /** @param list returns the present members. */
   constructor(list: () => Promise<readonly MemberInfo[]>) {
@@ -86,29 +95,31 @@ export class EventStreams {
     return this.#streams.size;
   }
 
+  /** True if the program would miss a message or a gap if the streams ended now. */
+  get hasUnread(): boolean {
+    return this.#hasDropped || [...this.#streams].some((stream) => stream.hasUnread);
+  }
+
   /** Starts the first stream now, so that it has the messages that arrive before the program asks for it. */
-  openEarly(): void {
-    this.#early = this.open();
+  openEarly(afterGap: boolean): void {
+    this.#early = this.#add(afterGap ? "gap" : "start", () => {});
   }
 
   /** Starts a stream. @param onEnd called when the program leaves its loop, unless the stream was started early. */
   open(onEnd: () => void = () => {}): AsyncIterableIterator<ClusterEvent, undefined> {
     const early = this.#early;
     this.#early = undefined;
-    if (early !== undefined) return early;
-    const stream = new EventStream(this.#list, () => {
-      if (this.#streams.delete(stream)) onEnd();
-    });
-    this.#streams.add(stream);
-    return stream;
+    return early ?? this.#add("start", onEnd);
   }
 
   push(event: MemberChange | UserMessage): void {
+    if (this.size === 0 && event.type === "user") this.#hasDropped = true;
     for (const stream of this.#streams) stream.push(event);
   }
 
   /** Tells all streams that events were lost. */
   markGap(): void {
+    if (this.size === 0) this.#hasDropped = true;
     for (const stream of this.#streams) stream.markGap();
   }
 
@@ -116,5 +127,15 @@ export class EventStreams {
   end(error?: Error): void {
     for (const stream of this.#streams) stream.end(error);
     this.#streams.clear();
+  }
+
+  #add(first: ListMark, onEnd: () => void): EventStream {
+    const stream = new EventStream(this.#list, first, () => {
+      if (!this.#streams.delete(stream)) return;
+      if (this.size === 0 && stream.hasUnread) this.#hasDropped = true;
+      onEnd();
+    });
+    this.#streams.add(stream);
+    return stream;
   }
 }

@@ -23,6 +23,7 @@ import { toAddresses, toTags } from "./option_checks.ts";
 import { type OpenedMember, openMember } from "./member_start.ts";
 import { checkQueryName, noAnswers, toQueryParams } from "./query_options.ts";
 import { checkName, optionalPayload, payloadText } from "./payload.ts";
+import { UnreadMark } from "./unread_mark.ts";
 
 /**
  * Starts a member on any platform. The simulator uses this function.
@@ -65,7 +66,7 @@ export class Member implements Cluster {
       });
       member = new Member(started, join, platform, logger);
       // The messages that were sent since the earlier run arrive during the join.
-      if (options.snapshot !== undefined) member.#streams.openEarly();
+      if (options.snapshot !== undefined) member.#streams.openEarly(member.#unread?.wasSet ?? false);
       await member.#joins.start(started.rejoined);
       return member;
     };
@@ -99,6 +100,8 @@ export class Member implements Cluster {
   readonly #transport: GossipTransport;
   readonly #disk: DiskWatch;
   readonly #streams: EventStreams;
+  /** Undefined without a snapshot. */
+  readonly #unread: UnreadMark | undefined;
   readonly #answers: Answers;
   readonly #joins: MemberJoins;
   readonly #expressions: FilterCheck;
@@ -126,6 +129,7 @@ export class Member implements Cluster {
     this.#disk = disk;
     this.#isTimeVirtual = platform.isTimeVirtual ?? false;
     this.#streams = new EventStreams(() => Promise.resolve(this.#list()));
+    this.#unread = serf.events.journal && new UnreadMark(serf.events.journal);
     serf.events.onGap = () => this.#streams.markGap();
     this.#answers = new Answers(platform.clock, logger);
     this.#expressions = new FilterCheck(platform.clock);
@@ -240,6 +244,7 @@ export class Member implements Cluster {
   }
 
   #shutDown(reason: Error | undefined): void {
+    this.#unread?.set(this.#streams.hasUnread);
     this.#serf.shutdown();
     this.#transport.close();
     this.#streams.end(reason);
@@ -257,8 +262,11 @@ export class Member implements Cluster {
   #onEvent(event: SerfEvent): void {
     if (event.type === "query") {
       if (this.#answers.accepts(event.name)) void this.#respond(event);
-    } else if (event.type === "user") this.#streams.push(userMessage(event));
-    else for (const change of memberChanges(event)) this.#streams.push(change);
+    } else if (event.type === "user") {
+      // The shutdown delivers the rest of a burst after the mark was removed.
+      this.#unread?.set(true);
+      this.#streams.push(userMessage(event));
+    } else for (const change of memberChanges(event)) this.#streams.push(change);
   }
 
   /** Serf must know before the end of the callback that an answer can follow. Otherwise, the sender does not wait. */

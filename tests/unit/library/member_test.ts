@@ -450,6 +450,7 @@ Deno.test("Member: after a restart with a snapshot, the first stream has the mes
   await pass(platform, 3_000);
   const first = again.events(), second = again.events();
   await inTime(platform, b.emit("end"));
-  deepEqual(await readUntil(platform, first, "end"), ["meanwhile", "end"]);
+  // The earlier run has not read "old".
+  deepEqual(await readUntil(platform, first, "end"), ["gap", "meanwhile", "end"]);
   deepEqual(await readUntil(platform, second, "end"), ["end"]);
 });
