@@ -57,7 +57,7 @@ export class Losses {
       this.#add("events-missed", sender, count);
       for (const listener of this.#gapListeners) listener();
     };
-    events.onLate = (sender) => this.#onLate(sender);
+    events.onLate = (sender, count) => this.#onLate(sender, count);
     runs.onDropped = ({ sender, command, count, cause }) =>
       this.#add("runs-dropped", sender, count, `\`${command}\` ${REASONS[cause]}`);
   }
@@ -100,16 +100,17 @@ export class Losses {
     this.#history.onLoss(kind, name, count, reason);
   }
 
-  #onLate(sender: string): void {
-    this.totals.late++;
+  #onLate(sender: string, count: number): void {
+    this.totals.late += count;
     const series = this.#series.get("events-missed");
     if (series === undefined) return;
     const name = nameIn(series, sender), counts = series.senders.get(name);
     // The event can belong to an earlier series.
     if (counts === undefined || counts.count === 0) return;
-    counts.count--;
-    counts.late++;
-    this.#history.onLoss("events-missed", name, 1, ARRIVED_LATE);
+    const late = Math.min(count, counts.count);
+    counts.count -= late;
+    counts.late += late;
+    this.#history.onLoss("events-missed", name, late, ARRIVED_LATE);
   }
 
   #isOpen({ atMs }: Series): boolean {

@@ -157,7 +157,10 @@ export class EventIntake {
   }
 
   #skip(log: SenderLog, number: number, sent: Moment, stamp: number): void {
-    const { store, delivery, newest } = this.#parts;
+    const { store, delivery, newest, gaps } = this.#parts;
+    for (const { from, to, isReported } of log.gaps) {
+      if (isReported && from <= number) gaps.onLate(log, Math.min(to, number) - from + 1);
+    }
     log.skip(number, sent);
     store.update(log, this.#engine.clock.nowMs());
     delivery.addLog(log);

@@ -42,8 +42,8 @@ export class EventLog {
   readonly sender: EventSender;
   /** Called for events that have not arrived in time, before the later events of their sender are delivered. */
   onGap: (gap: EventGap) => void = () => {};
-  /** Called for each of these events that arrives afterwards. */
-  onLate: (sender: string) => void = () => {};
+  /** Called when such events arrive afterwards, or prove to be from before this node joined. */
+  onLate: (sender: string, count: number) => void = () => {};
   /** The file of positions; undefined without a snapshot. */
   #file: PositionFile | undefined = undefined;
   /** The names of the members of the earlier run. */
@@ -58,7 +58,7 @@ export class EventLog {
     this.intake = new EventIntake(engine, parts);
     this.sender = new EventSender(engine, parts, this.intake);
     parts.gaps.onGap = (gap) => this.onGap(gap);
-    parts.gaps.onCountedLate = (sender) => this.onLate(sender);
+    parts.gaps.onCountedLate = (sender, count) => this.onLate(sender, count);
     parts.fetcher.onReply = (reply) => this.#onReply(reply);
   }
 
@@ -163,11 +163,11 @@ export class EventLog {
     if (start.cluster === 0 && join !== "none") fetcher.compare(log.name);
   }
 
-  /** True if the sender of a push/pull knows the same heads, and this node waits for none of their events. */
+  /** True if the sender of a push/pull knows the same heads, and this node can fetch none of their events. */
   isLevelWith(state: LogState | undefined): boolean {
-    const { digest, lacking } = this.#parts.store;
+    const { store: { digest, lacking }, fetcher } = this.#parts;
     return readSummary(state?.summary ?? NO_BYTES)?.digest === digest &&
-      [...lacking].every(({ gaps }) => gaps.at(-1)!.isReported);
+      (lacking.size === 0 || fetcher.isInVain);
   }
 
   /**

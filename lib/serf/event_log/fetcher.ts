@@ -14,6 +14,8 @@ import type { StartingPoint } from "./starting_point.ts";
 const GAP_MS = 20;
 /** The maximum time between two attempts to get missing events, in probe intervals. */
 const PAUSE_INTERVALS_MAX = 8;
+/** After this time without news, nobody seems to have the missing events. Their gaps are reported by then. */
+const IN_VAIN_MS = 20_000;
 /** The maximum number of fetches that wait for a reply. A member that cannot be reached takes the TCP timeout. */
 const RUNNING_MAX = 16;
 /** After a reply with this number of bytes of events, the member probably has more. */
@@ -52,6 +54,11 @@ export class Fetcher {
   constructor(engine: SerfEngine, parts: Parts) {
     this.#engine = engine;
     this.#parts = parts;
+  }
+
+  /** True if the fetches have brought nothing for a long time, and no member has returned. */
+  get isInVain(): boolean {
+    return this.#engine.clock.nowMs() - this.#newsMs >= IN_VAIN_MS;
   }
 
   /** Fetches soon. @param isAnnounced true if a member is known to have the missing events. */

@@ -46,7 +46,7 @@ export class GapReports {
   /** By the name of the sender. At most SENDERS_MAX entries, those with the latest gaps. */
   readonly missed = new Map<string, MissedEvents>();
   onGap: (gap: EventGap) => void = () => {};
-  onCountedLate: (sender: string) => void = () => {};
+  onCountedLate: (sender: string, count: number) => void = () => {};
   readonly #engine: SerfEngine;
   readonly #parts: Parts;
   readonly #limiter: LogLimiter;
@@ -78,14 +78,14 @@ export class GapReports {
     if (count > 0) this.#tell(log, count);
   }
 
-  /** Counts an event that has arrived after its gap was reported. */
-  onLate(log: SenderLog): void {
+  /** Counts reported events that have arrived after all, or that prove to be from before this node joined. */
+  onLate(log: SenderLog, count = 1): void {
     const sender = log.reportedAs, known = this.missed.get(sender);
-    this.#engine.metrics.counter("serf.user_events.late", 1);
+    this.#engine.metrics.counter("serf.user_events.late", count);
     if (known === undefined || known.late === known.missed) return;
-    this.missed.set(sender, { ...known, late: known.late + 1 });
-    this.onCountedLate(sender);
-    if (known.late + 1 < known.missed) return;
+    this.missed.set(sender, { ...known, late: Math.min(known.missed, known.late + count) });
+    this.onCountedLate(sender, Math.min(count, known.missed - known.late));
+    if (known.late + count < known.missed) return;
     this.#limiter.log(LogLevel.info, `serf: All missed user events of ${describe(sender)} have arrived`);
   }
 

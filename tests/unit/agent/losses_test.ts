@@ -222,7 +222,7 @@ Deno.test("losses: runs that the end of an agent drops are in its history after 
 Deno.test("losses: a thousand senders get few labels and few entries of the history", async () => {
   const { c } = await cluster();
   for (let i = 0; i < 1_000; i++) c.agent.serf.events.onGap({ sender: `n${i}`, log: i, count: 2 });
-  c.agent.serf.events.onLate("n999");
+  c.agent.serf.events.onLate("n999", 1);
   const raised = await c.raised();
   equal(raised.length, 2 + 16 + 1);
   ok(raised.includes('serf_recent_losses{kind="events-missed",sender=""} 1967'));
