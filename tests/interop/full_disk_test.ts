@@ -7,8 +7,9 @@ import { CAN_MOUNT, SmallDisk } from "../support/namespaces.ts";
 
 const KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 const NEW_KEY = "AAECAwQFBgcICQoLDA0ODw==";
-/** After this number of events, the snapshot needs another page of the disk. */
+/** After this number of events, HashiCorp's agent has filled the buffer of its snapshot. */
 const EVENTS = 600;
+const FILES = ["keys", "snapshot", "snapshot.events", "tags"];
 
 /** Runs agents one after the other on one small disk. */
 class DiskAgent {
@@ -68,6 +69,7 @@ class DiskAgent {
       await this.acknowledges(1);
       return (await this.disk.read("snapshot")).includes("event-clock: 1\n");
     });
+    await this.disk.fillPage("snapshot");
     await this.disk.fill();
     await this.acknowledges(EVENTS);
     const line = await eventually("it says so", 20_000, () => {
@@ -119,7 +121,7 @@ testDisk(
     equal(await ours.agent.signal("SIGTERM"), 1);
     await ours.start();
     await ours.isWell({ role: "web" });
-    deepEqual(await ours.disk.names(), ["keys", "snapshot", "tags"]);
+    deepEqual(await ours.disk.names(), FILES);
 
     // The agent is killed while the disk is full. The earlier content is intact, and the agent starts.
     await ours.acknowledges(1);
@@ -162,5 +164,5 @@ testDisk("full disk: changes of tags and keys fail, and their files stay unchang
   deepEqual(JSON.parse(await ours.disk.read("keys")), [KEY, NEW_KEY]);
   await ours.start();
   await ours.isWell({ role: "web", new: "1" });
-  deepEqual(await ours.disk.names(), ["keys", "snapshot", "tags"]);
+  deepEqual(await ours.disk.names(), FILES);
 });

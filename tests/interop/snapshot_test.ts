@@ -150,7 +150,12 @@ testBoth("snapshot interop: both agents write the same lines for the same events
         const agent = await start({ binary, name: "x y", host: "127.0.103.91", args });
         const call = (...words: string[]) =>
           runCommand(theirs, [words[0]!, `-rpc-addr=${agent.rpc}`, ...words.slice(1)]);
-        for (const name of ["a", "b"]) await call("event", "-coalesce=false", name);
+        for (const [index, name] of ["a", "b"].entries()) {
+          await call("event", "-coalesce=false", name);
+          // Our agent writes this line after the file of positions. HashiCorp's keeps it in a buffer.
+          const isWritten = () => Deno.readTextFileSync(path).includes(`event-clock: ${index + 1}\n`);
+          if (binary === ours) await eventually("the event is saved", 30_000, isWritten);
+        }
         await call("query", "-timeout=100ms", "q");
         await call("reachability");
         equal(await agent.signal("SIGINT"), 0);
