@@ -13,6 +13,10 @@ for (const { name, play } of CASES) {
   });
 }
 
+Deno.test("events: a member that restarts without its snapshot does not hide the events of its earlier run", () => {
+  deepEqual(runEvents(5860).breaches, []);
+});
+
 Deno.test("events: 20 random runs keep the promise", () => {
   for (let seed = 1; seed <= 20; seed++) {
     const { breaches, deliveries } = runEvents(seed);

@@ -91,7 +91,7 @@ export class EventIntake {
   /** Stores an event of this node. */
   onOwn(event: UserEventMessage, message: Uint8Array): Added {
     const added = this.#add(event, event.id!, message, this.#engine.clock.nowMs(), true)!;
-    added.logged.isGossiped = true;
+    added.logged.isGossiped = added.log.isLocal = true;
     return added;
   }
 

@@ -183,6 +183,7 @@ export class PositionFile implements EventJournal {
     if (log === undefined) return;
     log.last = last;
     log.mark = mark;
+    log.isLocal = true;
     for (let i = 0; i < ranges.length; i += 2) log.restore(ranges[i]!, ranges[i + 1]!, nowMs);
     store.update(log, nowMs);
   }

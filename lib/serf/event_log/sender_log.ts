@@ -46,6 +46,8 @@ export class SenderLog {
   mark = 0;
   /** When the first of its events arrived in this run. */
   openedMs = -Infinity;
+  /** True if this run writes the log, or has read it from the file of positions. */
+  isLocal = false;
   /** The estimated memory of the stored events. */
   bytes = 0;
   /** A member that has announced events which this node lacks. */

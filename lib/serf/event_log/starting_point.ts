@@ -8,7 +8,6 @@
  */
 import type { SerfEngine } from "../engine.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
-import { isWrittenBy } from "./log_id.ts";
 import type { LogStore } from "./log_store.ts";
 import type { Moment } from "./sender_log.ts";
 
@@ -128,7 +127,7 @@ export class StartingPoint {
     };
     for (const log of this.#store.all()) {
       // A node that joins for the first time can already have events of its new cluster.
-      if (this.isJoining && !isWrittenBy(log.id, this.#engine.localName)) continue;
+      if (this.isJoining && !log.isLocal) continue;
       log.mark = Math.max(log.mark, log.lastBefore(beforeRing));
     }
     this.onChanged();
