@@ -17,6 +17,10 @@ Deno.test("events: a member that restarts without its snapshot does not hide the
   deepEqual(runEvents(5860).breaches, []);
 });
 
+Deno.test("events: a joiner whose fetch is held up by a cut skips no event from after its join", () => {
+  for (const seed of [8503, 8690]) deepEqual(runEvents(seed).breaches, []);
+});
+
 Deno.test("events: 20 random runs keep the promise", () => {
   for (let seed = 1; seed <= 20; seed++) {
     const { breaches, deliveries } = runEvents(seed);

@@ -50,6 +50,8 @@ export class Fetcher {
   /** When there was last a reason to hope that a fetch brings events. */
   #newsMs = -Infinity;
   #attempts = 0;
+  /** When the first of the slow replies arrived that have come since the last quick one. */
+  #slowSinceMs = Infinity;
 
   constructor(engine: SerfEngine, parts: Parts) {
     this.#engine = engine;
@@ -122,18 +124,29 @@ export class Fetcher {
     const { clock, metrics } = this.#engine;
     const { name } = member;
     this.#running.add(this.#awaited = name);
-    this.#lastMs = clock.nowMs();
+    const sentMs = this.#lastMs = clock.nowMs();
     metrics.counter("serf.user_events.fetches", 1);
     this.#parts.peers.request(member, request, (reply) => {
       this.#running.delete(name);
       if (this.#awaited === name) this.#awaited = undefined;
-      const hasNews = reply !== undefined && this.onReply(reply);
+      const hasNews = reply !== undefined && this.onReply(this.#trusted(reply, sentMs));
       if (hasNews) this.#newsMs = clock.nowMs();
       const isFull = hasNews &&
         reply.events.reduce((sum, { message }) => sum + message.length, 0) >= FULL_BYTES;
       if (this.#awaited !== undefined) return;
       this.#armAt(isFull ? 0 : this.#lastMs + (this.#differing === undefined ? this.#pauseMs : GAP_MS));
     });
+  }
+
+  /**
+   * A request that was held up makes its receiver date the join of this node too late, so the reply can tell this node to
+   * skip events that were sent after its join. The next fetch asks again. If that is slow too, the network is slow.
+   */
+  #trusted(reply: LogMessage, sentMs: number): LogMessage {
+    const nowMs = this.#engine.clock.nowMs(), isQuick = nowMs - sentMs <= this.#patienceMs;
+    this.#slowSinceMs = isQuick ? Infinity : Math.min(this.#slowSinceMs, nowMs);
+    if (isQuick || sentMs >= this.#slowSinceMs) return reply;
+    return { ...reply, heads: reply.heads.map((head) => ({ ...head, start: 0 })) };
   }
 
   #idle(name: string | undefined): MemberRecord | undefined {
