@@ -53,12 +53,22 @@ export class Membership {
   readonly passed = new Map<Life, number>();
   /** The coalescing events for which a handler has run, by name, in order. */
   readonly handled = new Map<string, Sent[]>();
-  /** The number of events that it has reported as missed, and that it has passed over. */
-  reported = 0;
-  skipped = 0;
+  /** The number of events that it has passed over, by the name of their sender. */
+  readonly skipped = new Map<string, number>();
+  /** The number of events that it has reported as missed, by the name of their sender; "" if it did not know the name. */
+  readonly #reported = new Map<string, number>();
 
   /** @param earliestMs it must not get events that were sent before this time. */
   constructor(readonly name: string, readonly earliestMs: number) {}
+
+  onReported(sender: string, count: number): void {
+    this.#reported.set(sender, (this.#reported.get(sender) ?? 0) + count);
+  }
+
+  /** True if its reports can cover so many events of this sender. */
+  hasReported(sender: string, count: number): boolean {
+    return count <= (this.#reported.get(sender) ?? 0) + (this.#reported.get("") ?? 0);
+  }
 
   isOwed({ atMs, sender }: Sent): boolean {
     return atMs > this.joinedMs && atMs > sender.member.joinedMs;
@@ -136,7 +146,9 @@ export class Ledger {
       const known = missing.filter((sent) =>
         holders.some(({ member }) => member !== sent.sender.member && member.delivered.has(sent))
       );
-      return known.length > member.reported ? [breachOf("silent", member, known[0]!)] : [];
+      return [...Map.groupBy(known, ({ sender }) => sender.member.name)]
+        .filter(([name, { length }]) => !member.hasReported(name, length))
+        .map(([, [first]]) => breachOf("silent", member, first!));
     });
   }
 
@@ -172,8 +184,9 @@ export class Ledger {
     if (index < 0) return;
     member.passed.set(sent.sender, index + 1);
     const skipped = all.slice(passed, index).filter((other) => member.isOwed(other)).length;
-    member.skipped += skipped;
-    if (skipped > 0 && member.skipped > member.reported) this.#breach("order", member, sent);
+    const { name } = sent.sender.member, total = (member.skipped.get(name) ?? 0) + skipped;
+    member.skipped.set(name, total);
+    if (skipped > 0 && !member.hasReported(name, total)) this.#breach("order", member, sent);
   }
 
   #breach(kind: BreachKind, member: Membership, sent: Sent): void {

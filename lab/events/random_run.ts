@@ -89,6 +89,8 @@ class Run {
       });
     this.#away.add(node);
     this.#tell(`${node.name} ${isKilled ? "is killed" : "stops"}`);
+    // Under faults, the hand-over of an orderly end may reach nobody.
+    if (!isKilled && this.#isCalm) world.promiseSent(node);
     if (!isKilled) return world.stop(node, start);
     world.kill(node);
     start();

@@ -95,6 +95,11 @@ export class EventWorld {
     );
   }
 
+  /** From now on, the events that this process has sent must reach all members, even if it ends. */
+  promiseSent(node: Node): void {
+    for (const sent of this.#lives.get(node)!.sent) sent.isPromised = true;
+  }
+
   /** Starts a member again, and lets it join `via` as `-join` does. Without its snapshot, it is a new member. */
   restart(node: Node, hasSnapshot: boolean, via?: Node): void {
     if (!hasSnapshot) this.#disks.delete(node);
@@ -172,7 +177,7 @@ export class EventWorld {
     const life = new Life(member, isOlder);
     this.#lives.set(node, life);
     node.start();
-    node.life.serf.events.onGap = ({ count }) => member.reported += count;
+    node.life.serf.events.onGap = ({ sender, count }) => member.onReported(sender, count);
     return life;
   }
 
