@@ -89,8 +89,9 @@ class Run {
       });
     this.#away.add(node);
     this.#tell(`${node.name} ${isKilled ? "is killed" : "stops"}`);
-    // Under faults, the hand-over of an orderly end may reach nobody.
-    if (!isKilled && this.#isCalm) world.promiseSent(node);
+    // The hand-over of an orderly end reaches nobody under some faults, or if the member has not found its cluster yet.
+    const knowsAll = node.life.serf.memberlist.aliveCount === world.cluster.nodes.length;
+    if (!isKilled && this.#isCalm && knowsAll) world.promiseSent(node);
     if (!isKilled) return world.stop(node, start);
     world.kill(node);
     start();
