@@ -10,6 +10,7 @@
  * its folder. No file runs twice, also not after a failure. The output of failed files comes last.
  */
 import { parseArgs } from "node:util";
+import { sleep } from "../lab/agents.ts";
 
 /** Starts the loopback interface, with a private address for agents that choose their own. Then runs the arguments. */
 const SET_UP =
@@ -18,6 +19,8 @@ const SET_UP =
 const ISOLATED = ["unshare", "--net", "sh", "-c", SET_UP, "sh"];
 /** Ends a file that hangs, so that the report about the others is not lost. The longest file takes five minutes. */
 const FILE_MS_MAX = 15 * 60_000;
+/** The time between the starts of the first files. If all started their agents at once, these would pause for seconds. */
+const START_GAP_MS = 4_000;
 
 interface FileResult {
   readonly file: string;
@@ -64,7 +67,8 @@ function print({ file, hasPassed, seconds, output }: FileResult): void {
 /** Runs `jobs` files at a time, and prints those that pass. @returns the others. */
 async function runAll(files: readonly string[], jobs: number): Promise<FileResult[]> {
   const waiting = files.values(), failed: FileResult[] = [];
-  await Promise.all(Array.from({ length: jobs }, async () => {
+  await Promise.all(Array.from({ length: Math.min(jobs, files.length) }, async (_, job) => {
+    await sleep(job * START_GAP_MS);
     for (const file of waiting) {
       const result = await runFile(file, jobs > 1 ? ISOLATED : []);
       if (result.hasPassed) print(result);

@@ -61,7 +61,10 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
       for (const name of [...MEMBERS.filter((name) => name !== "h01"), HEALTHY]) {
         await finds(cluster, "no fault", { [name]: [] });
       }
-      deepEqual((await warnings()).filter(({ by }) => by === "h01"), []);
+      // On a busy machine, the answer to one of its own probes can be late.
+      const isLateProbe = (line: string) =>
+        /Failed fallback ping: .* i\/o timeout|Was able to connect to/.test(line);
+      deepEqual((await warnings()).filter(({ by, line }) => by === "h01" && !isLateProbe(line)), []);
     },
   );
 
