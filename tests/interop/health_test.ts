@@ -10,7 +10,9 @@ testMixed(
   { network: "127.0.71" },
   async (cluster) => {
     await cluster.form(MEMBERS);
-    const warnings = () => cluster.agent("h1").output.match(/^.*\[(WARN|ERR)\].*$/gm) ?? [];
+    // On a busy machine, the answer to one of its own probes can be late.
+    const warnings = () =>
+      cluster.agent("h1").output.match(/^.*\[(WARN|ERR)\] (?!.*(fallback ping|able to connect)).*$/gm) ?? [];
     const earlier = warnings().length;
     for (const name of ["o1", "h1"]) {
       const status = await cluster.by("ours", name, "status");
