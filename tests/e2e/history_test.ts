@@ -28,9 +28,10 @@ testOurs("e2e: after a restart of all agents, history tells what happened before
     await Promise.all([first!.signal("SIGTERM"), second!.signal("SIGTERM")]);
 
     await Promise.all(specs.map(start));
+    // The wording depends on whether it starts within a second of the report of its failure.
     await tells(
       "127.0.84.3",
-      /as web1, web2 and web3 saw it:\n[^]* The agent on web3 ended unexpectedly, and started again/,
+      /as web1, web2 and web3 saw it:\n[^]* The agent on web3 (ended unexpectedly, and started again|started again after it had ended unexpectedly)/,
     );
     match(await historyOf("127.0.84.3"), /The agents on web1 and web2 restarted, from [\d:]+ until /);
     const found = JSON.parse(await historyOf("127.0.84.2", "-format=json", "-member=web3"));
