@@ -71,6 +71,7 @@ export class EventLog {
   start(recovery: Pick<Recovery, "isUsable" | "earlier" | "onEvent" | "remembered"> | undefined): void {
     const { eventStorage } = this.#engine;
     if (recovery !== undefined) this.#parts.start.followSnapshot(recovery.earlier.eventTime);
+    this.#parts.delivery.snapshotTime = recovery?.earlier.eventTime ?? 0n;
     if (eventStorage === undefined || !recovery?.isUsable) return eventStorage?.close();
     const file = this.#file = new PositionFile(
       this.#engine,

@@ -154,6 +154,7 @@ export class PositionFile implements EventJournal {
     const { clock, eventClock, eventBuffer } = this.#engine;
     const { start, newest, delivery } = this.#parts;
     const nowMs = clock.nowMs(), wallMs = clock.wallMs();
+    delivery.snapshotTime = 0n;
     const localMs = (atMs: number) => nowMs - Math.max(0, wallMs - atMs);
     for (const { joined, floor, logs = [], names = [], copies = [] } of lines) {
       if (joined !== undefined) {
