@@ -7,7 +7,7 @@ import { eventually, sleep } from "../agents.ts";
 import { OURS, THEIRS } from "../binaries.ts";
 import { LabAgent, type LabAgentSpec } from "../network/lab_agent.ts";
 import { CAN_MAKE_NETWORKS, NetworkLab } from "../network/network_lab.ts";
-import { makeUrgent } from "./priority.ts";
+import { makeUrgent, Priority } from "./priority.ts";
 
 const OWN = 20;
 const THEIR = 5;
@@ -235,9 +235,11 @@ export async function withCluster(
   run: (cluster: FaultCluster) => Promise<void>,
   names: readonly string[] = NAMES,
 ): Promise<void> {
-  using _turn = names.length >= NAMES.length ? await turnOfLargeCluster() : undefined;
+  const isLarge = names.length >= NAMES.length;
+  using _turn = isLarge ? await turnOfLargeCluster() : undefined;
   // The agents inherit this priority. With normal priority, they would pause while other tests keep the machine busy.
-  await using _priority = await makeUrgent(Deno.pid);
+  // The start of a large cluster keeps it busy too, so small clusters come first.
+  await using _priority = await makeUrgent(Deno.pid, isLarge ? Priority.raised : Priority.urgent);
   const cluster = await FaultCluster.create(seed, names);
   try {
     await run(cluster);

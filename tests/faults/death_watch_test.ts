@@ -5,6 +5,7 @@
 import { deepEqual, ok } from "../support/assert.ts";
 import { eventually, sleep } from "../../lab/agents.ts";
 import { CAN_FILTER, countOpened, Firewall } from "../../lab/network/firewall.ts";
+import { makeUrgent, Priority } from "../../lab/faults/priority.ts";
 import {
   AGREE_MS,
   type FaultCluster,
@@ -48,6 +49,8 @@ testFaults(
 
 async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
   const { lab } = cluster;
+  // An agent must restart before the death watch reports it, even while other tests start their clusters.
+  await using _priority = await makeUrgent(Deno.pid, Priority.highest);
   await cluster.start(MEMBERS, DEBUG);
   await cluster.agree();
 

@@ -1,7 +1,7 @@
 /** Injects faults. Only the error texts of the agents name the cause. `serf doctor` must name it, and accuse nobody else. */
 import { deepEqual, ok } from "../support/assert.ts";
 import { Doctor } from "../support/doctor.ts";
-import { eventually, runCommand } from "../../lab/agents.ts";
+import { eventually, runCommand, sleep } from "../../lab/agents.ts";
 import { CAN_FILTER, Firewall } from "../../lab/network/firewall.ts";
 import { testFaults } from "../../lab/faults/fault_cluster.ts";
 
@@ -10,6 +10,11 @@ const MEMBERS = ["o01", "o02", "o03", "o04", "o05", "o06", "h01"];
 const SPARE = "o07";
 /** This member never has a fault. */
 const HEALTHY = "o04";
+/**
+ * The time until packet loss has lasted for three periods of 30 s. Before that, the doctor can add the pings that the
+ * earlier steps have lost at other hosts, and blame the whole network.
+ */
+const LOSS_MS = 100_000;
 
 testFaults(
   "faults: findings that name the cause",
@@ -48,6 +53,7 @@ testFaults(
 
     await step("30 % loss at one host", async () => {
       lab.setAll({ lossRatio: 0.3 }, isAt("o02"));
+      await sleep(LOSS_MS);
       await doctor.comesToFind(HEALTHY, ["packet-loss o02"]);
     });
 
