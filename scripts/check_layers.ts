@@ -4,6 +4,7 @@
  *
  * - A layer imports only the layers below it, and no imports are circular.
  * - The folders import each other in one direction: `tests`, `scripts`, `lab`, `lib`.
+ * - So do the folders of `lib/memberlist`.
  * - The core is synchronous. It gets the time and random numbers only from `Clock` and `Random`. It calls no functions
  *   of Deno.
  * - Files are short.
@@ -36,6 +37,16 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 
 /** The folders of the project. Each may import those before it, but none after it. */
 const FOLDERS = ["lib", "lab", "scripts", "tests"];
+
+/**
+ * The folders and the other files of `lib/memberlist`. Each may import those before it, but none after it. So the files
+ * that all folders share cannot hide a circle.
+ */
+// deno-fmt-ignore
+const MEMBERLIST = [
+  "formulas.ts", "counters.ts", "state", "options.ts", "messages", "delegate.ts", "engine.ts", "network", "ping",
+  "membership", "gossip", "detector", "push_pull", "repair", "diagnosis", "inbound", "memberlist.ts",
+];
 
 /** The only file of `lib/platform` that the layers above the core may import. */
 const PLATFORM_TYPES = "lib/platform/platform.ts";
@@ -142,6 +153,15 @@ function checkDirection(file: string, targets: readonly string[]): string[] {
     .map((target) => `${file}:1: ${FOLDERS[rank(file)]} must not import ${target}`);
 }
 
+/** Finds the imports that go against the order of {@linkcode MEMBERLIST}. */
+function checkMemberlist(file: string, targets: readonly string[]): string[] {
+  const rank = (path: string) => MEMBERLIST.indexOf(path.split("/")[2]!);
+  if (layerOf(file) !== "memberlist") return [];
+  if (rank(file) < 0) return [`${file}:1: give it a place in MEMBERLIST of scripts/check_layers.ts`];
+  return targets.filter((target) => layerOf(target) === "memberlist" && rank(target) > rank(file))
+    .map((target) => `${file}:1: ${MEMBERLIST[rank(file)]} must not import ${target}`);
+}
+
 /** All files that `file` imports, statically or dynamically, or starts as a worker. */
 function importsOf(file: string, source: string): string[] {
   const found = source.matchAll(/\b(?:from|import|new URL)\s*\(?\s*"(\.[^"]+)"/g);
@@ -191,8 +211,10 @@ const imports = new Map<string, string[]>();
 for (const folder of FOLDERS.slice(0, -1)) {
   for await (const file of sources(folder)) {
     const source = await Deno.readTextFile(`${ROOT}/${file}`);
-    imports.set(file, importsOf(file, source));
-    violations.push(...checkFile(file, source), ...checkDirection(file, imports.get(file)!));
+    const targets = importsOf(file, source);
+    imports.set(file, targets);
+    violations.push(...checkFile(file, source), ...checkDirection(file, targets));
+    violations.push(...checkMemberlist(file, targets));
   }
 }
 violations.push(...findCircularImports(imports));

@@ -3,7 +3,7 @@ import { SizeLimitError } from "../base/errors.ts";
 import { compareBytewise } from "../base/go_text.ts";
 import type { Files } from "../platform/platform.ts";
 import { TAGS_TOO_LONG_TEXT } from "../serf/options.ts";
-import { META_BYTES_MAX } from "../memberlist/membership/node_state.ts";
+import { META_BYTES_MAX } from "../memberlist/state/node_state.ts";
 import { encodeTags } from "../serf/members/tags.ts";
 import { decodeWholeText, failUnmarshal } from "../base/go_json.ts";
 import { readJsonFile, writeJsonFile } from "./json_file.ts";

@@ -1,14 +1,7 @@
 /** The interfaces through which memberlist calls Serf. */
 import type { Address } from "../base/address.ts";
-import type { NodeState } from "./membership/node_state.ts";
-
-/** A packet to which messages can still be added. */
-export interface BroadcastSink {
-  /** Reserves space for one message. @returns false when the message does not fit. */
-  reserve(messageBytes: number): boolean;
-  /** Copies a message into the packet. Call {@linkcode reserve} first. @param message begins with its type byte. */
-  add(message: Uint8Array): void;
-}
+import type { BroadcastSink } from "./state/broadcast_queue.ts";
+import type { NodeState } from "./state/node_state.ts";
 
 /**
  * The objects that memberlist calls. In an agent, each is one of Serf's. All calls are synchronous. Unless a method says

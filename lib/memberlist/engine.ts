@@ -2,13 +2,13 @@
 import type { LogLimiter } from "../base/log_limiter.ts";
 import type { MetricsSink } from "../base/metrics.ts";
 import type { CorePorts } from "../base/ports.ts";
-import type { AckRegistry } from "./detector/ack_registry.ts";
-import type { Awareness } from "./detector/awareness.ts";
-import type { BroadcastQueue } from "./gossip/broadcast_queue.ts";
+import type { AckRegistry } from "./state/ack_registry.ts";
+import type { Awareness } from "./state/awareness.ts";
+import type { BroadcastQueue } from "./state/broadcast_queue.ts";
 import type { MemberlistCounters } from "./counters.ts";
 import type { MemberlistDelegate } from "./delegate.ts";
-import type { LocalNode } from "./membership/node_state.ts";
-import type { NodeTable } from "./membership/node_table.ts";
+import type { LocalNode } from "./state/node_state.ts";
+import type { NodeTable } from "./state/node_table.ts";
 import type { MemberlistOptions } from "./options.ts";
 
 export interface MemberlistEngine extends CorePorts {

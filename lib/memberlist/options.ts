@@ -2,7 +2,7 @@
 import { isTextWithin } from "../base/byte_text.ts";
 import { OptionError } from "../base/errors.ts";
 import type { IpNetwork } from "../base/ip_network.ts";
-import { NAME_BYTES_MAX } from "./membership/node_state.ts";
+import { NAME_BYTES_MAX } from "./state/node_state.ts";
 
 /** The values of the flag `-profile`. */
 export type ProfileName = "lan" | "wan" | "local";

@@ -1,6 +1,6 @@
 /** The options of Serf, with defaults and checks. See protocol.md D and interfaces.md 6.1. */
 import { OptionError } from "../base/errors.ts";
-import { META_BYTES_MAX } from "../memberlist/membership/node_state.ts";
+import { META_BYTES_MAX } from "../memberlist/state/node_state.ts";
 import { type MemberlistOptions, type ProfileName, resolveMemberlistOptions } from "../memberlist/options.ts";
 import { encodeTags } from "./members/tags.ts";
 import { SERF_DEFAULTS } from "./option_defaults.ts";

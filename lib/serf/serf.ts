@@ -2,10 +2,10 @@
 import { SizeLimitError, StateError } from "../base/errors.ts";
 import { LogLevel } from "../base/ports.ts";
 import type { Coordinate } from "../coordinate/coordinate.ts";
-import { META_BYTES_MAX } from "../memberlist/membership/node_state.ts";
+import { META_BYTES_MAX } from "../memberlist/state/node_state.ts";
 import type { JoinResult } from "../memberlist/push_pull/joiner.ts";
 import { addressOf, type Partner } from "../memberlist/push_pull/partner.ts";
-import type { LinkCheckEnd } from "../memberlist/detector/link_checks.ts";
+import type { LinkCheckEnd } from "../memberlist/diagnosis/link_checks.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
 import { type LocalEndpoint, Memberlist } from "../memberlist/memberlist.ts";
 import { createEngine, type OwnedEngine, type SerfState } from "./engine.ts";

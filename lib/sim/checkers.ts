@@ -4,7 +4,7 @@
  */
 import type { Address } from "../base/address.ts";
 import { AssertionError } from "../base/assert.ts";
-import { type NodeState, NodeStatus } from "../memberlist/membership/node_state.ts";
+import { type NodeState, NodeStatus } from "../memberlist/state/node_state.ts";
 import type { SimEvent, SimLife, SimNode } from "./sim_node.ts";
 
 /** What a node knew about another node at the previous check. */
@@ -17,7 +17,7 @@ interface Known {
 
 /** The maximum number of armed timers of a node. Two more are allowed for each node of the cluster. */
 const FIXED_TIMERS_MAX = 64;
-/** Maximum number of pings that wait for an ack: `PENDING_MAX` in `lib/memberlist/detector/ack_registry.ts`. */
+/** Maximum number of pings that wait for an ack: `PENDING_MAX` in `lib/memberlist/state/ack_registry.ts`. */
 const PINGS_MAX = 1024;
 
 /**

@@ -2,11 +2,12 @@
 import type { Address } from "../base/address.ts";
 import type { JoinFailure } from "../base/errors.ts";
 import type { CorePorts } from "../base/ports.ts";
-import { BroadcastQueue } from "../memberlist/gossip/broadcast_queue.ts";
-import type { BroadcastSink, MemberlistDelegate } from "../memberlist/delegate.ts";
+import { BroadcastQueue } from "../memberlist/state/broadcast_queue.ts";
+import type { MemberlistDelegate } from "../memberlist/delegate.ts";
+import type { BroadcastSink } from "../memberlist/state/broadcast_queue.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
 import { Memberlist } from "../memberlist/memberlist.ts";
-import type { NodeState } from "../memberlist/membership/node_state.ts";
+import type { NodeState } from "../memberlist/state/node_state.ts";
 import { type MemberlistOptions, resolveMemberlistOptions } from "../memberlist/options.ts";
 import type { SimLife, SimNode } from "./sim_node.ts";
 

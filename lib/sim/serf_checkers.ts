@@ -1,5 +1,5 @@
 /** Rules of Serf that must hold under every fault. They are checked together with the rules of memberlist. */
-import { NodeStatus } from "../memberlist/membership/node_state.ts";
+import { NodeStatus } from "../memberlist/state/node_state.ts";
 import { MemberStatus } from "../serf/members/member.ts";
 import type { SerfEvent } from "../serf/events.ts";
 import type { LamportTime } from "../serf/lamport/lamport_clock.ts";

@@ -3,7 +3,7 @@ import { assert } from "../base/assert.ts";
 import type { Address, AddressFamily } from "../base/address.ts";
 import { bytesEqual } from "../base/bytes.ts";
 import { LogLevel } from "../base/ports.ts";
-import { NodeState, NodeStatus } from "../memberlist/membership/node_state.ts";
+import { NodeState, NodeStatus } from "../memberlist/state/node_state.ts";
 import { Checker } from "./checkers.ts";
 import { MemberlistLife, type MemberlistLifeOptions } from "./memberlist_life.ts";
 import { type LifeFactory, type SimLife, SimNode } from "./sim_node.ts";

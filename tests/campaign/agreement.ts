@@ -2,7 +2,7 @@
 import { Address } from "../../lib/base/address.ts";
 import { AssertionError } from "../../lib/base/assert.ts";
 import { pushPullIntervalMs, suspicionMinMs } from "../../lib/memberlist/formulas.ts";
-import { NodeStatus } from "../../lib/memberlist/membership/node_state.ts";
+import { NodeStatus } from "../../lib/memberlist/state/node_state.ts";
 import { type ListedMember, MemberStatus } from "../../lib/serf/members/member.ts";
 import { resolveSerfOptions, type SerfOptions } from "../../lib/serf/options.ts";
 import type { FaultName, RunPlan } from "./plan.ts";

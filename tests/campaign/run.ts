@@ -10,7 +10,7 @@
  * A run depends on its plan only, so the seed reproduces a failure.
  */
 import { AssertionError } from "../../lib/base/assert.ts";
-import { NodeStatus } from "../../lib/memberlist/membership/node_state.ts";
+import { NodeStatus } from "../../lib/memberlist/state/node_state.ts";
 import type { MemberSight } from "../../lib/sim/serf_life.ts";
 import { Agreement, optionsOf } from "./agreement.ts";
 import { FaultSchedule } from "./faults/schedule.ts";

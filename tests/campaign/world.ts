@@ -7,7 +7,7 @@ import { AssertionError } from "../../lib/base/assert.ts";
 import { LogLevel } from "../../lib/base/ports.ts";
 import type { SeededRandom } from "../../lib/base/seeded_random.ts";
 import { Timer } from "../../lib/base/timer_heap.ts";
-import { NodeStatus } from "../../lib/memberlist/membership/node_state.ts";
+import { NodeStatus } from "../../lib/memberlist/state/node_state.ts";
 import type { QueryEvent, SerfEvent } from "../../lib/serf/events.ts";
 import type { LamportTime } from "../../lib/serf/lamport/lamport_clock.ts";
 import { latestTime } from "./latest_time.ts";

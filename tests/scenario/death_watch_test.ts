@@ -1,7 +1,7 @@
 /** The death watch in simulated clusters: it reports killed processes within three seconds, and no other members. */
 import { equal, ok } from "../support/assert.ts";
 import { Timer } from "../../lib/base/timer_heap.ts";
-import { NodeStatus } from "../../lib/memberlist/membership/node_state.ts";
+import { NodeStatus } from "../../lib/memberlist/state/node_state.ts";
 import { crashAndDetect } from "../../lab/paper/detection.ts";
 import { ANY_HOST, CutKind, type LinkConditions } from "../../lib/sim/faults.ts";
 import type { MemberlistLife } from "../../lib/sim/memberlist_life.ts";

@@ -22,14 +22,14 @@ import { TransportError } from "../../base/errors.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
-import type { DetectorParts } from "./detector_parts.ts";
+import type { Parts } from "../membership/parts.ts";
 import { HeldStreams } from "./held_streams.ts";
 import type { Accusation } from "../messages/messages.ts";
-import { isGone, type NodeState } from "../membership/node_state.ts";
+import { isGone, type NodeState } from "../state/node_state.ts";
 import { PROFILES } from "../options.ts";
 import { Probe, ProbeOutcome, type ProbeTimes } from "./probe.ts";
 import { suspectTarget } from "./prober.ts";
-import { pingOverTcp } from "./stream_ping.ts";
+import { pingOverTcp } from "../ping/stream_ping.ts";
 
 /**
  * The maximum number of checks at the same time. It equals the maximum number of streams, because a firewall can end
@@ -64,7 +64,7 @@ const DEATH_REPORTS_PER_SECOND = 8;
 /** Detects that the process of another member has ended. */
 export class DeathWatch {
   readonly streams: HeldStreams;
-  readonly #parts: DetectorParts;
+  readonly #parts: Parts;
   /** The running checks, by member name. At most CHECKS_MAX entries. */
   readonly #checks = new Map<string, DeathCheck>();
   /**
@@ -74,7 +74,7 @@ export class DeathWatch {
   readonly #reported = new Set<string>();
   readonly #deathReports: TokenBucket;
 
-  constructor(parts: DetectorParts) {
+  constructor(parts: Parts) {
     const { engine, membership } = parts;
     this.#parts = parts;
     this.streams = new HeldStreams(parts, (name) => this.#onStreamLost(name));
@@ -132,7 +132,7 @@ export class DeathWatch {
 
 /** Checks whether another member is dead, after the idle stream to the other member has ended. */
 class DeathCheck {
-  readonly #parts: DetectorParts;
+  readonly #parts: Parts;
   readonly #node: NodeState;
   readonly #onEnd: (death?: Accusation) => void;
   readonly #probe: Probe;
@@ -144,7 +144,7 @@ class DeathCheck {
   #isRefused = false;
 
   /** @param onEnd called at the end of the check. If the node seems to be dead, `death` is the dead message. */
-  constructor(parts: DetectorParts, node: NodeState, onEnd: (death?: Accusation) => void) {
+  constructor(parts: Parts, node: NodeState, onEnd: (death?: Accusation) => void) {
     const { clock, counters } = parts.engine;
     this.#parts = parts;
     this.#node = node;

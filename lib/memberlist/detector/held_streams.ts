@@ -7,10 +7,10 @@
  * Inputs: ticks, requests of other members, ended streams. Output: members that lost their stream without a goodbye.
  */
 import type { ExchangeStream, HeldStream } from "../../base/ports.ts";
-import type { DetectorParts } from "./detector_parts.ts";
+import type { Parts } from "../membership/parts.ts";
 import type { MemberlistEngine } from "../engine.ts";
-import { isGone, type NodeState, NodeStatus } from "../membership/node_state.ts";
-import { pingOverTcp } from "./stream_ping.ts";
+import { isGone, type NodeState, NodeStatus } from "../state/node_state.ts";
+import { pingOverTcp } from "../ping/stream_ping.ts";
 
 /**
  * The maximum numbers of streams that a member opens and accepts. On average, a member accepts three.
@@ -42,7 +42,7 @@ interface Held {
 
 /** Opens and accepts idle streams, and reports streams that the other member did not close on purpose. */
 export class HeldStreams {
-  readonly #parts: DetectorParts;
+  readonly #parts: Parts;
   readonly #engine: MemberlistEngine;
   readonly #onLost: (name: string) => void;
   /**
@@ -62,7 +62,7 @@ export class HeldStreams {
   /**
    * @param onLost called with the name of the other member, when a stream ends without a goodbye.
    */
-  constructor(parts: DetectorParts, onLost: (name: string) => void) {
+  constructor(parts: Parts, onLost: (name: string) => void) {
     this.#parts = parts;
     this.#engine = parts.engine;
     this.#onLost = onLost;

@@ -1,5 +1,5 @@
 /** Answers pings and indirect pings. See protocol.md C.10. */
-import { isGone, type NodeState, NodeStatus } from "../membership/node_state.ts";
+import { isGone, type NodeState, NodeStatus } from "../state/node_state.ts";
 import { refuseAddress } from "../network/address_filter.ts";
 import { Address, sameIp } from "../../base/address.ts";
 import { LogLevel } from "../../base/ports.ts";

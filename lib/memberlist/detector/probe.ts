@@ -19,13 +19,13 @@ import type { Address } from "../../base/address.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
-import type { AckSink } from "./ack_registry.ts";
-import type { DetectorParts } from "./detector_parts.ts";
-import { isLate } from "./lateness.ts";
+import type { AckSink } from "../state/ack_registry.ts";
+import type { Parts } from "../membership/parts.ts";
+import { isLate } from "../ping/lateness.ts";
 import { type Accusation, encodeIndirectPing, pingFrom } from "../messages/messages.ts";
-import { type NodeState, NodeStatus } from "../membership/node_state.ts";
-import { sendPing } from "./send_ping.ts";
-import { pingOverTcp } from "./stream_ping.ts";
+import { type NodeState, NodeStatus } from "../state/node_state.ts";
+import { sendPing } from "../ping/send_ping.ts";
+import { pingOverTcp } from "../ping/stream_ping.ts";
 
 /** The first memberlist protocol version with nacks. */
 const NACK_VERSION = 4;
@@ -58,7 +58,7 @@ const writer = new MsgpackWriter();
 
 /** Probes a member. The same object can run many probes, one after the other. */
 export class Probe implements AckSink {
-  readonly #parts: DetectorParts;
+  readonly #parts: Parts;
   readonly #onEnd: (outcome: ProbeOutcome) => void;
   readonly #timer = new Timer(() => this.#onTimer());
   readonly #isHelper = (node: NodeState) =>
@@ -85,7 +85,7 @@ export class Probe implements AckSink {
   #ackedSeqNo = -1;
 
   /** @param onEnd called at the end of each probe. {@linkcode stop} does not call it. */
-  constructor(parts: DetectorParts, onEnd: (outcome: ProbeOutcome) => void) {
+  constructor(parts: Parts, onEnd: (outcome: ProbeOutcome) => void) {
     this.#parts = parts;
     this.#onEnd = onEnd;
   }

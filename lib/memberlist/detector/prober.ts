@@ -19,9 +19,9 @@
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
-import type { DetectorParts } from "./detector_parts.ts";
+import type { Parts } from "../membership/parts.ts";
 import type { MemberlistEngine } from "../engine.ts";
-import { isGone, type NodeState, NodeStatus } from "../membership/node_state.ts";
+import { isGone, type NodeState, NodeStatus } from "../state/node_state.ts";
 import { Probe, ProbeOutcome } from "./probe.ts";
 import { SlowLinks } from "./slow_links.ts";
 
@@ -37,7 +37,7 @@ interface TickListener {
 /** Probes the other members, one after the other. */
 export class Prober {
   readonly #engine: MemberlistEngine;
-  readonly #parts: DetectorParts;
+  readonly #parts: Parts;
   readonly #probe: Probe;
   readonly #slowLinks: SlowLinks;
   readonly #tcpOnlyLines: LogLimiter;
@@ -51,7 +51,7 @@ export class Prober {
   /** The place of the next node in the probe order. */
   #index = 0;
 
-  constructor(parts: DetectorParts, listeners: readonly TickListener[]) {
+  constructor(parts: Parts, listeners: readonly TickListener[]) {
     const { clock, logger } = parts.engine;
     this.#engine = parts.engine;
     this.#parts = parts;
@@ -156,7 +156,7 @@ export class Prober {
  * Suspects the target of a failed probe. If another live member advertises the same address, the log line names this
  * member too, because one of the two usually has a wrong `-advertise`.
  */
-export function suspectTarget({ engine, membership }: DetectorParts, { target, accusation }: Probe): void {
+export function suspectTarget({ engine, membership }: Parts, { target, accusation }: Probe): void {
   const { name, address } = target;
   const other = engine.table.nodes.find((node) =>
     node.name !== name && !isGone(node) && node.address.equals(address)

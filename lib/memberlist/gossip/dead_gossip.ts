@@ -1,9 +1,9 @@
 /** Gossip to nodes that have died recently, so that they can refute. See protocol.md C.11 and C.16. */
 import { Timer } from "../../base/timer_heap.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
-import { pingGone } from "../detector/send_ping.ts";
+import { pingGone } from "../ping/send_ping.ts";
 import type { MemberlistEngine } from "../engine.ts";
-import type { NodeState } from "../membership/node_state.ts";
+import type { NodeState } from "../state/node_state.ts";
 import type { PacketSender } from "../network/packet_sender.ts";
 
 /** The maximum burst and rate of pings. An agent of another cluster logs each one that it gets. */

@@ -4,7 +4,7 @@ import { Timer } from "../../base/timer_heap.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import { transmitLimit } from "../formulas.ts";
-import { type NodeState, NodeStatus } from "../membership/node_state.ts";
+import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import type { PacketSender } from "../network/packet_sender.ts";
 import { DeadGossip } from "./dead_gossip.ts";
 

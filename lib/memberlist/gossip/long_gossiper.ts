@@ -4,7 +4,7 @@ import { Timer } from "../../base/timer_heap.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import { transmitLimit } from "../formulas.ts";
-import { isGone, type NodeState } from "../membership/node_state.ts";
+import { isGone, type NodeState } from "../state/node_state.ts";
 import type { StreamFrames } from "../network/stream_frames.ts";
 import { encodeUserFrame, sendUserRequest } from "../network/user_stream.ts";
 

@@ -18,11 +18,11 @@
 import { Address, sameIp } from "../../base/address.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
-import { AddressCheck } from "../detector/address_check.ts";
-import type { DetectorParts } from "../detector/detector_parts.ts";
+import { AddressCheck } from "../ping/address_check.ts";
+import type { Parts } from "./parts.ts";
 import { type Alive, encodeAlive } from "../messages/messages.ts";
 import { MoveAnnouncer } from "./move_announcer.ts";
-import { isGone, type NodeState } from "./node_state.ts";
+import { isGone, type NodeState } from "../state/node_state.ts";
 
 /**
  * The maximum number of nodes whose addresses are checked at the same time. Further claims are ignored. They arrive
@@ -52,7 +52,7 @@ interface Pending {
 }
 
 export class AddressClaims {
-  readonly #parts: DetectorParts;
+  readonly #parts: Parts;
   /** By the name of the node. At most CLAIMS_MAX entries. */
   readonly #pending = new Map<string, Pending>();
   readonly #announcer: MoveAnnouncer;
@@ -60,7 +60,7 @@ export class AddressClaims {
   #namesake: AddressCheck | undefined = undefined;
 
   /** @param exchange begins a push/pull with a random member. */
-  constructor(parts: DetectorParts, exchange: () => void) {
+  constructor(parts: Parts, exchange: () => void) {
     this.#parts = parts;
     this.#announcer = new MoveAnnouncer(parts.engine, parts.membership.self, exchange);
     parts.membership.onAddressClaimed = (node, alive, port) => this.#onClaim(node, alive, port);

@@ -6,7 +6,7 @@ import type { MemberlistEngine } from "../engine.ts";
 import type { MembershipBroadcasts } from "./membership_broadcasts.ts";
 import { type Accusation, accuse, type Alive, sharedVersions, versionBytes } from "../messages/messages.ts";
 import type { MemberlistOptions } from "../options.ts";
-import { isGone, type LocalNode, META_BYTES_MAX, NodeState, NodeStatus } from "./node_state.ts";
+import { isGone, type LocalNode, META_BYTES_MAX, NodeState, NodeStatus } from "../state/node_state.ts";
 
 /** The maximum incarnation, because messages store it in 32 bits. A node with this incarnation can no longer refute. */
 const INCARNATION_MAX = 0xffffffff;

@@ -18,13 +18,13 @@ import type { MemberlistEngine } from "../engine.ts";
 import { LocalMember } from "./local_member.ts";
 import { MembershipBroadcasts } from "./membership_broadcasts.ts";
 import { type Accusation, accuse, type Alive, sharedVersions } from "../messages/messages.ts";
-import { isGone, META_BYTES_MAX, NAME_BYTES_MAX, type NodeState, NodeStatus } from "./node_state.ts";
+import { isGone, META_BYTES_MAX, NAME_BYTES_MAX, type NodeState, NodeStatus } from "../state/node_state.ts";
 import type { PacketSender } from "../network/packet_sender.ts";
 import { changeBy, type Claim } from "./precedence.ts";
 import type { PushPullNode } from "../messages/push_pull_messages.ts";
 import { Suspicions } from "./suspicions.ts";
 import { TableRoom } from "./table_room.ts";
-import { isCompatible } from "../push_pull/version_check.ts";
+import { isCompatible } from "./version_check.ts";
 
 /** Nodes with equal metadata usually share one copy of it. At most 256 copies are kept for reuse. */
 const metas = new SharedCopies(256);

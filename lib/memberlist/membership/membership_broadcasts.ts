@@ -1,6 +1,6 @@
 /** Queues broadcasts about nodes. See protocol.md C.12. */
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
-import type { BroadcastQueue } from "../gossip/broadcast_queue.ts";
+import type { BroadcastQueue } from "../state/broadcast_queue.ts";
 import {
   type Accusation,
   encodeAccusation,
@@ -8,8 +8,8 @@ import {
   MessageType,
   versionBytes,
 } from "../messages/messages.ts";
-import { isGone, type NodeState } from "./node_state.ts";
-import { NODES_MAX } from "./node_table.ts";
+import { isGone, type NodeState } from "../state/node_state.ts";
+import { NODES_MAX } from "../state/node_table.ts";
 
 /**
  * Queues the newest message about each node. At most {@linkcode NODES_MAX} messages are queued, because a hostile peer

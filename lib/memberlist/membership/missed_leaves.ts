@@ -2,10 +2,10 @@
  * Repeats the leave of a node for members that have missed it. Such a member suspects the node, and would report it as
  * failed. The node may have returned since it left, so this node first asks the node's address.
  */
-import { AddressCheck } from "../detector/address_check.ts";
-import type { DetectorParts } from "../detector/detector_parts.ts";
+import { AddressCheck } from "../ping/address_check.ts";
+import type { Parts } from "./parts.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
-import { type NodeState, NodeStatus } from "./node_state.ts";
+import { type NodeState, NodeStatus } from "../state/node_state.ts";
 
 /** The maximum burst and rate of the checks, because any host can cause them. */
 const CHECKS_BURST = 32, CHECKS_PER_SECOND = 8;
@@ -15,14 +15,14 @@ const CHECKERS = 50;
 const SETTLED_MS = 1_000;
 
 export class MissedLeaves {
-  readonly #parts: DetectorParts;
+  readonly #parts: Parts;
   readonly #isOutdated: () => boolean;
   /** By the name of the node. Bounded: a check takes about a second, and their rate is limited. */
   readonly #checks = new Map<string, AddressCheck>();
   readonly #allowance: TokenBucket;
 
   /** @param isOutdated true if this node may have missed the return of nodes that left. */
-  constructor(parts: DetectorParts, isOutdated: () => boolean) {
+  constructor(parts: Parts, isOutdated: () => boolean) {
     this.#parts = parts;
     this.#isOutdated = isOutdated;
     this.#allowance = new TokenBucket(CHECKS_BURST, CHECKS_PER_SECOND, parts.engine.clock.nowMs());

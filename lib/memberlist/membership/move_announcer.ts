@@ -8,7 +8,7 @@
 import { Timer } from "../../base/timer_heap.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import type { LocalMember } from "./local_member.ts";
-import { isGone } from "./node_state.ts";
+import { isGone } from "../state/node_state.ts";
 
 const REPEAT_MS = 5_000;
 

@@ -18,7 +18,7 @@
  *   HashiCorp's agents do not have this suspicion: they declare the node dead at once. There, one host with a bad
  *   connection can make all members change between dead and alive.
  */
-import type { NodeState } from "./node_state.ts";
+import type { NodeState } from "../state/node_state.ts";
 
 /**
  * What a message says about a node.

@@ -23,11 +23,11 @@ import { LogLevel } from "../../base/ports.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import { suspicionConfirmationsMax, suspicionMinMs } from "../formulas.ts";
-import { isLate } from "../detector/lateness.ts";
-import type { NodeState } from "./node_state.ts";
+import { isLate } from "../ping/lateness.ts";
+import type { NodeState } from "../state/node_state.ts";
 import type { PacketSender } from "../network/packet_sender.ts";
-import { sendPing } from "../detector/send_ping.ts";
-import { Suspicion } from "./suspicion.ts";
+import { sendPing } from "../ping/send_ping.ts";
+import { Suspicion } from "../state/suspicion.ts";
 
 /**
  * Limits the rate of push/pulls with suspects. Each push/pull sends the whole node table, and a hostile peer can forge

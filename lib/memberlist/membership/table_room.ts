@@ -3,7 +3,7 @@ import type { Address } from "../../base/address.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { LogLevel } from "../../base/ports.ts";
 import type { MemberlistEngine } from "../engine.ts";
-import { NodeState, NodeStatus } from "./node_state.ts";
+import { NodeState, NodeStatus } from "../state/node_state.ts";
 import type { Suspicions } from "./suspicions.ts";
 
 /**

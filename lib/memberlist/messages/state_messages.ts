@@ -6,7 +6,7 @@ import type { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { flag, type Of, omitEmpty, record, text, uint32 } from "../../wire/record.ts";
 import { StructFields } from "../../wire/struct_fields.ts";
 import { MessageType } from "./message_type.ts";
-import type { NodeVersions } from "../membership/node_state.ts";
+import type { NodeVersions } from "../state/node_state.ts";
 
 const U16_MAX = 0xffff;
 const U32_MAX = 0xffffffff;

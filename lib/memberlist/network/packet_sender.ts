@@ -18,11 +18,11 @@ import { CRC_HEADER_BYTES, writeCrcHeader } from "../../wire/crc32.ts";
 import type { Label } from "../../wire/label.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { CIPHER_OVERHEAD_BYTES } from "../../wire/packet_cipher.ts";
-import type { BroadcastSink } from "../delegate.ts";
+import type { BroadcastSink } from "../state/broadcast_queue.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import type { Keyring } from "./keyring.ts";
 import { compressMessage, MessageType } from "../messages/messages.ts";
-import type { NodeState } from "../membership/node_state.ts";
+import type { NodeState } from "../state/node_state.ts";
 
 /** The first memberlist protocol version with checksums. */
 const CRC_VERSION = 5;

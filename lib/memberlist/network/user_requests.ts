@@ -1,14 +1,14 @@
 /** Sends a message of Serf over TCP, and reads the reply, which has the same form. See protocol.md B. */
 import type { Address } from "../../base/address.ts";
 import { WireError } from "../../base/errors.ts";
-import type { DetectorParts } from "../detector/detector_parts.ts";
+import type { Network } from "./network.ts";
 import { decodeUserStream, MessageType } from "../messages/messages.ts";
 import { encodeUserFrame } from "./user_stream.ts";
 
 export class UserRequests {
-  readonly #parts: DetectorParts;
+  readonly #parts: Network;
 
-  constructor(parts: DetectorParts) {
+  constructor(parts: Network) {
     this.#parts = parts;
   }
 

@@ -17,7 +17,7 @@
 import type { Steps } from "../../base/sliced_work.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import type { Membership } from "../membership/membership.ts";
-import { NodeStatus } from "../membership/node_state.ts";
+import { NodeStatus } from "../state/node_state.ts";
 import type { PushPullMessage } from "../messages/push_pull_messages.ts";
 
 /** The table is outdated when failed probes are ahead of successful ones by this number. */

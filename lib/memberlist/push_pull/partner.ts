@@ -1,6 +1,6 @@
 /** With whom a push/pull begins. See protocol.md C.16. */
 import { Address } from "../../base/address.ts";
-import type { PingTarget } from "../detector/stream_ping.ts";
+import type { PingTarget } from "../ping/stream_ping.ts";
 
 /**
  * An address alone is trusted: any agent there gets the state. An address with a name is only remembered, and may now

@@ -16,19 +16,19 @@ import { LogLevel } from "../../base/ports.ts";
 import { SlicedWork, type Steps } from "../../base/sliced_work.ts";
 import { TimeShare } from "../../base/time_share.ts";
 import { Timer } from "../../base/timer_heap.ts";
-import type { DetectorParts } from "../detector/detector_parts.ts";
-import { pingOverTcp } from "../detector/stream_ping.ts";
+import type { Parts } from "../membership/parts.ts";
+import { pingOverTcp } from "../ping/stream_ping.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import type { CatchUp } from "./catch_up.ts";
 import { pushPullIntervalMs } from "../formulas.ts";
 import type { Membership } from "../membership/membership.ts";
 import { decodeErr, MessageType } from "../messages/messages.ts";
-import { type NodeState, NodeStatus } from "../membership/node_state.ts";
+import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import { PushPullMessage } from "../messages/push_pull_messages.ts";
 import type { Partner } from "./partner.ts";
 import { encodeState } from "./state_encoder.ts";
 import type { StreamFrames } from "../network/stream_frames.ts";
-import { findIncompatibility } from "./version_check.ts";
+import { findIncompatibility } from "../membership/version_check.ts";
 
 /**
  * The maximum total size in bytes of the requests that are being merged. Above this limit, a request is answered, but
@@ -58,7 +58,7 @@ const RANDOM_EXCHANGES_MAX = 3;
 
 /** Exchanges the node table and Serf's data with other members over TCP. */
 export class PushPull {
-  readonly #parts: DetectorParts;
+  readonly #parts: Parts;
   readonly #engine: MemberlistEngine;
   readonly #membership: Membership;
   readonly #frames: StreamFrames;
@@ -79,7 +79,7 @@ export class PushPull {
   /** The total size in bytes of the requests that are being merged. */
   #mergingBytes = 0;
 
-  constructor(parts: DetectorParts, catchUp: CatchUp) {
+  constructor(parts: Parts, catchUp: CatchUp) {
     const { engine, membership, frames } = this.#parts = parts;
     this.#engine = engine;
     this.#membership = membership;

@@ -1,7 +1,7 @@
 /** Encodes the local node table and Serf's data for a push/pull. See protocol.md B. */
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { MemberlistEngine } from "../engine.ts";
-import { isGone } from "../membership/node_state.ts";
+import { isGone } from "../state/node_state.ts";
 import { encodePushPullHeader, encodePushPullNode } from "../messages/push_pull_messages.ts";
 import { versionBytes } from "../messages/state_messages.ts";
 

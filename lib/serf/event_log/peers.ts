@@ -1,6 +1,6 @@
 /** Chooses the members with which this node exchanges events, and sends them messages. */
 import { WireError } from "../../base/errors.ts";
-import { isGone } from "../../memberlist/membership/node_state.ts";
+import { isGone } from "../../memberlist/state/node_state.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { SerfEngine } from "../engine.ts";

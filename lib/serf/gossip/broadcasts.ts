@@ -6,9 +6,9 @@ import { type Metric, type MetricsSink, NO_METRICS } from "../../base/metrics.ts
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
-import { BroadcastQueue } from "../../memberlist/gossip/broadcast_queue.ts";
+import { BroadcastQueue } from "../../memberlist/state/broadcast_queue.ts";
 import { BroadcastWait } from "../../memberlist/gossip/broadcast_wait.ts";
-import type { BroadcastSink } from "../../memberlist/delegate.ts";
+import type { BroadcastSink } from "../../memberlist/state/broadcast_queue.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
 
 /** The kinds of messages. Each has its own queue. */

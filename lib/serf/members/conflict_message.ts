@@ -1,5 +1,5 @@
 /** The response to `_serf_conflict`. This query asks which address a member name has. */
-import type { NodeVersions } from "../../memberlist/membership/node_state.ts";
+import type { NodeVersions } from "../../memberlist/state/node_state.ts";
 import { message } from "../../wire/message.ts";
 import type { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { bytes, int, map, nullable, record, text, uint16, uint8 } from "../../wire/record.ts";

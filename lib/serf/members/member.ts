@@ -1,5 +1,5 @@
 /** A member of the cluster, as RPC, event handlers and the CLI show it. */
-import type { NodeVersions } from "../../memberlist/membership/node_state.ts";
+import type { NodeVersions } from "../../memberlist/state/node_state.ts";
 
 /** The status of a member, with its number on the wire (protocol.md D). */
 export const MemberStatus = { none: 0, alive: 1, leaving: 2, left: 3, failed: 4 } as const;

@@ -3,7 +3,7 @@ import type { Address } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
 import type { MemberObserver } from "../../base/member_observer.ts";
 import type { Clock, CorePorts, RecordMap } from "../../base/ports.ts";
-import type { NodeState, NodeVersions } from "../../memberlist/membership/node_state.ts";
+import type { NodeState, NodeVersions } from "../../memberlist/state/node_state.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { type ListedMember, MEMBER_STATUS_NAMES, MemberStatus } from "./member.ts";
 import { decodeTags, isMarked } from "./tags.ts";

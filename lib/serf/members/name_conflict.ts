@@ -8,7 +8,7 @@ import { goBytes } from "../../base/go_text.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
-import type { NodeState } from "../../memberlist/membership/node_state.ts";
+import type { NodeState } from "../../memberlist/state/node_state.ts";
 import { encodeText } from "../../wire/text.ts";
 import { decodeConflictResponse } from "./conflict_message.ts";
 import type { SerfEngine } from "../engine.ts";

@@ -1,6 +1,6 @@
 /** How a member changes when memberlist reports a change of the node. See protocol.md D.2. */
-import { type NodeState, NodeStatus } from "../../memberlist/membership/node_state.ts";
-import { NODES_MAX } from "../../memberlist/membership/node_table.ts";
+import { type NodeState, NodeStatus } from "../../memberlist/state/node_state.ts";
+import { NODES_MAX } from "../../memberlist/state/node_table.ts";
 import { eraseMember, type SerfEngine } from "../engine.ts";
 import { type LamportTime, nextTime } from "../lamport/lamport_clock.ts";
 import { LeaveClaims } from "./leave_claims.ts";

@@ -12,7 +12,7 @@ import { bytesEqual } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
 import { compareBytewise } from "../../base/go_text.ts";
 import { FULL_META_PROTOCOL_MIN } from "../../memberlist/membership/local_member.ts";
-import { META_BYTES_MAX, type NodeState } from "../../memberlist/membership/node_state.ts";
+import { META_BYTES_MAX, type NodeState } from "../../memberlist/state/node_state.ts";
 import { MsgpackReader } from "../../wire/msgpack_reader.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { decodeText, encodeText } from "../../wire/text.ts";

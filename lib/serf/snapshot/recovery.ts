@@ -3,7 +3,7 @@
  * interfaces.md 5 and protocol.md D.11.
  */
 import { LogLevel, type Storage } from "../../base/ports.ts";
-import type { PingTarget } from "../../memberlist/detector/stream_ping.ts";
+import type { PingTarget } from "../../memberlist/ping/stream_ping.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { SerfEvent } from "../events.ts";
 import { type JoinMember, Rejoiner } from "./rejoiner.ts";

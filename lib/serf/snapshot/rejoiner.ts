@@ -3,7 +3,7 @@ import { type Address, sameIp } from "../../base/address.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { shuffle } from "../../base/sampling.ts";
 import { Timer } from "../../base/timer_heap.ts";
-import type { PingTarget } from "../../memberlist/detector/stream_ping.ts";
+import type { PingTarget } from "../../memberlist/ping/stream_ping.ts";
 import type { SerfEngine } from "../engine.ts";
 import { MemberStatus } from "../members/member.ts";
 

@@ -1,5 +1,5 @@
 /** Actions of operators: leave, force-leave, prune, key rotation, a duplicate name, a new address. */
-import { NodeStatus } from "../../../lib/memberlist/membership/node_state.ts";
+import { NodeStatus } from "../../../lib/memberlist/state/node_state.ts";
 import type { Keyring } from "../../../lib/memberlist/network/keyring.ts";
 import type { KeyResult } from "../../../lib/serf/keys/key_manager.ts";
 import { MemberStatus } from "../../../lib/serf/members/member.ts";

@@ -13,12 +13,13 @@ import { NO_METRICS } from "../../../lib/base/metrics.ts";
 import { RecordingMetrics } from "../../support/recording_metrics.ts";
 import { RecordingLogger } from "../../support/recording_logger.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
-import { AckRegistry } from "../../../lib/memberlist/detector/ack_registry.ts";
-import { Awareness } from "../../../lib/memberlist/detector/awareness.ts";
-import { BroadcastQueue } from "../../../lib/memberlist/gossip/broadcast_queue.ts";
+import { AckRegistry } from "../../../lib/memberlist/state/ack_registry.ts";
+import { Awareness } from "../../../lib/memberlist/state/awareness.ts";
+import { BroadcastQueue } from "../../../lib/memberlist/state/broadcast_queue.ts";
 import { MemberlistCounters } from "../../../lib/memberlist/counters.ts";
 import type { MemberlistEngine } from "../../../lib/memberlist/engine.ts";
-import type { BroadcastSink, MemberlistDelegate } from "../../../lib/memberlist/delegate.ts";
+import type { MemberlistDelegate } from "../../../lib/memberlist/delegate.ts";
+import type { BroadcastSink } from "../../../lib/memberlist/state/broadcast_queue.ts";
 import type { Keyring } from "../../../lib/memberlist/network/keyring.ts";
 import { type LocalEndpoint, Memberlist } from "../../../lib/memberlist/memberlist.ts";
 import {
@@ -49,8 +50,8 @@ import {
   type PushPullNode,
   sharedVersions,
 } from "../../../lib/memberlist/messages/messages.ts";
-import { NodeState, NodeStatus } from "../../../lib/memberlist/membership/node_state.ts";
-import type { NodeTable } from "../../../lib/memberlist/membership/node_table.ts";
+import { NodeState, NodeStatus } from "../../../lib/memberlist/state/node_state.ts";
+import type { NodeTable } from "../../../lib/memberlist/state/node_table.ts";
 import { Timer } from "../../../lib/base/timer_heap.ts";
 import { type MemberlistOptions, resolveMemberlistOptions } from "../../../lib/memberlist/options.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";

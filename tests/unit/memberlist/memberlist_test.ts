@@ -3,7 +3,7 @@ import { deepEqual, equal, ok, throws } from "../../support/assert.ts";
 import { Address } from "../../../lib/base/address.ts";
 import { SizeLimitError, StateError, TransportError } from "../../../lib/base/errors.ts";
 import type { JoinResult } from "../../../lib/memberlist/push_pull/joiner.ts";
-import { NodeState, NodeStatus } from "../../../lib/memberlist/membership/node_state.ts";
+import { NodeState, NodeStatus } from "../../../lib/memberlist/state/node_state.ts";
 import { memberlistCluster } from "../../../lib/sim/sim_cluster.ts";
 import { alive, dead, messagesOf, ping, pushPull, suspect, World, type WorldOptions } from "./fakes.ts";
 

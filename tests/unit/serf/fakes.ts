@@ -1,8 +1,8 @@
 /** Fakes for the tests of Serf's parts. */
 import { Address } from "../../../lib/base/address.ts";
 import type { Random } from "../../../lib/base/ports.ts";
-import type { BroadcastSink } from "../../../lib/memberlist/delegate.ts";
-import { type LocalNode, NodeState, NodeStatus } from "../../../lib/memberlist/membership/node_state.ts";
+import type { BroadcastSink } from "../../../lib/memberlist/state/broadcast_queue.ts";
+import { type LocalNode, NodeState, NodeStatus } from "../../../lib/memberlist/state/node_state.ts";
 import type { MemberEvent } from "../../../lib/serf/members/member.ts";
 import type { MemberRecord, MemberTable } from "../../../lib/serf/members/member_table.ts";
 

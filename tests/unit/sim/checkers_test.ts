@@ -1,7 +1,7 @@
 import { doesNotThrow, equal, ok, throws } from "../../support/assert.ts";
 import { Timer } from "../../../lib/base/timer_heap.ts";
 import type { Memberlist } from "../../../lib/memberlist/memberlist.ts";
-import { type LocalNode, NodeStatus } from "../../../lib/memberlist/membership/node_state.ts";
+import { type LocalNode, NodeStatus } from "../../../lib/memberlist/state/node_state.ts";
 import type { QueryEvent } from "../../../lib/serf/events.ts";
 import { type ListedMember, MemberStatus } from "../../../lib/serf/members/member.ts";
 import type { MemberlistLife } from "../../../lib/sim/memberlist_life.ts";

@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { TransportError, type TransportErrorKind } from "../../../../lib/base/errors.ts";
 import { suspicionMinMs } from "../../../../lib/memberlist/formulas.ts";
-import { NodeStatus } from "../../../../lib/memberlist/membership/node_state.ts";
+import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import type { MemberlistOptions } from "../../../../lib/memberlist/options.ts";
 import { ack, alive, dead, FakeStream, type OpenedExchange, ping, suspect, World } from "../fakes.ts";
 

@@ -1,6 +1,6 @@
 /** Each of Lifeguard's mechanisms can be disabled. If all are disabled, the failure detector is that of SWIM. */
 import { deepEqual, equal, ok, throws } from "../../../support/assert.ts";
-import { NodeStatus } from "../../../../lib/memberlist/membership/node_state.ts";
+import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import {
   LIFEGUARD,
   type LifeguardOptions,

@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { TransportError } from "../../../../lib/base/errors.ts";
 import { MessageType } from "../../../../lib/memberlist/messages/messages.ts";
-import { type NodeState, NodeStatus } from "../../../../lib/memberlist/membership/node_state.ts";
+import { type NodeState, NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { memberlistCluster } from "../../../../lib/sim/sim_cluster.ts";
 import { ack, alive, dead, type Message, nack, suspect, World, type WorldOptions } from "../fakes.ts";
 

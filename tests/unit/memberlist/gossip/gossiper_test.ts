@@ -1,9 +1,9 @@
 /** Gossip. protocol.md C.11. */
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
-import { BroadcastQueue } from "../../../../lib/memberlist/gossip/broadcast_queue.ts";
+import { BroadcastQueue } from "../../../../lib/memberlist/state/broadcast_queue.ts";
 import { MembershipBroadcasts } from "../../../../lib/memberlist/membership/membership_broadcasts.ts";
-import { NodeState, NodeStatus } from "../../../../lib/memberlist/membership/node_state.ts";
+import { NodeState, NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { ack, alive, dead, messagesOf, suspect, World } from "../fakes.ts";
 
 /** There are no probes, so that all packets are gossip. */

@@ -1,7 +1,7 @@
 /** A message gives a node another address than the known one. */
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { TransportError } from "../../../../lib/base/errors.ts";
-import { NodeStatus } from "../../../../lib/memberlist/membership/node_state.ts";
+import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { ack, alive, compound, dead, failExchange, nack, suspect, World } from "../fakes.ts";
 

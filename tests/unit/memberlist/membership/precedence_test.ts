@@ -1,7 +1,7 @@
 /** Which message overrides which status. `i` is the message's incarnation and `j` the node's, as in the SWIM paper. */
 import { equal } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
-import { NodeState, NodeStatus } from "../../../../lib/memberlist/membership/node_state.ts";
+import { NodeState, NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { changeBy, type Claim } from "../../../../lib/memberlist/membership/precedence.ts";
 
 /** Returns the change that a message with incarnation `i` causes for a node with incarnation 5. */

@@ -1,7 +1,7 @@
 /** Final pings: a suspect is pinged before it is declared dead. */
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { MessageType } from "../../../../lib/memberlist/messages/message_type.ts";
-import { NodeStatus } from "../../../../lib/memberlist/membership/node_state.ts";
+import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { compound, dead, type Message, ping, pushPull, suspect, World } from "../fakes.ts";
 
 /** The minimum timeout of a suspicion. In a cluster of two, every suspicion has this timeout. */

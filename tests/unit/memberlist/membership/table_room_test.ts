@@ -3,12 +3,12 @@ import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
 import { Memberlist } from "../../../../lib/memberlist/memberlist.ts";
-import { NODES_MAX } from "../../../../lib/memberlist/membership/node_table.ts";
+import { NODES_MAX } from "../../../../lib/memberlist/state/node_table.ts";
 import { resolveMemberlistOptions } from "../../../../lib/memberlist/options.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { RecordingLogger } from "../../../support/recording_logger.ts";
 import { alive, FakeStream, FakeTransport, pushPull, RecordingDelegate, suspect } from "../fakes.ts";
-import type { LocalNode } from "../../../../lib/memberlist/membership/node_state.ts";
+import type { LocalNode } from "../../../../lib/memberlist/state/node_state.ts";
 
 const FROM = Address.fromHost("127.0.0.9", 7946);
 

@@ -4,7 +4,7 @@ import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { TransportError, WireError } from "../../../../lib/base/errors.ts";
 import { encodeErr, PushPullMessage } from "../../../../lib/memberlist/messages/messages.ts";
-import { type LocalNode, NodeStatus } from "../../../../lib/memberlist/membership/node_state.ts";
+import { type LocalNode, NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { ack, alive, dead, encode, pushPull, suspect, World, type WorldOptions } from "../fakes.ts";
 
 const FROM = Address.fromHost("127.0.0.9", 7946);

@@ -4,7 +4,7 @@ import { deepEqual, equal, ok, throws } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
 import { Keyring } from "../../../../lib/memberlist/network/keyring.ts";
-import { NodeStatus } from "../../../../lib/memberlist/membership/node_state.ts";
+import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { StreamFrames } from "../../../../lib/memberlist/network/stream_frames.ts";
 import { Label } from "../../../../lib/wire/label.ts";
 import { PushPullMessage, type PushPullNode } from "../../../../lib/memberlist/messages/messages.ts";

@@ -7,7 +7,7 @@ import {
 import { decodeJoin, decodeLeave } from "../../../../lib/serf/intents/intent_messages.ts";
 import { MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { runToEnd } from "../../../../lib/base/sliced_work.ts";
-import { NodeStatus } from "../../../../lib/memberlist/membership/node_state.ts";
+import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { ascii, eventTexts, makeNode } from "../fakes.ts";
 import { encoded, partsFixture } from "../parts.ts";
 

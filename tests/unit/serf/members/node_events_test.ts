@@ -1,7 +1,7 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
-import { NodeStatus } from "../../../../lib/memberlist/membership/node_state.ts";
-import { NODES_MAX } from "../../../../lib/memberlist/membership/node_table.ts";
+import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
+import { NODES_MAX } from "../../../../lib/memberlist/state/node_table.ts";
 import type { SerfEvent } from "../../../../lib/serf/events.ts";
 import { type MemberEvent, MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { NodeEvents } from "../../../../lib/serf/members/node_events.ts";

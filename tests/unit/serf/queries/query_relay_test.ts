@@ -3,7 +3,7 @@ import { decodeQueryResponse } from "../../../../lib/serf/queries/query_messages
 import { decodeRelay } from "../../../../lib/serf/queries/relay_message.ts";
 import { makeNode } from "../fakes.ts";
 import { partsFixture, queryMessage } from "../parts.ts";
-import type { LocalNode } from "../../../../lib/memberlist/membership/node_state.ts";
+import type { LocalNode } from "../../../../lib/memberlist/state/node_state.ts";
 
 /** Sends a query with acks and relays to the fixture. @returns the destinations of all messages that were sent. */
 function ask(f: ReturnType<typeof partsFixture>, relayFactor: number): string[] {

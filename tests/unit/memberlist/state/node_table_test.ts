@@ -1,8 +1,8 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
-import { NodeState, NodeStatus } from "../../../../lib/memberlist/membership/node_state.ts";
-import { NodeTable } from "../../../../lib/memberlist/membership/node_table.ts";
+import { NodeState, NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
+import { NodeTable } from "../../../../lib/memberlist/state/node_table.ts";
 
 function tableOf(count: number, seed = 1): { table: NodeTable; nodes: NodeState[] } {
   const table = new NodeTable(new SeededRandom(seed));

@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
-import { AckRegistry, type AckSink } from "../../../../lib/memberlist/detector/ack_registry.ts";
+import { AckRegistry, type AckSink } from "../../../../lib/memberlist/state/ack_registry.ts";
 
 class Recorder implements AckSink {
   acks: Uint8Array[] = [];

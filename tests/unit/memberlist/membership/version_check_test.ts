@@ -1,8 +1,8 @@
 import { equal } from "../../../support/assert.ts";
 import { sharedVersions } from "../../../../lib/memberlist/messages/messages.ts";
-import { NodeStatus } from "../../../../lib/memberlist/membership/node_state.ts";
+import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { PushPullMessage } from "../../../../lib/memberlist/messages/push_pull_messages.ts";
-import { findIncompatibility, isCompatible } from "../../../../lib/memberlist/push_pull/version_check.ts";
+import { findIncompatibility, isCompatible } from "../../../../lib/memberlist/membership/version_check.ts";
 import { pushPull, SERF_VSN } from "../fakes.ts";
 
 const LOCAL = sharedVersions(SERF_VSN);

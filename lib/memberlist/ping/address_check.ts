@@ -15,10 +15,10 @@
 import { TransportError } from "../../base/errors.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
-import { NodeStatus } from "../membership/node_state.ts";
+import { NodeStatus } from "../state/node_state.ts";
 import { encodeIndirectPing, encodePing, pingFrom } from "../messages/messages.ts";
-import type { AckSink } from "./ack_registry.ts";
-import type { DetectorParts } from "./detector_parts.ts";
+import type { AckSink } from "../state/ack_registry.ts";
+import type { Network } from "../network/network.ts";
 import { isLate } from "./lateness.ts";
 import { pingOverTcp, type PingTarget } from "./stream_ping.ts";
 
@@ -31,7 +31,7 @@ const PINGS_OF_GONE = 2;
 const writer = new MsgpackWriter();
 
 export class AddressCheck implements AckSink {
-  readonly #parts: DetectorParts;
+  readonly #parts: Network;
   readonly #target: PingTarget;
   readonly #onEnd: (isAnswered: boolean) => void;
   readonly #timer = new Timer(() => this.#onTimer());
@@ -47,7 +47,7 @@ export class AddressCheck implements AckSink {
    * @param onEnd called once, unless {@linkcode stop} ends the check.
    */
   constructor(
-    parts: DetectorParts,
+    parts: Network,
     target: PingTarget,
     isGone: boolean,
     onEnd: (isAnswered: boolean) => void,

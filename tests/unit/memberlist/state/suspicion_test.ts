@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
-import { Suspicion } from "../../../../lib/memberlist/membership/suspicion.ts";
+import { Suspicion } from "../../../../lib/memberlist/state/suspicion.ts";
 
 Deno.test("Suspicion.confirm() counts each member once, and not the member that began the suspicion (C.7)", () => {
   const suspicion = new Suspicion("a", 3, 2000, 30_000, 0);

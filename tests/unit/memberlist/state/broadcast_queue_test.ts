@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { fc } from "../../../support/property.ts";
-import { BroadcastQueue } from "../../../../lib/memberlist/gossip/broadcast_queue.ts";
-import type { BroadcastSink } from "../../../../lib/memberlist/delegate.ts";
+import { BroadcastQueue } from "../../../../lib/memberlist/state/broadcast_queue.ts";
+import type { BroadcastSink } from "../../../../lib/memberlist/state/broadcast_queue.ts";
 
 /** A packet with a size limit. Each message takes its length and two more bytes. */
 class Packet implements BroadcastSink {

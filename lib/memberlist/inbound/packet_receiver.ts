@@ -14,7 +14,7 @@ import { checkCrcHeader } from "../../wire/crc32.ts";
 import type { Label } from "../../wire/label.ts";
 import { CIPHER_VERSION_MAX } from "../../wire/packet_cipher.ts";
 import type { MemberlistEngine } from "../engine.ts";
-import type { Keyring } from "./keyring.ts";
+import type { Keyring } from "../network/keyring.ts";
 import type { Membership } from "../membership/membership.ts";
 import {
   createAck,

@@ -3,7 +3,7 @@
  * suspicions.ts arms the timer.
  */
 import { Timer } from "../../base/timer_heap.ts";
-import type { AckSink } from "../detector/ack_registry.ts";
+import type { AckSink } from "./ack_registry.ts";
 import { suspicionTimeoutMs } from "../formulas.ts";
 
 /**

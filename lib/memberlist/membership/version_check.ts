@@ -1,6 +1,6 @@
 /** Checks whether other nodes have compatible protocol versions. See protocol.md C.9. */
 import { sharedVersions } from "../messages/messages.ts";
-import { type NodeState, NodeStatus, type NodeVersions } from "../membership/node_state.ts";
+import { type NodeState, NodeStatus, type NodeVersions } from "../state/node_state.ts";
 import type { PushPullMessage } from "../messages/push_pull_messages.ts";
 
 /**

@@ -6,9 +6,9 @@ import { NO_BYTES } from "../../base/bytes.ts";
 import { TransportError, WireError } from "../../base/errors.ts";
 import type { ExchangeSink, ExchangeStream } from "../../base/ports.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
-import type { DetectorParts } from "./detector_parts.ts";
+import type { Network } from "../network/network.ts";
 import { type Ack, createAck, decodeAck, encodePing, MessageType, pingFrom } from "../messages/messages.ts";
-import type { NodeState } from "../membership/node_state.ts";
+import type { NodeState } from "../state/node_state.ts";
 
 // Only one ping is encoded at a time, so all pings can share the writer.
 const writer = new MsgpackWriter(128);
@@ -50,7 +50,7 @@ export interface StreamPing extends ExchangeSink {
 }
 
 export function pingOverTcp(
-  { engine, frames }: DetectorParts,
+  { engine, frames }: Network,
   node: PingTarget,
   { timeoutMs, seqNo = 0, hold = false, ask = NO_BYTES, isAtAddress = false }: StreamPingOptions,
   onEnd: StreamPingEnd,

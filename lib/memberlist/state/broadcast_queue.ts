@@ -4,8 +4,15 @@
  */
 import type { Address } from "../../base/address.ts";
 import { Slab } from "../../base/slab.ts";
-import type { BroadcastSink } from "../delegate.ts";
 import { transmitLimit } from "../formulas.ts";
+
+/** A packet to which messages can still be added. */
+export interface BroadcastSink {
+  /** Reserves space for one message. @returns false when the message does not fit. */
+  reserve(messageBytes: number): boolean;
+  /** Copies a message into the packet. Call {@linkcode reserve} first. @param message begins with its type byte. */
+  add(message: Uint8Array): void;
+}
 
 export interface BroadcastQueueOptions {
   /** The factor of the transmit limit, see {@linkcode transmitLimit}. A message is sent at least once. */

@@ -21,8 +21,13 @@ import {
   type Ping,
 } from "../messages/messages.ts";
 import type { PushPull } from "../push_pull/push_pull.ts";
-import { type StreamFrames, StreamUnwrapError, WrongKeyError, WrongLabelError } from "./stream_frames.ts";
-import { encodeUserFrame } from "./user_stream.ts";
+import {
+  type StreamFrames,
+  StreamUnwrapError,
+  WrongKeyError,
+  WrongLabelError,
+} from "../network/stream_frames.ts";
+import { encodeUserFrame } from "../network/user_stream.ts";
 
 /** The start of the log text for a failed request, by message type. */
 const FAILURES: ReadonlyMap<number, string> = new Map([

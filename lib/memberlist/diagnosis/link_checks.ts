@@ -19,10 +19,10 @@ import { Timer } from "../../base/timer_heap.ts";
 import type { LinkCheck } from "../../health/report.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { encodePing, pingFrom } from "../messages/messages.ts";
-import type { AckSink } from "./ack_registry.ts";
-import type { DetectorParts } from "./detector_parts.ts";
-import { isLate } from "./lateness.ts";
-import { pingOverTcp, type PingTarget } from "./stream_ping.ts";
+import type { AckSink } from "../state/ack_registry.ts";
+import type { Network } from "../network/network.ts";
+import { isLate } from "../ping/lateness.ts";
+import { pingOverTcp, type PingTarget } from "../ping/stream_ping.ts";
 
 /**
  * The maximum number of members that are checked at the same time: 32 for a diagnosis that this agent runs, and 32 that
@@ -48,11 +48,11 @@ const writer = new MsgpackWriter(2048);
 export type LinkCheckEnd = (check: LinkCheck | undefined) => void;
 
 export class LinkChecks {
-  readonly #parts: DetectorParts;
+  readonly #parts: Network;
   /** The running checks, by member name. At most CHECKS_MAX entries. */
   readonly #running = new Map<string, RunningCheck>();
 
-  constructor(parts: DetectorParts) {
+  constructor(parts: Network) {
     this.#parts = parts;
   }
 
@@ -79,7 +79,7 @@ export class LinkChecks {
 class RunningCheck {
   /** Called with the result of the check. */
   readonly listeners: LinkCheckEnd[] = [];
-  readonly #parts: DetectorParts;
+  readonly #parts: Network;
   readonly #node: PingTarget;
   readonly #slackMs: number;
   readonly #onEnd: () => void;
@@ -100,7 +100,7 @@ class RunningCheck {
   #tcpMs: number | undefined = undefined;
   #tcpError = "";
 
-  constructor(parts: DetectorParts, node: PingTarget, slackMs: number, onEnd: () => void) {
+  constructor(parts: Network, node: PingTarget, slackMs: number, onEnd: () => void) {
     this.#parts = parts;
     this.#node = node;
     this.#slackMs = slackMs;

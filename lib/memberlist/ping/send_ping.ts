@@ -2,7 +2,7 @@
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import { accuse, encodeAccusation, encodePing, MessageType, pingFrom } from "../messages/messages.ts";
-import { type NodeState, NodeStatus } from "../membership/node_state.ts";
+import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import type { PacketSender } from "../network/packet_sender.ts";
 
 // Only one ping is encoded at a time, so all callers can share the writers.

@@ -1,5 +1,5 @@
 import { equal, throws } from "../../../support/assert.ts";
-import { Awareness } from "../../../../lib/memberlist/detector/awareness.ts";
+import { Awareness } from "../../../../lib/memberlist/state/awareness.ts";
 
 Deno.test("Awareness.apply() keeps the score between 0 and maxMultiplier - 1", () => {
   const awareness = new Awareness(8);

@@ -1,0 +1,10 @@
+/** What a part of the memberlist needs to send datagrams and to open streams. */
+import type { MemberlistEngine } from "../engine.ts";
+import type { PacketSender } from "./packet_sender.ts";
+import type { StreamFrames } from "./stream_frames.ts";
+
+export interface Network {
+  readonly engine: MemberlistEngine;
+  readonly sender: PacketSender;
+  readonly frames: StreamFrames;
+}
