@@ -17,5 +17,7 @@ export type {
 } from "./lib/library/cluster.ts";
 export { Client } from "./lib/library/client.ts";
 export type { ClientOptions } from "./lib/library/client.ts";
+export { SerfError } from "./lib/library/errors.ts";
+export type { SerfErrorCode } from "./lib/library/errors.ts";
 export { Member } from "./lib/library/member.ts";
 export type { Log, MemberOptions } from "./lib/library/member_options.ts";

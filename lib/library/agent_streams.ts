@@ -40,7 +40,10 @@ export class AgentStreams {
   #start(filter: string, listener: RecordListener, client: RpcClient): void {
     const onRecord = (record: EventRecord) =>
       record.get("Event") === "gap" ? listener.onGap?.() : listener.onRecord(record, client);
-    const started = client.stream(filter, onRecord, listener.onGap !== undefined);
+    const started = client.stream(filter, onRecord, {
+      wantsGaps: listener.onGap !== undefined,
+      wantsSenders: true,
+    });
     this.#open.set(
       filter,
       started.catch((error) => {

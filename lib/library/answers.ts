@@ -2,8 +2,8 @@
 import { errorText } from "../base/error_text.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
-import type { Cluster, Reply } from "./cluster.ts";
-import { encodePayload, payloadText } from "./payload.ts";
+import type { Cluster, Question, Reply } from "./cluster.ts";
+import { encodePayload } from "./payload.ts";
 import { checkQueryName } from "./query_options.ts";
 
 type Answering = Parameters<Cluster["answer"]>[1];
@@ -46,22 +46,17 @@ export class Answers {
 
   /**
    * Asks the program for an answer, and passes it to `respond`. Never rejects.
-   * @param payload is given to the program, which may change it.
    * @returns false if there was no answer, or if `respond` has thrown an error.
    */
   async prepare(
-    name: string,
-    payload: Uint8Array,
+    question: Question,
     respond: (reply: Uint8Array) => void | Promise<void>,
   ): Promise<boolean> {
+    const { name } = question;
     this.#running++;
     let bytes: Uint8Array | undefined;
     try {
-      const reply: Reply = await this.#functions.get(name)?.answer({
-        name,
-        payload,
-        text: payloadText(payload),
-      });
+      const reply: Reply = await this.#functions.get(name)?.answer(question);
       if (reply === undefined) return false;
       bytes = encodePayload(reply);
       await respond(bytes);

@@ -4,12 +4,14 @@ import { CLIENT_LIMITS } from "../agent/regex/re2_engine.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import type { RpcClient } from "../rpc/rpc_client.ts";
 import { RpcError } from "../rpc/rpc_error.ts";
+import { USER_EVENT_BYTES_LIMIT } from "../serf/options.ts";
 import { AgentLink } from "./agent_link.ts";
 import { AgentStreams } from "./agent_streams.ts";
 import { Answers } from "./answers.ts";
 import { AsyncQueue } from "./async_queue.ts";
 import type { Answer, Cluster, ClusterEvent, MemberInfo, QueryOptions, Question, Reply } from "./cluster.ts";
-import { EVENT_FILTER, eventsOf, payloadOf } from "./event_record.ts";
+import { coded } from "./error_codes.ts";
+import { EVENT_FILTER, eventsOf, questionOf } from "./event_record.ts";
 import { EventStreams } from "./event_streams.ts";
 import { hostPlatform } from "./host_platform.ts";
 import { createLogger } from "./library_log.ts";
@@ -131,7 +133,12 @@ export class Client implements Cluster {
   async emit(name: string, payload?: string | Uint8Array): Promise<void> {
     checkName(name);
     const event = { name, payload: optionalPayload(payload), coalesce: false };
-    await this.#link.ask((client) => client.event(event));
+    await this.#link.ask((client) => client.event(event)).catch((error) => {
+      throw coded(
+        error,
+        `The option "user_event_size_limit" of the agent allows up to ${USER_EVENT_BYTES_LIMIT}`,
+      );
+    });
   }
 
   query(
@@ -179,10 +186,10 @@ export class Client implements Cluster {
     const onRefused = (reason: string) => {
       this.#logger.log(LogLevel.error, `library: The agent sends no queries "${name}": ${reason}`);
     };
-    const onRecord = (record: Parameters<typeof payloadOf>[0], client: RpcClient) => {
+    const onRecord = (record: Parameters<typeof questionOf>[0], client: RpcClient) => {
       const id = record.get("ID");
       if (typeof id !== "number" || !this.#answers.accepts(name)) return;
-      void this.#answers.prepare(name, payloadOf(record), (reply) => client.respond(id, reply));
+      void this.#answers.prepare(questionOf(record), (reply) => client.respond(id, reply));
     };
     this.#agentStreams.add(filter, { onRecord, onRefused }, this.#link.client);
     return () => {

@@ -77,6 +77,11 @@ export interface MemberChange {
  */
 export interface UserMessage {
   readonly type: "user";
+  /**
+   * The name of the member that has sent it. Missing if that is an agent of HashiCorp or of an earlier version, if this
+   * member does not list it, or if the agent of a `Client` is such an agent.
+   */
+  readonly from?: string;
   readonly name: string;
   readonly payload: Uint8Array;
   /** The payload, decoded as UTF-8. */
@@ -109,6 +114,8 @@ export type ClusterEvent = MembersEvent | MemberChange | UserMessage;
  * ```
  */
 export interface Question {
+  /** The name of the member that asks. Missing if the agent of a `Client` is HashiCorp's or of an earlier version. */
+  readonly from?: string;
   readonly name: string;
   readonly payload: Uint8Array;
   /** The payload, decoded as UTF-8. */
@@ -181,7 +188,8 @@ export interface Cluster {
   /**
    * Sends a message to all members, this one included. Resolves when it has been sent to another member, or at
    * once if none is reachable. A member that misses a message is told so by `afterGap`.
-   * @param payload at most 470 bytes together with the name.
+   * @param payload at most 470 bytes together with the name. The option `messageBytesMax` of a `Member` and
+   * `user_event_size_limit` of an agent allow up to 9 170.
    */
   emit(name: string, payload?: string | Uint8Array): Promise<void>;
   /**

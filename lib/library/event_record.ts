@@ -2,8 +2,8 @@
 import { NO_BYTES } from "../base/bytes.ts";
 import type { EventRecord } from "../rpc/rpc_client.ts";
 import type { RpcValue } from "../rpc/rpc_value.ts";
-import type { MemberChange, MemberInfo, UserMessage } from "./cluster.ts";
-import { memberInfo, userMessage } from "./member_events.ts";
+import type { MemberChange, MemberInfo, Question, UserMessage } from "./cluster.ts";
+import { memberInfo, question } from "./member_events.ts";
 
 const CHANGES: readonly string[] = [
   "member-join",
@@ -18,16 +18,19 @@ export const EVENT_FILTER = [...CHANGES, "user"].join(",");
 /** An agent can report the changes of several members in one record. */
 export function eventsOf(record: EventRecord): (MemberChange | UserMessage)[] {
   const type = textOf(record.get("Event"));
-  if (type === "user") return [userMessage({ name: textOf(record.get("Name")), payload: payloadOf(record) })];
+  if (type === "user") return [{ type, ...questionOf(record) }];
   const members = record.get("Members");
   if (!CHANGES.includes(type) || !Array.isArray(members)) return [];
   return members.filter((member) => member instanceof Map)
     .map((member) => ({ type: type as MemberChange["type"], member: memberOf(member) }));
 }
 
-export function payloadOf(record: EventRecord): Uint8Array {
-  const payload = record.get("Payload");
-  return payload instanceof Uint8Array ? payload : NO_BYTES;
+export function questionOf(record: EventRecord): Question {
+  const name = textOf(record.get("Name")), payload = record.get("Payload");
+  return question(
+    { name, payload: payload instanceof Uint8Array ? payload : null },
+    textOf(record.get("From")),
+  );
 }
 
 export function textOf(value: RpcValue | undefined): string {

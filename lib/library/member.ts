@@ -1,21 +1,23 @@
 /** A member of a cluster in the user's program. */
 import type { DiskWatch } from "../agent/disk_watch.ts";
+import { sourceOf } from "../agent/events/event_source.ts";
 import { FilterCheck } from "../agent/regex/filter_check.ts";
 import { isLiteral } from "../agent/regex/re2_engine.ts";
 import { sleep } from "../agent/timing.ts";
-import { NO_BYTES } from "../base/bytes.ts";
 import type { Logger } from "../base/ports.ts";
 import type { GossipTransport } from "../platform/platform.ts";
 import type { QueryEvent, SerfEvent } from "../serf/events.ts";
+import { USER_EVENT_BYTES_LIMIT } from "../serf/options.ts";
 import type { RunningQuery } from "../serf/queries/query_collector.ts";
 import type { Serf } from "../serf/serf.ts";
 import { Answers } from "./answers.ts";
 import { AsyncQueue } from "./async_queue.ts";
 import type { Answer, Cluster, ClusterEvent, MemberInfo, QueryOptions, Question, Reply } from "./cluster.ts";
+import { coded } from "./error_codes.ts";
 import { EventStreams } from "./event_streams.ts";
 import { hostPlatform } from "./host_platform.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
-import { listedMember, memberChanges, userMessage } from "./member_events.ts";
+import { listedMember, memberChanges, question, userMessage } from "./member_events.ts";
 import { createLogger } from "./library_log.ts";
 import { MemberJoins } from "./member_joins.ts";
 import type { MemberOptions } from "./member_options.ts";
@@ -151,10 +153,14 @@ export class Member implements Cluster {
     this.#checkOpen();
     checkName(name);
     const bytes = optionalPayload(payload);
-    // Receivers may not skip a message because a newer one has the same name.
-    if (this.#isTimeVirtual) return this.#serf.userEvent(name, bytes, false);
-    this.#unsent++;
-    await finished((done) => this.#serf.userEvent(name, bytes, false, done)).finally(() => this.#unsent--);
+    try {
+      // Receivers may not skip a message because a newer one has the same name.
+      if (this.#isTimeVirtual) return this.#serf.userEvent(name, bytes, false);
+      this.#unsent++;
+      await finished((done) => this.#serf.userEvent(name, bytes, false, done)).finally(() => this.#unsent--);
+    } catch (error) {
+      throw coded(error, `The option "messageBytesMax" allows up to ${USER_EVENT_BYTES_LIMIT}`);
+    }
   }
 
   query(
@@ -265,15 +271,15 @@ export class Member implements Cluster {
     } else if (event.type === "user") {
       // The shutdown delivers the rest of a burst after the mark was removed.
       this.#unread?.set(true);
-      this.#streams.push(userMessage(event));
+      this.#streams.push(userMessage(event, sourceOf(this.#serf, event)));
     } else for (const change of memberChanges(event)) this.#streams.push(change);
   }
 
   /** Serf must know before the end of the callback that an answer can follow. Otherwise, the sender does not wait. */
   async #respond(query: QueryEvent): Promise<void> {
     query.claim();
-    const payload = query.payload?.slice() ?? NO_BYTES;
-    const hasAnswered = await this.#answers.prepare(query.name, payload, (reply) => query.respond(reply));
+    const asked = question(query, sourceOf(this.#serf, query));
+    const hasAnswered = await this.#answers.prepare(asked, (reply) => query.respond(reply));
     if (!hasAnswered) query.release();
   }
 

@@ -3,7 +3,7 @@ import { ipText } from "../base/address.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import type { UserEvent } from "../serf/events.ts";
 import { type ListedMember, MEMBER_STATUS_NAMES, type MemberEvent } from "../serf/members/member.ts";
-import type { MemberChange, MemberInfo, UserMessage } from "./cluster.ts";
+import type { MemberChange, MemberInfo, Question, UserMessage } from "./cluster.ts";
 import { payloadText } from "./payload.ts";
 
 /** What Serf's list and the messages of agents say about a member. */
@@ -34,8 +34,18 @@ export function memberChanges({ type, members }: MemberEvent): MemberChange[] {
   return members.map((member) => ({ type, member: listedMember(member) }));
 }
 
-export function userMessage({ name, payload }: Pick<UserEvent, "name" | "payload">): UserMessage {
+export function userMessage(
+  { name, payload }: Pick<UserEvent, "name" | "payload">,
+  from: string | undefined,
+): UserMessage {
+  return { type: "user", ...question({ name, payload }, from) };
+}
+
+export function question(
+  { name, payload }: Pick<UserEvent, "name" | "payload">,
+  from: string | undefined,
+): Question {
   // The program may change its copy.
-  const copy = payload?.slice() ?? NO_BYTES;
-  return { type: "user", name, payload: copy, text: payloadText(copy) };
+  const copy = new Uint8Array(payload ?? NO_BYTES);
+  return { ...from && { from }, name, payload: copy, text: payloadText(copy) };
 }

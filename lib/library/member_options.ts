@@ -70,6 +70,11 @@ export interface MemberOptions {
   /** A text that all members of the cluster have. Members with another one are ignored. */
   readonly label?: string | undefined;
   /**
+   * The maximum size of a message that this member sends with `emit`: its name, its payload and up to 40 further bytes. At
+   * most 9216. Receivers need no option. @default {512}
+   */
+  readonly messageBytesMax?: number | undefined;
+  /**
    * Receives the log, from the level `info` on.
    * @default {`console.error` for mistakes only, such as a wrong key or an answer that throws}
    */

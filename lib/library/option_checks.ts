@@ -5,7 +5,8 @@ import { decodeGoBase64 } from "../base/go_base64.ts";
 import { splitJoinAddress } from "../base/host_port.ts";
 import { isKeyLength } from "../memberlist/network/keyring.ts";
 import { PROFILES } from "../memberlist/options.ts";
-import { resolveSerfOptions, type SerfOptions } from "../serf/options.ts";
+import { SERF_DEFAULTS } from "../serf/option_defaults.ts";
+import { resolveSerfOptions, type SerfOptions, USER_EVENT_BYTES_LIMIT } from "../serf/options.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
 import type { MemberOptions } from "./member_options.ts";
 
@@ -22,6 +23,7 @@ const MEMBER_OPTIONS: OptionTypes<MemberOptions> = {
   snapshot: "string",
   profile: "string",
   label: "string",
+  messageBytesMax: "number",
   log: "function",
 };
 
@@ -55,8 +57,22 @@ export function toSerfOptions(options: MemberOptions, platform: LibraryPlatform)
   const { name = platform.hostname(), profile = "lan", label = "" } = options;
   if (!Object.hasOwn(PROFILES, profile)) throw new Error(`profile must be lan, wan or local, not ${profile}`);
   const tags = toTags(options.tags ?? {});
+  const { messageBytesMax: userEventBytesMax = SERF_DEFAULTS.userEventBytesMax } = options;
+  if (
+    !Number.isInteger(userEventBytesMax) || userEventBytesMax < 1 ||
+    userEventBytesMax > USER_EVENT_BYTES_LIMIT
+  ) {
+    throw new RangeError(
+      `messageBytesMax must be a whole number from 1 to ${USER_EVENT_BYTES_LIMIT}, not ${userEventBytesMax}`,
+    );
+  }
   // A program leaves whenever it ends, and is still to find the others after its next start.
-  return resolveSerfOptions({ memberlist: { name, profile, label }, tags, rejoinAfterLeave: true });
+  return resolveSerfOptions({
+    memberlist: { name, profile, label },
+    tags,
+    userEventBytesMax,
+    rejoinAfterLeave: true,
+  });
 }
 
 /** @throws {TypeError} if this is no list of addresses. Programs can pass a string, or an unset variable. */

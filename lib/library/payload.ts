@@ -1,4 +1,5 @@
 /** Converts the payloads of messages, questions and answers. */
+import { withCode } from "./error_codes.ts";
 
 const encoder = new TextEncoder(), decoder = new TextDecoder();
 
@@ -19,9 +20,9 @@ export function encodePayload(payload: string | Uint8Array): Uint8Array {
     );
   }
   if (bytes.length <= BYTES_MAX) return bytes;
-  throw new RangeError(
-    `A payload of ${bytes.length} bytes is too long: store the data elsewhere, and send its location`,
-  );
+  const text =
+    `A payload of ${bytes.length} bytes is too long: store the data elsewhere, and send its location`;
+  throw withCode(new RangeError(text), "SERF_TOO_LARGE");
 }
 
 export function payloadText(payload: Uint8Array): string {

@@ -2,12 +2,13 @@
  * The RPC command `stream`: sends coalesced member and user events to clients, and queries that the clients can answer.
  */
 import { acceptsEvent, type EventFilter } from "../agent/events/event_filter.ts";
+import { sourceOf } from "../agent/events/event_source.ts";
 import type { QueryEvent, SerfEvent, UserEvent } from "../serf/events.ts";
 import type { MemberEvent } from "../serf/members/member.ts";
 import { MsgpackWriter } from "../wire/msgpack_writer.ts";
 import type { MemberEncoder } from "./member_encoding.ts";
 import type { Seq } from "./headers.ts";
-import { GAP_RECORD, QUERY_EVENT_RECORD, USER_EVENT_RECORD } from "./messages.ts";
+import { GAP_RECORD, QUERY_EVENT_RECORD, type StreamExtras, USER_EVENT_RECORD } from "./messages.ts";
 import type { PendingQueries } from "./pending_queries.ts";
 import type { RecordSink, RecordSource } from "./record_queue.ts";
 import type { RpcBackend } from "./rpc_backend.ts";
@@ -24,7 +25,7 @@ export class EventStream implements RecordSource {
   /**
    * @param pendingQueries stores the queries that the client can answer. All streams of a connection share this object.
    * @param canRespond true if the client's role allows responses to queries.
-   * @param wantsGaps true if the client has asked for marks of gaps. Other clients do not know such records.
+   * @param extras the records and fields that the client has asked for. Other clients do not know them.
    */
   constructor(
     readonly seq: Seq,
@@ -32,7 +33,7 @@ export class EventStream implements RecordSource {
     readonly sink: RecordSink,
     readonly pendingQueries: PendingQueries,
     readonly canRespond: boolean,
-    readonly wantsGaps: boolean,
+    readonly extras: StreamExtras,
   ) {}
 
   /** Queues an event. @returns false if it was dropped because the client reads too slowly. */
@@ -48,7 +49,7 @@ export class EventStream implements RecordSource {
 
   /** Tells the client that events are missing here. A mark that still waits stands for all losses after it. */
   markGap(): void {
-    if (!this.wantsGaps || this.#endsWithGap && this.queued > 0) return;
+    if (!this.extras.wantsGaps || this.#endsWithGap && this.queued > 0) return;
     this.#endsWithGap = true;
     this.sink.offerLast(this, GAP);
   }
@@ -56,7 +57,7 @@ export class EventStream implements RecordSource {
 
 /**
  * Sends events to the streams of all clients. Listens to the agent only while there are streams. Encodes each member
- * event and user event only once.
+ * event and user event only once, and once more with its sender.
  */
 export class EventHub {
   readonly #backend: RpcBackend;
@@ -90,12 +91,14 @@ export class EventHub {
   }
 
   #onEvent(event: SerfEvent): void {
-    let body: Uint8Array | undefined, dropped = 0;
+    let plain: Uint8Array | undefined, withSender: Uint8Array | undefined, dropped = 0;
     for (const stream of this.#streams) {
       if (!stream.filters.some((filter) => acceptsEvent(filter, event))) continue;
       const isTaken = event.type === "query"
         ? this.#offerQuery(stream, event)
-        : stream.offer(body ??= this.#encoded(event));
+        : event.type === "user" && stream.extras.wantsSenders
+        ? stream.offer(withSender ??= this.#encoded(event, sourceOf(this.#backend.serf, event)))
+        : stream.offer(plain ??= this.#encoded(event));
       if (!isTaken) dropped++;
     }
     if (dropped > 0) this.#backend.losses.onStreamDrop(event, dropped);
@@ -115,7 +118,8 @@ export class EventHub {
   #offerQuery(stream: EventStream, query: QueryEvent): boolean {
     const { type, lTime, name, payload } = query;
     const id = stream.pendingQueries.nextId;
-    QUERY_EVENT_RECORD.write(this.#scratch.reset(), { type, id, lTime, name, payload });
+    const from = stream.extras.wantsSenders ? sourceOf(this.#backend.serf, query) : undefined;
+    QUERY_EVENT_RECORD.write(this.#scratch.reset(), { type, id, lTime, name, payload, from });
     if (!stream.offer(this.#scratch.copy())) return false;
     if (!stream.canRespond) return true;
     stream.pendingQueries.add(query);
@@ -123,9 +127,9 @@ export class EventHub {
     return true;
   }
 
-  #encoded(event: MemberEvent | UserEvent): Uint8Array {
+  #encoded(event: MemberEvent | UserEvent, from?: string): Uint8Array {
     if (event.type !== "user") return this.#encoder.encodeEvent(event);
-    USER_EVENT_RECORD.write(this.#scratch.reset(), event);
+    USER_EVENT_RECORD.write(this.#scratch.reset(), { ...event, from });
     return this.#scratch.copy();
   }
 }

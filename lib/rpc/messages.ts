@@ -144,6 +144,8 @@ export const RPC_COMMANDS = {
       types: ["Type", text],
       /** True if the client wants a GAP_RECORD where events are missing. HashiCorp's agents do not know this field. */
       wantsGaps: ["Gaps", optional(flag)],
+      /** True if the client wants the field `From` in user events and queries. HashiCorp's agents do not know this field. */
+      wantsSenders: ["Senders", optional(flag)],
     }),
   },
   /** The log level, in upper or lower case. */
@@ -212,6 +214,9 @@ export type ReplyOf<Name extends RpcCommand> = BodyOf<Name, "reply">;
 /** RE2 expressions that a member must match. */
 export type MembersFilter = RequestOf<"members-filtered">;
 
+/** What a client wants in a stream, beyond that which HashiCorp's agents send. */
+export type StreamExtras = Omit<RequestOf<"stream">, "types">;
+
 /** A query without its timeout. */
 export type RpcQuery = Omit<RequestOf<"query">, "timeoutNs">;
 
@@ -235,6 +240,7 @@ export const USER_EVENT_RECORD = record({
   name: ["Name", text],
   payload: ["Payload", payload],
   coalesce: ["Coalesce", flag],
+  from: ["From", optional(text)],
 });
 
 /** A record of the command `stream` that stands for one or more missing events. Its value is `gap`. */
@@ -247,6 +253,7 @@ export const QUERY_EVENT_RECORD = record({
   lTime: ["LTime", uint64],
   name: ["Name", text],
   payload: ["Payload", payload],
+  from: ["From", optional(text)],
 });
 
 /** A record of the command `query`, such as an ack or a response. */

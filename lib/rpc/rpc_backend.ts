@@ -2,6 +2,7 @@
 import type { ClusterHistory } from "../health/history/schema.ts";
 import type { ReloadResult } from "../agent/config/agent_config.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
+import type { Senders } from "../agent/events/event_source.ts";
 import type { Losses } from "../agent/losses.ts";
 import type { Coordinate } from "../coordinate/coordinate.ts";
 import type { MetricsSink } from "../base/metrics.ts";
@@ -45,6 +46,7 @@ export interface RpcBackend {
   /** Counts clients and commands. */
   readonly metrics: MetricsSink;
   readonly losses: Pick<Losses, "onGap" | "onStreamDrop">;
+  readonly serf: Senders;
   /** Returns all members in a stable order. Returns the same object for a member until the member is removed. */
   members(): readonly ListedMember[];
   /** @returns the number of contacted addresses. Rejects with a JoinError if no address could be contacted. */

@@ -32,6 +32,7 @@ import {
   type RpcCommand,
   type RpcMember,
   type RpcQuery,
+  type StreamExtras,
 } from "./messages.ts";
 import { isBodiless, RpcError, RpcErrorText } from "./rpc_error.ts";
 import { decodeValueMap, type RpcValue } from "./rpc_value.ts";
@@ -205,11 +206,10 @@ export class RpcClient {
   /**
    * Starts to receive events. The first events can arrive before the returned promise resolves.
    * @param filter event types, separated by commas; "" for all events.
-   * @param wantsGaps true to get a record of the type `gap` where events are missing, if the agent can send one.
    * @returns the number for {@linkcode stop}.
    */
-  stream(filter: string, onRecord: (record: EventRecord) => void, wantsGaps = false): Promise<Seq> {
-    const request = { types: filter, ...(wantsGaps && { wantsGaps }) };
+  stream(filter: string, onRecord: (record: EventRecord) => void, extras: StreamExtras = {}): Promise<Seq> {
+    const request = { types: filter, ...extras };
     return this.#begin("stream", request, (reader, bytes) => onRecord(decodeValueMap(reader, bytes)));
   }
 

@@ -119,7 +119,7 @@ const HANDLERS: Handlers = {
     reply.write(session.reply(seq, ""), { coordinate, isKnown: coordinate !== undefined });
   },
 
-  stream(session, seq, { types, wantsGaps = false }) {
+  stream(session, seq, { types, ...extras }) {
     const filters = parseEventFilters(types);
     if (filters === undefined) session.reply(seq, RpcErrorText.invalidFilter);
     else if (session.streams.has(seq)) session.reply(seq, RpcErrorText.streamExists);
@@ -133,7 +133,7 @@ const HANDLERS: Handlers = {
         outbox,
         pendingQueries,
         session.allows("respond"),
-        wantsGaps,
+        extras,
       );
       session.streams.set(seq, stream);
       session.context.events.add(stream);

@@ -63,7 +63,10 @@ class Host {
   /** Follows the events as the client of another program does. The list gets the types of the records. */
   async followPlainly(filter: string, wantsGaps = false): Promise<unknown[]> {
     const client = await RpcClient.connect(this.platform, "127.0.0.1:7373", ""), seen: unknown[] = [];
-    await inTime(this.platform, client.stream(filter, (record) => seen.push(record.get("Event")), wantsGaps));
+    await inTime(
+      this.platform,
+      client.stream(filter, (record) => seen.push(record.get("Event")), { wantsGaps }),
+    );
     return seen;
   }
 

@@ -8,7 +8,7 @@ Deno.test("Answers: if a program never finishes its answers, the log says why fu
   const answers = new Answers(new FakePlatform().clock, logger);
   answers.add("load", () => new Promise(() => {}));
   while (answers.accepts("load") && lines.length === 0) {
-    void answers.prepare("load", new Uint8Array(), () => {});
+    void answers.prepare({ name: "load", payload: new Uint8Array(), text: "" }, () => {});
   }
   equal(answers.accepts("other"), false);
   deepEqual(lines, ['library: No answer to the query "load": 1024 other answers are still being prepared']);

@@ -64,6 +64,7 @@ export class FakeBackend implements RpcBackend {
   readonly lines: string[] = [];
   readonly logRing = new LogRing();
   readonly metrics = NO_METRICS;
+  readonly serf = { events: { senderOf: () => "" }, member: () => undefined };
   readonly losses = { onGap: () => () => {}, onStreamDrop: () => {} };
   readonly logger: Logger = {
     enabled: () => true,
