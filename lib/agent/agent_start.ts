@@ -137,6 +137,8 @@ function resolveOptions(config: SerfConfig, tags: ReadonlyMap<string, string>): 
       delegateProtocol: protocol,
       compression: !config.disableCompression,
       label: config.label,
+      packetBytesMax: config.packetSize,
+      deathWatch: !config.disableDeathWatch,
       ...config.live,
     },
     tags,

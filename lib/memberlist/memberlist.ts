@@ -147,9 +147,16 @@ export class Memberlist implements TransportSink {
     const parts = this.#parts = { engine, sender, frames, membership };
     const exchange = (address: Address) => this.pushPullWith(address, false, () => {});
     this.#responder = new PingResponder(engine, sender, exchange);
-    this.#receiver = new PacketReceiver(engine, label, keyring, membership, this.#responder);
-    this.requests = new UserRequests(parts);
     this.#deathWatch = new DeathWatch(parts);
+    this.#receiver = new PacketReceiver(
+      engine,
+      label,
+      keyring,
+      membership,
+      this.#responder,
+      this.#deathWatch,
+    );
+    this.requests = new UserRequests(parts);
     this.#addressClaims = new AddressClaims(parts, () => this.#pushPull.onTimer());
     const catchUp = new CatchUp(engine, membership, () => this.#pushPull.exchangeWithRandom());
     this.#missedLeaves = new MissedLeaves(parts, () => catchUp.isOutdated);

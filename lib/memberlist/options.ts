@@ -80,7 +80,7 @@ export interface MemberlistOptions extends ProfileOptions {
   compression: boolean;
   /** True if a probe also pings over TCP after the UDP ping got no ack. @default {true} */
   tcpPings: boolean;
-  /** The maximum payload of a datagram with gossip, in bytes. Headers can add up to 5 bytes. @default {1400} */
+  /** The maximum payload of a datagram with gossip, in bytes. @default {1400} */
   packetBytesMax: number;
   /**
    * If true, a message is gossiped as soon as it is queued. If false, it waits for the next regular round of gossip.
@@ -89,7 +89,7 @@ export interface MemberlistOptions extends ProfileOptions {
   eagerGossip: boolean;
   /**
    * If true, members keep idle TCP connections to each other. When a process ends, its connections close, so other
-   * members detect the end at once. Only experiments use false. @default {true}
+   * members detect the end at once. @default {true}
    */
   deathWatch: boolean;
   /**

@@ -3,6 +3,7 @@ import { type MetricsSink, NO_METRICS } from "../base/metrics.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
 import type { Memberlist } from "../memberlist/memberlist.ts";
 import type { MemberlistOptions } from "../memberlist/options.ts";
+import { CRC_HEADER_BYTES } from "../wire/crc32.ts";
 import { CIPHER_OVERHEAD_BYTES } from "../wire/packet_cipher.ts";
 import { encodeText } from "../wire/text.ts";
 import { LamportSorter } from "./lamport/lamport_sorter.ts";
@@ -147,5 +148,5 @@ export function eraseMember(engine: SerfEngine, member: MemberRecord, forced: bo
 function messageBytesMax(options: MemberlistOptions, isEncrypted: boolean): number {
   const labelBytes = options.label === "" ? 0 : encodeText(options.label).length + 2;
   const cipherBytes = isEncrypted ? CIPHER_OVERHEAD_BYTES : 0;
-  return options.packetBytesMax - labelBytes - cipherBytes - COMPOUND_OVERHEAD_BYTES;
+  return options.packetBytesMax - labelBytes - cipherBytes - CRC_HEADER_BYTES - COMPOUND_OVERHEAD_BYTES;
 }

@@ -164,3 +164,41 @@ Deno.test("cluster: death watch: only the prober detects a frozen process", () =
   ok(cluster.runUntil(() => cluster.allSee(frozen, "dead", "unknown"), 55_000), cluster.describe());
   equal(cluster.node(0).memberlist.node(frozen.name)!.status, NodeStatus.dead);
 });
+
+/**
+ * Removes the forwarder in front of a running member for 3 s. The streams that others have opened end, their connections
+ * are refused, and their packets are lost.
+ * @param isSidecar true if the member's own traffic passes the forwarder too.
+ */
+function removeForwarder(cluster: Cluster, isSidecar: boolean): void {
+  const { faults, clock } = cluster.world, { host, process } = cluster.node(1);
+  faults.cut(ANY_HOST, host, CutKind.connections);
+  faults.cut(ANY_HOST, host, CutKind.datagrams);
+  if (isSidecar) faults.cut(host, ANY_HOST, CutKind.datagrams);
+  for (const connection of process.connections) connection.forget("both");
+  clock.arm(new Timer(() => faults.heal()), 3_000);
+  cluster.runFor(30_000);
+}
+
+Deno.test("cluster: death watch: a member whose forwarder is away for 3 seconds is not reported", () => {
+  for (const [size, seeds] of [[2, 5], [3, 5], [10, 10], [50, 2]] as const) {
+    for (let seed = 1; seed <= seeds; seed++) {
+      const cluster = restingCluster(seed, size);
+      removeForwarder(cluster, false);
+      equal(cluster.countEvents("leave"), 0, `${size} members, seed ${seed}`);
+    }
+  }
+});
+
+Deno.test("cluster: death watch: a member whose sidecar is away for 3 seconds is reported, unless it has turned the watch off", () => {
+  for (const deathWatch of [true, false]) {
+    const cluster = memberlistCluster(
+      { seed: 1, size: 10 },
+      ({ name }) => ({ options: name === "n1" ? { deathWatch } : {} }),
+    );
+    cluster.form();
+    cluster.runFor(20_000);
+    removeForwarder(cluster, true);
+    equal(cluster.countEvents("leave", "n1") > 0, deathWatch);
+  }
+});

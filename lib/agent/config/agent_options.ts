@@ -95,6 +95,18 @@ const NETWORK = {
     "The version of Serf's protocol, from 2 to 5. The default is the latest. Use a lower one only while a " +
       "cluster is upgraded from an old version.",
   ),
+  packetSize: option(
+    { key: "packet_size", type: "positive", unit: "bytes", default: 1400, range: [576, 1400], since: false },
+    "The largest payload of a UDP packet to other agents. Lower it on all agents if a tunnel or a VPN drops " +
+      "fragments: an MTU of 1280 carries 1200 bytes. 'serf doctor' names a value that fits. Longer events, queries " +
+      "and responses go over TCP.",
+  ),
+  disableDeathWatch: option(
+    { key: "disable_death_watch", type: "bool", since: false },
+    "Keep no idle TCP connections to other members. They show within three seconds that a process has ended, but " +
+      "they also end when a sidecar or a proxy restarts that carries all traffic of this agent. Set it on the agents " +
+      "behind such a proxy. Their failures are then found by probes, which takes a few seconds longer.",
+  ),
   disableCompression: option(
     { flag: "disable-compression", type: "bool" },
     "Do not compress messages to other agents.",

@@ -9,6 +9,8 @@ import { lateMembers } from "./late_answers.ts";
 
 /** Packets wait in a queue if their round trips take this much longer than three times those on the other links. */
 const QUEUED_MS = 10;
+/** The lowest value of the option `packet_size`. */
+const PACKET_SIZE_MIN = 576;
 
 /**
  * Finds members and links that lose large UDP packets. Each ping tests only one direction, because its ack is small.
@@ -91,10 +93,17 @@ function finding(facts: ReportIndex, name: string, where: string, short: readonl
     evidence,
     advice:
       (isQueued ? "First check whether the link is saturated, because its round trips are long too. " : "") +
-      advise`Set the MTU of the network interface on ${name} to what the network carries, or let the firewall pass fragments ` +
-      "and ICMP.",
+      sizeAdvice(name, bytes),
     members: [name],
   };
+}
+
+/** The agents do not know the MTU of the interface. If it is right, the network drops the fragments. */
+function sizeAdvice(name: string, passingBytes: number): string {
+  const network =
+    advise`firewall pass fragments and ICMP, and check that the MTU on ${name} is not above what the network carries.`;
+  if (passingBytes < PACKET_SIZE_MIN) return `Let the ${network}`;
+  return `Set the option packet_size to ${passingBytes} on all agents, and restart them. Or let the ${network}`;
 }
 
 /**

@@ -11,9 +11,11 @@
  * failed in another way    failed         suspect
  * refused or failed        acknowledged   alive
  * ```
- * In two cases, the result is suspect and not dead:
+ * In three cases, the result is suspect and not dead:
  * - This member has received no packets since the end of the stream. Then its own network can be the cause.
  * - The other member has announced a higher incarnation since the end of the stream. Then it has started again.
+ * - The other member has sent a ping since the end of the stream. Then it runs, and a forwarder in front of it, such as
+ *   docker-proxy, is away. Its end of the stream is lost too. So a member that has lost a stream pings the other one.
  *
  * It is not enough to end a normal probe at a refused connection, and to probe the suspects of others at once: this
  * saves a second among ten members, but nothing among a thousand.
@@ -29,6 +31,7 @@ import { isGone, type NodeState } from "../state/node_state.ts";
 import { PROFILES } from "../options.ts";
 import { Probe, ProbeOutcome, type ProbeTimes } from "./probe.ts";
 import { suspectTarget } from "./prober.ts";
+import { sendPing } from "../ping/send_ping.ts";
 import { pingOverTcp } from "../ping/stream_ping.ts";
 
 /**
@@ -38,6 +41,10 @@ import { pingOverTcp } from "../ping/stream_ping.ts";
 const CHECKS_MAX = 32;
 /** The time from the end of a stream to the probe of the member. */
 const PROBE_DELAY_MS = 1_500;
+/** A ping that arrives this long after the end of a stream was not on its way when a process ended. */
+const IN_FLIGHT_MS = 500;
+/** The pause between the pings which show that this member runs. They end when the probe would begin. */
+const SIGN_OF_LIFE_MS = 400;
 /**
  * The timeouts of the probe that follows the end of a stream. They do not depend on the profile or the health score.
  */
@@ -90,6 +97,11 @@ export class DeathWatch {
     this.#reported.clear();
   }
 
+  /** A UDP ping has arrived from the member `name`. */
+  onPingFrom(name: string): void {
+    this.#checks.get(name)?.onPing();
+  }
+
   #onStreamLost(name: string): void {
     const { table, logger } = this.#parts.engine;
     const node = table.get(name);
@@ -137,11 +149,13 @@ class DeathCheck {
   readonly #onEnd: (death?: Accusation) => void;
   readonly #probe: Probe;
   readonly #timer = new Timer(() => this.#onTimer());
-  readonly #probeMs: number;
+  readonly #lostMs: number;
   readonly #packetsBefore: number;
   readonly #incarnationBefore: number;
   #connections = 0;
   #isRefused = false;
+  #isAnswered = false;
+  #hasPinged = false;
 
   /** @param onEnd called at the end of the check. If the node seems to be dead, `death` is the dead message. */
   constructor(parts: Parts, node: NodeState, onEnd: (death?: Accusation) => void) {
@@ -150,7 +164,7 @@ class DeathCheck {
     this.#node = node;
     this.#onEnd = onEnd;
     this.#probe = new Probe(parts, (outcome) => this.#onOutcome(outcome));
-    this.#probeMs = clock.nowMs() + PROBE_DELAY_MS;
+    this.#lostMs = clock.nowMs();
     this.#packetsBefore = counters.packetsReceived;
     this.#incarnationBefore = node.incarnation;
   }
@@ -158,6 +172,14 @@ class DeathCheck {
   stop(): void {
     this.#parts.engine.clock.disarm(this.#timer);
     this.#probe.stop();
+  }
+
+  onPing(): void {
+    this.#hasPinged ||= this.#parts.engine.clock.nowMs() - this.#lostMs >= IN_FLIGHT_MS;
+  }
+
+  get #probeMs(): number {
+    return this.#lostMs + PROBE_DELAY_MS;
   }
 
   connect(): void {
@@ -169,26 +191,39 @@ class DeathCheck {
       // Ignore the result if the probe has already begun, or if the check was stopped.
       if (!this.#timer.armed) return;
       const kind = error instanceof TransportError ? error.kind : undefined;
-      if (error === undefined) this.#end();
+      if (error === undefined) this.#onAnswer();
       else if (kind === "refused") this.#isRefused = true;
       else if (kind === "closed" && this.#connections < CONNECTIONS_MAX) clock.arm(this.#timer, RECONNECT_MS);
     });
+  }
+
+  #onAnswer(): void {
+    this.#isAnswered = true;
+    this.#parts.engine.clock.arm(this.#timer, SIGN_OF_LIFE_MS);
   }
 
   #onTimer(): void {
     const { clock, table } = this.#parts.engine;
     const node = table.get(this.#node.name);
     if (node === undefined || isGone(node)) this.#end();
+    else if (this.#isAnswered) this.#showLife(node);
     else if (clock.nowMs() < this.#probeMs) this.connect();
     else this.#probe.begin(node, PROBE_TIMES);
+  }
+
+  #showLife(node: NodeState): void {
+    const { engine, sender } = this.#parts;
+    if (engine.clock.nowMs() > this.#probeMs) return this.#end();
+    sendPing(engine, sender, node, 0); // Nobody waits for the ack.
+    engine.clock.arm(this.#timer, SIGN_OF_LIFE_MS);
   }
 
   #onOutcome(outcome: ProbeOutcome): void {
     const { accusation } = this.#probe;
     if (outcome !== ProbeOutcome.failed || accusation === undefined) return this.#end();
-    // A higher incarnation shows that the process has started again. Then the refused connection proves nothing.
-    const hasReturned = accusation.incarnation > this.#incarnationBefore;
-    if (this.#isRefused && !hasReturned && this.#isConnected()) this.#end({ ...accusation, refused: true });
+    // A ping or a higher incarnation shows that a process runs. Then the refused connection proves nothing.
+    const isRunning = this.#hasPinged || accusation.incarnation > this.#incarnationBefore;
+    if (this.#isRefused && !isRunning && this.#isConnected()) this.#end({ ...accusation, refused: true });
     else {
       this.#end();
       suspectTarget(this.#parts, this.#probe);

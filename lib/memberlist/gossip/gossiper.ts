@@ -45,8 +45,8 @@ const MESSAGES_PER_ROUND = 5;
  * - To send to one member instead of three at 20 events per second. This saves 41 % of the packets, but only 4 % of
  *   the CPU time, and an event reaches all members after 103 ms instead of 31 ms.
  *
- * The timers stop when the queues are empty, when no queued message fits into a packet, or when no other member is
- * known. The next queued message arms the timers again, for example the alive message of a new member.
+ * The timers stop when the queues are empty, or when no other member is known. The next queued message arms the timers
+ * again, for example the alive message of a new member.
  */
 export class Gossiper {
   readonly #engine: MemberlistEngine;

@@ -30,6 +30,7 @@ import {
   MessageType,
   PACKET_DECOMPRESSED_BYTES_MAX,
 } from "../messages/messages.ts";
+import type { DeathWatch } from "../detector/death_watch.ts";
 import type { PingResponder } from "../detector/ping_responder.ts";
 
 /**
@@ -77,6 +78,7 @@ export class PacketReceiver {
   readonly #keyring: Keyring | undefined;
   readonly #membership: Membership;
   readonly #responder: PingResponder;
+  readonly #deathWatch: DeathWatch | undefined;
   readonly #receivedBytes: Metric;
 
   // What the current packet may still contain: messages, pings, and bytes after decompression.
@@ -90,12 +92,14 @@ export class PacketReceiver {
     keyring: Keyring | undefined,
     membership: Membership,
     responder: PingResponder,
+    deathWatch?: DeathWatch,
   ) {
     this.#engine = engine;
     this.#label = label;
     this.#keyring = keyring;
     this.#membership = membership;
     this.#responder = responder;
+    this.#deathWatch = deathWatch;
     this.#receivedBytes = engine.metrics.named("counter", "memberlist.udp.received");
   }
 
@@ -178,6 +182,7 @@ export class PacketReceiver {
         if (!this.#takeRequest()) return;
         this.#responder.onPing(ping, from);
         this.#membership.onPingFrom(ping.sourceNode);
+        this.#deathWatch?.onPingFrom(ping.sourceNode);
         return;
       case MessageType.indirectPing: {
         const request = decodeIndirectPing(bytes, body, end);

@@ -64,7 +64,7 @@ export class PacketSender implements BroadcastSink {
   readonly #keyring: Keyring | undefined;
   /** The number of bytes that label and encryption add to a packet. Too high while `verifyOutgoing` is false. */
   readonly overheadBytes: number;
-  /** The maximum size of a gossip packet in bytes, without label and encryption. */
+  /** The maximum size of a gossip packet in bytes, without label, encryption and checksum. */
   readonly #budgetBytes: number;
   #end = 0;
   #count = 0;
@@ -81,7 +81,7 @@ export class PacketSender implements BroadcastSink {
     this.#label = label;
     this.#keyring = keyring;
     this.overheadBytes = label.header.length + (keyring === undefined ? 0 : CIPHER_OVERHEAD_BYTES);
-    this.#budgetBytes = engine.options.packetBytesMax - this.overheadBytes;
+    this.#budgetBytes = engine.options.packetBytesMax - this.overheadBytes - CRC_HEADER_BYTES;
   }
 
   /**
@@ -136,7 +136,9 @@ export class PacketSender implements BroadcastSink {
 
   reserve(messageBytes: number): boolean {
     const bytes = messageBytes + COMPOUND_PART_OVERHEAD_BYTES;
-    if (bytes > this.#leftBytes || this.#leftMessages === 0) return false;
+    // With a small packet size, long tags do not fit. They are sent alone, because they would wait for ever otherwise.
+    const isAlone = this.#leftMessages === COMPOUND_PARTS_MAX;
+    if (bytes > this.#leftBytes && !isAlone || this.#leftMessages === 0) return false;
     this.#leftBytes -= bytes;
     this.#leftMessages--;
     return true;

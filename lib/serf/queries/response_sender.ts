@@ -87,7 +87,7 @@ export class ResponseSender {
     const isResponse = flags === 0;
     if (bytes > bytesMax) throw new SizeLimitError(`response exceeds limit of ${bytesMax} bytes`);
     if (this.#hasGone(target)) return isResponse ? this.#onUnsent(target, ASKER_GONE_TEXT) : undefined;
-    if (isResponse && bytes > this.#engine.options.responseBytesMax) return this.#sendLong(target);
+    if (isResponse && this.#isLong(bytes, bytesMax)) return this.#sendLong(target);
     this.#engine.memberlist.sendUser(target.to, this.#message.view());
     this.#sendThroughRelays(target);
   }
@@ -101,6 +101,12 @@ export class ResponseSender {
   announce(target: ResponseTarget, fault?: string): void {
     if (this.#engine.table.get(target.sourceNode)?.isCurrent !== true) return;
     this.#notify(target, ResponseFlag.ack | ResponseFlag.announcement, fault);
+  }
+
+  /** True if a response goes over TCP. One that needs fragments is sent in a datagram only if nothing else is accepted. */
+  #isLong(bytes: number, bytesMax: number): boolean {
+    const { broadcasts, options: { responseBytesMax } } = this.#engine;
+    return bytes > responseBytesMax || bytesMax > responseBytesMax && broadcasts.isLong(bytes);
   }
 
   #notify(target: ResponseTarget, flags: number, fault: string | undefined): void {

@@ -247,7 +247,7 @@ Deno.test("Gossiper: several messages form a compound, with a CRC for nodes that
   equal(world.transport.take()[0]!.bytes[0], 4, "memberlist 4 does not know the CRC");
 });
 
-Deno.test("Gossiper: a message that is too large for a packet keeps no timer armed (F.2.20)", () => {
+Deno.test("Gossiper: a message that is too large for a packet is sent alone, and keeps no timer armed", () => {
   const world = new World(GOSSIP_ONLY);
   world.addNode("other", 2);
   world.runFor(10_000);
@@ -257,7 +257,7 @@ Deno.test("Gossiper: a message that is too large for a packet keeps no timer arm
   world.delegate.queue.push(giant);
   world.memberlist.onBroadcastQueued(true);
   world.runFor(10_000);
-  deepEqual(world.transport.take(), []);
+  deepEqual(world.transport.take().map(({ bytes }) => bytes.length), [5_005]);
   equal(world.clock.armedCount, 1);
 });
 

@@ -43,16 +43,16 @@ Deno.test("gossip is added to a direct message, without CRC (A.10)", () => {
   deepEqual(messagesOf(packet).map(({ type }) => type), [2, 8, 8]);
 });
 
-Deno.test("a direct message leaves room for 1400 - 2 - its length; each message needs 2 more bytes (A.10)", () => {
+Deno.test("a direct message leaves room for 1400 - 5 - 2 - its length; each message needs 2 more bytes (A.10)", () => {
   const world = quiet();
   const ackBytes = answer(world).length;
-  const most = 1400 - ackBytes - 2 - 2;
+  const most = 1400 - 5 - ackBytes - 2 - 2;
   world.delegate.queue.push(user(most + 1));
   equal(messagesOf(answer(world)).length, 1);
   world.delegate.queue[0] = user(most);
   const packet = answer(world);
   equal(messagesOf(packet).length, 2);
-  equal(packet.length, 1402, "the first message's own length field is not counted, by anybody");
+  equal(packet.length, 1397, "the first message's own length field is not counted, by anybody");
 });
 
 Deno.test("Serf's messages are in every second packet, even if membership messages could fill all packets", () => {
@@ -74,13 +74,13 @@ Deno.test("a packet that makes the buffer grow keeps its first messages", () => 
   deepEqual(parts, [1, 2, 3, 4].map((fill) => [1_999, fill, fill]));
 });
 
-Deno.test("a gossip packet has room for 1400 - 2 bytes, minus the overhead of label and encryption (A.10)", () => {
+Deno.test("a gossip packet has room for 1400 - 5 - 2 bytes, minus the overhead of label and encryption (A.10)", () => {
   const key = new Keyring([new Uint8Array(16)]);
   for (
     const [chosen, most] of [
-      [{}, 1396],
-      [{ options: { label: "abc" } }, 1391],
-      [{ keyring: key }, 1367],
+      [{}, 1391],
+      [{ options: { label: "abc" } }, 1386],
+      [{ keyring: key }, 1362],
     ] as [WorldOptions, number][]
   ) {
     for (const [length, fits] of [[most, true], [most + 1, false]] as const) {
@@ -89,10 +89,10 @@ Deno.test("a gossip packet has room for 1400 - 2 bytes, minus the overhead of la
       learnOther(world, whole);
       world.runFor(10_000);
       world.transport.take();
-      world.delegate.queue.push(user(length));
+      world.delegate.queue.push(user(10), user(length - 12));
       world.memberlist.onBroadcastQueued(true);
       world.runFor(1000);
-      equal(world.transport.take().length, fits ? 1 : 0, `${length}`);
+      equal(world.transport.take().length, fits ? 1 : 2, `${length}`);
     }
   }
 });
