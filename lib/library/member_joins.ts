@@ -27,6 +27,8 @@ const CLOSED_ATTEMPTS = 5;
 const REJECTIONS_PER_SECOND = 1 / 600;
 
 export class MemberJoins {
+  /** Why addresses of the last attempt have failed; undefined if none has. */
+  fault: string | undefined = undefined;
   readonly #serf: Serf;
   readonly #addresses: readonly string[];
   readonly #platform: LibraryPlatform;
@@ -110,6 +112,7 @@ export class MemberJoins {
 
   /** Logs an error if an address answers, but rejects the join. An address that does not answer yet is no error. */
   #reportRejections(failures: readonly JoinFailure[]): void {
+    this.fault = failures.length === 0 ? undefined : joinFaultText(new JoinError(failures));
     const unusable = failures.filter(({ cause }) => cause instanceof WireError);
     const closed = failures.filter(({ cause }) => cause instanceof TransportError && cause.kind === "closed");
     this.#closedInRow = closed.length > 0 && this.#isAlone() ? this.#closedInRow + 1 : 0;
