@@ -376,6 +376,14 @@ export class Memberlist implements TransportSink {
     if (this.#state === "running") this.#addressClaims.checkNamesake(address, done);
   }
 
+  /** Advertises another address, because the host has lost the old one. The others follow as after a restart. */
+  moveTo(address: Address): void {
+    const { local, delegate } = this.#engine, old = local.address;
+    local.address = address;
+    delegate.nodeEvents.onUpdate(local);
+    this.checkNamesake(old, () => {});
+  }
+
   /** All nodes in the table, including dead nodes and nodes that left. Valid until the table changes. */
   get nodes(): readonly NodeState[] {
     return this.#engine.table.nodes;
