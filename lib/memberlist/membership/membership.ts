@@ -13,6 +13,7 @@ import { goBytes } from "../../base/go_text.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { SharedCopies } from "../../base/shared_copies.ts";
+import { ANNOUNCED, type ReasonKind, type StatusReason } from "../../base/status_reason.ts";
 import { refuseAddress } from "../network/address_filter.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import { LocalMember } from "./local_member.ts";
@@ -31,6 +32,9 @@ const metas = new SharedCopies(256);
 
 /** The maximum burst and rate of the packets of `#sendKnownState`, because any host can cause them. */
 const KNOWN_STATES_BURST = 32, KNOWN_STATES_PER_SECOND = 8;
+
+/** What an entry of a push/pull says against a node, by its status. */
+const LISTED_CLAIMS: readonly (Claim | undefined)[] = [undefined, "suspect", "reportedDead", "reportedDead"];
 
 /** Applies messages about nodes to the node table. */
 export class Membership {
@@ -63,7 +67,8 @@ export class Membership {
     this.#broadcasts = new MembershipBroadcasts(engine.queue, engine.local.name);
     this.self = new LocalMember(engine, this.#broadcasts);
     this.#suspicions = new Suspicions(engine, sender, (node) => {
-      this.#declareDead(node, accuse(node, this.#local.name));
+      const unrefutedMs = engine.clock.nowMs() - node.statusChangeMs;
+      this.#declareDead(node, accuse(node, this.#local.name), { ...node.reason, unrefutedMs });
     });
     this.#room = new TableRoom(engine, this.#suspicions);
     this.#sender = sender;
@@ -120,29 +125,32 @@ export class Membership {
 
   /** Applies a suspect message (protocol.md C.4). */
   onSuspect(accusation: Readonly<Accusation>): void {
-    this.#onAccusation("suspect", accusation);
+    this.#onAccusation(
+      "suspect",
+      accusation,
+      accusation.from === this.#local.name ? "unanswered" : "reported",
+    );
   }
 
   /** Applies a dead message (protocol.md C.5). If the message is from the node itself, the node has left. */
   onDead(accusation: Readonly<Accusation>): void {
     const { refutableDeaths, suspicionMult } = this.#engine.options;
     const isRefutable = refutableDeaths && suspicionMult > 0;
-    const claim = accusation.from === accusation.node ? "left" : isRefutable ? "reportedDead" : "dead";
-    this.#onAccusation(claim, accusation);
+    if (accusation.from === accusation.node) return this.#onAccusation("left", accusation, "farewell");
+    this.#onAccusation(isRefutable ? "reportedDead" : "dead", accusation, "reported");
   }
 
-  /**
-   * Declares a node dead, because its process has ended. The local node has checked this itself.
-   */
+  /** Declares a node dead, because its process has ended. The local node has checked this itself. */
   onProcessEnded(accusation: Readonly<Accusation>): void {
-    this.#onAccusation("dead", accusation);
+    this.#onAccusation("dead", accusation, "refused");
   }
 
-  #onAccusation(claim: Claim, accusation: Readonly<Accusation>): void {
+  /** @param kind how this member has learned of the claim. */
+  #onAccusation(claim: Claim, accusation: Readonly<Accusation>, kind: ReasonKind): void {
     const { table, counters } = this.#engine;
     const node = table.get(accusation.node);
-    const change = node === undefined ? "none" : changeBy(claim, accusation.incarnation, node);
     if (node === undefined) return;
+    const change = changeBy(claim, accusation.incarnation, node);
     if (change === "none") {
       const isMissed = claim !== "left" && accusation.from !== this.#local.name;
       if (isMissed && node.status === NodeStatus.left && accusation.incarnation === node.incarnation) {
@@ -158,15 +166,16 @@ export class Membership {
       counters.malformed++;
       return;
     }
+    const reason = { kind, by: accusation.from };
     switch (change) {
       case "suspect":
-        return this.#suspect(node, accusation);
+        return this.#suspect(node, accusation, reason);
       case "confirm":
         return this.#confirm(node, accusation);
       case "suspectBriefly":
-        return this.#suspectBriefly(node, accusation);
+        return this.#suspectBriefly(node, accusation, reason);
       default:
-        this.#declareDead(node, accusation);
+        this.#declareDead(node, accusation, reason);
     }
   }
 
@@ -174,7 +183,7 @@ export class Membership {
   doubt(node: NodeState): void {
     const suspicion = accuse(node, this.#local.name);
     if (isGone(node)) this.#broadcasts.suspect(suspicion);
-    else this.#onAccusation("reportedDead", suspicion);
+    else this.#onAccusation("reportedDead", suspicion, "doubted");
   }
 
   /** Tells all members again that a node has left. Serf's leave message comes first, as in the node's own leave. */
@@ -183,10 +192,10 @@ export class Membership {
     this.#broadcasts.dead(accuse(node, node.name));
   }
 
-  #suspect(node: NodeState, accusation: Readonly<Accusation>): void {
+  #suspect(node: NodeState, accusation: Readonly<Accusation>, reason: StatusReason): void {
     this.#engine.observer?.onSuspicion(node.name, accusation.from);
     this.#broadcastSuspect(node, accusation);
-    this.#engine.table.setStatus(node, NodeStatus.suspect, this.#engine.clock.nowMs());
+    this.#setStatus(node, NodeStatus.suspect, reason);
     this.#suspicions.begin(node, accusation.from);
   }
 
@@ -198,9 +207,9 @@ export class Membership {
     this.#suspicions.arm(node);
   }
 
-  #suspectBriefly(node: NodeState, accusation: Readonly<Accusation>): void {
+  #suspectBriefly(node: NodeState, accusation: Readonly<Accusation>, reason: StatusReason): void {
     if (accusation.refused && this.onProcessEndReported?.(accusation) === true) return;
-    if (node.suspicion === undefined) this.#suspect(node, accusation);
+    if (node.suspicion === undefined) this.#suspect(node, accusation, reason);
     // The node must learn the higher incarnation, because it can refute only with an even higher incarnation.
     else if (accusation.incarnation > node.incarnation) this.#broadcastSuspect(node, accusation);
     this.#suspicions.onDeclaredDead(node);
@@ -213,12 +222,10 @@ export class Membership {
   }
 
   /** Marks the node as left if the accusation comes from the node itself, and as dead in all other cases. */
-  #declareDead(node: NodeState, accusation: Readonly<Accusation>): void {
-    const { clock, delegate, metrics, peerLog, table } = this.#engine;
-    const { incarnation, from, refused } = accusation;
-    const hasLeft = from === node.name;
-    const hasEnded = refused && !hasLeft;
-    if (hasEnded) {
+  #declareDead(node: NodeState, accusation: Readonly<Accusation>, reason: StatusReason): void {
+    const { delegate, metrics, peerLog, table } = this.#engine;
+    const { incarnation, from } = accusation;
+    if (reason.kind === "refused") {
       const by = from === this.#local.name ? "" : `, reported by ${from}`;
       peerLog.log(
         LogLevel.info,
@@ -228,9 +235,12 @@ export class Membership {
     this.#suspicions.end(node);
     this.#broadcasts.dead(accusation);
     metrics.counter("memberlist.msg.dead", 1);
-    const status = hasLeft ? NodeStatus.left : NodeStatus.dead;
-    const gone = table.change(node, { incarnation, status, statusChangeMs: clock.nowMs() });
-    delegate.nodeEvents.onLeave(gone, hasEnded);
+    const status = from === node.name ? NodeStatus.left : NodeStatus.dead;
+    delegate.nodeEvents.onLeave(this.#setStatus(table.change(node, { incarnation }), status, reason));
+  }
+
+  #setStatus(node: NodeState, status: NodeStatus, reason: StatusReason): NodeState {
+    return this.#engine.table.change(node, { status, reason, statusChangeMs: this.#engine.clock.nowMs() });
   }
 
   /**
@@ -239,21 +249,13 @@ export class Membership {
    */
   mergeNode(entry: Readonly<PushPullNode>): void {
     const { name: node, state, incarnation, addr, port, meta, vsn } = entry;
-    switch (state) {
-      case NodeStatus.alive:
-        return this.onAlive({ incarnation, node, addr, port, meta, vsn });
-      case NodeStatus.left:
-      case NodeStatus.suspect:
-      case NodeStatus.dead:
-        // The sender may know the local node at an old address.
-        if (node === this.#local.name && !sameEndpoint(this.#local, addr, port)) {
-          this.onAlive({ incarnation, node, addr, port, meta, vsn });
-        }
-        return this.#onAccusation(
-          state === NodeStatus.suspect ? "suspect" : "reportedDead",
-          accuse(entry, this.#local.name),
-        );
+    // Even an entry that is not alive can show that the sender knows the local node at an old address.
+    if (state === NodeStatus.alive || node === this.#local.name && !sameEndpoint(this.#local, addr, port)) {
+      this.onAlive({ incarnation, node, addr, port, meta, vsn });
     }
+    if (state === NodeStatus.left) this.#engine.delegate.nodeEvents.onListedLeft?.(node, incarnation);
+    const claim = LISTED_CLAIMS[state];
+    if (claim !== undefined) this.#onAccusation(claim, accuse(entry, this.#local.name), "listedGone");
   }
 
   /** Adds a node that is not in the table yet. Ignores messages with incarnation 0, because incarnations begin at 1. */
@@ -294,7 +296,7 @@ export class Membership {
    * @param alive the message with the new address.
    */
   onMoved(alive: Readonly<Alive>, oldAddress: Address): void {
-    const { clock, delegate, table } = this.#engine;
+    const { delegate, table } = this.#engine;
     const node = table.get(alive.node);
     const isNews = node !== undefined && changeBy("alive", alive.incarnation, node) !== "none";
     // Other messages about the node have arrived in the meantime.
@@ -302,8 +304,8 @@ export class Membership {
     this.#logMove(node, alive.addr, alive.port);
     this.#suspicions.end(node);
     if (isGone(node)) return this.#makeAlive(node, alive, alive.port);
-    const dead = table.setStatus(node, NodeStatus.dead, clock.nowMs());
-    delegate.nodeEvents.onLeave(dead, true);
+    const dead = this.#setStatus(node, NodeStatus.dead, { kind: "moved" });
+    delegate.nodeEvents.onLeave(dead);
     this.#makeAlive(dead, alive, alive.port);
   }
 
@@ -356,6 +358,7 @@ export class Membership {
     const changed = table.change(node, {
       status: NodeStatus.alive,
       statusChangeMs: node.status === NodeStatus.alive ? node.statusChangeMs : clock.nowMs(),
+      reason: ANNOUNCED,
       incarnation: alive.incarnation,
       meta: isNewMeta ? metas.copy(alive.meta) : node.meta,
       versions: sharedVersions(alive.vsn),

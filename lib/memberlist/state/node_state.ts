@@ -1,6 +1,7 @@
 /** The record of one node. */
 import type { Address } from "../../base/address.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
+import { ANNOUNCED, type StatusReason } from "../../base/status_reason.ts";
 import type { Suspicion } from "./suspicion.ts";
 
 /** The status of a node. Push/pull messages contain these numbers. */
@@ -36,6 +37,8 @@ export class NodeState {
   readonly incarnation: number = 0;
   /** The time of the last status change in monotonic milliseconds. */
   readonly statusChangeMs: number;
+  /** Why the node has its status. */
+  readonly reason: StatusReason = ANNOUNCED;
   readonly address: Address;
   /** At most {@linkcode META_BYTES_MAX} bytes. Read-only, because nodes with equal metadata can share one array. */
   readonly meta: Uint8Array = NO_BYTES;

@@ -10,9 +10,8 @@ import type { EventLog } from "../event_log/event_log.ts";
 import type { StoredEvent } from "../events/event_buffer.ts";
 import type { Intents } from "../intents/intents.ts";
 import { type LamportTime, nextTime } from "../lamport/lamport_clock.ts";
-import { MemberStatus } from "../members/member.ts";
 import type { MemberRecord } from "../members/member_table.ts";
-import type { NodeEvents } from "../members/node_events.ts";
+import { applyNews } from "../members/transitions.ts";
 import { SerfMessageType } from "./message_type.ts";
 import { encodePushPull, Numbered, type PushPullState, readPushPull } from "./push_pull_messages.ts";
 
@@ -21,13 +20,11 @@ const writer = new MsgpackWriter(2048);
 
 /**
  * Encodes and merges Serf's part of a push/pull. A node does not gossip what it learns from a push/pull, because the
- * other nodes learn it from their own push/pulls. Exception: if a push/pull says that this node has left, this node
- * gossips a new join message.
+ * other nodes learn it from their own push/pulls. intents.ts has the two exceptions.
  */
 export class StateExchange {
   readonly #engine: SerfEngine;
   readonly #intents: Intents;
-  readonly #nodeEvents: NodeEvents;
   readonly #events: EventLog;
   /** Returns true if a join message with this Lamport time can change anything on this node. */
   readonly #isNews = (name: string, lTime: LamportTime): boolean => {
@@ -38,9 +35,8 @@ export class StateExchange {
   /** The numbers of running joins. */
   readonly #joins = { ignoresOld: 0, replays: 0 };
 
-  constructor(engine: SerfEngine, intents: Intents, nodeEvents: NodeEvents, events: EventLog) {
+  constructor(engine: SerfEngine, intents: Intents, events: EventLog) {
     this.#events = events;
-    this.#nodeEvents = nodeEvents;
     this.#engine = engine;
     this.#intents = intents;
   }
@@ -57,10 +53,7 @@ export class StateExchange {
   }
 
   /**
-   * Encodes Serf's part of a push/pull.
-   *
-   * A leaving member is sent as a member that left.
-   *
+   * Encodes Serf's part of a push/pull. It has the last intent of each member.
    * @returns Serf's type byte and the state; valid until the next call on any instance.
    */
   encode(): Uint8Array {
@@ -82,7 +75,7 @@ export class StateExchange {
         size: members.length,
         forEach: (visit) => members.forEach((member) => visit(sentTimeOf(member), member.name)),
       },
-      leftMembers: members.filter(({ status }) => isLeave(status)).map(({ name }) => name),
+      leftMembers: members.filter(({ lastIntent }) => lastIntent === "leave").map(({ name }) => name),
       failedMembers: table.failed.map(({ name }) => name),
       eventLTime: eventClock.time,
       events: eventBuffer.slots.map((slot) =>
@@ -119,7 +112,6 @@ export class StateExchange {
       this.#engine.eventBuffer.ignoreUntil(state.eventLTime - 1n);
     }
     this.#events.onPushPull(state, isFirst, ownJoin);
-    yield* this.#mergeFailures(state);
     yield* this.#mergeIntents(state);
     yield* this.#mergeEvents(state);
   }
@@ -135,45 +127,22 @@ export class StateExchange {
     if (state.queryLTime > 0n) queryClock.witness(state.queryLTime - 1n);
   }
 
-  /**
-   * Corrects members that left, returned and then failed, if this node has missed the return. The sender has seen the
-   * return, unless its Lamport time for the member is earlier than the one of this node.
-   */
-  *#mergeFailures({ failedMembers = [], statusLTimes }: PushPullState): Steps {
-    const { table, memberClock, memberEvents } = this.#engine;
+  /** Applies the last intent of each member. The time of a leave is the member's time in the push/pull plus one. */
+  *#mergeIntents({ failedMembers = [], leftMembers, statusLTimes }: PushPullState): Steps {
+    const { table, localName, memberClock } = this.#engine;
     for (const name of failedMembers) {
-      const member = table.get(name);
-      const lTime = statusLTimes.get(name) ?? 0n;
-      if (
-        member?.status === MemberStatus.left && memberClock.witness(lTime) &&
-        !memberClock.isLater(member.statusTime, lTime)
-      ) {
-        table.setStatusTime(member, lTime);
-        memberEvents.failed(table.setStatus(member, MemberStatus.failed));
+      const member = table.get(name), lTime = statusLTimes.get(name) ?? 0n;
+      if (member !== undefined && name !== localName && memberClock.witness(lTime)) {
+        applyNews(this.#engine, member, "listedFailed", { kind: "listedFailed" }, lTime);
       }
       yield;
     }
-  }
-
-  /**
-   * Handles each member that left as if its leave message had arrived, and each other member as if its join message had
-   * arrived. The Lamport time of the leave message is the member's time in the push/pull plus one.
-   *
-   * The leave counts only for a member that this node lists as failed, and for this node itself, which refutes it. A
-   * member that is alive here may have returned since its leave. It does not hear what a push/pull between two others
-   * says, so it could not refute it.
-   */
-  *#mergeIntents(state: PushPullState): Steps {
-    const { table, localName } = this.#engine;
-    const left = new Set(state.leftMembers);
+    const left = new Set(leftMembers);
     for (const name of left) {
-      const member = table.get(name), lTime = nextTime(state.statusLTimes.get(name) ?? 0n);
-      if (name === localName || member?.status === MemberStatus.failed) {
-        this.#intents.onMissedLeave(lTime, name);
-      } else if (member?.status === MemberStatus.alive) this.#nodeEvents.onLeaveClaimed(member, lTime);
+      this.#intents.onListedLeft(nextTime(statusLTimes.get(name) ?? 0n), name);
       yield;
     }
-    for (const [name, lTime] of state.statusLTimes) {
+    for (const [name, lTime] of statusLTimes) {
       if (name === localName) this.#intents.onOwnStatusTime(lTime);
       else if (!left.has(name)) this.#intents.onJoin(lTime, name);
       yield;
@@ -199,12 +168,8 @@ export class StateExchange {
 }
 
 /** For members that left, one is subtracted, because the receiver adds one. */
-function sentTimeOf({ status, statusTime }: MemberRecord): LamportTime {
-  return isLeave(status) && statusTime > 0n ? statusTime - 1n : statusTime;
-}
-
-function isLeave(status: MemberStatus): boolean {
-  return status === MemberStatus.leaving || status === MemberStatus.left;
+function sentTimeOf({ lastIntent, statusTime }: MemberRecord): LamportTime {
+  return lastIntent === "leave" && statusTime > 0n ? statusTime - 1n : statusTime;
 }
 
 function checkPrefix(bytes: Uint8Array): void {

@@ -1,35 +1,28 @@
 /** Handles and sends Serf's join and leave messages ("intents"). See protocol.md D.3. */
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { LogLevel } from "../../base/ports.ts";
+import type { StatusReason } from "../../base/status_reason.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { eraseMember, type SerfEngine } from "../engine.ts";
 import type { LeaveChecker } from "./leave_checker.ts";
 import { encodeJoin, encodeLeave } from "./intent_messages.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { MemberStatus } from "../members/member.ts";
-import type { MemberRecord } from "../members/member_table.ts";
 import type { NodeEvents } from "../members/node_events.ts";
 import type { Reaper } from "../members/reaper.ts";
+import { applyNews } from "../members/transitions.ts";
 
 /** The maximum burst and rate of log lines that join and leave messages can cause. */
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
 
+const REJOINED: StatusReason = { kind: "rejoined" };
+const LEAVE_MESSAGE: StatusReason = { kind: "leaveMessage" };
+const LISTED_LEFT: StatusReason = { kind: "listedLeft" };
+
 /**
- * Changes the status of members when join and leave messages arrive:
- * ```
- * message            member before   member after
- * join               leaving         alive
- * leave              alive           leaving
- *                    failed          left
- * leave with prune   any status      erased
- * ```
- * In all other cases, the status stays the same. A message is applied only if its Lamport time is later than the time
- * of the previous message about the same node. If an alive member is erased, it sends a newer join message, and becomes
- * a member again.
- *
- * The changes leaving -> left and alive -> failed are in `node_events.ts`. They happen when memberlist reports that a
- * node is gone.
+ * Passes the messages about other members to transitions.ts, stores those about unknown nodes, and refutes those about
+ * the local node. If an alive member is erased, it sends a newer join message, and becomes a member again.
  */
 export class Intents {
   readonly #engine: SerfEngine;
@@ -53,11 +46,7 @@ export class Intents {
     if (!memberClock.witness(lTime)) return false;
     const member = table.get(node);
     if (member === undefined) return this.#onJoinOfUnknown(lTime, node);
-    if (!memberClock.isLater(lTime, member.statusTime)) return false;
-    table.setStatusTime(member, lTime);
-    // The node has refuted the leave, or has restarted before memberlist noticed its absence.
-    if (member.status === MemberStatus.leaving) table.setStatus(member, MemberStatus.alive);
-    return true;
+    return applyNews(this.#engine, member, "joinIntent", REJOINED, lTime);
   }
 
   /**
@@ -66,7 +55,7 @@ export class Intents {
    * @param prune true to erase the member immediately.
    * @returns true if the message is new and must be passed on.
    */
-  onLeave(lTime: LamportTime, node: string, prune: boolean): boolean {
+  onLeave(lTime: LamportTime, node: string, prune: boolean, reason: StatusReason = LEAVE_MESSAGE): boolean {
     const { memberClock, table, localName, state } = this.#engine;
     if (!memberClock.witness(lTime)) return false;
     const member = table.get(node);
@@ -77,9 +66,8 @@ export class Intents {
       if (!memberClock.isLater(member.statusTime, lTime)) this.#refute();
       return false;
     }
-    if (!memberClock.isLater(lTime, member.statusTime)) return false;
-    table.setStatusTime(member, lTime);
-    this.#applyLeave(member);
+    if (!applyNews(this.#engine, member, "leaveIntent", reason, lTime)) return false;
+    if (member.status === MemberStatus.alive) this.#leaveChecker.onLeaving();
     // A node never erases itself.
     if (prune && node !== localName) {
       eraseMember(this.#engine, member, true);
@@ -89,17 +77,23 @@ export class Intents {
   }
 
   /**
-   * Handles a push/pull in which another member lists `node` as left. This node lists it as failed, for example because a
-   * partition separated them. The leave message is then gossiped again, because the others on this side miss it too.
+   * Handles a push/pull that lists `node` as left. If the member has failed here, a partition has probably kept the
+   * leave message from the others on this side too, so it is gossiped again.
+   *
+   * HashiCorp's agents can list an old leave with a time after the member's return (protocol.md D.8). Beside them, the
+   * leave is not gossiped, and does not count for a member that has returned and is not known to have left again.
    */
-  onMissedLeave(lTime: LamportTime, node: string): void {
-    if (this.onLeave(lTime, node, false)) this.#gossipLeave(lTime, node);
+  onListedLeft(lTime: LamportTime, node: string): void {
+    const { table } = this.#engine, member = table.get(node);
+    if (member === undefined || member.returnIncarnation > 0 && !table.isAllCurrent) return;
+    const isMissed = member.status === MemberStatus.failed && table.isAllCurrent;
+    if (this.onLeave(lTime, node, false, LISTED_LEFT) && isMissed) this.#gossipLeave(lTime, node);
   }
 
   /** Gossips the leave message of a member again, because another member has missed it. */
   repeatLeave(name: string): void {
     const member = this.#engine.table.get(name);
-    if (member?.status === MemberStatus.left) this.#gossipLeave(member.statusTime, name);
+    if (member?.lastIntent === "leave") this.#gossipLeave(member.statusTime, name);
   }
 
   #gossipLeave(lTime: LamportTime, node: string): void {
@@ -169,16 +163,6 @@ export class Intents {
   #refute(): void {
     this.#limiter.log(LogLevel.debug, "serf: Refuting an older leave intent");
     this.announceJoin();
-  }
-
-  #applyLeave(member: MemberRecord): void {
-    const { table, memberEvents } = this.#engine;
-    if (member.status === MemberStatus.alive) {
-      table.setStatus(member, MemberStatus.leaving);
-      this.#leaveChecker.onLeaving();
-    } else if (member.status === MemberStatus.failed) {
-      memberEvents.left(table.setStatus(member, MemberStatus.left), true);
-    }
   }
 
   #remember(lTime: LamportTime, node: string): boolean {

@@ -3,10 +3,14 @@ import type { Address } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
 import type { MemberObserver } from "../../base/member_observer.ts";
 import type { Clock, CorePorts, RecordMap } from "../../base/ports.ts";
+import { ANNOUNCED, type StatusReason } from "../../base/status_reason.ts";
 import type { NodeState, NodeVersions } from "../../memberlist/state/node_state.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { type ListedMember, MEMBER_STATUS_NAMES, MemberStatus } from "./member.ts";
 import { decodeTags, isMarked } from "./tags.ts";
+
+/** The kind of a join or leave message. */
+export type Intent = "join" | "leave";
 
 /**
  * A member, with additional fields. A record never changes: the member table replaces it by a changed copy. So after a
@@ -24,6 +28,12 @@ export interface MemberRecord extends Readonly<ListedMember> {
   readonly isCurrent: boolean;
   /** The Lamport time of the newest join or leave message about the member; 0 for none. */
   readonly statusTime: LamportTime;
+  /** The kind of that message. A return counts as a join, even if its message has not arrived. */
+  readonly lastIntent: Intent;
+  /** The incarnation with which the member has returned from its last leave; 0 if it has not. */
+  readonly returnIncarnation: number;
+  /** What this node has seen when the status last changed. */
+  readonly reason: StatusReason;
   /**
    * When the member last left or failed, in milliseconds of the monotonic clock; 0 for never. The value stays when the
    * member returns.
@@ -31,11 +41,8 @@ export interface MemberRecord extends Readonly<ListedMember> {
   readonly goneMs: number;
 }
 
-/** The fields of a record that can differ in a changed copy. */
-type MemberChanges = Partial<
-  & Pick<MemberRecord, "status" | "statusTime" | "goneMs" | "revision" | "isCurrent">
-  & Pick<NodeState, "address" | "versions" | "meta">
->;
+/** The fields of a record that RPC clients do not receive. */
+type Notes = Partial<Pick<MemberRecord, "statusTime" | "lastIntent" | "returnIncarnation">>;
 
 /** An entry of the member table. Address, versions and metadata are objects of memberlist's node. */
 class MemberEntry implements MemberRecord {
@@ -45,6 +52,9 @@ class MemberEntry implements MemberRecord {
   readonly meta: Uint8Array;
   readonly isCurrent: boolean;
   readonly goneMs: number = 0;
+  readonly lastIntent: Intent = "join";
+  readonly returnIncarnation: number = 0;
+  readonly reason: StatusReason = ANNOUNCED;
 
   constructor(
     { name, address, versions, meta }: Pick<NodeState, "name" | "address" | "versions" | "meta">,
@@ -73,7 +83,7 @@ class MemberEntry implements MemberRecord {
     return decodeTags(this.meta);
   }
 
-  with(changes: MemberChanges): MemberEntry {
+  with(changes: Partial<MemberRecord>): MemberEntry {
     return Object.assign(
       new MemberEntry(this, this.isCurrent, this.status, this.statusTime, 0),
       this,
@@ -82,10 +92,7 @@ class MemberEntry implements MemberRecord {
   }
 }
 
-/**
- * Keeps the members in the order in which they became known. The rules for changes of the status are in
- * `node_events.ts` and `intents.ts`.
- */
+/** Keeps the members in the order in which they became known. transitions.ts decides their status. */
 export class MemberTable {
   // At most MEMBERS_MAX entries (node_events.ts).
   readonly #byName: RecordMap<MemberEntry>;
@@ -111,7 +118,7 @@ export class MemberTable {
     this.#observer = observer;
   }
 
-  /** Increases when a member is added, changed or erased, but not when only its `statusTime` changes. */
+  /** Increases when a member is added, changed or erased, but not by {@linkcode note}. */
   get revision(): number {
     return this.#revision;
   }
@@ -185,14 +192,14 @@ export class MemberTable {
    * to left, `goneMs` stays the same.
    * @returns the new record.
    */
-  setStatus(member: MemberRecord, status: MemberStatus): MemberRecord {
+  setStatus(member: MemberRecord, status: MemberStatus, reason = member.reason): MemberRecord {
     const entry = this.#entryOf(member);
     if (entry.status === status) return entry;
     const list = this.#listOf(status);
     const hasGone = list !== undefined && this.#listOf(entry.status) === undefined;
     const goneMs = hasGone ? this.#clock.nowMs() : entry.goneMs;
     this.#unlist(entry);
-    const changed = this.#change(entry, { status, goneMs, revision: ++this.#revision });
+    const changed = this.#change(entry, { status, reason, goneMs, revision: ++this.#revision });
     this.#observer?.onStatus(changed.name, MEMBER_STATUS_NAMES[status]);
     if (list === undefined) return changed;
     this.#places.set(changed.name, list.length);
@@ -201,12 +208,9 @@ export class MemberTable {
     return changed;
   }
 
-  /**
-   * Sets the Lamport time of the newest join or leave message about a member. The member's `revision` stays the same,
-   * because RPC clients do not receive this time.
-   */
-  setStatusTime(member: MemberRecord, statusTime: LamportTime): void {
-    this.#change(this.#entryOf(member), { statusTime });
+  /** Changes fields that RPC clients do not receive. So the member's `revision` stays the same. */
+  note(member: MemberRecord, notes: Notes): void {
+    this.#change(this.#entryOf(member), notes);
   }
 
   /** Removes a member from the table. @returns its last record. */
@@ -227,7 +231,7 @@ export class MemberTable {
     return entry;
   }
 
-  #change(entry: MemberEntry, changes: MemberChanges): MemberEntry {
+  #change(entry: MemberEntry, changes: Partial<MemberRecord>): MemberEntry {
     const changed = entry.with(changes);
     const place = this.#places.get(entry.name);
     this.#byName.set(entry.name, changed);

@@ -1,56 +1,28 @@
-/** How a member changes when memberlist reports a change of the node. See protocol.md D.2. */
+/** Adds, updates and erases members when memberlist reports a change of a node. See protocol.md D.2. */
 import { type NodeState, NodeStatus } from "../../memberlist/state/node_state.ts";
 import { NODES_MAX } from "../../memberlist/state/node_table.ts";
 import { eraseMember, type SerfEngine } from "../engine.ts";
-import { type LamportTime, nextTime } from "../lamport/lamport_clock.ts";
-import { LeaveClaims } from "./leave_claims.ts";
 import { MemberStatus } from "./member.ts";
-import type { MemberRecord } from "./member_table.ts";
 import { hasSameTags } from "./tags.ts";
+import { applyNews } from "./transitions.ts";
 
 /** Maximum number of members. If the table is full, a new node replaces a member that failed or left. */
 const MEMBERS_MAX = NODES_MAX;
 
-/** The time after a failure in which the return of the member counts as "flapping" in the metrics. */
-const FLAP_MS = 60_000;
-
-/**
- * Changes the members when memberlist reports a change of a node:
- * ```
- * node is        member before   member after
- * alive          any status      alive
- * dead           alive           failed
- *                leaving         left
- * left           alive, leaving  left
- * updated        unknown         the same as for "alive"
- *                any status      the same status, with new tags, address and versions
- * evicted        any status      erased
- * ```
- * A node is left if it has announced its end itself. This announcement follows Serf's leave message. Either of the two
- * is enough for the status left, because a member can miss one of them.
- */
 export class NodeEvents {
   readonly #engine: SerfEngine;
-  readonly #leaveClaims: LeaveClaims;
 
   constructor(engine: SerfEngine) {
     this.#engine = engine;
-    this.#leaveClaims = new LeaveClaims(engine.clock, engine.memberClock);
   }
 
-  /** A push/pull says that a member has left at the Lamport time `lTime`. This node lists the member as alive. */
-  onLeaveClaimed(member: MemberRecord, lTime: LamportTime): void {
-    this.#leaveClaims.add(member, lTime);
-  }
-
-  /** Handles a node that became alive. Adds a new member, or changes the status of the existing member to alive. */
+  /** Handles a node that became alive. It is a new member, or one that returns. */
   onJoin(node: NodeState): void {
-    const { clock, table, intentBuffer, memberEvents } = this.#engine;
+    const { table, intentBuffer, memberEvents } = this.#engine;
     const known = table.get(node.name);
     if (known !== undefined) {
-      const hasFlapped = known.status === MemberStatus.failed && clock.nowMs() - known.goneMs < FLAP_MS;
-      table.refresh(known, node);
-      memberEvents.joined(table.setStatus(known, MemberStatus.alive), hasFlapped);
+      if (known.status === MemberStatus.left) table.note(known, { returnIncarnation: node.incarnation });
+      applyNews(this.#engine, table.refresh(known, node), "nodeAlive", node.reason);
       return;
     }
     if (table.size >= MEMBERS_MAX) this.#eraseGone();
@@ -58,33 +30,18 @@ export class NodeEvents {
     memberEvents.joined(table.add(node, MemberStatus.alive, statusTime), false);
   }
 
-  /**
-   * Changes the status of a member after its node became dead or left.
-   * @param hasEnded true if the process of the node has certainly ended.
-   */
-  onLeave(node: NodeState, hasEnded = false): void {
-    const { table, memberEvents } = this.#engine;
-    const member = table.get(node.name);
+  /** Handles a node that became dead or left. */
+  onLeave({ name, status, reason }: NodeState): void {
+    const member = this.#engine.table.get(name);
     if (member === undefined) return;
-    const claimedTime = this.#leaveClaims.take(member);
-    const isMessageMissing = member.status === MemberStatus.alive &&
-      (node.status === NodeStatus.left || claimedTime !== undefined);
-    if (isMessageMissing) this.#assumeLeaveMessage(member, claimedTime);
-    if (isMessageMissing || member.status === MemberStatus.leaving) {
-      memberEvents.left(table.setStatus(member, MemberStatus.left), false);
-    } else if (member.status === MemberStatus.alive) {
-      memberEvents.failed(table.setStatus(member, MemberStatus.failed), hasEnded);
-    }
+    applyNews(this.#engine, member, status === NodeStatus.left ? "nodeLeft" : "nodeDead", reason);
   }
 
-  /**
-   * Takes over the Lamport time of the missed leave message, or the earliest possible one. This time lets push/pulls
-   * correct other members that have missed both messages, and list the member as failed.
-   */
-  #assumeLeaveMessage(member: MemberRecord, lTime: LamportTime = nextTime(member.statusTime)): void {
-    const { table, memberClock } = this.#engine;
-    memberClock.witness(lTime);
-    table.setStatusTime(member, lTime);
+  /** A push/pull has a node that left with this incarnation. If that was after its return, it has left again. */
+  onListedLeft(name: string, incarnation: number): void {
+    const { table } = this.#engine, member = table.get(name);
+    if (member === undefined || member.returnIncarnation === 0) return;
+    if (incarnation >= member.returnIncarnation) table.note(member, { returnIncarnation: 0 });
   }
 
   /** Updates the tags, the address and the versions of a member. */

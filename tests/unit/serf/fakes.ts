@@ -37,6 +37,12 @@ export function makeNode(
   return new NodeState(name, Address.fromHost(host, port), NodeStatus.alive, 0, { meta, versions });
 }
 
+/** A node as memberlist reports it after its end. */
+export function goneNode(name: string, status: typeof NodeStatus.dead | typeof NodeStatus.left): NodeState {
+  const reason = status === NodeStatus.left ? { kind: "farewell" } : { kind: "unanswered", by: "me" };
+  return Object.assign(makeNode(name), { status, reason });
+}
+
 /** A member whose fields always show its newest record. */
 export function liveMember(table: MemberTable, name: string): MemberRecord {
   let record = table.get(name)!;

@@ -6,9 +6,10 @@ import {
 } from "../../../../lib/serf/gossip/push_pull_messages.ts";
 import { decodeJoin, decodeLeave } from "../../../../lib/serf/intents/intent_messages.ts";
 import { MemberStatus } from "../../../../lib/serf/members/member.ts";
+import { encodeMeta } from "../../../../lib/serf/members/tags.ts";
 import { runToEnd } from "../../../../lib/base/sliced_work.ts";
 import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
-import { ascii, eventTexts, makeNode } from "../fakes.ts";
+import { ascii, eventTexts, goneNode, makeNode } from "../fakes.ts";
 import { encoded, partsFixture } from "../parts.ts";
 
 /** An encoded state. Fields that are not given are 0 or empty. */
@@ -67,36 +68,75 @@ Deno.test("D.8: after a push/pull, the local clocks are not behind the peer's cl
   equal(f.memberClock.time, 10n);
 });
 
-Deno.test("D.8: a push/pull does not make an alive member leaving, because the member could not refute it", () => {
-  const f = partsFixture(["a", "b"]);
-  f.intents.onJoin(8n, "a");
-  learn(f, stateOf({ leftMembers: ["a"], statusLTimes: new Map([["a", 20n], ["b", 3n]]) }), false);
-  deepEqual(f.view(), { me: "alive", a: "alive", b: "alive" });
-  equal(f.table.get("a")!.statusTime, 8n);
-  equal(f.table.get("b")!.statusTime, 3n);
-});
-
-Deno.test("D.8: an alive member that has left according to a peer, and then disappears, has left and not failed", () => {
-  const cases = [
-    { name: "soon", joinTime: 0n, afterMs: 29_000, status: "left" },
-    { name: "late", joinTime: 0n, afterMs: 31_000, status: "failed" },
-    { name: "after its return", joinTime: 21n, afterMs: 1_000, status: "failed" },
-  ];
-  for (const { name, joinTime, afterMs, status } of cases) {
+Deno.test("D.8: an alive member that has left according to a peer is leaving, until a later join message", () => {
+  for (const [joinTime, before, after] of [[20n, "leaving", "left"], [22n, "alive", "failed"]] as const) {
     const f = partsFixture(["a"]);
     learn(f, stateOf({ leftMembers: ["a"], statusLTimes: new Map([["a", 20n]]) }), false);
     f.intents.onJoin(joinTime, "a");
-    f.clock.runFor(afterMs);
-    const node = makeNode("a");
-    node.status = NodeStatus.dead;
-    f.nodeEvents.onLeave(node);
-    equal(f.view()["a"], status, name);
-    if (status === "left") equal(f.table.get("a")!.statusTime, 21n);
+    equal(f.view()["a"], before);
+    f.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
+    equal(f.view()["a"], after);
   }
+});
+
+Deno.test("D.8: a member that left is no longer sent as left once its next join message is known", () => {
+  const one = partsFixture(["a"]), other = partsFixture(["a"]);
+  one.intents.onLeave(5n, "a", false);
+  one.nodeEvents.onLeave(goneNode("a", NodeStatus.left));
+  one.intents.onJoin(6n, "a");
+  // The other member was cut off since before the leave.
+  other.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
+  learn(other, one.states.encode(), false);
+  deepEqual([one.view()["a"], other.view()["a"]], ["left", "failed"]);
+});
+
+/** The member "a" has left with incarnation 1, and has returned with incarnation 2 and a join message of time 8. */
+function afterReturn() {
+  // The member "hashicorp" has no mark after its tags.
+  const f = partsFixture(["a", "hashicorp"]);
+  f.intents.onLeave(5n, "a", false);
+  f.nodeEvents.onLeave(goneNode("a", NodeStatus.left));
+  f.nodeEvents.onJoin(Object.assign(makeNode("a"), { incarnation: 2 }));
+  f.intents.onJoin(8n, "a");
+  return f;
+}
+
+Deno.test("D.8: the stale LeftMembers of HashiCorp's agents do not turn a crash after a return into a leave", () => {
+  // Such an agent takes over the time of the join message, and each push/pull among them adds one.
+  for (const time of [8n, 30n]) {
+    for (const isBeforeCrash of [false, true]) {
+      const f = afterReturn();
+      const hear = () => {
+        f.nodeEvents.onListedLeft("a", 1);
+        learn(f, stateOf({ leftMembers: ["a"], statusLTimes: new Map([["a", time]]) }), false);
+      };
+      if (isBeforeCrash) hear();
+      f.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
+      hear();
+      equal(f.view()["a"], "failed");
+    }
+  }
+});
+
+Deno.test("D.8: beside HashiCorp's agents, a member that has returned can still leave again, or be forced to", () => {
+  const missed = afterReturn(), forced = afterReturn();
+  for (const f of [missed, forced]) f.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
+  missed.nodeEvents.onListedLeft("a", 2);
+  learn(missed, stateOf({ leftMembers: ["a"], statusLTimes: new Map([["a", 10n]]) }), false);
+  forced.intents.onLeave(10n, "a", false);
+  deepEqual([missed.view()["a"], forced.view()["a"]], ["left", "left"]);
+});
+
+Deno.test("D.8: a member that has not seen the return does not gossip a leave that HashiCorp's agents list", () => {
+  const f = partsFixture(["a", "hashicorp"]);
+  f.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
+  learn(f, stateOf({ leftMembers: ["a"], statusLTimes: new Map([["a", 8n]]) }), false);
+  deepEqual(f.queued(), []);
 });
 
 Deno.test("D.8: a leave that this side of a partition has missed is gossiped once", () => {
   const f = partsFixture(["a"]);
+  f.table.refresh(f.table.get("me")!, makeNode("me", "127.0.0.1", 7946, encodeMeta(new Map(), 5)));
   f.table.setStatus(f.table.get("a")!, MemberStatus.failed);
   const state = stateOf({ leftMembers: ["a"], statusLTimes: new Map([["a", 20n]]) });
   learn(f, state, false);
@@ -278,8 +318,7 @@ Deno.test("D.8: empty and malformed states, and other types, are refused, and no
 
 Deno.test("D.8: a node merges the encoded state of another", () => {
   const one = partsFixture(["other", "gone"]);
-  one.table.setStatus(one.table.get("gone")!, MemberStatus.leaving);
-  one.table.setStatus(one.table.get("gone")!, MemberStatus.left);
+  one.nodeEvents.onLeave(goneNode("gone", NodeStatus.left));
   one.eventBuffer.record(3n, "deploy", ascii("v1"));
   const other = partsFixture(["gone"]);
   other.table.setStatus(other.table.get("gone")!, MemberStatus.failed);
@@ -319,7 +358,7 @@ Deno.test("D.8: members that left have their own status times, in any order of t
 
 Deno.test("D.8: a status time that is not new for the member still advances the clock", () => {
   const f = partsFixture(["a"]);
-  f.table.setStatusTime(f.table.get("a")!, 40n);
+  f.table.note(f.table.get("a")!, { statusTime: 40n });
   learn(f, stateOf({ statusLTimes: new Map([["a", 40n]]) }), false);
   equal(f.memberClock.time, 41n);
 });

@@ -139,7 +139,7 @@ Deno.test("D.3: the local node refutes a leave about itself with a newer join, a
 Deno.test("D.3: the local node refutes a leave with the Lamport time of its last join, but no older one", () => {
   const f = fixture();
   f.memberClock.witness(50n);
-  f.table.setStatusTime(f.table.get("me")!, 50n);
+  f.table.note(f.table.get("me")!, { statusTime: 50n });
   equal(f.intents.onLeave(49n, "me", false), false);
   deepEqual(f.calls, []);
   equal(f.intents.onLeave(50n, "me", false), false);
@@ -156,7 +156,7 @@ Deno.test("D.3: the local node refutes a prune like any other leave", () => {
 Deno.test("D.3: the local node refutes a status time in a push/pull that it has not sent", () => {
   const f = fixture();
   f.memberClock.witness(50n);
-  f.table.setStatusTime(f.table.get("me")!, 50n);
+  f.table.note(f.table.get("me")!, { statusTime: 50n });
   f.intents.onOwnStatusTime(49n);
   f.intents.onOwnStatusTime(50n);
   deepEqual(f.calls, []);

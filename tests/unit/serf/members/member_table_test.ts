@@ -58,7 +58,7 @@ Deno.test("MemberTable.revision increases exactly with visible changes", () => {
   for (const name of ["a", "b"]) table.add(makeNode(name), alive, 0n);
   const [member, other] = [liveMember(table, "a"), liveMember(table, "b")];
   const before = table.revision;
-  table.setStatusTime(member, 5n);
+  table.note(member, { statusTime: 5n });
   table.setStatus(member, alive);
   equal(table.revision, before);
   table.setStatus(member, leaving);
@@ -100,7 +100,7 @@ Deno.test("MemberTable.onGone() is called for each member that fails or leaves",
 Deno.test("MemberTable replaces the record of a member, and leaves earlier records as they were", () => {
   const table = new MemberTable(new SimClock());
   const old = table.add(makeNode("a"), alive, 1n);
-  table.setStatusTime(old, 5n);
+  table.note(old, { statusTime: 5n });
   // This change also begins with the old record. It must not undo the first one.
   const gone = table.setStatus(old, failed);
   deepEqual([old.status, old.statusTime], [alive, 1n]);

@@ -55,7 +55,7 @@ Deno.test("D.2: a node that announces its end has left, even if its leave intent
   const f = fixture();
   const node = makeNode("a");
   f.nodeEvents.onJoin(node);
-  f.table.setStatusTime(f.table.get("a")!, 8n);
+  f.table.note(f.table.get("a")!, { statusTime: 8n });
   f.memberClock.witness(8n);
   node.status = NodeStatus.left;
   f.nodeEvents.onLeave(node);
@@ -101,11 +101,11 @@ Deno.test("D.2: a leave of a failed, left or unknown member changes nothing", ()
 });
 
 Deno.test("D.2: a failed or left member that joins again is alive, with its new address and tags", () => {
-  for (const status of [left, failed, leaving]) {
+  for (const status of [left, failed]) {
     const f = fixture();
     f.nodeEvents.onJoin(makeNode("a", "127.0.0.1", 7946, ascii("web")));
     const member = liveMember(f.table, "a");
-    f.table.setStatusTime(member, 4n);
+    f.table.note(member, { statusTime: 4n });
     f.table.setStatus(member, status);
     f.nodeEvents.onJoin(makeNode("a", "127.0.0.9", 7999, ascii("db")));
     equal(member.status, alive);

@@ -1,0 +1,43 @@
+/** Why a member has its status, as far as this node has seen it. lib/health/reason_text.ts has the sentences. */
+
+export type ReasonKind =
+  /** The member has announced that it is alive. */
+  | "announced"
+  /** A join message is newer than the leave message. */
+  | "rejoined"
+  /** A leave message, which the member or an operator has sent. */
+  | "leaveMessage"
+  /** The member itself has announced that it has left. */
+  | "farewell"
+  /** A push/pull has listed the member as leaving or left. */
+  | "listedLeft"
+  /** A push/pull has listed the member as failed after a return that this node has missed. */
+  | "listedFailed"
+  /** A suspicion has begun with a failed probe of this node. */
+  | "unanswered"
+  /** A suspicion has begun with a suspect or dead message of the member `by`. */
+  | "reported"
+  /** A suspicion has begun with a push/pull that listed the member as suspect, dead or left. */
+  | "listedGone"
+  /** A suspicion has begun because a repair of this node did not find the member. */
+  | "doubted"
+  /** The member's host refuses connections. The member `by` has noticed it first. */
+  | "refused"
+  /** The member runs at another address, and does not answer at this one. */
+  | "moved";
+
+export interface StatusReason {
+  readonly kind: ReasonKind;
+  /** The name of a member. It comes from the network, and has at most 512 bytes. */
+  readonly by?: string;
+  /** How long a suspicion has lasted without a refutation, in milliseconds. */
+  readonly unrefutedMs?: number;
+}
+
+/** True if the process of the member has certainly ended, so that it cannot refute its failure. */
+export function isCertainEnd({ kind }: StatusReason): boolean {
+  return kind === "refused" || kind === "moved";
+}
+
+/** The reason of most members. All their records share this object. */
+export const ANNOUNCED: StatusReason = { kind: "announced" };

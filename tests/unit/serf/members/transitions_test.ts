@@ -1,0 +1,52 @@
+import { deepEqual, equal } from "../../../support/assert.ts";
+import { fc } from "../../../support/property.ts";
+import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
+import { eventTexts, goneNode, makeNode } from "../fakes.ts";
+import { partsFixture } from "../parts.ts";
+
+Deno.test("the status follows from the liveness and the latest intent, in any order of arrival", () => {
+  const intent = fc.record({ lTime: fc.bigInt({ min: 1n, max: 30n }), isLeave: fc.boolean() });
+  const intents = fc.uniqueArray(intent, { selector: ({ lTime }) => lTime, minLength: 1, maxLength: 6 });
+  fc.assert(fc.property(intents, fc.nat(7), (all, deathAt) => {
+    const f = partsFixture(["a"]);
+    let hasLeft = false;
+    for (const [i, { lTime, isLeave }] of all.entries()) {
+      if (i === deathAt) f.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
+      hasLeft ||= f.view()["a"] === "left";
+      if (isLeave) f.intents.onLeave(lTime, "a", false);
+      else f.intents.onJoin(lTime, "a");
+    }
+    const { isLeave, lTime } = all.reduce((a, b) => a.lTime > b.lTime ? a : b);
+    const gone = isLeave || hasLeft ? "left" : "failed", live = isLeave ? "leaving" : "alive";
+    const { lastIntent, statusTime } = f.table.get("a")!;
+    equal(f.view()["a"], deathAt < all.length ? gone : live);
+    deepEqual([lastIntent, statusTime], [isLeave ? "leave" : "join", lTime]);
+  }));
+});
+
+Deno.test("a member that returns after a leave does not fail in between, whichever message comes first", () => {
+  for (const isJoinFirst of [false, true]) {
+    const f = partsFixture(["a"]);
+    f.nodeEvents.onLeave(goneNode("a", NodeStatus.left));
+    if (isJoinFirst) f.intents.onJoin(9n, "a");
+    f.nodeEvents.onJoin(makeNode("a"));
+    f.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
+    deepEqual(eventTexts(f.events), ["member-leave a", "member-join a", "member-failed a"]);
+  }
+});
+
+Deno.test("a member keeps the reason of its last change of status, and not that of later news", () => {
+  const f = partsFixture(["a"]);
+  const kind = () => f.table.get("a")!.reason.kind;
+  equal(kind(), "announced");
+  f.intents.onLeave(5n, "a", false);
+  equal(kind(), "leaveMessage");
+  f.intents.onJoin(6n, "a");
+  equal(kind(), "rejoined");
+  f.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
+  f.intents.onJoin(7n, "a");
+  equal(kind(), "unanswered");
+  f.intents.onListedLeft(8n, "a");
+  f.intents.onLeave(9n, "a", false);
+  equal(kind(), "listedLeft");
+});
