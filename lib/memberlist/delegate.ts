@@ -49,11 +49,10 @@ export interface MemberlistDelegate {
   readonly nodeEvents: {
     /** A node is now alive. Before, it was unknown, was dead or had left. */
     onJoin(node: NodeState): void;
-    /**
-     * A node is now dead or has left; see `node.status`.
-     * @param hasEnded true if the process of the node has certainly ended. @default {false}
-     */
-    onLeave(node: NodeState, hasEnded?: boolean): void;
+    /** A node is now dead or has left; see `node.status` and `node.reason`. */
+    onLeave(node: NodeState): void;
+    /** A push/pull lists a node as left with this incarnation. It is called before the user state is merged. */
+    onListedLeft?(name: string, incarnation: number): void;
     /** The metadata of a node has changed. */
     onUpdate(node: NodeState): void;
     /** A node was removed because the table was full and the node never answered a ping. */

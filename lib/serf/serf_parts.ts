@@ -27,7 +27,7 @@ export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
   const leaveChecker = new LeaveChecker(engine);
   const intents = new Intents(engine, nodeEvents, reaper, leaveChecker);
   const eventLog = engine.coordinates.trailer = new EventLog(engine);
-  const states = new StateExchange(engine, intents, nodeEvents, eventLog);
+  const states = new StateExchange(engine, intents, eventLog);
   const responder = new QueryResponder(engine);
   const router = new MessageRouter(engine, intents, responder, eventLog);
   const querySender = new QuerySender(engine, router);

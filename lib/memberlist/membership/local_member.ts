@@ -80,6 +80,7 @@ export class LocalMember {
   announceLeave(onSent: () => void): void {
     const { table, clock, local, metrics, delegate } = this.#engine;
     table.setStatus(local, NodeStatus.left, clock.nowMs());
+    local.reason = { kind: "farewell" };
     this.#broadcasts.dead(accuse(local, local.name), onSent);
     metrics.counter("memberlist.msg.dead", 1);
     delegate.nodeEvents.onLeave(local);
