@@ -9,7 +9,6 @@ import type { SimEvent, SimLife, SimNode } from "./sim_node.ts";
 
 /** What a node knew about another node at the previous check. */
 interface Known {
-  state: NodeState;
   status: NodeStatus;
   incarnation: number;
   address: Address;
@@ -38,8 +37,8 @@ export class Checker<L extends SimLife> {
   readonly #nodes: SimNode<L>[];
   readonly #names: Set<string>;
   /**
-   * For each node: the last known state of each member in the node's table, by the member's name. The state is kept
-   * after the member was removed from the table.
+   * For each node: the last known state of each member in the node's table, by the member's name. A member that
+   * was removed from the table can return with any state.
    */
   readonly #known = new Map<SimNode<L>, Map<string, Known>>();
   /**
@@ -72,7 +71,17 @@ export class Checker<L extends SimLife> {
     this.#nodes.push(node);
     this.#names.add(node.name);
     this.#begin(node);
-    node.onHandled = () => this.check(node);
+    // Most packets change no record, so a running cluster checks only the records that have changed.
+    const changed = new Set<string>();
+    node.onNodeChange = (name, isRemoved) => {
+      if (isRemoved) this.#known.get(node)!.delete(name);
+      else changed.add(name);
+    };
+    node.onHandled = () => {
+      if (changed.size === 0) return this.check(node, []);
+      this.check(node, [...changed].flatMap((name) => node.memberlist.node(name) ?? []));
+      changed.clear();
+    };
     node.onEvent = (event) => this.#onEvent(node, event);
   }
 
@@ -99,14 +108,19 @@ export class Checker<L extends SimLife> {
     this.#leaving.add(node);
   }
 
-  /** Checks one node. @throws {AssertionError} if the node breaks a rule. */
-  check(observer: SimNode<L>): void {
+  /**
+   * Checks one node.
+   * @param states the records of its table to check. @default {all}
+   * @throws {AssertionError} if the node breaks a rule.
+   */
+  check(observer: SimNode<L>, states?: readonly NodeState[]): void {
     if (!observer.running || observer.life.quit) return;
     if (this.#lives.get(observer) !== observer.lives) this.#begin(observer);
     this.#checks++;
     const { memberlist } = observer;
     this.#checkSelf(observer);
-    for (const state of memberlist.nodes) this.#checkState(observer, state);
+    this.#checkState(observer, memberlist.local);
+    for (const state of states ?? memberlist.nodes) this.#checkState(observer, state);
     this.#checkBounds(observer);
     for (const rule of this.#more) rule(observer);
   }
@@ -147,14 +161,13 @@ export class Checker<L extends SimLife> {
     }
     const known = this.#known.get(observer)!;
     const before = known.get(state.name);
-    if (before !== undefined && before.state === state) {
+    if (before !== undefined) {
       if (before.status === state.status && before.incarnation === state.incarnation) return;
       this.#checkTransition(observer, before, state);
     }
     this.#checkAnnounced(observer, state);
-    // This also replaces the old entry of a node that was removed from the table and has returned.
     const { name, status, incarnation, address } = state;
-    known.set(name, { state, status, incarnation, address });
+    known.set(name, { status, incarnation, address });
   }
 
   /**
@@ -191,7 +204,7 @@ export class Checker<L extends SimLife> {
   #checkBounds(observer: SimNode<L>): void {
     const { memberlist, process } = observer;
     const nodes = this.#names.size + this.#unknownNamesMax;
-    if (memberlist.nodes.length > nodes) fail(observer, `knows ${memberlist.nodes.length} nodes`);
+    if (memberlist.nodeCount > nodes) fail(observer, `knows ${memberlist.nodeCount} nodes`);
     if (process.armedCount > FIXED_TIMERS_MAX + 2 * nodes) {
       fail(observer, `has armed ${process.armedCount} timers`);
     }

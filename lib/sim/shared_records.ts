@@ -44,10 +44,14 @@ export class SharedRecords<T extends object> {
   }
 }
 
+/** Called after the record of `name` was added, replaced or removed. */
+export type RecordWatcher = (name: string, isRemoved: boolean) => void;
+
 /** The records of one table. For a shared record, the table stores only its number. */
 export class SharedRecordMap<T extends object> implements RecordMap<T> {
   readonly #shared: SharedRecords<T>;
   readonly #localName: string;
+  readonly #onChange: RecordWatcher | undefined;
   /** By the id of a name: 0 for no record, {@linkcode OWN}, or the index of a shared record plus one. */
   #places = new Uint8Array(0);
   readonly #own = new Map<string, T>();
@@ -56,9 +60,10 @@ export class SharedRecordMap<T extends object> implements RecordMap<T> {
   #size = 0;
 
   /** @param localName the member that has this table. Its record about itself can change, so it is not shared. */
-  constructor(shared: SharedRecords<T>, localName: string) {
+  constructor(shared: SharedRecords<T>, localName: string, onChange?: RecordWatcher) {
     this.#shared = shared;
     this.#localName = localName;
+    this.#onChange = onChange;
   }
 
   get size(): number {
@@ -79,6 +84,7 @@ export class SharedRecordMap<T extends object> implements RecordMap<T> {
     const place = name === this.#localName ? 0 : share(variants.records, record) + 1;
     if (place === 0) this.#own.set(name, record);
     this.#places[id] = place === 0 ? OWN : place;
+    this.#onChange?.(name, false);
     return this;
   }
 
@@ -88,6 +94,7 @@ export class SharedRecordMap<T extends object> implements RecordMap<T> {
     this.#places[id] = 0;
     this.#own.delete(name);
     this.#order.copyWithin(this.#order.indexOf(id), this.#order.indexOf(id) + 1, this.#size--);
+    this.#onChange?.(name, true);
     return true;
   }
 

@@ -7,6 +7,7 @@ import { SeededRandom } from "../base/seeded_random.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { Memberlist } from "../memberlist/memberlist.ts";
 import { ANY_HOST } from "./faults.ts";
+import type { RecordWatcher } from "./shared_records.ts";
 import { SimLogger } from "./sim_logger.ts";
 import type { SimTransport } from "./sim_network.ts";
 import { SimProcess } from "./sim_process.ts";
@@ -72,6 +73,8 @@ export class SimNode<L extends SimLife> {
   readonly #events: SimEvent[] = [];
   /** Called after each recorded event, for example to check rules. */
   onEvent: ((event: SimEvent) => void) | undefined = undefined;
+  /** Called after each change of the node table. Set it before the node starts. */
+  onNodeChange: RecordWatcher | undefined = undefined;
   #onHandled: (() => void) | undefined = undefined;
   #restoreNetwork: () => void = () => {};
   /** The address that the node uses from its next start on. */
@@ -148,7 +151,7 @@ export class SimNode<L extends SimLife> {
       random: new SeededRandom(this.#world.seed, stream),
       transport: this.#transport,
       logger: this.logger,
-      createRecords: this.#world.recordsOf(this.name),
+      createRecords: this.#world.recordsOf(this.name, this.onNodeChange),
     });
     this.#transport.start(this.life.memberlist);
     this.life.start();

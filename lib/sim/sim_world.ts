@@ -1,7 +1,7 @@
 import { Address, type AddressFamily } from "../base/address.ts";
 import type { CorePorts } from "../base/ports.ts";
 import { Faults } from "./faults.ts";
-import { SharedRecordMap, SharedRecords } from "./shared_records.ts";
+import { type RecordWatcher, SharedRecordMap, SharedRecords } from "./shared_records.ts";
 import { SimClock } from "./sim_clock.ts";
 import { SimNetwork } from "./sim_network.ts";
 import { TraceHash } from "./trace_hash.ts";
@@ -23,9 +23,13 @@ export class SimWorld {
   }
 
   /** Returns the function that creates the tables of the member `name`. Members share equal records. */
-  recordsOf(name: string): NonNullable<CorePorts["createRecords"]> {
+  recordsOf(name: string, onNodeChange?: RecordWatcher): NonNullable<CorePorts["createRecords"]> {
     return <T extends object>(table: "nodes" | "members") =>
-      new SharedRecordMap(this.#records[table] as SharedRecords<T>, name);
+      new SharedRecordMap(
+        this.#records[table] as SharedRecords<T>,
+        name,
+        table === "nodes" ? onNodeChange : undefined,
+      );
   }
 
   /** Returns the address of a node: `10.0.0.1:7946` or `[fd00::1]:7946` for node 0, the next address for node 1, ... */

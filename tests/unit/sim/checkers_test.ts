@@ -29,6 +29,16 @@ Deno.test("Checker finds an incarnation that decreased", () => {
   });
 });
 
+Deno.test("Checker compares a record with the one that it has replaced", () => {
+  const cluster = memberlistCluster({ seed: 1, size: 3 });
+  cluster.form();
+  const { memberlist } = cluster.node(0), state = memberlist.node("n1")!;
+  throws(
+    () => cluster.checker!.check(cluster.node(0), [{ ...state, incarnation: 0 } as LocalNode]),
+    /0@1 to 0@0/,
+  );
+});
+
 Deno.test("Checker finds an incarnation that the node has not announced", () => {
   throws(whenTampered((state) => state.incarnation = 3), {
     name: "AssertionError",
@@ -149,7 +159,7 @@ Deno.test("Checker finds too many nodes, broadcasts and timers, and an invalid h
   const define = (life: MemberlistLife, name: keyof Memberlist, value: unknown) =>
     Object.defineProperty(life.memberlist, name, { value });
   throws(
-    overfull((life) => define(life, "nodes", Array.from({ length: 3 }, () => life.memberlist.local))),
+    overfull((life) => define(life, "nodeCount", 3)),
     /knows 3 nodes/,
   );
   throws(overfull((life) => define(life, "sizes", { pings: 1025, broadcasts: 0 })), /has 1025 pings/);
