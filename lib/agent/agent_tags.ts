@@ -1,51 +1,186 @@
-/** Changes the tags of an agent: first in its tags file, then in the cluster. */
+/** The tags of an agent: its own, which the tags file stores, and those of its checks. */
 import { errorText } from "../base/error_text.ts";
+import { StateError } from "../base/errors.ts";
+import type { JsonObject } from "../base/go_json.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
-import type { Files } from "../platform/platform.ts";
+import type { Platform } from "../platform/platform.ts";
 import type { Serf } from "../serf/serf.ts";
+import type { CheckSpec, Tags } from "./checks/check_spec.ts";
+import type { ChecksOwner, ServiceChecks } from "./checks/service_checks.ts";
 import type { AgentConfig } from "./config/agent_config.ts";
 import type { DiskWatch } from "./disk_watch.ts";
 import { checkTagsLength, writeTagsFile } from "./tags_file.ts";
 
-type Tags = ReadonlyMap<string, string>;
+type TagsConfig = Pick<AgentConfig, "protocol" | "tagsFile" | "snapshotPath">;
 
-export interface TagsOwner {
-  readonly config: Pick<AgentConfig, "protocol" | "tagsFile">;
-  readonly serf: Serf;
-  readonly disk: DiskWatch;
-  readonly logger: Logger;
+/** Loaded on demand, because most agents have no checks. */
+const loadChecks = () => import("./checks/service_checks.ts");
+
+/** @throws {ConfigError} if a check is invalid, or if its tags do not go with the agent's own tags. */
+export async function readChecks(
+  { checks, protocol }: Pick<AgentConfig, "checks" | "protocol">,
+  own: Tags,
+): Promise<CheckSpec[]> {
+  if (checks.length === 0) return [];
+  const { parseChecks, requireRoom } = await loadChecks();
+  const specs = parseChecks(checks);
+  requireRoom(specs, own, protocol);
+  return specs;
 }
 
-/**
- * @param change returns the new tags. It receives the present ones when all earlier changes are written, so that no change
- *   undoes another.
- * @throws the errors of `Agent.replaceTags`.
- */
-export async function changeTags(
-  { config: { protocol, tagsFile }, serf, disk, logger }: TagsOwner,
-  files: Files,
-  change: (tags: Tags) => Tags,
-): Promise<void> {
-  const newTags = (): Tags => {
-    const tags = change(serf.tags);
-    // Checked before the file is written, because an agent cannot start if the tags in the file are too long.
-    checkTagsLength(tags, protocol & 0xff);
-    return tags;
-  };
-  const gossip = (tags: Tags): Promise<void> =>
-    new Promise((resolve, reject) =>
-      serf.setTags(tags, (error) => error === undefined ? resolve() : reject(error))
-    );
-  if (tagsFile === "") return await gossip(newTags());
-  let gossiped: Promise<void> | undefined;
-  await disk.inTurn(tagsFile, async () => {
-    const tags = newTags();
-    await writeTagsFile(tagsFile, tags, files).catch((error) => {
-      logger.log(LogLevel.error, `agent: ${errorText(error)}`);
+export class AgentTags {
+  /** Undefined until the agent needs checks. */
+  checks: ServiceChecks | undefined = undefined;
+  readonly #config: TagsConfig;
+  readonly #platform: Platform;
+  readonly #disk: DiskWatch;
+  readonly #logger: Logger;
+  #own: Tags;
+  #opened: Promise<ServiceChecks> | undefined = undefined;
+  /** Both are set by {@linkcode start}. */
+  #serf: Serf | undefined = undefined;
+  #record: ChecksOwner["record"] = () => {};
+  /** The gossip of the last change. */
+  #sent = Promise.resolve();
+
+  /** @param config `snapshotPath` is "" if nothing may be saved beside the snapshot. */
+  constructor(own: Tags, config: TagsConfig, platform: Platform, disk: DiskWatch, logger: Logger) {
+    this.#own = own;
+    this.#config = config;
+    this.#platform = platform;
+    this.#disk = disk;
+    this.#logger = logger;
+  }
+
+  /** The agent's own tags, and those of the checks that pass. */
+  get all(): Tags {
+    return this.checks === undefined ? this.#own : new Map([...this.#own, ...this.checks.tags]);
+  }
+
+  /** Gives the checks their last results, so that Serf starts with their tags. Call it before {@linkcode start}. */
+  async restore(specs: readonly CheckSpec[]): Promise<void> {
+    if (specs.length > 0) await this.#open(specs);
+  }
+
+  /** Begins to run the checks. */
+  start(serf: Serf, record: ChecksOwner["record"]): void {
+    this.#serf = serf;
+    this.#record = record;
+    this.checks?.start();
+  }
+
+  stop(): void {
+    this.checks?.stop();
+  }
+
+  /**
+   * Removes the tags `remove`, then adds or changes the tags `set`. Writes the tags file first, and then gossips the tags.
+   * @throws {Error} `Encoded length of tags exceeds limit of 512 bytes`, `The tag 'web' belongs to the check ...` or
+   *   `Failed to write tags file: ...` (nothing changed), `timeout waiting for update broadcast` (the tags are changed).
+   * @throws {StateError} after leave or shutdown. This error does not undo the change of the tags file.
+   */
+  set(set: Tags, remove: readonly string[]): Promise<void> {
+    return this.#change(() => {
+      this.checks?.refuse([...set.keys(), ...remove]);
+      const tags = new Map(this.#own);
+      for (const key of remove) tags.delete(key);
+      return new Map([...tags, ...set]);
+    });
+  }
+
+  /**
+   * Takes the tags and the checks of a reload in one step, so that a tag can move from one to the other.
+   * @param tags if there are none, the tags in the tags file are kept. HashiCorp's agent removes them from the file.
+   * @throws the errors of {@linkcode set}.
+   */
+  async reload(tags: Tags, checks: readonly JsonObject[]): Promise<void> {
+    const specs = await readChecks({ checks, protocol: this.#config.protocol }, tags);
+    if (specs.length > 0) await this.#open([]);
+    const keepsOwn = this.#config.tagsFile !== "" && tags.size === 0;
+    if (!keepsOwn || this.checks !== undefined) await this.#change(() => keepsOwn ? this.#own : tags, specs);
+  }
+
+  /** See {@linkcode ServiceChecks.drain}. */
+  async drain(isOn: boolean): Promise<string[]> {
+    if (isOn && (this.checks?.specs.length ?? 0) === 0) {
+      throw new Error(
+        "This agent has no checks, and a drain removes only their tags. Use 'serf tags -delete'",
+      );
+    }
+    this.#requireAlive();
+    return await (await this.#open([])).drain(isOn);
+  }
+
+  #open(specs: readonly CheckSpec[]): Promise<ServiceChecks> {
+    return this.#opened ??= loadChecks().then(async ({ ServiceChecks }) => {
+      const owner: ChecksOwner = {
+        platform: this.#platform,
+        disk: this.#disk,
+        logger: this.#logger,
+        publish: () => this.#publish(),
+        record: (...change) => this.#record(...change),
+      };
+      const checks = this.checks = await ServiceChecks.open(owner, this.#config.snapshotPath, specs);
+      if (this.#serf?.state === "shutdown") checks.stop();
+      else if (this.#serf !== undefined) checks.start();
+      return checks;
+    });
+  }
+
+  /**
+   * @param change returns the agent's new own tags. It is called when all earlier changes are written, so that no change
+   *   undoes another.
+   * @param specs the new checks; undefined to keep the checks.
+   */
+  async #change(change: () => Tags, specs?: readonly CheckSpec[]): Promise<void> {
+    const { protocol, tagsFile } = this.#config;
+    const newTags = (): Tags => {
+      const tags = change();
+      // Checked before the file is written, because an agent cannot start if the tags in the file are too long.
+      checkTagsLength(tags, protocol & 0xff);
+      this.checks?.requireRoom(tags, protocol, specs);
+      return tags;
+    };
+    const apply = (tags: Tags): Promise<void> => {
+      this.#requireAlive();
+      if (specs !== undefined) this.checks?.replace(specs, this.all);
+      this.#own = tags;
+      return this.#gossip();
+    };
+    if (tagsFile === "") return await apply(newTags());
+    let gossiped: Promise<void> | undefined;
+    await this.#disk.inTurn(tagsFile, async () => {
+      const tags = newTags();
+      if (tags !== this.#own) await this.#write(tags);
+      // The next change does not wait for the gossip.
+      gossiped = apply(tags);
+    });
+    await gossiped;
+  }
+
+  #write(tags: Tags): Promise<void> {
+    return writeTagsFile(this.#config.tagsFile, tags, this.#platform.files).catch((error) => {
+      this.#logger.log(LogLevel.error, `agent: ${errorText(error)}`);
       throw error;
     });
-    // The next change does not wait for the gossip.
-    gossiped = gossip(tags);
-  });
-  await gossiped;
+  }
+
+  #requireAlive(): void {
+    if (this.#serf?.state !== "alive") throw new StateError("Tags can't be set after Leave or Shutdown");
+  }
+
+  /** Gossips the tags only if they have changed. */
+  #publish(): Promise<void> {
+    const { all } = this, { tags } = this.#serf!;
+    const isSame = all.size === tags.size && [...all].every(([key, value]) => tags.get(key) === value);
+    return isSame ? this.#sent : this.#gossip();
+  }
+
+  #gossip(): Promise<void> {
+    const sent = new Promise<void>((resolve, reject) =>
+      this.#serf!.setTags(this.all, (error) => error === undefined ? resolve() : reject(error))
+    );
+    this.#sent = sent.catch(() => {});
+    return sent;
+  }
 }

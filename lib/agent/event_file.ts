@@ -13,13 +13,14 @@ export async function withEventFile(
   snapshot: Storage | undefined,
   disk: DiskWatch,
   logger: Logger,
-): Promise<{ storage: Storage | undefined; eventStorage: Storage | undefined }> {
-  if (snapshot === undefined) return { storage: undefined, eventStorage: undefined };
+): Promise<{ storage: Storage | undefined; eventStorage: Storage | undefined; isUsable: boolean }> {
+  if (snapshot === undefined) return { storage: undefined, eventStorage: undefined, isUsable: false };
   const unread = [snapshot.read()];
   const isUsable = isUsableSnapshot(snapshot, unread[0]!);
   return {
     storage: { ...snapshot, read: () => unread.pop() ?? NO_BYTES },
     eventStorage: isUsable ? await openEventFile(snapshot, disk, logger) : undefined,
+    isUsable,
   };
 }
 

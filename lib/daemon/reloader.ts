@@ -80,7 +80,7 @@ export class Reloader {
     this.settings = settings;
     agent.handlers.replace(settings.eventHandlers);
     config.access.replace(settings.access);
-    await this.#applyTags(settings.tags, note);
+    await this.#applyTags(settings, note);
     void warnOfHandlers(settings.eventHandlers, agent.serf.tags, platform, logger);
     const keys = restartKeys(atStart, settings);
     if (keys.length > 0) note(`A restart is needed to change: ${keys.join(", ")}`);
@@ -89,16 +89,10 @@ export class Reloader {
     }
   }
 
-  /**
-   * Gives the agent the tags of the new configuration. If the configuration has no tags, the tags in the tags file are
-   * kept. HashiCorp's agent removes them from the file. If the change of the tags fails, the other new options still
-   * apply.
-   */
-  async #applyTags(tags: ReadonlyMap<string, string>, note: Say): Promise<void> {
-    const { agent, config } = this.#process;
-    if (config.tagsFile !== "" && tags.size === 0) return;
+  /** Gives the agent the tags and the checks of the new configuration. If that fails, the other new options still apply. */
+  async #applyTags({ tags, checks }: AgentSettings, note: Say): Promise<void> {
     try {
-      await agent.replaceTags(tags);
+      await this.#process.agent.tags.reload(tags, checks);
     } catch (error) {
       note(`Failed to update tags: ${errorText(error)}`, LogLevel.error);
     }

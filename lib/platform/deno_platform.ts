@@ -48,6 +48,7 @@ export function createPlatform(): Platform {
       const { DenoHttpListener } = await import("./net/deno_http.ts");
       return new DenoHttpListener(host, port, limits, handler, clock);
     },
+    dialTls: async (...dial) => (await import("./net/tls_stream.ts")).dialTls(...dial),
     listenUnix: async (path, mode) => (await import("./net/unix_stream.ts")).listenUnix(path, mode),
     runScript: async (script, options) =>
       (await import("./process/deno_process.ts")).runScript(script, options),

@@ -6,8 +6,10 @@ import type { Address } from "../base/address.ts";
 import type { Clock, Random, Storage, Transport, TransportSink } from "../base/ports.ts";
 import type { TransportCounters } from "../base/transport_counters.ts";
 import type { Files, StorageOptions } from "./files/files.ts";
+import type { ClientStream, TlsOptions } from "./net/client_stream.ts";
 
 export type { FileFacts, Files, StorageOptions } from "./files/files.ts";
+export type { ClientStream } from "./net/client_stream.ts";
 
 /** Standard output and standard error. Never throws: a closed pipe ends the output, not the program. */
 export interface Ui {
@@ -373,6 +375,8 @@ export interface Platform {
     timeoutMs: number,
     canceled?: AbortSignal,
   ): Promise<StreamConnection>;
+  /** Connects to a host over TLS. @throws {TransportError} `dial tls 127.0.0.1:443: connection refused`. */
+  dialTls(host: string, port: number, options: TlsOptions): Promise<ClientStream>;
   /**
    * Listens on a Unix socket. Replaces the socket file of a process that has ended. Closing the listener removes the
    * file.

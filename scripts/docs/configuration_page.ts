@@ -3,6 +3,8 @@ import type { AgentOption, OptionType } from "../../lib/agent/config/agent_optio
 import { OPTION_GROUPS } from "../../lib/agent/config/agent_options.ts";
 import { formatGoDuration } from "../../lib/base/go_duration.ts";
 import { HANDLER_KEYS } from "../../lib/agent/config/handler_spec.ts";
+import type { ObjectKeys } from "../../lib/agent/config/object_keys.ts";
+import { CHECK_KEYS } from "../../lib/agent/checks/check_spec.ts";
 import { GENERATED } from "./command_docs.ts";
 import { GROUP_NOTES, OPTION_NOTES } from "./configuration_notes.ts";
 
@@ -32,6 +34,7 @@ const TYPES: Readonly<Record<OptionType, string>> = {
   duration: "duration",
   list: "array of strings",
   handlers: "array of strings and [objects](#event-handlers)",
+  checks: "array of [objects](#keys-of-a-check)",
   map: "object of strings",
 };
 
@@ -39,10 +42,14 @@ const HANDLERS = `## Event handlers
 
 A string \`[FILTERS=]COMMAND\`, or an object with these keys. [handlers.md](handlers.md) has examples.
 
-${
-  Object.entries(HANDLER_KEYS).map(([key, { type, about }]) => `- \`${key}\` (${type}): ${markup(about)}`)
-    .join("\n")
-}
+${keyList(HANDLER_KEYS)}
+`;
+
+const CHECKS = `## Keys of a check
+
+A check has \`tags\`, and one of \`http\`, \`tcp\` and \`command\`. [checks.md](checks.md) has examples.
+
+${keyList(CHECK_KEYS)}
 `;
 
 const INTRODUCTION = `# Configuration of the agent
@@ -104,7 +111,12 @@ export function configurationPage(): string {
     for (const [field, option] of Object.entries(options)) parts.push(entry(option, OPTION_NOTES[field]));
     return `## ${title}\n\n${parts.join("\n")}`;
   });
-  return [INTRODUCTION, `## Options\n\n${index.join("\n")}\n`, ...sections, HANDLERS].join("\n");
+  return [INTRODUCTION, `## Options\n\n${index.join("\n")}\n`, ...sections, HANDLERS, CHECKS].join("\n");
+}
+
+function keyList<T>(keys: ObjectKeys<T>): string {
+  return Object.entries(keys).map(([key, { type, about }]) => `- \`${key}\` (${type}): ${markup(about)}`)
+    .join("\n");
 }
 
 function entry(option: AgentOption, note?: string): string {

@@ -3,9 +3,18 @@
 /**
  * The type of an option's value. It determines the syntax, and how the values from several configuration files are
  * merged (config_layer.ts). `positive` is an integer. If it is 0 or less, the option counts as not set. `handlers`
- * is a list of event handlers (handler_spec.ts).
+ * is a list of event handlers (handler_spec.ts), and `checks` a list of checks (check_spec.ts).
  */
-export type OptionType = "text" | "bool" | "int" | "positive" | "duration" | "list" | "handlers" | "map";
+export type OptionType =
+  | "text"
+  | "bool"
+  | "int"
+  | "positive"
+  | "duration"
+  | "list"
+  | "handlers"
+  | "checks"
+  | "map";
 
 /** An option of the agent. agent_options.ts lists all options. */
 export interface AgentOption {

@@ -18,6 +18,7 @@ const VALID_VALUE_TEXTS: Readonly<Record<OptionType, string>> = {
   duration: 'a string such as "30s"',
   list: "a list",
   handlers: "a list",
+  checks: "a list",
   map: "an object",
 };
 
@@ -138,11 +139,9 @@ class ConfigDecoder {
    * the result must not be used.
    */
   #decodeValue(type: OptionType, name: string, value: unknown): ConfigValue {
-    if (type === "list" || type === "handlers") {
-      // A handler that is an object stays as it is. parseEventHandler() checks it after all files are read.
-      const isHandler = (item: unknown) => type === "handlers" && isObject(item);
+    if (type === "list" || type === "handlers" || type === "checks") {
       if (Array.isArray(value)) {
-        return value.map((item, i) => isHandler(item) ? item : this.#decodeItem(`${name}[${i}]`, item));
+        return value.map((item, i) => this.#decodeEntry(type, `${name}[${i}]`, item)) as ConfigValue;
       }
       const kind = isObject(value) ? "map" : goTypeName(value);
       this.#refuse(name, type, `source data must be an array or slice, got ${kind}`, ": ");
@@ -158,6 +157,14 @@ class ConfigDecoder {
       return new Map();
     }
     return this.#decodeScalar(type, name, value);
+  }
+
+  /** Decodes an entry of a list. A handler or a check that is an object stays as it is, until all files are read. */
+  #decodeEntry(type: OptionType, name: string, value: unknown): string | JsonObject {
+    if (type !== "list" && isObject(value)) return value;
+    if (type !== "checks") return this.#decodeItem(name, value);
+    this.#refuse(name, "map", `expected a map, got '${goKindName(value)}'`);
+    return {};
   }
 
   /** Decodes a string in a list or an object. null counts as "". */

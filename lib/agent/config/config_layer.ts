@@ -2,6 +2,7 @@
  * A layer has the values from one source of the configuration: the defaults, a file, or the command line. How layers
  * are merged depends on the type of the option. See interfaces.md 2.2.
  */
+import type { JsonObject } from "../../base/go_json.ts";
 import type { AgentOption, OptionType } from "./agent_option.ts";
 import { AGENT_OPTIONS, type OptionField } from "./agent_options.ts";
 import type { HandlerSpec } from "./handler_spec.ts";
@@ -15,6 +16,8 @@ interface ValueTypes {
   duration: number;
   list: readonly string[];
   handlers: readonly HandlerSpec[];
+  /** They are parsed later, so that an agent without checks does not load their code. */
+  checks: readonly JsonObject[];
   map: ReadonlyMap<string, string>;
 }
 
@@ -38,6 +41,7 @@ const VALUES_WITHOUT_DEFAULT: ValueTypes = {
   duration: 0,
   list: [],
   handlers: [],
+  checks: [],
   map: new Map(),
 };
 
@@ -49,7 +53,7 @@ export const DEFAULTS = Object.fromEntries(
 /**
  * Merges `later` over `earlier`. The result for each type of option:
  *
- * - `list`, `handlers`: the entries of both, the earlier ones first;
+ * - `list`, `handlers`, `checks`: the entries of both, the earlier ones first;
  * - `map`: the entries of both. If both have a key, the later value;
  * - `positive`: the later value if it is above 0, else the earlier one;
  * - bools with the default true: the later value;
@@ -72,6 +76,7 @@ function mergeValue(
   switch (type) {
     case "list":
     case "handlers":
+    case "checks":
       return [...(earlier as readonly string[] | undefined) ?? [], ...later as readonly string[]];
     case "map":
       return new Map([

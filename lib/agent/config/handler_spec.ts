@@ -1,7 +1,6 @@
 /** The two forms of an event handler in the configuration: a string and an object. See handlers.md. */
 import { parseGoDuration } from "../../base/go_duration.ts";
 import { isObject, type JsonObject } from "../../base/go_json.ts";
-import { nearestWord } from "../../base/spelling.ts";
 import {
   EVENT_KINDS,
   type EventFilter,
@@ -10,19 +9,12 @@ import {
 } from "../events/event_filter.ts";
 import type { EventHandler } from "../events/event_handler.ts";
 import { ConfigError } from "./config_error.ts";
+import { check, type ObjectKeys, readObject, unknownText } from "./object_keys.ts";
 
 /**
  * An event handler in the configuration: `[FILTERS=]SCRIPT`, or an object with the keys of {@linkcode HANDLER_KEYS}.
  */
 export type HandlerSpec = string | JsonObject;
-
-interface HandlerKey {
-  /** The type of the value, as docs/configuration.md shows it. */
-  readonly type: string;
-  readonly about: string;
-  /** Converts the key's value. @throws {ConfigError} with the end of a sentence, such as `must be a string`. */
-  read(value: unknown): Partial<EventHandler>;
-}
 
 /**
  * The highest value of `parallel`. Each running script needs two pipes, and an agent often has only 1024 file
@@ -31,7 +23,7 @@ interface HandlerKey {
 const PARALLEL_MAX = 64;
 
 /** The keys of an event handler object, in the order of docs/configuration.md. */
-export const HANDLER_KEYS: Readonly<Record<string, HandlerKey>> = {
+export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   command: {
     type: "string",
     about: "The command to run. Required.",
@@ -156,33 +148,9 @@ function findObjectSlip({ script, filters, tags }: EventHandler): string | undef
 function parseObject(spec: JsonObject): EventHandler {
   const { command } = spec;
   const prefix = `Invalid event handler${typeof command === "string" ? ` '${command}'` : ""}`;
-  let handler = DEFAULTS;
-  for (const [name, value] of Object.entries(spec)) {
-    // Like all keys of configuration files, this key is case-insensitive, and the value null means "not set".
-    const key = name.toLowerCase();
-    if (!Object.hasOwn(HANDLER_KEYS, key)) {
-      throw new ConfigError(`${prefix}: ${unknownText("key", name, Object.keys(HANDLER_KEYS))}`);
-    }
-    if (value === null) continue;
-    try {
-      handler = { ...handler, ...HANDLER_KEYS[key]!.read(value) };
-    } catch (error) {
-      if (!(error instanceof ConfigError)) throw error;
-      throw new ConfigError(`${prefix}: '${name}' ${error.message}`);
-    }
-  }
+  const handler = readObject(spec, HANDLER_KEYS, DEFAULTS, prefix);
   if (handler.script === "") throw new ConfigError(`${prefix}: 'command' is missing`);
   return handler;
-}
-
-function unknownText(what: string, name: string, known: readonly string[]): string {
-  const nearest = nearestWord(name, known);
-  const advice = nearest === undefined ? `Use one of: ${known.join(", ")}` : `Did you mean '${nearest}'?`;
-  return `unknown ${what} '${name}'. ${advice}`;
-}
-
-function check(isValid: boolean, wanted: string): asserts isValid {
-  if (!isValid) throw new ConfigError(`must be ${wanted}`);
 }
 
 function filterOf(value: unknown): EventFilter {

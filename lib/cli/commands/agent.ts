@@ -47,6 +47,7 @@ const FLAG_KINDS: Readonly<Record<OptionType, FlagKind>> = {
   duration: "text",
   list: "list",
   handlers: "list",
+  checks: "list",
   map: "list",
 };
 

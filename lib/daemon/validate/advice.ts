@@ -6,6 +6,7 @@ import { nearestWord } from "../../base/spelling.ts";
 /** Values of the lists and objects that people often write in another form. */
 const EXAMPLES: Readonly<Record<string, string>> = {
   allowed_networks: '["10.0.0.0/8"]',
+  checks: '[{"tags": {"web": "8080"}, "tcp": "127.0.0.1:8080"}]',
   event_handlers: '["member-join=/opt/joined.sh"]',
   reconnect_timeout_by_tag: '{"role=pod": "5m"}',
   retry_join: '["10.0.0.1"]',

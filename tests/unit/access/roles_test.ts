@@ -20,6 +20,7 @@ const EXPECTED: Readonly<Record<Role, readonly string[]>> = {
   ],
   write: ["event", "query", "respond"],
   admin: [
+    "drain",
     "force-leave",
     "install-key",
     "join",

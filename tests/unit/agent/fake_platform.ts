@@ -342,6 +342,10 @@ export class FakePlatform implements Platform {
     return Promise.reject(new Error("this world has no streams"));
   }
 
+  dialTls(): Promise<StreamConnection> {
+    return this.dialStream();
+  }
+
   dialUnix(): Promise<StreamConnection> {
     return this.dialStream();
   }
