@@ -17,7 +17,7 @@ import { RequestLog } from "./log/request_log.ts";
 import { AgentMetrics, type AgentReadings } from "./metrics/agent_metrics.ts";
 import { type AgentStats, AgentStatsReport } from "./agent_stats.ts";
 import { type StartedSerf, startSerf } from "./agent_start.ts";
-import { changeTags } from "./agent_tags.ts";
+import type { AgentTags } from "./agent_tags.ts";
 import { DiskWatch } from "./disk_watch.ts";
 import { AgentHistory } from "./history/agent_history.ts";
 import type { HistoryPeriod } from "./history/history_exchange.ts";
@@ -66,6 +66,8 @@ export class Agent {
   readonly losses: Losses;
   /** Changes and lists the encryption keys of the whole cluster. */
   readonly keys: AgentKeys;
+  /** The tags of this agent, with its checks and its drain. */
+  readonly tags: AgentTags;
   /** Creates reports about this agent and its cluster. */
   readonly reporter: Reporter;
   /** What happened to this agent and to the members that it sees. */
@@ -126,7 +128,7 @@ export class Agent {
     platform: Platform,
     logger: AgentLogger,
     metrics: AgentMetrics,
-    { serf, transport }: StartedSerf,
+    { serf, transport, tags }: StartedSerf,
     outlet: EventOutlet,
     observed: MemberHistory,
     history: AgentHistory,
@@ -135,6 +137,7 @@ export class Agent {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.config = config;
     this.serf = serf;
+    this.tags = tags;
     this.logger = logger;
     this.logRing = logger.ring;
     this.#requests = new RequestLog(platform.clock, logger);
@@ -155,6 +158,7 @@ export class Agent {
     this.disk = disk;
     history.onStart();
     this.handlers.onFailure = (command, failure) => history.onHandlerFailure(command, failure);
+    tags.start(serf, () => {});
     this.finished = promise;
     this.#platform = platform;
     this.transport = transport;
@@ -264,24 +268,9 @@ export class Agent {
     }
   }
 
-  /** Removes the tags `remove`, then adds or changes the tags `set`. @throws the errors of {@linkcode replaceTags}. */
-  async setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void> {
-    await changeTags(this, this.#platform.files, (old) => {
-      const tags = new Map(old);
-      for (const key of remove) tags.delete(key);
-      for (const [key, value] of set) tags.set(key, value);
-      return tags;
-    });
-  }
-
-  /**
-   * Replaces all tags of this node. Writes the tags file first, and then gossips the tags.
-   * @throws {Error} `Encoded length of tags exceeds limit of 512 bytes` or `Failed to write tags file: ...` (nothing
-   *   changed), `timeout waiting for update broadcast` (the tags are changed).
-   * @throws {StateError} after leave or shutdown. This error does not undo the change of the tags file.
-   */
-  async replaceTags(tags: ReadonlyMap<string, string>): Promise<void> {
-    await changeTags(this, this.#platform.files, () => tags);
+  /** See {@linkcode AgentTags.set}. */
+  setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void> {
+    return this.tags.set(set, remove);
   }
 
   /** The statistics that `serf info` prints. See interfaces.md 1.7. */
@@ -359,6 +348,7 @@ export class Agent {
     this.#log(LogLevel.info, "requesting serf shutdown");
     // Serf closes the file in which the handlers save their events.
     this.handlers.close();
+    this.tags.stop();
     this.serf.shutdown();
     this.transport.close();
     this.#outlet.close((event) => this.handlers.onEvent(event));

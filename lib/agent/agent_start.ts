@@ -11,6 +11,7 @@ import { resolveSerfOptions, type SerfOptions } from "../serf/options.ts";
 import { Serf } from "../serf/serf.ts";
 import type { SerfPorts } from "../serf/serf_ports.ts";
 import { setVerification } from "./agent_keys.ts";
+import { AgentTags, readChecks } from "./agent_tags.ts";
 import { chooseAdvertised } from "./config/address_choice.ts";
 import type { AgentConfig } from "./config/agent_config.ts";
 import type { AgentOption } from "./config/agent_option.ts";
@@ -33,6 +34,8 @@ export interface SerfListener extends Pick<SerfPorts, "observer" | "onReportRequ
 export interface StartedSerf {
   readonly serf: Serf;
   readonly transport: GossipTransport;
+  /** Its checks do not run yet. */
+  readonly tags: AgentTags;
 }
 
 /**
@@ -48,20 +51,38 @@ export async function startSerf(
   disk: DiskWatch,
   listener: SerfListener,
 ): Promise<StartedSerf> {
-  const { tags, keys } = orExplain(
+  const { tags: own, keys } = orExplain(
     "Failed to setup the Serf agent",
     () => loadFiles(config, platform, logger),
   );
+  const checks = await orExplainAsync("Failed to setup the Serf agent", () => readChecks(config, own));
   logger.log(LogLevel.info, "agent: Serf agent starting");
   return await orExplainAsync("Failed to start the Serf agent: Error creating Serf", async () => {
-    const options = serfOptions(config, tags);
-    const { storage, eventStorage } = await withEventFile(await openSnapshot(config, disk), disk, logger);
+    const options = serfOptions(config, own);
+    const { storage, eventStorage, isUsable } = await withEventFile(
+      await openSnapshot(config, disk),
+      disk,
+      logger,
+    );
+    const tags = new AgentTags(
+      own,
+      isUsable ? config : { ...config, snapshotPath: "" },
+      platform,
+      disk,
+      logger,
+    );
     try {
+      await tags.restore(checks);
       const keyring = await createKeyring(keys);
       if (keyring !== undefined) setVerification(keyring, config, logger);
       const files = { storage, eventStorage, saveKeys: keySaver(config, platform, disk) };
-      return await bindAndStart(config, options, keyring, files, platform, logger, metrics, listener);
+      const first = { ...options, tags: tags.all };
+      return {
+        tags,
+        ...await bindAndStart(config, first, keyring, files, platform, logger, metrics, listener),
+      };
     } catch (error) {
+      tags.stop();
       storage?.close();
       eventStorage?.close();
       throw error;
@@ -70,13 +91,14 @@ export async function startSerf(
 }
 
 /**
- * Checks the tags, the keys and Serf's options as {@linkcode startSerf} does. Opens no socket and no snapshot, and does
+ * Checks the tags, the checks, the keys and Serf's options as {@linkcode startSerf} does. Opens no socket and no snapshot, and does
  * not choose the address to advertise.
  * @throws {Error} the errors of `startSerf`, without the prefix `Failed to ... the Serf agent: `.
  */
 export async function checkSerf(config: AgentConfig, platform: Platform): Promise<void> {
   const { tags, keys } = loadFiles(config, platform, { enabled: () => false, log: () => {} });
   serfOptions(config, tags);
+  await readChecks(config, tags);
   await createKeyring(keys);
 }
 
@@ -187,7 +209,7 @@ async function bindAndStart(
   logger: Logger,
   metrics: MetricsSink,
   { onEvent, ...callbacks }: SerfListener,
-): Promise<StartedSerf> {
+): Promise<Omit<StartedSerf, "tags">> {
   const transport = await bind(config, options.memberlist.tcpTimeoutMs, platform, logger);
   try {
     if (config.bind.port === 0) {

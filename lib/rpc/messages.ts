@@ -180,6 +180,8 @@ export const RPC_COMMANDS = {
   "list-keys": { reply: keyReply(keyCounts) },
   /** A refused reload has an error, and its reasons in `faults`. HashiCorp's agents do not have this command. */
   "reload": { reply: record({ faults: ["Faults", list(text)], notes: ["Notes", list(text)] }) },
+  /** True ends the drain. The reply has lines for the user. HashiCorp's agents do not have this command. */
+  "drain": { request: single("Off", flag), reply: single("Notes", list(text)) },
   /** An AgentReport in JSON. HashiCorp's agents do not have this command. */
   "report": { reply: single("Report", text) },
   /**

@@ -57,6 +57,8 @@ export interface RpcBackend {
   forceLeave(node: string, prune: boolean): Promise<void>;
   /** Removes the agent's tags `remove`. Then adds or changes the tags `set`. */
   setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void>;
+  /** `drain` removes the tags of all checks, or gives them back. It returns what the user should know. */
+  readonly tags: { drain(isOn: boolean): Promise<readonly string[]> };
   /** Reads the configuration files again. Resolves also if the agent refuses them. */
   reload(): Promise<ReloadResult>;
   /** Returns the statistics by section. Returns the same object for a section until one of its values changes. */

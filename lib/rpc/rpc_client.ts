@@ -167,6 +167,11 @@ export class RpcClient {
     });
   }
 
+  /** Removes the tags of the agent's checks, or gives them back. @returns lines for the user. */
+  drain(isOn: boolean): Promise<ReplyOf<"drain">> {
+    return this.#call("drain", !isOn);
+  }
+
   /** Returns the agent's statistics: sections of names and values. */
   stats(): Promise<ReadonlyMap<string, ReadonlyMap<string, string>>> {
     return this.#call("stats", undefined);

@@ -94,6 +94,14 @@ const HANDLERS: Handlers = {
   tags: (session, seq, { set, remove }) =>
     replyWhenDone(session, seq, session.context.backend.setTags(set, remove)),
 
+  async drain(session, seq, isOff) {
+    let notes: readonly string[] = [];
+    const error = await outcomeOf(
+      session.context.backend.tags.drain(!isOff).then((all) => void (notes = all)),
+    );
+    session.resume(() => RPC_COMMANDS.drain.reply.write(session.reply(seq, error), notes));
+  },
+
   reload: (session, seq) =>
     session.replyBeforeRevocation(async () => {
       const result = await session.context.backend.reload()

@@ -44,6 +44,8 @@ _serf_value() {
     "doctor -format") _serf_words "text json" "$3" ;;
     "doctor -rpc-addr") : ;;
     "doctor -rpc-auth") : ;;
+    "drain -rpc-addr") : ;;
+    "drain -rpc-auth") : ;;
     "event -payload-file") _serf_paths -f "$3" ;;
     "event -rpc-addr") : ;;
     "event -rpc-auth") : ;;
@@ -145,7 +147,7 @@ _serf() {
     fi
   done
   if [[ -z $command ]]; then
-    _serf_words "agent doctor event force-leave handlers history info join keygen keys leave members monitor query reachability reload rtt sim status tags ui validate version --help --version" "$current"
+    _serf_words "agent doctor drain event force-leave handlers history info join keygen keys leave members monitor query reachability reload rtt sim status tags ui validate version --help --version" "$current"
     return
   fi
   if [[ $previous == --* ]]; then previous=${previous#-}; fi
@@ -158,6 +160,7 @@ _serf() {
     case $command in
       agent) _serf_words "${dash}config-file ${dash}config-dir ${dash}node ${dash}tag ${dash}tags-file ${dash}role ${dash}bind ${dash}iface ${dash}advertise ${dash}rpc-addr ${dash}http-addr ${dash}profile ${dash}protocol ${dash}disable-compression ${dash}encrypt ${dash}keyring-file ${dash}join ${dash}replay ${dash}retry-join ${dash}retry-interval ${dash}retry-max ${dash}discover ${dash}mdns-iface ${dash}mdns-disable-ipv4 ${dash}mdns-disable-ipv6 ${dash}broadcast-timeout ${dash}snapshot ${dash}history ${dash}rejoin ${dash}event-handler ${dash}log-level ${dash}syslog" "$current" ;;
       doctor) _serf_words "${dash}all ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      drain) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}off" "$current" ;;
       event) _serf_words "${dash}coalesce ${dash}payload-file ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       force-leave) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}prune" "$current" ;;
       handlers) _serf_words "${dash}run ${dash}config-file ${dash}config-dir ${dash}node ${dash}tag ${dash}tags-file ${dash}role ${dash}event-handler" "$current" ;;

@@ -22,6 +22,10 @@ const NODE = {
     'A file that stores the tags as JSON, such as \'{"role": "web"}\'. The agent reads the file when it starts, and \'serf ' +
       "tags' changes or creates it. It cannot be combined with -tag or -role.",
   ),
+  checks: option(
+    { key: "checks", type: "checks", reload: true, since: false },
+    "Checks of the services on this host, by HTTP, TCP or a command. The tags of a check exist only while it passes.",
+  ),
   role: option(
     { key: "role", flag: "role", hint: "=foo", type: "text", reload: true },
     "The role of this node. Deprecated: use '-tag role=foo'.",

@@ -128,6 +128,7 @@ export class FakeBackend implements RpcBackend {
   setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void> {
     return this.#called("setTags", new Map(set), [...remove]);
   }
+  readonly tags = { drain: (isOn: boolean) => this.#called("drain", isOn).then(() => []) };
   async reload() {
     await this.#called("reload");
     return { faults: [], notes: [] };
