@@ -40,6 +40,12 @@ export class Firewall {
     return Firewall.#create(lab, host, { input: rules });
   }
 
+  /** Starts to treat `host` as if nothing listened on its port 7946. The connections that it opens still work. */
+  static closePort(lab: NetworkLab, host: number): Promise<Firewall> {
+    const rules = `tcp dport ${PORT} counter reject with tcp reset; udp dport ${PORT} counter drop`;
+    return Firewall.#create(lab, host, { input: rules });
+  }
+
   /**
    * Starts to drop packets.
    * @param matches selects incoming packets (`input`) and outgoing packets (`output`), in the syntax of `nft`. Example:
