@@ -1,13 +1,20 @@
 /** Holds every report of every member against the record of the truth, and measures how late the members know it. */
 import { Address } from "../../lib/base/address.ts";
-import { COALESCE_DEFAULTS } from "../../lib/serf/events/coalescer.ts";
 import type { ListedMember, MemberEventType } from "../../lib/serf/members/member.ts";
-import type { Claim, TruthRecord } from "./record.ts";
+import { HandlerAudit, HELD_MS } from "./handler_audit.ts";
+import type { Fault, Harm, Verdict } from "./harms.ts";
+import { ListAudit, type MemberList } from "./list_audit.ts";
+import type { Claim, Statement, TruthRecord } from "./record.ts";
+
+/** The name of the only tag that members have. */
+export const TAG = "version";
+
+type ReportedMember = Pick<ListedMember, "name" | "ip" | "port"> & Partial<Pick<ListedMember, "tags">>;
 
 /** The part of a member event that is judged. */
 export interface Report {
   readonly type: MemberEventType;
-  readonly members: readonly Pick<ListedMember, "name" | "ip" | "port">[];
+  readonly members: readonly ReportedMember[];
 }
 
 /** The changes after which all members must soon have the true state. */
@@ -18,27 +25,11 @@ export const CHANGE_KINDS = [
   "new address",
   "cured address",
   "new name",
+  "new tags",
+  "pause",
   "cut",
 ] as const;
 export type ChangeKind = typeof CHANGE_KINDS[number];
-
-/** The member list of one member. */
-export interface MemberList {
-  /** The name of the member that has this list. */
-  readonly observer: string;
-  /** Changes with the list. Undefined while the member does not run or leaves. */
-  readonly revision: string | undefined;
-  entryOf(name: string): { readonly claim: Claim; readonly address: Address | undefined };
-}
-
-/** A wrong report, or a member that ended itself although its name was its own. */
-export interface Fault {
-  readonly atMs: number;
-  readonly observer: string;
-  readonly subject: string;
-  readonly kind: string;
-  readonly text: string;
-}
 
 /** The time from a change until all members had the true state. */
 export interface Delay {
@@ -48,14 +39,8 @@ export interface Delay {
 
 interface Change {
   readonly kind: ChangeKind;
-  readonly names: ReadonlySet<string>;
+  readonly names: readonly string[];
   readonly sinceMs: number;
-}
-
-interface WrongEntry {
-  readonly list: MemberList;
-  readonly name: string;
-  isReported: boolean;
 }
 
 /** What an event says about its members. */
@@ -67,100 +52,120 @@ export const CLAIMS: Readonly<Record<MemberEventType, Claim>> = {
   "member-reap": "unknown",
 };
 
+/** The harm of a wrong change of a list, by the harm that it would do to a handler. */
+const EVENT_HARMS: Readonly<Partial<Record<Harm, Harm>>> = {
+  "call-left": "event-left",
+  "call-failed": "event-failed",
+};
+
+/** Interval between two comparisons of handler calls with lists. */
+const HANDLERS_EVERY_MS = 1_000;
+
 export class TruthChecker {
   readonly #record: TruthRecord;
-  readonly #lists: readonly MemberList[];
   readonly #nowMs: () => number;
   readonly faults: Fault[] = [];
   readonly delays: Delay[] = [];
-  /** Number of reported member events. */
-  reports = 0;
-  // The changes that not all members know yet. Bounded: one for each member.
-  #changes: Change[] = [];
-  // The wrong entries of each list, and the revisions at which the list was last compared.
-  readonly #compared = new Map<MemberList, { revisions: string; wrong: Map<string, WrongEntry> }>();
+  /** How many reports about other members were judged: handler calls, and changes of lists. */
+  readonly judged = { calls: 0, events: 0 };
+  // All bounded: one entry for each member.
+  readonly #lists = new Map<string, ListAudit>();
+  readonly #handlers = new Map<string, HandlerAudit>();
+  // The change of each member that not all members know yet.
+  readonly #changes = new Map<string, Change>();
+  #handlersDueMs = 0;
 
   constructor(record: TruthRecord, lists: readonly MemberList[], nowMs: () => number) {
     this.#record = record;
-    this.#lists = lists;
     this.#nowMs = nowMs;
+    for (const list of lists) {
+      const fail = (name: string, verdict: Verdict) => this.fail(list.observer, name, verdict);
+      this.#lists.set(list.observer, new ListAudit(record, list, fail));
+    }
+  }
+
+  /** A process starts, and the checker will get every call of its handlers. So they must agree with its list. */
+  followHandlers(list: MemberList): void {
+    this.#handlers.set(list.observer, new HandlerAudit(this.#record, list));
   }
 
   /** Starts to measure the time until all members have the true state of these members. */
   onChange(kind: ChangeKind, names: readonly string[]): void {
     this.forget(names);
-    this.#changes.push({ kind, names: new Set(names), sinceMs: this.#nowMs() });
+    const change = { kind, names, sinceMs: this.#nowMs() };
+    for (const name of names) this.#changes.set(name, change);
   }
 
   /** Ends the measurements of these members without a result, because their state changes again. */
   forget(names: readonly string[]): void {
-    this.#changes = this.#changes.filter((change) => !names.some((name) => change.names.has(name)));
-  }
-
-  /**
-   * Judges an event that a member reports.
-   * @param source "list" for an event at the time when the list changes, "handler" for an event that handlers get. The
-   *   agent holds these back to coalesce them.
-   */
-  onEvent(observer: string, { type, members }: Report, source: "list" | "handler"): void {
-    const heldMs = source === "handler" ? COALESCE_DEFAULTS.coalescePeriodMs : 0;
-    for (const { name, ip, port } of members) {
-      this.reports++;
-      if (name === observer) continue;
-      const address = Address.fromBytes(ip, port)!;
-      const text = this.#record.eventFault(observer, name, CLAIMS[type], address, heldMs);
-      if (text !== undefined) this.fail(observer, name, `${source} ${type}`, `reports ${text}`);
+    for (const name of names) {
+      for (const each of this.#changes.get(name)?.names ?? []) this.#changes.delete(each);
     }
   }
 
-  fail(observer: string, subject: string, kind: string, text: string): void {
-    this.faults.push({ atMs: this.#nowMs(), observer, subject, kind, text });
+  /** Judges an event at the time when the list of the observer changes. */
+  onEvent(observer: string, { type, members }: Report): void {
+    for (const member of members) {
+      if (member.name === observer) continue;
+      this.judged.events++;
+      const verdict = this.#record.eventFault(observer, member.name, statementOf(CLAIMS[type], member));
+      if (verdict === undefined) continue;
+      this.#lists.get(observer)!.onWrongEvent(member.name, this.#nowMs());
+      const harm = EVENT_HARMS[verdict.harm] ?? "event-other";
+      this.fail(observer, member.name, { harm, text: `lists ${verdict.text}` });
+    }
   }
 
-  /** Compares all member lists with the truth. Call it regularly. */
+  /** Judges an event that the handlers of the observer get. */
+  onCall(observer: string, { type, members }: Report): void {
+    for (const member of members) {
+      const said = statementOf(CLAIMS[type], member);
+      this.#handlers.get(observer)?.onCall(member.name, said);
+      if (member.name === observer) continue;
+      this.judged.calls++;
+      const verdict = this.#record.eventFault(observer, member.name, said, HELD_MS);
+      if (verdict !== undefined) {
+        this.fail(observer, member.name, { ...verdict, text: `reports ${verdict.text}` });
+      }
+    }
+  }
+
+  fail(observer: string, subject: string, verdict: Verdict): void {
+    this.faults.push({ atMs: this.#nowMs(), observer, subject, ...verdict });
+  }
+
+  /** Compares all member lists with the truth, and with the calls of handlers. Call it regularly. */
   compare(): void {
-    const wrong = this.#lists.flatMap((list) => list.revision === undefined ? [] : this.#wrongEntries(list));
-    for (const entry of wrong) this.#judgeDelay(entry);
-    this.#changes = this.#changes.filter((change) => !this.#isKnown(change, wrong));
+    const nowMs = this.#nowMs();
+    const known = new Set(this.#changes.values());
+    const hold = (name: string, changedMs: number) => {
+      const change = this.#changes.get(name);
+      if (change !== undefined && changedMs <= change.sinceMs) known.delete(change);
+    };
+    for (const [observer, audit] of this.#lists) {
+      audit.compare(nowMs, (name, changedMs) => {
+        hold(name, changedMs);
+        // The time in which a member that returned detects the crash of another one belongs to that crash.
+        if (!this.#record.hasCrashed(name)) hold(observer, changedMs);
+      });
+    }
+    for (const { kind, names, sinceMs } of known) {
+      this.delays.push({ kind, ms: nowMs - sinceMs });
+      this.forget(names);
+    }
+    if (nowMs < this.#handlersDueMs) return;
+    this.#handlersDueMs = nowMs + HANDLERS_EVERY_MS;
+    for (const [observer, audit] of this.#handlers) {
+      audit.compare(nowMs, (name, verdict) => this.fail(observer, name, verdict));
+    }
   }
 
   /** True if no list had a wrong entry of this member at the last comparison. */
   isListed(name: string): boolean {
-    return [...this.#compared.values()].every(({ wrong }) => !wrong.has(name));
+    return this.#lists.values().every((audit) => !audit.isWrong(name));
   }
+}
 
-  #judgeDelay(entry: WrongEntry): void {
-    const { list, name } = entry;
-    if (entry.isReported || this.#nowMs() <= this.#record.dueMs(list.observer, name)) return;
-    entry.isReported = true;
-    this.fail(list.observer, name, "list entry", `still lists ${this.#entryFault(list, name)}`);
-  }
-
-  #isKnown({ kind, names, sinceMs }: Change, wrong: readonly WrongEntry[]): boolean {
-    const isWaiting = wrong.some(({ list: { observer }, name }) =>
-      // The time in which a member that returned detects the crash of another one belongs to that crash.
-      (names.has(name) || (names.has(observer) && !this.#record.hasCrashed(name))) &&
-      this.#record.changedMs(observer, name) <= sinceMs
-    );
-    if (!isWaiting) this.delays.push({ kind, ms: this.#nowMs() - sinceMs });
-    return !isWaiting;
-  }
-
-  #wrongEntries(list: MemberList): readonly WrongEntry[] {
-    const before = this.#compared.get(list);
-    const revisions = `${list.revision} ${this.#record.revision}`;
-    if (before?.revisions === revisions) return [...before.wrong.values()];
-    const wrong = new Map<string, WrongEntry>();
-    for (const name of this.#record.names) {
-      if (name === list.observer || this.#entryFault(list, name) === undefined) continue;
-      wrong.set(name, before?.wrong.get(name) ?? { list, name, isReported: false });
-    }
-    this.#compared.set(list, { revisions, wrong });
-    return [...wrong.values()];
-  }
-
-  #entryFault(list: MemberList, name: string): string | undefined {
-    const { claim, address } = list.entryOf(name);
-    return this.#record.entryFault(list.observer, name, claim, address);
-  }
+export function statementOf(claim: Claim, { ip, port, tags }: ReportedMember): Statement {
+  return { claim, address: Address.fromBytes(ip, port), tag: tags?.get(TAG) ?? "" };
 }

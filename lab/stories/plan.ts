@@ -15,25 +15,23 @@ export interface TruthPlan {
   readonly durationMs: number;
 }
 
-/** One cluster in this number is large. */
-const LARGE_EVERY = 50;
-
 /** One of the independent streams of random numbers of a run. */
 export function truthStream(seed: number, name: string): SeededRandom {
   return new SeededRandom(seed, `truth ${name}`);
 }
 
-export function truthPlanOf(seed: number): TruthPlan {
+/** @param chosenSize the number of members. @default {6 to 14} */
+export function truthPlanOf(seed: number, chosenSize?: number): TruthPlan {
   const random = truthStream(seed, "plan");
-  const isLarge = random.below(LARGE_EVERY) === 0;
-  const size = isLarge ? 100 : 6 + random.below(9);
+  const drawnSize = 6 + random.below(9);
+  const size = chosenSize ?? drawnSize;
   return {
     seed,
     size,
     spares: 4,
-    anchors: isLarge ? 10 : 3,
+    anchors: Math.max(3, Math.round(size / 10)),
     profile: random.below(2) === 0 ? "lan" : "local",
     snapshots: random.below(2) === 0,
-    durationMs: isLarge ? 120_000 : 600_000,
+    durationMs: 120_000,
   };
 }

@@ -5,8 +5,9 @@ import { type EventRecord, RpcClient } from "../../lib/rpc/rpc_client.ts";
 import type { RpcMember } from "../../lib/rpc/messages.ts";
 import type { MemberEventType } from "../../lib/serf/members/member.ts";
 import { sleep } from "../agents.ts";
-import type { MemberList, Report } from "./checker.ts";
-import type { Claim } from "./record.ts";
+import type { Report } from "./checker.ts";
+import type { MemberList } from "./list_audit.ts";
+import { type Claim, type Statement, UNKNOWN } from "./record.ts";
 import type { Actor } from "./stage.ts";
 
 /** Interval between two requests for the member list, and between two attempts to connect. */
@@ -48,7 +49,7 @@ export class ProcessMember implements Actor, MemberList {
   #ended: Promise<void> = Promise.resolve();
   #lives = 0;
   // The member list, as last received. Bounded: the members of the cluster.
-  #entries: ReadonlyMap<string, { readonly claim: Claim; readonly address: Address }> = new Map();
+  #entries: ReadonlyMap<string, Statement> = new Map();
   #listText = "";
 
   constructor(options: ProcessMemberOptions) {
@@ -78,8 +79,8 @@ export class ProcessMember implements Actor, MemberList {
     return this.answers && !this.isLeaving ? `${this.#lives} ${this.#listText}` : undefined;
   }
 
-  entryOf(name: string): { readonly claim: Claim; readonly address: Address | undefined } {
-    return this.#entries.get(name) ?? { claim: "unknown", address: undefined };
+  entryOf(name: string): Statement {
+    return this.#entries.get(name) ?? UNKNOWN;
   }
 
   /**
@@ -193,7 +194,7 @@ export class ProcessMember implements Actor, MemberList {
 
   #onList(members: readonly RpcMember[]): void {
     this.#entries = new Map(members.map(({ name, status, addr, port }) => {
-      return [name, { claim: status as Claim, address: Address.fromBytes(addr, port)! }];
+      return [name, { claim: status as Claim, address: Address.fromBytes(addr, port), tag: "" }];
     }));
     const lines = [...this.#entries].map(([name, { claim, address }]) => `${name} ${claim} ${address}`);
     this.#listText = lines.sort().join();

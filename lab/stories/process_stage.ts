@@ -143,8 +143,12 @@ export class ProcessStage implements Stage {
     throw new Error("the stage of real agents has no twins");
   }
 
-  cut(): never {
-    throw new Error("the stage of real agents has no cuts");
+  retag(): never {
+    throw new Error("the stage of real agents has no tags");
+  }
+
+  disturb(): never {
+    throw new Error("the stage of real agents has no cuts, pauses or loss");
   }
 
   /** Ends all agents. */
@@ -168,8 +172,8 @@ export class ProcessStage implements Stage {
 
   #compare(): void {
     this.checker.compare();
-    for (const { observer, kind, text } of this.checker.faults.slice(this.#noted)) {
-      this.note(`WRONG: ${observer} ${text} (${kind})`);
+    for (const { observer, harm, text } of this.checker.faults.slice(this.#noted)) {
+      this.note(`WRONG: ${observer} ${text} (${harm})`);
     }
     this.#noted = this.checker.faults.length;
   }
@@ -190,7 +194,7 @@ export class ProcessStage implements Stage {
       name,
       address: this.freshAddress(),
       directory: this.#options.directory,
-      onReport: (report) => this.checker.onEvent(name, report, "handler"),
+      onReport: (report) => this.checker.onCall(name, report),
       onQuit: () => this.#onQuit(member),
     });
     return member;
@@ -200,7 +204,7 @@ export class ProcessStage implements Stage {
   #onQuit(member: ProcessMember): void {
     const { name, address } = member;
     this.note(`${name} has ended itself`);
-    this.checker.fail(name, name, "quit", "ends itself, although its name is its own");
+    this.checker.fail(name, name, { harm: "quit", text: "ends itself" });
     const isStaying = this.record.fateOf(name) === "running";
     this.record.became(name, "crashed", address);
     this.#onChange("crash", [name]);

@@ -11,6 +11,15 @@ export interface Actor {
   readonly running: boolean;
 }
 
+/** What disturbs members. Only a cut in both directions can have a group of more than one. */
+export type Trouble =
+  & { readonly durationMs: number }
+  & (
+    | { readonly kind: "cut"; readonly direction?: "to" | "from" }
+    | { readonly kind: "pause" }
+    | { readonly kind: "loss"; readonly ratio: number }
+  );
+
 export interface Stage {
   readonly nowMs: number;
   readonly record: TruthRecord;
@@ -35,6 +44,8 @@ export interface Stage {
   forceLeave(by: Actor, member: Actor): void;
   /** Starts another host with the name of `member`. @returns a function that ends the other host. */
   startTwin(member: Actor): () => void;
-  /** Cuts a group off from all others. @returns a function that ends the cut. */
-  cut(group: readonly Actor[]): () => void;
+  /** Gives a member new tags: at once if it runs, and otherwise from its next start on. */
+  retag(member: Actor): void;
+  /** Disturbs the members of a group. @returns a function that must be called after `trouble.durationMs`. */
+  disturb(group: readonly Actor[], trouble: Trouble): () => void;
 }

@@ -5,8 +5,8 @@
 import type { SeededRandom } from "../../lib/base/seeded_random.ts";
 import { drawMs } from "./draw.ts";
 import type { Cast } from "./cast.ts";
-import { HEALED_MS } from "./record.ts";
-import type { Actor, Stage } from "./stage.ts";
+import { QUIET_MS, RETURN_MS } from "./record.ts";
+import type { Actor, Stage, Trouble } from "./stage.ts";
 
 /** What a story needs. */
 export interface Scene {
@@ -145,11 +145,49 @@ function* longCut(scene: Scene): Steps {
   const { world, cast, random } = scene;
   const half = Math.floor(world.cluster.running.length / 2);
   const group = gather(scene, random.below(2) === 0 ? 1 : 1 + random.below(half));
-  const heal = world.cut(group);
-  yield 30_000 + drawMs(random, 100, 60_000);
-  heal();
-  yield HEALED_MS;
+  yield* suffer(world, group, { kind: "cut", durationMs: 30_000 + drawMs(random, 100, 60_000) });
   for (const member of group) cast.release(member);
+}
+
+/** A firewall drops all packets to the lead, or all packets from it. */
+function oneWayCut({ world, lead, random }: Scene): Steps {
+  const direction = random.below(2) === 0 ? "to" : "from";
+  return suffer(world, [lead], { kind: "cut", direction, durationMs: drawMs(random, 2_000, 60_000) });
+}
+
+/** The process stops, as in a migration of its virtual machine. */
+function pause({ world, lead, random }: Scene): Steps {
+  return suffer(world, [lead], { kind: "pause", durationMs: drawMs(random, 1_000, 60_000) });
+}
+
+/** The lead loses 5 to 25 % of its packets. */
+function loss({ world, lead, random }: Scene): Steps {
+  const ratio = (5 + random.below(21)) / 100;
+  return suffer(world, [lead], { kind: "loss", ratio, durationMs: drawMs(random, 10_000, 60_000) });
+}
+
+/** The members then rest until all lists are due. */
+function* suffer(world: Stage, group: readonly Actor[], trouble: Trouble): Steps {
+  const end = world.disturb(group, trouble);
+  yield trouble.durationMs;
+  end();
+  yield QUIET_MS + RETURN_MS;
+}
+
+/** The tags of the lead change up to three times in a row. */
+function* newTags({ world, lead, random }: Scene): Steps {
+  for (let left = 1 + random.below(3); left > 0; left--) {
+    world.retag(lead);
+    yield drawMs(random, 1, 5_000);
+  }
+}
+
+/** The lead starts again with other tags, often before anybody has noticed its end. */
+function* restartWithTags({ world, lead, random }: Scene): Steps {
+  world.terminate(lead);
+  world.retag(lead);
+  yield drawMs(random, 10, 10_000);
+  world.start(lead, "restart");
 }
 
 /** Another host starts with the name of the lead. The members must keep the lead, and the other host must go. */
@@ -189,7 +227,22 @@ export const STORIES = {
   "leave": leaveAndReturn,
   "half-leaves": halfLeaves,
   "cut": longCut,
+  "one-way-cut": oneWayCut,
+  "pause": pause,
+  "loss": loss,
+  "tags": newTags,
+  "restart-with-tags": restartWithTags,
   "name-twin": nameTwin,
 } satisfies Record<string, Story>;
 export type StoryName = keyof typeof STORIES;
 export const STORY_NAMES = Object.keys(STORIES) as readonly StoryName[];
+/** The stories that only a simulated cluster can play. */
+export const SIMULATED_ONLY: readonly StoryName[] = [
+  "cut",
+  "one-way-cut",
+  "pause",
+  "loss",
+  "tags",
+  "restart-with-tags",
+  "name-twin",
+];

@@ -9,9 +9,12 @@ import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import type { SerfLife, SerfLifeOptions } from "../../lib/sim/serf_life.ts";
 import type { SimNode } from "../../lib/sim/sim_node.ts";
 import { SimDisk } from "../../lib/sim/sim_storage.ts";
-import { type ChangeKind, type MemberList, TruthChecker } from "./checker.ts";
+import { type ChangeKind, TAG, TruthChecker } from "./checker.ts";
+import { StoryNetwork } from "./network.ts";
 import { type TruthPlan, truthStream } from "./plan.ts";
 import { TruthRecord } from "./record.ts";
+import { SimList } from "./sim_list.ts";
+import type { Trouble } from "./stage.ts";
 
 export type Member = SimNode<SerfLife>;
 
@@ -35,13 +38,16 @@ export class TruthWorld {
   readonly checker: TruthChecker;
   /** Everything that happened, oldest first. */
   readonly happenings: Happening[] = [];
+  /** For each fault of the checker: the log of its observer at that time. A member keeps only its last lines. */
+  readonly logs: (readonly string[])[] = [];
   readonly #plan: TruthPlan;
   readonly #random: SeededRandom;
   readonly #disks = new Map<Member, SimDisk>();
   // The addresses that members announce instead of their own.
   readonly #announced = new Map<Member, Address>();
-  // The number of the group of each member that is cut off.
-  readonly #groups = new Map<Member, number>();
+  readonly #tags = new Map<Member, string>();
+  readonly #lists: ReadonlyMap<Member, SimList>;
+  readonly #network: StoryNetwork;
   // Hosts with the name of a member. Their reports are not judged. Bounded: one for each story.
   readonly #twins = new Set<Member>();
   #numbers = 2_000;
@@ -54,9 +60,11 @@ export class TruthWorld {
       { ...options, checked: false, traced: false },
       (member) => this.#optionsOf(member),
     );
-    const { clock } = this.cluster.world;
+    const { clock, faults } = this.cluster.world;
+    this.#network = new StoryNetwork(faults, () => [...this.cluster.nodes, ...this.#twins]);
+    this.#lists = new Map(this.cluster.nodes.map((member) => [member, new SimList(member)]));
     this.record = new TruthRecord(() => clock.nowMs());
-    this.checker = new TruthChecker(this.record, this.cluster.nodes.map(listOf), () => clock.nowMs());
+    this.checker = new TruthChecker(this.record, [...this.#lists.values()], () => clock.nowMs());
   }
 
   get nowMs(): number {
@@ -75,6 +83,9 @@ export class TruthWorld {
   /** Compares the member lists with the truth until the end of the run. */
   beginComparing(): void {
     this.checker.compare();
+    for (const { observer } of this.checker.faults.slice(this.logs.length)) {
+      this.logs.push([...this.cluster.named(observer).logger.lines]);
+    }
     this.later(COMPARED_EVERY_MS, () => this.beginComparing());
   }
 
@@ -91,9 +102,9 @@ export class TruthWorld {
   start(member: Member, kind: ChangeKind): void {
     this.note(`${member.name} starts at ${member.address}`, member);
     this.#announced.delete(member);
-    this.record.became(member.name, "running", member.address);
+    this.record.became(member.name, "running", member.address, this.#tags.get(member));
     this.checker.onChange(kind, [member.name]);
-    this.#partition();
+    this.#network.apply();
     member.start();
     this.#join(member);
   }
@@ -105,7 +116,7 @@ export class TruthWorld {
     this.#announced.set(member, announced);
     this.record.became(member.name, "hidden", announced);
     this.checker.forget([member.name]);
-    this.#partition();
+    this.#network.apply();
     member.start();
     this.#join(member);
   }
@@ -156,7 +167,7 @@ export class TruthWorld {
     const twin = this.cluster.twinOf(member, this.freshAddress());
     this.note(`a twin of ${member.name} starts at ${twin.address}`, member);
     this.#twins.add(twin);
-    this.#partition();
+    this.#network.apply();
     twin.start();
     this.#join(twin);
     return () => {
@@ -165,29 +176,40 @@ export class TruthWorld {
     };
   }
 
-  /** Cuts a group off from all others. @returns a function that ends the cut. */
-  cut(group: readonly Member[]): () => void {
+  retag(member: Member): void {
+    const tag = `v${this.#numbers++}`;
+    this.note(`${member.name} gets the tag ${tag}`, member);
+    this.#tags.set(member, tag);
+    if (!member.running) return;
+    this.record.became(member.name, "running", member.address, tag);
+    this.checker.onChange("new tags", [member.name]);
+    member.life.setTags({ [TAG]: tag });
+  }
+
+  disturb(group: readonly Member[], trouble: Trouble): () => void {
     const names = group.map(({ name }) => name);
-    const number = this.#numbers++;
-    this.note(`a cut separates ${names.join(", ")}`, ...group);
-    for (const member of group) this.#groups.set(member, number);
-    this.#partition();
+    const { kind, durationMs: _, ...details } = trouble;
+    const text = [kind, ...Object.values(details), names.join(", ")].join(" ");
+    this.note(`begin: ${text}`, ...group);
     this.checker.forget(names);
-    const end = this.record.cut(names);
+    const ends = [this.#cause(group, trouble), this.record.disturb(kind, names)];
     return () => {
-      this.note(`the cut of ${names.join(", ")} ends`, ...group);
-      for (const member of group) this.#groups.delete(member);
-      this.#partition();
-      end();
-      this.checker.onChange("cut", names);
+      this.note(`end: ${text}`, ...group);
+      for (const end of ends) end();
+      if (kind !== "loss") this.checker.onChange(kind, names);
     };
   }
 
-  /** Applies the cuts to the current addresses. */
-  #partition(): void {
-    const hosts = [...this.cluster.nodes, ...this.#twins];
-    const groups = Map.groupBy(hosts, (member) => this.#groups.get(member) ?? 0);
-    this.cluster.world.faults.partition([...groups.values()].map((group) => group.map(({ host }) => host)));
+  #cause(group: readonly Member[], trouble: Trouble): () => void {
+    const first = group[0]!, network = this.#network;
+    if (trouble.kind === "loss") return network.lose(first, trouble.ratio);
+    if (trouble.kind === "cut") {
+      return trouble.direction === undefined
+        ? network.cut(group)
+        : network.cutOneWay(first, trouble.direction);
+    }
+    first.process.blockFor(trouble.durationMs);
+    return () => {};
   }
 
   #end(member: Member, how: string, end: () => void): void {
@@ -209,7 +231,7 @@ export class TruthWorld {
   /** A member has ended itself, because the others gave its name to another address. */
   #onQuit(member: Member): void {
     const { name } = member;
-    this.checker.fail(name, name, "quit", "ends itself, although its name is its own");
+    this.checker.fail(name, name, { harm: "quit", text: "ends itself" });
     this.later(0, () => {
       if (!member.running) return;
       const isStaying = this.record.fateOf(name) === "running";
@@ -225,10 +247,10 @@ export class TruthWorld {
   /** Joins through one or two anchors, again and again until one answers. */
   #join(member: Member): void {
     const { life } = member;
-    const group = this.#groups.get(member);
     // A leaving member has an old list. Nobody joins through it on purpose.
     const via = this.anchors.filter((anchor) =>
-      anchor !== member && this.#groups.get(anchor) === group && this.record.fateOf(anchor.name) === "running"
+      anchor !== member && this.#network.isSameSide(anchor, member) &&
+      this.record.fateOf(anchor.name) === "running"
     );
     const first = this.#random.below(Math.max(1, via.length));
     const addresses = via.slice(first, first + 2).map(({ address }) => address);
@@ -247,17 +269,20 @@ export class TruthWorld {
       return { memberlist, onQuit: () => this.later(0, end) };
     }
     const { name } = member;
+    const tag = this.#tags.get(member);
+    this.checker.followHandlers(this.#lists.get(member)!);
     const coalescer = new MemberCoalescer(
       member.process,
-      (event) => this.checker.onEvent(name, event, "handler"),
+      (event) => this.checker.onCall(name, event),
     );
     return {
       memberlist,
+      options: { tags: new Map(tag === undefined ? [] : [[TAG, tag]]) },
       advertise: this.#announced.get(member),
       storage: this.#plan.snapshots ? this.#diskOf(member).open() : undefined,
       onEvent: (event) => {
         if (event.type === "user" || event.type === "query") return;
-        this.checker.onEvent(name, event, "list");
+        this.checker.onEvent(name, event);
         coalescer.onEvent(event);
       },
       onQuit: () => this.#onQuit(member),
@@ -269,20 +294,4 @@ export class TruthWorld {
     this.#disks.set(member, disk);
     return disk;
   }
-}
-
-function listOf(member: Member): MemberList {
-  return {
-    observer: member.name,
-    get revision() {
-      if (!member.running || member.life.serf.state !== "alive") return undefined;
-      return `${member.lives} ${member.life.serf.membersRevision}`;
-    },
-    entryOf(name) {
-      const { serf } = member.life;
-      // A member never has the status "none".
-      const claim = member.life.sight(name) as Exclude<ReturnType<SerfLife["sight"]>, "none">;
-      return { claim, address: serf.member(name)?.address };
-    },
-  };
 }

@@ -6,7 +6,7 @@ import { SeededRandom } from "../../lib/base/seeded_random.ts";
 import { Cast } from "../../lab/stories/cast.ts";
 import { CHANGE_KINDS } from "../../lab/stories/checker.ts";
 import { ProcessStage } from "../../lab/stories/process_stage.ts";
-import { STORY_NAMES } from "../../lab/stories/stories.ts";
+import { SIMULATED_ONLY, STORY_NAMES } from "../../lab/stories/stories.ts";
 import { Storyteller } from "../../lab/stories/storyteller.ts";
 import { eventually, sleep } from "../../lab/agents.ts";
 import { existing, OURS, THEIRS } from "../../lab/binaries.ts";
@@ -30,9 +30,9 @@ const REST_MS = 31_000;
 /** Maximum time until all members agree while nothing happens. */
 const AGREED_MS = 120_000;
 /** The stories that need no simulated network. */
-const PLAYED = STORY_NAMES.filter((name) => name !== "cut" && name !== "name-twin");
-/** Real agents are not cut off. */
-const KINDS = CHANGE_KINDS.filter((kind) => kind !== "cut");
+const PLAYED = STORY_NAMES.filter((name) => !SIMULATED_ONLY.includes(name));
+/** The changes that these stories have. */
+const KINDS = CHANGE_KINDS.filter((kind) => !["new tags", "pause", "cut"].includes(kind));
 
 /** A cluster, and what was measured in it. */
 class Trial {
@@ -130,7 +130,7 @@ function tableOf(trials: readonly Trial[]): string {
   return markdownTable(["", ...trials.map(({ title }) => title)], [
     row(
       "wrong reports",
-      ({ stage: { checker } }) => `${count(checker.faults.length)} of ${count(checker.reports)}`,
+      ({ stage: { checker } }) => `${count(checker.faults.length)} of ${count(checker.judged.calls)}`,
     ),
     row("crash until handlers ran on all others", ({ handledMs }) => spread(handledMs)),
     row(

@@ -5,8 +5,9 @@
 import { deepEqual } from "../../support/assert.ts";
 import { Address } from "../../../lib/base/address.ts";
 import type { MemberEventType } from "../../../lib/serf/members/member.ts";
-import { CLAIMS, type MemberList, TruthChecker } from "../../../lab/stories/checker.ts";
-import { type Claim, type Fate, TruthRecord } from "../../../lab/stories/record.ts";
+import { CLAIMS, TruthChecker } from "../../../lab/stories/checker.ts";
+import type { MemberList } from "../../../lab/stories/list_audit.ts";
+import { type Claim, type Fate, TruthRecord, UNKNOWN } from "../../../lab/stories/record.ts";
 
 /** A new state of the member, an event, or a change of the list without an event; and the address of the member. */
 type Line = readonly [atMs: number, what: "is" | "reported by" | "listed as", how: string, ip: string];
@@ -14,7 +15,7 @@ type Line = readonly [atMs: number, what: "is" | "reported by" | "listed as", ho
 /** Replays a history. @returns the time and the kind of each fault. */
 function faultsOf(history: readonly Line[], endMs: number): string[] {
   let nowMs = 0, revision = 0;
-  let entry: ReturnType<MemberList["entryOf"]> = { claim: "unknown", address: undefined };
+  let entry = UNKNOWN;
   const list: MemberList = {
     observer: "observer",
     get revision() {
@@ -37,13 +38,13 @@ function faultsOf(history: readonly Line[], endMs: number): string[] {
       continue;
     }
     revision++;
-    entry = { claim: what === "listed as" ? how as Claim : CLAIMS[how as MemberEventType], address };
+    entry = { claim: what === "listed as" ? how as Claim : CLAIMS[how as MemberEventType], address, tag: "" };
     if (what === "listed as") continue;
     const members = [{ name: "member", ip: address.ip, port: address.port }];
-    checker.onEvent("observer", { type: how as MemberEventType, members }, "list");
+    checker.onEvent("observer", { type: how as MemberEventType, members });
   }
   compareUntil(endMs);
-  return checker.faults.map(({ atMs, kind }) => `${Math.round(atMs)} ${kind}`);
+  return checker.faults.map(({ atMs, harm }) => `${Math.round(atMs)} ${harm}`);
 }
 
 Deno.test("truth: the checker finds a running member that is listed as leaving, and its crash reported as a leave", () => {
@@ -61,7 +62,7 @@ Deno.test("truth: the checker finds a running member that is listed as leaving, 
     [82_290, "is", "crashed", "10.0.0.9"],
     [87_087, "reported by", "member-leave", "10.0.0.9"],
   ];
-  deepEqual(faultsOf(history, 90_000), ["47340 list entry", "60700 list entry", "87087 list member-leave"]);
+  deepEqual(faultsOf(history, 90_000), ["52340 entry-missing", "60700 entry-missing", "87087 event-other"]);
 });
 
 Deno.test("truth: the checker finds the old address of a member that returned with a new one", () => {
@@ -73,7 +74,7 @@ Deno.test("truth: the checker finds the old address of a member that returned wi
     [22_502, "reported by", "member-failed", "10.0.0.9"],
     [44_364, "reported by", "member-join", "10.0.7.209"],
   ];
-  deepEqual(faultsOf(history, 60_000), ["26002 list entry"]);
+  deepEqual(faultsOf(history, 60_000), ["31002 entry-failed"]);
 });
 
 Deno.test("truth: the checker finds a member that is listed as left after the cure of its advertised address", () => {
@@ -86,7 +87,7 @@ Deno.test("truth: the checker finds a member that is listed as left after the cu
     [42_280, "is", "running", "10.0.0.9"],
     [72_284, "reported by", "member-join", "10.0.0.9"],
   ];
-  deepEqual(faultsOf(history, 80_000), ["47330 list entry"]);
+  deepEqual(faultsOf(history, 80_000), ["52330 entry-missing"]);
 });
 
 Deno.test("truth: the checker finds a leave that is reported as a failure first", () => {
@@ -98,5 +99,5 @@ Deno.test("truth: the checker finds a leave that is reported as a failure first"
     [20_021, "reported by", "member-leave", "10.0.0.9"],
     [21_030, "is", "left", "10.0.0.9"],
   ];
-  deepEqual(faultsOf(history, 30_000), ["20011 list member-failed"]);
+  deepEqual(faultsOf(history, 30_000), ["20011 event-other"]);
 });

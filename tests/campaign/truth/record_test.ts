@@ -2,10 +2,9 @@ import { equal, match } from "../../support/assert.ts";
 import { Address } from "../../../lib/base/address.ts";
 import {
   type Claim,
-  DETECTION_MS,
   type Fate,
   GOSSIP_MS,
-  HEALED_MS,
+  QUIET_MS,
   RETURN_MS,
   TruthRecord,
 } from "../../../lab/stories/record.ts";
@@ -22,8 +21,8 @@ function history() {
   return {
     record,
     at: (ms: number) => void (nowMs = ms),
-    event: (claim: Claim, address = HOME) => record.eventFault("o", "m", claim, address),
-    entry: (claim: Claim, address = HOME) => record.entryFault("o", "m", claim, address),
+    event: (claim: Claim, address = HOME) => record.eventFault("o", "m", { claim, address, tag: "" })?.text,
+    entry: (claim: Claim, address = HOME) => record.entryHarm("m", { claim, address, tag: "" }),
   };
 }
 
@@ -33,7 +32,8 @@ Deno.test("truth: a running member is reported as failed or as left", () => {
   equal(event("alive"), undefined);
   match(event("failed")!, /m as failed at .*, but it is running/);
   match(event("left")!, /m as left/);
-  for (const claim of ["leaving", "left", "failed", "unknown"] as const) match(entry(claim)!, /running/);
+  for (const claim of ["leaving", "left", "unknown"] as const) equal(entry(claim), "entry-missing");
+  equal(entry("failed"), "entry-failed");
 });
 
 Deno.test("truth: the end of a member is reported as the wrong kind", () => {
@@ -50,7 +50,7 @@ Deno.test("truth: the end of a member is reported as the wrong kind", () => {
     equal(event(right), undefined);
     equal(entry(right), undefined);
     match(event(wrong)!, new RegExp(fate));
-    match(entry(wrong)!, new RegExp(fate));
+    equal(entry(wrong), `entry-not-${right}`);
   }
 });
 
@@ -58,14 +58,14 @@ Deno.test("truth: a report is late, and then wrong", () => {
   const { record, at, event } = history();
   at(60_000);
   record.became("m", "crashed", HOME);
-  at(60_000 + DETECTION_MS);
+  at(60_000 + QUIET_MS);
   equal(event("alive"), undefined);
-  at(60_001 + DETECTION_MS);
+  at(60_001 + QUIET_MS);
   match(event("alive")!, /crashed/);
   record.became("m", "running", HOME);
-  at(60_001 + DETECTION_MS + GOSSIP_MS);
+  at(60_001 + QUIET_MS + GOSSIP_MS);
   equal(event("failed"), undefined);
-  at(60_002 + DETECTION_MS + GOSSIP_MS);
+  at(60_002 + QUIET_MS + GOSSIP_MS);
   match(event("failed")!, /running/);
 });
 
@@ -75,39 +75,36 @@ Deno.test("truth: after a move, the old address can be reported as failed for so
   record.became("m", "crashed", HOME);
   at(61_000);
   record.became("m", "running", AWAY);
-  equal(record.dueMs("o", "m") - record.changedMs("o", "m"), RETURN_MS);
   at(60_999 + RETURN_MS);
   equal(event("failed", HOME), undefined);
   match(event("failed", AWAY)!, /running at 10.0.0.2/);
-  match(entry("alive", HOME)!, /running at 10.0.0.2/);
+  equal(entry("alive", HOME), "entry-outdated");
   equal(entry("alive", AWAY), undefined);
   at(61_001 + RETURN_MS);
   match(event("failed", HOME)!, /running/);
 });
 
 Deno.test("truth: behind a cut, a member can be reported as failed, but not as left", () => {
-  const { record, at, event, entry } = history();
+  const { record, at, event } = history();
   at(10_000);
-  const heal = record.cut(["m"]);
+  const heal = record.disturb("cut", ["m"]);
   at(60_000);
   equal(event("failed"), undefined);
-  equal(entry("failed"), undefined);
+  equal(record.changedMs("o", "m"), Infinity);
   match(event("left")!, /running/);
   heal();
   equal(record.changedMs("o", "m"), 60_000);
-  equal(record.dueMs("o", "m"), 60_000 + HEALED_MS);
-  match(entry("failed")!, /running/);
   at(60_001 + GOSSIP_MS);
   match(event("failed")!, /running/);
 });
 
 Deno.test("truth: a member that announces an address that nobody has can be reported as failed", () => {
-  const { record, at, event, entry } = history();
+  const { record, at, event } = history();
   at(60_000);
   record.became("m", "hidden", AWAY);
   at(90_000);
   equal(event("failed"), undefined);
-  equal(entry("failed"), undefined);
+  equal(record.changedMs("o", "m"), Infinity);
   match(event("left")!, /hidden/);
   record.became("m", "running", HOME);
   at(92_000);

@@ -1,18 +1,18 @@
-import { deepEqual, equal, ok } from "../../support/assert.ts";
+import { deepEqual, ok } from "../../support/assert.ts";
 import { runTruth } from "../../../lab/stories/run.ts";
 import { STORY_NAMES } from "../../../lab/stories/stories.ts";
 
 for (const name of STORY_NAMES) {
   Deno.test(`truth: no report is wrong in the story ${name}`, () => {
-    const { faults, stories, reports } = runTruth(1, { only: [name], durationMs: 120_000 });
+    const { faults, stories, judged: { calls } } = runTruth(1, { only: [name], size: 8 });
     deepEqual(faults, []);
-    ok(stories.get(name)! >= 5 && reports > 100, `${stories.get(name)} stories, ${reports} reports`);
+    ok(stories.get(name)! >= 5 && calls > 50, `${stories.get(name)} stories, ${calls} calls`);
   });
 }
 
 Deno.test("truth: a run depends on its seed only", () => {
-  const [one, two] = [1, 2].map(() => runTruth(2, { durationMs: 60_000 }));
+  const [one, two] = [1, 2].map(() => runTruth(2, { size: 8, durationMs: 30_000 }));
   deepEqual(one!.faults, two!.faults);
   deepEqual(one!.delays, two!.delays);
-  equal(one!.reports, two!.reports);
+  deepEqual(one!.judged, two!.judged);
 });
