@@ -5,7 +5,9 @@ export type ReasonKind =
   | "announced"
   /** A join message is newer than the leave message. */
   | "rejoined"
-  /** A leave message, which the member or an operator has sent. */
+  /** This node was asked to leave, or to force the member to leave. */
+  | "requested"
+  /** A leave message has arrived. It does not say whether the member or an operator has sent it. */
   | "leaveMessage"
   /** The member itself has announced that it has left. */
   | "farewell"

@@ -25,6 +25,7 @@ import { changeBy, type Claim } from "./precedence.ts";
 import type { PushPullNode } from "../messages/push_pull_messages.ts";
 import { Suspicions } from "./suspicions.ts";
 import { TableRoom } from "./table_room.ts";
+import { Tombstones } from "./tombstones.ts";
 import { isCompatible } from "./version_check.ts";
 
 /** Nodes with equal metadata usually share one copy of it. At most 256 copies are kept for reuse. */
@@ -44,6 +45,7 @@ export class Membership {
   readonly #broadcasts: MembershipBroadcasts;
   readonly #suspicions: Suspicions;
   readonly #room: TableRoom;
+  readonly #tombstones = new Tombstones();
   readonly #sender: PacketSender;
   readonly #knownStates: TokenBucket;
   /**
@@ -226,6 +228,7 @@ export class Membership {
     const { delegate, metrics, peerLog, table } = this.#engine;
     const { incarnation, from } = accusation;
     if (reason.kind === "refused") {
+      this.#tombstones.add(node.name, { status: NodeStatus.dead, incarnation });
       const by = from === this.#local.name ? "" : `, reported by ${from}`;
       peerLog.log(
         LogLevel.info,
@@ -253,7 +256,12 @@ export class Membership {
     if (state === NodeStatus.alive || node === this.#local.name && !sameEndpoint(this.#local, addr, port)) {
       this.onAlive({ incarnation, node, addr, port, meta, vsn });
     }
-    if (state === NodeStatus.left) this.#engine.delegate.nodeEvents.onListedLeft?.(node, incarnation);
+    if (state === NodeStatus.left && isTextWithin(node, NAME_BYTES_MAX)) {
+      if (this.#engine.table.get(node) === undefined) {
+        this.#tombstones.add(node, { status: state, incarnation });
+      }
+      this.#engine.delegate.nodeEvents.onListedLeft?.(node, incarnation);
+    }
     const claim = LISTED_CLAIMS[state];
     if (claim !== undefined) this.#onAccusation(claim, accuse(entry, this.#local.name), "listedGone");
   }
@@ -262,7 +270,13 @@ export class Membership {
   #addNode(alive: Readonly<Alive>, port: number): void {
     if (alive.incarnation === 0) return;
     const node = this.#room.add(alive.node, Address.fromBytes(alive.addr, port)!);
-    if (node !== undefined) this.#makeAlive(node, alive, port);
+    if (node === undefined) return;
+    const tombstone = this.#tombstones.find(node.name, alive.incarnation);
+    if (tombstone === undefined) return this.#makeAlive(node, alive, port);
+    // The message is old, or the node has started again. In the table, it is treated like one that has just ended.
+    this.#sendKnownState(
+      this.#engine.table.change(node, { ...tombstone, versions: sharedVersions(alive.vsn) }),
+    );
   }
 
   #onAliveOfKnown(node: NodeState, alive: Readonly<Alive>, port: number): void {

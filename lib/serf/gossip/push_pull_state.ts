@@ -76,7 +76,7 @@ export class StateExchange {
         forEach: (visit) => members.forEach((member) => visit(sentTimeOf(member), member.name)),
       },
       leftMembers: members.filter(({ lastIntent }) => lastIntent === "leave").map(({ name }) => name),
-      failedMembers: table.failed.map(({ name }) => name),
+      failedMembers: table.failed.filter(({ lastIntent }) => lastIntent === "join").map(({ name }) => name),
       eventLTime: eventClock.time,
       events: eventBuffer.slots.map((slot) =>
         slot === undefined ? null : { lTime: slot.lTime, events: slot.entries.map(sent) }

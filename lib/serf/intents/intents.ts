@@ -1,10 +1,11 @@
 /** Handles and sends Serf's join and leave messages ("intents"). See protocol.md D.3. */
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { LogLevel } from "../../base/ports.ts";
-import type { StatusReason } from "../../base/status_reason.ts";
+import { isCertainEnd, type StatusReason } from "../../base/status_reason.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { eraseMember, type SerfEngine } from "../engine.ts";
 import type { LeaveChecker } from "./leave_checker.ts";
+import { HeldLeaves } from "./held_leaves.ts";
 import { encodeJoin, encodeLeave } from "./intent_messages.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { MemberStatus } from "../members/member.ts";
@@ -18,6 +19,7 @@ const LOG_PER_SECOND = 2;
 
 const REJOINED: StatusReason = { kind: "rejoined" };
 const LEAVE_MESSAGE: StatusReason = { kind: "leaveMessage" };
+const REQUESTED: StatusReason = { kind: "requested" };
 const LISTED_LEFT: StatusReason = { kind: "listedLeft" };
 
 /**
@@ -29,6 +31,7 @@ export class Intents {
   readonly #nodeEvents: NodeEvents;
   readonly #reaper: Reaper;
   readonly #leaveChecker: LeaveChecker;
+  readonly #held: HeldLeaves;
   readonly #limiter: LogLimiter;
   readonly #writer = new MsgpackWriter(256);
 
@@ -38,6 +41,11 @@ export class Intents {
     this.#reaper = reaper;
     this.#leaveChecker = leaveChecker;
     this.#limiter = new LogLimiter(engine.clock, engine.logger, LOG_BURST, LOG_PER_SECOND);
+    this.#held = new HeldLeaves(engine);
+  }
+
+  stop(): void {
+    this.#held.stop();
   }
 
   /** Handles a join message about `node`. @returns true if the message is new and must be passed on. */
@@ -66,7 +74,9 @@ export class Intents {
       if (!memberClock.isLater(member.statusTime, lTime)) this.#refute();
       return false;
     }
-    if (!applyNews(this.#engine, member, "leaveIntent", reason, lTime)) return false;
+    const stands = prune || reason.kind === "requested" || isCertainEnd(member.reason);
+    if (!applyNews(this.#engine, member, stands ? "leaveStands" : "leaveIntent", reason, lTime)) return false;
+    if (member.status === MemberStatus.failed && !stands) this.#held.hold(node, reason);
     if (member.status === MemberStatus.alive) this.#leaveChecker.onLeaving();
     // A node never erases itself.
     if (prune && node !== localName) {
@@ -140,7 +150,7 @@ export class Intents {
     // with the same time, and report the leave as a failure.
     const lTime = node === localName && hasReceivers ? memberClock.increment() : memberClock.time;
     // onLeave() returns false if the local node has refuted the leave. Then there is nothing to send.
-    if (!this.onLeave(lTime, node, prune) || !hasReceivers) return done(true);
+    if (!this.onLeave(lTime, node, prune, REQUESTED) || !hasReceivers) return done(true);
     encodeLeave(this.#writer.reset(), { lTime, node, prune });
     broadcasts.queueAndWait(this.#writer.view(), timeoutMs, done);
   }

@@ -9,8 +9,9 @@
  * live     alive                leaving
  * gone     failed               left
  * ```
- * There is one exception: a member that left stays left after a join message. It is about to be reported as live, and
- * must not fail in between.
+ * A member that is gone does not change its column at once, because it may be about to return. After a join message,
+ * it stays left until it is live, or another member lists it as failed. After a leave message, it stays failed until
+ * that message stands.
  */
 import { isCertainEnd, type StatusReason } from "../../base/status_reason.ts";
 import type { SerfEngine } from "../engine.ts";
@@ -31,7 +32,9 @@ const TRANSITIONS = {
   // The node has declared itself dead. This stands for its leave message too, which can be lost.
   nodeLeft:     ["leave",     left,      left,        left,     left  ],
   joinIntent:   ["join",      alive,     alive,       left,     failed],
-  leaveIntent:  ["leave",     leaving,   leaving,     left,     left  ],
+  leaveIntent:  ["leave",     leaving,   leaving,     left,     failed],
+  // The member cannot refute its leave message, or has not done so in time (held_leaves.ts).
+  leaveStands:  ["leave",     leaving,   leaving,     left,     left  ],
   // Another member lists it as failed. So that member has seen a join, and then the end.
   listedFailed: ["join",      alive,     alive,       failed,   failed],
 } as const satisfies Record<string, Row>;

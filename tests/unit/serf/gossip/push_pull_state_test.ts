@@ -30,6 +30,12 @@ function learn(f: ReturnType<typeof partsFixture>, bytes: Uint8Array, join: bool
   runToEnd(f.states.merge(bytes, join));
 }
 
+/** Also waits until the leaves in the state stand. */
+function learnLeaves(f: ReturnType<typeof partsFixture>, bytes: Uint8Array): void {
+  learn(f, bytes, false);
+  f.clock.runFor(3_000);
+}
+
 Deno.test("D.8: the state has the three clocks, the members that left, and the status time of each member, minus one if it left", () => {
   const f = partsFixture(["a", "b"]);
   for (let i = 0; i < 7; i++) f.memberClock.increment();
@@ -86,7 +92,7 @@ Deno.test("D.8: a member that left is no longer sent as left once its next join 
   one.intents.onJoin(6n, "a");
   // The other member was cut off since before the leave.
   other.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
-  learn(other, one.states.encode(), false);
+  learnLeaves(other, one.states.encode());
   deepEqual([one.view()["a"], other.view()["a"]], ["left", "failed"]);
 });
 
@@ -108,7 +114,7 @@ Deno.test("D.8: the stale LeftMembers of HashiCorp's agents do not turn a crash 
       const f = afterReturn();
       const hear = () => {
         f.nodeEvents.onListedLeft("a", 1);
-        learn(f, stateOf({ leftMembers: ["a"], statusLTimes: new Map([["a", time]]) }), false);
+        learnLeaves(f, stateOf({ leftMembers: ["a"], statusLTimes: new Map([["a", time]]) }));
       };
       if (isBeforeCrash) hear();
       f.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
@@ -122,8 +128,9 @@ Deno.test("D.8: beside HashiCorp's agents, a member that has returned can still 
   const missed = afterReturn(), forced = afterReturn();
   for (const f of [missed, forced]) f.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
   missed.nodeEvents.onListedLeft("a", 2);
-  learn(missed, stateOf({ leftMembers: ["a"], statusLTimes: new Map([["a", 10n]]) }), false);
+  learnLeaves(missed, stateOf({ leftMembers: ["a"], statusLTimes: new Map([["a", 10n]]) }));
   forced.intents.onLeave(10n, "a", false);
+  forced.clock.runFor(3_000);
   deepEqual([missed.view()["a"], forced.view()["a"]], ["left", "left"]);
 });
 
@@ -153,7 +160,7 @@ Deno.test("D.8: a failed member that leaves or has left according to a peer is l
     if (hasLeft) one.table.setStatus(one.table.get("a")!, MemberStatus.left);
     other.intents.onJoin(4n, "a");
     other.table.setStatus(other.table.get("a")!, MemberStatus.failed);
-    learn(other, one.states.encode(), false);
+    learnLeaves(other, one.states.encode());
     equal(other.view()["a"], "left");
     equal(other.table.get("a")!.statusTime, 5n);
   }
@@ -168,7 +175,7 @@ Deno.test("D.8: a member that returned and then failed stays failed, even if a p
   for (const isTold of [false, true]) {
     // In the second round, the peer knows the join message, but not yet that the member is alive.
     if (isTold) one.intents.onJoin(6n, "a");
-    learn(other, one.states.encode(), false);
+    learnLeaves(other, one.states.encode());
     equal(other.view()["a"], "failed");
   }
 });
@@ -179,10 +186,10 @@ Deno.test("D.8: a member that left here is failed if a peer has seen its return 
   one.table.setStatus(one.table.get("a")!, MemberStatus.failed);
   other.intents.onLeave(7n, "a", false);
   other.table.setStatus(other.table.get("a")!, MemberStatus.left);
-  learn(other, one.states.encode(), false);
+  learnLeaves(other, one.states.encode());
   equal(other.view()["a"], "left", "the leave is newer");
   one.intents.onJoin(8n, "a");
-  learn(other, one.states.encode(), false);
+  learnLeaves(other, one.states.encode());
   equal(other.view()["a"], "failed");
   equal(other.table.get("a")!.statusTime, 8n);
   deepEqual(eventTexts(other.events), ["member-failed a"]);
@@ -196,7 +203,7 @@ Deno.test("D.8: the status time of a member that left on both sides does not inc
   }
   for (let i = 0; i < 10; i++) {
     learn(one, other.states.encode(), false);
-    learn(other, one.states.encode(), false);
+    learnLeaves(other, one.states.encode());
   }
   for (const f of [one, other]) {
     equal(f.table.get("a")!.statusTime, 5n);
@@ -208,7 +215,7 @@ Deno.test("D.8: the status time of a member that left on both sides does not inc
 Deno.test("D.8: a failed member that has left according to the peer becomes left here, and is not pruned", () => {
   const f = partsFixture(["a"]);
   f.table.setStatus(f.table.get("a")!, MemberStatus.failed);
-  learn(f, stateOf({ leftMembers: ["a"] }), false);
+  learnLeaves(f, stateOf({ leftMembers: ["a"] }));
   deepEqual(f.view(), { me: "alive", a: "left" });
   deepEqual(eventTexts(f.events), ["member-leave a"]);
 });
@@ -322,7 +329,7 @@ Deno.test("D.8: a node merges the encoded state of another", () => {
   one.eventBuffer.record(3n, "deploy", ascii("v1"));
   const other = partsFixture(["gone"]);
   other.table.setStatus(other.table.get("gone")!, MemberStatus.failed);
-  learn(other, one.states.encode(), true);
+  learnLeaves(other, one.states.encode());
   equal(other.view()["gone"], "left");
   equal(other.eventClock.time, 4n);
   deepEqual(other.eventBuffer.slots[3]!.entries, [{ name: "deploy", payload: ascii("v1") }]);
@@ -351,7 +358,7 @@ Deno.test("D.8: members that left have their own status times, in any order of t
   f.intents.onJoin(5n, "a");
   f.table.setStatus(f.table.get("a")!, MemberStatus.failed);
   f.memberClock.witness(100n);
-  learn(f, bytes, false);
+  learnLeaves(f, bytes);
   equal(f.view()["a"], "left");
   equal(f.table.get("a")!.statusTime, 6n);
 });

@@ -5,17 +5,18 @@ import { type MemberEvent, MemberStatus } from "../../../../lib/serf/members/mem
 import { NodeEvents } from "../../../../lib/serf/members/node_events.ts";
 import { LeaveChecker } from "../../../../lib/serf/intents/leave_checker.ts";
 import { Reaper } from "../../../../lib/serf/members/reaper.ts";
+import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { eventTexts, liveMember, makeNode, RecordingLogger } from "../fakes.ts";
 import { makeEngine } from "../parts.ts";
 
 const { alive, leaving, left, failed } = MemberStatus;
 
 function fixture() {
-  const logger = new RecordingLogger();
+  const clock = new SimClock(), logger = new RecordingLogger();
   const events: MemberEvent[] = [];
   const calls: string[] = [];
   const engine = makeEngine({
-    ports: { logger },
+    ports: { clock, logger },
     memberlist: {
       liveNode: (name) => {
         calls.push(`restore ${name}`);
@@ -38,7 +39,7 @@ function fixture() {
     return liveMember(table, name);
   };
   add("me", alive);
-  return { logger, memberClock, table, buffer, events, calls, engine, intents, add };
+  return { clock, logger, memberClock, table, buffer, events, calls, engine, intents, add };
 }
 
 Deno.test("D.3: a join intent makes a leaving member alive, and is passed on", () => {
@@ -85,6 +86,7 @@ Deno.test("D.3: a leave intent makes a failed member left, with an event and the
   const f = fixture();
   const member = f.add("a", failed);
   equal(f.intents.onLeave(7n, "a", false), true);
+  f.clock.runFor(3_000);
   equal(member.status, left);
   deepEqual(eventTexts(f.events), ["member-leave a"]);
   equal(f.events[0]!.members[0]!.status, left);

@@ -4,6 +4,8 @@ import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { eventTexts, goneNode, makeNode } from "../fakes.ts";
 import { partsFixture } from "../parts.ts";
 
+const HELD_MS = 3_000;
+
 Deno.test("the status follows from the liveness and the latest intent, in any order of arrival", () => {
   const intent = fc.record({ lTime: fc.bigInt({ min: 1n, max: 30n }), isLeave: fc.boolean() });
   const intents = fc.uniqueArray(intent, { selector: ({ lTime }) => lTime, minLength: 1, maxLength: 6 });
@@ -16,6 +18,7 @@ Deno.test("the status follows from the liveness and the latest intent, in any or
       if (isLeave) f.intents.onLeave(lTime, "a", false);
       else f.intents.onJoin(lTime, "a");
     }
+    f.clock.runFor(HELD_MS);
     const { isLeave, lTime } = all.reduce((a, b) => a.lTime > b.lTime ? a : b);
     const gone = isLeave || hasLeft ? "left" : "failed", live = isLeave ? "leaving" : "alive";
     const { lastIntent, statusTime } = f.table.get("a")!;
@@ -48,5 +51,31 @@ Deno.test("a member keeps the reason of its last change of status, and not that 
   equal(kind(), "unanswered");
   f.intents.onListedLeft(8n, "a");
   f.intents.onLeave(9n, "a", false);
+  f.clock.runFor(HELD_MS);
   equal(kind(), "listedLeft");
+});
+
+Deno.test("a leave message about a member that was silent stands after 3 s, unless the member refutes it", () => {
+  const answers = { nothing: "left", join: "failed", alive: "alive", shutdown: "failed" };
+  for (const [answer, status] of Object.entries(answers)) {
+    const f = partsFixture(["a"]);
+    f.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
+    equal(f.intents.onLeave(5n, "a", false), true, "it is passed on at once");
+    f.clock.runFor(HELD_MS - 1);
+    equal(f.view()["a"], "failed");
+    if (answer === "join") f.intents.onJoin(6n, "a");
+    else if (answer === "alive") f.nodeEvents.onJoin(makeNode("a"));
+    else if (answer === "shutdown") f.intents.stop();
+    f.clock.runFor(1);
+    equal(f.view()["a"], status, answer);
+  }
+});
+
+Deno.test("a leave message stands at once on the operator's agent, and if the member's process has ended", () => {
+  const f = partsFixture(["silent", "ended"]);
+  f.nodeEvents.onLeave(goneNode("silent", NodeStatus.dead));
+  f.nodeEvents.onLeave(Object.assign(goneNode("ended", NodeStatus.dead), { reason: { kind: "refused" } }));
+  f.intents.onLeave(5n, "ended", false);
+  f.intents.announceLeave("silent", false, 1_000, () => {});
+  deepEqual(f.view(), { me: "alive", silent: "left", ended: "left" });
 });

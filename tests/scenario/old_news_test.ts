@@ -1,0 +1,57 @@
+/** Old news about a member arrives after newer news, or just before it. */
+import { equal, ok } from "../support/assert.ts";
+import { MessageType } from "../../lib/memberlist/messages/messages.ts";
+import { encodeLeave } from "../../lib/serf/intents/intent_messages.ts";
+import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
+import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
+
+const SEEDS = [1, 2, 3, 4];
+
+function formed(seed: number): SerfCluster {
+  const cluster = new SerfCluster({ seed, size: 6 });
+  cluster.formAtOnce();
+  cluster.runFor(5_000);
+  return cluster;
+}
+
+Deno.test("a force-leave of a running member at the end of a cut is no leave for the members that were cut off", () => {
+  for (const seed of SEEDS) {
+    const cluster = formed(seed);
+    cluster.partition([[4, 5], [0, 1, 2, 3]]);
+    ok(
+      cluster.runUntil(
+        () => cluster.nodes.slice(4).every(({ life }) => life.sight("n1") === "failed"),
+        60_000,
+      ),
+    );
+    cluster.runFor(40_000);
+    cluster.world.faults.heal();
+    // The message comes first, and reaches them before anything else does.
+    const writer = new MsgpackWriter().byte(MessageType.user);
+    encodeLeave(writer, { lTime: cluster.node(0).life.serf.lamportTimes.member, node: "n1", prune: false });
+    for (const { address } of cluster.nodes) cluster.node(0).memberlist.sendUser(address, writer.view());
+    cluster.runFor(15_000);
+    ok(cluster.membersConverged(), `seed ${seed}: ${cluster.describeMembers()}`);
+    equal(cluster.countEvents("member-leave", "n1"), 0, `seed ${seed}`);
+  }
+});
+
+Deno.test("a member that sleeps through a crash does not bring the member back, and a restart does", () => {
+  for (const seed of SEEDS) {
+    const cluster = formed(seed), crashed = cluster.node(4), sleeper = cluster.node(5);
+    sleeper.process.blockFor(60_000);
+    cluster.partition([[5], [0, 1, 2, 3, 4]]);
+    crashed.crash();
+    cluster.runFor(60_001);
+    equal(cluster.node(0).memberlist.node("n4"), undefined);
+    cluster.clearEvents();
+    cluster.world.faults.heal();
+    cluster.join(sleeper, cluster.node(0));
+    cluster.runFor(15_000);
+    equal(cluster.countEvents("member-join", "n4"), 0, `seed ${seed}`);
+    cluster.runFor(45_000);
+    crashed.start();
+    cluster.join(crashed, cluster.node(0));
+    ok(cluster.runUntil(() => cluster.allSeeMember(crashed, "alive"), 1_000), `seed ${seed}`);
+  }
+});
