@@ -140,6 +140,7 @@ export class Serf {
     engine.querySorter.flush();
     engine.state = "shutdown";
     reaper.stop();
+    this.#parts.intents.stop();
     reconnector.stop();
     returnPings.stop();
     leaveChecker.stop();
