@@ -24,14 +24,15 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   memberlist: ["base", "wire", "health"],
   serf: ENGINE,
   sim: ENGINE,
+  dns: ["base", "memberlist", "serf"],
   platform: ["base"],
   access: ["base"],
   agent: [...ENGINE, "access"],
   rpc: [...ENGINE, "access", "agent"],
-  http: ["base", "wire", "health", "coordinate", "serf", "access", "agent", "rpc"],
+  http: ["base", "wire", "health", "coordinate", "serf", "dns", "access", "agent", "rpc"],
   library: [...ENGINE, "agent", "rpc"],
   testing: [...CORE, "agent", "library"],
-  daemon: ["base", "wire", "serf", "access", "agent", "rpc", "http"],
+  daemon: ["base", "wire", "serf", "dns", "access", "agent", "rpc", "http"],
   cli: [...ENGINE, "access", "agent", "rpc", "http", "daemon"],
 };
 

@@ -1,5 +1,6 @@
 /** All targets of the fuzzer. */
 import type { Target } from "../support/target.ts";
+import { DNS_TARGET } from "./dns_target.ts";
 import { EVENT_LOG_TARGETS } from "./event_log_targets.ts";
 import { FILE_TARGETS } from "./file_targets.ts";
 import { FOREIGN_TARGETS } from "./foreign_targets.ts";
@@ -25,4 +26,5 @@ export const TARGETS: readonly Target[] = [
   ...FILE_TARGETS,
   ...TEXT_TARGETS,
   ...FOREIGN_TARGETS,
+  DNS_TARGET,
 ];

@@ -1,0 +1,43 @@
+/**
+ * Keeps the server from amplifying traffic. The sender of a datagram can be forged, so the receiver of a reply can be a
+ * victim. The budget counts the bytes by which replies are longer than their queries.
+ */
+import { slotOf } from "../base/bytes.ts";
+import type { Clock } from "../base/ports.ts";
+import { TokenBucket } from "../base/token_bucket.ts";
+
+/** Enough for 400 answers a second with ten addresses each. The burst is that of one second. */
+const HOST_BYTES_PER_SECOND = 64_000;
+/** For all hosts together, because a victim can have many addresses. */
+const ALL_BYTES_PER_SECOND = 1_000_000;
+/** The number of budgets for hosts, a power of two. Hosts with the same hash share one. */
+const HOST_SLOTS = 1_024;
+
+export class ReplyBudget {
+  readonly #clock: Clock;
+  readonly #all: TokenBucket;
+  readonly #hosts = new Array<TokenBucket | undefined>(HOST_SLOTS);
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#all = new TokenBucket(ALL_BYTES_PER_SECOND, ALL_BYTES_PER_SECOND, clock.nowMs());
+  }
+
+  /** True if the next reply to `ip` may be longer than its query. */
+  has(ip: Uint8Array): boolean {
+    const host = this.#of(ip), nowMs = this.#clock.nowMs();
+    return host.has(nowMs) && this.#all.has(nowMs);
+  }
+
+  /** @param extraBytes by how much a reply was longer than its query. A shorter reply earns nothing. */
+  take(ip: Uint8Array, extraBytes: number): void {
+    if (extraBytes <= 0) return;
+    this.#of(ip).take(extraBytes);
+    this.#all.take(extraBytes);
+  }
+
+  #of(ip: Uint8Array): TokenBucket {
+    const rate = HOST_BYTES_PER_SECOND;
+    return this.#hosts[slotOf(ip, 0, HOST_SLOTS)] ??= new TokenBucket(rate, rate, this.#clock.nowMs());
+  }
+}

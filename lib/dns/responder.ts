@@ -1,0 +1,128 @@
+/** Answers DNS queries from a zone. The rules are in docs/discovery.md. */
+import { WireError } from "../base/errors.ts";
+import { expand, type Host } from "./names.ts";
+import {
+  decodeQuery,
+  HEADER_BYTES,
+  isStandardQuery,
+  NAME_CHARS_MAX,
+  type Query,
+  RecordClass,
+  RecordType,
+} from "./query.ts";
+import { MESSAGE_BYTES_MAX, ReplyWriter, type ResponseCode, Section } from "./reply_writer.ts";
+import type { Zone } from "./zone.ts";
+
+/** Every client receives a datagram of this size. */
+const DATAGRAM_BYTES_MIN = 512;
+
+/** The answer to ANY has the records of one type (RFC 8482): the first of these that the name has. */
+const TYPES_FOR_ANY = [RecordType.A, RecordType.AAAA, RecordType.SRV];
+
+export interface ZoneOptions {
+  /** In lower case, without a dot at its end. */
+  readonly dnsDomain: string;
+  readonly dnsTtlMs: number;
+}
+
+export interface Reply {
+  /** Valid until the next query. */
+  readonly bytes: Uint8Array;
+  readonly code: ResponseCode;
+  readonly isTruncated: boolean;
+}
+
+export class Responder {
+  readonly #zone: Zone;
+  readonly #isJoining: () => boolean;
+  readonly #writer = new ReplyWriter();
+
+  /** @param isJoining true while the agent cannot know yet that a name does not exist. */
+  constructor(zone: Zone, isJoining: () => boolean) {
+    this.#zone = zone;
+    this.#isJoining = isJoining;
+  }
+
+  /**
+   * @param request a message for which `isQuery` is true.
+   * @param datagramBytesMax the server's limit for a reply over UDP; undefined over TCP. A reply without records can
+   *   exceed it, but is never longer than the request.
+   */
+  answer(request: Uint8Array, { dnsDomain, dnsTtlMs }: ZoneOptions, datagramBytesMax?: number): Reply {
+    const query = tryDecode(request), writer = this.#writer;
+    const bytesMax = datagramBytesMax === undefined
+      ? MESSAGE_BYTES_MAX
+      : Math.min(datagramBytesMax, Math.max(DATAGRAM_BYTES_MIN, query?.edns?.datagramBytes ?? 0));
+    writer.begin(request, query, bytesMax, Math.floor(dnsTtlMs / 1_000));
+    const code = !isStandardQuery(request)
+      ? "NOTIMP"
+      : query === undefined
+      ? "FORMERR"
+      : refusalOf(query, dnsDomain) ?? this.#addRecords(query, dnsDomain);
+    return { bytes: writer.finish(code), code, isTruncated: writer.isTruncated };
+  }
+
+  #addRecords(query: Query, domain: string): ResponseCode {
+    const zone = this.#zone, prefixChars = query.name.length - domain.length;
+    const name = expand(query.name.slice(0, Math.max(0, prefixChars - 1)));
+    // Each character of the name is one byte of the question.
+    const domainAt = HEADER_BYTES + prefixChars;
+    if (name === "" && (query.type === RecordType.SOA || query.type === RecordType.ANY)) {
+      this.#writer.addSoa(Section.answer, domainAt);
+      return "NOERROR";
+    }
+    zone.refresh();
+    const wanted = query.type === RecordType.ANY ? TYPES_FOR_ANY : [query.type];
+    const type = wanted.find((each) => zone.count(name, each) > 0);
+    if (type === RecordType.SRV) this.#addServices(name, domain);
+    else if (type !== undefined) this.#addAddresses(name, type);
+    else {
+      if (!zone.has(name) && this.#isJoining()) return "SERVFAIL";
+      this.#writer.addSoa(Section.authority, domainAt);
+    }
+    return zone.has(name) ? "NOERROR" : "NXDOMAIN";
+  }
+
+  /** Several members can run on one host, but no record may be in an answer twice (RFC 2181 section 5). */
+  #addAddresses(name: string, type: number): void {
+    const added = new Set<string>();
+    this.#zone.choose(name, type, ({ host: { addressName, ip } }) => {
+      if (added.has(addressName)) return true;
+      added.add(addressName);
+      return this.#writer.addAddress(Section.answer, HEADER_BYTES, ip);
+    });
+  }
+
+  /** Adds the SRV records, and then as many addresses of their targets as fit. */
+  #addServices(name: string, domain: string): void {
+    const added = new Set<string>(), targets = new Map<string, { at: number; host: Host }>();
+    this.#zone.choose(name, RecordType.SRV, ({ host, port }) => {
+      let target = `${this.#zone.nameOf(host)}.${domain}`;
+      if (target.length > NAME_CHARS_MAX) target = `${host.addressName}.${domain}`;
+      const record = `${port} ${target}`;
+      if (added.has(record)) return true;
+      added.add(record);
+      const at = this.#writer.addService(port, target);
+      if (at !== undefined) targets.set(target, { at, host });
+      return at !== undefined;
+    });
+    for (const { at, host } of targets.values()) this.#writer.addAddress(Section.additional, at, host.ip);
+  }
+}
+
+function tryDecode(request: Uint8Array): Query | undefined {
+  try {
+    return decodeQuery(request);
+  } catch (error) {
+    if (!(error instanceof WireError)) throw error;
+    return undefined;
+  }
+}
+
+/** Refuses later versions of EDNS, other classes and domains, and transfers of the zone. */
+function refusalOf({ name, type, class: kind, edns }: Query, domain: string): ResponseCode | undefined {
+  if (edns !== undefined && edns.version > 0) return "BADVERS";
+  if (kind !== RecordClass.IN && kind !== RecordClass.ANY) return "REFUSED";
+  if (type === RecordType.AXFR || type === RecordType.IXFR) return "REFUSED";
+  return name === domain || name.endsWith(`.${domain}`) ? undefined : "REFUSED";
+}

@@ -1,0 +1,101 @@
+/** Serves DNS over TCP (RFC 7766): any number of queries on a connection, each with its length in two bytes before it. */
+import { Address } from "../base/address.ts";
+import { concatBytes, NO_BYTES, readUint } from "../base/bytes.ts";
+import { splitHostPort } from "../base/host_port.ts";
+import { HostQuota, type QuotaHolder } from "../base/host_quota.ts";
+import type { Clock } from "../base/ports.ts";
+import { Timer } from "../base/timer_heap.ts";
+import type { StreamConnection, StreamListener } from "../platform/platform.ts";
+
+/** The time in which a client must read a reply and send the whole next query. */
+const IDLE_MS = 10_000;
+/** A longer query ends its connection. Real ones have less than 512 bytes. */
+const QUERY_BYTES_MAX = 4_096;
+
+export interface TcpService {
+  /** False if the host must not ask. */
+  admits(from: Address): boolean;
+  /** @returns the reply, which is valid until the next call; undefined to close the connection. */
+  answer(request: Uint8Array): Uint8Array | undefined;
+  /** A connection was closed because of a limit. */
+  onOverLimit(): void;
+}
+
+export class TcpClients {
+  readonly #listener: StreamListener;
+  readonly #clock: Clock;
+  readonly #service: TcpService;
+  readonly #socketsMax: number;
+  readonly #quota: HostQuota<QuotaHolder>;
+  /** At most `socketsMax` entries. A closed connection stays here until its socket is free. */
+  readonly #connections = new Set<StreamConnection>();
+
+  /** @param socketsMax half of them are for clients, and half for closed connections whose sockets are not free yet. */
+  constructor(listener: StreamListener, clock: Clock, socketsMax: number, service: TcpService) {
+    this.#listener = listener;
+    this.#clock = clock;
+    this.#service = service;
+    this.#socketsMax = socketsMax;
+    this.#quota = new HostQuota(Math.ceil(socketsMax / 2));
+  }
+
+  /** Accepts clients until {@linkcode close}. */
+  async run(): Promise<void> {
+    for (let next; (next = await this.#listener.accept()) !== null;) void this.#serve(next);
+  }
+
+  /** Stops listening, and closes all connections. Idempotent. */
+  close(): void {
+    this.#listener.close();
+    for (const connection of this.#connections) connection.close();
+  }
+
+  async #serve(connection: StreamConnection): Promise<void> {
+    const from = Address.fromHost(splitHostPort(connection.remote).host, 0);
+    if (!this.#service.admits(from)) return connection.close();
+    const onEvicted = () => {
+      this.#service.onOverLimit();
+      connection.close();
+    };
+    const holder = { host: from.host, onEvicted };
+    if (this.#connections.size >= this.#socketsMax || !this.#quota.set(holder, 1)) return onEvicted();
+    const idle = new Timer(() => connection.close());
+    this.#connections.add(connection);
+    try {
+      this.#clock.arm(idle, IDLE_MS);
+      for await (const request of requestsOf(connection, onEvicted)) {
+        // A reload can have changed the allowed networks.
+        const reply = this.#service.admits(from) ? this.#service.answer(request) : undefined;
+        if (reply === undefined) break;
+        this.#clock.arm(idle, IDLE_MS);
+        this.#quota.touch(holder);
+        connection.write(Uint8Array.of(reply.length >> 8, reply.length));
+        connection.write(reply);
+        // So at most one reply waits for a client that does not read.
+        await connection.drained();
+      }
+    } finally {
+      this.#clock.disarm(idle);
+      this.#quota.set(holder, 0);
+      connection.close();
+      await connection.released();
+      this.#connections.delete(connection);
+    }
+  }
+}
+
+/** Splits a stream into its messages, until the connection ends. */
+async function* requestsOf(connection: StreamConnection, onTooLong: () => void): AsyncGenerator<Uint8Array> {
+  for (let unread = NO_BYTES; !connection.isClosed;) {
+    const length = unread.length < 2 ? 0 : readUint(unread, 0, 2);
+    if (length > QUERY_BYTES_MAX) return onTooLong();
+    if (unread.length >= 2 + length) {
+      yield unread.subarray(2, 2 + length);
+      unread = unread.subarray(2 + length);
+      continue;
+    }
+    const bytes = await connection.read();
+    if (bytes === null) return;
+    unread = concatBytes([unread, bytes]);
+  }
+}

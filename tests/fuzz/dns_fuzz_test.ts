@@ -1,0 +1,4 @@
+import { testTargets } from "./support/register.ts";
+import { DNS_TARGET } from "./targets/dns_target.ts";
+
+testTargets([DNS_TARGET]);
