@@ -1,5 +1,5 @@
 /**
- * The text that an agent prints after its start. HashiCorp's agent prints the same, without the address for HTTP. See
+ * The text that an agent prints after its start. HashiCorp's agent prints the same, without the addresses for HTTP and DNS. See
  * interfaces.md 2.6.
  */
 import { hostPortText } from "../agent/config/address_choice.ts";
@@ -18,6 +18,7 @@ export function bannerText(
     | "advertise"
     | "rpcAddr"
     | "httpAddr"
+    | "dnsAddr"
     | "snapshotPath"
     | "profile"
     | "disableCompression"
@@ -29,6 +30,7 @@ export function bannerText(
   if (advertise !== undefined) lines.push(`    Advertise addr: '${hostPortText(advertise)}'\n`);
   lines.push(row("RPC addr", `'${rpcAddr}'`));
   if (httpAddr !== "") lines.push(row("HTTP addr", `'${httpAddr}'`));
+  if (config.dnsAddr !== "") lines.push(row("DNS addr", `'${config.dnsAddr}'`));
   lines.push(
     row("Encrypted", String(encrypted)),
     row("Snapshot", String(snapshotPath !== "")),

@@ -39,6 +39,11 @@ export class AgentControl {
     process.agent.reload = () => this.#reloader.reload();
   }
 
+  /** The settings of the start, or of the last reload that was applied. */
+  get settings(): AgentSettings {
+    return this.#reloader.settings;
+  }
+
   /** Makes {@linkcode run} return the exit code `code`. Does nothing if the agent is already ending. */
   end(code: number): void {
     this.#end.resolve(code);

@@ -10,7 +10,7 @@ import { resolveLiveOptions } from "../agent/config/live_options.ts";
 import { checkStart } from "./validate/start_check.ts";
 
 /** The options that can contain a host name, and that are resolved when an agent starts. */
-const ADDRESSES = ["bind", "advertise", "rpcAddr", "httpAddr"] as const;
+const ADDRESSES = ["bind", "advertise", "rpcAddr", "httpAddr", "dnsAddr"] as const;
 
 /**
  * Checks whether an agent could start with the new settings. Resolves only host names that have changed, because a

@@ -21,6 +21,7 @@ import { SIGNAL_TEXTS, type SignalWatch, START_EXIT_CODES } from "./signals.ts";
 import { Syslog } from "../agent/log/syslog.ts";
 import { LogLevel } from "../base/ports.ts";
 import type { Platform } from "../platform/platform.ts";
+import type { DnsServer } from "../dns/dns_server.ts";
 import type { HttpServer } from "../http/http_server.ts";
 import type { RpcServer } from "../rpc/rpc_server.ts";
 import { AgentControl } from "./control.ts";
@@ -33,6 +34,7 @@ import {
   joinAtStart,
   reportProcess,
   reportReady,
+  startDns,
   startHttp,
   startMdns,
   startRetryJoin,
@@ -115,13 +117,14 @@ async function runServices(process: AgentProcess, signals: SignalWatch): Promise
   const collector = new IdleCollector(process.platform);
   const joinCommand = createJoinCommand(process);
   let mdns: Mdns | undefined, rpc: RpcServer | undefined, retry: RetryJoin | undefined;
-  let http: HttpServer | undefined, isolation: IsolationWatch[] = [];
+  let dns: DnsServer | undefined, http: HttpServer | undefined, isolation: IsolationWatch[] = [];
   try {
     const control = new AgentControl(process);
     reportProcess(process);
     mdns = await startMdns(process);
     rpc = await startRpc(process, () => collector.wake());
-    http = await startHttp(process);
+    dns = await startDns(process, () => control.settings);
+    http = await startHttp(process, dns);
     say("Starting Serf agent RPC...");
     output.show(bannerText(config, agent.encrypted));
     await joinAtStart(process);
@@ -150,6 +153,7 @@ async function runServices(process: AgentProcess, signals: SignalWatch): Promise
     // Event handlers can still use the agent. So this wait, if it is necessary, comes before the agent's shutdown.
     await waitForHandlers(process, signals);
     http?.close();
+    dns?.close();
     rpc?.close();
     await new Promise<void>((resolve) => agent.serf.handOver(resolve));
     agent.shutdown();

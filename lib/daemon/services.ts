@@ -1,4 +1,4 @@
-/** Starts the services of an agent, such as mDNS, RPC and HTTP. */
+/** Starts the services of an agent, such as mDNS, RPC, DNS and HTTP. */
 import { warnIfOpen } from "../access/open_server_warning.ts";
 import type { Agent } from "../agent/agent.ts";
 import type { AgentConfig, AgentSettings, CommandLine } from "../agent/config/agent_config.ts";
@@ -19,7 +19,8 @@ import { waitAtMost } from "../agent/timing.ts";
 import { faultText } from "../base/error_text.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { LogLevel } from "../base/ports.ts";
-import { unixPath } from "../base/host_port.ts";
+import { unixPath, withLoopback } from "../base/host_port.ts";
+import type { DnsServer } from "../dns/dns_server.ts";
 import type { HttpServer } from "../http/http_server.ts";
 import type { Platform, StreamListener } from "../platform/platform.ts";
 import { RpcServer } from "../rpc/rpc_server.ts";
@@ -95,7 +96,7 @@ export async function startRpc(process: AgentProcess, onSessionEnd: () => void):
   return await orExplainAsync("Error starting RPC listener", async () => {
     const options = {
       access: config.access,
-      clientsMax: (await platform.socketLimits()).rpcClients,
+      clientsMax: (await platform.socketLimits()).rpcClients - await dnsSockets(process),
       onSessionEnd,
     };
     const server = new RpcServer(agent, platform.clock, await listenForRpc(process), options);
@@ -115,15 +116,56 @@ async function listenForRpc({ config, logger, platform }: AgentProcess): Promise
 }
 
 /**
+ * Starts the DNS server, if the agent has the option `dns_addr`.
+ * @param options returns the settings of the last reload.
+ * @throws {ConfigError} `Error starting DNS listener: ...`
+ */
+export async function startDns(
+  process: AgentProcess,
+  options: () => AgentSettings,
+): Promise<DnsServer | undefined> {
+  const { agent: { serf, metrics }, config, logger, platform } = process, { clock, random } = platform;
+  if (config.dnsAddr === "") return undefined;
+  return await orExplainAsync("Error starting DNS listener", async () => {
+    // The module is loaded on demand, so that agents without DNS start faster.
+    const { DnsServer } = await import("../dns/dns_server.ts");
+    const { host, port } = await resolveListenAddress(withLoopback(config.dnsAddr), platform);
+    const { startJoin, retryJoin, joinCommand, discover } = config;
+    const expectsMembers = [startJoin, retryJoin, joinCommand, discover, serf.remembered].some(({ length }) =>
+      length > 0
+    );
+    const parts = {
+      serf,
+      clock,
+      random,
+      logger,
+      metrics,
+      options,
+      expectsMembers,
+      socketsMax: await dnsSockets(process),
+    };
+    return new DnsServer(await platform.bindService(host, port), parts);
+  });
+}
+
+/** The sockets for DNS over TCP come from the share of RPC, so that an agent without DNS reserves none. */
+async function dnsSockets({ config, platform }: AgentProcess): Promise<number> {
+  return config.dnsAddr === "" ? 0 : Math.floor((await platform.socketLimits()).rpcClients / 4);
+}
+
+/**
  * Starts the HTTP server, if the agent has the option `http_addr`.
  * @throws {ConfigError} `Error starting HTTP listener: ...`
  */
-export async function startHttp({ agent, config, platform }: AgentProcess): Promise<HttpServer | undefined> {
+export async function startHttp(
+  { agent, config, platform }: AgentProcess,
+  dns: DnsServer | undefined,
+): Promise<HttpServer | undefined> {
   if (config.httpAddr === "") return undefined;
   return await orExplainAsync("Error starting HTTP listener", async () => {
     // The module is loaded on demand, so that agents without HTTP start faster.
     const { serveAgent } = await import("../http/agent_server.ts");
-    return await serveAgent(agent, platform);
+    return await serveAgent(agent, platform, dns?.counters);
   });
 }
 

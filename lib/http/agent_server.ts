@@ -4,6 +4,7 @@ import { warnIfOpen } from "../access/open_server_warning.ts";
 import { resolveListenAddress } from "../agent/config/address_choice.ts";
 import { splitHostPort, withLoopback } from "../base/host_port.ts";
 import type { Platform } from "../platform/platform.ts";
+import type { DnsCounters } from "../dns/dns_server.ts";
 import { AgentSource } from "./agent_source.ts";
 import { HttpServer } from "./http_server.ts";
 import { processMetrics } from "./process_metrics.ts";
@@ -12,7 +13,7 @@ import { processMetrics } from "./process_metrics.ts";
  * Starts the HTTP server of an agent that has the option `http_addr`.
  * @throws {Error} with the same text as Go: `listen tcp 127.0.0.1:7380: bind: address already in use`.
  */
-export async function serveAgent(agent: Agent, platform: Platform): Promise<HttpServer> {
+export async function serveAgent(agent: Agent, platform: Platform, dns?: DnsCounters): Promise<HttpServer> {
   const { httpAddr, access, startJoin, retryJoin, joinCommand } = agent.config;
   const text = withLoopback(httpAddr);
   const { host, port } = await resolveListenAddress(text, platform);
@@ -20,7 +21,7 @@ export async function serveAgent(agent: Agent, platform: Platform): Promise<Http
   const isJoining = () => hasAddresses && !agent.reporter.hasJoined && agent.members().length === 1;
   const source = new AgentSource(agent, platform.clock, isJoining);
   const names = [splitHostPort(text).host.toLowerCase()];
-  const metrics = processMetrics(agent, platform);
+  const metrics = processMetrics(agent, platform, dns);
   const handlerNames = () => agent.handlers.names();
   const audit = new AuditLog(platform.clock, agent.logger);
   const server = await HttpServer.start(source, platform, {

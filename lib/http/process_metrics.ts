@@ -1,6 +1,7 @@
 /** Metrics that an agent has about itself: counters, findings, restarts, open files, memory and processor time. */
 import type { Agent } from "../agent/agent.ts";
 import { EVENT_KINDS } from "../agent/events/event_filter.ts";
+import type { DnsCounters } from "../dns/dns_server.ts";
 import type { OpenFiles, Platform } from "../platform/platform.ts";
 import { lossMetrics } from "./loss_metrics.ts";
 import { type Metrics, metricsText } from "./metric_text.ts";
@@ -14,7 +15,7 @@ const DIAGNOSIS_SLACK_MS = 60_000;
 const HOUR_MS = 3_600_000;
 
 /** @returns a function that returns the current values in the text format of Prometheus. */
-export function processMetrics(agent: Agent, platform: Platform): () => Promise<string> {
+export function processMetrics(agent: Agent, platform: Platform, dns?: DnsCounters): () => Promise<string> {
   const startedAtMs = agent.reporter.startedAtMs;
   const events = new Map(EVENT_TYPES.map((type) => [type, 0]));
   agent.onEvent(({ type }) => events.set(type, events.get(type)! + 1));
@@ -29,6 +30,7 @@ export function processMetrics(agent: Agent, platform: Platform): () => Promise<
       ...detectorMetrics(agent),
       ...findingMetrics(agent, platform.clock.wallMs()),
       ...runMetrics(agent),
+      ...dnsMetrics(dns),
       ...fileMetrics(await platform.openFiles()),
       process_cpu_seconds_total: [
         "Processor time of the agent, user and system together.",
@@ -127,6 +129,24 @@ function runMetrics({ history, reporter }: Agent): Metrics {
       "How often the agent was started again in the last hour. Always 0 without the option history_path.",
       history.restartsIn(HOUR_MS),
     ],
+  };
+}
+
+function dnsMetrics(dns: DnsCounters | undefined): Metrics {
+  return dns === undefined ? {} : {
+    serf_dns_replies_total: ["Replies of the DNS server, by the response code.", {
+      by: "code",
+      values: dns.replies,
+    }],
+    serf_dns_truncated_replies_total: ["DNS replies without room for all records.", dns.truncated],
+    serf_dns_rate_limited_replies_total: [
+      "DNS replies that were truncated because of the rate limit.",
+      dns.rateLimited,
+    ],
+    serf_dns_dropped_total: ["Datagrams and connections that the DNS server dropped, by the reason.", {
+      by: "reason",
+      values: Object.entries(dns.dropped),
+    }],
   };
 }
 

@@ -44,6 +44,8 @@ export function createPlatform(): Platform {
     socketLimits,
     systemMonotonicUs: async () => (await import("./process/c_library.ts")).systemMonotonicUs(),
     listenStream,
+    bindService: async (host, port) =>
+      (await import("./net/deno_service.ts")).bindService(host, port, faults),
     async serveHttp(host, port, limits, handler) {
       const { DenoHttpListener } = await import("./net/deno_http.ts");
       return new DenoHttpListener(host, port, limits, handler, clock);

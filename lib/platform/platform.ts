@@ -3,6 +3,7 @@
  * (deno_platform.ts) and passes it to the commands. Tests build platforms of their own.
  */
 import type { Address } from "../base/address.ts";
+import type { ServiceSockets, StreamConnection, StreamListener } from "./net/service_sockets.ts";
 import type { Clock, Random, Storage, Transport, TransportSink } from "../base/ports.ts";
 import type { TransportCounters } from "../base/transport_counters.ts";
 import type { Files, StorageOptions } from "./files/files.ts";
@@ -78,36 +79,7 @@ export interface ServiceTarget {
   readonly port: number;
 }
 
-/** A byte stream for RPC or metrics. */
-export interface StreamConnection {
-  /** The address of the peer, such as `10.0.0.5:40000` or `[::1]:40000`. For a Unix socket: `unix:PATH`. */
-  readonly remote: string;
-  /** Returns the next bytes, which are valid until the next read; null at the end or after any error. */
-  read(): Promise<Uint8Array | null>;
-  /**
-   * Copies `bytes` to the end of the send queue. Never throws. Does nothing after an error.
-   * @returns the new {@linkcode queuedBytes}.
-   */
-  write(bytes: Uint8Array): number;
-  readonly queuedBytes: number;
-  /** True after {@linkcode close}, and after a write failed. */
-  readonly isClosed: boolean;
-  /** Resolves when the queue is empty, or when the connection broke. */
-  drained(): Promise<void>;
-  /** Closes the connection at once. Queued bytes are lost. Idempotent. */
-  close(): void;
-  /** Resolves when the connection is closed and its system resources are free, which can take long. */
-  released(): Promise<void>;
-}
-
-/** A socket that accepts TCP connections or connections to a Unix socket. */
-export interface StreamListener {
-  /** The TCP port; 0 for a Unix socket. */
-  readonly port: number;
-  /** Waits for the next connection. @returns null after {@linkcode close}. */
-  accept(): Promise<StreamConnection | null>;
-  close(): void;
-}
+export type { ServiceSockets, StreamConnection, StreamListener };
 
 export interface HttpLimits {
   /**
@@ -356,6 +328,8 @@ export interface Platform {
   openStorage(path: string, options?: StorageOptions): Promise<Storage>;
   /** Listens on a TCP port. @throws {TransportError} `listen tcp 127.0.0.1:7373: bind: address already in use`. */
   listenStream(host: string, port: number): StreamListener;
+  /** Listens on UDP and TCP. @param host an IP literal. @throws {TransportError} like {@linkcode bindGossip}. */
+  bindService(host: string, port: number): Promise<ServiceSockets>;
   /**
    * Starts an HTTP server.
    * @param host an IP literal. @param port 0 lets the system choose.

@@ -40,6 +40,7 @@ _serf_value() {
     "agent -snapshot") _serf_paths -f "$3" ;;
     "agent -history") _serf_paths -f "$3" ;;
     "agent -event-handler") : ;;
+    "agent -dns-addr") : ;;
     "agent -log-level") _serf_words "trace debug info warn err" "$3" ;;
     "doctor -format") _serf_words "text json" "$3" ;;
     "doctor -rpc-addr") : ;;
@@ -158,7 +159,7 @@ _serf() {
   [[ $current == --* ]] && dash=--
   if [[ $current == -* ]]; then
     case $command in
-      agent) _serf_words "${dash}config-file ${dash}config-dir ${dash}node ${dash}tag ${dash}tags-file ${dash}role ${dash}bind ${dash}iface ${dash}advertise ${dash}rpc-addr ${dash}http-addr ${dash}profile ${dash}protocol ${dash}disable-compression ${dash}encrypt ${dash}keyring-file ${dash}join ${dash}replay ${dash}retry-join ${dash}retry-interval ${dash}retry-max ${dash}discover ${dash}mdns-iface ${dash}mdns-disable-ipv4 ${dash}mdns-disable-ipv6 ${dash}broadcast-timeout ${dash}snapshot ${dash}history ${dash}rejoin ${dash}event-handler ${dash}log-level ${dash}syslog" "$current" ;;
+      agent) _serf_words "${dash}config-file ${dash}config-dir ${dash}node ${dash}tag ${dash}tags-file ${dash}role ${dash}bind ${dash}iface ${dash}advertise ${dash}rpc-addr ${dash}http-addr ${dash}profile ${dash}protocol ${dash}disable-compression ${dash}encrypt ${dash}keyring-file ${dash}join ${dash}replay ${dash}retry-join ${dash}retry-interval ${dash}retry-max ${dash}discover ${dash}mdns-iface ${dash}mdns-disable-ipv4 ${dash}mdns-disable-ipv6 ${dash}broadcast-timeout ${dash}snapshot ${dash}history ${dash}rejoin ${dash}event-handler ${dash}dns-addr ${dash}log-level ${dash}syslog" "$current" ;;
       doctor) _serf_words "${dash}all ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       drain) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}off" "$current" ;;
       event) _serf_words "${dash}coalesce ${dash}payload-file ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;

@@ -54,6 +54,7 @@ const ENGINE_PARTS = [
   "deno_storage",
   "deno_process",
   "deno_multicast",
+  "deno_service",
   "open_files",
   "datagram_sender",
 ];

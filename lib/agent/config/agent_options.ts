@@ -5,6 +5,7 @@
  */
 import { SERF_DEFAULTS } from "../../serf/option_defaults.ts";
 import { type AgentOption, option } from "./agent_option.ts";
+import { DNS } from "./dns_options.ts";
 import { OBSERVING } from "./observing_options.ts";
 
 const NODE = {
@@ -65,8 +66,8 @@ const NETWORK = {
   allowedNetworks: option(
     { key: "allowed_networks", type: "list", reload: true, since: false },
     "The networks of the cluster, such as '10.0.0.0/8'. Packets, connections and members from other networks are " +
-      "refused, counted and logged. By default all networks are allowed. The option protects only the port of -bind, not " +
-      "those of -rpc-addr and -http-addr. List every network from which members send. If a reload removes the " +
+      "refused, counted and logged. By default all networks are allowed. The option protects the ports of -bind and " +
+      "-dns-addr, not those of -rpc-addr and -http-addr. List every network from which members send. If a reload removes the " +
       "network of running members, they are reported as failed, and return after a reload with the correct list.",
   ),
   label: option(
@@ -406,6 +407,7 @@ export const OPTION_GROUPS: readonly (readonly [title: string, options: Record<s
   ["Joining a cluster", JOINING],
   ["Leaving and restarting", LEAVING],
   ["Events and queries", EVENTS],
+  ["DNS", DNS],
   ["Log and metrics", OBSERVING],
   ["Accepted without effect", WITHOUT_EFFECT],
 ];
@@ -421,6 +423,7 @@ export const AGENT_OPTIONS = {
   ...JOINING,
   ...LEAVING,
   ...EVENTS,
+  ...DNS,
   ...OBSERVING,
   ...WITHOUT_EFFECT,
 };

@@ -26,6 +26,9 @@ export type Notice = (line: string) => void;
 /** The lowest allowed value of `retry_interval` and of `broadcast_timeout`. It replaces a lower configured value. */
 const INTERVAL_MS_MIN = 1_000;
 
+/** The longest `dns_domain`, in characters. A whole name has at most 253. */
+const DOMAIN_CHARS_MAX = 128;
+
 /**
  * Merges the defaults, the configuration files and the command line, and checks some of the options.
  * {@linkcode resolveConfig} and `startSerf` check the others.
@@ -68,6 +71,7 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
     startJoin: values.startJoin.filter(isGiven),
     retryJoin: values.retryJoin.filter(isGiven),
     joinCommand,
+    dnsDomain: requireDomain(values.dnsDomain),
     tags: withRole(values.tags, role, notice),
     logLevel: values.logLevel.toUpperCase(),
     retryIntervalMs: atLeast("RetryInterval", values.retryIntervalMs, notice),
@@ -203,6 +207,17 @@ export function requireLogFormat(format: string): LogFormat {
   const known = LOG_FORMATS.find((each) => each === format);
   if (known !== undefined) return known;
   throw new ConfigError(`Invalid log format: ${format}. Valid formats are: ${LOG_FORMATS.join(", ")}`);
+}
+
+/** @returns the domain in lower case, without a dot at its end. */
+function requireDomain(text: string): string {
+  const domain = text.replace(/\.$/, "");
+  const isValid = domain.length <= DOMAIN_CHARS_MAX &&
+    domain.split(".").every((label) => /^[\w-]{1,63}$/.test(label));
+  if (isValid) return domain.toLowerCase();
+  throw new ConfigError(
+    `Invalid dns_domain: '${text}'. Use a name such as serf or cluster.internal, with at most ${DOMAIN_CHARS_MAX} characters`,
+  );
 }
 
 function requireFamily(family: string): AddressFamily | undefined {

@@ -9,22 +9,33 @@ import type { Setting } from "./file_faults.ts";
 
 const TOKENS: readonly OptionField[] = ["rpcAuth", "rpcAuthFile", "readTokens", "writeTokens", "adminTokens"];
 
+/** For each server: the options that protect it, and the warning if none of them is set. */
+const SERVERS: Readonly<Partial<Record<OptionField, readonly [readonly OptionField[], string]>>> = {
+  rpcAddr: [TOKENS, withoutToken("control the agent")],
+  httpAddr: [TOKENS, withoutToken("send events and queries")],
+  dnsAddr: [
+    ["allowedNetworks"],
+    "DNS has no tokens, so every host that reaches this address can look up members and tags. " +
+    "Set 'allowed_networks', or use 127.0.0.1",
+  ],
+};
+
 /**
  * Returns the warning about one setting, if it needs one. Does not resolve a host name.
  * @param settings all settings, in the order in which an agent reads them.
  */
 export function findOpenServer(setting: Setting, settings: readonly Setting[]): string | undefined {
-  const { field, value } = setting;
-  if (field !== "httpAddr" && field !== "rpcAddr") return undefined;
+  const { field, value } = setting, [protections, warning] = SERVERS[field] ?? [];
+  if (protections === undefined) return undefined;
   const used = settings.filter(({ value }) => !isEmpty(value));
   if (used.findLast((other) => other.field === field) !== setting) return undefined;
-  if (used.some((other) => TOKENS.includes(other.field))) return undefined;
-  const host = attempt(() =>
-    splitHostPort(field === "httpAddr" ? withLoopback(`${value}`) : `${value}`).host
-  );
+  if (used.some((other) => protections.includes(other.field))) return undefined;
+  const host = attempt(() => splitHostPort(field === "rpcAddr" ? `${value}` : withLoopback(`${value}`)).host);
   const ip = host === undefined ? undefined : parseIp(host || "0.0.0.0");
-  if (ip === undefined || isLoopback(ip)) return undefined;
-  const effect = field === "httpAddr" ? "send events and queries" : "control the agent";
+  return ip === undefined || isLoopback(ip) ? undefined : warning;
+}
+
+function withoutToken(effect: string): string {
   return `these files set no token, so every host that reaches this address can ${effect}. ` +
     "Set 'rpc_auth', or use 127.0.0.1";
 }

@@ -58,10 +58,15 @@ export async function checkStart(settings: AgentSettings, platform: Platform): P
       serviceName(config.discover);
     }
   });
-  const { rpcAddr, httpAddr } = config;
+  const { rpcAddr, httpAddr, dnsAddr } = config;
   if (unixPath(rpcAddr) === undefined) {
     await orExplainAsync("Invalid RPC address", () => resolveListenAddress(rpcAddr, platform));
   }
-  if (httpAddr === "") return;
-  await orExplainAsync("Invalid HTTP address", () => resolveListenAddress(withLoopback(httpAddr), platform));
+  for (const [server, address] of [["HTTP", httpAddr], ["DNS", dnsAddr]] as const) {
+    if (address === "") continue;
+    await orExplainAsync(
+      `Invalid ${server} address`,
+      () => resolveListenAddress(withLoopback(address), platform),
+    );
+  }
 }

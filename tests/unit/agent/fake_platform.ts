@@ -354,6 +354,10 @@ export class FakePlatform implements Platform {
   readonly scripts: FakeScript[] = [];
   /** If set, no script can be started, and this is the error. */
   shellFault: Error | undefined = undefined;
+  bindService(): Promise<never> {
+    return Promise.reject(new Error("this world has no DNS"));
+  }
+
   openMulticast(): Promise<MulticastLink> {
     return Promise.reject(new Error("No multicast listeners could be started"));
   }

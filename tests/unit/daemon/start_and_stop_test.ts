@@ -15,6 +15,7 @@ const CONFIG = {
   advertise: undefined,
   rpcAddr: "127.0.0.1:20101",
   httpAddr: "",
+  dnsAddr: "",
   snapshotPath: "",
   profile: "local",
   disableCompression: false,
