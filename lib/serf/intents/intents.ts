@@ -4,7 +4,6 @@ import { LogLevel } from "../../base/ports.ts";
 import { isCertainEnd, type StatusReason } from "../../base/status_reason.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { eraseMember, type SerfEngine } from "../engine.ts";
-import type { LeaveChecker } from "./leave_checker.ts";
 import { HeldLeaves } from "./held_leaves.ts";
 import { encodeJoin, encodeLeave } from "./intent_messages.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
@@ -30,16 +29,16 @@ export class Intents {
   readonly #engine: SerfEngine;
   readonly #nodeEvents: NodeEvents;
   readonly #reaper: Reaper;
-  readonly #leaveChecker: LeaveChecker;
+  readonly #doubts: { onLeaving(): void };
   readonly #held: HeldLeaves;
   readonly #limiter: LogLimiter;
   readonly #writer = new MsgpackWriter(256);
 
-  constructor(engine: SerfEngine, nodeEvents: NodeEvents, reaper: Reaper, leaveChecker: LeaveChecker) {
+  constructor(engine: SerfEngine, nodeEvents: NodeEvents, reaper: Reaper, doubts: { onLeaving(): void }) {
     this.#engine = engine;
     this.#nodeEvents = nodeEvents;
     this.#reaper = reaper;
-    this.#leaveChecker = leaveChecker;
+    this.#doubts = doubts;
     this.#limiter = new LogLimiter(engine.clock, engine.logger, LOG_BURST, LOG_PER_SECOND);
     this.#held = new HeldLeaves(engine);
   }
@@ -77,7 +76,7 @@ export class Intents {
     const stands = prune || reason.kind === "requested" || isCertainEnd(member.reason);
     if (!applyNews(this.#engine, member, stands ? "leaveStands" : "leaveIntent", reason, lTime)) return false;
     if (member.status === MemberStatus.failed && !stands) this.#held.hold(node, reason);
-    if (member.status === MemberStatus.alive) this.#leaveChecker.onLeaving();
+    if (member.status === MemberStatus.alive) this.#doubts.onLeaving();
     // A node never erases itself.
     if (prune && node !== localName) {
       eraseMember(this.#engine, member, true);

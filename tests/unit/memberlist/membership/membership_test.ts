@@ -182,6 +182,8 @@ Deno.test("messages about a node with the longest name and metadata fit into a p
     keyring.sealInto(packet, 0, message, new Uint8Array(0), sealed.random);
     return packet;
   };
+  world.addNode("listener", 3);
+  sealed.receive(seal(alive({ node: "listener" })));
   for (
     const message of [
       alive({
@@ -475,6 +477,7 @@ Deno.test("suspicion: a newer alive message ends the suspicion and its timer (C.
 
 Deno.test("dead: alive and suspect nodes become dead, with an event, and the message is passed on (C.5)", () => {
   const world = new World(WITHOUT_REFUTABLE_DEATHS);
+  world.addNode("listener", 3);
   const node = world.addNode("other", 2, 3);
   world.delegate.take();
   world.receive(dead("other", 2, "x"));

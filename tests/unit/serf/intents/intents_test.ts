@@ -3,7 +3,6 @@ import { fc } from "../../../support/property.ts";
 import { Intents } from "../../../../lib/serf/intents/intents.ts";
 import { type MemberEvent, MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { NodeEvents } from "../../../../lib/serf/members/node_events.ts";
-import { LeaveChecker } from "../../../../lib/serf/intents/leave_checker.ts";
 import { Reaper } from "../../../../lib/serf/members/reaper.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { eventTexts, liveMember, makeNode, RecordingLogger } from "../fakes.ts";
@@ -31,7 +30,7 @@ function fixture() {
   const { table, memberClock, intentBuffer: buffer } = engine;
   const reaper = new Reaper(engine);
   reaper.onIntentRemembered = () => void calls.push("remembered");
-  const intents = new Intents(engine, new NodeEvents(engine), reaper, new LeaveChecker(engine));
+  const intents = new Intents(engine, new NodeEvents(engine), reaper, { onLeaving: () => {} });
   intents.announceJoin = () => void calls.push(`refute at ${memberClock.time}`);
   const add = (name: string, status: MemberStatus, statusTime = 0) => {
     const member = table.add(makeNode(name), alive, BigInt(statusTime));
