@@ -47,7 +47,11 @@ testDashboard("shows failed members, leaves, events, queries and findings as the
       const log = (text: RegExp) =>
         page.getByRole("region", { name: "Timeline" }).getByRole("listitem").filter({ hasText: text })
           .waitFor(LIMIT);
-      await page.getByText("No problems found").waitFor(LIMIT);
+      const noProblems = () =>
+        page.getByText("No problems found").waitFor(LIMIT).catch(async (cause) => {
+          throw new Error(`findings: ${await page.locator(".finding").allInnerTexts()}`, { cause });
+        });
+      await noProblems();
       await page.getByRole("button", { name: "All 10" }).waitFor(LIMIT);
 
       await others[2]!.kill();
@@ -71,7 +75,7 @@ testDashboard("shows failed members, leaves, events, queries and findings as the
       const history = page.getByRole("complementary", { name: "Member host-3" }).getByRole("listitem");
       await history.filter({ hasText: "Failed" }).first().waitFor(LIMIT);
       await history.filter({ hasText: "Joined" }).first().waitFor(LIMIT);
-      await page.getByText("No problems found").waitFor(LIMIT);
+      await noProblems();
     });
   });
 });

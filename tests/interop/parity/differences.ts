@@ -53,8 +53,8 @@ export const RUNS: Differences = {
       "",
     ],
     [
-      "A leave is delivered if its second of quiet ends before the agent does.",
-      / *TIME \[INFO\] agent: Received event: member-leave\n/g,
+      "A change of a member is delivered after a second of quiet, which can end at any step, or after the last one.",
+      / *TIME \[INFO\] agent: Received event: member-(?:join|update|leave)\n/g,
       "",
     ],
     [
