@@ -264,9 +264,11 @@ function applyChange(
   { atMs, event, members: changed }: Extract<SourceEvent, { members: unknown }>,
 ): void {
   for (const { name, address, tags } of changed) {
-    const member = { ...(members.get(name) ?? repair(MEMBER, {})), name, address, tags };
+    const known: MemberReport = { ...(members.get(name) ?? repair(MEMBER, {})), name, address, tags };
+    // The reason belongs to the previous status.
+    const { reason: _reason, ...member } = known;
     if (event === "member-reap") members.delete(name);
-    else if (event === "member-update") members.set(name, member);
+    else if (event === "member-update") members.set(name, known);
     else if (event === "member-join") {
       members.set(name, {
         ...member,

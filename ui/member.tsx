@@ -9,6 +9,7 @@ import { historyOf } from "./history.ts";
 import { Icon } from "./icons.tsx";
 import { LogEntry } from "./log_entry.tsx";
 import { STATUS_TEXT } from "./member_table.tsx";
+import { Sentence } from "./visible_text.tsx";
 
 interface MemberProps {
   readonly name: string;
@@ -57,7 +58,7 @@ export function Member({ name, member, findings, activities, nowMs, onClose }: M
 }
 
 function Facts({ member, nowMs }: { member: MemberReport; nowMs: number }) {
-  const { status, statusAtMs, tags } = member;
+  const { status, statusAtMs, reason, tags } = member;
   const facts: readonly (readonly [title: string, value: string])[] = [
     ["Address", member.address],
     ["Seen from", member.seenFrom],
@@ -78,6 +79,11 @@ function Facts({ member, nowMs }: { member: MemberReport; nowMs: number }) {
         <Icon name={status} /> {STATUS_TEXT[status]}
         {statusAtMs > 0 && <span class="quiet">for {ageText(statusAtMs, nowMs)}</span>}
       </p>
+      {reason !== undefined && (
+        <p class="reason">
+          <Sentence text={`Reason: ${reason}.`} />
+        </p>
+      )}
       <dl>
         {facts.filter(([, value]) => value !== "").map(([title, value]) => (
           <div key={title}>

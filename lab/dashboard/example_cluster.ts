@@ -65,6 +65,7 @@ function exampleMember(index: number, size: number, nowMs: number, random: Seede
     seenFrom: "",
     status: hasFailed ? "failed" : hasLeft ? "left" : "alive",
     statusAtMs: nowMs - (isFlapping ? 2 : hasFailed ? 14 : 30 + random.below(12_000)) * MINUTE_MS,
+    ...hasFailed && { reason: "web-fra-01 reported it, and nothing refuted that for 7.1 s" },
     tags: { dc, role, build: index % 5 === 0 ? "2026.12.2" : "2026.12.1" },
     protocol: 5,
     version: index % 6 === 5 ? "" : "1.0.0",

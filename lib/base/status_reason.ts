@@ -5,7 +5,7 @@ export type ReasonKind =
   | "announced"
   /** A join message is newer than the leave message. */
   | "rejoined"
-  /** This node was asked to leave, or to force the member to leave. */
+  /** This node, `by`, was asked to leave, or to force the member to leave. */
   | "requested"
   /** A leave message has arrived. It does not say whether the member or an operator has sent it. */
   | "leaveMessage"

@@ -26,6 +26,10 @@ export const MEMBER = objectOf({
   status: oneOf("alive", "leaving", "left", "failed", "none"),
   /** When the status last changed. */
   statusAtMs: TIME,
+  reason: described(
+    TEXT,
+    "What this agent saw when the status changed, for people. Missing if the member has announced its status itself.",
+  ),
   tags: mapOf(TEXT),
   /** The version of the Serf protocol that the member uses. */
   protocol: NUMBER,
@@ -48,7 +52,7 @@ export const MEMBER = objectOf({
   tcpFailedAtMs: described(NUMBER, "When the last probe over TCP failed."),
   /** The error of the last failed probe over TCP. */
   tcpError: TEXT,
-}, ["returnedAtMs", "roundTripMs", "roundTripMaxMs"]);
+}, ["reason", "returnedAtMs", "roundTripMs", "roundTripMaxMs"]);
 
 /** The result of pings from an agent to another member, in several sizes over UDP, and over TCP. */
 export const LINK_CHECK = objectOf({

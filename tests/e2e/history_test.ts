@@ -24,7 +24,7 @@ testOurs("e2e: after a restart of all agents, history tells what happened before
     const [first, second, third] = await Promise.all(specs.map(start));
     await tells("127.0.84.1", /web1, web2 and web3 joined the cluster\./);
     await third!.kill();
-    await tells("127.0.84.1", / web3 failed\.\n/);
+    await tells("127.0.84.1", / web3 failed\.\n +Reason: \w.*\.\n/);
     await Promise.all([first!.signal("SIGTERM"), second!.signal("SIGTERM")]);
 
     await Promise.all(specs.map(start));

@@ -19,6 +19,7 @@ Deno.test({
       Object.assign(report.members[0]!, {
         name: NAME,
         status: "failed",
+        reason: `${NAME} reported it`,
         tags: { [NAME]: NAME },
         accusers: [{ name: NAME, atMs: 1 }],
       });
@@ -34,6 +35,7 @@ Deno.test({
           await page.getByRole("complementary", { name: `Member ${SHOWN}` }).getByText(
             `Suspected by ${SHOWN}`,
           ).waitFor();
+          await page.getByText(`Reason: ${SHOWN} reported it.`).waitFor();
           deepEqual(await page.locator(".findings .advice code").allInnerTexts(), [
             String.raw`serf force-leave "$(printf 'a\140reboot\140\342\200\256b\033')"`,
             `serf force-leave '${HEBREW}'`,

@@ -11,6 +11,7 @@ import { problemId } from "../../health/history/problem_id.ts";
 import { MemberRecorder } from "../../health/history/recorder.ts";
 import { Tally } from "../../health/history/tally.ts";
 import type { LossKind } from "../../health/loss_report.ts";
+import { reasonText } from "../../health/reason_text.ts";
 import type { NameConflict } from "../../health/report.ts";
 import { durationText } from "../../health/text.ts";
 import type { SerfEvent } from "../../serf/events.ts";
@@ -100,12 +101,14 @@ export class AgentHistory {
   onEvent(event: SerfEvent): void {
     if (event.type === "user") return this.#tally.countEvent(event.name);
     if (event.type === "query") return;
-    for (const { name, ip, port } of event.members) {
+    for (const { name, ip, port, reason } of event.members) {
       if (name === this.#self) continue;
       if (event.type === "member-reap") this.#members.onRemoved(name);
-      else if (event.type === "member-failed") this.#members.onGone(name, "failed");
-      else if (event.type === "member-leave") this.#members.onGone(name, "left");
-      else this.#members.onAlive(name, joinHostPort(ip.length === 0 ? "" : ipText(ip), port));
+      else if (event.type === "member-failed") {
+        this.#members.onGone(name, "failed", reasonText("failed", reason));
+      } else if (event.type === "member-leave") {
+        this.#members.onGone(name, "left", reasonText("left", reason));
+      } else this.#members.onAlive(name, joinHostPort(ip.length === 0 ? "" : ipText(ip), port));
     }
   }
 

@@ -6,6 +6,7 @@ import type { Clock } from "../../base/ports.ts";
 import { wallMsAt } from "../../base/wall_time.ts";
 import type { LossReport } from "../../health/loss_report.ts";
 import type { MemberHistory } from "../../health/member_history.ts";
+import { reasonText } from "../../health/reason_text.ts";
 import {
   type AgentReport,
   type Join,
@@ -208,10 +209,12 @@ export class Reporter {
   }
 
   #memberReport(member: ListedMember): MemberReport {
+    const status = MEMBER_STATUS_NAMES[member.status], reason = reasonText(status, member.reason);
     return {
       name: member.name,
       address: joinHostPort(member.ip.length === 0 ? "" : ipText(member.ip), member.port),
-      status: MEMBER_STATUS_NAMES[member.status],
+      status,
+      ...(reason !== "" && { reason }),
       tags: Object.fromEntries(member.tags),
       protocol: member.versions.dCur,
       ...this.#sources.history.of(member.name),

@@ -41,10 +41,11 @@ export function historyText(
   const seers = listNames(history.witnesses.map(({ name }) => name).sort());
   const blocks = [wrapText(`${dateText(beginMs)} to ${dateText(endMs)}, as ${seers} saw it:`, width)];
   for (const [day, ofDay] of Map.groupBy(sentences, ({ atMs }) => dayText(atMs))) {
-    const lines = ofDay.map(({ atMs, text, isTrouble }) => {
-      const time = clockText(atMs);
-      const told = wrapText(text, width, " ".repeat(time.length + 2)).slice(time.length);
-      return time + (isTrouble ? paint("yellow", told) : told);
+    const lines = ofDay.flatMap(({ atMs, text, reason, isTrouble }) => {
+      const time = clockText(atMs), indent = " ".repeat(time.length + 2);
+      const told = wrapText(text, width, indent).slice(time.length);
+      const why = reason === undefined ? [] : [paint("dim", wrapText(`Reason: ${reason}.`, width, indent))];
+      return [time + (isTrouble ? paint("yellow", told) : told), ...why];
     });
     blocks.push([paint("bold", day), ...lines].join("\n"));
   }

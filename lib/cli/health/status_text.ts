@@ -81,7 +81,13 @@ export function statusTable(
     members: members.map((member) => {
       const line = memberLine(member, columns, row, report.writtenAtMs, paint).trimEnd();
       const trouble = troubleOf(member, report.writtenAtMs).join("; ");
-      return trouble === "" ? [line] : [line, paint("yellow", fit(`  ${trouble}`, width, true))];
+      const note = (colour: Colour, text: string) => paint(colour, fit(`  ${text}`, width, true));
+      const { status, reason } = member;
+      return [
+        line,
+        ...reason === undefined ? [] : [note(status === "left" ? "dim" : "yellow", `${status}: ${reason}`)],
+        ...trouble === "" ? [] : [note("yellow", trouble)],
+      ];
     }),
   };
 }

@@ -29,6 +29,8 @@ export interface Entry {
   readonly about: string;
   /** A further fact, such as the new address of a member that moved. It is often "". */
   readonly detail: string;
+  /** Why the agent took a member for failed or left, for people. Missing if the member announced its leave. */
+  readonly reason?: string;
   /** How often it happened from `atMs` to `lastMs`. Entries that are not counted have neither field. */
   readonly count?: number;
   readonly lastMs?: number;
@@ -50,8 +52,14 @@ const TEXT_MAX = 256;
 /** No entry covers more than ten years. The limit keeps the times that other agents send within the range of dates. */
 const SPAN_MS_MAX = 3_650 * 86_400_000;
 
-export function createEntry(atMs: number, kind: EntryKind, about: string, detail = ""): Entry {
-  return { atMs: Math.round(atMs), kind, about: about.slice(0, TEXT_MAX), detail: detail.slice(0, TEXT_MAX) };
+export function createEntry(atMs: number, kind: EntryKind, about: string, detail = "", reason = ""): Entry {
+  return {
+    atMs: Math.round(atMs),
+    kind,
+    about: about.slice(0, TEXT_MAX),
+    detail: detail.slice(0, TEXT_MAX),
+    ...reason !== "" && { reason: reason.slice(0, TEXT_MAX) },
+  };
 }
 
 /** True for what happened to the agent itself, and not to a member that it sees. */
@@ -69,9 +77,13 @@ export function lastMsOf({ atMs, lastMs }: Pick<Entry, "atMs" | "lastMs">): numb
   return lastMs ?? atMs;
 }
 
-/** Returns the array in which an entry is stored and sent. Earlier versions read only its first four elements. */
+/**
+ * Returns the array in which an entry is stored and sent. Its fifth element is the count or the reason. Earlier versions
+ * ignore what they do not know there, but would take a reason in `detail` for an address.
+ */
 export function toArray(entry: Entry): readonly (number | string)[] {
-  const { atMs, kind, about, detail, count, longestMs } = entry;
+  const { atMs, kind, about, detail, reason, count, longestMs } = entry;
+  if (reason !== undefined) return [atMs, kind, about, detail, reason];
   if (count === undefined) return detail === "" ? [atMs, kind, about] : [atMs, kind, about, detail];
   const counted = [atMs, kind, about, detail, count, lastMsOf(entry) - atMs];
   return longestMs === undefined ? counted : [...counted, longestMs];
@@ -83,7 +95,7 @@ export function fromArray(value: unknown): Entry | undefined {
   const [atMs, kind, about, detail = "", count, spanMs, longestMs] = value as unknown[];
   if (typeof atMs !== "number" || !Number.isFinite(atMs) || typeof about !== "string") return undefined;
   if (typeof kind !== "string" || !KINDS.has(kind) || typeof detail !== "string") return undefined;
-  const entry = createEntry(atMs, kind as EntryKind, about, detail);
+  const entry = createEntry(atMs, kind as EntryKind, about, detail, typeof count === "string" ? count : "");
   if (!isWhole(count, 1, Number.MAX_SAFE_INTEGER) || !isWhole(spanMs, 0, SPAN_MS_MAX)) return entry;
   const counted = { ...entry, count, lastMs: entry.atMs + spanMs };
   return isWhole(longestMs, 0, SPAN_MS_MAX) ? { ...counted, longestMs } : counted;

@@ -82,8 +82,8 @@ export class Journal {
   }
 
   /** Adds an entry with the present time. */
-  add(kind: EntryKind, about: string, detail = ""): void {
-    this.insert(createEntry(this.#clock.wallMs(), kind, about, detail));
+  add(kind: EntryKind, about: string, detail = "", reason = ""): void {
+    this.insert(createEntry(this.#clock.wallMs(), kind, about, detail, reason));
   }
 
   /** Adds an entry. If its count grows later, the caller calls {@linkcode onChanged}. */

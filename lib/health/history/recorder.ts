@@ -29,11 +29,11 @@ export class MemberRecorder {
     else if (known.state === "failed") this.#journal.add("returned", name);
   }
 
-  onGone(name: string, state: "failed" | "left"): void {
+  onGone(name: string, state: "failed" | "left", reason = ""): void {
     const known = this.#known.get(name);
     if (known?.state === state) return;
     this.#known.set(name, { address: known?.address ?? "", state });
-    this.#journal.add(state, name);
+    this.#journal.add(state, name, "", reason);
   }
 
   /** The member was removed from the member list. */

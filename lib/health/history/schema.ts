@@ -12,6 +12,7 @@ const INCIDENT = objectOf({
     "The member, the user event, the command of the handler, the code of the problem, or the sender of lost events. It is '' for an agent itself.",
   ),
   detail: described(TEXT, "A further fact, such as the new address of a member that moved. It is often ''."),
+  reason: described(TEXT, "Why the first witness took the member for failed or left, for people."),
   seenBy: described(
     listOf(TEXT),
     "The agents that report it. If it happened to an agent itself, this is that agent.",
@@ -24,7 +25,7 @@ const INCIDENT = objectOf({
   lastMs: described(NUMBER, "When it happened last, if repeats were counted."),
   longestMs: described(NUMBER, "The length of the longest of the counted pauses."),
   isFromSplit: described(FLAG, "True if the member only seemed to fail or return, because of a split."),
-}, ["count", "lastMs", "longestMs", "isFromSplit"]);
+}, ["reason", "count", "lastMs", "longestMs", "isFromSplit"]);
 
 const SPLIT = objectOf({
   atMs: described(NUMBER, "When the sides began to take each other for failed."),

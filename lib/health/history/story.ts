@@ -20,10 +20,16 @@ export function tellHistory(history: ClusterHistory, timeText: TimeText): Senten
   return [
     ...tellSplits(splits, timeText),
     ...restarts.sentences,
-    ...failures.sentences,
-    ...tellChanges(failures.untold, timeText),
+    ...failures.sentences.map(withReason),
+    ...tellChanges(failures.untold, timeText).map(withReason),
     ...tellRepeats(real, timeText),
     ...tellProblems(real, splits, timeText),
     ...tellEvents(real, timeText),
   ].sort((a, b) => a.atMs - b.atMs || placeOf(a) - placeOf(b));
+}
+
+/** Adds the reason to a sentence about a single failure or leave. Several can have different reasons. */
+function withReason(sentence: Sentence): Sentence {
+  const [end, ...more] = sentence.incidents.filter(({ kind }) => kind === "failed" || kind === "left");
+  return end?.reason === undefined || more.length > 0 ? sentence : { ...sentence, reason: end.reason };
 }

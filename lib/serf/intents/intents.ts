@@ -18,7 +18,6 @@ const LOG_PER_SECOND = 2;
 
 const REJOINED: StatusReason = { kind: "rejoined" };
 const LEAVE_MESSAGE: StatusReason = { kind: "leaveMessage" };
-const REQUESTED: StatusReason = { kind: "requested" };
 const LISTED_LEFT: StatusReason = { kind: "listedLeft" };
 
 /**
@@ -94,8 +93,10 @@ export class Intents {
    */
   onListedLeft(lTime: LamportTime, node: string): void {
     const { table } = this.#engine, member = table.get(node);
-    if (member === undefined || member.returnIncarnation > 0 && !table.isAllCurrent) return;
-    const isMissed = member.status === MemberStatus.failed && table.isAllCurrent;
+    // The sender can be listed as failed, if this push/pull ends a partition.
+    const isExact = table.isAllCurrent && table.countOlder(MemberStatus.failed) === 0;
+    if (member === undefined || member.returnIncarnation > 0 && !isExact) return;
+    const isMissed = member.status === MemberStatus.failed && isExact;
     if (this.onLeave(lTime, node, false, LISTED_LEFT) && isMissed) this.#gossipLeave(lTime, node);
   }
 
@@ -149,7 +150,9 @@ export class Intents {
     // with the same time, and report the leave as a failure.
     const lTime = node === localName && hasReceivers ? memberClock.increment() : memberClock.time;
     // onLeave() returns false if the local node has refuted the leave. Then there is nothing to send.
-    if (!this.onLeave(lTime, node, prune, REQUESTED) || !hasReceivers) return done(true);
+    if (!this.onLeave(lTime, node, prune, { kind: "requested", by: localName }) || !hasReceivers) {
+      return done(true);
+    }
     encodeLeave(this.#writer.reset(), { lTime, node, prune });
     broadcasts.queueAndWait(this.#writer.view(), timeoutMs, done);
   }

@@ -1,4 +1,5 @@
 /** A member of the cluster, as RPC, event handlers and the CLI show it. */
+import type { StatusReason } from "../../base/status_reason.ts";
 import type { NodeVersions } from "../../memberlist/state/node_state.ts";
 
 /** The status of a member, with its number on the wire (protocol.md D). */
@@ -17,6 +18,8 @@ export interface ListedMember {
   /** Reading this field can be slow, because the tags are decoded at each access. */
   readonly tags: ReadonlyMap<string, string>;
   status: MemberStatus;
+  /** What this node has seen when the status last changed. */
+  readonly reason?: StatusReason;
   versions: Readonly<NodeVersions>;
   /** Increases with every change that RPC clients can see. An encoded copy is valid while the revision is the same. */
   revision: number;

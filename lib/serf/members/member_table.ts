@@ -32,7 +32,6 @@ export interface MemberRecord extends Readonly<ListedMember> {
   readonly lastIntent: Intent;
   /** The incarnation with which the member has returned from its last leave; 0 if it has not. */
   readonly returnIncarnation: number;
-  /** What this node has seen when the status last changed. */
   readonly reason: StatusReason;
   /**
    * When the member last left or failed, in milliseconds of the monotonic clock; 0 for never. The value stays when the

@@ -79,6 +79,16 @@ Deno.test("status: a summary, then the members with problems first; a pipe gets 
   deepEqual(lines.slice(5).map((line) => line.slice(0, 1)), ["a", "c", ""]);
 });
 
+Deno.test("status: a member that failed has its reason in a line of its own, which a name cannot end", async () => {
+  const { fake } = agentWith({ ...REPORT, members: [{ ...FAILED, reason: "x\x1b[2J\nc reported it" }] });
+  equal(await runCli(["status"], fake.platform), 0);
+  deepEqual(fake.stdout.split("\n").slice(4), [
+    "  failed: x\\x1b[2J\\nc reported it",
+    "  suspected 4 min ago by a",
+    "",
+  ]);
+});
+
 Deno.test("status: no line is wider than the terminal, and NO_COLOR is respected", async () => {
   for (const columns of [60, 80, 160]) {
     const { fake } = agentWith(REPORT);

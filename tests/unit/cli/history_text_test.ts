@@ -113,3 +113,10 @@ Deno.test("history: incidents of a kind that a later version has added are left 
   const later = { ...failed("b", NOON - HOUR), kind: "teleported" as "failed" };
   ok(!textOf({ incidents: [later, failed("c", NOON - HOUR)] }).includes("undefined"));
 });
+
+Deno.test("history: a single failure has its reason in a line of its own, which a name cannot end", () => {
+  const b = { ...failed("b", NOON - HOUR), reason: "x\x1b[31m\n12:00:00 reported it" };
+  const text = textOf({ incidents: [b] });
+  ok(text.endsWith("11:00:00  b failed.\n          Reason: x\\x1b[31m\\n12:00:00 reported it.\n"), text);
+  ok(!textOf({ incidents: [b, failed("c", NOON - HOUR)] }).includes("Reason"), "c can have another reason");
+});

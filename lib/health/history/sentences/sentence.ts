@@ -7,6 +7,8 @@ import { BREAK_MS } from "../tally.ts";
 export interface Sentence {
   readonly atMs: number;
   readonly text: string;
+  /** Why the first witness took the member for failed or left. */
+  readonly reason?: string;
   /** True for what an operator searches for, such as failures, conflicts, pauses and problems. */
   readonly isTrouble: boolean;
   /** The incidents that the sentence tells. A sentence about a split has none. */

@@ -6,7 +6,7 @@ import { findClusterHistory } from "../../../../lib/agent/history/cluster_histor
 import { witnessOf } from "../../../../lib/agent/history/history_exchange.ts";
 import { Journal } from "../../../../lib/health/history/journal.ts";
 import type { Finding } from "../../../../lib/health/finding.ts";
-import { MemberStatus } from "../../../../lib/serf/members/member.ts";
+import { type ListedMember, MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
 import { SimDisk } from "../../../../lib/sim/sim_storage.ts";
@@ -155,4 +155,16 @@ Deno.test("AgentHistory: a diagnosis that ran out of time does not end a finding
   deepEqual(kindsOf(history), ["problem packet-loss"]);
   history.onDiagnosis([]);
   deepEqual(kindsOf(history), ["problem packet-loss", "solved packet-loss"]);
+});
+
+Deno.test("AgentHistory: the reason of a failure reaches other agents, and is not in the place of an address", () => {
+  const { history } = create();
+  const reason = { kind: "reported", by: "c", unrefutedMs: 6_000 } as const;
+  const member = { name: "b", ip: Uint8Array.of(10, 0, 0, 2), port: 7946, reason } as unknown as ListedMember;
+  history.onEvent({ type: "member-failed", members: [member] });
+  const answer = history.answer(encodeText(JSON.stringify({ history: ALL })))!;
+  const { entries } = witnessOf("a", JSON.parse(decodeText(answer, 0, answer.length)), 0, 0)!;
+  deepEqual(entries.map(({ kind, detail, reason }) => [kind, detail, reason]), [
+    ["failed", "", "c reported it, and nothing refuted that for 6.0 s"],
+  ]);
 });

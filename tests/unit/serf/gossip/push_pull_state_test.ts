@@ -143,7 +143,8 @@ Deno.test("D.8: a member that has not seen the return does not gossip a leave th
 
 Deno.test("D.8: a leave that this side of a partition has missed is gossiped once", () => {
   const f = partsFixture(["a"]);
-  f.table.refresh(f.table.get("me")!, makeNode("me", "127.0.0.1", 7946, encodeMeta(new Map(), 5)));
+  const meta = encodeMeta(new Map(), 5);
+  for (const member of f.table.all) f.table.refresh(member, makeNode(member.name, "127.0.0.1", 7946, meta));
   f.table.setStatus(f.table.get("a")!, MemberStatus.failed);
   const state = stateOf({ leftMembers: ["a"], statusLTimes: new Map([["a", 20n]]) });
   learn(f, state, false);
