@@ -54,7 +54,10 @@ export type SerfErrorCode =
  * ```
  */
 export class SerfError extends Error {
-  /** The code decides. So `SERF_TOO_LARGE` can be a `RangeError` too, and two copies of the package know each other's errors. */
+  /**
+   * The code decides. So `SERF_TOO_LARGE` can be a `RangeError` too, and two copies of the package know each other's errors.
+   * @internal TypeScript would declare this method twice.
+   */
   static override [Symbol.hasInstance](value: unknown): boolean {
     if (this !== SerfError) return super[Symbol.hasInstance](value);
     return String(Object(value).code).startsWith("SERF_");
