@@ -1,5 +1,6 @@
 /** The DNS server of an agent: decides who gets an answer, and how long it may be. */
 import type { Address } from "../base/address.ts";
+import { faultText } from "../base/error_text.ts";
 import { type IpNetwork, isInNetworks, parseNetwork } from "../base/ip_network.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import type { Metric, MetricsSink } from "../base/metrics.ts";
@@ -80,6 +81,7 @@ export class DnsServer {
       admits: (from) => this.#admits(from),
       answer: (request) => this.#count(this.#answer(request))?.bytes,
       onOverLimit: () => this.counters.dropped.over_limit++,
+      onFault: (error) => this.#lines.log(LogLevel.error, `agent.dns: internal error: ${faultText(error)}`),
     });
     if (!isLoopback(sockets.bound.ip) && parts.options().allowedNetworks.length === 0) {
       this.#warn(

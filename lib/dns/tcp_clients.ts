@@ -19,6 +19,8 @@ export interface TcpService {
   answer(request: Uint8Array): Uint8Array | undefined;
   /** A connection was closed because of a limit. */
   onOverLimit(): void;
+  /** An internal error has ended a connection. */
+  onFault(error: unknown): void;
 }
 
 export class TcpClients {
@@ -41,7 +43,9 @@ export class TcpClients {
 
   /** Accepts clients until {@linkcode close}. */
   async run(): Promise<void> {
-    for (let next; (next = await this.#listener.accept()) !== null;) void this.#serve(next);
+    for (let next; (next = await this.#listener.accept()) !== null;) {
+      this.#serve(next).catch(this.#service.onFault);
+    }
   }
 
   /** Stops listening, and closes all connections. Idempotent. */

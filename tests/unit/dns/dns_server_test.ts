@@ -247,3 +247,17 @@ Deno.test("dns: slow clients lose their connections, and one host cannot take al
   deepEqual((await world.connect("10.0.0.5", query)).replies, [1]);
   equal(world.server.counters.dropped.over_limit, 18);
 });
+
+Deno.test("dns: an internal error ends one connection, and not the agent", async () => {
+  const members = new FakeMembers().addService(1),
+    world = new World(members),
+    { memberlist } = members,
+    { node } = memberlist;
+  memberlist.node = () => {
+    throw new Error("a bug");
+  };
+  ok((await world.connect("127.0.0.1", framed(QUERY))).isClosed);
+  equal(world.logger.matching("internal error").length, 1);
+  memberlist.node = node;
+  deepEqual((await world.connect("127.0.0.1", framed(QUERY))).replies, [1]);
+});
