@@ -15,6 +15,8 @@ ${timingsTable()}
 
 Set the same timings on all members. HashiCorp's agents always have these defaults. So keep the defaults in a mixed cluster.`,
 
+  DNS: "[discovery.md](discovery.md) lists the names, and has examples for HAProxy, nginx and resolvers.",
+
   Access:
     `By default, clients need no token. As soon as the agent has one, even just [\`rpc_auth\`](#rpc_auth), every command needs one.
 Each token has a name, which the log shows: \`"read_tokens": { "grafana": "SECRET" }\`.
