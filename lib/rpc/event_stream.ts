@@ -5,6 +5,7 @@ import { acceptsEvent, type EventFilter } from "../agent/events/event_filter.ts"
 import { sourceOf } from "../agent/events/event_source.ts";
 import type { QueryEvent, SerfEvent, UserEvent } from "../serf/events.ts";
 import type { MemberEvent } from "../serf/members/member.ts";
+import { RequestFault } from "../serf/queries/request_faults.ts";
 import { MsgpackWriter } from "../wire/msgpack_writer.ts";
 import type { MemberEncoder } from "./member_encoding.ts";
 import type { Seq } from "./headers.ts";
@@ -119,8 +120,12 @@ export class EventHub {
     const { type, lTime, name, payload } = query;
     const id = stream.pendingQueries.nextId;
     const from = stream.extras.wantsSenders ? sourceOf(this.#backend.serf, query) : undefined;
-    QUERY_EVENT_RECORD.write(this.#scratch.reset(), { type, id, lTime, name, payload, from });
-    if (!stream.offer(this.#scratch.copy())) return false;
+    const isRequest = stream.extras.wantsRequests ? query.isRequest === true : undefined;
+    QUERY_EVENT_RECORD.write(this.#scratch.reset(), { type, id, lTime, name, payload, from, isRequest });
+    if (!stream.offer(this.#scratch.copy())) {
+      if (query.isRequest && stream.canRespond) query.reportUnsent?.(RequestFault.busy);
+      return false;
+    }
     if (!stream.canRespond) return true;
     stream.pendingQueries.add(query);
     query.claim();

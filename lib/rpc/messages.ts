@@ -146,6 +146,8 @@ export const RPC_COMMANDS = {
       wantsGaps: ["Gaps", optional(flag)],
       /** True if the client wants the field `From` in user events and queries. HashiCorp's agents do not know this field. */
       wantsSenders: ["Senders", optional(flag)],
+      /** True if the client wants the field `Request` in queries. HashiCorp's agents do not know this field. */
+      wantsRequests: ["Requests", optional(flag)],
     }),
   },
   /** The log level, in upper or lower case. */
@@ -170,10 +172,21 @@ export const RPC_COMMANDS = {
        * is for, and `decline` for each member that will not respond. HashiCorp's agents do not know this field.
        */
       progress: ["Progress", optional(flag)],
+      /** True for a request to one member. If there is no response, `done` has the reason in `lost`, if it is known. */
+      isRequest: ["Request", optional(flag)],
+      /** True if the client sends many queries at once, and paces them. HashiCorp's agents do not know this field. */
+      isBurst: ["Burst", optional(flag)],
     }),
   },
-  /** The identifier that the agent sent with the query, and the response. */
-  "respond": { request: record({ id: ["ID", uint64OrBig], payload: ["Payload", bytes] }) },
+  "respond": {
+    request: record({
+      /** The identifier that the agent sent with the query. */
+      id: ["ID", uint64OrBig],
+      payload: ["Payload", bytes],
+      /** If present, the client will not respond. The text is the reason for the sender of a request, or "". */
+      decline: ["Decline", optional(text)],
+    }),
+  },
   "install-key": KEY_CHANGE,
   "use-key": KEY_CHANGE,
   "remove-key": KEY_CHANGE,
@@ -256,6 +269,8 @@ export const QUERY_EVENT_RECORD = record({
   name: ["Name", text],
   payload: ["Payload", payload],
   from: ["From", optional(text)],
+  /** An agent that sends this field, also as false, knows the field `Decline` of the command `respond`. */
+  isRequest: ["Request", optional(flag)],
 });
 
 /** A record of the command `query`, such as an ack or a response. */

@@ -45,6 +45,12 @@ export class PendingQueries {
     return undefined;
   }
 
+  /** Removes a query to which the client will not respond, or not again. */
+  release(id: Seq): void {
+    this.#queries.get(id)?.release();
+    this.#queries.delete(id);
+  }
+
   /** Removes all queries. Call this when the client has disconnected. */
   clear(): void {
     for (const query of this.#queries.values()) query.release();

@@ -11,6 +11,8 @@ import type { Handlers, RpcSession } from "./rpc_session.ts";
 
 /** The maximum number of unfinished queries per connection. HashiCorp's agents have no limit. */
 const QUERIES_MAX = 512;
+/** The reason of a decline is cut, so that it fits into a datagram. */
+const REASON_LENGTH_MAX = 200;
 const NS_PER_MS = 1e6;
 
 export const QUERY_HANDLERS = {
@@ -23,10 +25,13 @@ export const QUERY_HANDLERS = {
     return void session.reply(seq, startQuery(session, seq, request));
   },
 
-  respond(session, seq, { id, payload }) {
+  respond(session, seq, { id, payload, decline }) {
     const pending = session.pendingQueries.get(id);
     if (pending === undefined) return void session.reply(seq, RpcErrorText.noSuchQuery);
-    const error = errorOf(() => pending.respond(payload));
+    if (decline && pending.isRequest) pending.reportUnsent?.(decline.slice(0, REASON_LENGTH_MAX));
+    const error = decline === undefined ? errorOf(() => pending.respond(payload)) : "";
+    // Many answered requests must not push out one that takes long.
+    if (decline !== undefined || pending.isRequest && error === "") session.pendingQueries.release(id);
     // HashiCorp's agents use this text for all queries, not only for those about keys.
     session.reply(seq, error === "" ? "" : `failed to respond to key query: ${error}`);
   },

@@ -254,9 +254,9 @@ export class RpcClient {
     });
   }
 
-  /** Answers a query. @param id the identifier that the agent sent with the query on this connection. */
-  respond(id: Seq, payload: Uint8Array): Promise<void> {
-    return this.#call("respond", { id, payload });
+  /** Answers or declines a query. @param id the identifier that the agent sent with the query on this connection. */
+  respond(id: Seq, payload: Uint8Array, decline?: string): Promise<void> {
+    return this.#call("respond", { id, payload, decline });
   }
 
   /** Installs an encryption key on all members. @param key in base64. */

@@ -29,6 +29,8 @@ export interface QueryEvent {
   readonly payload: Uint8Array | null;
   /** The name of the node that sent the query. */
   readonly sourceNode: string;
+  /** True if the sender wants to know why it gets no response. See {@linkcode reportUnsent} and request_faults.ts. */
+  readonly isRequest?: boolean;
   /** The end of the query, in milliseconds of the monotonic clock. Later responses are refused. */
   readonly deadlineMs: number;
   /**
@@ -50,7 +52,7 @@ export interface QueryEvent {
    *   `relayed response exceeds limit of N bytes`: the response was sent directly, but not through relays.
    */
   respond(payload: Uint8Array): void;
-  /** Tells the node that sent the query why it gets no response, although there was one. */
+  /** Tells the node that sent the query why it gets no response. Unless it is a request: only if there was one. */
   reportUnsent?(why: string): void;
 }
 

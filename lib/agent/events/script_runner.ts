@@ -8,6 +8,7 @@ import type { SerfEvent } from "../../serf/events.ts";
 import { decodeText } from "../../wire/text.ts";
 import type { EventHandler } from "./event_handler.ts";
 import { LONG_MESSAGE_BYTES_MAX } from "../../serf/options.ts";
+import { RequestFault } from "../../serf/queries/request_faults.ts";
 import { explainFailure, lastLineOf } from "./last_line.ts";
 import { nameScripts } from "./script_names.ts";
 import { OutputTail } from "./output_tail.ts";
@@ -95,6 +96,7 @@ export async function runScriptFor(
     failure = abort.signal.aborted ? errorText(abort.signal.reason) : result.failure ?? "";
   } catch (error) {
     fail(errorText(error));
+    explainSilence(event, errorText(error));
     return { failure: errorText(error), lastLine: "", answered: Promise.resolve() };
   } finally {
     platform.clock.disarm(slow);
@@ -102,6 +104,7 @@ export async function runScriptFor(
   }
   const finish = () => {
     const bytes = reportOutput(script, event, output, log);
+    if (failure !== "" || output.total === 0) explainSilence(event, failure);
     if (failure !== "") {
       fail(abort.signal.aborted ? failure : explainFailure(failure, output.bytes(), script));
     } else if (bytes !== undefined && !isStopped()) respond(event, bytes, log);
@@ -119,6 +122,12 @@ export async function runScriptFor(
     lastLine: "",
     answered: untilComplete(outputEnd, output, event, platform.clock).then(finish),
   };
+}
+
+/** Tells the sender of a request why it gets no response. @param failure "" if the script has succeeded. */
+function explainSilence(event: SerfEvent, failure: string): void {
+  if (event.type !== "query" || !event.isRequest) return;
+  event.reportUnsent?.(failure === "" ? RequestFault.declined : `${RequestFault.failed}: ${failure}`);
 }
 
 /** The warning about a background process that has lost its output. See `cutOff` in lib/platform/platform.ts. */

@@ -4,8 +4,9 @@ import { Timer } from "../../base/timer_heap.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { SerfEngine } from "../engine.ts";
+import { PING_QUERY } from "./internal_queries.ts";
 import type { CollectedQuery } from "./query_collector.ts";
-import { encodeQuery, type QueryMessage } from "./query_messages.ts";
+import { encodeQuery, QueryFlag, type QueryMessage } from "./query_messages.ts";
 import { sendToRelays, wrapForRelay } from "./relay_sender.ts";
 import type { StreamQueue } from "./stream_queue.ts";
 
@@ -16,7 +17,11 @@ const RELAYS = 2;
 
 const writer = new MsgpackWriter(1024);
 
-/** A copy goes in a datagram, or over TCP if it is long. The copies end with the query, or when the member is gone. */
+/**
+ * A copy goes in a datagram, or over TCP if it is long. The copies end with the query, or when the member is gone. Those
+ * of a request continue after it has arrived, so that the member repeats a lost response. They are then only pings
+ * with the same ID, which run no handler even if the member has forgotten the request.
+ */
 export class DirectDelivery {
   readonly #timer = new Timer(() => this.send());
   readonly #startMs: number;
@@ -66,14 +71,18 @@ export class DirectDelivery {
 
   /** @returns the address of the member; undefined if it needs no further copy. */
   #address(): Address | undefined {
-    const isNeeded = this.running.isRunning && !this.running.hasReached(this.member);
+    const isRequest = (this.query.flags & QueryFlag.request) !== 0;
+    const isNeeded = this.running.isRunning && (isRequest || !this.running.hasReached(this.member));
     return isNeeded ? this.engine.memberlist.liveNode(this.member)?.address : undefined;
   }
 
   /** @returns bytes that are valid until the next call. */
   #encode(): Uint8Array {
     const ageMs = Math.floor(this.engine.clock.nowMs() - this.#startMs);
-    encodeQuery(writer.reset().byte(MessageType.user), ageMs > 0 ? { ...this.query, ageMs } : this.query);
+    const query = this.running.hasReached(this.member)
+      ? { ...this.query, name: PING_QUERY, payload: null }
+      : this.query;
+    encodeQuery(writer.reset().byte(MessageType.user), ageMs > 0 ? { ...query, ageMs } : query);
     return writer.view();
   }
 }

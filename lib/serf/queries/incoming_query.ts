@@ -6,6 +6,7 @@ import type { Clock } from "../../base/ports.ts";
 import type { QueryEvent } from "../events.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { QueryFlag, type QueryMessage, ResponseFlag } from "./query_messages.ts";
+import { RequestFault } from "./request_faults.ts";
 import type { ResponseSender, ResponseTarget } from "./response_sender.ts";
 
 const NS_PER_MS = 1_000_000;
@@ -35,6 +36,7 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
   readonly wantsAck: boolean;
   readonly isExtended: boolean;
   readonly isDirect: boolean;
+  readonly isRequest: boolean;
   readonly #clock: Clock;
   readonly #responses: ResponseSender;
   #isAnswered = false;
@@ -60,6 +62,8 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
     this.wantsAck = (query.flags & QueryFlag.ack) !== 0;
     this.isExtended = (query.flags & QueryFlag.extended) !== 0;
     this.isDirect = (query.flags & QueryFlag.direct) !== 0;
+    this.isRequest = (query.flags & QueryFlag.request) !== 0;
+    if (this.isRequest) this.#fault = RequestFault.noHandler;
     this.#clock = clock;
     this.#responses = responses;
   }
@@ -70,6 +74,8 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
   }
 
   claim(): void {
+    // If the claim ends without a reason, nobody knows whether a handler has run.
+    if (this.#fault === RequestFault.noHandler) this.#fault = undefined;
     this.#claims++;
   }
 

@@ -65,6 +65,7 @@ interface Running {
   readonly handle: CollectedQuery;
   readonly name: string;
   readonly wantsAck: boolean;
+  readonly isRequest: boolean;
   /**
    * End of the query in milliseconds of the monotonic clock. Responses after this time are dropped, even if the timer
    * is late.
@@ -144,6 +145,7 @@ export class QueryCollector {
       handle,
       name: query.name,
       wantsAck: (query.flags & QueryFlag.ack) !== 0,
+      isRequest: (query.flags & QueryFlag.request) !== 0,
       endMs: this.#clock.nowMs() + timeoutMs,
       reached,
       acked: new Set(),
@@ -215,8 +217,9 @@ export class QueryCollector {
   #finish(key: string): void {
     const running = this.#take(key);
     if (running === undefined) return;
-    const { name, missing, sink } = running;
-    for (const [from, why] of missing) {
+    const { name, missing, sink, isRequest } = running;
+    // The caller of a request gets the reason as an error.
+    for (const [from, why] of isRequest ? [] : missing) {
       this.#metrics.counter("serf.query_lost_responses", 1);
       this.#warn(`Lost the response of ${from} to the query ${name}: ${why}`);
     }

@@ -30,8 +30,15 @@ const reader = new MsgpackReader();
  * - `extended` means that the sender understands {@linkcode ResponseFlag.decline}, and accepts long responses over TCP.
  *   HashiCorp's agents ignore this bit.
  * - `direct` marks a query that its sender repeats to the named members. It does not advance the Lamport clock.
+ * - `request` marks a query for one member, whose sender wants the response or the reason why there is none.
  */
-export const QueryFlag = { ack: 1, noBroadcast: 2, extended: 1 << 16, direct: 1 << 17 } as const;
+export const QueryFlag = {
+  ack: 1,
+  noBroadcast: 2,
+  extended: 1 << 16,
+  direct: 1 << 17,
+  request: 1 << 18,
+} as const;
 /**
  * Bits of {@linkcode QueryResponseMessage.flags}. If `ack` or `decline` is set, the message is not a response.
  * `decline` means that the node will not respond. A message with this bit is only sent if the query has the flag

@@ -58,9 +58,9 @@ export class QueryResponder {
     if (to === undefined || to.port === 0) return;
     const query = new IncomingQuery(message, to, clock, this.#responses);
     this.#filters.check(message.filters, () => {
-      if (admission === "repeated") this.#acknowledge(query);
+      if (admission === "repeated") return this.#onRepeated(query);
       // Few members get a direct query, so their responses need not be spread over time.
-      else if (isOwn || query.isDirect) this.#onAccepted(query, true);
+      if (isOwn || query.isDirect) this.#onAccepted(query, true);
       else this.#delay.schedule(query.deadlineMs - clock.nowMs(), () => this.#onAccepted(query, false));
     });
   }
@@ -78,6 +78,10 @@ export class QueryResponder {
     if (query.name.startsWith(INTERNAL_PREFIX)) this.#onInternal(query);
     else if (isAtOnce) querySorter.addAndFlush(query);
     else querySorter.add(query);
+  }
+
+  #onRepeated(query: IncomingQuery): void {
+    if (!this.#responses.repeat(query)) this.#acknowledge(query);
   }
 
   #acknowledge(query: IncomingQuery): void {

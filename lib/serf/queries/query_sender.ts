@@ -31,6 +31,10 @@ export interface QueryParams {
   readonly relayFactor: number;
   /** If 0, the default timeout is used. If negative, the query ends immediately. */
   readonly timeoutMs: number;
+  /** True for a request. It names one live member. If it is direct, `queryBytesMax` does not limit it. */
+  readonly isRequest?: boolean | undefined;
+  /** True for one of more queries than gossip carries. In a small cluster, it is sent as if it named all live members. */
+  readonly isBurst?: boolean | undefined;
 }
 
 export const QUERY_DEFAULTS: QueryParams = Object.freeze({
@@ -49,6 +53,8 @@ const PROTOCOL_MIN = 4;
 const ID_BOUND = 2 ** 31;
 /** A query for more members is gossiped. Up to this number, its sender sends no more packets than gossip would take. */
 const DIRECT_MEMBERS_MAX = 8;
+/** Up to this number of members, they respond without a delay anyway. A copy for each costs as much as their responses. */
+const BURST_MEMBERS_MAX = 64;
 const NS_PER_MS = 1_000_000;
 
 /** The default timeout of a query: long enough for gossip to reach all nodes. */
@@ -76,7 +82,8 @@ export class QuerySender {
    * Sends a query. After an error, nothing was sent.
    * @param payload is copied; null for no payload.
    * @throws {SizeLimitError} `query exceeds limit of N bytes`, or too many tag filters.
-   * @throws {StateError} `Feature not supported` with Serf protocol 3 and below; `too many queries are running`.
+   * @throws {StateError} `Feature not supported` with Serf protocol 3 and below; `too many queries are running`;
+   *   `There is no live member NAME` for a request.
    */
   send(name: string, payload: Uint8Array | null, params: QueryParams, sink: QuerySink): RunningQuery {
     const { collector, memberlist, options } = this.#engine;
@@ -88,9 +95,16 @@ export class QuerySender {
     const timeoutMs = params.timeoutMs === 0
       ? defaultQueryTimeoutMs(options.memberlist.gossipIntervalMs, nodes)
       : params.timeoutMs;
-    const named = new Set(params.filterNodes), isDirect = this.#isDirect(named);
+    const isBurst = params.isBurst === true && nodes <= BURST_MEMBERS_MAX;
+    const named = new Set(
+      isBurst && params.filterNodes.length === 0 ? this.#liveNames() : params.filterNodes,
+    );
+    const isDirect = (isBurst || named.size <= DIRECT_MEMBERS_MAX) && this.#isDirect(named);
+    if (params.isRequest && (named.size !== 1 || !memberlist.liveNode(params.filterNodes[0]!))) {
+      throw new StateError(`There is no live member ${params.filterNodes.join(" and ")}`);
+    }
     const query = this.#compose(name, payload, { ...params, timeoutMs }, isDirect);
-    const message = this.#encode(query);
+    const message = this.#encode(query, params.isRequest && isDirect ? Infinity : options.queryBytesMax);
     const end = isInternal(name) ? undefined : new QueryEndDetector(this.#engine, sink);
     const running = collector.begin(query, nodes, timeoutMs, end ?? sink);
     named.delete(query.sourceNode);
@@ -101,13 +115,18 @@ export class QuerySender {
     return running;
   }
 
-  /** True if the query is for a few live members, and they and the local node know direct queries. */
+  #liveNames(): string[] {
+    const { table, memberlist } = this.#engine;
+    return table.all.map(({ name }) => name).filter((name) => memberlist.liveNode(name) !== undefined);
+  }
+
+  /** True if the query is for live members, and they and the local node know direct queries. */
   #isDirect(named: ReadonlySet<string>): boolean {
     const { table, memberlist, localName } = this.#engine;
-    if (named.size === 0 || named.size > DIRECT_MEMBERS_MAX) return false;
-    return [localName, ...named].every((name) =>
-      table.get(name)?.isCurrent && memberlist.liveNode(name) !== undefined
-    );
+    return named.size > 0 &&
+      [localName, ...named].every((name) =>
+        table.get(name)?.isCurrent && memberlist.liveNode(name) !== undefined
+      );
   }
 
   #deliver(query: QueryMessage, running: CollectedQuery, members: ReadonlySet<string>): void {
@@ -133,10 +152,10 @@ export class QuerySender {
    * @returns a copy, because the receiver of the local query event can send the next query at once.
    * @throws {SizeLimitError} when the query is too long.
    */
-  #encode(query: QueryMessage): Uint8Array {
-    const { broadcasts, options } = this.#engine;
+  #encode(query: QueryMessage, bytesAllowed: number): Uint8Array {
+    const { broadcasts } = this.#engine;
     encodeQuery(this.#writer.reset().byte(MessageType.user), query);
-    const bytes = this.#writer.length - 1, bytesMax = Math.min(options.queryBytesMax, LONG_MESSAGE_BYTES_MAX);
+    const bytes = this.#writer.length - 1, bytesMax = Math.min(bytesAllowed, LONG_MESSAGE_BYTES_MAX);
     if (bytes > bytesMax) throw new SizeLimitError(`query exceeds limit of ${bytesMax} bytes`);
     // HashiCorp's agents would queue a long query for gossip, and keep it for ever because it fits into no packet.
     if (broadcasts.isLong(bytes)) {
@@ -169,6 +188,7 @@ export class QuerySender {
       sourceNode: local.name,
       filters,
       flags: (params.requestAck ? QueryFlag.ack : 0) | (isInternal(name) ? 0 : QueryFlag.extended) |
+        (params.isRequest ? QueryFlag.request : 0) |
         // A member that has just been rolled back takes it for a usual query, and must not gossip it.
         (isDirect ? QueryFlag.direct | QueryFlag.noBroadcast : 0),
       relayFactor: params.relayFactor,

@@ -1,0 +1,7 @@
+/** Why a request gets no response. The reason in a decline begins with one of these texts. See protocol.md D.5. */
+export const RequestFault = {
+  noHandler: "it has no handler",
+  busy: "too many queries wait for its handler",
+  failed: "its handler has failed",
+  declined: "its handler has given no answer",
+} as const;
