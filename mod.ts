@@ -5,14 +5,18 @@
  */
 export type {
   Answer,
+  CallOptions,
   Cluster,
   ClusterEvent,
+  ExtendedCluster,
   MemberChange,
   MemberInfo,
   MembersEvent,
+  Payload,
   QueryOptions,
   Question,
   Reply,
+  RequestOptions,
   UserMessage,
 } from "./lib/library/cluster.ts";
 export { Client } from "./lib/library/client.ts";
@@ -21,3 +25,4 @@ export { SerfError } from "./lib/library/errors.ts";
 export type { SerfErrorCode } from "./lib/library/errors.ts";
 export { Member } from "./lib/library/member.ts";
 export type { Log, MemberOptions } from "./lib/library/member_options.ts";
+export type { Alone, Stats } from "./lib/library/stats.ts";

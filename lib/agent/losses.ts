@@ -55,7 +55,7 @@ export class Losses {
     this.#history = history;
     events.onGap = ({ sender, count }) => {
       this.#add("events-missed", sender, count);
-      for (const listener of this.#gapListeners) listener();
+      this.markGap();
     };
     events.onLate = (sender, count) => this.#onLate(sender, count);
     runs.onDropped = ({ sender, command, count, cause }) =>
@@ -69,6 +69,11 @@ export class Losses {
   onGap(listener: () => void): () => void {
     this.#gapListeners.add(listener);
     return () => this.#gapListeners.delete(listener);
+  }
+
+  /** Tells the clients that what they know can be outdated. */
+  markGap(): void {
+    for (const listener of this.#gapListeners) listener();
   }
 
   /** Counts an event that was not sent to `streams` RPC streams, because their clients read too slowly. */

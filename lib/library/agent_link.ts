@@ -4,7 +4,9 @@ import { errorText } from "../base/error_text.ts";
 import { Timer } from "../base/timer_heap.ts";
 import { CLIENT_CLOSED, RpcClient } from "../rpc/rpc_client.ts";
 import { RpcError, RpcErrorText } from "../rpc/rpc_error.ts";
+import { SerfError } from "./errors.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
+import { onAbort } from "./signals.ts";
 
 /**
  * The pause before the first new connection. It doubles after each failure, up to the maximum. That is below
@@ -18,6 +20,10 @@ const WAIT_MS_MAX = 5_000;
 const ANSWER_MS_MAX = 15_000;
 /** The time between two requests that only check the connection: a host that is gone sends no end of it. */
 const CHECK_INTERVAL_MS = 30_000;
+
+export function clientClosed(): SerfError {
+  return new SerfError("SERF_CLOSED", "The client is closed");
+}
 
 export interface LinkListener {
   /** The agent can be asked again. The call is not made for the first connection. */
@@ -36,6 +42,8 @@ export interface LinkListener {
  * ```
  */
 export class AgentLink {
+  /** The name of the agent, as of the last login. */
+  name = "";
   readonly #platform: LibraryPlatform;
   readonly #address: string;
   readonly #authKey: string;
@@ -58,9 +66,10 @@ export class AgentLink {
     address: string,
     authKey: string,
     listener: LinkListener,
+    signal: AbortSignal | undefined,
   ): Promise<AgentLink> {
     const link = new AgentLink(platform, address, authKey, listener);
-    link.#client = await link.#connect();
+    link.#client = await link.#connect().finally(onAbort(signal, () => link.close()));
     void link.#renew(link.#client);
     platform.clock.arm(link.#check, CHECK_INTERVAL_MS);
     return link;
@@ -85,14 +94,16 @@ export class AgentLink {
 
   /**
    * Sends a request. During an interruption, it first waits for a new connection.
-   * @throws {RpcError} the agent's error. @throws {Error} if the agent cannot be reached, or has not answered.
+   * @param signal if it aborts before there is a connection, nothing is sent.
+   * @throws {RpcError} the agent's error. @throws {SerfError} if the agent cannot be reached, or has not answered.
    */
-  async ask<T>(request: (client: RpcClient) => Promise<T>): Promise<T> {
+  async ask<T>(request: (client: RpcClient) => Promise<T>, signal?: AbortSignal): Promise<T> {
     if (this.#client === undefined && !this.isClosed) {
       await waitAtMost(this.#platform.clock, this.#changed, WAIT_MS_MAX);
     }
-    if (this.isClosed) throw new Error("The client is closed");
-    if (this.#client === undefined) throw new Error(this.#fault);
+    if (signal?.aborted) throw signal.reason;
+    if (this.isClosed) throw clientClosed();
+    if (this.#client === undefined) throw new SerfError("SERF_AGENT_UNREACHABLE", this.#fault);
     return await this.#answer(this.#client, request);
   }
 
@@ -128,7 +139,8 @@ export class AgentLink {
   }
 
   #lost(): Error {
-    return new Error(`The connection to the agent at ${this.#address} has ended before the answer`);
+    const text = `The connection to the agent at ${this.#address} has ended before the answer`;
+    return new SerfError(this.isClosed ? "SERF_CLOSED" : "SERF_AGENT_UNREACHABLE", text);
   }
 
   #report(fault: string): void {
@@ -176,7 +188,11 @@ export class AgentLink {
     const address = this.#address, { signal } = this.#closing;
     const client = await RpcClient.connect(this.#platform, address, this.#authKey, signal).catch((error) => {
       const advice = 'Start "serf agent" there, or set "address" to host:port or unix:PATH';
-      throw new Error(`No agent answers at ${address} (${errorText(error)}). ${advice}`, { cause: error });
+      throw new SerfError(
+        "SERF_AGENT_UNREACHABLE",
+        `No agent answers at ${address} (${errorText(error)}). ${advice}`,
+        { cause: error },
+      );
     });
     this.#newest = client;
     try {
@@ -184,7 +200,7 @@ export class AgentLink {
       await this.#answer(client, async () => {
         await client.accepted;
         // An agent with a key refuses the first request after a login without one.
-        await client.stats();
+        this.name = (await client.stats()).get("agent")?.get("name") ?? "";
       });
       return client;
     } catch (error) {
@@ -192,14 +208,14 @@ export class AgentLink {
       if (!(error instanceof RpcError)) {
         const text =
           `${address} has ended the connection during the login. Is it the RPC address of an agent?`;
-        throw new Error(text, { cause: error });
+        throw new SerfError("SERF_AGENT_UNREACHABLE", text, { cause: error });
       }
       const isKey = error.message === RpcErrorText.authRequired ||
         error.message === RpcErrorText.invalidToken;
       const what = isKey
         ? 'refuses the login: set "authKey" to one of its tokens'
         : `fails: ${errorText(error)}`;
-      throw new Error(`The agent at ${address} ${what}`, { cause: error });
+      throw new SerfError("SERF_REFUSED", `The agent at ${address} ${what}`, { cause: error });
     }
   }
 }

@@ -43,6 +43,7 @@ export class AgentStreams {
     const started = client.stream(filter, onRecord, {
       wantsGaps: listener.onGap !== undefined,
       wantsSenders: true,
+      wantsRequests: true,
     });
     this.#open.set(
       filter,

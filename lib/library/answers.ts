@@ -1,7 +1,8 @@
-/** The functions with which a program answers queries. */
+/** The functions with which a program answers queries and requests. */
 import { errorText } from "../base/error_text.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
+import { RequestFault } from "../serf/queries/request_faults.ts";
 import type { Cluster, Question, Reply } from "./cluster.ts";
 import { encodePayload } from "./payload.ts";
 import { checkQueryName } from "./query_options.ts";
@@ -13,8 +14,18 @@ const RUNNING_MAX = 1_024;
 /** The maximum burst and average rate of log lines. Any member can send queries. */
 const LINES_BURST = 20;
 const LINES_PER_SECOND = 1;
+/** The asker reads 200 bytes of a reason. */
+const REASON_LENGTH_MAX = 200;
+
+/** The way back to the member that asks. */
+export interface Asker {
+  respond(reply: Uint8Array): void | Promise<void>;
+  /** No answer will follow. @param reason for the sender of a request; "" if Serf knows it. */
+  decline(reason: string): void;
+}
 
 export class Answers {
+  readonly counts = { answersSent: 0, answersFailed: 0 };
   readonly #log: LogLimiter;
   // One function for each name that the program has chosen.
   readonly #functions = new Map<string, { readonly answer: Answering }>();
@@ -24,12 +35,8 @@ export class Answers {
     this.#log = new LogLimiter(clock, logger, LINES_BURST, LINES_PER_SECOND);
   }
 
-  /** True if {@linkcode prepare} can be called for a query with this name. */
-  accepts(name: string): boolean {
-    if (!this.#functions.has(name)) return false;
-    if (this.#running < RUNNING_MAX) return true;
-    this.#logFailure(LogLevel.error, name, `${RUNNING_MAX} other answers are still being prepared`);
-    return false;
+  has(name: string): boolean {
+    return this.#functions.has(name);
   }
 
   /** @returns a function that removes the answer, and returns false if that has already happened. @throws {Error} if the name has an answer, or is reserved. */
@@ -44,34 +51,42 @@ export class Answers {
     return () => this.#functions.get(name) === entry && this.#functions.delete(name);
   }
 
-  /**
-   * Asks the program for an answer, and passes it to `respond`. Never rejects.
-   * @returns false if there was no answer, or if `respond` has thrown an error.
-   */
-  async prepare(
-    question: Question,
-    respond: (reply: Uint8Array) => void | Promise<void>,
-  ): Promise<boolean> {
-    const { name } = question;
+  /** Asks the program for an answer, and sends it or declines. Never rejects. */
+  async handle(question: Question, asker: Asker): Promise<void> {
+    const { name } = question, entry = this.#functions.get(name);
+    if (entry === undefined) return asker.decline(RequestFault.noHandler);
+    if (this.#running >= RUNNING_MAX) {
+      this.#onFailure(LogLevel.error, name, `${RUNNING_MAX} other answers are still being prepared`);
+      return asker.decline(RequestFault.busy);
+    }
     this.#running++;
-    let bytes: Uint8Array | undefined;
+    const reason = await this.#prepare(entry.answer, question, asker);
+    this.#running--;
+    if (reason === undefined) this.counts.answersSent++;
+    else asker.decline(reason.slice(0, REASON_LENGTH_MAX));
+  }
+
+  /** @returns the reason for the decline; undefined if the answer was sent. */
+  async #prepare(answer: Answering, question: Question, asker: Asker): Promise<string | undefined> {
+    const { name } = question;
+    let reply: Reply, bytes: Uint8Array | undefined;
     try {
-      const reply: Reply = await this.#functions.get(name)?.answer(question);
-      if (reply === undefined) return false;
+      reply = await answer(question);
+      if (reply === undefined) return RequestFault.declined;
       bytes = encodePayload(reply);
-      await respond(bytes);
-      return true;
+      await asker.respond(bytes);
+      return undefined;
     } catch (error) {
       // An answer that comes late, or after that of another client of the agent, is no mistake of the program.
       const text = errorText(error), isMistake = bytes === undefined || text.includes("exceeds limit");
-      this.#logFailure(isMistake ? LogLevel.error : LogLevel.warn, name, text);
-      return false;
-    } finally {
-      this.#running--;
+      this.#onFailure(isMistake ? LogLevel.error : LogLevel.warn, name, text);
+      if (bytes !== undefined) return "";
+      return reply !== undefined && error instanceof RangeError ? text : `${RequestFault.failed}: ${text}`;
     }
   }
 
-  #logFailure(level: LogLevel, name: string, why: string): void {
+  #onFailure(level: LogLevel, name: string, why: string): void {
+    this.counts.answersFailed++;
     this.#log.log(level, `library: No answer to the query "${name}": ${why}`);
   }
 }

@@ -1,16 +1,27 @@
 /** A client of a running agent, with the same methods as a member. */
-import { FilterCheck } from "../agent/regex/filter_check.ts";
-import { CLIENT_LIMITS } from "../agent/regex/re2_engine.ts";
+import { NO_BYTES } from "../base/bytes.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
-import type { RpcClient } from "../rpc/rpc_client.ts";
+import type { EventRecord, RpcClient } from "../rpc/rpc_client.ts";
 import { RpcError } from "../rpc/rpc_error.ts";
 import { USER_EVENT_BYTES_LIMIT } from "../serf/options.ts";
-import { AgentLink } from "./agent_link.ts";
+import { AgentLink, clientClosed } from "./agent_link.ts";
+import { AgentQueries } from "./agent_queries.ts";
 import { AgentStreams } from "./agent_streams.ts";
 import { Answers } from "./answers.ts";
-import { AsyncQueue } from "./async_queue.ts";
-import type { Answer, Cluster, ClusterEvent, MemberInfo, QueryOptions, Question, Reply } from "./cluster.ts";
+import { Calls } from "./calls.ts";
+import type {
+  Answer,
+  CallOptions,
+  ClusterEvent,
+  ExtendedCluster,
+  MemberInfo,
+  QueryOptions,
+  Question,
+  Reply,
+  RequestOptions,
+} from "./cluster.ts";
 import { coded } from "./error_codes.ts";
+import { SerfError } from "./errors.ts";
 import { EVENT_FILTER, eventsOf, questionOf } from "./event_record.ts";
 import { EventStreams } from "./event_streams.ts";
 import { hostPlatform } from "./host_platform.ts";
@@ -19,13 +30,14 @@ import type { LibraryPlatform } from "./library_platform.ts";
 import { memberInfo } from "./member_events.ts";
 import type { Log } from "./member_options.ts";
 import { checkOptions, toTags } from "./option_checks.ts";
-import { checkName, optionalPayload, payloadText } from "./payload.ts";
-import { checkQueryName, noAnswers, toQueryParams } from "./query_options.ts";
-
-const NS_PER_MS = 1_000_000;
+import { checkName, keptPayload } from "./payload.ts";
+import { checkQueryName } from "./query_options.ts";
+import { abortable, closeLater, signalOf } from "./signals.ts";
+import type { Stats } from "./stats.ts";
+import { type Hints, isAlone, statsOf } from "./stats_report.ts";
 
 /**
- * The options of {@linkcode Client.connect}. All are optional.
+ * The options of {@linkcode Client.connect}. All are optional. The `signal` ends only the first attempt to connect.
  *
  * @example
  * ```ts
@@ -34,7 +46,7 @@ const NS_PER_MS = 1_000_000;
  * const options: ClientOptions = { address: "unix:/run/serf/rpc.sock", authKey: "secret" };
  * ```
  */
-export interface ClientOptions {
+export interface ClientOptions extends CallOptions {
   /** The RPC address of the agent: `host:port` or `unix:PATH`. @default {"127.0.0.1:7373"} */
   readonly address?: string | undefined;
   /** A token of the agent, if it has one (`rpc_auth`). */
@@ -65,80 +77,88 @@ export let connectClient: (options: ClientOptions, platform: LibraryPlatform) =>
  * client.close();
  * ```
  */
-export class Client implements Cluster {
+export class Client implements ExtendedCluster {
   static {
     // Only this class can call its constructor.
     connectClient = async (options, platform) => {
-      checkOptions(options, { address: "string", authKey: "string", log: "function" });
+      checkOptions(options, { address: "string", authKey: "string", log: "function", signal: "object" });
       const client = new Client(platform, createLogger(options.log));
       const { address = "127.0.0.1:7373", authKey = "" } = options;
-      client.#link = await AgentLink.open(platform, address, authKey, client.#listener);
+      client.#link = await AgentLink.open(platform, address, authKey, client.#listener, options.signal);
       return client;
     };
   }
 
   /** Connects to an agent. @throws {Error} if there is none, or if it refuses the key. */
   static async connect(options: ClientOptions = {}): Promise<Client> {
-    return await connectClient(options, await hostPlatform());
+    return await abortable(
+      options,
+      async () => await connectClient(options, await hostPlatform()),
+      closeLater,
+    );
   }
 
   #link!: AgentLink;
   readonly #logger: Logger;
   readonly #agentStreams = new AgentStreams();
-  readonly #streams = new EventStreams(() => this.#listWhenConnected());
+  readonly #streams = new EventStreams((signal) => this.#listWhenConnected(signal));
   readonly #answers: Answers;
-  readonly #expressions: FilterCheck;
+  readonly #queries: AgentQueries;
+  readonly #calls: Calls;
+  #messagesSent = 0;
   /** The tags of the running calls of {@linkcode setTags}. */
   readonly #settingTags = new Set<ReadonlyMap<string, string>>();
-  /** The running queries. They end with the connection. */
-  readonly #queries = new Set<AsyncQueue<Answer>>();
   readonly #listener = {
     onReconnected: (client: RpcClient) => {
       this.#agentStreams.onReconnected(client);
       this.#streams.markGap();
       this.#logger.log(LogLevel.info, "library: The agent answers again");
     },
-    onLost: (reason: Error) => this.#endQueries(reason),
+    onLost: (reason: Error) => this.#queries.onLost(reason),
     onFault: (text: string) => this.#logger.log(LogLevel.warn, `library: ${text}`),
   };
 
   private constructor(platform: LibraryPlatform, logger: Logger) {
     this.#logger = logger;
     this.#answers = new Answers(platform.clock, logger);
-    // HashiCorp's agents accept longer expressions. An agent of this program applies its own limits.
-    this.#expressions = new FilterCheck(platform.clock, CLIENT_LIMITS);
+    this.#queries = new AgentQueries(platform.clock, logger);
+    this.#calls = new Calls(
+      platform.clock,
+      (call, results) => void this.#queries.send(this.#link, call, results),
+    );
   }
 
-  async members(): Promise<readonly MemberInfo[]> {
-    const members = await this.#link.ask((client) => client.members());
-    return members.map((member) => memberInfo({ ...member, ip: member.addr }, member.status));
+  /** The name of the agent. It can change when the agent restarts. */
+  get name(): string {
+    return this.#link.name;
   }
 
-  events(): AsyncIterableIterator<ClusterEvent> {
+  members(options?: CallOptions): Promise<readonly MemberInfo[]> {
+    return this.#call(options, listMembers);
+  }
+
+  events(options?: CallOptions): AsyncIterableIterator<ClusterEvent> {
     this.#checkOpen();
+    const signal = signalOf(options);
     if (this.#streams.size === 0) {
       const onRefused = (reason: string) =>
-        this.#streams.end(new Error(`The agent sends no events: ${reason}`));
-      const onRecord = (record: Parameters<typeof eventsOf>[0]) => {
+        this.#streams.end(new SerfError("SERF_REFUSED", `The agent sends no events: ${reason}`));
+      const onRecord = (record: EventRecord) => {
         for (const event of eventsOf(record)) this.#streams.push(event);
       };
       const onGap = () => this.#streams.markGap();
       this.#agentStreams.add(EVENT_FILTER, { onRecord, onGap, onRefused }, this.#link.client);
     }
-    return this.#streams.open(() => {
+    return this.#streams.open(signal, () => {
       if (this.#streams.size === 0) this.#agentStreams.remove(EVENT_FILTER, this.#link.client);
     });
   }
 
-  async emit(name: string, payload?: string | Uint8Array): Promise<void> {
+  async emit(name: string, payload?: string | Uint8Array, options?: CallOptions): Promise<void> {
     checkName(name);
-    const event = { name, payload: optionalPayload(payload), coalesce: false };
-    await this.#link.ask((client) => client.event(event)).catch((error) => {
-      throw coded(
-        error,
-        `The option "user_event_size_limit" of the agent allows up to ${USER_EVENT_BYTES_LIMIT}`,
-      );
-    });
+    const event = { name, payload: keptPayload(payload), coalesce: false };
+    const advice = `The option "user_event_size_limit" of the agent allows up to ${USER_EVENT_BYTES_LIMIT}`;
+    await this.#call(options, (client) => client.event(event).then(() => this.#messagesSent++), advice);
   }
 
   query(
@@ -146,35 +166,16 @@ export class Client implements Cluster {
     payload?: string | Uint8Array,
     options: QueryOptions = {},
   ): AsyncIterableIterator<Answer> {
-    checkQueryName(name);
-    const params = toQueryParams(options);
-    if (params === undefined) return noAnswers();
-    const { timeoutMs, ...filters } = params;
-    const request = { name, payload: optionalPayload(payload), ...filters };
-    const timeoutNs = BigInt(Math.round(timeoutMs * NS_PER_MS));
-    const answers = new AsyncQueue<Answer>(() => this.#queries.delete(answers));
-    const end = (error?: Error) => {
-      this.#queries.delete(answers);
-      answers.end(error);
-    };
-    this.#queries.add(answers);
-    const send = (client: RpcClient) =>
-      client.query(request, timeoutNs, ({ type, from, payload, lost = [] }) => {
-        for (const [member, why] of lost) {
-          this.#logger.log(
-            LogLevel.warn,
-            `library: Lost the response of ${member} to the query ${name}: ${why}`,
-          );
-        }
-        if (type === "done") end();
-        // HashiCorp's agents can send a response without a name after the end.
-        else if (type === "response" && from !== "") {
-          answers.push({ from, payload: payload.slice(), text: payloadText(payload) });
-        }
-      });
-    // HashiCorp's agents do not check the expressions.
-    this.#expressions.check(filters.filterTags).then(() => this.#link.ask(send)).catch(end);
-    return answers;
+    return this.#calls.query(name, payload, options);
+  }
+
+  request(
+    member: string,
+    name: string,
+    payload?: string | Uint8Array,
+    options: RequestOptions = {},
+  ): Promise<Answer> {
+    return this.#calls.request(member, name, payload, options);
   }
 
   answer(name: string, answer: (question: Question) => Reply | Promise<Reply>): () => void {
@@ -186,11 +187,7 @@ export class Client implements Cluster {
     const onRefused = (reason: string) => {
       this.#logger.log(LogLevel.error, `library: The agent sends no queries "${name}": ${reason}`);
     };
-    const onRecord = (record: Parameters<typeof questionOf>[0], client: RpcClient) => {
-      const id = record.get("ID");
-      if (typeof id !== "number" || !this.#answers.accepts(name)) return;
-      void this.#answers.prepare(questionOf(record), (reply) => client.respond(id, reply));
-    };
+    const onRecord = (record: EventRecord, client: RpcClient) => this.#respond(record, client);
     this.#agentStreams.add(filter, { onRecord, onRefused }, this.#link.client);
     return () => {
       if (remove()) this.#agentStreams.remove(filter, this.#link.client);
@@ -201,42 +198,95 @@ export class Client implements Cluster {
    * Replaces all tags of the agent. After a restart, it has those of its configuration again, unless it has a
    * `tags_file`.
    */
-  async setTags(tags: Readonly<Record<string, string>>): Promise<void> {
+  async setTags(tags: Readonly<Record<string, string>>, options?: CallOptions): Promise<void> {
     const set = toTags(tags);
     // This call can read the agent's tags before an earlier call has set its own.
     const unread = [...this.#settingTags].flatMap((earlier) => [...earlier.keys()]);
     this.#settingTags.add(set);
-    await this.#link.ask((client) => replaceTags(client, set, unread)).finally(() =>
-      this.#settingTags.delete(set)
-    );
+    const forget = () => this.#settingTags.delete(set);
+    let setting: Promise<void> | undefined;
+    // After an abort, the agent can still be setting the tags.
+    await this.#call(options, (client) => setting = replaceTags(client, set, unread))
+      .finally(() => void Promise.resolve(setting).then(forget, forget));
+  }
+
+  stats(options?: CallOptions): Promise<Stats> {
+    return this.#call(options, async (client) => {
+      const [sections, members] = await Promise.all([client.stats(), listMembers(client)]);
+      // HashiCorp's agents end the connection at a request for a report.
+      const hasReport = sections.get("runtime")?.get("version")?.startsWith("deno");
+      const hints = hasReport && isAlone(this.name, members) ? await readHints(client) : {};
+      const traffic = {
+        calls: this.#calls,
+        answers: this.#answers,
+        streams: this.#streams,
+        messagesSent: this.#messagesSent,
+      };
+      return statsOf(this.name, Object.fromEntries(sections.get("serf") ?? []), members, hints, traffic);
+    });
   }
 
   close(): void {
     if (this.#link.isClosed) return;
     this.#link.close();
-    this.#endQueries(undefined);
+    this.#calls.close(clientClosed());
     this.#streams.end();
   }
 
-  #endQueries(reason: Error | undefined): void {
-    for (const answers of this.#queries) answers.end(reason);
-    this.#queries.clear();
+  /** Closes the client. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return Promise.resolve(this.close());
   }
 
   #checkOpen(): void {
-    if (this.#link.isClosed) throw new Error("The client is closed");
+    if (this.#link.isClosed) throw clientClosed();
+  }
+
+  #call<T>(
+    options: CallOptions | undefined,
+    work: (client: RpcClient) => Promise<T>,
+    sizeAdvice = "",
+  ): Promise<T> {
+    return abortable(
+      options,
+      (signal) => this.#link.ask(work, signal).catch((error) => Promise.reject(coded(error, sizeAdvice))),
+    );
+  }
+
+  #respond(record: EventRecord, client: RpcClient): void {
+    const id = record.get("ID");
+    if (typeof id !== "number") return;
+    void this.#answers.handle(questionOf(record), {
+      respond: (reply) => client.respond(id, reply),
+      decline(reason) {
+        // Other agents would take the decline for an empty answer.
+        if (!record.has("Request")) return;
+        client.respond(id, NO_BYTES, reason).catch(() => {
+          // The query or the connection has ended.
+        });
+      },
+    });
   }
 
   /** Lists the members for a stream. Waits as long as the agent is away. */
-  async #listWhenConnected(): Promise<readonly MemberInfo[]> {
+  async #listWhenConnected(signal: AbortSignal | undefined): Promise<readonly MemberInfo[]> {
     for (;;) {
       try {
-        return await this.members();
+        return await this.members({ signal });
       } catch (error) {
-        if (error instanceof RpcError || this.#link.isClosed) throw error;
+        if (error instanceof RpcError || this.#link.isClosed || signal?.aborted) throw error;
       }
     }
   }
+}
+
+async function listMembers(client: RpcClient): Promise<MemberInfo[]> {
+  return (await client.members()).map((member) => memberInfo({ ...member, ip: member.addr }, member.status));
+}
+
+async function readHints(client: RpcClient): Promise<Hints> {
+  const { joinFault, undecryptable } = await client.report();
+  return { joinFault: joinFault?.error, hasMetOtherKey: undecryptable.length > 0 };
 }
 
 /** The RPC protocol can only set and remove single tags. @param unread further names of tags that the agent can have. */

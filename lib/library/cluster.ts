@@ -1,4 +1,36 @@
 /** What a program sees of a cluster. The member in its own process and the client of an agent have the same methods. */
+import type { Stats } from "./stats.ts";
+
+/**
+ * Received bytes. They have an `ArrayBuffer` of their own, so the functions of the web platform accept them. The type is
+ * not `Uint8Array<ArrayBuffer>`, because TypeScript before 5.7 cannot read that, and a fake could not pass on any array.
+ *
+ * @example
+ * ```ts
+ * import type { Payload } from "serf-agent";
+ *
+ * const respond = (payload: Payload) => new Response(payload);
+ * ```
+ */
+export type Payload = Uint8Array & {
+  // deno-lint-ignore no-explicit-any
+  readonly buffer: any;
+};
+
+/**
+ * The last argument of each call that waits.
+ *
+ * @example
+ * ```ts
+ * import type { CallOptions } from "serf-agent";
+ *
+ * const options: CallOptions = { signal: new AbortController().signal };
+ * ```
+ */
+export interface CallOptions {
+  /** When it aborts, the call or its loop throws its reason. What has been sent by then still takes effect. */
+  readonly signal?: AbortSignal | undefined;
+}
 
 /**
  * A member, as the list of members shows it.
@@ -22,7 +54,8 @@ export interface MemberInfo {
 
 /**
  * The present members. Each stream begins with this event. It also follows each gap: if messages of another member have
- * not arrived in time, if the program was too slow to read all events, and after a client has connected again.
+ * not arrived in time, if the program was too slow to read all events, and after a client has connected again. It
+ * follows a pause in which the others can have declared this member failed, too.
  * With a snapshot, the first one has `afterGap` if the earlier run may have left messages unread.
  *
  * @example
@@ -83,7 +116,7 @@ export interface UserMessage {
    */
   readonly from?: string;
   readonly name: string;
-  readonly payload: Uint8Array;
+  readonly payload: Payload;
   /** The payload, decoded as UTF-8. */
   readonly text: string;
 }
@@ -117,7 +150,7 @@ export interface Question {
   /** The name of the member that asks. Missing if the agent of a `Client` is HashiCorp's or of an earlier version. */
   readonly from?: string;
   readonly name: string;
-  readonly payload: Uint8Array;
+  readonly payload: Payload;
   /** The payload, decoded as UTF-8. */
   readonly text: string;
 }
@@ -136,7 +169,7 @@ export interface Question {
 export interface Answer {
   /** The name of the member. */
   readonly from: string;
-  readonly payload: Uint8Array;
+  readonly payload: Payload;
   /** The payload, decoded as UTF-8. */
   readonly text: string;
 }
@@ -151,13 +184,28 @@ export interface Answer {
  * const options: QueryOptions = { timeoutMs: 500, tags: { role: "^web" } };
  * ```
  */
-export interface QueryOptions {
-  /** The time for answers, in milliseconds. @default {a time that grows with the size of the cluster} */
+export interface QueryOptions extends CallOptions {
+  /** The time for answers, in milliseconds from the turn of the query. @default {a time that grows with the size of the cluster} */
   readonly timeoutMs?: number | undefined;
   /** The names of the members that receive the query. With an empty list, none does. @default {all members} */
   readonly nodes?: readonly string[] | undefined;
   /** Regular expressions, such as `{ role: "^web" }`. Only members with matching tags receive the query. */
   readonly tags?: Readonly<Record<string, string>> | undefined;
+}
+
+/**
+ * The options of {@linkcode ExtendedCluster.request}. All are optional.
+ *
+ * @example
+ * ```ts
+ * import type { RequestOptions } from "serf-agent";
+ *
+ * const options: RequestOptions = { timeoutMs: 500 };
+ * ```
+ */
+export interface RequestOptions extends CallOptions {
+  /** The time for the answer, in milliseconds from the turn of the request. @default {10000} */
+  readonly timeoutMs?: number | undefined;
 }
 
 /**
@@ -178,28 +226,28 @@ export interface QueryOptions {
  */
 export interface Cluster {
   /** The known members, this one included. */
-  members(): Promise<readonly MemberInfo[]>;
+  members(options?: CallOptions): Promise<readonly MemberInfo[]>;
   /**
    * The changes from now on. The first event lists the current members. The stream ends when the program leaves the
    * loop, or after {@linkcode close}. The first stream of a member with a snapshot also has the messages that have
    * arrived since its start.
    */
-  events(): AsyncIterableIterator<ClusterEvent>;
+  events(options?: CallOptions): AsyncIterableIterator<ClusterEvent>;
   /**
    * Sends a message to all members, this one included. Resolves when it has been sent to another member, or at
    * once if none is reachable. A member that misses a message is told so by `afterGap`.
    * @param payload at most 470 bytes together with the name. The option `messageBytesMax` of a `Member` and
    * `user_event_size_limit` of an agent allow up to 9 170.
    */
-  emit(name: string, payload?: string | Uint8Array): Promise<void>;
+  emit(name: string, payload?: string | Uint8Array, options?: CallOptions): Promise<void>;
   /**
    * Asks all members. The loop ends when all have answered, or when the time is over. With HashiCorp's agents in the
-   * cluster, it can take the whole time.
+   * cluster, it can take the whole time. In a burst, queries and requests wait for their turn.
    * @param payload at most about 850 bytes, together with the name and the filters.
    */
   query(name: string, payload?: string | Uint8Array, options?: QueryOptions): AsyncIterableIterator<Answer>;
   /**
-   * Answers the queries with this name from now on. If `answer` throws or returns undefined, there is no answer.
+   * Answers the queries and requests with this name from now on. If `answer` throws or returns undefined, there is no answer.
    * An answer can have 60 000 bytes, but only about 950 if HashiCorp's agent asks or answers.
    * @returns a function that stops answering.
    */
@@ -208,9 +256,45 @@ export interface Cluster {
     answer: (question: Question) => Reply | Promise<Reply>,
   ): () => void;
   /** Replaces all tags of this member. */
-  setTags(tags: Readonly<Record<string, string>>): Promise<void>;
+  setTags(tags: Readonly<Record<string, string>>, options?: CallOptions): Promise<void>;
   /** Ends all streams, and frees all resources. Idempotent. */
   close(): void;
+}
+
+/**
+ * All that a `Member` and a `Client` have in common. {@linkcode Cluster} stays as small as it is, because programs
+ * implement it in their tests.
+ *
+ * @example
+ * ```ts
+ * import { type ExtendedCluster, Member } from "serf-agent";
+ *
+ * const loadOf = async (cluster: ExtendedCluster, name: string) => Number((await cluster.request(name, "load")).text);
+ *
+ * const member = await Member.start({ name: "api-1", bind: "127.0.0.1:0" });
+ * member.answer("load", () => "0.5");
+ * console.log(await loadOf(member, member.name));
+ * member.close();
+ * ```
+ */
+export interface ExtendedCluster extends Cluster {
+  /** The name of this member, or of the agent of this client. */
+  readonly name: string;
+  /**
+   * Asks one member, and returns the result of its {@linkcode Cluster.answer}. The answer runs at most once.
+   * @param payload at most 60 000 bytes. With an agent of HashiCorp or of an earlier version on the way, as in a query.
+   * @throws {SerfError} whose `code` says why there is no answer. After `SERF_TIMEOUT`, the answer may have run.
+   */
+  request(
+    member: string,
+    name: string,
+    payload?: string | Uint8Array,
+    options?: RequestOptions,
+  ): Promise<Answer>;
+  /** The state and the counters, for a health route and for metrics. */
+  stats(options?: CallOptions): Promise<Stats>;
+  /** For `await using`. A member leaves the cluster, and a client closes. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**

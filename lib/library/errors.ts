@@ -4,8 +4,9 @@
  * Why a call has failed.
  *
  * - `SERF_UNKNOWN_MEMBER`: no live member has the name. The request was not sent.
- * - `SERF_NO_HANDLER`: the member has no answer for the name, or its answer has returned undefined.
+ * - `SERF_NO_HANDLER`: the member has no answer for the name.
  * - `SERF_HANDLER_FAILED`: the answer of the member has thrown an error.
+ * - `SERF_DECLINED`: the answer of the member has run, and returned undefined.
  * - `SERF_TOO_LARGE`: a message, a query, a request, its answer or the tags are too large.
  * - `SERF_TIMEOUT`: no answer has arrived in time. The call may have taken effect.
  * - `SERF_BUSY`: too many calls wait or run. This one has had no effect.
@@ -27,6 +28,7 @@ export type SerfErrorCode =
   | "SERF_UNKNOWN_MEMBER"
   | "SERF_NO_HANDLER"
   | "SERF_HANDLER_FAILED"
+  | "SERF_DECLINED"
   | "SERF_TOO_LARGE"
   | "SERF_TIMEOUT"
   | "SERF_BUSY"
@@ -63,7 +65,6 @@ export class SerfError extends Error {
     return String(Object(value).code).startsWith("SERF_");
   }
 
-  override readonly name: string = "SerfError";
   readonly code: SerfErrorCode;
 
   constructor(code: SerfErrorCode, message: string, options?: { cause?: unknown }) {

@@ -1,6 +1,7 @@
 /** The streams that `events()` returns. Each has a bounded queue, so that a slow program costs little memory. */
 import { AsyncQueue } from "./async_queue.ts";
 import type { ClusterEvent, MemberChange, MemberInfo, UserMessage } from "./cluster.ts";
+import { abortable, onAbort } from "./signals.ts";
 
 /** The maximum number of events that wait in one stream. A user message has at most 9 KiB. */
 export const WAITING_EVENTS_MAX = 1_024;
@@ -12,15 +13,31 @@ type ListMark = "start" | "gap";
 class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
   readonly #queue = new AsyncQueue<MemberChange | UserMessage | ListMark>();
   readonly #onReturn: () => void;
-  readonly #list: () => Promise<readonly MemberInfo[]>;
+  readonly #list: (signal?: AbortSignal) => Promise<readonly MemberInfo[]>;
   /** True while a mark waits. The list will then include all changes of members. */
   #awaitsList = true;
   #isEnded = false;
+  #signal: AbortSignal | undefined = undefined;
+  #forgetSignal = () => {};
 
-  constructor(list: () => Promise<readonly MemberInfo[]>, first: ListMark, onReturn: () => void) {
+  constructor(
+    list: (signal?: AbortSignal) => Promise<readonly MemberInfo[]>,
+    first: ListMark,
+    onReturn: () => void,
+  ) {
     this.#list = list;
     this.#onReturn = onReturn;
     this.#queue.push(first);
+  }
+
+  /** Makes the loop throw the reason of the signal when it aborts. */
+  follow(signal: AbortSignal | undefined): this {
+    this.#signal = signal;
+    this.#forgetSignal = onAbort(signal, (reason) => {
+      this.#onReturn();
+      this.end(reason as Error);
+    });
+    return this;
   }
 
   /** True if a message or a gap waits. */
@@ -43,6 +60,7 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
 
   end(error: Error | undefined): void {
     this.#isEnded = true;
+    this.#forgetSignal();
     this.#queue.clear();
     this.#queue.end(error);
   }
@@ -53,10 +71,8 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
     if (typeof value === "object") return { done: false, value };
     this.#awaitsList = false;
     try {
-      return {
-        done: false,
-        value: { type: "members", members: await this.#list(), afterGap: value === "gap" },
-      };
+      const members = await abortable({ signal: this.#signal }, this.#list);
+      return { done: false, value: { type: "members", members, afterGap: value === "gap" } };
     } catch (error) {
       if (this.#isEnded) return await this.next();
       // A loop does not call return() after an error.
@@ -67,6 +83,7 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
 
   async return(): Promise<IteratorResult<ClusterEvent, undefined>> {
     this.#onReturn();
+    this.#forgetSignal();
     await this.#queue.return();
     return { done: true, value: undefined };
   }
@@ -78,16 +95,17 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
 
 /** All streams of one member or client. */
 export class EventStreams {
+  readonly counts = { messagesReceived: 0, gaps: 0 };
   // The program decides how many there are.
   readonly #streams = new Set<EventStream>();
-  readonly #list: () => Promise<readonly MemberInfo[]>;
+  readonly #list: (signal?: AbortSignal) => Promise<readonly MemberInfo[]>;
   /** The stream that the next call of {@linkcode open} returns. */
-  #early: AsyncIterableIterator<ClusterEvent, undefined> | undefined = undefined;
+  #early: EventStream | undefined = undefined;
   /** True if a message or a gap has found no stream, or waited when the program left its last loop. */
   #hasDropped = false;
 
   /** @param list returns the present members. */
-  constructor(list: () => Promise<readonly MemberInfo[]>) {
+  constructor(list: (signal?: AbortSignal) => Promise<readonly MemberInfo[]>) {
     this.#list = list;
   }
 
@@ -106,19 +124,24 @@ export class EventStreams {
   }
 
   /** Starts a stream. @param onEnd called when the program leaves its loop, unless the stream was started early. */
-  open(onEnd: () => void = () => {}): AsyncIterableIterator<ClusterEvent, undefined> {
+  open(
+    signal: AbortSignal | undefined,
+    onEnd: () => void = () => {},
+  ): AsyncIterableIterator<ClusterEvent, undefined> {
     const early = this.#early;
     this.#early = undefined;
-    return early ?? this.#add("start", onEnd);
+    return (early ?? this.#add("start", onEnd)).follow(signal);
   }
 
   push(event: MemberChange | UserMessage): void {
+    if (event.type === "user") this.counts.messagesReceived++;
     if (this.size === 0 && event.type === "user") this.#hasDropped = true;
     for (const stream of this.#streams) stream.push(event);
   }
 
   /** Tells all streams that events were lost. */
   markGap(): void {
+    this.counts.gaps++;
     if (this.size === 0) this.#hasDropped = true;
     for (const stream of this.#streams) stream.markGap();
   }

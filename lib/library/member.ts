@@ -4,16 +4,29 @@ import { sourceOf } from "../agent/events/event_source.ts";
 import { FilterCheck } from "../agent/regex/filter_check.ts";
 import { isLiteral } from "../agent/regex/re2_engine.ts";
 import { sleep } from "../agent/timing.ts";
-import type { Logger } from "../base/ports.ts";
+import { errorText } from "../base/error_text.ts";
+import { type Logger, LogLevel } from "../base/ports.ts";
+import { suspicionMinMs } from "../memberlist/formulas.ts";
 import type { GossipTransport } from "../platform/platform.ts";
 import type { QueryEvent, SerfEvent } from "../serf/events.ts";
 import { USER_EVENT_BYTES_LIMIT } from "../serf/options.ts";
 import type { RunningQuery } from "../serf/queries/query_collector.ts";
 import type { Serf } from "../serf/serf.ts";
 import { Answers } from "./answers.ts";
-import { AsyncQueue } from "./async_queue.ts";
-import type { Answer, Cluster, ClusterEvent, MemberInfo, QueryOptions, Question, Reply } from "./cluster.ts";
+import { type Call, Calls, type Results } from "./calls.ts";
+import type {
+  Answer,
+  CallOptions,
+  ClusterEvent,
+  ExtendedCluster,
+  MemberInfo,
+  QueryOptions,
+  Question,
+  Reply,
+  RequestOptions,
+} from "./cluster.ts";
 import { coded } from "./error_codes.ts";
+import { SerfError } from "./errors.ts";
 import { EventStreams } from "./event_streams.ts";
 import { hostPlatform } from "./host_platform.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
@@ -23,8 +36,11 @@ import { MemberJoins } from "./member_joins.ts";
 import type { MemberOptions } from "./member_options.ts";
 import { toAddresses, toTags } from "./option_checks.ts";
 import { type OpenedMember, openMember } from "./member_start.ts";
-import { checkQueryName, noAnswers, toQueryParams } from "./query_options.ts";
-import { checkName, optionalPayload, payloadText } from "./payload.ts";
+import { PauseWatch } from "./pause_watch.ts";
+import { checkName, optionalPayload } from "./payload.ts";
+import { abortable, closeLater, onAbort, signalOf } from "./signals.ts";
+import type { Stats } from "./stats.ts";
+import { statsOf } from "./stats_report.ts";
 import { UnreadMark } from "./unread_mark.ts";
 
 /**
@@ -51,7 +67,7 @@ export let startMember: (options: MemberOptions, platform: LibraryPlatform) => P
  * await member.leave();
  * ```
  */
-export class Member implements Cluster {
+export class Member implements ExtendedCluster {
   static {
     // Only this class can call its constructor.
     startMember = async (options, platform) => {
@@ -69,7 +85,7 @@ export class Member implements Cluster {
       member = new Member(started, join, platform, logger);
       // The messages that were sent since the earlier run arrive during the join.
       if (options.snapshot !== undefined) member.#streams.openEarly(member.#unread?.wasSet ?? false);
-      await member.#joins.start(started.rejoined);
+      await member.#joins.start(started.rejoined).finally(onAbort(options.signal, () => member!.close()));
       return member;
     };
   }
@@ -81,10 +97,12 @@ export class Member implements Cluster {
    * @throws {Error} for an invalid option, or if the port is in use.
    */
   static async start(options: MemberOptions = {}): Promise<Member> {
-    const platform = await hostPlatform();
-    // In Deno, the port of a member that was just closed is in use until the end of this turn of the event loop.
-    await sleep(platform.clock, 1);
-    return await startMember(options, platform);
+    return await abortable(options, async () => {
+      const platform = await hostPlatform();
+      // In Deno, the port of a member that was just closed is in use until the end of this turn of the event loop.
+      await sleep(platform.clock, 1);
+      return await startMember(options, platform);
+    }, closeLater);
   }
 
   readonly name: string;
@@ -105,6 +123,8 @@ export class Member implements Cluster {
   /** Undefined without a snapshot. */
   readonly #unread: UnreadMark | undefined;
   readonly #answers: Answers;
+  readonly #calls: Calls;
+  readonly #pauses: PauseWatch;
   readonly #joins: MemberJoins;
   readonly #expressions: FilterCheck;
   readonly #isTimeVirtual: boolean;
@@ -112,11 +132,12 @@ export class Member implements Cluster {
   #leaving: Promise<void> | undefined = undefined;
   /** The number of calls of `emit` that wait. */
   #unsent = 0;
+  #messagesSent = 0;
   /** Why the member cannot be used any more. */
-  #end: string | undefined = undefined;
+  #end: SerfError | undefined = undefined;
 
   private constructor(
-    { serf, transport, disk }: OpenedMember,
+    { serf, transport, disk, options }: OpenedMember,
     join: readonly string[],
     platform: LibraryPlatform,
     logger: Logger,
@@ -134,33 +155,45 @@ export class Member implements Cluster {
     this.#unread = serf.events.journal && new UnreadMark(serf.events.journal);
     serf.events.onGap = () => this.#streams.markGap();
     this.#answers = new Answers(platform.clock, logger);
+    this.#calls = new Calls(platform.clock, (call, results) => this.#send(call, results));
+    const { suspicionMult, probeIntervalMs } = options.memberlist;
+    this.#pauses = new PauseWatch(
+      platform.clock,
+      suspicionMinMs(suspicionMult, 1, probeIntervalMs),
+      (lengthMs) => {
+        const text = `The event loop was blocked for about ${Math.round(lengthMs / 1_000)} s`;
+        logger.log(LogLevel.warn, `library: ${text}. The other members can have declared this one failed`);
+        this.#streams.markGap();
+      },
+    );
     this.#expressions = new FilterCheck(platform.clock);
     this.#joins = new MemberJoins(serf, join, platform, logger);
   }
 
   /** The known members, this one included, also those that have failed or left in the last 24 hours. */
-  async members(): Promise<readonly MemberInfo[]> {
-    this.#checkOpen();
-    return await Promise.resolve(this.#list());
+  members(options?: CallOptions): Promise<readonly MemberInfo[]> {
+    return this.#call(options, () => Promise.resolve(this.#list()));
   }
 
-  events(): AsyncIterableIterator<ClusterEvent> {
+  events(options?: CallOptions): AsyncIterableIterator<ClusterEvent> {
     this.#checkOpen();
-    return this.#streams.open();
+    return this.#streams.open(signalOf(options));
   }
 
-  async emit(name: string, payload?: string | Uint8Array): Promise<void> {
-    this.#checkOpen();
-    checkName(name);
-    const bytes = optionalPayload(payload);
-    try {
+  emit(name: string, payload?: string | Uint8Array, options?: CallOptions): Promise<void> {
+    return this.#call(options, async () => {
+      checkName(name);
+      const bytes = optionalPayload(payload);
       // Receivers may not skip a message because a newer one has the same name.
-      if (this.#isTimeVirtual) return this.#serf.userEvent(name, bytes, false);
-      this.#unsent++;
-      await finished((done) => this.#serf.userEvent(name, bytes, false, done)).finally(() => this.#unsent--);
-    } catch (error) {
-      throw coded(error, `The option "messageBytesMax" allows up to ${USER_EVENT_BYTES_LIMIT}`);
-    }
+      if (this.#isTimeVirtual) this.#serf.userEvent(name, bytes, false);
+      else {
+        this.#unsent++;
+        await finished((done) => this.#serf.userEvent(name, bytes, false, done)).finally(() =>
+          this.#unsent--
+        );
+      }
+      this.#messagesSent++;
+    }, `The option "messageBytesMax" allows up to ${USER_EVENT_BYTES_LIMIT}`);
   }
 
   query(
@@ -169,26 +202,17 @@ export class Member implements Cluster {
     options: QueryOptions = {},
   ): AsyncIterableIterator<Answer> {
     this.#checkOpen();
-    checkQueryName(name);
-    const params = toQueryParams(options);
-    if (params === undefined) return noAnswers();
-    // The program can reuse its array before the query is sent.
-    const bytes = optionalPayload(payload), kept = bytes && new Uint8Array(bytes);
-    let running: RunningQuery | undefined;
-    // Serf passes at most one answer of each member.
-    const answers = new AsyncQueue<Answer>(() => running?.cancel());
-    const send = (): void => {
-      if (this.#end !== undefined) return answers.end();
-      running = this.#serf.query(name, kept, params, {
-        onAck: () => {},
-        onResponse: (from, payload) => answers.push({ from, payload, text: payloadText(payload) }),
-        onDone: () => answers.end(),
-      });
-    };
-    // The check comes first, because HashiCorp's agents would run a query whose filter is too large for this member.
-    if ([...params.filterTags.values()].every(isLiteral)) send();
-    else this.#expressions.check(params.filterTags).then(send).catch((error) => answers.end(error));
-    return answers;
+    return this.#calls.query(name, payload, options);
+  }
+
+  async request(
+    member: string,
+    name: string,
+    payload?: string | Uint8Array,
+    options: RequestOptions = {},
+  ): Promise<Answer> {
+    this.#checkOpen();
+    return await this.#calls.request(member, name, payload, options);
   }
 
   answer(name: string, answer: (question: Question) => Reply | Promise<Reply>): () => void {
@@ -197,26 +221,56 @@ export class Member implements Cluster {
     return () => void remove();
   }
 
-  async setTags(tags: Readonly<Record<string, string>>): Promise<void> {
-    this.#checkOpen();
-    await finished((done) => this.#serf.setTags(toTags(tags), done));
+  setTags(tags: Readonly<Record<string, string>>, options?: CallOptions): Promise<void> {
+    return this.#call(options, () => finished((done) => this.#serf.setTags(toTags(tags), done)));
+  }
+
+  stats(options?: CallOptions): Promise<Stats> {
+    return this.#call(options, () => {
+      const { undecryptable, labelMismatches } = this.#serf.memberlist.counters;
+      const hints = {
+        joinFault: this.#joins.fault,
+        hasMetOtherKey: undecryptable > 0,
+        hasMetOtherLabel: labelMismatches > 0,
+      };
+      const traffic = {
+        calls: this.#calls,
+        answers: this.#answers,
+        streams: this.#streams,
+        messagesSent: this.#messagesSent,
+      };
+      return Promise.resolve(statsOf(this.name, this.#serf.stats(), this.#list(), hints, traffic));
+    });
   }
 
   /**
    * Joins the cluster of the members at these addresses, see {@linkcode MemberOptions.join}. Tries once.
    * @throws {Error} if none of them answers.
    */
-  async join(addresses: readonly string[]): Promise<void> {
-    this.#checkOpen();
-    await this.#joins.join(toAddresses(addresses));
+  join(addresses: readonly string[], options?: CallOptions): Promise<void> {
+    return this.#call(options, () =>
+      this.#joins.join(toAddresses(addresses)).catch((error) => {
+        throw this.#end ?? new SerfError("SERF_JOIN_FAILED", errorText(error), { cause: error.cause });
+      }));
   }
 
   /**
    * Tells the others that this member leaves, passes unsent messages on, and closes it. Takes a few seconds.
+   * @param options if the signal aborts, the member closes at once.
    * @throws {Error} if the member is closed before that.
    */
-  leave(): Promise<void> {
-    return this.#leaving ??= this.#leave();
+  leave(options: CallOptions | undefined): Promise<void>;
+  leave(): Promise<void>;
+  leave(options?: CallOptions): Promise<void> {
+    return abortable(options, () => this.#leaving ??= this.#leave()).catch((error) => {
+      if (options?.signal?.aborted) this.close();
+      throw error;
+    });
+  }
+
+  /** Leaves the cluster, unless the member is closed. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.leave().catch(() => this.closed);
   }
 
   /**
@@ -233,16 +287,19 @@ export class Member implements Cluster {
     this.#joins.stop();
     try {
       await finished((done) => this.#serf.leave(done));
+    } catch (error) {
+      throw coded(error);
     } finally {
       this.close();
       await this.closed;
     }
   }
 
-  #close(reason: Error | undefined): void {
+  #close(reason: SerfError | undefined): void {
     if (this.#end !== undefined) return;
-    this.#end = reason?.message ?? `The member ${this.name} is closed`;
+    this.#end = reason ?? new SerfError("SERF_CLOSED", `The member ${this.name} is closed`);
     this.#joins.stop();
+    this.#pauses.stop();
     // Without unsent messages, the port is free when this method returns.
     const hasUnsent = this.#unsent > 0 || this.#serf.events.isBehind;
     if (hasUnsent) this.#serf.handOver(() => queueMicrotask(() => this.#shutDown(reason)));
@@ -251,6 +308,7 @@ export class Member implements Cluster {
 
   #shutDown(reason: Error | undefined): void {
     this.#unread?.set(this.#streams.hasUnread);
+    this.#calls.close(this.#end!);
     this.#serf.shutdown();
     this.#transport.close();
     this.#streams.end(reason);
@@ -258,7 +316,26 @@ export class Member implements Cluster {
   }
 
   #checkOpen(): void {
-    if (this.#end !== undefined) throw new Error(this.#end);
+    if (this.#end !== undefined) throw new SerfError(this.#end.code, this.#end.message);
+  }
+
+  #call<T>(options: CallOptions | undefined, work: () => Promise<T>, sizeAdvice = ""): Promise<T> {
+    return abortable(options, () => {
+      this.#checkOpen();
+      return work().catch((error) => Promise.reject(coded(error, sizeAdvice)));
+    });
+  }
+
+  #send({ name, payload, params }: Call, results: Results): RunningQuery {
+    const sink = { onAck: () => {}, onResponse: results.onResponse, onDone: results.onDone };
+    const send = () => this.#serf.query(name, payload, params, sink);
+    if ([...params.filterTags.values()].every(isLiteral)) return send();
+    let running: RunningQuery | undefined;
+    // The check comes first, because HashiCorp's agents would run a query whose filter is too large for this member.
+    this.#expressions.check(params.filterTags).then(() => results.isOver || (running = send())).catch(
+      results.onError,
+    );
+    return { cancel: () => running?.cancel() };
   }
 
   #list(): MemberInfo[] {
@@ -267,7 +344,7 @@ export class Member implements Cluster {
 
   #onEvent(event: SerfEvent): void {
     if (event.type === "query") {
-      if (this.#answers.accepts(event.name)) void this.#respond(event);
+      if (this.#answers.has(event.name)) this.#respond(event);
     } else if (event.type === "user") {
       // The shutdown delivers the rest of a burst after the mark was removed.
       this.#unread?.set(true);
@@ -276,17 +353,24 @@ export class Member implements Cluster {
   }
 
   /** Serf must know before the end of the callback that an answer can follow. Otherwise, the sender does not wait. */
-  async #respond(query: QueryEvent): Promise<void> {
+  #respond(query: QueryEvent): void {
     query.claim();
-    const asked = question(query, sourceOf(this.#serf, query));
-    const hasAnswered = await this.#answers.prepare(asked, (reply) => query.respond(reply));
-    if (!hasAnswered) query.release();
+    void this.#answers.handle(question(query, sourceOf(this.#serf, query)), {
+      respond: (reply) => query.respond(reply),
+      decline(reason) {
+        if (query.isRequest && reason !== "") query.reportUnsent?.(reason);
+        query.release();
+      },
+    });
   }
 
   #onNameLost(): void {
     const advice = "Give each member its own name";
     this.#close(
-      new Error(`Another member has the name ${this.name}, and the cluster has kept that one. ${advice}`),
+      new SerfError(
+        "SERF_NAME_CONFLICT",
+        `Another member has the name ${this.name}, and the cluster has kept that one. ${advice}`,
+      ),
     );
   }
 }

@@ -60,6 +60,7 @@ export class MemberJoins {
    */
   async start(rejoined: Promise<void>): Promise<void> {
     if (this.#addresses.length === 0 && this.#serf.remembered.length === 0) return;
+    this.fault = "no answer yet";
     const attempt = this.#attempt(this.#addresses, false).catch((error) => {
       if (!this.#isAlone()) return;
       this.#logger.log(LogLevel.warn, `library: The join failed, trying again: ${joinFaultText(error)}`);

@@ -1,4 +1,5 @@
 /** The options of a member in the user's program. */
+import type { CallOptions } from "./cluster.ts";
 
 /**
  * Receives the lines of a log.
@@ -15,7 +16,7 @@
 export type Log = (level: "info" | "warn" | "error", text: string) => void;
 
 /**
- * The options of {@linkcode Member.start}. All are optional.
+ * The options of {@linkcode Member.start}. All are optional. The `signal` ends only the start.
  *
  * @example
  * ```ts
@@ -29,7 +30,7 @@ export type Log = (level: "info" | "warn" | "error", text: string) => void;
  * };
  * ```
  */
-export interface MemberOptions {
+export interface MemberOptions extends CallOptions {
   /**
    * The name of the member, which no other member of the cluster has.
    * @default {the host name; with another port than 7946 also the port, such as `web1-7947`. With port 0 in `bind`, it
@@ -74,6 +75,16 @@ export interface MemberOptions {
    * most 9216. Receivers need no option. @default {512}
    */
   readonly messageBytesMax?: number | undefined;
+  /**
+   * The largest payload of a UDP packet, from 576 to 1400 bytes. Lower it on all members if a tunnel drops fragments: an
+   * MTU of 1280 carries 1200 bytes. @default {1400}
+   */
+  readonly packetSize?: number | undefined;
+  /**
+   * True to keep no idle TCP connections to other members. Set it if a sidecar that can restart carries all traffic of
+   * this member. The end of its process is then noticed a few seconds later. @default {false}
+   */
+  readonly disableDeathWatch?: boolean | undefined;
   /**
    * Receives the log, from the level `info` on.
    * @default {`console.error` for mistakes only, such as a wrong key or an answer that throws}

@@ -19,6 +19,7 @@ import type { GossipTransport } from "../platform/platform.ts";
 import type { SerfEvent } from "../serf/events.ts";
 import type { SerfOptions } from "../serf/options.ts";
 import { Serf } from "../serf/serf.ts";
+import { SerfError } from "./errors.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
 import type { MemberOptions } from "./member_options.ts";
 import { decodeKeys, toSerfOptions } from "./option_checks.ts";
@@ -27,6 +28,7 @@ export interface OpenedMember {
   readonly serf: Serf;
   readonly transport: GossipTransport;
   readonly disk: DiskWatch;
+  readonly options: SerfOptions;
   /** Resolves when Serf has joined a member in its snapshot, or has none left to try. */
   readonly rejoined: Promise<void>;
 }
@@ -78,7 +80,7 @@ export async function openMember(
     serf.start(onRejoined);
     transport.start(serf.memberlist);
     if (keyring !== undefined) supportAes192Soon(keyring, logger);
-    return { serf, transport, disk, rejoined };
+    return { serf, transport, disk, options: serfOptions, rejoined };
   } catch (error) {
     transport?.close();
     storage?.close();
@@ -139,7 +141,7 @@ async function explained<T>(option: keyof MemberOptions, action: () => Promise<T
     const advice = text.endsWith("address already in use")
       ? `. "${option}" with port 0 takes a free port`
       : "";
-    throw new Error(`${option}: ${text}${advice}`, { cause: error });
+    throw new SerfError("SERF_START_FAILED", `${option}: ${text}${advice}`, { cause: error });
   }
 }
 

@@ -10,8 +10,11 @@ import { resolveSerfOptions, type SerfOptions, USER_EVENT_BYTES_LIMIT } from "..
 import type { LibraryPlatform } from "./library_platform.ts";
 import type { MemberOptions } from "./member_options.ts";
 
-type OptionType = "string" | "number" | "object" | "function" | "list of strings";
+type OptionType = "string" | "number" | "boolean" | "object" | "function" | "list of strings";
 type OptionTypes<T> = Readonly<Record<keyof T, OptionType | `${OptionType} or ${OptionType}`>>;
+
+/** The range of the agent's option `packet_size`. The largest size is the default. */
+const PACKET_SIZES = [576, 1_400] as const;
 
 const MEMBER_OPTIONS: OptionTypes<MemberOptions> = {
   name: "string",
@@ -24,6 +27,9 @@ const MEMBER_OPTIONS: OptionTypes<MemberOptions> = {
   profile: "string",
   label: "string",
   messageBytesMax: "number",
+  packetSize: "number",
+  disableDeathWatch: "boolean",
+  signal: "object",
   log: "function",
 };
 
@@ -57,22 +63,21 @@ export function toSerfOptions(options: MemberOptions, platform: LibraryPlatform)
   const { name = platform.hostname(), profile = "lan", label = "" } = options;
   if (!Object.hasOwn(PROFILES, profile)) throw new Error(`profile must be lan, wan or local, not ${profile}`);
   const tags = toTags(options.tags ?? {});
-  const { messageBytesMax: userEventBytesMax = SERF_DEFAULTS.userEventBytesMax } = options;
-  if (
-    !Number.isInteger(userEventBytesMax) || userEventBytesMax < 1 ||
-    userEventBytesMax > USER_EVENT_BYTES_LIMIT
-  ) {
-    throw new RangeError(
-      `messageBytesMax must be a whole number from 1 to ${USER_EVENT_BYTES_LIMIT}, not ${userEventBytesMax}`,
-    );
-  }
-  // A program leaves whenever it ends, and is still to find the others after its next start.
+  const { messageBytesMax = SERF_DEFAULTS.userEventBytesMax, packetSize = PACKET_SIZES[1] } = options;
+  checkRange("messageBytesMax", messageBytesMax, 1, USER_EVENT_BYTES_LIMIT);
+  checkRange("packetSize", packetSize, ...PACKET_SIZES);
   return resolveSerfOptions({
-    memberlist: { name, profile, label },
+    memberlist: { name, profile, label, packetBytesMax: packetSize, deathWatch: !options.disableDeathWatch },
     tags,
-    userEventBytesMax,
+    userEventBytesMax: messageBytesMax,
+    // A program leaves whenever it ends, and is still to find the others after its next start.
     rejoinAfterLeave: true,
   });
+}
+
+function checkRange(option: keyof MemberOptions, value: number, least: number, most: number): void {
+  if (Number.isInteger(value) && value >= least && value <= most) return;
+  throw new RangeError(`${option} must be a whole number from ${least} to ${most}, not ${value}`);
 }
 
 /** @throws {TypeError} if this is no list of addresses. Programs can pass a string, or an unset variable. */

@@ -14,7 +14,8 @@ export function checkName(name: string): void {
 /** @throws {TypeError} for another type, which JavaScript programs can pass. @throws {RangeError} if it is far too long. */
 export function encodePayload(payload: string | Uint8Array): Uint8Array {
   const bytes = typeof payload === "string" ? encoder.encode(payload) : payload;
-  if (!(bytes instanceof Uint8Array)) {
+  // Under Jest, the arrays of a program and those of Node.js have different classes.
+  if (Object.prototype.toString.call(bytes) !== "[object Uint8Array]") {
     throw new TypeError(
       `A payload must be a string or a Uint8Array, not ${bytes === null ? "null" : typeof bytes}`,
     );
@@ -32,4 +33,10 @@ export function payloadText(payload: Uint8Array): string {
 /** @returns null without a payload. */
 export function optionalPayload(payload: string | Uint8Array | undefined): Uint8Array | null {
   return payload === undefined ? null : encodePayload(payload);
+}
+
+/** Like {@linkcode optionalPayload}, for a call that is sent later. The program can reuse its array before that. */
+export function keptPayload(payload: string | Uint8Array | undefined): Uint8Array | null {
+  const bytes = optionalPayload(payload);
+  return bytes === payload ? new Uint8Array(bytes) : bytes;
 }

@@ -1,7 +1,7 @@
 /** Checks what a program passes to `query` and `answer`. */
 import { INTERNAL_PREFIX } from "../serf/queries/internal_queries.ts";
 import { QUERY_DEFAULTS, type QueryParams } from "../serf/queries/query_sender.ts";
-import type { Answer, QueryOptions } from "./cluster.ts";
+import type { Answer, QueryOptions, RequestOptions } from "./cluster.ts";
 import { checkOptions, toTags } from "./option_checks.ts";
 import { checkName } from "./payload.ts";
 
@@ -22,15 +22,30 @@ const TIMEOUT_MS_MAX = Math.floor(Number.MAX_SAFE_INTEGER / 1_000_000);
  * @throws {Error} that names the invalid option.
  */
 export function toQueryParams(options: QueryOptions): QueryParams | undefined {
-  checkOptions(options, { timeoutMs: "number", nodes: "list of strings", tags: "object" });
+  checkOptions(options, { timeoutMs: "number", nodes: "list of strings", tags: "object", signal: "object" });
   const { timeoutMs, nodes, tags } = options;
   if (timeoutMs !== undefined && !(timeoutMs > 0 && timeoutMs < Infinity)) {
     throw new RangeError(`timeoutMs must be a number of milliseconds above 0, not ${timeoutMs}`);
   }
-  const filters = { filterNodes: nodes ?? [], filterTags: toTags(tags ?? {}) };
+  const filters = { filterNodes: [...nodes ?? []], filterTags: toTags(tags ?? {}) };
   if (nodes?.length === 0) return undefined;
   // 0 stands for the default.
   return { ...QUERY_DEFAULTS, ...filters, timeoutMs: Math.min(timeoutMs ?? 0, TIMEOUT_MS_MAX) };
+}
+
+/** Long enough for several repeats of a lost packet, and for a full queue of long requests. */
+const REQUEST_TIMEOUT_MS = 10_000;
+
+/** @throws {Error} that names the invalid argument. */
+export function toRequestParams(member: string, options: RequestOptions): QueryParams {
+  if (typeof member !== "string") {
+    throw new TypeError(`request() takes the name of a member, not ${typeof member}`);
+  }
+  checkOptions(options, { timeoutMs: "number", signal: "object" });
+  return {
+    ...toQueryParams({ nodes: [member], timeoutMs: options.timeoutMs ?? REQUEST_TIMEOUT_MS })!,
+    isRequest: true,
+  };
 }
 
 export async function* noAnswers(): AsyncIterableIterator<Answer> {}

@@ -25,20 +25,25 @@ export class World {
     this.platform.isTimeVirtual = false;
   }
 
-  /** Starts a program on the next host, from 10.0.0.1 on. It joins the first one. */
-  async start(name: string, options: MemberOptions = {}, kind = this.kind): Promise<Member | Client> {
-    const bind = `10.0.0.${++this.#hosts}`, join = this.#hosts > 1 ? ["10.0.0.1"] : [];
-    const log = (level: string, text: string) => void (level !== "info" && this.lines.push(text));
-    if (kind === "Member") {
-      return await this.wait(startMember({ name, bind, join, log, ...options }, this.platform));
-    }
-    const { messageBytesMax: user_event_size_limit, encryptKey: encrypt_key, label } = options;
-    const config = JSON.stringify({ node_name: name, bind, user_event_size_limit, encrypt_key, label });
+  /** Starts an agent on the next host, from 10.0.0.1 on. It joins the first one. */
+  async startAgent(name: string, options: object): Promise<{ agent: Agent; platform: FakePlatform }> {
+    const { bind, join } = this.#nextHost(), config = JSON.stringify({ node_name: name, bind, ...options });
     const platform = new FakePlatform({ network: this.platform.network, files: { "/serf.json": config } });
     const settings = readSettings({ configPaths: ["/serf.json"] }, platform, () => {});
     const agent = await Agent.create(await resolveConfig(settings, platform, () => {}), platform);
     this.agents.set(name, agent);
     if (join.length > 0) await this.wait(agent.join(join, false).catch(() => {}));
+    return { agent, platform };
+  }
+
+  /** Like {@linkcode startAgent}, for a program. */
+  async start(name: string, options: MemberOptions = {}, kind = this.kind): Promise<Member | Client> {
+    const log = (level: string, text: string) => void (level !== "info" && this.lines.push(text));
+    if (kind === "Member") {
+      return await this.wait(startMember({ name, ...this.#nextHost(), log, ...options }, this.platform));
+    }
+    const { messageBytesMax: user_event_size_limit, encryptKey: encrypt_key, label } = options;
+    const { agent, platform } = await this.startAgent(name, { user_event_size_limit, encrypt_key, label });
     const listener = new FakeListener();
     new RpcServer(agent, platform.clock, listener, { access: AccessTokens.of(""), clientsMax: 10 }).start();
     platform.dialStream = () => {
@@ -65,6 +70,10 @@ export class World {
     })();
     await this.pass(100);
     return events;
+  }
+
+  #nextHost(): { bind: string; join: string[] } {
+    return { bind: `10.0.0.${++this.#hosts}`, join: this.#hosts > 1 ? ["10.0.0.1"] : [] };
   }
 }
 

@@ -1,0 +1,60 @@
+/** Sends the queries and requests of a client through its agent. */
+import { FilterCheck } from "../agent/regex/filter_check.ts";
+import { CLIENT_LIMITS } from "../agent/regex/re2_engine.ts";
+import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
+import type { QueryRecord } from "../rpc/messages.ts";
+import type { AgentLink } from "./agent_link.ts";
+import type { Call, Results } from "./calls.ts";
+
+const NS_PER_MS = 1_000_000;
+
+export class AgentQueries {
+  readonly #logger: Logger;
+  readonly #expressions: FilterCheck;
+  /** The calls that the agent runs. They end with the connection. `CallTurns` bounds their number. */
+  readonly #running = new Set<Results>();
+
+  constructor(clock: Clock, logger: Logger) {
+    this.#logger = logger;
+    // HashiCorp's agents accept longer expressions. An agent of this program applies its own limits.
+    this.#expressions = new FilterCheck(clock, CLIENT_LIMITS);
+  }
+
+  /** Never rejects. */
+  async send(link: AgentLink, call: Call, results: Results): Promise<void> {
+    const { name, payload, params: { timeoutMs, ...params } } = call;
+    try {
+      // HashiCorp's agents do not check the expressions.
+      await this.#expressions.check(params.filterTags);
+      await link.ask(async (client) => {
+        if (results.isOver) return results.onDone();
+        this.#running.add(results);
+        const timeoutNs = BigInt(Math.round(timeoutMs * NS_PER_MS));
+        await client.query(
+          { name, payload, ...params },
+          timeoutNs,
+          (record) => this.#onRecord(record, call, results),
+        );
+      });
+    } catch (error) {
+      this.#running.delete(results);
+      results.onError(error);
+    }
+  }
+
+  onLost(reason: Error): void {
+    for (const results of this.#running) results.onError(reason);
+    this.#running.clear();
+  }
+
+  #onRecord({ type, from, payload, lost }: QueryRecord, { name, params }: Call, results: Results): void {
+    // HashiCorp's agents can send a response without a name after the end.
+    if (type === "response" && from !== "") results.onResponse(from, new Uint8Array(payload));
+    if (type !== "done") return;
+    for (const [member, why] of params.isRequest ? [] : lost ?? []) {
+      this.#logger.log(LogLevel.warn, `library: Lost the response of ${member} to the query ${name}: ${why}`);
+    }
+    this.#running.delete(results);
+    results.onDone(lost);
+  }
+}

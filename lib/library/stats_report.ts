@@ -1,0 +1,74 @@
+/** Makes the statistics of a member or a client from the same facts. */
+import type { Answers } from "./answers.ts";
+import type { Calls } from "./calls.ts";
+import type { MemberInfo } from "./cluster.ts";
+import type { EventStreams } from "./event_streams.ts";
+import type { Alone, Stats } from "./stats.ts";
+
+/** The parts that count what the program sends and receives. */
+interface Traffic {
+  readonly calls: Calls;
+  readonly answers: Answers;
+  readonly streams: EventStreams;
+  readonly messagesSent: number;
+}
+
+/** What can explain why a member is alone. */
+export interface Hints {
+  /** The error of the last join, if it has failed. */
+  readonly joinFault?: string | undefined;
+  /** True if a packet or a stream has arrived that no key decrypts, or that has another label. */
+  readonly hasMetOtherKey?: boolean;
+  readonly hasMetOtherLabel?: boolean;
+}
+
+/** @param serf the section `serf` of an agent's statistics. */
+export function statsOf(
+  name: string,
+  serf: Readonly<Record<string, string>>,
+  list: readonly Pick<MemberInfo, "name" | "status">[],
+  hints: Hints,
+  { calls, answers, streams, messagesSent }: Traffic,
+): Stats {
+  const members = { alive: 0, leaving: 0, left: 0, failed: 0 };
+  for (const { status } of list) members[status]++;
+  const numberOf = (key: string) => Number(serf[key]) || 0;
+  return {
+    name,
+    members,
+    ...isAlone(name, list) && { alone: whyAlone(list.filter((member) => member.name !== name), hints) },
+    healthScore: numberOf("health_score"),
+    encrypted: serf["encrypted"] === "true",
+    gossipQueue: numberOf("event_queue") + numberOf("query_queue"),
+    callsRunning: calls.turns.running,
+    callsWaiting: calls.turns.waiting,
+    counters: { messagesSent, ...streams.counts, ...calls.counts, ...answers.counts },
+  };
+}
+
+export function isAlone(name: string, list: readonly Pick<MemberInfo, "name" | "status">[]): boolean {
+  return !list.some((member) => member.name !== name && member.status === "alive");
+}
+
+/** A rejected join explains most. Members that were known explain more than a stranger's packet, which can be old. */
+function whyAlone(others: readonly Pick<MemberInfo, "status">[], hints: Hints): Alone {
+  const { joinFault = "", hasMetOtherKey, hasMetOtherLabel } = hints;
+  const alone = (reason: Alone["reason"], text: string) => ({
+    reason,
+    text: joinFault === "" ? text : `${text}: ${joinFault}`,
+  });
+  if (/(?:en|de)crypt/i.test(joinFault)) {
+    return alone("key", "The other side has another key, or only one side has one");
+  }
+  if (/: EOF\b/.test(joinFault)) return alone("rejected", "The other side rejects the join");
+  if (others.some(({ status }) => status === "failed")) {
+    return alone("failed", "No other member answers any more");
+  }
+  if (others.length > 0) return alone("left", "The other members have left");
+  if (hasMetOtherKey) {
+    return alone("key", "A member with another key, or without one, has tried to reach this one");
+  }
+  if (hasMetOtherLabel) return alone("label", "A member with another label has tried to reach this one");
+  if (joinFault !== "") return alone("unreachable", "No address to join answers");
+  return alone("no-contact", "No other member is known yet");
+}
