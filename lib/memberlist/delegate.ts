@@ -66,13 +66,11 @@ export interface MemberlistDelegate {
     /** Another member has missed that the node `name` has left. */
     repeatLeave(name: string): void;
   };
-  readonly callerJoin?: {
+  readonly callers?: {
     /**
-     * A node has pinged this node as a member, but this node knows no other live node, or has had no push/pull yet. It
-     * has probably restarted, and has not joined its cluster again.
-     * @param address the address of the node. It can be forged.
-     * @param isFirst true if this node has had no push/pull yet. Otherwise it has lost all other nodes.
+     * Joins the cluster of a node that lists this node as a member, while this node is alone. It has probably restarted.
+     * @param done called once, at the end of the join.
      */
-    onPingBeforeJoin(address: Address, isFirst: boolean): void;
+    join(address: Address, done: () => void): void;
   };
 }

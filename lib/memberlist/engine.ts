@@ -1,15 +1,22 @@
-/** The objects that all parts of one memberlist share. memberlist.ts creates them once. */
-import type { LogLimiter } from "../base/log_limiter.ts";
-import type { MetricsSink } from "../base/metrics.ts";
+/** The objects that all parts of one memberlist share. */
+import { LogLimiter } from "../base/log_limiter.ts";
+import { type MetricsSink, NO_METRICS } from "../base/metrics.ts";
 import type { CorePorts } from "../base/ports.ts";
-import type { AckRegistry } from "./state/ack_registry.ts";
-import type { Awareness } from "./state/awareness.ts";
-import type { BroadcastQueue } from "./state/broadcast_queue.ts";
-import type { MemberlistCounters } from "./counters.ts";
+import { AckRegistry } from "./state/ack_registry.ts";
+import { Awareness } from "./state/awareness.ts";
+import { BroadcastQueue } from "./state/broadcast_queue.ts";
+import { MemberlistCounters } from "./counters.ts";
 import type { MemberlistDelegate } from "./delegate.ts";
 import type { LocalNode } from "./state/node_state.ts";
-import type { NodeTable } from "./state/node_table.ts";
+import { NODES_MAX, NodeTable } from "./state/node_table.ts";
 import type { MemberlistOptions } from "./options.ts";
+
+/** Limits the rate of log lines that packets of other members can cause. */
+const PEER_LINES_BURST = 50;
+const PEER_LINES_PER_SECOND = 5;
+/** Limits the rate of log lines about addresses outside of the allowed networks. */
+const REFUSAL_LINES_BURST = 5;
+const REFUSAL_LINES_PER_SECOND = 1 / 30;
 
 export interface MemberlistEngine extends CorePorts {
   readonly options: MemberlistOptions;
@@ -28,4 +35,40 @@ export interface MemberlistEngine extends CorePorts {
   readonly peerLog: LogLimiter;
   /** Limits the rate of log lines about addresses outside of the allowed networks. */
   readonly refusalLog: LogLimiter;
+}
+
+/** @param onQueued called after a broadcast was queued. */
+export function createEngine(
+  options: MemberlistOptions,
+  local: LocalNode,
+  bindPort: number,
+  ports: CorePorts,
+  onQueued: (startsHere: boolean) => void,
+): MemberlistEngine {
+  const { clock, random, logger, metrics = NO_METRICS } = ports, { retransmitMult } = options;
+  const table = new NodeTable(random, NODES_MAX, ports.createRecords?.("nodes"));
+  return {
+    ...ports,
+    options,
+    // Only the start of the memberlist sets it, because the objects of the delegate need the memberlist.
+    delegate: undefined!,
+    local,
+    bindPort,
+    table,
+    queue: new BroadcastQueue({
+      retransmitMult,
+      nodeCount: () => table.clusterSize,
+      onQueued,
+      first: "newest",
+    }),
+    metrics,
+    awareness: new Awareness(
+      options.lifeguard.probe ? options.awarenessMaxMultiplier : 1,
+      (score) => metrics.gauge("memberlist.health.score", score),
+    ),
+    acks: new AckRegistry(random.below(2 ** 32)),
+    counters: new MemberlistCounters(),
+    peerLog: new LogLimiter(clock, logger, PEER_LINES_BURST, PEER_LINES_PER_SECOND),
+    refusalLog: new LogLimiter(clock, logger, REFUSAL_LINES_BURST, REFUSAL_LINES_PER_SECOND),
+  };
 }

@@ -3,8 +3,6 @@
  */
 import type { Address } from "../base/address.ts";
 import { SizeLimitError, StateError, type TransportError } from "../base/errors.ts";
-import { LogLimiter } from "../base/log_limiter.ts";
-import { NO_METRICS } from "../base/metrics.ts";
 import {
   type CorePorts,
   type ExchangeStream,
@@ -15,27 +13,25 @@ import {
 import { isPrivate } from "../base/special_addresses.ts";
 import { Label } from "../wire/label.ts";
 import { refuseAddress } from "./network/address_filter.ts";
-import { AckRegistry } from "./state/ack_registry.ts";
-import { Awareness } from "./state/awareness.ts";
-import { BroadcastQueue } from "./state/broadcast_queue.ts";
 import { BroadcastWait } from "./gossip/broadcast_wait.ts";
-import { CatchUp } from "./push_pull/catch_up.ts";
-import { MemberlistCounters } from "./counters.ts";
+import { CatchUp } from "./repair/catch_up.ts";
+import type { Doubt } from "./repair/doubt.ts";
+import { NodeDoubts } from "./repair/node_doubts.ts";
+import { RepairScheduler } from "./repair/scheduler.ts";
+import type { MemberlistCounters } from "./counters.ts";
 import { AddressClaims } from "./membership/address_claims.ts";
 import { DeathWatch } from "./detector/death_watch.ts";
 import type { Parts } from "./membership/parts.ts";
 import type { MemberlistDelegate } from "./delegate.ts";
-import type { MemberlistEngine } from "./engine.ts";
+import { createEngine, type MemberlistEngine } from "./engine.ts";
 import { Gossiper } from "./gossip/gossiper.ts";
 import { LongGossiper } from "./gossip/long_gossiper.ts";
 import { joinAll, type JoinResult } from "./push_pull/joiner.ts";
 import type { Partner } from "./push_pull/partner.ts";
 import type { Keyring } from "./network/keyring.ts";
-import { MissedLeaves } from "./membership/missed_leaves.ts";
 import { createLocalNode } from "./membership/local_member.ts";
 import { Membership } from "./membership/membership.ts";
 import { isGone, META_BYTES_MAX, type NodeState } from "./state/node_state.ts";
-import { NODES_MAX, NodeTable } from "./state/node_table.ts";
 import { ASK_BYTES_MAX } from "./messages/messages.ts";
 import { LIVE_OPTIONS, type MemberlistOptions } from "./options.ts";
 import { PacketReceiver } from "./inbound/packet_receiver.ts";
@@ -45,18 +41,12 @@ import { Prober } from "./detector/prober.ts";
 import { PushPull } from "./push_pull/push_pull.ts";
 import { StreamFrames } from "./network/stream_frames.ts";
 import { type LinkCheckEnd, LinkChecks } from "./diagnosis/link_checks.ts";
-import { pingGone } from "./ping/send_ping.ts";
+import { SlowLinks } from "./diagnosis/slow_links.ts";
+import { Pinger } from "./ping/pinger.ts";
 import { pingOverTcp, type PingTarget } from "./ping/stream_ping.ts";
 import { StreamServer } from "./inbound/stream_server.ts";
 import { UserRequests } from "./network/user_requests.ts";
 import { encodeUserFrame, sendUserRequest } from "./network/user_stream.ts";
-
-/** Limits the rate of log lines that packets of other members can cause. */
-const PEER_LINES_BURST = 50;
-const PEER_LINES_PER_SECOND = 5;
-/** Limits the rate of log lines about addresses outside of the allowed networks. */
-const REFUSAL_LINES_BURST = 5;
-const REFUSAL_LINES_PER_SECOND = 1 / 30;
 
 /** The address that the local node announces, and the port on which it listens. */
 export interface LocalEndpoint {
@@ -83,6 +73,9 @@ export class Memberlist implements TransportSink {
   /** The keys of an encrypted cluster; undefined without encryption. A change applies to the next packet. */
   readonly keyring: Keyring | undefined;
   readonly requests: Pick<UserRequests, "send">;
+  /** Pings a node by name, outside of the budget for repairs. */
+  readonly pinger: Pick<Pinger, "ping">;
+  readonly #repairs: RepairScheduler;
   readonly #engine: MemberlistEngine & { delegate: MemberlistDelegate };
   readonly #parts: Parts;
   readonly #receiver: PacketReceiver;
@@ -90,7 +83,6 @@ export class Memberlist implements TransportSink {
   readonly #prober: Prober;
   readonly #deathWatch: DeathWatch;
   readonly #addressClaims: AddressClaims;
-  readonly #missedLeaves: MissedLeaves;
   readonly #linkChecks: LinkChecks;
   readonly #gossiper: Gossiper;
   readonly #longGossiper: LongGossiper;
@@ -111,61 +103,30 @@ export class Memberlist implements TransportSink {
     ports: CorePorts,
     keyring?: Keyring,
   ) {
-    const { clock, random, logger, observer, metrics = NO_METRICS } = ports;
-    const table = new NodeTable(random, NODES_MAX, ports.createRecords?.("nodes"));
-    const queue = new BroadcastQueue({
-      retransmitMult: options.retransmitMult,
-      nodeCount: () => table.clusterSize,
-      onQueued: (startsHere) => this.#gossiper.onBroadcastQueued(startsHere),
-      first: "newest",
-    });
-    const engine: MemberlistEngine = {
-      ...ports,
-      options,
-      // Only start() sets it, because the objects of the delegate need this memberlist. Nothing calls them before.
-      delegate: undefined!,
-      local: createLocalNode(options, local.address, clock.nowMs()),
-      bindPort: local.bindPort ?? local.address.port,
-      table,
-      queue,
-      metrics,
-      awareness: new Awareness(
-        options.lifeguard.probe ? options.awarenessMaxMultiplier : 1,
-        (score) => metrics.gauge("memberlist.health.score", score),
-      ),
-      acks: new AckRegistry(random.below(2 ** 32)),
-      counters: new MemberlistCounters(),
-      peerLog: new LogLimiter(clock, logger, PEER_LINES_BURST, PEER_LINES_PER_SECOND),
-      refusalLog: new LogLimiter(clock, logger, REFUSAL_LINES_BURST, REFUSAL_LINES_PER_SECOND),
-    };
+    const { clock, random, observer } = ports;
+    const node = createLocalNode(options, local.address, clock.nowMs());
+    const onQueued = (startsHere: boolean) => this.#gossiper.onBroadcastQueued(startsHere);
+    const engine = this.#engine = createEngine(options, node, local.bindPort ?? node.port, ports, onQueued);
     const label = new Label(options.label);
     this.keyring = keyring;
-    this.#engine = engine;
     const frames = new StreamFrames({ label, compression: options.compression, keyring, random, observer });
     const sender = new PacketSender(engine, label, keyring);
     const membership = new Membership(engine, sender);
-    const parts = this.#parts = { engine, sender, frames, membership };
-    const exchange = (address: Address) => this.pushPullWith(address, false, () => {});
-    this.#responder = new PingResponder(engine, sender, exchange);
-    this.#deathWatch = new DeathWatch(parts);
-    this.#receiver = new PacketReceiver(
-      engine,
-      label,
-      keyring,
-      membership,
-      this.#responder,
-      this.#deathWatch,
-    );
-    this.requests = new UserRequests(parts);
-    this.#addressClaims = new AddressClaims(parts, () => this.#pushPull.onTimer());
-    const catchUp = new CatchUp(engine, membership, () => this.#pushPull.exchangeWithRandom());
-    this.#missedLeaves = new MissedLeaves(parts, () => catchUp.isOutdated);
-    this.#linkChecks = new LinkChecks(parts);
-    this.#prober = new Prober(parts, [this.#deathWatch.streams, catchUp]);
-    this.#gossiper = new Gossiper(engine, sender, (name) => membership.onPingFrom(name));
-    this.#longGossiper = new LongGossiper(engine, frames);
+    const pinger = this.pinger = new Pinger({ engine, sender, frames });
+    const parts = this.#parts = { engine, sender, frames, pinger, membership };
+    const catchUp = new CatchUp(engine, membership, (asked) => doubts.onBehind("cutOff", asked));
     this.#pushPull = new PushPull(parts, catchUp);
-    membership.onRefutationMissing = ({ address }) => exchange(address);
+    this.#repairs = new RepairScheduler(engine, pinger, this.#pushPull);
+    const doubts = new NodeDoubts(parts, this.#repairs, this.#pushPull);
+    const responder = this.#responder = new PingResponder(engine, sender, (caller) => doubts.onPing(caller));
+    this.#deathWatch = new DeathWatch(parts);
+    this.#receiver = new PacketReceiver(engine, label, keyring, membership, responder, this.#deathWatch);
+    this.requests = new UserRequests(parts);
+    this.#addressClaims = new AddressClaims(parts, () => doubts.onBehind("moved"));
+    this.#linkChecks = new LinkChecks(parts);
+    this.#prober = new Prober(parts, [this.#deathWatch.streams, catchUp, new SlowLinks(engine)]);
+    this.#gossiper = new Gossiper(engine, sender);
+    this.#longGossiper = new LongGossiper(engine, frames);
     this.#server = new StreamServer(engine, frames, this.#pushPull, this.#deathWatch.streams);
   }
 
@@ -194,9 +155,8 @@ export class Memberlist implements TransportSink {
    * @param nodes must have names that are not in the table.
    */
   addKnown(nodes: Iterable<NodeState>): void {
-    const { counters, table, delegate } = this.#engine;
-    // This replaces the push/pull of a join.
-    counters.pushPulls++;
+    const { table, delegate } = this.#engine;
+    this.#pushPull.standing = "member";
     for (const node of nodes) {
       table.add(node);
       delegate.nodeEvents.onJoin(node);
@@ -215,7 +175,8 @@ export class Memberlist implements TransportSink {
     this.#prober.stop();
     this.#deathWatch.stop();
     this.#addressClaims.stop();
-    this.#missedLeaves.stop();
+    this.#repairs.stop();
+    this.#parts.pinger.stop();
     this.#linkChecks.stop();
     this.#gossiper.stop();
     this.#longGossiper.stop();
@@ -324,14 +285,14 @@ export class Memberlist implements TransportSink {
   }
 
   /** Suspects a node for a short time, because its process refuses connections. A running node refutes that. */
-  doubt(name: string): void {
+  suspect(name: string): void {
     const node = this.liveNode(name);
     if (node !== undefined && this.#state === "running") this.#parts.membership.doubt(node);
   }
 
-  /** Pings a node that has failed, see {@linkcode pingGone}. */
-  pingGone(node: PingTarget, onAck: () => void): () => void {
-    return pingGone(this.#engine, this.#parts.sender, node, onAck);
+  /** Reports a doubt to the repair scheduler. */
+  repair(doubt: Doubt): void {
+    this.#repairs.report(doubt);
   }
 
   /**
@@ -412,6 +373,11 @@ export class Memberlist implements TransportSink {
   /** The number of alive and suspect nodes, including the local node. */
   get aliveCount(): number {
     return this.#engine.table.aliveCount;
+  }
+
+  /** Whether this node has exchanged its state with another member yet. */
+  get standing(): PushPull["standing"] {
+    return this.#pushPull.standing;
   }
 
   get probeTimeoutMs(): number {

@@ -1,7 +1,7 @@
-/** The joins and changes of tags that have no result yet. */
+/** The joins, force-leaves and changes of tags that have no result yet. */
 
 /**
- * Keeps a callback for each join and each change of tags that has no result yet. A shutdown runs these callbacks,
+ * Keeps a callback for each call of Serf that has no result yet. A shutdown runs these callbacks,
  * because memberlist reports no results after it has stopped.
  */
 export class PendingCalls {

@@ -1,4 +1,5 @@
 /** The class `Serf`: the local member of a cluster. Its methods only call other classes. See protocol.md D. */
+import type { Address } from "../base/address.ts";
 import { SizeLimitError, StateError } from "../base/errors.ts";
 import { LogLevel } from "../base/ports.ts";
 import type { Coordinate } from "../coordinate/coordinate.ts";
@@ -13,7 +14,6 @@ import type { EventReports } from "./event_log/event_log.ts";
 import type { SerfEvent } from "./events.ts";
 import type { KeyManager } from "./keys/key_manager.ts";
 import type { LamportTime } from "./lamport/lamport_clock.ts";
-import { CallerJoin } from "./members/caller_join.ts";
 import type { MemberRecord } from "./members/member_table.ts";
 import { LIVE_SERF_OPTIONS, type SerfOptions, TAGS_TOO_LONG_TEXT } from "./options.ts";
 import { PendingCalls } from "./pending_calls.ts";
@@ -52,7 +52,6 @@ export class Serf {
   readonly memberlist: Memberlist;
   readonly #engine: OwnedEngine;
   readonly #parts: SerfParts;
-  readonly #callerJoin: CallerJoin;
   readonly #recovery: Recovery | undefined;
   readonly #pending = new PendingCalls();
   readonly #stats = new SerfStats();
@@ -80,12 +79,6 @@ export class Serf {
       this.shutdown();
       ports.onSelfShutdown?.();
     });
-    this.#callerJoin = new CallerJoin(this.#engine, (address, isFirst) => {
-      // With a snapshot, this node knows which user events are old.
-      const ignoreOld = !this.#recovery?.isUsable && !options.replayOnReturn;
-      // After a partition, the events of the other side are not old.
-      this.join([address], ignoreOld && isFirst, () => {});
-    });
     if (ports.storage === undefined) return;
     this.#recovery = new Recovery(this.#engine, ports.storage, (member, done) => {
       this.join([member], false, ({ contacted }) => done(contacted > 0));
@@ -105,19 +98,17 @@ export class Serf {
   start(onRejoined: () => void = () => {}): void {
     const { memberClock, eventClock, queryClock, broadcasts, coordinates, options, tags } = this.#engine;
     const { router, states, nodeEvents, conflicts, intents } = this.#parts;
-    const callerJoin = this.#callerJoin;
+    const callers = { join: (address: Address, done: () => void) => this.#joinCaller(address, done) };
     memberClock.increment();
     eventClock.increment();
     queryClock.increment();
     this.#recovery?.restore();
     this.#parts.eventLog.start(this.#recovery);
     this.memberlist.start(
-      { router, broadcasts, states, coordinates, nodeEvents, conflicts, intents, callerJoin },
+      { router, broadcasts, states, coordinates, nodeEvents, conflicts, intents, callers },
       encodeMeta(tags, options.memberlist.delegateProtocol),
     );
     this.#parts.reaper.start();
-    this.#parts.reconnector.start();
-    this.#parts.returnPings.start();
     if (this.#recovery === undefined) onRejoined();
     else this.#recovery.rejoin(onRejoined);
   }
@@ -133,7 +124,7 @@ export class Serf {
    */
   shutdown(): void {
     const engine = this.#engine;
-    const { reaper, reconnector, returnPings, leaveChecker, leaver, conflicts, responder } = this.#parts;
+    const { reaper, doubts, leaver, conflicts, responder } = this.#parts;
     if (engine.state === "shutdown") return;
     if (engine.state !== "left") engine.logger.log(LogLevel.warn, "serf: Shutdown without a Leave");
     this.#parts.eventLog.stop();
@@ -141,9 +132,7 @@ export class Serf {
     engine.state = "shutdown";
     reaper.stop();
     this.#parts.intents.stop();
-    reconnector.stop();
-    returnPings.stop();
-    leaveChecker.stop();
+    doubts.stop();
     // Stop the rejoin before memberlist, so that the log does not show a failed rejoin.
     this.#recovery?.stop();
     this.memberlist.stop();
@@ -195,7 +184,7 @@ export class Serf {
     const settle = this.#pending.begin(() => done(interruptedJoin(addresses)));
     const { states, intents } = this.#parts;
     // After a restart with a snapshot, the events that this node has missed are not old.
-    const isReturn = this.remembered.length > 0 && this.memberlist.counters.pushPulls === 0;
+    const isReturn = this.remembered.length > 0 && this.memberlist.standing === "new";
     const endJoin = states.beginJoin(ignoreOld && !isReturn);
     this.memberlist.join(addresses, (result) => {
       endJoin();
@@ -203,6 +192,17 @@ export class Serf {
       if (result.contacted > 0 && this.state === "alive") intents.announceJoin();
       done(result);
     });
+  }
+
+  /** Joins a node that lists this one as a member. A periodic push/pull comes later, and would deliver old user events. */
+  #joinCaller(address: Address, done: () => void): void {
+    const { logger, options, state } = this.#engine;
+    if (state !== "alive") return done();
+    logger.log(LogLevel.info, `serf: Joining ${address}, which lists this node as a member`);
+    // A snapshot knows which user events are old. And after a partition, those of the other side are not old.
+    const ignoreOld = !this.#recovery?.isUsable && !options.replayOnReturn &&
+      this.memberlist.standing === "new";
+    this.join([address], ignoreOld, done);
   }
 
   /**
@@ -218,10 +218,9 @@ export class Serf {
     if (engine.state === "leaving") throw new StateError("Leave already in progress");
     if (engine.state === "shutdown") throw new StateError("Leave called after Shutdown");
     engine.state = "leaving";
-    // Stop the reconnector, because a node that leaves must not contact failed members. Stop the reaper, because it
+    // Stop the doubts, because a node that leaves must not contact failed members. Stop the reaper, because it
     // would later erase the local node.
-    this.#parts.reconnector.stop();
-    this.#parts.returnPings.stop();
+    this.#parts.doubts.stop();
     this.#parts.reaper.stop();
     this.#recovery?.leave();
     this.#parts.leaver.start((error) => {
@@ -241,7 +240,10 @@ export class Serf {
    */
   forceLeave(name: string, prune: boolean, done: (error?: Error) => void): void {
     if (this.state === "shutdown") throw new StateError("Force-leave called after Shutdown");
-    this.#parts.forceLeaver.leave(name, prune, done);
+    const settle = this.#pending.begin(() => done(new StateError("Serf was shut down")));
+    this.#parts.forceLeaver.leave(name, prune, (error) => {
+      if (settle()) done(error);
+    });
   }
 
   /**
@@ -269,7 +271,7 @@ export class Serf {
     for (const field of LIVE_SERF_OPTIONS) Object.assign(this.#engine.options, { [field]: options[field] });
     this.memberlist.change(options.memberlist);
     this.#parts.reaper.rearm();
-    this.#parts.reconnector.rearm();
+    this.#parts.doubts.rearm();
   }
 
   /**

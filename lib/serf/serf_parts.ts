@@ -4,7 +4,6 @@ import { EventLog } from "./event_log/event_log.ts";
 import { ForceLeaver } from "./intents/force_leaver.ts";
 import { Intents } from "./intents/intents.ts";
 import { KeyManager } from "./keys/key_manager.ts";
-import { LeaveChecker } from "./intents/leave_checker.ts";
 import { Leaver } from "./intents/leaver.ts";
 import { MessageRouter } from "./gossip/message_router.ts";
 import { NameConflicts } from "./members/name_conflict.ts";
@@ -13,19 +12,16 @@ import { StateExchange } from "./gossip/push_pull_state.ts";
 import { QueryResponder } from "./queries/query_responder.ts";
 import { QuerySender } from "./queries/query_sender.ts";
 import { Reaper } from "./members/reaper.ts";
-import { Reconnector } from "./members/reconnector.ts";
-import { ReturnPings } from "./members/return_pings.ts";
+import { MemberDoubts } from "./members/member_doubts.ts";
 
 export type SerfParts = ReturnType<typeof createSerfParts>;
 
 /** @param onVoteLost called when this node must shut down, because it has lost the vote about its name. */
 export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
   const reaper = new Reaper(engine);
-  const reconnector = new Reconnector(engine);
-  const returnPings = new ReturnPings(engine, reconnector);
+  const doubts = new MemberDoubts(engine);
   const nodeEvents = new NodeEvents(engine);
-  const leaveChecker = new LeaveChecker(engine);
-  const intents = new Intents(engine, nodeEvents, reaper, leaveChecker);
+  const intents = new Intents(engine, nodeEvents, reaper, doubts);
   const eventLog = engine.coordinates.trailer = new EventLog(engine);
   const states = new StateExchange(engine, intents, eventLog);
   const responder = new QueryResponder(engine);
@@ -33,20 +29,17 @@ export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
   const querySender = new QuerySender(engine, router);
   const keys = new KeyManager(engine, querySender);
   const conflicts = new NameConflicts(engine, querySender, onVoteLost);
-  const forceLeaver = new ForceLeaver(engine, intents, querySender);
+  const forceLeaver = new ForceLeaver(engine, intents);
   const leaver = new Leaver(engine, intents, eventLog.sender);
   engine.table.onGone = (member) => {
     reaper.onGone(member);
-    reconnector.onFailed();
-    returnPings.rearm();
+    doubts.onFailed();
     engine.collector.onGone(member.name);
   };
   return {
     reaper,
-    reconnector,
-    returnPings,
+    doubts,
     nodeEvents,
-    leaveChecker,
     intents,
     states,
     eventLog,

@@ -1,10 +1,8 @@
 /** Answers pings and indirect pings. See protocol.md C.10. */
-import { isGone, type NodeState, NodeStatus } from "../state/node_state.ts";
-import { refuseAddress } from "../network/address_filter.ts";
+import { isGone, type NodeState } from "../state/node_state.ts";
 import { Address, sameIp } from "../../base/address.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
-import { TokenBucket } from "../../base/token_bucket.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import {
@@ -16,18 +14,13 @@ import {
   pingFrom,
 } from "../messages/messages.ts";
 import type { PacketSender } from "../network/packet_sender.ts";
+import type { PingTarget } from "../ping/stream_ping.ts";
 
 /** The fields of a ping that contain the address for the ack. */
 type Source = Pick<Ping, "sourceAddr" | "sourcePort">;
 
 // Only one message is encoded at a time, so all responders can share the writer.
 const writer = new MsgpackWriter();
-
-/**
- * The maximum rate of push/pulls with unknown nodes that ping this node. Their addresses can be forged. When many agents
- * start at once, the first messages of some do not reach all others. One push/pull brings all that are missing.
- */
-const MEETINGS_PER_SECOND = 1 / 5;
 
 /**
  * True if the sender looks for the local node at an address that the node does not advertise, although its process
@@ -40,19 +33,17 @@ export function isForOldAddress({ at }: Readonly<Ping>, { address }: Readonly<No
 export class PingResponder {
   readonly #engine: MemberlistEngine;
   readonly #sender: PacketSender;
-  readonly #exchange: (address: Address) => void;
-  readonly #meetings: TokenBucket;
+  readonly #onCaller: (caller: PingTarget) => void;
   /**
    * The timeouts of the pings that were sent for other members, by sequence number. At most PENDING_MAX entries.
    */
   readonly #timeouts = new Map<number, Timer>();
 
-  /** @param exchange begins a push/pull with the node at an address. */
-  constructor(engine: MemberlistEngine, sender: PacketSender, exchange: (address: Address) => void) {
+  /** @param onCaller called with the sender of each answered ping that names both nodes. */
+  constructor(engine: MemberlistEngine, sender: PacketSender, onCaller: (caller: PingTarget) => void) {
     this.#engine = engine;
     this.#sender = sender;
-    this.#exchange = exchange;
-    this.#meetings = new TokenBucket(1, MEETINGS_PER_SECOND, engine.clock.nowMs());
+    this.#onCaller = onCaller;
   }
 
   /** Ends all pings that this member has sent for other members. The other members get no answer. */
@@ -62,7 +53,7 @@ export class PingResponder {
 
   /** Answers a UDP ping. @param ping valid only during the call. */
   onPing(ping: Readonly<Ping>, from: Address): void {
-    const { counters, local, delegate, observer, table } = this.#engine;
+    const { local, delegate, observer } = this.#engine;
     if (ping.node !== "" && ping.node !== local.name) {
       this.#onStrayPing(ping.node, from);
       return;
@@ -73,22 +64,7 @@ export class PingResponder {
     observer?.onPing(ping.sourceNode, from, to === from);
     encodeAck(writer.reset(), ping.seqNo, delegate.coordinates.payload());
     this.#send(ping.sourceNode, to);
-    if (ping.node === "") return;
-    const isAlone = counters.pushPulls === 0 || table.aliveCount === 1;
-    const source = table.get(ping.sourceNode);
-    if (isAlone && source?.status !== NodeStatus.left) {
-      if (!refuseAddress(this.#engine, to.ip, "Packet")) {
-        delegate.callerJoin?.onPingBeforeJoin(to, counters.pushPulls === 0);
-      }
-    } else if (!isAlone && source === undefined && ping.sourceNode !== "") this.#meet(to);
-  }
-
-  /** A node that this node does not know lists it as a member. */
-  #meet(address: Address): void {
-    const nowMs = this.#engine.clock.nowMs();
-    if (!this.#meetings.has(nowMs) || refuseAddress(this.#engine, address.ip, "Packet")) return;
-    this.#meetings.take(1);
-    this.#exchange(address);
+    if (ping.node !== "" && ping.sourceNode !== "") this.#onCaller({ name: ping.sourceNode, address: to });
   }
 
   /** Pings a third node, because another member has requested this. @param request valid only during the call. */

@@ -23,15 +23,17 @@ import type { Parts } from "../membership/parts.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import { isGone, type NodeState, NodeStatus } from "../state/node_state.ts";
 import { Probe, ProbeOutcome } from "./probe.ts";
-import { SlowLinks } from "./slow_links.ts";
 
 /** The maximum burst and rate of log lines about members that answer only over TCP. */
 const TCP_ONLY_LINES_BURST = 3;
 const TCP_ONLY_LINES_PER_SECOND = 0.1;
 
-/** A part that works once per probe interval, and so needs no timer. */
-interface TickListener {
-  onTick(): void;
+/** A part that follows the probes. */
+interface ProbeListener {
+  /** Called once per probe interval, so that the part needs no timer. */
+  onTick?(): void;
+  /** Called after each probe that the member `name` has answered itself. */
+  onRoundTrip?(name: string, tookMs: number): void;
 }
 
 /** Probes the other members, one after the other. */
@@ -39,10 +41,9 @@ export class Prober {
   readonly #engine: MemberlistEngine;
   readonly #parts: Parts;
   readonly #probe: Probe;
-  readonly #slowLinks: SlowLinks;
   readonly #tcpOnlyLines: LogLimiter;
   readonly #tickTimer = new Timer(() => this.onTimer());
-  readonly #listeners: readonly TickListener[];
+  readonly #listeners: readonly ProbeListener[];
   #nextTickMs = 0;
   /**
    * True if the timer has fired during the current probe. Then the next probe begins as soon as the current one ends.
@@ -51,12 +52,11 @@ export class Prober {
   /** The place of the next node in the probe order. */
   #index = 0;
 
-  constructor(parts: Parts, listeners: readonly TickListener[]) {
+  constructor(parts: Parts, listeners: readonly ProbeListener[]) {
     const { clock, logger } = parts.engine;
     this.#engine = parts.engine;
     this.#parts = parts;
     this.#listeners = listeners;
-    this.#slowLinks = new SlowLinks(parts.engine);
     this.#tcpOnlyLines = new LogLimiter(clock, logger, TCP_ONLY_LINES_BURST, TCP_ONLY_LINES_PER_SECOND);
     this.#probe = new Probe(parts, (outcome) => {
       this.#onOutcome(outcome);
@@ -81,7 +81,7 @@ export class Prober {
     this.#armTick();
     if (this.#probe.isResting) this.#probeNext();
     else this.#isTickPending = true;
-    for (const listener of this.#listeners) listener.onTick();
+    for (const listener of this.#listeners) listener.onTick?.();
   }
 
   /** Arms the timer for the next probe interval. After a pause of this process, missed intervals are skipped. */
@@ -105,7 +105,9 @@ export class Prober {
   #onOutcome(outcome: ProbeOutcome): void {
     const { awareness, local } = this.#engine;
     const { roundTripMs, target } = this.#probe;
-    if (roundTripMs !== undefined) this.#slowLinks.onRoundTrip(target.name, roundTripMs);
+    if (roundTripMs !== undefined) {
+      for (const listener of this.#listeners) listener.onRoundTrip?.(target.name, roundTripMs);
+    }
     if (outcome === ProbeOutcome.failed) {
       suspectTarget(this.#parts, this.#probe);
       awareness.apply(this.#probe.missingNacks);

@@ -6,7 +6,6 @@ import type { MemberlistEngine } from "../engine.ts";
 import { transmitLimit } from "../formulas.ts";
 import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import type { PacketSender } from "../network/packet_sender.ts";
-import { DeadGossip } from "./dead_gossip.ts";
 
 /**
  * The minimum time between two early rounds (see {@linkcode Gossiper}). Messages that are queued during this time are
@@ -51,12 +50,15 @@ const MESSAGES_PER_ROUND = 5;
 export class Gossiper {
   readonly #engine: MemberlistEngine;
   readonly #sender: PacketSender;
-  readonly #toDead: DeadGossip;
   readonly #tick = new Timer(() => this.#onTick());
   readonly #early = new Timer(() => this.#onEarly());
   readonly #earlyRounds: TokenBucket;
   readonly #roundMs: Metric;
-  /** True if `node` receives gossip. For dead nodes, see {@linkcode DeadGossip}. */
+  /**
+   * True if `node` takes a turn in gossip. The packet for a dead node is not sent, because another cluster may have its
+   * address (protocol.md C.16). It counts as lost. Otherwise a member that is cut off would keep its messages about the
+   * death of all others, and spread them after the cut.
+   */
   readonly #isTarget = (node: NodeState) => {
     const { clock, local, options } = this.#engine;
     if (node === local || node.status === NodeStatus.left) return false;
@@ -69,11 +71,9 @@ export class Gossiper {
   /** True if the next early round sends a message that this member has created. */
   #isSource = false;
 
-  /** @param onDeadAnswers called with the name of a dead node that has answered a ping. */
-  constructor(engine: MemberlistEngine, sender: PacketSender, onDeadAnswers = (_name: string) => {}) {
+  constructor(engine: MemberlistEngine, sender: PacketSender) {
     this.#engine = engine;
     this.#sender = sender;
-    this.#toDead = new DeadGossip(engine, sender, onDeadAnswers);
     this.#earlyRounds = new TokenBucket(EARLY_BURST, EARLY_PER_SECOND, engine.clock.nowMs());
     this.#roundMs = engine.metrics.named("sample", "memberlist.gossip");
   }
@@ -87,7 +87,6 @@ export class Gossiper {
 
   stop(): void {
     this.#phaseMs = undefined;
-    this.#toDead.stop();
     this.#engine.clock.disarm(this.#tick);
     this.#engine.clock.disarm(this.#early);
   }
@@ -138,8 +137,7 @@ export class Gossiper {
     const startMs = clock.nowMs();
     let messages = 0;
     for (const node of table.sample(nodes, this.#isTarget)) {
-      const sent = node.status === NodeStatus.dead ? this.#toDead.send(node) : this.#sender.sendGossip(node);
-      messages = Math.max(messages, sent);
+      messages = Math.max(messages, this.#sender.sendGossip(node));
     }
     this.#roundMs.record(clock.nowMs() - startMs);
     return messages;

@@ -10,7 +10,8 @@
  * gossiped at once, so that all members ask at the same time.
  *
  * If the claim is about the local node, the other address is asked instead. If nobody answers there, the local node
- * announces itself with a higher incarnation than the claim has.
+ * announces itself with a higher incarnation than the claim has. HashiCorp's agents ignore that while they list the node
+ * at the old address. So it repeats its alive message until they have forgotten the dead node.
  *
  * A claim counts only if it has a higher incarnation than the known address. A node that has started again begins with
  * incarnation 1, so it first learns the known incarnation from this member.
@@ -18,10 +19,8 @@
 import { Address, sameIp } from "../../base/address.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
-import { AddressCheck } from "../ping/address_check.ts";
 import type { Parts } from "./parts.ts";
 import { type Alive, encodeAlive } from "../messages/messages.ts";
-import { MoveAnnouncer } from "./move_announcer.ts";
 import { isGone, type NodeState } from "../state/node_state.ts";
 
 /**
@@ -34,6 +33,8 @@ const CLAIMS_MAX = 128;
  * most one check per member in this time.
  */
 const CONFLICT_MS = 3_000;
+/** The time between two alive messages of the local node after its move. */
+const REPEAT_MS = 5_000;
 
 const writer = new MsgpackWriter();
 
@@ -46,7 +47,6 @@ interface Claim extends Alive {
 interface Pending {
   /** The claim with the highest incarnation. */
   newest: Claim;
-  readonly check: AddressCheck;
   /** Runs while the name is in conflict. */
   readonly expiry: Timer;
 }
@@ -55,35 +55,32 @@ export class AddressClaims {
   readonly #parts: Parts;
   /** By the name of the node. At most CLAIMS_MAX entries. */
   readonly #pending = new Map<string, Pending>();
-  readonly #announcer: MoveAnnouncer;
-  /** The latest check that Serf has requested. */
-  #namesake: AddressCheck | undefined = undefined;
+  readonly #onLocalMove: () => void;
+  readonly #repeatTimer = new Timer(() => this.#repeat());
+  /** The latest move of the local node: its new address, and until when it repeats its alive message. */
+  #move: { readonly to: Address; readonly endMs: number; isReported: boolean } | undefined = undefined;
 
-  /** @param exchange begins a push/pull with a random member. */
-  constructor(parts: Parts, exchange: () => void) {
+  /** @param onLocalMove called once for each move of the local node, when the others have checked the new address. */
+  constructor(parts: Parts, onLocalMove: () => void) {
     this.#parts = parts;
-    this.#announcer = new MoveAnnouncer(parts.engine, parts.membership.self, exchange);
+    this.#onLocalMove = onLocalMove;
     parts.membership.onAddressClaimed = (node, alive, port) => this.#onClaim(node, alive, port);
   }
 
   stop(): void {
-    this.#announcer.stop();
-    this.#namesake?.stop();
-    for (const { check, expiry } of this.#pending.values()) {
-      check.stop();
-      this.#parts.engine.clock.disarm(expiry);
-    }
+    const { clock } = this.#parts.engine;
+    clock.disarm(this.#repeatTimer);
+    for (const { expiry } of this.#pending.values()) clock.disarm(expiry);
     this.#pending.clear();
   }
 
   /** See {@linkcode Memberlist.checkNamesake}. */
   checkNamesake(address: Address, done: (isRunning: boolean) => void): void {
-    const { clock, local } = this.#parts.engine;
-    this.#namesake?.stop();
-    this.#namesake = new AddressCheck(this.#parts, { name: local.name, address }, false, (isAnswered) => {
-      if (!isAnswered) this.#overrule(local.incarnation);
+    const { engine: { clock, local }, pinger } = this.#parts;
+    pinger.ping({ name: local.name, address }, { effort: "full", isAtAddress: true }, (error) => {
+      if (error !== undefined) this.#overrule(local.incarnation);
       // Later, because the caller may stop the memberlist, which still handles the packet with the ack.
-      clock.arm(new Timer(() => done(isAnswered)), 0);
+      clock.arm(new Timer(() => done(error === undefined)), 0);
     });
   }
 
@@ -115,12 +112,12 @@ export class AddressClaims {
   }
 
   #check(node: NodeState, claim: Claim): void {
-    const { engine: { clock, local, table }, membership } = this.#parts;
+    const { engine: { clock, local, table }, membership, pinger } = this.#parts;
     const { name } = node;
     const target = { name, address: node === local ? claim.address : node.address };
-    const check = new AddressCheck(this.#parts, target, isGone(node), (isAnswered) => {
+    pinger.ping(target, { effort: isGone(node) ? "brief" : "full", isAtAddress: true }, (error) => {
       const { newest } = pending;
-      if (isAnswered) {
+      if (error === undefined) {
         clock.arm(pending.expiry, CONFLICT_MS);
         membership.onConflict(table.get(name) ?? node, newest.addr, newest.port);
         return;
@@ -129,14 +126,30 @@ export class AddressClaims {
       if (node !== local) return membership.onMoved(newest, target.address);
       this.#overrule(newest.incarnation);
     });
-    const pending: Pending = { newest: claim, check, expiry: new Timer(() => this.#pending.delete(name)) };
+    const pending: Pending = { newest: claim, expiry: new Timer(() => this.#pending.delete(name)) };
     this.#pending.set(name, pending);
   }
 
   /** The local node is at the address that it advertises, and at no other. */
   #overrule(incarnation: number): void {
-    this.#parts.membership.self.overrule(incarnation);
-    this.#announcer.begin();
+    const { engine: { clock, local, options, table }, membership } = this.#parts;
+    membership.self.overrule(incarnation);
+    if (this.#move?.to.equals(local.address)) return;
+    // HashiCorp's agents forget a dead node after `gossipToTheDeadMs` and one round of probes.
+    const forgetMs = options.gossipToTheDeadMs + table.size * options.probeIntervalMs;
+    const endMs = clock.nowMs() + options.gossipToTheDeadMs + forgetMs;
+    this.#move = { to: local.address, endMs, isReported: false };
+    clock.arm(this.#repeatTimer, options.probeTimeoutMs);
+  }
+
+  #repeat(): void {
+    const { engine: { clock, local }, membership } = this.#parts;
+    const move = this.#move!;
+    if (isGone(local)) return;
+    if (!move.isReported) this.#onLocalMove();
+    move.isReported = true;
+    membership.self.announceAgain();
+    if (clock.nowMs() < move.endMs) clock.arm(this.#repeatTimer, REPEAT_MS);
   }
 
   /**

@@ -22,7 +22,7 @@ import type { BroadcastSink } from "../state/broadcast_queue.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import type { Keyring } from "./keyring.ts";
 import { compressMessage, MessageType } from "../messages/messages.ts";
-import type { NodeState } from "../state/node_state.ts";
+import { type NodeState, NodeStatus } from "../state/node_state.ts";
 
 /** The first memberlist protocol version with checksums. */
 const CRC_VERSION = 5;
@@ -116,21 +116,16 @@ export class PacketSender implements BroadcastSink {
   }
 
   /**
-   * Sends a packet that contains only queued broadcasts.
-   * @param hold if given, the packet is not sent yet, but counts as a transmission. `hold` gets a function that sends it.
+   * Sends a packet that contains only queued broadcasts. For a dead node, it only counts their transmission.
    * @returns the number of messages in the packet. Without any message, nothing is sent, and the result is 0.
    */
-  sendGossip(node: NodeState, hold?: (send: () => void) => void): number {
+  sendGossip(node: NodeState): number {
     this.#begin();
     this.#fill(node.address, this.#budgetBytes - COMPOUND_HEADER_BYTES);
     const count = this.#count;
-    if (count === 0) return 0;
+    if (count === 0 || node.status === NodeStatus.dead) return count;
     this.#engine.counters.gossips++;
-    if (hold === undefined) this.#send(node.address, acceptsCrc(node));
-    else {
-      const packet = this.#finish(acceptsCrc(node)).slice();
-      hold(() => this.#transmit(node.address, packet));
-    }
+    this.#send(node.address, acceptsCrc(node));
     return count;
   }
 
@@ -184,10 +179,6 @@ export class PacketSender implements BroadcastSink {
     }
   }
 
-  #send(to: Address, withCrc: boolean): boolean {
-    return this.#transmit(to, this.#finish(withCrc));
-  }
-
   /** Wraps the messages. @returns the packet, valid until the next packet begins. */
   #finish(withCrc: boolean): Uint8Array {
     const { options } = this.#engine;
@@ -208,8 +199,8 @@ export class PacketSender implements BroadcastSink {
     return this.#wrap(buffer, start, end);
   }
 
-  #transmit(to: Address, packet: Uint8Array): boolean {
-    const { counters, transport } = this.#engine;
+  #send(to: Address, withCrc: boolean): boolean {
+    const { counters, transport } = this.#engine, packet = this.#finish(withCrc);
     if (!transport.sendPacket(to, packet)) {
       counters.sendsRefused++;
       return false;

@@ -28,20 +28,3 @@ export function sendPing(
   encodeAccusation(suspectWriter.reset(), MessageType.suspect, accuse(target, local.name));
   return sender.sendPair(target, suspectWriter.view(), pingWriter.view());
 }
-
-/**
- * Sends one UDP ping to a node that is not in the node table, for example to one that failed long ago.
- * @param onAck called when the node answers.
- * @returns a function that stops waiting for the answer. The caller must call it at some time.
- */
-export function pingGone(
-  { local, acks }: MemberlistEngine,
-  sender: PacketSender,
-  { name, address }: Readonly<Pick<NodeState, "name" | "address">>,
-  onAck: () => void,
-): () => void {
-  const seqNo = acks.register({ onAck });
-  encodePing(pingWriter.reset(), pingFrom(local, seqNo, name));
-  sender.sendAlone(address, pingWriter.view());
-  return () => acks.release(seqNo);
-}

@@ -17,9 +17,7 @@ import { SlicedWork, type Steps } from "../../base/sliced_work.ts";
 import { TimeShare } from "../../base/time_share.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { Parts } from "../membership/parts.ts";
-import { pingOverTcp } from "../ping/stream_ping.ts";
 import type { MemberlistEngine } from "../engine.ts";
-import type { CatchUp } from "./catch_up.ts";
 import { pushPullIntervalMs } from "../formulas.ts";
 import type { Membership } from "../membership/membership.ts";
 import { decodeErr, MessageType } from "../messages/messages.ts";
@@ -53,23 +51,28 @@ const SMALL_REPLY_BYTES = 64 * 1024;
  */
 const STARTING_NODES_MAX = 3;
 
-/** The maximum number of push/pulls with random nodes at the same time. A node that cannot be reached takes long. */
-const RANDOM_EXCHANGES_MAX = 3;
+/** Knows whether the node table can be trusted, see catch_up.ts. */
+export interface TableReview {
+  /** True if this node does not know which of the other nodes are alive. */
+  readonly isOutdated: boolean;
+  /** Called with the reply to a push/pull, after it was merged. */
+  onReply(reply: PushPullMessage): Steps;
+}
 
 /** Exchanges the node table and Serf's data with other members over TCP. */
 export class PushPull {
+  /** `joining` during the merge of the first push/pull, which makes this node a member of a cluster. */
+  standing: "new" | "joining" | "member" = "new";
+  readonly review: TableReview;
   readonly #parts: Parts;
   readonly #engine: MemberlistEngine;
   readonly #membership: Membership;
   readonly #frames: StreamFrames;
-  readonly #catchUp: CatchUp;
   readonly #merges: SlicedWork;
-  readonly #timer = new Timer(() => this.onTimer());
-  readonly #isPartner = (node: NodeState) => node.status === NodeStatus.alive && node !== this.#engine.local;
-  readonly #hasAnswered = (node: NodeState) => node.hasAnswered && this.#isPartner(node);
+  readonly #timer = new Timer(() => this.#onTimer());
   #isRunning = false;
-  /** The number of running push/pulls with random nodes. */
-  #exchanges = 0;
+  /** True while the periodic push/pull runs. With a node that cannot be reached, it takes long. */
+  #isExchanging = false;
   /**
    * The latest large reply of each kind, with its encryption key. If encoding takes too much time, peers receive the
    * stored reply again.
@@ -79,12 +82,12 @@ export class PushPull {
   /** The total size in bytes of the requests that are being merged. */
   #mergingBytes = 0;
 
-  constructor(parts: Parts, catchUp: CatchUp) {
+  constructor(parts: Parts, review: TableReview) {
     const { engine, membership, frames } = this.#parts = parts;
     this.#engine = engine;
     this.#membership = membership;
     this.#frames = frames;
-    this.#catchUp = catchUp;
+    this.review = review;
     this.#merges = new SlicedWork(engine.clock);
     this.#replyTime = new TimeShare(engine.clock, REPLY_TIME_SHARE, REPLY_BURST_MS);
   }
@@ -100,25 +103,23 @@ export class PushPull {
     this.#merges.stop();
   }
 
-  onTimer(): void {
+  /** A random alive node. Nodes that have answered a ping are preferred, because a hostile peer can forge many others. */
+  randomPartner(except?: ReadonlySet<string>): NodeState | undefined {
+    const { local, table } = this.#engine;
+    const fits = (node: NodeState) =>
+      node.status === NodeStatus.alive && node !== local && !except?.has(node.name);
+    return table.sample(1, (node) => node.hasAnswered && fits(node))[0] ?? table.sample(1, fits)[0];
+  }
+
+  #onTimer(): void {
     this.#arm(1);
     // Frees the memory of the stored replies, which can have megabytes.
     this.#lastReplies.clear();
-    if (this.#exchanges === 0) this.exchangeWithRandom();
-  }
-
-  /**
-   * Begins a push/pull with a random alive node, if not too many are running. Nodes that have answered a ping are
-   * preferred, because a hostile peer can fill the table with forged nodes.
-   */
-  exchangeWithRandom(): void {
-    if (this.#exchanges === RANDOM_EXCHANGES_MAX) return;
-    const { table } = this.#engine;
-    const [node = table.sample(1, this.#isPartner)[0]] = table.sample(1, this.#hasAnswered);
+    const node = this.#isExchanging ? undefined : this.randomPartner();
     if (node === undefined) return;
-    this.#exchanges++;
+    this.#isExchanging = true;
     this.#exchangeAt(node.address, node.name, false, (error) => {
-      this.#exchanges--;
+      this.#isExchanging = false;
       if (error === undefined || !this.#isRunning) return;
       this.#engine.logger.log(
         LogLevel.error,
@@ -132,17 +133,16 @@ export class PushPull {
    * wherever the push/pull would. An agent with another name closes the connection: a TransportError "closed".
    *
    * @param done called at most once, after the merge or a failure. If nothing can be sent, `done` is called before this
-   *   method returns. Not called if {@linkcode stop} interrupts the merge, or if the transport is closed first.
+   *   method returns. Not called if the memberlist stops during the ping or the merge, or if the transport is closed.
    */
   exchange(partner: Partner, join: boolean, done: (error?: Error) => void): void {
     if (partner instanceof Address) return this.#exchangeAt(partner, "", join, done);
     if (!this.#isRunning) return done(new StateError("memberlist is not running"));
     const { name, address } = partner;
-    pingOverTcp(this.#parts, partner, { timeoutMs: this.#engine.options.tcpTimeoutMs }, (error) => {
+    this.#parts.pinger.ping(partner, { effort: "stream" }, (error) => {
       if (error === undefined) return this.#exchangeAt(address, name, join, done);
       this.#engine.counters.pushPullsFailed++;
-      const isDenied = error instanceof TransportError && error.kind === "closed";
-      done(isDenied ? new TransportError("closed", `the agent there does not answer as ${name}`) : error);
+      done(error);
     });
   }
 
@@ -155,7 +155,7 @@ export class PushPull {
     }
     let request: Uint8Array;
     try {
-      request = this.#frames.encode(this.#localState(join, !this.#catchUp.isOutdated), "request");
+      request = this.#frames.encode(this.#localState(join, !this.review.isOutdated), "request");
     } catch (error) {
       if (!(error instanceof SizeLimitError)) throw error;
       done(error);
@@ -247,7 +247,7 @@ export class PushPull {
    * @throws {SizeLimitError} when the reply is too large.
    */
   #encodeReply({ join, nodeCount }: PushPullMessage): Uint8Array {
-    const isSure = nodeCount <= STARTING_NODES_MAX || !this.#catchUp.isOutdated, kind = `${join} ${isSure}`;
+    const isSure = nodeCount <= STARTING_NODES_MAX || !this.review.isOutdated, kind = `${join} ${isSure}`;
     const { sealingKey: key } = this.#frames;
     const last = this.#lastReplies.get(kind);
     if (last !== undefined && last.key === key && this.#replyTime.waitMs > 0) return last.bytes;
@@ -286,21 +286,22 @@ export class PushPull {
 
   *#mergeReply(remote: PushPullMessage, join: boolean, from: Address): Steps {
     yield* this.#merge(remote, join, from);
-    yield* this.#catchUp.onReply(remote);
+    yield* this.review.onReply(remote);
   }
 
   *#merge(remote: PushPullMessage, join: boolean, from: Address): Steps {
     const { counters, delegate } = this.#engine;
     yield* remote.visitNodes((node) => this.#membership.mergeNode(node));
     counters.pushPulls++;
-    if (remote.userState.length === 0) return;
+    this.standing = this.standing === "new" ? "joining" : "member";
     try {
-      yield* delegate.states.merge(remote.userState, join);
+      if (remote.userState.length > 0) yield* delegate.states.merge(remote.userState, join);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       counters.malformed++;
       this.#reportMerge(error.message, from);
     }
+    this.standing = "member";
   }
 
   #reportMerge(text: string, from: Address): void {

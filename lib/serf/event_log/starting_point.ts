@@ -37,12 +37,12 @@ export class StartingPoint {
 
   /** False until this node has exchanged its state with another member. It fetches nothing before that. */
   get isKnown(): boolean {
-    return this.#isRestored || this.#engine.memberlist.counters.pushPulls > 0;
+    return this.#isRestored || this.#engine.memberlist.standing !== "new";
   }
 
   /** True during the push/pull that makes this node a member of a cluster. */
   get isJoining(): boolean {
-    return !this.#isRestored && this.#engine.memberlist.counters.pushPulls === 1;
+    return !this.#isRestored && this.#engine.memberlist.standing === "joining";
   }
 
   /** The last Lamport time that the cluster has used, as far as this node knows. */

@@ -193,15 +193,14 @@ Deno.test("leave() does not wait if all other nodes are dead", () => {
   deepEqual(list, [undefined]);
 });
 
-Deno.test("leave() sends the leave to a dead member that answers a ping", () => {
+Deno.test("leave() sends the leave to a dead member that still pings this node", () => {
   const world = new World();
   world.addNode("b", 2);
   world.receive(dead("b", 1, "c"));
   world.runFor(9000);
   world.transport.take();
-  world.transport.onSent = (packet) => world.answer(packet);
   world.memberlist.leave(5000, () => {});
-  world.runFor(1000);
+  world.receive(ping({ node: "me", sourceNode: "b" }), "127.0.0.2");
   const left = world.transport.take().flatMap(({ bytes }) => messagesOf(bytes)).filter((message) =>
     "dead" in message
   );

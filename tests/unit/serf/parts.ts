@@ -1,6 +1,5 @@
 /** All parts of one Serf engine, with fake ports and a fake memberlist. */
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
-import { MemberlistCounters } from "../../../lib/memberlist/counters.ts";
 import type { Keyring } from "../../../lib/memberlist/network/keyring.ts";
 import { createEngine, type MemberlistCalls, type OwnedEngine } from "../../../lib/serf/engine.ts";
 import type { QueryEvent, SerfEvent, UserEvent } from "../../../lib/serf/events.ts";
@@ -44,15 +43,16 @@ export function makeEngine(overrides: EngineOverrides = {}): OwnedEngine {
       get aliveCount() {
         return engine.table.size - engine.table.left.length - engine.table.failed.length;
       },
-      counters: new MemberlistCounters(),
+      standing: "new",
       nodes: [],
       requests: { send: () => {} },
       checkNamesake: (_, done) => done(true),
       liveNode: () => undefined,
       leave: () => {},
       onBroadcastQueued: () => {},
-      pingGone: () => () => {},
-      doubt: () => {},
+      pinger: { ping: () => {} },
+      repair: () => {},
+      suspect: () => {},
       pushPullWith: () => {},
       sendUser: () => {},
       sendLongUser: () => {},

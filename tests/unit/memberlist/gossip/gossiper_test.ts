@@ -4,7 +4,7 @@ import { Address } from "../../../../lib/base/address.ts";
 import { BroadcastQueue } from "../../../../lib/memberlist/state/broadcast_queue.ts";
 import { MembershipBroadcasts } from "../../../../lib/memberlist/membership/membership_broadcasts.ts";
 import { NodeState, NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
-import { ack, alive, dead, messagesOf, suspect, World } from "../fakes.ts";
+import { alive, dead, messagesOf, suspect, World } from "../fakes.ts";
 
 /** There are no probes, so that all packets are gossip. */
 const GOSSIP_ONLY = { options: { probeIntervalMs: 1e9, pushPullIntervalMs: 0 } };
@@ -174,7 +174,7 @@ Deno.test("Gossiper: each message is sent as often as the transmit limit allows 
   equal(own.length, 4);
 });
 
-Deno.test("Gossiper: suspect and recently dead nodes are sent gossip, left and long dead ones are not (C.11)", () => {
+Deno.test("Gossiper: suspect nodes are sent gossip, dead nodes and nodes that left are not (C.11)", () => {
   const world = new World({ options: { ...GOSSIP_ONLY.options, gossipNodes: 10, refutableDeaths: false } });
   world.addNode("alive", 2);
   world.addNode("suspect", 3);
@@ -189,28 +189,18 @@ Deno.test("Gossiper: suspect and recently dead nodes are sent gossip, left and l
     world.runFor(200);
     return new Set(world.transport.take().map(({ to }) => to.split(".")[3]!.split(":")[0]));
   };
-  deepEqual([...targets()].sort(), ["2", "3", "4"]);
-  world.runFor(31_000);
-  world.receive(alive({ node: "alive", addr: Uint8Array.of(127, 0, 0, 2), incarnation: 2 }));
   deepEqual([...targets()].sort(), ["2", "3"]);
 });
 
-Deno.test("Gossiper: a dead node gets a ping to its name, and the gossip only after its ack (C.16)", () => {
+Deno.test("Gossiper: a packet for a dead node is not sent, but counts as a transmission (C.16)", () => {
   const world = new World({ options: { ...GOSSIP_ONLY.options, refutableDeaths: false } });
   world.addNode("gone", 4);
   world.runFor(5_000);
   world.transport.take();
   world.receive(dead("gone", 1, "x"));
-  world.runFor(1);
-  const [first, ...others] = world.takeMessages();
-  deepEqual([first!.ping?.node, others], ["gone", []]);
-  world.receive(ack(first!.ping!.seqNo));
-  equal(world.takeMessages()[0]!.dead?.node, "gone");
+  equal(world.memberlist.sizes.broadcasts, 1);
   world.runFor(5_000);
-  ok(world.takeMessages().every(({ ping }) => ping !== undefined));
-  equal(world.memberlist.sizes.broadcasts, 0, "packets without an ack count as transmissions");
-  world.memberlist.stop();
-  deepEqual([world.memberlist.sizes.pings, world.clock.armedCount], [0, 0]);
+  deepEqual([world.takeMessages(), world.memberlist.sizes.broadcasts], [[], 0]);
 });
 
 Deno.test("Gossiper: Serf's messages are sent after membership messages, and arm the timers too", () => {

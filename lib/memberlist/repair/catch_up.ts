@@ -10,15 +10,16 @@
  *        two replies of members that are up to date, or ten push/pulls
  * ```
  * While the table is outdated, this node sends others only the nodes that it is sure of (state_encoder.ts). Otherwise
- * members that have started since then would list nodes that are gone. After each reply, this node asks all members
- * about the nodes that the other member does not know: it suspects them. A running node refutes that, and a member that
- * knows about a leave repeats it (missed_leaves.ts).
+ * members that have started since then would list nodes that are gone. A reply can lack nodes of this table:
+ * - A live node is merged as if it were listed as dead, because dead nodes leave push/pulls after 30 s.
+ * - A dead node may have left before the other member started. So all ten push/pulls run, each with another member.
  */
 import type { Steps } from "../../base/sliced_work.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import type { Membership } from "../membership/membership.ts";
-import { NodeStatus } from "../state/node_state.ts";
+import { isGone, NodeStatus } from "../state/node_state.ts";
 import type { PushPullMessage } from "../messages/push_pull_messages.ts";
+import type { TableReview } from "../push_pull/push_pull.ts";
 
 /** The table is outdated when failed probes are ahead of successful ones by this number. */
 const LEAD_OUTDATED = 3;
@@ -29,31 +30,35 @@ const RETURNED_PART = 1 / 4;
 const RETURNED_MIN = 2;
 /** The number of push/pulls. After a failure of the whole network, nobody is up to date. */
 const EXCHANGES = 10;
-/** The part of them that one reply of a member that is up to date replaces. It can have missed the same changes. */
-const EXCHANGES_PER_REPLY = 5;
-/** The maximum number of nodes about which this node asks after one reply. Each can cause a suspicion. */
-const ASKED_MAX = 128;
+/** The number of replies of members that are up to date. One alone can have missed the same changes. */
+const REPLIES = 2;
+/** The maximum number of nodes that this node suspects after one reply. */
+const SUSPECTED_MAX = 128;
 
-export class CatchUp {
+/** Reports a doubt about a random live member, if possible one that is not in `asked`. @returns its name. */
+type Ask = (asked: ReadonlySet<string>) => string | undefined;
+
+export class CatchUp implements TableReview {
   readonly #engine: MemberlistEngine;
   readonly #membership: Membership;
-  readonly #exchange: () => void;
+  readonly #ask: Ask;
   /** The number of failed probes minus the number of successful ones, from 0 to LEAD_MAX. */
   #lead = 0;
   #exchangesLeft = 0;
+  #repliesLeft = 0;
+  /** The members that were asked since the table became outdated. At most EXCHANGES. */
+  readonly #asked = new Set<string>();
   /** The counters at the previous tick. */
   #before = { packetsReceived: 0, probes: 0, probesFailed: 0, returns: 0 };
 
-  /** @param exchange begins a push/pull with a random member. */
-  constructor(engine: MemberlistEngine, membership: Membership, exchange: () => void) {
+  constructor(engine: MemberlistEngine, membership: Membership, ask: Ask) {
     this.#engine = engine;
     this.#membership = membership;
-    this.#exchange = exchange;
+    this.#ask = ask;
   }
 
-  /** True if this node does not know which of the other nodes are alive. */
   get isOutdated(): boolean {
-    return this.#exchangesLeft > 0;
+    return this.#exchangesLeft > 0 && this.#repliesLeft > 0;
   }
 
   /** Called once per probe interval. */
@@ -65,15 +70,19 @@ export class CatchUp {
     this.#lead = Math.min(LEAD_MAX, Math.max(0, this.#lead + failed - succeeded));
     const returned = returns - before.returns;
     const isHealed = returned >= Math.max(RETURNED_MIN, table.aliveCount * RETURNED_PART);
-    if (isHealed || this.#lead >= LEAD_OUTDATED) this.#exchangesLeft = EXCHANGES;
-    if (!this.isOutdated || packetsReceived === before.packetsReceived) return;
+    if (isHealed || this.#lead >= LEAD_OUTDATED) {
+      this.#exchangesLeft = EXCHANGES;
+      this.#repliesLeft = REPLIES;
+      this.#asked.clear();
+    }
+    if (this.#exchangesLeft === 0 || packetsReceived === before.packetsReceived) return;
     this.#exchangesLeft--;
-    this.#exchange();
+    const name = this.#ask(this.#asked);
+    if (name !== undefined) this.#asked.add(name);
   }
 
-  /** Compares the node table with the reply to a push/pull, after the reply was merged. */
   *onReply(reply: PushPullMessage): Steps {
-    if (!this.isOutdated) return;
+    if (this.#exchangesLeft === 0) return;
     const known = new Set<string>();
     let alive = 0;
     yield* reply.visitNodes(({ name, state }) => {
@@ -83,10 +92,11 @@ export class CatchUp {
     // The other member is outdated too, and has sent only itself.
     if (alive < 2) return;
     const { table, local } = this.#engine;
-    const unknown = table.nodes.filter((node) =>
-      !known.has(node.name) && node !== local && node.status !== NodeStatus.left
-    );
-    for (const node of unknown.slice(0, ASKED_MAX)) this.#membership.doubt(node);
-    this.#exchangesLeft = Math.max(0, this.#exchangesLeft - EXCHANGES_PER_REPLY);
+    const lacking = table.nodes.filter((node) => !known.has(node.name) && node !== local);
+    const live = this.isOutdated ? lacking.filter((node) => !isGone(node)) : [];
+    for (const node of live.slice(0, SUSPECTED_MAX)) this.#membership.doubt(node);
+    this.#repliesLeft--;
+    const mayHaveLeft = lacking.some(({ status }) => status === NodeStatus.dead);
+    if (!this.isOutdated && !mayHaveLeft) this.#exchangesLeft = 0;
   }
 }

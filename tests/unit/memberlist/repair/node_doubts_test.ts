@@ -1,7 +1,7 @@
-/** A member suspects a node that has left, so it has missed the leave. */
+/** The doubts that messages of other nodes raise. */
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
-import { alive, dead, messagesOf, ping, pushPull, suspect, World } from "../fakes.ts";
+import { ack, alive, dead, ping, pushPull, suspect, World } from "../fakes.ts";
 
 /** Creates a member that knows that `other` has left, and which calls of the layer above it makes. */
 function createWorld(): { world: World; missed: string[] } {
@@ -51,19 +51,39 @@ Deno.test("missed leave: older messages right after the leave, other incarnation
   deepEqual(missed, []);
 });
 
-Deno.test("a ping from an unknown node begins a push/pull with it, at most once in 5 s", () => {
+/** The pings that the member sends to the host 21 after a ping from there. */
+function pingedBy(world: World, sourceNode: string) {
+  world.receive(ping({ node: "me", sourceNode, sourceAddr: Uint8Array.of(127, 0, 0, 21), sourcePort: 7946 }));
+  return world.takeMessages().filter(({ to }) => to === "127.0.0.21:7946").flatMap(({ ping }) => ping ?? []);
+}
+
+function createMember(): World {
   const { world } = createWorld();
   // After the first push/pull, this node is no longer waiting for a join.
   world.exchange(Address.fromHost("127.0.0.11", 7946), pushPull([]));
-  const from = { node: "me", sourceAddr: Uint8Array.of(127, 0, 0, 21), sourcePort: 7946 };
-  const opened = () => world.transport.exchanges.splice(0).map(({ to }) => to);
-  opened();
-  world.receive(ping({ ...from, sourceNode: "n11" }));
-  deepEqual(opened(), []);
-  for (const sourceNode of ["new", "newer"]) world.receive(ping({ ...from, sourceNode }));
-  deepEqual(opened(), ["127.0.0.21:7946"]);
-  equal(messagesOf(world.transport.take()[0]!.bytes)[0]!.ack?.seqNo, 0);
-  world.runFor(5_000);
-  world.receive(ping({ ...from, sourceNode: "newer" }));
-  deepEqual(opened(), ["127.0.0.21:7946"]);
+  world.transport.exchanges.length = 0;
+  return world;
+}
+
+Deno.test("stranger: an unknown node that pings gets a push/pull, but only after it has answered under its name", () => {
+  const world = createMember();
+  const [back] = pingedBy(world, "new");
+  deepEqual([back!.node, world.transport.exchanges], ["new", []]);
+  world.receive(ack(back!.seqNo));
+  deepEqual(world.transport.exchanges.map(({ to }) => to), ["127.0.0.21:7946"]);
+});
+
+Deno.test("stranger: known nodes raise no doubt, nor does the ping to a stranger, so two strangers cannot ping each other for ever", () => {
+  const world = createMember();
+  const [back] = pingedBy(world, "new");
+  deepEqual(pingedBy(world, back!.sourceNode), []);
+  deepEqual(pingedBy(world, "n11"), []);
+});
+
+Deno.test("stranger: a node that gossip has brought in the meantime gets no push/pull", () => {
+  const world = createMember();
+  const [back] = pingedBy(world, "new");
+  world.addNode("new", 21);
+  world.receive(ack(back!.seqNo));
+  deepEqual(world.transport.exchanges, []);
 });

@@ -1,0 +1,48 @@
+/** What a member can doubt, and how it finds out. See the section on repair in docs/architecture.md. */
+import type { PingEnd, PingOptions } from "../ping/pinger.ts";
+import type { PingTarget } from "../ping/stream_ping.ts";
+
+/** The steps of a repair. Each is left out if it is undefined. The push/pull follows only if the ping was answered. */
+export interface Remedy {
+  readonly ping?: PingOptions;
+  readonly pushPull?: "plain" | "join";
+}
+
+/**
+ * The remedy for each reason, the most urgent one first. Timers of this member pace the first five reasons. Any host
+ * can cause the last three with forged messages, so these get what the others leave of the budget.
+ */
+// deno-fmt-ignore
+const TABLE = {
+  /** This member was cut off, and has missed gossip. The doubt names a random live member. */
+  cutOff:      {                               pushPull: "plain" },
+  /** The same, because gossip went to an old address of this member. */
+  moved:       {                               pushPull: "plain" },
+  /** A failed member may be behind a partition that has ended. */
+  failed:      { ping: { effort: "datagram" }, pushPull: "join" },
+  /** The same, but rarely and over TCP, in case UDP is blocked. */
+  reconnect:   { ping: { effort: "stream" },   pushPull: "join" },
+  /** A member stays in the status leaving. This member has missed its refutation, or its end. */
+  leaving:     { ping: { effort: "stream" },   pushPull: "plain" },
+  /** A suspect answers pings, but its refutation does not arrive. */
+  unrefuted:   {                               pushPull: "plain" },
+  /** Another member suspects a node that has left. It has missed the leave, or this member has missed a return. */
+  missedLeave: { ping: { effort: "brief" } },
+  /** A node lists this member, which has not heard of it. A ping with a name would make this member a stranger there. */
+  stranger:    { ping: { effort: "datagram", isAnonymous: true }, pushPull: "plain" },
+} as const satisfies Record<string, Remedy>;
+
+export type Reason = keyof typeof TABLE;
+export const REMEDIES: Readonly<Record<Reason, Remedy>> = TABLE;
+export const REASONS = Object.keys(TABLE) as readonly Reason[];
+
+/** A doubt about a node at an address. Its callbacks must not report further doubts. */
+export interface Doubt {
+  readonly reason: Reason;
+  readonly about: PingTarget;
+  /** Asked before each step, and before {@linkcode onPinged}. False if the doubt was settled in another way. */
+  readonly holds?: () => boolean;
+  readonly onPinged?: PingEnd;
+  /** Runs the push/pull in place of the scheduler, and then calls `done` once. */
+  readonly pushPull?: ((done: () => void) => void) | undefined;
+}

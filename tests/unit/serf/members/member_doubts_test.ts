@@ -1,0 +1,108 @@
+import { deepEqual, equal, ok } from "../../../support/assert.ts";
+import { TransportError } from "../../../../lib/base/errors.ts";
+import type { Doubt, Reason } from "../../../../lib/memberlist/repair/doubt.ts";
+import { MemberStatus } from "../../../../lib/serf/members/member.ts";
+import { MemberDoubts } from "../../../../lib/serf/members/member_doubts.ts";
+import { SimClock } from "../../../../lib/sim/sim_clock.ts";
+import { makeNode, RecordingLogger } from "../fakes.ts";
+import { makeEngine } from "../parts.ts";
+
+const { alive, leaving, left, failed } = MemberStatus;
+const INTERVAL = 30_000;
+
+/** A member in a cluster of `size` alive members. */
+function fixture(size: number) {
+  const clock = new SimClock(), logger = new RecordingLogger();
+  const reported: (Doubt & { atMs: number })[] = [], suspected: string[] = [];
+  const engine = makeEngine({
+    ports: { clock, logger },
+    options: { reconnectIntervalMs: INTERVAL },
+    memberlist: {
+      repair: (doubt) => void reported.push({ ...doubt, atMs: clock.nowMs() }),
+      suspect: (name) => void suspected.push(name),
+    },
+  });
+  const { table } = engine, doubts = new MemberDoubts(engine);
+  table.onGone = () => doubts.onFailed();
+  let port = 1;
+  const add = (name: string, status: MemberStatus, at = port++) =>
+    table.setStatus(table.add(makeNode(name, "127.0.0.1", at), alive, 0n), status);
+  for (let i = 0; i < size; i++) add(`n${i}`, alive);
+  const about = (reason: Reason) => reported.filter((doubt) => doubt.reason === reason);
+  return { clock, logger, engine, table, doubts, suspected, add, about };
+}
+
+Deno.test("D.11: while there are failed members, the reconnector contacts one per interval", () => {
+  const f = fixture(1);
+  const gone = f.add("gone", failed);
+  f.clock.run(3 * INTERVAL);
+  const times = f.about("reconnect").map(({ atMs }) => atMs);
+  deepEqual(times.map((atMs) => Math.round(atMs - times[0]!)), [0, INTERVAL, 2 * INTERVAL]);
+  equal(f.logger.lines[0], "INFO serf: attempting reconnect to gone 127.0.0.1:2");
+  f.table.setStatus(gone, alive);
+  equal(f.about("reconnect")[2]!.holds!(), false);
+  f.clock.run(6 * INTERVAL);
+  deepEqual([f.about("reconnect").length, f.clock.armedCount], [3, 0]);
+});
+
+Deno.test("D.11: the probability of a reconnect attempt is failed / (members - failed - left)", () => {
+  const f = fixture(8);
+  for (const [i, status] of [left, left, left, left, failed, failed].entries()) f.add(`gone${i}`, status);
+  f.clock.run(1_000 * INTERVAL);
+  const attempts = f.about("reconnect").length;
+  ok(attempts > 215 && attempts < 285, `${attempts} attempts`);
+  ok(f.logger.lines.includes("DEBUG serf: forgoing reconnect for random throttling"));
+});
+
+Deno.test("all members together ping a failed member about once per probe interval, and seldom wake up for it", () => {
+  for (const size of [1, 20]) {
+    const f = fixture(size);
+    f.add("gone", failed);
+    f.clock.run(size * 100_000);
+    const pings = f.about("failed").length;
+    ok(pings > 70 && pings < 130, `${pings} pings`);
+    ok(f.clock.steps <= pings + size * 4);
+  }
+});
+
+Deno.test("a failed member is not contacted if its host has returned with another name", () => {
+  const f = fixture(1);
+  f.add("old name", failed, 500);
+  f.add("new name", alive, 500);
+  f.clock.run(10 * INTERVAL);
+  deepEqual([f.about("failed"), f.about("reconnect")], [[], []]);
+});
+
+Deno.test("no timer runs without failed or leaving members, or after the local node has begun to leave", () => {
+  const f = fixture(2);
+  f.add("left", left);
+  equal(f.clock.armedCount, 0);
+  f.add("gone", failed);
+  f.doubts.onLeaving();
+  f.engine.state = "leaving";
+  f.doubts.stop();
+  f.add("another", failed);
+  f.doubts.onLeaving();
+  equal(f.clock.armedCount, 0);
+});
+
+Deno.test("a member that is still leaving after 2 s is doubted, with growing pauses, until it is alive or gone", () => {
+  const f = fixture(1);
+  const member = f.add("a", leaving);
+  f.doubts.onLeaving();
+  f.clock.run(13_000);
+  f.table.setStatus(member, alive);
+  f.clock.run(100_000);
+  deepEqual(f.about("leaving").map(({ atMs }) => Math.floor(atMs / 1_000)), [2, 6]);
+});
+
+Deno.test("a leaving member is suspected if its address refuses connections or has another agent, but not if it cannot be reached", () => {
+  for (const kind of ["refused", "closed", "timeout"] as const) {
+    const f = fixture(1);
+    f.add("a", leaving);
+    f.doubts.onLeaving();
+    f.clock.run(3_000);
+    f.about("leaving")[0]!.onPinged!(new TransportError(kind, kind));
+    deepEqual(f.suspected, kind === "timeout" ? [] : ["a"]);
+  }
+});
