@@ -20,7 +20,6 @@
  * Inputs: suspect messages, refutations, acks, time. Output: the nodes that have not refuted in time.
  */
 import { LogLevel } from "../../base/ports.ts";
-import { TokenBucket } from "../../base/token_bucket.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import { suspicionConfirmationsMax, suspicionMinMs } from "../formulas.ts";
 import { isLate } from "../ping/lateness.ts";
@@ -29,19 +28,11 @@ import type { PacketSender } from "../network/packet_sender.ts";
 import { sendPing } from "../ping/send_ping.ts";
 import { Suspicion } from "../state/suspicion.ts";
 
-/**
- * Limits the rate of push/pulls with suspects. Each push/pull sends the whole node table, and a hostile peer can forge
- * thousands of suspects that acknowledge pings.
- */
-const PUSH_PULLS_BURST = 20;
-const PUSH_PULLS_PER_SECOND = 2;
-
 /** Begins and ends suspicions. Each suspicion is in the {@linkcode NodeState} of the suspect. */
 export class Suspicions {
   readonly #engine: MemberlistEngine;
   readonly #sender: PacketSender;
   readonly #onTimedOut: (node: NodeState) => void;
-  readonly #pushPulls: TokenBucket;
   /** Called with a suspect that acknowledges pings, but does not refute the suspicion. */
   onRefutationMissing: ((node: NodeState) => void) | undefined = undefined;
 
@@ -50,7 +41,6 @@ export class Suspicions {
     this.#engine = engine;
     this.#sender = sender;
     this.#onTimedOut = onTimedOut;
-    this.#pushPulls = new TokenBucket(PUSH_PULLS_BURST, PUSH_PULLS_PER_SECOND, engine.clock.nowMs());
   }
 
   /** Begins a suspicion. Call this method only for a node that has no suspicion. */
@@ -124,12 +114,7 @@ export class Suspicions {
 
   #pingAgain(node: NodeState, suspicion: Suspicion, nowMs: number): void {
     suspicion.onPinged(nowMs);
-    if (suspicion.isAnswered) {
-      if (!this.#pushPulls.has(nowMs)) return;
-      this.#pushPulls.take(1);
-      this.onRefutationMissing?.(node);
-      return;
-    }
+    if (suspicion.isAnswered) return this.onRefutationMissing?.(node);
     suspicion.pingSeqNo ??= this.#engine.acks.register(suspicion);
     sendPing(this.#engine, this.#sender, node, suspicion.pingSeqNo);
   }
