@@ -105,16 +105,17 @@ export class JoinCommand {
       ? Math.max(...[..."\n\t ,"].map((one) => text.lastIndexOf(one)), 0)
       : undefined;
     const lines = text.slice(0, end).split("\n");
-    const addresses = this.#addressesIn(lines), lastError = lastLineOf(errors.bytes(), this.#command);
+    const addresses = this.#addressesIn(lines, failure !== "");
+    const lastError = lastLineOf(errors.bytes(), this.#command);
     if (failure !== "") this.#warn("failed", explainFailure(failure, errors.bytes(), this.#command));
     else if (addresses.length === 0 && lastError !== "") this.#warn("printed no address", lastError);
     return addresses;
   }
 
-  #addressesIn(lines: readonly string[]): string[] {
+  #addressesIn(lines: readonly string[], hasFailed: boolean): string[] {
     const addresses = new Set<string>();
     for (const whole of lines) {
-      const line = whole.replace(/(?:^|\s)#.*/, "").trim(), found = addressesIn(line);
+      const line = whole.replace(/(?:^|\s)#.*/, "").trim(), found = addressesIn(line, hasFailed);
       if (found === undefined) this.#onBadLine(line);
       for (const address of found ?? []) addresses.add(address);
     }

@@ -13,20 +13,30 @@ const NO_VALUE = /^(?:[<(]?(?:none|null|nil)[>)]?|undefined|n\/a|-+)(?::\d+)?$/i
 /** Matches `NODE/ADDRESS` if the name of the node can be several words, but no list. */
 const NAMED = /^[^/,;"'[\].:\t]+\/[^/\s]+$/;
 /** Matches a message such as `No resources found`. Each of its words could be the name of a host. */
-const SENTENCE = /^\p{Lu}\p{Ll}+ \p{Ll}+\b|(?:^| )(?:no|not|is|to|in|for|error|failed|cannot|denied)(?: |$)/u;
+const SENTENCE = /^\p{Lu}\p{Ll}+ \p{Ll}+\b|(?:^| )(?:no|not|is|to|in|for)(?: |$)/u;
+/** Matches a word of an error that is hardly the name of a host. It can stand alone, or in quotes. */
+const ERROR_WORD = new RegExp(
+  "^(?:error|fail(?:ed|ure)|fatal|cannot|unable|denied|refused|reset|broken|closed|aborted|killed|terminated|timeout|" +
+    "timed|exceeded|expired|throttled|unauthorized|unauthenticated|forbidden|unreachable|unavailable|invalid|" +
+    "missing|required|unexpected|nxdomain|servfail)\\.?$",
+  "i",
+);
+/** Matches two words in a row that have only letters. */
+const PLAIN_WORDS = /(?:^| )\p{L}+ \p{L}+\.?(?: |$)/u;
 
 /**
  * @param line without a comment, and without spaces at its ends.
+ * @param hasFailed true if the command has failed. Plain words are then its error, whatever its language.
  * @returns the addresses in the forms of `retry_join`. Undefined if the line has other text too. Its addresses are then
  *   not used, because an error message can name a server that is no agent.
  */
-export function addressesIn(line: string): string[] | undefined {
+export function addressesIn(line: string, hasFailed: boolean): string[] | undefined {
   // In YAML, a hyphen begins each item of a list.
   const text = line.replace(/^- +/, "");
   if (NAMED.test(text) && !NO_VALUE.test(text) && isAddress(text)) return [text];
-  if (text.includes(" ") && SENTENCE.test(text)) return undefined;
+  if (text.includes(" ") && SENTENCE.test(text) || hasFailed && PLAIN_WORDS.test(text)) return undefined;
   const words = (text.match(WORD) ?? []).filter((word) => !NO_VALUE.test(word)).map(withoutPrefixLength);
-  return words.every(isAddress) ? words : undefined;
+  return words.every((word) => isAddress(word) && !ERROR_WORD.test(word)) ? words : undefined;
 }
 
 /** Converts `10.0.0.1/24` to `10.0.0.1`. Leaves a network such as `10.0.0.0/24`, which is no address. */

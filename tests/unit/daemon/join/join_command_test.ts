@@ -80,6 +80,14 @@ testShell(
   },
 );
 
+testShell(
+  "JoinCommand takes no plain words of a failed command for hosts, whatever their language",
+  async () => {
+    const { command } = joinCommand("printf '%s\\n' 'verbindung abgelehnt' alpha 'web1 10.0.0.1'; exit 1");
+    deepEqual(await command.addresses(), ["alpha", "web1", "10.0.0.1"]);
+  },
+);
+
 testShell("JoinCommand fails if there is no address", async () => {
   await rejects(joinCommand("true").command.addresses(), NONE);
   const missing = joinCommand("/nowhere/peers --token=s3cret");
@@ -152,6 +160,7 @@ Deno.test("JoinCommand reads addresses as tools print them", async () => {
   ) deepEqual(await printing(output), [["10.0.0.1", "10.0.0.2"], 0], output);
   const lists = [
     ["alpha", "beta", "nullable", "none.example.com"],
+    ["error-pages", "timeout.example.com", "reset1"],
     ["[fd00::1]:7946", "fd00::2", "[::1]"],
     ["a/10.0.0.1", "b/[::1]:7946"],
     ["10.0.0.1", "b/10.0.0.2"],
@@ -173,6 +182,14 @@ Deno.test("JoinCommand joins no word of a message, and no network", async () => 
       "10.0.0.0/24",
       "10.0.0.1/33",
       "404",
+      "connection refused",
+      "Connection Refused",
+      "connection timed out",
+      "dial tcp 10.0.0.9:443 connection reset by peer",
+      "context deadline exceeded",
+      "Unauthorized",
+      '"token expired"',
+      "ERROR",
     ]
   ) deepEqual(await printing(output), [[], 1], output);
 });
