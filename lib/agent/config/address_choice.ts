@@ -4,7 +4,7 @@ import { lacksPort, parsePort, splitHostPort } from "../../base/host_port.ts";
 import type { InterfaceAddress, Platform } from "../../platform/platform.ts";
 import type { AgentConfig, AgentSettings, HostPort } from "./agent_config.ts";
 import { ConfigError, orExplain, orExplainAsync } from "./config_error.ts";
-import { isForwardable, isLinkLocal, isPrivate } from "../../base/special_addresses.ts";
+import { isForwardable, isLinkLocal, isLoopback, isPrivate } from "../../base/special_addresses.ts";
 import { errorText } from "../../base/error_text.ts";
 
 /** The default gossip port. */
@@ -75,7 +75,7 @@ export async function resolveListenAddress(text: string, platform: Platform): Pr
  */
 export async function chooseBind(
   settings: Pick<AgentSettings, "bind" | "interfaceName">,
-  platform: Platform,
+  platform: Pick<Platform, "resolveHost" | "interfaces">,
   notice: (line: string) => void,
 ): Promise<HostPort> {
   const bind = await orExplainAsync("Invalid bind address", () => resolveHostPort(settings.bind, platform));
@@ -105,6 +105,7 @@ export async function chooseBind(
  *
  * @param bound the address of the gossip sockets. Its port is never 0.
  * @param warn receives a warning if the chosen address can be wrong.
+ * @param optionFor writes the option that advertises a host, for the error.
  * @throws {Error} `Failed to get final advertise address: ...`.
  */
 export async function chooseAdvertised(
@@ -112,6 +113,7 @@ export async function chooseAdvertised(
   bound: Address,
   platform: Pick<Platform, "interfaces" | "defaultRoute">,
   warn: (text: string) => void,
+  optionFor: (host: string) => string = advertiseFlag,
 ): Promise<Address> {
   const { advertise, bind } = config;
   if (advertise !== undefined) {
@@ -123,10 +125,8 @@ export async function chooseAdvertised(
   const interfaces = platform.interfaces(), { interfaceName, fault } = await platform.defaultRoute();
   const host = choosePrivate(interfaces, interfaceName);
   if (host === undefined) {
-    throw finalAddressError(
-      "No private IP address found, and explicit IP not provided. " +
-        "Set 'advertise' to the address at which other members reach this host",
-    );
+    const advice = adviceWithoutPrivate(interfaces, interfaceName, optionFor);
+    throw finalAddressError(`No private IP address found, and explicit IP not provided. ${advice}`);
   }
   const chosen = interfaces.find((entry) => entry.host === host)?.interfaceName;
   const others = interfaces.filter((entry) => entry.interfaceName !== chosen);
@@ -136,6 +136,24 @@ export async function chooseAdvertised(
     );
   }
   return Address.fromBytes(toV4Mapped(parseIp(host)!), bound.port)!;
+}
+
+/** Names the best address of a host that has no private one. It may be public, so only the user can choose it. */
+function adviceWithoutPrivate(
+  interfaces: readonly InterfaceAddress[],
+  defaultInterface: string | undefined,
+  optionFor: (host: string) => string,
+): string {
+  const best = inOrder(interfaces, defaultInterface).find(({ ip }) => !isLoopback(ip) && !isLinkLocal(ip));
+  if (best === undefined) return "Set 'advertise' to the address at which other members reach this host";
+  const { host, interfaceName } = best;
+  return `This host has ${host} on ${interfaceName}. If other members reach it there, use ` +
+    `${optionFor(host.includes(":") ? `[${host}]` : host)}, and an encryption key if the address is public`;
+}
+
+/** Shells take brackets for a pattern. */
+function advertiseFlag(host: string): string {
+  return host.startsWith("[") ? `-advertise='${host}'` : `-advertise=${host}`;
 }
 
 /**
@@ -153,31 +171,31 @@ export function isWildcard(host: string): boolean {
 
 /**
  * Chooses one of this host's private addresses (RFC 6890) to advertise. Ignores addresses that are useless to other
- * hosts, such as loopback and link-local addresses. The order of preference:
+ * hosts, such as loopback and link-local addresses.
+ */
+export function choosePrivate(
+  interfaces: readonly InterfaceAddress[],
+  defaultInterface: string | undefined,
+): string | undefined {
+  return inOrder(interfaces, defaultInterface).find(({ ip }) => isForwardable(ip) && isPrivate(ip))?.host;
+}
+
+/**
+ * Sorts addresses by preference:
  *
  * 1. the interface of the default route, then other interfaces;
  * 2. IPv4, then IPv6;
  * 3. larger networks, then smaller ones;
  * 4. the order in which the system lists them.
  */
-export function choosePrivate(
+function inOrder(
   interfaces: readonly InterfaceAddress[],
   defaultInterface: string | undefined,
-): string | undefined {
-  const candidates = interfaces
-    .map((entry) => ({ ...entry, ip: parseIp(entry.host) }))
-    .filter((entry) => entry.ip !== undefined && isForwardable(entry.ip))
-    .map((entry) => ({
-      host: entry.host,
-      ip: entry.ip!,
-      rank: [
-        entry.interfaceName === defaultInterface ? 0 : 1,
-        entry.ip!.length,
-        entry.prefixLength,
-      ],
-    }));
-  candidates.sort((a, b) => compareRanks(a.rank, b.rank));
-  return candidates.find((entry) => isPrivate(entry.ip))?.host;
+): (InterfaceAddress & { readonly ip: Uint8Array })[] {
+  return interfaces.flatMap((entry) => {
+    const ip = parseIp(entry.host), place = entry.interfaceName === defaultInterface ? 0 : 1;
+    return ip === undefined ? [] : [{ ...entry, ip, rank: [place, ip.length, entry.prefixLength] }];
+  }).sort((a, b) => compareRanks(a.rank, b.rank));
 }
 
 /** Formats an address as `host:port`, with brackets around an IPv6 address. */

@@ -154,6 +154,29 @@ Deno.test("chooseAdvertised() chooses an address that others can reach", async (
   );
 });
 
+Deno.test("chooseAdvertised() chooses no address outside the private ranges, but names it and the flag that uses it", async () => {
+  const useless = [at("lo", "127.0.0.1", 8), at("eth0", "fe80::1", 64), at("eth0", "169.254.0.7", 16)];
+  const cases = [
+    ["2a01:4f8::5", "-advertise='[2a01:4f8::5]'"],
+    ["11.2.3.4", "-advertise=11.2.3.4"],
+    // Some clusters give pods addresses of this reserved block.
+    ["240.10.0.4", "-advertise=240.10.0.4"],
+  ] as const;
+  const bind = { host: "0.0.0.0", port: 7000 }, bound = Address.fromHost("0.0.0.0", 7000);
+  for (const [host, flag] of cases) {
+    const interfaces = [...useless, at("tun0", "12.0.0.1", 8), at("eth0", host, 24)];
+    const platform = new FakePlatform({ interfaces, defaultInterface: "eth0" });
+    await rejects(chooseAdvertised({ bind, advertise: undefined }, bound, platform, fail), {
+      message:
+        "Failed to get final advertise address: No private IP address found, and explicit IP not provided. " +
+        `This host has ${host} on eth0. If other members reach it there, use ${flag}, and an encryption key if the ` +
+        "address is public",
+    });
+    const advertise = await resolveAdvertised(flag.replace(/^-advertise=|'/g, ""), bind, platform);
+    deepEqual(advertise, { host, port: 7000 });
+  }
+});
+
 Deno.test("chooseAdvertised() warns if the default route is unknown and several interfaces have a private address", async () => {
   const a = at("a", "10.0.0.1", 8), b = at("b", "192.168.4.1", 16);
   const fault = "ip: permission denied";
