@@ -22,7 +22,7 @@ export interface AccessRules {
   readonly access: AccessTokens;
   /**
    * The names that the header `Host` may have, in lower case. IP addresses and `localhost` are always accepted. If
-   * clients need a token, every name is accepted.
+   * clients need a token, every name is accepted. Health checks always accept every name.
    */
   readonly names: readonly string[];
   /** Logs refused tokens and requests. */
@@ -38,7 +38,7 @@ export interface AccessRules {
 export function checkAccess(
   headers: Headers,
   { access, names, audit }: AccessRules,
-  { isPublic, command = "" }: Pick<Route, "isPublic" | "command">,
+  { isPublic, isProbe, command = "" }: Pick<Route, "isPublic" | "isProbe" | "command">,
   remote: string,
 ): AccessToken | undefined {
   const host = headers.get("host") ?? "";
@@ -53,7 +53,7 @@ export function checkAccess(
   const token = access.initial ?? access.find(sent);
   // The Host header is checked only if clients need no token. If they need one, a page of another site is refused
   // because it has no token. A request without a Host header is accepted, because it does not come from a browser.
-  if (access.initial !== undefined && host !== "" && !isOwnName(host, names)) {
+  if (access.initial !== undefined && isProbe !== true && host !== "" && !isOwnName(host, names)) {
     throw new HttpError(403, "The Host header must be an IP address, localhost, or the name in http_addr.");
   }
   if (isPublic === true) return token;

@@ -54,6 +54,8 @@ export interface Route {
   readonly summary: string;
   /** True if the route needs no token. */
   readonly isPublic?: true;
+  /** True for a health check. It tells nothing secret, so the header `Host` may have any name, such as a load balancer's. */
+  readonly isProbe?: true;
   /**
    * An RPC command with the same or a similar effect. A client needs a role that allows this command. If the field is
    * missing, the client needs the role `admin`. Public routes do not use this field, because their clients need no

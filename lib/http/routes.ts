@@ -35,6 +35,7 @@ export const ROUTES: readonly Route[] = [
     path: "/healthz",
     summary: "Tells whether the agent works.",
     isPublic: true,
+    isProbe: true,
     type: TEXT_TYPE,
     answer: () => textResponse("ok\n"),
   },
@@ -43,6 +44,7 @@ export const ROUTES: readonly Route[] = [
     path: "/readyz",
     summary: "Tells whether the agent has joined its cluster and sees other members.",
     isPublic: true,
+    isProbe: true,
     type: TEXT_TYPE,
     statuses: { 503: "The agent is not ready. The body has the reason." },
     async answer({ context }) {

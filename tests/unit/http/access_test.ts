@@ -11,6 +11,19 @@ import { HOST, send, withServer } from "./http_client.ts";
 const TOKEN = { Authorization: "Bearer secret" };
 const JSON_TYPE = { "Content-Type": "application/json" };
 
+Deno.test("HTTP access: health checks accept any Host, such as the name of a Service in Kubernetes", async () => {
+  await withServer({}, async ({ port }) => {
+    const statusOf = async (request: string) =>
+      (await send(port, request, { Host: "serf.default.svc:7380" })).status;
+    for (const request of ["GET /healthz", "GET /readyz", "HEAD /readyz"]) {
+      equal(await statusOf(request), 200, request);
+    }
+    for (const request of ["GET /metrics", "GET /ui/", "GET /v1/members"]) {
+      equal(await statusOf(request), 403, request);
+    }
+  });
+});
+
 Deno.test("HTTP access: the Host must be an IP address, localhost or a name of the server", async () => {
   await withServer({ names: ["serf.example.com"] }, async ({ port }) => {
     const statusOf = async (host: string) => (await send(port, "GET /v1/report", { Host: host })).status;
