@@ -2,7 +2,7 @@
 import { AgentHistory } from "../../lib/agent/history/agent_history.ts";
 import { EventHandlers } from "../../lib/agent/events/event_handlers.ts";
 import { Reporter } from "../../lib/agent/report/reporter.ts";
-import { IsolationWatch } from "../../lib/agent/isolation_watch.ts";
+import { JoinLoop } from "../../lib/agent/join/join_loop.ts";
 import type { Address } from "../../lib/base/address.ts";
 import { JoinError } from "../../lib/base/errors.ts";
 import type { Storage } from "../../lib/base/ports.ts";
@@ -77,8 +77,15 @@ export class SimAgent {
       past: this.past,
     };
     this.reporter = new Reporter(sources);
-    const isAlone = () => serf.state === "alive" && serf.memberlist.aliveCount <= 1;
-    new IsolationWatch({ isAlone, join: () => this.#join() }, RETRY_MS, process, logger).start();
+    const member = { serf, contact: () => this.#join(), onAttempt: () => {} };
+    const plan = {
+      addresses: [],
+      whenAlone: () => settings.joins,
+      pauseMaxMs: RETRY_MS,
+      replay: true,
+      keepJoining: false,
+    };
+    void new JoinLoop(member, plan, process, logger).start();
   }
 
   onEvent(event: SerfEvent): void {

@@ -18,12 +18,8 @@ export function joinAdvice(failure: string): string | undefined {
     "that both sides have the same 'label', and that its 'allowed_networks' include this host";
 }
 
-/**
- * Describes a failed join in one line: the errors of the first few addresses, the number of other errors, and advice.
- * @param error an AggregateError describes several joins.
- */
+/** Describes a failed join in one line: the errors of the first few addresses, the number of other errors, and advice. */
 export function joinFaultText(error: unknown): string {
-  if (error instanceof AggregateError) return error.errors.map(joinFaultText).join("; ");
   if (!(error instanceof JoinError)) return errorText(error);
   const causes = error.failures.slice(0, CAUSES_MAX).map(({ text }) => text);
   const more = error.failures.length - causes.length;

@@ -20,6 +20,7 @@ export interface JoinAddressOptions {
  * Resolves `host`, `host:port`, `ip`, `ip:port`, `[v6]`, `[v6]:port`, a bare `v6`, or a name with SRV records
  * (`_serf._tcp.example.com`). The text can begin with a node's name and a slash, which are ignored.
  *
+ * @param onFound called with the addresses of each host, as soon as they are known.
  * @returns the addresses of the host, in the resolver's order. For SRV records: the addresses of at most
  *   {@linkcode SERVERS_MAX} servers, those with the lowest priority value first.
  * @throws {Error} `empty node name provided`, `lookup x: no such host`, ... The caller adds `text` to the message.
@@ -28,13 +29,16 @@ export async function resolveJoinAddress(
   text: string,
   { defaultPort, family }: JoinAddressOptions,
   names: Pick<Platform, "resolveHost" | "resolveService">,
+  onFound: (addresses: Address[]) => void = () => {},
 ): Promise<Address[]> {
   const slash = text.indexOf("/");
   if (slash === 0) throw new Error("empty node name provided");
   const address = text.slice(slash + 1);
   const resolve = async ({ host, port }: ServiceTarget) => {
     const literals = parseIp(host) === undefined ? await names.resolveHost(host) : [host];
-    return preferred(literals.map((literal) => Address.fromHost(literal, port)), family);
+    const addresses = preferred(literals.map((literal) => Address.fromHost(literal, port)), family);
+    onFound(addresses);
+    return addresses;
   };
   if (SRV_NAME.test(address)) return await firstServers(await names.resolveService(address), resolve);
   return await resolve(splitJoinAddress(address, defaultPort));

@@ -21,6 +21,7 @@ export const FINDING_CODES = [
   "address-unreachable",
   "clock-wrong",
   "clusters-merged",
+  "clusters-separate",
   "disk-slow",
   "encryption-not-enforced",
   "events-missed",

@@ -112,7 +112,7 @@ export class Peers {
  * @param ask sends the request, and calls `done` with the answer.
  * @returns undefined if the agent sends no reports; null if it cannot be reached, or gets too many requests now.
  */
-function reportFrom(
+export function reportFrom(
   ask: (done: Parameters<Serf["ask"]>[3]) => void,
 ): Promise<AgentReport | null | undefined> {
   return new Promise((resolve) =>

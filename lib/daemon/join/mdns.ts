@@ -64,12 +64,12 @@ export class Mdns {
 
   /**
    * Starts to answer questions, and sends the first question.
-   * @param address the address that the agent advertises.
+   * @param local has the address that the agent advertises, which can change.
    * @throws {Error} if no multicast socket can be opened, or if the cluster's name does not fit into a DNS name.
    */
   static async start(
     agent: DiscoveringAgent,
-    address: Address,
+    local: { readonly address: Address },
     platform: Pick<Platform, "clock" | "hostname" | "openMulticast">,
   ): Promise<Mdns> {
     const { config } = agent, { discover: cluster, nodeName } = config;
@@ -78,7 +78,9 @@ export class Mdns {
       cluster,
       nodeName,
       hostName: platform.hostname(),
-      address,
+      get address() {
+        return local.address;
+      },
     };
     const mdns = new Mdns(agent, service, platform.clock);
     const interfaceName = config.mdnsInterface || config.interfaceName;

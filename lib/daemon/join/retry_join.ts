@@ -1,43 +1,29 @@
 /**
- * `-retry-join` and `join_command`: tries to join in the background, again and again, until a join succeeds. See
+ * The rules of `-retry-join` for the first join: its lines in the log, `retry_interval` and `retry_max_attempts`. See
  * interfaces.md 2.13.
  */
 import type { Agent } from "../../agent/agent.ts";
-import type { AgentConfig } from "../../agent/config/agent_config.ts";
+import type { JoinResult } from "../../agent/contact.ts";
+import { joinFaultText } from "../../agent/join_fault.ts";
+import { JoinError } from "../../base/errors.ts";
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { type Clock, LogLevel } from "../../base/ports.ts";
-import { Timer } from "../../base/timer_heap.ts";
-import { joinFaultText } from "../../agent/join_fault.ts";
-
-/** What {@linkcode RetryJoin} needs of the agent. A join without any address must fail. */
-export interface RetryingAgent extends Pick<Agent, "logger" | "tryJoin"> {
-  readonly config: Pick<AgentConfig, "retryJoin" | "replayOnJoin" | "retryIntervalMs" | "retryMaxAttempts">;
-}
 
 /**
- * Tries to join, again and again, until a join succeeds. The states:
- * ```
- * idle      --start--> joining
- * joining   --joined--> done
- * joining   --failed--> waiting
- * joining   --failed, no retry is left--> done, and onGivenUp is called
- * waiting   --after retry_interval--> joining
- * any state --stop--> done
- * ```
- * The interval is usually long, and a join of the agent's own address always succeeds. So an {@linkcode IsolationWatch}
- * also makes attempts, until another member is known.
+ * Watches the attempts of the join loop until one succeeds, and asks for one after each `retry_interval`. Only the failures
+ * of these are logged and counted, because the loop makes more attempts while the agent is alone.
  */
 export class RetryJoin {
-  readonly #agent: RetryingAgent;
+  /** When the next attempt counts, by the monotonic clock. Infinity during that attempt, and after the last one. */
+  dueMs = -Infinity;
+  readonly #agent: Agent;
   readonly #clock: Clock;
   readonly #onGivenUp: () => void;
-  readonly #timer = new Timer(() => this.start());
-  readonly #attempted = Promise.withResolvers<void>();
   #retriesLeft: number;
-  #stopped = false;
+  #isOver = false;
 
   /** @param onGivenUp called when the last allowed attempt has failed. */
-  constructor(agent: RetryingAgent, clock: Clock, onGivenUp: () => void) {
+  constructor(agent: Agent, clock: Clock, onGivenUp: () => void) {
     const { retryMaxAttempts } = agent.config;
     this.#agent = agent;
     this.#clock = clock;
@@ -45,48 +31,55 @@ export class RetryJoin {
     this.#retriesLeft = retryMaxAttempts > 0 ? retryMaxAttempts : Infinity;
   }
 
-  /** Resolves at the end of the first attempt, or when {@linkcode stop} is called. */
-  get attempted(): Promise<void> {
-    return this.#attempted.promise;
-  }
-
-  /** Makes one attempt to join. Call this method once. The timer then calls it for each retry. */
-  start(): void {
-    const { retryJoin, replayOnJoin } = this.#agent.config;
+  /** Call this method when an attempt begins. */
+  onAttempt(attempt: Promise<JoinResult>): void {
+    const { config: { retryJoin, joinCommand, replayOnJoin } } = this.#agent;
+    const texts = joinCommand === "" ? retryJoin : [...retryJoin, "join_command"];
+    if (this.#clock.nowMs() < this.dueMs) {
+      return void attempt.then(({ contacted, failures }) => {
+        if (contacted === 0 || this.#isOver) return;
+        this.#agent.reporter.onJoin(texts, "");
+        this.#agent.reporter.onAddressesFailed(failures);
+        this.#onJoined(contacted);
+      });
+    }
+    this.dueMs = Infinity;
     this.#log(LogLevel.info, `Joining cluster...(replay: ${replayOnJoin})`);
-    this.#agent.tryJoin(retryJoin, replayOnJoin)
+    this.#agent.followJoin(texts, replayOnJoin, attempt.then(orThrow))
       .then((count) => this.#onJoined(count), (error) => this.#onFailed(error));
   }
 
-  /** Makes no more attempts. The result of an attempt that is still running is ignored. */
+  /** Asks for no more attempts. The result of an attempt that is still running is ignored. */
   stop(): void {
-    this.#stopped = true;
-    this.#attempted.resolve();
-    this.#clock.disarm(this.#timer);
+    this.#isOver = true;
+    this.dueMs = Infinity;
   }
 
   #onJoined(count: number): void {
-    this.#attempted.resolve();
-    if (this.#stopped) return;
-    this.#log(LogLevel.info, `Join completed. Synced with ${count} initial agents`);
+    if (!this.#isOver) this.#log(LogLevel.info, `Join completed. Synced with ${count} initial agents`);
+    this.stop();
   }
 
   #onFailed(error: unknown): void {
-    this.#attempted.resolve();
-    if (this.#stopped) return;
+    if (this.#isOver) return;
     const { retryIntervalMs } = this.#agent.config;
     const text = `Join failed: ${joinFaultText(error)}`;
     if (this.#retriesLeft-- === 0) {
-      this.#stopped = true;
+      this.stop();
       this.#log(LogLevel.error, `${text}, maximum retry join attempts made, exiting`);
       this.#onGivenUp();
       return;
     }
     this.#log(LogLevel.warn, `${text}, retrying in ${formatGoDuration(retryIntervalMs)}`);
-    this.#clock.arm(this.#timer, retryIntervalMs);
+    this.dueMs = this.#clock.nowMs() + retryIntervalMs;
   }
 
   #log(level: LogLevel, text: string): void {
     this.#agent.logger.log(level, `agent: ${text}`);
   }
+}
+
+function orThrow(result: JoinResult): JoinResult {
+  if (result.contacted === 0) throw new JoinError(result.failures);
+  return result;
 }

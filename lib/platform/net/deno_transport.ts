@@ -7,9 +7,11 @@ import { datagramSocket } from "./deno_datagrams.ts";
 import type { FaultHook } from "../faults.ts";
 import type { GossipOptions } from "../platform.ts";
 import { LossWatch } from "./loss_watch.ts";
-import { SocketTransport } from "./socket_transport.ts";
+import { type GossipSockets, SocketTransport } from "./socket_transport.ts";
 
 export class DenoTransport extends SocketTransport {
+  readonly #open: (host: string, port: number) => BoundSockets;
+
   /**
    * Binds UDP and TCP. If the constructor throws, no socket stays open.
    *
@@ -26,15 +28,32 @@ export class DenoTransport extends SocketTransport {
     faults: FaultHook,
     streamsMax?: number,
   ) {
-    const wanted = Address.fromHost(host, port);
-    const bound = bindSockets(wanted.host, port);
-    const lossWatch = new LossWatch(bound.datagrams, options.onPacketsLost);
-    const sockets = {
-      listener: tcpListener(bound.listener),
-      datagrams: datagramSocket(bound.datagrams, faults, lossWatch),
-      reach: bound.reach,
-      connect,
-    };
-    super(wanted.withPort(bound.port), sockets, options, clock, faults, streamsMax);
+    const open = (host: string, port: number) => openSockets(host, port, options, faults);
+    const { bound, sockets } = open(host, port);
+    super(bound, sockets, options, clock, faults, streamsMax);
+    this.#open = open;
   }
+
+  rebind(host: string): void {
+    const { bound, sockets } = this.#open(host, this.bound.port);
+    this.replaceSockets(bound, sockets);
+  }
+}
+
+interface BoundSockets {
+  readonly bound: Address;
+  readonly sockets: GossipSockets;
+}
+
+function openSockets(host: string, port: number, options: GossipOptions, faults: FaultHook): BoundSockets {
+  const wanted = Address.fromHost(host, port);
+  const bound = bindSockets(wanted.host, port);
+  const lossWatch = new LossWatch(bound.datagrams, options.onPacketsLost);
+  const sockets = {
+    listener: tcpListener(bound.listener),
+    datagrams: datagramSocket(bound.datagrams, faults, lossWatch),
+    reach: bound.reach,
+    connect,
+  };
+  return { bound: wanted.withPort(bound.port), sockets };
 }

@@ -20,10 +20,12 @@ export interface GossipSockets {
 }
 
 export class SocketTransport implements GossipTransport {
-  readonly bound: Address;
+  bound: Address;
   readonly counters = new TransportCounters();
-  readonly #udp: UdpSocket;
-  readonly #server: ExchangeServer;
+  readonly #inbound: ConstructorParameters<typeof ExchangeServer>[1];
+  #udp: UdpSocket;
+  #server: ExchangeServer;
+  #sink: TransportSink | undefined = undefined;
   readonly #client: ExchangeClient;
 
   /**
@@ -42,12 +44,23 @@ export class SocketTransport implements GossipTransport {
     const limits = streamLimits(streamsMax), { counters } = this;
     this.bound = bound;
     this.#udp = new UdpSocket(datagrams, reach, counters);
-    const inbound = { clock, faults, budget: new StreamBudget(limits), counters, timeoutMs };
-    this.#server = new ExchangeServer(listener, inbound);
+    this.#inbound = { clock, faults, budget: new StreamBudget(limits), counters, timeoutMs };
+    this.#server = new ExchangeServer(listener, this.#inbound);
     this.#client = new ExchangeClient({ clock, faults, budget: new StreamBudget(limits), connect });
   }
 
+  /** Closes the sockets at which the transport listens, and takes others. Exchanges that it has opened continue. */
+  protected replaceSockets(bound: Address, { listener, datagrams, reach }: GossipSockets): void {
+    this.#udp.close();
+    this.#server.close();
+    this.bound = bound;
+    this.#udp = new UdpSocket(datagrams, reach, this.counters);
+    this.#server = new ExchangeServer(listener, this.#inbound);
+    if (this.#sink !== undefined) this.start(this.#sink);
+  }
+
   start(sink: TransportSink): void {
+    this.#sink = sink;
     this.#udp.start(sink);
     this.#server.start(sink);
   }

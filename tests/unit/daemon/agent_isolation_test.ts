@@ -50,8 +50,11 @@ Deno.test("serf agent joins the addresses of join_command, also when it is isola
   const start = agents({});
   const server = start({ nodeName: "server", bind: "10.1.0.1" });
   const worker = start({ nodeName: "worker", bind: "10.1.0.2", joinCommand: "find-peers --token=s3cret" });
+  const nextRun = async () => {
+    for (let s = 0; s < 35 && worker.platform.scripts.length === 0; s++) await pass(worker.platform, 1_000);
+  };
   const answer = async (text: string) => {
-    await pass(worker.platform, 35_000);
+    await nextRun();
     const [script, ...others] = worker.platform.scripts;
     deepEqual([script!.text, others.length], ["find-peers --token=s3cret", 0]);
     script!.print(text);
@@ -74,7 +77,7 @@ Deno.test("serf agent joins the addresses of join_command, also when it is isola
   equal(worker.platform.output.includes("s3cret"), false);
 
   await returned.end("SIGTERM");
-  await pass(worker.platform, 35_000);
+  await nextRun();
   equal(worker.platform.scripts.length, 1);
   await worker.end("SIGTERM");
   equal(worker.platform.scripts.length, 0);

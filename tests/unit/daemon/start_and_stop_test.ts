@@ -1,11 +1,7 @@
-/** The parts that start and stop an agent: banner, signals, repeated joins. */
+/** The parts that start and stop an agent: banner and signals. */
 import { deepEqual, equal } from "../../support/assert.ts";
 import { bannerText } from "../../../lib/daemon/banner.ts";
-import { RetryJoin } from "../../../lib/daemon/join/retry_join.ts";
 import { SIGNAL_TEXTS, SignalWatch } from "../../../lib/daemon/signals.ts";
-import { JoinError } from "../../../lib/base/errors.ts";
-import { type Logger, LogLevel } from "../../../lib/base/ports.ts";
-import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { FakePlatform, settle } from "../agent/fake_platform.ts";
 
 const CONFIG = {
@@ -116,101 +112,4 @@ Deno.test("SignalWatch ignores a repeated SIGINT within a tenth of a second", as
     await settle();
   }
   deepEqual(heard, ["SIGINT 0", "SIGTERM 52", "SIGINT 52", "SIGINT 152"]);
-});
-
-/** Creates a {@linkcode RetryJoin}. Its attempts end with the given outcomes. */
-function retrying(outcomes: (number | Error)[], maxAttempts: number) {
-  const clock = new SimClock();
-  const lines: string[] = [];
-  const logger: Logger = {
-    enabled: () => true,
-    log: (level, text, more = "") => void lines.push(`${LogLevelName(level)} ${text}${more}`),
-  };
-  let attempts = 0, givenUp = 0;
-  const retry = new RetryJoin(
-    {
-      config: {
-        retryJoin: ["x", "y"],
-        replayOnJoin: true,
-        retryIntervalMs: 90_000,
-        retryMaxAttempts: maxAttempts,
-      },
-      tryJoin: () => {
-        const outcome = outcomes[attempts++]!;
-        return outcome instanceof Error ? Promise.reject(outcome) : Promise.resolve(outcome);
-      },
-      logger,
-    },
-    clock,
-    () => givenUp++,
-  );
-  const run = async (ms: number) => {
-    await settle();
-    clock.runFor(ms);
-    await settle();
-  };
-  return { retry, run, clock, lines, attempts: () => attempts, givenUp: () => givenUp };
-}
-
-function LogLevelName(level: LogLevel): string {
-  return Object.entries(LogLevel).find(([, value]) => value === level)![0];
-}
-
-const FAILURE = new JoinError([{ text: "Failed to join x: refused", cause: new Error("refused") }]);
-
-Deno.test("RetryJoin tries at once, then at every interval, until it succeeds", async () => {
-  const { retry, run, clock, lines, attempts } = retrying([FAILURE, FAILURE, 2], 0);
-  retry.start();
-  await run(0);
-  equal(attempts(), 1);
-  await run(89_999);
-  equal(attempts(), 1);
-  await run(1);
-  equal(attempts(), 2);
-  await run(90_000);
-  deepEqual(lines, [
-    "info agent: Joining cluster...(replay: true)",
-    "warn agent: Join failed: Failed to join x: refused, retrying in 1m30s",
-    "info agent: Joining cluster...(replay: true)",
-    "warn agent: Join failed: Failed to join x: refused, retrying in 1m30s",
-    "info agent: Joining cluster...(replay: true)",
-    "info agent: Join completed. Synced with 2 initial agents",
-  ]);
-  equal(clock.armedCount, 0, "no timer without work");
-});
-
-Deno.test("RetryJoin stops after the first attempt and retry_max_attempts more attempts", async () => {
-  const { retry, run, lines, attempts, givenUp } = retrying([FAILURE, FAILURE, FAILURE], 2);
-  retry.start();
-  for (let i = 0; i < 5; i++) await run(90_000);
-  equal(attempts(), 3);
-  equal(givenUp(), 1);
-  equal(
-    lines.at(-1),
-    "error agent: Join failed: Failed to join x: refused, maximum retry join attempts made, exiting",
-  );
-});
-
-Deno.test("RetryJoin: a negative retry_max_attempts means no limit", async () => {
-  const { retry, run, attempts, givenUp } = retrying(Array(20).fill(FAILURE), -1);
-  retry.start();
-  for (let i = 0; i < 9; i++) await run(90_000);
-  equal(attempts(), 10);
-  equal(givenUp(), 0);
-});
-
-Deno.test("RetryJoin makes no further attempts after stop(), also if it is called during an attempt", async () => {
-  const waiting = retrying([FAILURE, 1], 0);
-  waiting.retry.start();
-  await waiting.run(0);
-  waiting.retry.stop();
-  await waiting.run(1_000_000);
-  equal(waiting.attempts(), 1);
-
-  const joining = retrying([FAILURE, 1], 0);
-  joining.retry.start();
-  joining.retry.stop();
-  await joining.run(1_000_000);
-  equal(joining.attempts(), 1);
-  equal(joining.lines.length, 1);
 });

@@ -67,7 +67,7 @@ class FakeNetwork {
             : Promise.reject(this.joinFailure);
         },
       },
-      Address.fromHost("10.0.0.1", 7946),
+      { address: Address.fromHost("10.0.0.1", 7946) },
       { clock: this.clock, hostname: () => "box", openMulticast },
     );
   }

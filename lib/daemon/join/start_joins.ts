@@ -1,4 +1,4 @@
-/** What an agent joins of `retry_join` and `start_join` when it is alone. See interfaces.md 2.13. */
+/** What an agent joins of `start_join` when it is alone. See interfaces.md 2.13. */
 import type { Agent } from "../../agent/agent.ts";
 import type { Contact } from "../../agent/contact.ts";
 import { literalJoinAddress } from "../../agent/resolver.ts";
@@ -19,13 +19,13 @@ interface Seed {
 }
 
 /**
- * The operator keeps `retry_join` and host names up to date, so any agent there is joined. An IP address of `start_join`
+ * The operator keeps host names up to date, so any agent there is joined. An IP address of `start_join`
  * was only meant for the start, and another cluster may have it by now. So it is joined only under the name that was there.
  */
-export class ConfiguredJoins {
+export class StartJoins {
   readonly #agent: Agent;
   readonly #random: Random;
-  readonly #trusted: string[];
+  readonly #hosts: string[] = [];
   readonly #seeds: Seed[] = [];
 
   /** Call this after the join at the start. */
@@ -33,10 +33,9 @@ export class ConfiguredJoins {
     const { retryJoin, startJoin } = agent.config;
     this.#agent = agent;
     this.#random = random;
-    this.#trusted = [...new Set(retryJoin)];
     for (const text of new Set(startJoin).difference(new Set(retryJoin))) {
       const address = literalJoinAddress(text, agent.transport.bound.port);
-      if (address === undefined) this.#trusted.push(text);
+      if (address === undefined) this.#hosts.push(text);
       else this.#seeds.push({ address, name: undefined });
     }
     if (this.#seeds.length === 0) return;
@@ -52,7 +51,7 @@ export class ConfiguredJoins {
     const named = this.#seeds.flatMap((seed) =>
       this.#namesAt(seed).map((name) => ({ name, address: seed.address }))
     );
-    return [...this.#trusted, ...named];
+    return [...this.#hosts, ...named];
   }
 
   #noteName(name: string): void {

@@ -1,0 +1,97 @@
+/** Keeps a running agent in its cluster: joins the configured addresses, and follows the address of its host. */
+import { type AddressMoves, AddressWatch } from "../../agent/address_watch.ts";
+import { chooseBind, choosePrivate, isWildcard } from "../../agent/config/address_choice.ts";
+import { type JoiningMember, JoinLoop, type JoinPlan } from "../../agent/join/join_loop.ts";
+import { SharedSearch } from "../../agent/join/shared_search.ts";
+import type { AgentProcess } from "../services.ts";
+import { JoinCommand } from "./join_command.ts";
+import { RetryJoin } from "./retry_join.ts";
+import { StartJoins } from "./start_joins.ts";
+
+export class AgentJoins {
+  readonly #process: AgentProcess;
+  readonly #command: JoinCommand | undefined;
+  readonly #retry: RetryJoin | undefined;
+  readonly #loop: JoinLoop | undefined;
+  readonly #address: AddressWatch | undefined;
+
+  /**
+   * Call this after the join of `start_join`.
+   * @param onGivenUp called when `retry_max_attempts` are used up.
+   */
+  constructor(process: AgentProcess, onGivenUp: () => void) {
+    const { agent, config, logger, platform } = this.#process = process;
+    if (config.joinCommand !== "") this.#command = new JoinCommand(config.joinCommand, platform, logger);
+    if (config.retryJoin.length > 0 || this.#command !== undefined) {
+      this.#retry = new RetryJoin(agent, platform.clock, onGivenUp);
+    }
+    if (config.startJoin.length > 0 || this.#retry !== undefined) {
+      this.#loop = new JoinLoop(this.#member(), this.#plan(), platform.clock, logger);
+    }
+    if (config.advertise === undefined) {
+      this.#address = new AddressWatch(agent.serf.memberlist, movesOf(process), platform, logger);
+    }
+  }
+
+  /** Resolves at the end of the first attempt to join, or earlier if another member has joined. Never rejects. */
+  start(): Promise<void> {
+    const { agent } = this.#process;
+    this.#address?.start();
+    return new Promise((resolve) => {
+      const unsubscribe = agent.onEvent(({ type }) => {
+        if (type === "member-join" && this.#loop?.isAlone === false) resolve();
+      });
+      void Promise.resolve(this.#loop?.start()).then(unsubscribe).then(resolve);
+    });
+  }
+
+  stop(): void {
+    for (const part of [this.#loop, this.#retry, this.#command, this.#address]) part?.stop();
+  }
+
+  #plan(): JoinPlan {
+    const { agent, config, platform } = this.#process, command = this.#command;
+    const startJoins = new StartJoins(agent, platform.random);
+    return {
+      addresses: config.retryJoin,
+      command: command && (() => command.addresses()),
+      whenAlone: () => startJoins.contacts(),
+      pauseMaxMs: config.retryIntervalMs,
+      replay: config.replayOnJoin,
+      keepJoining: config.keepJoining,
+    };
+  }
+
+  #member(): JoiningMember {
+    const { agent, config, platform } = this.#process, { serf, reporter } = agent, retry = this.#retry;
+    const search = new SharedSearch(serf, config, platform.random);
+    return {
+      serf,
+      contact: (contacts, replay, choice) => agent.contact(contacts, replay, choice),
+      get retryAtMs() {
+        return retry?.dueMs ?? Infinity;
+      },
+      onAttempt: (listed, all) => {
+        retry?.onAttempt(listed);
+        void all.then(({ failures }) => reporter.onAddressesFailed(failures));
+      },
+      isInCharge: () => search.isInCharge(),
+      onFound: (addresses) => reporter.onJoin(addresses, ""),
+    };
+  }
+}
+
+/** The agent moves to the address that it would choose at a new start. */
+function movesOf({ agent, config, settings, platform }: AgentProcess): AddressMoves {
+  if (isWildcard(config.bind.host)) return { choose: choosePrivate };
+  return {
+    choose: async (interfaces) => {
+      const host = {
+        interfaces: () => interfaces,
+        resolveHost: (name: string) => platform.resolveHost(name),
+      };
+      return (await chooseBind(settings, host, () => {})).host;
+    },
+    listenAt: (host) => agent.transport.rebind?.(host),
+  };
+}
