@@ -15,6 +15,7 @@ const PACKAGING = [
   "completions/serf.fish",
   "serf.json.example",
   "grafana.json",
+  "kubernetes.yaml",
   "prometheus-alerts.yml",
 ];
 const LINUX_PACKAGING = [

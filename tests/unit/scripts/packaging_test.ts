@@ -110,6 +110,7 @@ Deno.test("packRelease() packs all installed files with their modes, reproducibl
         "completions/serf.bash",
         "completions/serf.fish",
         "grafana.json",
+        "kubernetes.yaml",
         executableFor(target),
         "prometheus-alerts.yml",
         "serf.1",
