@@ -28,7 +28,8 @@ import type { ClusterHistory } from "../health/history/schema.ts";
 import { MemberHistory } from "../health/member_history.ts";
 import type { AgentReport } from "../health/report.ts";
 import type { LogRing } from "./log/log_ring.ts";
-import { type Contact, contact } from "./contact.ts";
+import { type AddressChoice, type Contact, contact } from "./contact.ts";
+import { answerListQuestion } from "./join/shared_search.ts";
 import { joinFaultText } from "./join_fault.ts";
 import { Losses } from "./losses.ts";
 import { countTraffic, Reporter } from "./report/reporter.ts";
@@ -111,7 +112,8 @@ export class Agent {
           history.onEvent(event);
           outlet.onEvent(event);
         },
-        onReportRequest: (request) => history.answer(request) ?? agent.reporter.answer(request),
+        onReportRequest: (request) =>
+          history.answer(request) ?? answerListQuestion(config, request) ?? agent.reporter.answer(request),
         onSelfShutdown: () => agent.#onSelfShutdown(),
       });
       const agent = new Agent(config, platform, logger, metrics, started, outlet, observed, history, disk);
@@ -205,12 +207,17 @@ export class Agent {
   }
 
   /** Like {@linkcode join}, but does not log a failure. */
-  async tryJoin(texts: readonly string[], replay: boolean): Promise<number> {
+  tryJoin(texts: readonly string[], replay: boolean): Promise<number> {
+    return this.followJoin(texts, replay, this.contact(texts, replay));
+  }
+
+  /** Logs and reports a join that has just begun. The results are those of {@linkcode tryJoin}. */
+  async followJoin(texts: readonly string[], replay: boolean, join: Promise<JoinResult>): Promise<number> {
     this.#log(LogLevel.info, `joining: [${texts.join(" ")}] replay: ${replay}`);
     // A join can take many seconds. Until it ends, reports show "no answer yet".
     this.reporter.onJoin(texts, "no answer yet");
     try {
-      const { contacted, failures } = await this.contact(texts, replay);
+      const { contacted, failures } = await join;
       if (contacted > 0) this.#log(LogLevel.info, `joined: ${contacted} nodes`);
       this.reporter.onJoin(texts, "");
       this.reporter.onAddressesFailed(failures);
@@ -222,8 +229,8 @@ export class Agent {
   }
 
   /** Like {@linkcode join}, but logs nothing, is no join of its own in the agent's report, and also returns the failures. */
-  async contact(contacts: readonly Contact[], replay: boolean): Promise<JoinResult> {
-    const options = { defaultPort: this.transport.bound.port, family: this.config.preferFamily };
+  async contact(contacts: readonly Contact[], replay: boolean, choice?: AddressChoice): Promise<JoinResult> {
+    const options = { defaultPort: this.transport.bound.port, family: this.config.preferFamily, choice };
     try {
       const result = await contact(this.serf, contacts, !replay, options, this.#platform, this.logger);
       this.reporter.onAddressesFailed(result.failures);
@@ -361,8 +368,8 @@ export class Agent {
 
   async #diagnose(all: boolean): Promise<Diagnosis> {
     // Loaded on demand, because most agents never run a diagnosis.
-    const { runDiagnosis } = await import("./report/run_diagnosis.ts");
-    const diagnosis = await runDiagnosis(this.reporter, this.#platform, all);
+    const { diagnoseAgent } = await import("./report/agent_diagnosis.ts");
+    const diagnosis = await diagnoseAgent(this, this.#platform, all);
     this.lastDiagnosis = diagnosis;
     if (!this.#isShutDown) this.history.onDiagnosis(diagnosis.findings, diagnosis.isIncomplete);
     return diagnosis;

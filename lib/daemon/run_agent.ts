@@ -14,8 +14,7 @@ import {
 import { isFaulty } from "./validate/start_check.ts";
 import type { Mdns } from "./join/mdns.ts";
 import { IdleCollector } from "./idle_collector.ts";
-import type { IsolationWatch } from "../agent/isolation_watch.ts";
-import type { RetryJoin } from "./join/retry_join.ts";
+import { AgentJoins } from "./join/agent_joins.ts";
 import { ServiceManager } from "./service_manager.ts";
 import { SIGNAL_TEXTS, type SignalWatch, START_EXIT_CODES } from "./signals.ts";
 import { Syslog } from "../agent/log/syslog.ts";
@@ -29,15 +28,12 @@ import { warnOfHandlers } from "./validate/command_faults.ts";
 import { configFailure } from "./validate/config_failure.ts";
 import {
   type AgentProcess,
-  createIsolationWatches,
-  createJoinCommand,
   joinAtStart,
   reportProcess,
   reportReady,
   startDns,
   startHttp,
   startMdns,
-  startRetryJoin,
   startRpc,
   waitForHandlers,
 } from "./services.ts";
@@ -115,9 +111,8 @@ async function failureCode(commandLine: CommandLine, platform: Platform): Promis
 async function runServices(process: AgentProcess, signals: SignalWatch): Promise<number> {
   const { agent, config, logger, output, platform, say, service } = process, { files, ui } = platform;
   const collector = new IdleCollector(process.platform);
-  const joinCommand = createJoinCommand(process);
-  let mdns: Mdns | undefined, rpc: RpcServer | undefined, retry: RetryJoin | undefined;
-  let dns: DnsServer | undefined, http: HttpServer | undefined, isolation: IsolationWatch[] = [];
+  let mdns: Mdns | undefined, rpc: RpcServer | undefined, joins: AgentJoins | undefined;
+  let dns: DnsServer | undefined, http: HttpServer | undefined;
   try {
     const control = new AgentControl(process);
     reportProcess(process);
@@ -138,17 +133,13 @@ async function runServices(process: AgentProcess, signals: SignalWatch): Promise
     logger.openGate();
     agent.handlers.resume();
     void warnOfHandlers(config.eventHandlers, agent.serf.tags, platform, logger);
-    isolation = createIsolationWatches(process, joinCommand);
-    retry = startRetryJoin(process, joinCommand, () => control.end(1));
-    for (const watch of isolation) watch.start();
+    joins = new AgentJoins(process, () => control.end(1));
     agent.onEvent(() => collector.wake());
-    void reportReady(process, retry);
+    void reportReady(process, joins.start());
     return await control.run(signals);
   } finally {
     service.stopping();
-    retry?.stop();
-    for (const watch of isolation) watch.stop();
-    joinCommand?.stop();
+    joins?.stop();
     mdns?.stop();
     // Event handlers can still use the agent. So this wait, if it is necessary, comes before the agent's shutdown.
     await waitForHandlers(process, signals);

@@ -6,13 +6,7 @@ import type { AgentLogger } from "../agent/log/agent_logger.ts";
 import type { AgentOutput } from "../agent/log/agent_output.ts";
 import { resolveListenAddress } from "../agent/config/address_choice.ts";
 import { orExplainAsync } from "../agent/config/config_error.ts";
-import type { Contact } from "../agent/contact.ts";
-import { JoinCommand } from "./join/join_command.ts";
 import type { Mdns } from "./join/mdns.ts";
-import { type RetryingAgent, RetryJoin } from "./join/retry_join.ts";
-import { ConfiguredJoins } from "./join/configured_joins.ts";
-import { IsolationWatch } from "../agent/isolation_watch.ts";
-import { joinFaultText } from "../agent/join_fault.ts";
 import type { ServiceManager } from "./service_manager.ts";
 import type { SignalWatch } from "./signals.ts";
 import { waitAtMost } from "../agent/timing.ts";
@@ -82,7 +76,7 @@ export async function startMdns({ agent, config, platform }: AgentProcess): Prom
   return await orExplainAsync("Error starting mDNS listener", async () => {
     // The module is loaded on demand, so that agents without mDNS start faster.
     const { Mdns } = await import("./join/mdns.ts");
-    return await Mdns.start(agent, agent.serf.memberlist.local.address, platform);
+    return await Mdns.start(agent, agent.serf.memberlist.local, platform);
   });
 }
 
@@ -178,75 +172,19 @@ export async function joinAtStart({ agent, config, output, say }: AgentProcess):
   output.show(`    Join completed. Synced with ${count} initial agents\n`);
 }
 
-/** Returns the command of the option `join_command`; undefined if there is none. */
-export function createJoinCommand({ config, logger, platform }: AgentProcess): JoinCommand | undefined {
-  return config.joinCommand === "" ? undefined : new JoinCommand(config.joinCommand, platform, logger);
-}
-
-/** Tries in the background to join the cluster at the addresses of `retry_join` and `join_command`. */
-export function startRetryJoin(
-  { agent, config, platform }: AgentProcess,
-  command: JoinCommand | undefined,
-  onGivenUp: () => void,
-): RetryJoin | undefined {
-  if (config.retryJoin.length === 0 && command === undefined) return undefined;
-  const joining = command === undefined ? agent : joiningWith(command, agent);
-  const retry = new RetryJoin(joining, platform.clock, onGivenUp);
-  retry.start();
-  return retry;
-}
-
-/** Returns an agent that joins its addresses at once, and those of `join_command` when the command has ended. */
-function joiningWith(command: JoinCommand, agent: Agent): RetryingAgent {
-  const { config, logger, reporter } = agent;
-  const tryJoin = async (addresses: readonly string[], replay: boolean) => {
-    const joins = addresses.length > 0 ? [agent.tryJoin(addresses, replay)] : [];
-    joins.push(command.addresses().then((found) => agent.tryJoin(found, replay)));
-    return await Promise.any(joins).catch((error) => {
-      reporter.onJoin(addresses, joinFaultText(error));
-      throw error;
-    });
-  };
-  return { config, logger, tryJoin };
-}
-
-/**
- * Creates the objects that join again if the agent becomes isolated: one for the addresses of `retry_join` and
- * `start_join`, and one for those of `join_command`, which can take long.
- */
-export function createIsolationWatches(
-  { agent, config, logger, platform: { clock, random } }: AgentProcess,
-  command: JoinCommand | undefined,
-): IsolationWatch[] {
-  const { serf } = agent;
-  const isAlone = () => serf.state === "alive" && serf.memberlist.aliveCount <= 1;
-  const watch = (addresses: () => Promise<readonly Contact[]>) => {
-    const join = async (isReturn: boolean) =>
-      await agent.contact(await addresses(), isReturn || config.replayOnJoin);
-    return new IsolationWatch({ isAlone, join }, config.retryIntervalMs, clock, logger);
-  };
-  const configured = config.retryJoin.length + config.startJoin.length > 0
-    ? new ConfiguredJoins(agent, random)
-    : undefined;
-  return [
-    ...configured !== undefined ? [watch(() => Promise.resolve(configured.contacts()))] : [],
-    ...command !== undefined ? [watch(() => command.addresses())] : [],
-  ];
-}
-
 /**
  * Tells the service manager when the agent is ready, and how many members there are.
- * @param retry returned by {@linkcode startRetryJoin}; undefined without the options `retry_join` and `join_command`.
+ * @param firstJoin resolves when the first attempt of `retry_join` and `join_command` has a result.
  */
 export async function reportReady(
   { agent, platform: { clock }, service }: AgentProcess,
-  retry: RetryJoin | undefined,
+  firstJoin: Promise<void>,
 ): Promise<void> {
   if (!service.isPresent) return;
   agent.onEvent(({ type }) => {
     if (type !== "user" && type !== "query") service.showMembers(agent.members());
   });
-  if (retry !== undefined) await waitAtMost(clock, retry.attempted, FIRST_JOIN_MS);
+  await waitAtMost(clock, firstJoin, FIRST_JOIN_MS);
   service.showMembers(agent.members());
   service.ready();
 }

@@ -32,7 +32,7 @@ import { hostPlatform } from "./host_platform.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
 import { listedMember, memberChanges, question, userMessage } from "./member_events.ts";
 import { createLogger } from "./library_log.ts";
-import { MemberJoins } from "./member_joins.ts";
+import { type JoinOptions, joinOptions, MemberJoins } from "./member_joins.ts";
 import type { MemberOptions } from "./member_options.ts";
 import { toAddresses, toTags } from "./option_checks.ts";
 import { type OpenedMember, openMember } from "./member_start.ts";
@@ -82,7 +82,7 @@ export class Member implements ExtendedCluster {
           if (member !== undefined) member.#onNameLost();
         },
       });
-      member = new Member(started, join, platform, logger);
+      member = new Member(started, joinOptions(join, options, started.transport.bound), platform, logger);
       // The messages that were sent since the earlier run arrive during the join.
       if (options.snapshot !== undefined) member.#streams.openEarly(member.#unread?.wasSet ?? false);
       await member.#joins.start(started.rejoined).finally(onAbort(options.signal, () => member!.close()));
@@ -106,8 +106,6 @@ export class Member implements ExtendedCluster {
   }
 
   readonly name: string;
-  /** The IP address that this member advertises. */
-  readonly host: string;
   /** The port that this member advertises. */
   readonly port: number;
   /**
@@ -138,13 +136,12 @@ export class Member implements ExtendedCluster {
 
   private constructor(
     { serf, transport, disk, options }: OpenedMember,
-    join: readonly string[],
+    join: JoinOptions,
     platform: LibraryPlatform,
     logger: Logger,
   ) {
     const { name, address } = serf.memberlist.local;
     this.name = name;
-    this.host = address.host;
     this.port = address.port;
     this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
     this.#serf = serf;
@@ -168,6 +165,11 @@ export class Member implements ExtendedCluster {
     );
     this.#expressions = new FilterCheck(platform.clock);
     this.#joins = new MemberJoins(serf, join, platform, logger);
+  }
+
+  /** The IP address that this member advertises. Without `bind` and `advertise`, it changes if the host loses it. */
+  get host(): string {
+    return this.#serf.memberlist.local.address.host;
   }
 
   /** The known members, this one included, also those that have failed or left in the last 24 hours. */

@@ -1,9 +1,11 @@
-/** Joins a member in the user's program to its cluster: at the start, and whenever it is alone. */
-import { DEFAULT_PORT } from "../agent/config/address_choice.ts";
-import { type Contact, contact } from "../agent/contact.ts";
-import { IsolationWatch } from "../agent/isolation_watch.ts";
+/** Joins a member in the user's program to its cluster: at the start, and as an agent does later. */
+import { AddressWatch } from "../agent/address_watch.ts";
+import { choosePrivate, DEFAULT_PORT, isWildcard } from "../agent/config/address_choice.ts";
+import { type AddressChoice, type Contact, contact } from "../agent/contact.ts";
+import { type JoiningMember, JoinLoop } from "../agent/join/join_loop.ts";
 import { joinFaultText } from "../agent/join_fault.ts";
 import { waitAtMost } from "../agent/timing.ts";
+import type { Address } from "../base/address.ts";
 import { JoinError, type JoinFailure, TransportError, WireError } from "../base/errors.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
@@ -11,6 +13,7 @@ import { shuffle } from "../base/sampling.ts";
 import type { JoinResult } from "../memberlist/push_pull/joiner.ts";
 import type { Serf } from "../serf/serf.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
+import type { MemberOptions } from "./member_options.ts";
 
 /** The maximum time that the start waits for the first join. A host that does not answer would take longer. */
 const FIRST_JOIN_MS = 3_000;
@@ -26,31 +29,57 @@ const CLOSED_ATTEMPTS = 5;
 /** The maximum average rate of log lines about rejected joins. */
 const REJECTIONS_PER_SECOND = 1 / 600;
 
+export interface JoinOptions {
+  /** The option `join`. */
+  readonly addresses: readonly string[];
+  readonly keepJoining: boolean;
+  /** True if `bind` or `advertise` names the member's address. */
+  readonly isAddressChosen: boolean;
+}
+
+/** @param bound the address of the member's sockets. */
+export function joinOptions(
+  addresses: readonly string[],
+  options: MemberOptions,
+  bound: Address,
+): JoinOptions {
+  const { keepJoining = true, advertise = "" } = options;
+  return { addresses, keepJoining, isAddressChosen: advertise !== "" || !isWildcard(bound.host) };
+}
+
 export class MemberJoins {
   /** Why addresses of the last attempt have failed; undefined if none has. */
   fault: string | undefined = undefined;
   readonly #serf: Serf;
-  readonly #addresses: readonly string[];
+  readonly #hasAddresses: boolean;
   readonly #platform: LibraryPlatform;
   readonly #logger: Logger;
   readonly #rejectionLog: LogLimiter;
-  readonly #watch: IsolationWatch;
+  readonly #loop: JoinLoop;
+  /** Undefined if the program has chosen the address. */
+  readonly #addressWatch: AddressWatch | undefined;
   #closedInRow = 0;
 
-  /** @param addresses the option `join`. */
-  constructor(serf: Serf, addresses: readonly string[], platform: LibraryPlatform, logger: Logger) {
+  constructor(serf: Serf, options: JoinOptions, platform: LibraryPlatform, logger: Logger) {
+    const { addresses, keepJoining, isAddressChosen } = options;
     this.#serf = serf;
-    this.#addresses = addresses;
+    this.#hasAddresses = addresses.length > 0;
     this.#platform = platform;
     this.#logger = logger;
     this.#rejectionLog = new LogLimiter(platform.clock, logger, 1, REJECTIONS_PER_SECOND);
-    const calls = {
-      isAlone: () => this.#isAlone(),
-      // After the member has met others, the addresses from its earlier run are outdated.
-      join: (isReturn: boolean) =>
-        this.#attempt([...addresses, ...isReturn ? [] : this.#someRemembered()], isReturn),
+    const member: JoiningMember = {
+      serf,
+      contact: (contacts, replay, choice) => this.#contact(contacts, replay, choice),
+      onAttempt: (_, all) => void all.then(({ failures }) => this.#reportRejections(failures)),
     };
-    this.#watch = new IsolationWatch(calls, PAUSE_MS_MAX, platform.clock, logger);
+    // After the member has met others, the addresses from its earlier run are outdated.
+    const whenAlone = (isReturn: boolean) => isReturn ? [] : this.#someRemembered();
+    const plan = { addresses, whenAlone, pauseMaxMs: PAUSE_MS_MAX, replay: false, keepJoining };
+    this.#loop = new JoinLoop(member, plan, platform.clock, logger);
+    if (isAddressChosen) return;
+    // A program should not need the permission to read the routing table.
+    const host = { clock: platform.clock, interfaces: () => platform.interfaces() };
+    this.#addressWatch = new AddressWatch(serf.memberlist, { choose: choosePrivate }, host, logger);
   }
 
   /**
@@ -59,20 +88,24 @@ export class MemberJoins {
    * @param rejoined resolves after Serf's own attempts with the members in the snapshot.
    */
   async start(rejoined: Promise<void>): Promise<void> {
-    if (this.#addresses.length === 0 && this.#serf.remembered.length === 0) return;
+    this.#addressWatch?.start();
+    if (!this.#hasAddresses && this.#serf.remembered.length === 0) return;
     this.fault = "no answer yet";
-    const attempt = this.#attempt(this.#addresses, false).catch((error) => {
-      if (!this.#isAlone()) return;
-      this.#logger.log(LogLevel.warn, `library: The join failed, trying again: ${joinFaultText(error)}`);
+    const joined = this.#loop.start().then(({ contacted, failures }) => {
+      if (!this.#loop.isAlone) return;
+      if (contacted === 0 && failures.length > 0) {
+        const reason = joinFaultText(new JoinError(failures));
+        this.#logger.log(LogLevel.warn, `library: The join failed, trying again: ${reason}`);
+      }
+      return rejoined;
     });
-    void attempt.then(() => this.#watch.start());
-    const joined = attempt.then(() => this.#isAlone() ? rejoined : undefined);
     await waitAtMost(this.#platform.clock, joined, FIRST_JOIN_MS);
   }
 
   /** Makes no more attempts. */
   stop(): void {
-    this.#watch.stop();
+    this.#loop.stop();
+    this.#addressWatch?.stop();
   }
 
   /** Tries other addresses, once. @throws {Error} of one line, if the join fails at all of them. */
@@ -84,31 +117,16 @@ export class MemberJoins {
     }
   }
 
-  #isAlone(): boolean {
-    return this.#serf.state === "alive" && this.#serf.memberlist.aliveCount <= 1;
-  }
-
   #someRemembered(): Contact[] {
     const remembered = [...this.#serf.remembered];
     shuffle(remembered, this.#platform.random);
     return remembered.slice(0, REMEMBERED_MAX);
   }
 
-  async #attempt(addresses: readonly Contact[], isReturn: boolean): Promise<JoinResult> {
-    try {
-      const result = await this.#contact(addresses, isReturn);
-      this.#reportRejections(result.failures);
-      return result;
-    } catch (error) {
-      if (error instanceof JoinError) this.#reportRejections(error.failures);
-      throw error;
-    }
-  }
-
-  /** @param isReturn true if the member also needs the messages that were sent before. */
-  #contact(addresses: readonly Contact[], isReturn: boolean): Promise<JoinResult> {
-    const options = { defaultPort: DEFAULT_PORT, family: undefined };
-    return contact(this.#serf, addresses, !isReturn, options, this.#platform, this.#logger);
+  /** @param replay true if the member also needs the messages that were sent before. */
+  #contact(addresses: readonly Contact[], replay: boolean, choice?: AddressChoice): Promise<JoinResult> {
+    const options = { defaultPort: DEFAULT_PORT, family: undefined, choice };
+    return contact(this.#serf, addresses, !replay, options, this.#platform, this.#logger);
   }
 
   /** Logs an error if an address answers, but rejects the join. An address that does not answer yet is no error. */
@@ -116,13 +134,13 @@ export class MemberJoins {
     this.fault = failures.length === 0 ? undefined : joinFaultText(new JoinError(failures));
     const unusable = failures.filter(({ cause }) => cause instanceof WireError);
     const closed = failures.filter(({ cause }) => cause instanceof TransportError && cause.kind === "closed");
-    this.#closedInRow = closed.length > 0 && this.#isAlone() ? this.#closedInRow + 1 : 0;
+    this.#closedInRow = closed.length > 0 && this.#loop.isAlone ? this.#closedInRow + 1 : 0;
     if (unusable.length > 0) this.#logRejection(unusable, '. Check the address and "encryptKey"');
     else if (this.#closedInRow >= CLOSED_ATTEMPTS) this.#logRejection(closed, "");
   }
 
   #logRejection(failures: readonly JoinFailure[], advice: string): void {
-    if (!this.#isAlone()) return;
+    if (!this.#loop.isAlone) return;
     const text = `library: This member is alone: ${joinFaultText(new JoinError(failures))}${advice}`;
     this.#rejectionLog.log(LogLevel.error, text);
   }

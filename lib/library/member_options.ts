@@ -53,6 +53,12 @@ export interface MemberOptions extends CallOptions {
    * No member contacts one that has left. So each member, also the first, needs another's address or a `snapshot`.
    */
   readonly join?: readonly string[] | undefined;
+  /**
+   * If true, a member that has others still looks for more, so that clusters which formed separately become one. Once a
+   * minute, it resolves the names in `join`. In its first 15 minutes, it also tries the IP addresses that never answered.
+   * @default {true}
+   */
+  readonly keepJoining?: boolean | undefined;
   /** What others can know about this member, such as `{ role: "api" }`: at most 512 bytes in all. */
   readonly tags?: Readonly<Record<string, string>> | undefined;
   /**

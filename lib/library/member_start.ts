@@ -116,6 +116,7 @@ async function advertised(
     transport.bound,
     { interfaces, defaultRoute },
     () => isGuess = true,
+    (host) => `advertise: "${host}"`,
   );
   if (isGuess) {
     const advice = `If other members cannot reach ${address.host}, set "advertise"`;

@@ -21,6 +21,7 @@ const MEMBER_OPTIONS: OptionTypes<MemberOptions> = {
   bind: "string",
   advertise: "string",
   join: "list of strings",
+  keepJoining: "boolean",
   tags: "object",
   encryptKey: "string or list of strings",
   snapshot: "string",

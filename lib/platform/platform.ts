@@ -149,6 +149,8 @@ export interface GossipTransport extends Transport {
   readonly counters: Readonly<TransportCounters>;
   /** Starts to receive. Passes all packets and requests to `sink`. Call this method only once. */
   start(sink: TransportSink): void;
+  /** Listens at another IP address from now on. If it throws, nothing has changed. Only the agent's platform has it. */
+  rebind?(host: string): void;
   /**
    * Closes all sockets and streams. After this call, nothing is received, and the results of open exchanges are not
    * reported. An exchange that is opened later fails with an error. Idempotent.

@@ -49,7 +49,7 @@ const NETWORK = {
     "The address at which other members reach this node, such as 10.0.0.5 or 10.0.0.5:7946. Set it if " +
       "they cannot reach the default, for example behind NAT. The default is the address of -bind. If that is " +
       "0.0.0.0, the agent chooses a private address of this host, and prefers the interface with the default route. " +
-      "An address without a port gets the port of -bind if it belongs to this host, and 7946 otherwise.",
+      "If the host loses that address, the agent chooses again. An address without a port gets the port of -bind if it belongs to this host, and 7946 otherwise.",
   ),
   rpcAddr: option(
     { key: "rpc_addr", flag: "rpc-addr", hint: "=127.0.0.1:7373", type: "text", default: "127.0.0.1:7373" },
@@ -250,6 +250,13 @@ const JOINING = {
     { key: "join_command", type: "text", since: false },
     "A command that prints addresses, which the agent joins like those of 'retry_join'. It can print one address in " +
       "each line, several separated by spaces or commas, or a JSON list. It runs again at each attempt, for at most 30s. At most 256 addresses are used.",
+  ),
+  keepJoining: option(
+    { key: "keep_joining", type: "bool", default: true, since: false },
+    "If true, an agent that has joined still looks for members that it does not know, so that clusters which formed " +
+      "separately become one. Once a minute, it resolves the names of 'retry_join' and runs 'join_command'. Agents with the " +
+      "same names and command share this work. In its first 15 minutes, it also tries the IP addresses of 'retry_join' that " +
+      "never answered. If false, it joins again only when it is alone.",
   ),
   retryIntervalMs: option({
     key: "retry_interval",
