@@ -25,7 +25,8 @@ export function explain(faults: readonly StoryFault[], report: TruthReport): str
   const isNear = (line: Pick<Line, "atMs">) => line.atMs > atMs - BEFORE_MS && line.atMs < atMs + AFTER_MS;
   const { world } = report, log = world.logs[report.faults.indexOf(faults[0]!)] ?? [];
   const about = new RegExp(`\\b${subject}\\b`);
-  const logged = log.filter((line) => about.test(line)).map((line) => ({
+  // Each copy of a gossiped message has a line. The first one is enough.
+  const logged = log.filter((line) => about.test(line)).filter(isNoRepetition).map((line) => ({
     atMs: 1_000 * Number.parseFloat(line),
     text: `    log of ${observer}: ${line.replace(/^\s*\S+ /, "")}`,
   }));
@@ -39,6 +40,10 @@ export function explain(faults: readonly StoryFault[], report: TruthReport): str
     `${harm}: ${observer} ${text} (story ${story}, ${faults.length} reports)`,
     ...lines.map((line) => `${(line.atMs / 1_000).toFixed(3).padStart(9)} ${line.text}`),
   ].join("\n");
+}
+
+function isNoRepetition(line: string, index: number, lines: readonly string[]): boolean {
+  return !lines[index - 1]?.endsWith(line.slice(line.indexOf(" ")));
 }
 
 function waves(world: TruthWorld, subject: string, observer: string): Line[] {

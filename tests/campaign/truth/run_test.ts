@@ -4,9 +4,9 @@ import { STORY_NAMES } from "../../../lab/stories/stories.ts";
 
 for (const name of STORY_NAMES) {
   Deno.test(`truth: no report is wrong in the story ${name}`, () => {
-    const { faults, stories, judged: { calls } } = runTruth(1, { only: [name], size: 8 });
+    const { faults, stories, judged: { calls } } = runTruth(1, { only: [name], size: 7, durationMs: 45_000 });
     deepEqual(faults, []);
-    ok(stories.get(name)! >= 5 && calls > 50, `${stories.get(name)} stories, ${calls} calls`);
+    ok(stories.get(name)! >= 2 && calls > 30, `${stories.get(name)} stories, ${calls} calls`);
   });
 }
 

@@ -1,0 +1,56 @@
+/**
+ * How often each kind of wrong report may occur while stories overlap.
+ *
+ * A ceiling limits the number of clusters that have such a report. The number of reports would not do, because one
+ * mistake can reach every member. Clusters are independent, so their number has a binomial distribution, and the test
+ * knows how often it fails by chance: with new seeds, or after a change that draws other random numbers.
+ */
+import { deepEqual, ok } from "../../support/assert.ts";
+import { type Harm, HARM_NAMES } from "../../../lab/stories/harms.ts";
+import { runTruth } from "../../../lab/stories/run.ts";
+import { sum, totalOf } from "../../../lab/stories/totals.ts";
+
+/** Upper estimates of the percentage of clusters that have a wrong report of a kind, from scripts/truth.ts. */
+export type Shares = { readonly usual: number } & Readonly<Partial<Record<Harm, number>>>;
+
+/** For clusters of 6 to 14 members. */
+export const SMALL: Shares = {
+  usual: 2,
+  "call-join-crashed": 12,
+  "call-join-left": 5,
+  "call-outdated": 11,
+  "call-missed": 4,
+  "event-other": 28,
+  "entry-not-left": 6,
+  "entry-late": 6,
+};
+
+/** The probability that one kind exceeds its ceiling by chance. */
+const FALSE_ALARM = 1e-4;
+
+/** The lowest number that `trials` trials with this probability exceed no more often than `FALSE_ALARM`. */
+export function ceilingOf(trials: number, probability: number): number {
+  let ceiling = 0, exactly = (1 - probability) ** trials;
+  for (let above = 1 - exactly; above > FALSE_ALARM; above -= exactly) {
+    exactly *= (trials - ceiling) / ++ceiling * probability / (1 - probability);
+  }
+  return ceiling;
+}
+
+/** Runs one cluster for each seed from `from` on, and fails if a kind is above its ceiling. */
+export function assertCeilings(shares: Shares, from: number, count: number, size?: number): void {
+  const clusters = Array.from({ length: count }, (_, index) => {
+    const { seed, faults, judged } = runTruth((from + index) >>> 0, { size });
+    return { seed, faults, judged };
+  });
+  ok(sum(clusters.map(({ judged }) => judged.calls)) > 100 * count, "the members have reported too little");
+  const above = HARM_NAMES.flatMap((harm) => {
+    const { clusters: found, worstSeed } = totalOf(harm, clusters);
+    const ceiling = ceilingOf(count, (shares[harm] ?? shares.usual) / 100);
+    const repeat = `scripts/truth.ts --seed ${worstSeed}${
+      size === undefined ? "" : ` --size ${size}`
+    } --show ${harm}`;
+    return found > ceiling ? [`${harm} in ${found} clusters, at most ${ceiling}: deno run -A ${repeat}`] : [];
+  });
+  deepEqual(above, []);
+}
