@@ -79,6 +79,16 @@ groups:
             More is sent than gossip can spread. Send fewer events or queries. In the queue `members`: look for members
             that fail and return again and again, with `serf history -since=1h`.
 
+      - alert: SerfCheckFails
+        # The average also finds a check that flaps. During a drain, a service is expected to be down.
+        expr: avg_over_time(serf_check_failing[5m]) > 0.5 unless on (job, instance) serf_drained == 1
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: The check {{ $labels.check }} fails at {{ $labels.instance }}, so its tags are removed.
+          description: "`serf status` on this host tells why, and since when. Repair the service, or correct the check."
+
       - alert: SerfHandlerFails
         # Some scripts fail for events that do not concern them. So most runs must fail. increase() misses the runs
         # between the start of an agent and the first scrape, so the second condition counts all runs since the start.

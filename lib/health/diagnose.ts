@@ -16,6 +16,7 @@ import { droppedPackets } from "./checks/packet_size.ts";
 import { openEncryption } from "./checks/open_encryption.ts";
 import { mergedClusters } from "./checks/merged_clusters.ts";
 import { restarts } from "./checks/restarts.ts";
+import { drains, failingChecks } from "./checks/services.ts";
 import { slowDisks } from "./checks/slow_disks.ts";
 import { slowNetwork } from "./checks/round_trips.ts";
 import { pauses } from "./checks/pauses.ts";
@@ -55,6 +56,7 @@ const OTHER_CHECKS: readonly Check[] = [
   snapshots,
   reloads,
   slowDisks,
+  failingChecks,
   handlers,
   lostEvents,
   queues,
@@ -85,6 +87,7 @@ export function examine(facts: Facts): { findings: Finding[]; notes: string[] } 
       ...unprovenLoss(all, new Set(aboutLinks.flatMap(({ members }) => members))),
       ...quietStorms(all),
       ...lateEvents(all),
+      ...drains(all),
     ],
   };
 }

@@ -3,6 +3,7 @@ import { lostEvents } from "./checks/lost_events.ts";
 import { pauses } from "./checks/pauses.ts";
 import { handlers, reloads, snapshots } from "./checks/processes.ts";
 import { queues } from "./checks/queues.ts";
+import { failingChecks } from "./checks/services.ts";
 import { slowDisks } from "./checks/slow_disks.ts";
 import type { Finding } from "./finding.ts";
 import type { AgentReport } from "./report.ts";
@@ -15,6 +16,7 @@ const PROBLEMS: readonly (readonly [check: (facts: ReportIndex) => Finding[], wo
   [reloads, "could not reload its configuration"],
   [slowDisks, "has waited for its disk"],
   [pauses, "was paused"],
+  [failingChecks, "has a failing check"],
   [handlers, "has a failing or slow event handler"],
   [lostEvents, "has lost events"],
   [queues, "has a long queue of messages"],
@@ -33,7 +35,8 @@ export function ownStateOf(report: AgentReport): string {
   if (problems.length > 0) return `${name} ${listNames([...problems, ...score])}: run 'serf doctor'.`;
   // An agent that does not report its start, such as HashiCorp's, does not report a failed join either.
   const isUnclear = report.startedAtMs === 0 && report.members.length === 1;
-  return `${name} ${score[0] ?? (isUnclear ? "knows no other member" : "is healthy")}.`;
+  const state = report.drainedAtMs === undefined ? "is healthy" : "is drained";
+  return `${name} ${score[0] ?? (isUnclear ? "knows no other member" : state)}.`;
 }
 
 /** Says why an agent has no other alive member, unless it was meant to be alone, or the others have left. */

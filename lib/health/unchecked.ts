@@ -22,7 +22,7 @@ export function uncheckedAgents(
   const older = others.filter((report) => isOlder(report.version, version)).map(({ name }) => name);
   return [
     missing.length > 0 &&
-    `The event handlers, disks and pauses of ${listNames(missing.sort())} were not checked. ` +
+    `The services, event handlers, disks and pauses of ${listNames(missing.sort())} were not checked. ` +
       "Their agents were not asked, could not be reached, or are HashiCorp's, which send no reports.",
     older.length > 0 &&
     `Slow disks and failed reloads on ${

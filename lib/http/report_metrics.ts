@@ -1,5 +1,6 @@
 import { encryptionOf } from "../health/encryption.ts";
 import type { AgentReport, HandlerReport, MemberReport } from "../health/report.ts";
+import { checkMetrics } from "./check_metrics.ts";
 import { type Labelled, metricsText } from "./metric_text.ts";
 
 /**
@@ -83,6 +84,7 @@ export function reportMetrics(
       "The duration of the last run of an event handler.",
       byCommand(({ lastMs }) => lastMs / 1_000),
     ],
+    ...checkMetrics(report),
     serf_snapshot_failed: [
       "1 if the last write of the snapshot file failed, else 0.",
       snapshot === undefined || snapshot.error === "" ? 0 : 1,

@@ -50,7 +50,8 @@ export function createPlatform(): Platform {
       const { DenoHttpListener } = await import("./net/deno_http.ts");
       return new DenoHttpListener(host, port, limits, handler, clock);
     },
-    dialTls: async (...dial) => (await import("./net/tls_stream.ts")).dialTls(...dial),
+    startTls: async (connection, options) =>
+      (await import("./net/tls_stream.ts")).startTls(connection, options),
     listenUnix: async (path, mode) => (await import("./net/unix_stream.ts")).listenUnix(path, mode),
     runScript: async (script, options) =>
       (await import("./process/deno_process.ts")).runScript(script, options),

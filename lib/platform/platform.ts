@@ -351,8 +351,8 @@ export interface Platform {
     timeoutMs: number,
     canceled?: AbortSignal,
   ): Promise<StreamConnection>;
-  /** Connects to a host over TLS. @throws {TransportError} `dial tls 127.0.0.1:443: connection refused`. */
-  dialTls(host: string, port: number, options: TlsOptions): Promise<ClientStream>;
+  /** Speaks TLS on a connection of {@linkcode dialStream}. The result ends when the connection is closed. */
+  startTls(connection: StreamConnection, options: TlsOptions): Promise<ClientStream>;
   /**
    * Listens on a Unix socket. Replaces the socket file of a process that has ended. Closing the listener removes the
    * file.

@@ -37,7 +37,11 @@ Deno.test({
       const configuration = await Deno.makeTempFile({ suffix: ".json" });
       await Deno.writeTextFile(
         configuration,
-        JSON.stringify({ rpc_auth: TOKEN, http_addr: `${ALICE}:7380` }),
+        JSON.stringify({
+          rpc_auth: TOKEN,
+          http_addr: `${ALICE}:7380`,
+          checks: [{ tags: { db: "" }, tcp: `${ALICE}:9` }],
+        }),
       );
       const alice = await start({
         binary: OURS!,

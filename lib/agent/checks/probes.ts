@@ -9,12 +9,14 @@ import { OutputTail } from "../events/output_tail.ts";
 import { waitAtMost } from "../timing.ts";
 import type { CheckSpec } from "./check_spec.ts";
 
-export type ProbePlatform = Pick<Platform, "clock" | "dialStream" | "dialTls" | "runScript">;
+export type ProbePlatform = Pick<Platform, "clock" | "dialStream" | "startTls" | "runScript">;
 
 /** The end of a command's output that is kept, for its last line. */
 const OUTPUT_BYTES_MAX = 2_048;
 /** The limit for all that a server sends before its final status, and again for what is read after it. */
 const ANSWER_BYTES_MAX = 65_536;
+/** An error about a certificate can list all names in it. */
+const REASON_LENGTH_MAX = 200;
 /** The longest wait for the rest of an answer. */
 const REST_MS = 100;
 
@@ -27,7 +29,9 @@ const STATUS = /^HTTP\/1\.[01] (\d{3})[ \r\n]/;
  * @returns why the check has failed, without a secret of its target; "" if it has passed. Never rejects.
  */
 export function probe(spec: CheckSpec, platform: ProbePlatform, canceled: AbortSignal): Promise<string> {
-  return PROBES[spec.kind](spec, platform, canceled).catch(errorText);
+  return PROBES[spec.kind](spec, platform, canceled).catch((error) =>
+    errorText(error).slice(0, REASON_LENGTH_MAX)
+  );
 }
 
 const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
@@ -47,16 +51,17 @@ const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
   // `fetch` does not fit. It obeys HTTP_PROXY, refuses some ports, and cannot accept every certificate.
   async http({ target, timeoutMs, skipsVerify }, platform, canceled) {
     const url = new URL(target), host = url.hostname.replace(/^\[|\]$/g, "");
-    const stream = url.protocol === "https:"
-      ? await platform.dialTls(host, Number(url.port || 443), { skipsVerify, canceled })
-      : await platform.dialStream(host, Number(url.port || 80), timeoutMs, canceled);
-    canceled.addEventListener("abort", () => stream.close());
+    const isTls = url.protocol === "https:", port = Number(url.port || (isTls ? 443 : 80));
+    const connection = await platform.dialStream(host, port, timeoutMs, canceled);
+    canceled.addEventListener("abort", () => connection.close());
+    let stream: ClientStream = connection;
     try {
       canceled.throwIfAborted();
+      if (isTls) stream = await platform.startTls(connection, { host, skipsVerify });
       stream.write(requestFor(url));
       const status = await readStatus(stream);
       // A connection that is closed with unread bytes is reset, and many servers log that.
-      await waitAtMost(platform.clock, skipRest(stream), Math.min(REST_MS, timeoutMs / 4));
+      await waitAtMost(platform.clock, skipRest(stream).catch(() => {}), Math.min(REST_MS, timeoutMs / 4));
       if (status >= 200 && status < 300) return "";
       return `HTTP status ${status}${status >= 300 && status < 400 ? ": a check follows no redirect" : ""}`;
     } finally {
@@ -91,7 +96,7 @@ async function readStatus(stream: ClientStream): Promise<number> {
     text = (text + decoder.decode(bytes)).replace(INTERIM, "");
     const status = Number(STATUS.exec(text)?.[1]);
     if (status >= 200 || status === 101) return status;
-    if (!"HTTP/1.".startsWith(text.slice(0, 7))) break;
+    if (!"HTTP/1.".startsWith(text.slice(0, 7)) || Number.isNaN(status) && text.includes("\n")) break;
   }
   throw new Error("the answer is not HTTP/1");
 }

@@ -2,8 +2,7 @@
 import { errorText } from "../../base/error_text.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
 import { wallMsAt } from "../../base/wall_time.ts";
-import type { CheckChange, ServiceCheck } from "../../health/service_checks.ts";
-import { durationText } from "../../health/text.ts";
+import { type CheckChange, flapText, type ServiceCheck } from "../../health/service_checks.ts";
 import type { DiskWatch } from "../disk_watch.ts";
 import { CheckFile, type ChecksReport } from "./check_file.ts";
 import { CheckRunner } from "./check_runner.ts";
@@ -69,6 +68,11 @@ export class ServiceChecks {
 
   get specs(): CheckSpec[] {
     return this.#checks.map(({ spec }) => spec);
+  }
+
+  /** The tags of all checks, also those that do not exist now. */
+  get configuredTags(): Record<string, string> {
+    return Object.fromEntries(this.#checks.flatMap(({ spec }) => [...spec.tags]));
   }
 
   /** The tags that exist now. A tag of several checks needs all of them to pass. */
@@ -200,9 +204,7 @@ export class ServiceChecks {
     before: CheckState["status"],
   ): void {
     if (status === "failing") {
-      const flaps = delayMs === 0
-        ? ""
-        : `. It flaps, so it must pass for ${durationText(delayMs)} to count again`;
+      const flaps = delayMs === 0 ? "" : `. ${flapText(delayMs)}`;
       this.#log(LogLevel.warn, `The check '${name}' fails: ${reason}${flaps}`);
       this.#owner.record("check-failed", name, reason);
     } else {

@@ -6,6 +6,9 @@ import { type AgentReport, REPORT } from "../../health/report.ts";
 import { ANSWER_BYTES_MAX, ASK_BYTES_MAX } from "../../memberlist/messages/messages.ts";
 import { decodeText, encodeText } from "../../wire/text.ts";
 
+/** So many failing checks need less than half of a message, even with the longest names, tags and reasons. */
+const FAILING_MAX = 16;
+
 /**
  * Encodes a request for a report.
  * @param check the receiver of the request checks its links to these members. The end of a long list is left out.
@@ -22,9 +25,14 @@ export function decodeRequest(bytes: Uint8Array): readonly string[] {
   return Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
 }
 
-/** Encodes a report for another agent. To save space, the encoded report leaves out all tags. */
+/** Encodes a report for another agent. To save space, the encoded report leaves out the tags of members, and the checks that pass. */
 export function encodeReport(report: AgentReport): Uint8Array {
-  return encodeWithin({ ...report, members: report.members.map((member) => ({ ...member, tags: {} })) });
+  const members = report.members.map((member) => ({ ...member, tags: {} }));
+  const serviceChecks = report.serviceChecks?.filter(({ status }) => status === "failing").slice(
+    0,
+    FAILING_MAX,
+  );
+  return encodeWithin({ ...report, members, ...(serviceChecks !== undefined && { serviceChecks }) });
 }
 
 /**

@@ -1,3 +1,4 @@
+import { readChecks } from "../../agent/agent_tags.ts";
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
 import { ConfigError, toConfigError } from "../../agent/config/config_error.ts";
 import { readSettings } from "../../agent/config/config_validate.ts";
@@ -28,7 +29,7 @@ const test = defineCommand({
     "is 'user:NAME', 'query:NAME' or a member event such as 'member-join'. For a member event, the " +
     "test uses this node as the member that joins, leaves or fails.",
     "Use the same -config-file, -config-dir, -event-handler, -node, -tag and -tags-file as for 'serf agent'. No " +
-    "running agent is needed. Without -run, the handlers are only shown.",
+    "running agent is needed, and all checks count as passing. Without -run, the handlers are only shown.",
   ],
   flags: [
     flag("run", "bool", "", "Also run the handlers, one after another, and print what the agent would log."),
@@ -63,9 +64,12 @@ async function readConfiguration(
 ): Promise<Pick<AgentSettings, "eventHandlers"> & { readonly self: TaggedNode }> {
   const commandLine = readCommandLine(flags);
   try {
-    const { nodeName, tags, tagsFile, eventHandlers } = readSettings(commandLine, platform, () => {});
+    const settings = readSettings(commandLine, platform, () => {});
+    const { nodeName, tags, tagsFile, eventHandlers } = settings;
     const stored = tagsFile === "" ? undefined : readTagsFile(tagsFile, platform.files);
-    return { eventHandlers, self: { name: nodeName, tags: stored ?? tags } };
+    const own = stored ?? tags,
+      checked = (await readChecks(settings, own)).flatMap((check) => [...check.tags]);
+    return { eventHandlers, self: { name: nodeName, tags: new Map([...own, ...checked]) } };
   } catch (error) {
     const cause = error instanceof ConfigError ? error : toConfigError("", error);
     const lines = await configFailure(cause, commandLine, platform);

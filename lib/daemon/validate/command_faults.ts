@@ -7,6 +7,7 @@ import { programOf } from "../../agent/events/script_names.ts";
 import { waitAtMost } from "../../agent/timing.ts";
 import { attempt } from "../../base/attempt.ts";
 import { encodeText } from "../../base/byte_text.ts";
+import type { JsonObject } from "../../base/go_json.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { FileFinding, Setting } from "./file_faults.ts";
@@ -54,9 +55,10 @@ export async function findCommandFaults(
   platform: Shell,
 ): Promise<FileFinding[]> {
   const tags = new Map(settings.flatMap(({ field, value }) => field === "tags" ? [...value as Tags] : []));
-  const commands = settings.map(({ field, value }) =>
-    field === "joinCommand" ? `${value}` : field === "eventHandlers" ? scriptIn(value, tags) : ""
-  );
+  const commands = settings.map(({ field, value }) => {
+    if (field === "eventHandlers") return scriptIn(value, tags);
+    return field === "checks" ? commandIn(value) : field === "joinCommand" ? `${value}` : "";
+  });
   const faults = await commandFaults(commands, platform);
   return settings.flatMap(({ file, line, key }, index) => {
     const text = faults[index];
@@ -88,6 +90,12 @@ function scriptIn(value: unknown, tags: Tags): string {
   const [spec] = value as readonly HandlerSpec[];
   const handler = attempt(() => parseEventHandler(spec!));
   return handler !== undefined && hasTags({ tags }, handler.tags) ? handler.script : "";
+}
+
+/** The command of a check; "" if it has none. @param value a list with the check. */
+function commandIn(value: unknown): string {
+  const [{ command } = {}] = value as readonly JsonObject[];
+  return typeof command === "string" ? command : "";
 }
 
 /**

@@ -1,6 +1,6 @@
 /** The interface to a connection for one short request. */
 export interface ClientStream {
-  /** Returns the next bytes, which are valid until the next read; null at the end or after any error. */
+  /** Returns the next bytes, which are valid until the next read; null at the end. @throws {Error} if TLS has failed. */
   read(): Promise<Uint8Array | null>;
   /** Queues the bytes, which must not change later. Never throws. */
   write(bytes: Uint8Array): void;
@@ -9,8 +9,8 @@ export interface ClientStream {
 }
 
 export interface TlsOptions {
+  /** The name or the IP address that the server's certificate must have. */
+  readonly host: string;
   /** True to accept every certificate. */
   readonly skipsVerify: boolean;
-  /** Ends the attempt, which has no time limit of its own. */
-  readonly canceled: AbortSignal;
 }

@@ -1,54 +1,75 @@
-/** Connects over TLS. Deno's own function cannot accept every certificate, so this file uses that of Node.js. */
-import { connect } from "node:tls";
-import { joinHostPort, parseIp } from "../../base/address.ts";
-import { TransportError } from "../../base/errors.ts";
-import { resolveHost } from "../deno_host.ts";
-import { dialLookupError, systemErrorText } from "../go_errors.ts";
+/** Speaks TLS on a connection. Deno's own function cannot accept every certificate, so this file uses that of Node.js. */
+import { once } from "node:events";
+import { connect as connectTcp } from "node:net";
+import { connect as connectTls } from "node:tls";
+import { parseIp } from "../../base/address.ts";
+import { errorText } from "../../base/error_text.ts";
+import type { StreamConnection, StreamListener } from "../platform.ts";
+import { pause } from "../waiting.ts";
 import type { ClientStream, TlsOptions } from "./client_stream.ts";
+import { listenStream } from "./deno_stream.ts";
 
-/** Tries the addresses of a host in order. @throws {TransportError} the failure of the first address. */
-export async function dialTls(host: string, port: number, options: TlsOptions): Promise<ClientStream> {
-  const ips = await resolveHost(host).catch((cause) => {
-    throw dialLookupError(cause);
+const LOOPBACK = "127.0.0.1";
+/** After the end of the connection, the TLS socket has this time to report a better reason. */
+const ERROR_WAIT_MS = 100;
+
+/**
+ * See `Platform.startTls`.
+ *
+ * Deno 2.4 cannot close a socket during its handshake. So each check of a frozen server would keep a file descriptor for
+ * ever. The handshake does end when the other side closes. Therefore the TLS socket connects to this process, which passes
+ * the bytes on to `connection`.
+ */
+export async function startTls(connection: StreamConnection, options: TlsOptions): Promise<ClientStream> {
+  const { host, skipsVerify } = options, listener = listenStream(LOOPBACK, 0);
+  void relay(listener, connection);
+  const plain = connectTcp(listener.port, LOOPBACK).pause();
+  await once(plain, "connect");
+  const socket = connectTls({
+    socket: plain.on("error", () => {}),
+    host,
+    // RFC 6066 allows no IP address as the name of a server.
+    ...(parseIp(host) === undefined && { servername: host }),
+    rejectUnauthorized: !skipsVerify,
   });
-  let firstError: unknown;
-  for (const ip of ips) {
-    options.canceled.throwIfAborted();
-    try {
-      return await handshake(host, ip, port, options);
-    } catch (cause) {
-      const isRefused = (cause as { code?: unknown }).code === "ECONNREFUSED";
-      const text = `dial tls ${joinHostPort(ip, port)}: ${
-        isRefused ? "connection refused" : systemErrorText(cause)
-      }`;
-      firstError ??= new TransportError(isRefused ? "refused" : "local", text, { cause });
-    }
-  }
-  throw firstError;
+  const close = () => {
+    connection.close();
+    socket.destroy();
+    plain.destroy();
+  };
+  await new Promise((resolve, reject) => {
+    const onClose = () => reject(new Error("the connection was closed during the handshake"));
+    socket.on("secureConnect", resolve).on("error", reject).on("close", onClose);
+    void connection.released().then(() => pause(ERROR_WAIT_MS)).then(onClose);
+  }).catch((cause) => {
+    close();
+    fail(cause);
+  });
+  const chunks = socket[Symbol.asyncIterator]();
+  return {
+    read: () => chunks.next().then(({ value }) => value ?? null, fail),
+    write: (bytes) => void socket.write(bytes),
+    close,
+  };
 }
 
-function handshake(name: string, ip: string, port: number, options: TlsOptions): Promise<ClientStream> {
-  const socket = connect({
-    host: ip,
-    port,
-    // RFC 6066 allows no IP address as the name of a server.
-    ...(parseIp(name) === undefined && { servername: name }),
-    rejectUnauthorized: !options.skipsVerify,
-  });
-  return new Promise((resolve, reject) => {
-    socket.on("error", reject);
-    socket.on("close", () => reject(new Error("the connection was closed during the handshake")));
-    options.canceled.addEventListener("abort", () => {
-      socket.destroy();
-      reject(new Error("i/o timeout"));
-    });
-    socket.on("secureConnect", () => {
-      const chunks = socket[Symbol.asyncIterator]();
-      resolve({
-        read: () => chunks.next().then(({ value }) => value ?? null, () => null),
-        write: (bytes) => void socket.write(bytes),
-        close: () => void socket.destroy(),
-      });
-    });
-  });
+function fail(cause: unknown): never {
+  throw new Error(`TLS: ${errorText(cause).trim()}`, { cause });
+}
+
+/** Connects the first client of `listener` with `connection`. When one of them ends, all is closed. */
+async function relay(listener: StreamListener, connection: StreamConnection): Promise<void> {
+  const released = connection.released().then(() => listener.close());
+  const inner = await listener.accept();
+  listener.close();
+  if (inner === null) return;
+  void pass(inner, connection);
+  void pass(connection, inner);
+  await released;
+  inner.close();
+}
+
+async function pass(from: StreamConnection, to: StreamConnection): Promise<void> {
+  for (let bytes; (bytes = await from.read()) !== null; await to.drained()) to.write(bytes);
+  to.close();
 }

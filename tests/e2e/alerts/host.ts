@@ -1,5 +1,6 @@
 /** A simulated host that runs the whole `serf agent`, with its configuration file and its HTTP server. */
 // An agent loads these modules on demand. Here they are loaded before, because time is virtual.
+import "../../../lib/agent/checks/service_checks.ts";
 import "../../../lib/agent/report/run_diagnosis.ts";
 import "../../../lib/daemon/validate/config_faults.ts";
 import "../../../lib/http/agent_server.ts";
@@ -26,6 +27,8 @@ export class Host {
   handlerFails = (): boolean => false;
   /** If true, runs of event handlers never end. */
   handlerHangs = false;
+  /** If true, the command `service-works` fails. */
+  serviceFails = false;
   readonly #network: SimNetwork;
   #config: object;
   #starts = 0;
@@ -81,6 +84,11 @@ export class Host {
     return text;
   }
 
+  /** Runs `serf drain`, or `serf drain -off`. */
+  drain(isOn: boolean): void {
+    this.#run!.rpc.connect(new FakeConnection()).send(HANDSHAKE, command("drain", 2, !isOn));
+  }
+
   /** Connects an RPC client that asks for all events, and reads none. */
   connectStalledClient(): void {
     const connection = this.#run!.rpc.connect(new FakeConnection());
@@ -110,10 +118,13 @@ export class Host {
         run.serve = serve;
         return Promise.resolve({ port, connectionCount: 0, close: () => run.serve = undefined });
       },
-      runScript: (_script, { env }) => {
+      runScript: (script, { env }) => {
         // The shell that checks the configuration has no event.
         if ("SERF_EVENT" in env && this.handlerHangs) return new Promise(() => {});
-        const failure = "SERF_EVENT" in env && this.handlerFails() ? "exit status 1" : undefined;
+        const fails = "SERF_EVENT" in env
+          ? this.handlerFails()
+          : script === "service-works" && this.serviceFails;
+        const failure = fails ? "exit status 1" : undefined;
         return Promise.resolve({ failure, inputFailure: undefined });
       },
     };

@@ -19,6 +19,8 @@ export interface Situation {
 
 const onAll = (alert: string) => ["a", "b", "c"].map((name) => `${alert} ${name}`);
 
+const CHECKED = { checks: [{ tags: { web: "8080" }, command: "service-works", timeout: "1m" }] };
+
 export const FAULTS: readonly Situation[] = [
   {
     name: "an agent is killed",
@@ -95,6 +97,25 @@ export const FAULTS: readonly Situation[] = [
       const send = (name: string) => cluster.sendEvent(name, "x".repeat(450));
       for (let i = 0; i < 2_000; i++) await send(`burst-${i}`);
       await cluster.repeat(11 * 60, SECOND, (round) => send(`more-${round}`));
+    },
+  },
+  {
+    name: "a service is down on one host, and on another one that is drained",
+    alerts: ["SerfCheckFails c"],
+    async play(cluster) {
+      await cluster.start(CHECKED);
+      cluster.b.drain(true);
+      cluster.b.serviceFails = cluster.c.serviceFails = true;
+      await cluster.run(7 * MINUTE);
+    },
+  },
+  {
+    name: "a service fails for 20 s of each minute",
+    isVariant: true,
+    alerts: ["SerfCheckFails c"],
+    async play(cluster) {
+      await cluster.start(CHECKED);
+      await cluster.repeat(45, 20 * SECOND, (round) => void (cluster.c.serviceFails = round % 3 === 0));
     },
   },
   {
@@ -201,6 +222,22 @@ export const HEALTHY: readonly Situation[] = [
       await cluster.run(15 * MINUTE);
     },
   })),
+  {
+    name: "a service restarts for a minute, and another one is drained and down for ten minutes",
+    isVariant: true,
+    alerts: [],
+    async play(cluster) {
+      await cluster.start(CHECKED);
+      cluster.b.drain(true);
+      cluster.b.serviceFails = cluster.c.serviceFails = true;
+      await cluster.run(MINUTE);
+      cluster.c.serviceFails = false;
+      await cluster.run(9 * MINUTE);
+      cluster.b.serviceFails = false;
+      cluster.b.drain(false);
+      await cluster.run(6 * MINUTE);
+    },
+  },
   {
     name: "a missed event arrives a minute late",
     isVariant: true,

@@ -342,7 +342,7 @@ export class FakePlatform implements Platform {
     return Promise.reject(new Error("this world has no streams"));
   }
 
-  dialTls(): Promise<StreamConnection> {
+  startTls(): Promise<StreamConnection> {
     return this.dialStream();
   }
 

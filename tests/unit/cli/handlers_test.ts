@@ -113,3 +113,13 @@ Deno.test("serf handlers test -run runs the handlers one after another, and fail
     );
   }
 });
+
+Deno.test("serf handlers test takes all checks for passing", async () => {
+  const config = {
+    checks: [{ tags: { db: "5432" }, tcp: ":5432" }],
+    event_handlers: [{ command: "backup.sh", tags: { db: "5432" } }],
+  };
+  const platform = new FakePlatform({ files: { "/c": JSON.stringify(config) } });
+  await handlers.run(["test", "-config-file=/c", "user:backup"], platform);
+  ok(platform.output.startsWith("These handlers run here:\n    backup.sh"), platform.output);
+});

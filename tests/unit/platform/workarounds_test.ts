@@ -116,3 +116,20 @@ testWorkaround(
     return !(Math.abs(seconds - systemMonotonicUs()! / 1e6) <= 2);
   },
 );
+
+testWorkaround(
+  "relay() in lib/platform/net/tls_stream.ts",
+  "cannot close a connection during its TLS handshake",
+  async () => {
+    const [client, server] = await connect(), bytes = new Uint8Array(16_384);
+    const secure = await Deno.startTls(client, { hostname: "localhost" });
+    const handshake = secure.handshake().catch(() => {});
+    await server.read(bytes);
+    secure.close();
+    const end = server.read(bytes).then(() => false, () => false);
+    const [isOpen] = await Promise.all([Promise.race([end, pass(100).then(() => true)]), pass(100)]);
+    server.close();
+    await Promise.all([end, handshake]);
+    return isOpen;
+  },
+);

@@ -19,6 +19,7 @@ import {
 /** The findings that only repeat what an incident of one of these kinds says about the same member. */
 const SAME_AS: Readonly<Partial<Record<FindingCode, readonly (EntryKind | "split")[]>>> = {
   "handler-failed": ["handler-failed"],
+  "check-failing": ["check-failed"],
   "reload-failed": ["reload-failed"],
   "events-missed": ["events-missed"],
   "runs-dropped": ["runs-dropped"],
@@ -77,7 +78,7 @@ function isToldOtherwise(same: readonly Incident[], facts: ReadonlyMap<string, r
   return SAME_AS[code as FindingCode]!.some((kind) =>
     facts.get(kind)?.some((fact) =>
       fact.lastMs >= atMs - LOOK_BACK_MS && fact.atMs <= endMs && words.includes(` ${fact.name} `) &&
-      (kind !== "handler-failed" || text.includes(`\`${fact.about}\``))
+      (kind !== "handler-failed" && kind !== "check-failed" || text.includes(`\`${fact.about}\``))
     )
   );
 }

@@ -59,7 +59,7 @@ export function tellRepeats(incidents: readonly Incident[], timeText: TimeText):
 }
 
 /** Returns the end of a sentence about failures, with their reason. A reason can be a question: `Did you mean ...?` */
-function reasonText(same: readonly Incident[]): string {
+export function reasonText(same: readonly Incident[]): string {
   const { detail } = same.reduce((a, b) => lastMsOf(b) >= lastMsOf(a) ? b : a);
   if (detail === "") return ".";
   const reason = detail.endsWith("?") ? detail : `${clause(detail)}.`;

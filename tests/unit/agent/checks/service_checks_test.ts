@@ -202,3 +202,42 @@ Deno.test("A drain says when it cannot last, and a later drain wins over its end
   await rejects(end, /Another drain has begun meanwhile/);
   equal(await host.after(0), "");
 });
+
+Deno.test("A drain that cannot be saved says so, and is saved when the disk has room again", async () => {
+  const host = new Host(), flags = { checks: [WEB], snapshotPath: "/s" };
+  const { tags } = await host.start(flags);
+  await host.after(1_000);
+  const disk = host.disks.get("/s.checks")!;
+  disk.capacityBytes = 0;
+  await rejects(
+    inTime(host, tags.drain(true)),
+    /The drain has begun, but a restart would undo that: .*no space/,
+  );
+  equal(await host.after(0), "");
+  disk.capacityBytes = Infinity;
+  await host.after(31_000);
+  equal(host.log.filter((line) => line.includes("do not survive a restart")).length, 1);
+  match(new TextDecoder().decode(disk.open().read()), /"drainedAtMs"/);
+});
+
+Deno.test("A damaged file of results does not prevent the start", async () => {
+  for (
+    const text of ['{"serviceChecks": [{"na', "null", '{"serviceChecks": [7, {"name": "web", "tags": 1}]}']
+  ) {
+    const host = new Host();
+    (await host.openStorage("/s.checks")).write("replace", new TextEncoder().encode(text), () => {});
+    await host.start({ checks: [WEB], snapshotPath: "/s" });
+    equal(await host.after(0), "web");
+    equal(host.log.some((line) => line.includes("/s.checks is damaged")), text.endsWith("na"));
+  }
+});
+
+Deno.test("After a leave, checks change no tag, and a drain is refused", async () => {
+  const host = new Host();
+  const agent = await host.start({ checks: [WEB] });
+  await host.after(0);
+  await inTime(host, agent.leave());
+  host.failing.add("web");
+  equal(await host.after(3_000), "web");
+  await rejects(agent.tags.drain(true), /after Leave or Shutdown/);
+});

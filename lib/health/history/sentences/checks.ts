@@ -1,0 +1,49 @@
+/** Tells when the checks of services failed and passed again, and when agents were drained. */
+import { durationText } from "../../text.ts";
+import type { Incident } from "../schema.ts";
+import { reasonText } from "./repeats.ts";
+import {
+  countOf,
+  endOf,
+  namesText,
+  type Sentence,
+  sentenceOf,
+  seriesOf,
+  subjectOf,
+  timesText,
+  type TimeText,
+  togetherOf,
+} from "./sentence.ts";
+
+export function tellChecks(incidents: readonly Incident[], timeText: TimeText): Sentence[] {
+  const results = incidents.filter((each) => isFailure(each) || each.kind === "check-passed");
+  const drains = incidents.filter(({ kind }) => kind === "drained" || kind === "undrained");
+  return [
+    ...seriesOf(results, (each) => [subjectOf(each), each.about])
+      .map((same) => sentenceOf(same, checkText(same, timeText), same.some(isFailure))),
+    ...togetherOf(drains, ({ kind }) => kind).map((group) => {
+      const what = group[0]!.kind === "drained" ? "began" : "ended";
+      return sentenceOf(group, `A drain ${what} on ${namesText(group.map(subjectOf))}.`, false);
+    }),
+  ];
+}
+
+function isFailure({ kind }: Incident): boolean {
+  return kind === "check-failed";
+}
+
+/** @param same the entries about one check of one agent, the oldest first. */
+function checkText(same: readonly Incident[], timeText: TimeText): string {
+  const first = same[0]!, check = `The check \`${first.about}\``, where = `on ${subjectOf(first)}`;
+  const failed = same.filter(isFailure), passed = same.filter((each) => !isFailure(each));
+  if (failed.length === 0) return `${check} passed again ${where}.`;
+  const text = isFailure(first)
+    ? `${check} failed ${where}${timesText(failed, timeText)}${reasonText(failed)}`
+    : `${check} passed again ${where}. From ${timeText(failed[0]!.atMs, first.atMs)}, it failed${
+      timesText(failed, timeText)
+    }${reasonText(failed)}`;
+  if (endOf(passed) < endOf(failed)) return text;
+  return countOf(failed) === 1
+    ? `${text} It passed again after ${durationText(endOf(passed) - endOf(failed))}.`
+    : `${text} It last began to pass at ${timeText(endOf(passed), first.atMs)}.`;
+}

@@ -1,0 +1,39 @@
+/** Metrics about the checks of an agent. */
+import type { AgentReport } from "../health/report.ts";
+import type { ServiceCheck } from "../health/service_checks.ts";
+import type { Labelled, Metrics } from "./metric_text.ts";
+
+/** An agent without checks has none of these metrics. */
+export function checkMetrics({ serviceChecks = [], drainedAtMs }: AgentReport): Metrics {
+  if (serviceChecks.length === 0) return {};
+  // Prometheus accepts only valid Unicode.
+  const byCheck = (valueOf: (check: ServiceCheck) => number): Labelled => {
+    return { by: "check", values: serviceChecks.map((check) => [check.name.toWellFormed(), valueOf(check)]) };
+  };
+  const failing = serviceChecks.filter(({ status }) => status === "failing");
+  return {
+    serf_check_failing: [
+      "1 while a check fails, else 0.",
+      byCheck(({ status }) => Number(status === "failing")),
+    ],
+    serf_check_failure_info: ["Why a check fails. The value is always 1.", {
+      by: ["check", "cause"],
+      values: failing.map(({ name, reason }) => [[name.toWellFormed(), causeOf(reason)], 1]),
+    }],
+    serf_check_last_change_timestamp_seconds: [
+      "When a check last began to pass or to fail, since the Unix epoch.",
+      byCheck(({ sinceMs }) => sinceMs / 1_000),
+    ],
+    serf_check_runs_total: ["The number of runs of a check.", byCheck(({ runs }) => runs)],
+    serf_check_failures_total: ["The number of failed runs of a check.", byCheck(({ failures }) => failures)],
+    serf_drained: ["1 from 'serf drain' until 'serf drain -off', else 0.", Number(drainedAtMs !== undefined)],
+  };
+}
+
+/**
+ * Shortens a reason such as `exit status 3: no room` to its first part, and `dial tcp ...: connection refused` to its last.
+ * The rest can differ in each run, and each new text would be a new time series.
+ */
+function causeOf(reason: string): string {
+  return reason.split(": ").at(reason.startsWith("dial ") ? -1 : 0)!.toWellFormed();
+}

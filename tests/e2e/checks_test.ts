@@ -1,0 +1,143 @@
+/** Checks of real services, and `serf drain`. */
+import { deepEqual, equal, match } from "../support/assert.ts";
+import {
+  commandAt,
+  eventually,
+  membersOf,
+  runCommand,
+  type RunningAgent,
+  withAgents,
+} from "../../lab/agents.ts";
+import { testOurs } from "../../lab/binaries.ts";
+
+/** Waits until the agent lists exactly these tags of the member `web1`. */
+function hasTags(ours: string, agent: RunningAgent, names: string): Promise<boolean> {
+  return eventually(`the tags '${names}'`, 30_000, async () => {
+    const member = (await membersOf(ours, agent.rpc)).find(({ name }) => name === "web1");
+    return Object.keys(member?.tags ?? { none: "" }).sort().join(" ") === names;
+  }, 250);
+}
+
+/** Makes a certificate for localhost, and that of the authority that has signed it. */
+async function certify(directory: string): Promise<{ cert: string; key: string }> {
+  const request = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2";
+  const script = `${request} -subj /CN=authority -keyout ca.key -out ca.pem &&
+    ${request} -subj /CN=localhost -keyout key -out cert -CA ca.pem -CAkey ca.key \
+      -addext subjectAltName=DNS:localhost -addext basicConstraints=CA:FALSE`;
+  const { code, stderr } = await runCommand("/bin/sh", ["-c", script], { cwd: directory });
+  equal(code, 0, stderr);
+  return {
+    cert: await Deno.readTextFile(`${directory}/cert`),
+    key: await Deno.readTextFile(`${directory}/key`),
+  };
+}
+
+testOurs(
+  "e2e: checks use no proxy, follow no redirect, and verify certificates unless told not to",
+  async (ours) => {
+    const directory = await Deno.makeTempDir(), local = { hostname: "127.0.0.1", port: 0, onListen() {} };
+    const answer = ({ url, headers }: Request) => {
+      if (url.endsWith("/moved")) return Response.redirect(new URL("/", url));
+      if (url.endsWith("/private")) {
+        return new Response(null, {
+          status: headers.get("authorization") === `Basic ${btoa("a:b@c")}` ? 204 : 401,
+        });
+      }
+      return new Response("fine");
+    };
+    await using plain = Deno.serve(local, answer);
+    // `fetch` refuses this port.
+    await using odd = Deno.serve({ ...local, hostname: "127.0.39.1", port: 6667 }, answer);
+    await using secure = Deno.serve({ ...local, ...await certify(directory) }, answer);
+    using silent = Deno.listen(local);
+    const at = `127.0.0.1:${plain.addr.port}`, tls = secure.addr.port;
+    const good = {
+      http: { http: `http://${at}/` },
+      port: { http: `http://127.0.39.1:${odd.addr.port}` },
+      password: { http: `http://a:b%40c@${at}/private` },
+      signed: { http: `https://localhost:${tls}/` },
+      skipped: { http: `https://127.0.0.1:${tls}/`, tls_skip_verify: true },
+      tcp: { tcp: at },
+      command: { command: "true" },
+    };
+    const bad = {
+      dead: [{ http: "http://127.0.39.1:9/" }, /connection refused/],
+      deadTls: [{ http: "https://127.0.39.1:9/" }, /connection refused/],
+      moved: [{ http: `http://${at}/moved` }, /^HTTP status 302: a check follows no redirect/],
+      wrong: [{ http: `http://a:secret@${at}/private` }, /^HTTP status 401$/],
+      name: [{ http: `https://127.0.0.1:${tls}/` }, /certificate/],
+      notTls: [{ http: `https://${at}/`, tls_skip_verify: true }, /^TLS: /],
+      notPlain: [{ http: `http://127.0.0.1:${tls}/` }, /not HTTP|without an answer/],
+      silent: [{ http: `http://127.0.0.1:${silent.addr.port}/`, timeout: "200ms" }, /within 200ms|timeout/],
+      silentTls: [{ http: `https://127.0.0.1:${silent.addr.port}/`, timeout: "200ms" }, /within 200ms/],
+      closed: [{ tcp: "127.0.39.1:9" }, /connection refused/],
+      exit: [{ command: "printf 'no %s' ro'om'; exit 3" }, /^exit status 3: no room$/],
+      slow: [{ command: "sleep 60", timeout: "200ms" }, /^no result within 200ms$/],
+    } as const;
+    const checks = [
+      ...Object.entries(good),
+      ...Object.entries(bad).map(([name, [check]]) => [name, check] as const),
+    ]
+      .map(([name, check]) => ({ tags: { [name]: "" }, interval: "1h", timeout: "30s", ...check }));
+    await Deno.writeTextFile(`${directory}/a.json`, JSON.stringify({ checks }));
+    await withAgents(async (start) => {
+      const env = {
+        HTTP_PROXY: `http://${at}`,
+        HTTPS_PROXY: `http://${at}`,
+        DENO_CERT: `${directory}/ca.pem`,
+      };
+      const args = [`-config-file=${directory}/a.json`];
+      const agent = await start({ binary: ours, name: "web1", host: "127.0.39.1", args, env });
+      const told = () => [...agent.output.matchAll(/The check '(\w+)' (?:passes|fails: (.*))/g)];
+      await eventually("all results", 40_000, () => told().length === checks.length);
+      const reasons = new Map(told().map(([, name, reason]) => [name, reason ?? ""]));
+      for (const name of Object.keys(good)) equal(reasons.get(name), "", name);
+      for (const [name, [, reason]] of Object.entries(bad)) match(reasons.get(name)!, reason, name);
+      await hasTags(ours, agent, Object.keys(good).sort().join(" "));
+    });
+    await Deno.remove(directory, { recursive: true });
+  },
+);
+
+testOurs(
+  "e2e: another member follows a service, a reload, and a drain that survives a kill",
+  async (ours) => {
+    const directory = await Deno.makeTempDir();
+    let status = 200;
+    const local = { hostname: "127.0.0.1", port: 0, onListen() {} };
+    await using service = Deno.serve(local, () => new Response("", { status }));
+    const web = { tags: { web: "8080" }, http: `http://127.0.0.1:${service.addr.port}/`, interval: "200ms" };
+    const configure = (...checks: object[]) =>
+      Deno.writeTextFile(`${directory}/a.json`, JSON.stringify({ checks }));
+    const args = [`-config-file=${directory}/a.json`, `-snapshot=${directory}/snapshot`, "-join=127.0.39.3"];
+    const spec = { binary: ours, name: "web1", host: "127.0.39.2", args };
+    await configure(web);
+    await withAgents(async (start) => {
+      const other = await start({ binary: ours, name: "proxy", host: "127.0.39.3" });
+      const first = await start(spec);
+      await hasTags(ours, other, "web");
+      status = 503;
+      await hasTags(ours, other, "");
+      status = 200;
+      await configure(web, { tags: { db: "" }, command: "true" });
+      await commandAt(ours, first, "reload");
+      await hasTags(ours, other, "db web");
+      const clash = await runCommand(ours, ["tags", `-rpc-addr=${first.rpc}`, "-delete=db"]);
+      match(clash.stdout + clash.stderr, /^Error setting tags: The tag 'db' belongs to the check 'db'/);
+
+      equal(await commandAt(ours, first, "drain"), "Drained: the tags of all checks are removed\n");
+      await hasTags(ours, other, "");
+      await first.kill();
+      const second = await start(spec);
+      await hasTags(ours, second, "");
+      status = 500;
+      deepEqual(await runCommand(ours, ["drain", `-rpc-addr=${second.rpc}`, "-off"]), {
+        code: 0,
+        stdout: "The agent is not drained\n",
+        stderr: "The check 'web' fails, so its tags stay away: HTTP status 500\n",
+      });
+      await hasTags(ours, other, "db");
+    });
+    await Deno.remove(directory, { recursive: true });
+  },
+);

@@ -1,0 +1,61 @@
+/** The configuration of checks, as `serf validate` and a start see it. */
+import { deepEqual, equal, match, rejects } from "../../../support/assert.ts";
+import { parseChecks } from "../../../../lib/agent/checks/check_spec.ts";
+import { checkFiles, findingText } from "../../../../lib/daemon/validate/config_faults.ts";
+import { Host, WEB } from "./host.ts";
+
+async function validate(config: object, files: Record<string, string> = {}): Promise<string> {
+  const host = new Host({ files: { ...files, "/c.json": JSON.stringify(config, null, 1) } });
+  return (await checkFiles(["/c.json"], host)).findings.map(findingText).join("\n");
+}
+
+Deno.test("serf validate says what is wrong with a check", async () => {
+  const tags = { web: "80" };
+  const cases: readonly (readonly [unknown, RegExp])[] = [
+    ["curl localhost", /checks\[0\]: must be an object/],
+    [{ tcp: ":80" }, /'tags' is missing/],
+    [{ tags: { web: 80 }, tcp: ":80" }, /'tags' must be an object of strings/],
+    [{ tags }, /exactly one of 'http', 'tcp' and 'command'/],
+    [{ tags, tcp: ":80", HTTP: "http://127.0.0.1/" }, /exactly one of/],
+    [
+      { tags, http: "localhost:80/secret" },
+      /'http' must be a URL such as "http:\/\/127.0.0.1:8080\/health"$/,
+    ],
+    [{ tags, tcp: "localhost" }, /'tcp' must be an address/],
+    [{ tags, tcp: "tcp://localhost:80" }, /'tcp' must be an address/],
+    [{ tags, command: " " }, /'command' must be a string/],
+    [{ ...WEB, intervall: "1s" }, /unknown key 'intervall'. Did you mean 'interval'\?/],
+    [{ ...WEB, interval: 5 }, /'interval' must be a duration such as "1s", from 100ms to 24h/],
+    [{ ...WEB, timeout: "0s" }, /'timeout' must be a duration/],
+    [{ ...WEB, threshold: 1.5 }, /'threshold' must be an integer/],
+    [{ ...WEB, tls_skip_verify: true }, /'tls_skip_verify' needs 'http'/],
+  ];
+  for (const [check, fault] of cases) match(await validate({ checks: [check] }), fault);
+  match(await validate({ checks: WEB }), /checks: must be a list\. Write it as \[\{"tags"/);
+  equal(await validate({ checks: [WEB, { tags: { db: "" }, TCP: "[::1]:80", http: null }] }), "");
+});
+
+Deno.test("serf validate adds up the tags of all checks, and names a clash", async () => {
+  const long = (key: string) => ({ ...WEB, tags: { [key]: "x".repeat(200) } });
+  match(
+    await validate({ tags: long("a").tags, checks: [long("b"), long("c")] }),
+    /^\/c.json:13: checks\[1\]: With the tags of all checks, the tags have 617 bytes, and the limit is 512/,
+  );
+  const clash = /checks\[0\]: The tag 'web' belongs to the check 'web', but is also in/;
+  match(await validate({ tags: WEB.tags, checks: [WEB] }), clash);
+  match(await validate({ tags_file: "/t", checks: [WEB] }, { "/t": '{"web": "1"}' }), clash);
+  match(
+    await validate({ checks: [WEB, { ...WEB, tags: { web: "1" } }] }),
+    /the tag 'web' with different values/,
+  );
+  match(
+    await validate({ checks: [{ ...WEB, name: "x" }, { ...WEB, name: "x" }] }),
+    /Two checks have the name 'x'/,
+  );
+  await rejects(new Host().start({ checks: Array(65).fill(WEB) }), /at most 64 checks/);
+});
+
+Deno.test("A check without a name is named after its tags", () => {
+  const specs = parseChecks([WEB, WEB, { ...WEB, name: "web #2" }, { ...WEB, tags: { a: "", b: "" } }]);
+  deepEqual(specs.map(({ name }) => name), ["web", "web #3", "web #2", "a,b"]);
+});
