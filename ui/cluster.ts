@@ -60,7 +60,7 @@ const REFRESH_MS = 60_000, REFRESH_MS_PER_MEMBER = 50;
 const SETTLE_MS = 5000, SETTLE_MS_PER_MEMBER = 5;
 /**
  * The time until the page requests new findings, if the agent wrote the last ones too early: less than `SETTLE_MS`
- * after a join, failure, leave or reap of a member.
+ * after a join, failure, leave or reap of a member. Also the time after a member has lost or gained a tag.
  */
 const FINDINGS_MS = 10_000;
 /** The time between two regular requests for the history, for which the agent asks 15 others. */
@@ -241,11 +241,15 @@ export class ClusterFeed {
     for (const event of this.#events) {
       activities = withActivity(activities, activityOf(event, ++this.#activityId));
       if (!("members" in event)) continue;
+      // A check that begins to fail or to pass, and a drain, show only as tags that go or come.
+      const hasOtherKeys = event.members.some(({ name, tags }) =>
+        keysOf(members.get(name)?.tags) !== keysOf(tags)
+      );
       applyChange(members, event);
       if (event.event !== "member-update") {
         this.#changedAtMs = event.atMs;
         this.#refreshAfter(SETTLE_MS + SETTLE_MS_PER_MEMBER * members.size);
-      }
+      } else if (hasOtherKeys) this.#refreshAfter(FINDINGS_MS);
     }
     this.#events = [];
     this.#batchTimer = undefined;
@@ -280,6 +284,10 @@ function applyChange(
       members.set(name, { ...member, status: "failed", statusAtMs: atMs, failures: member.failures + 1 });
     } else members.set(name, { ...member, status: "left", statusAtMs: atMs });
   }
+}
+
+function keysOf(tags: MemberReport["tags"] = {}): string {
+  return JSON.stringify(Object.keys(tags).sort());
 }
 
 function subjectOf({ code, members }: Finding): string {

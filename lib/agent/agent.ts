@@ -153,6 +153,7 @@ export class Agent {
       handlers: this.handlers,
       snapshotPath: config.snapshotPath,
       slowWrites: () => disk.slowWrites(platform.ui.waitingMs),
+      serviceChecks: () => tags.checks?.report(),
       losses: () => this.losses.recent(),
       past: history,
     });
@@ -160,7 +161,7 @@ export class Agent {
     this.disk = disk;
     history.onStart();
     this.handlers.onFailure = (command, failure) => history.onHandlerFailure(command, failure);
-    tags.start(serf, () => {});
+    tags.start(serf, (change, name, reason) => history.onCheck(change, name, reason));
     this.finished = promise;
     this.#platform = platform;
     this.transport = transport;
@@ -282,7 +283,8 @@ export class Agent {
 
   /** The statistics that `serf info` prints. See interfaces.md 1.7. */
   stats(): AgentStats {
-    return this.#stats.now();
+    const stats = this.#stats.now(), { checks } = this.tags;
+    return checks === undefined ? stats : { ...stats, check_tags: checks.configuredTags };
   }
 
   /**

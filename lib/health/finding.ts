@@ -19,6 +19,7 @@ import { type AgentReport, LINK_CHECK, TIME } from "./report.ts";
 export const FINDING_CODES = [
   "address-taken",
   "address-unreachable",
+  "check-failing",
   "clock-wrong",
   "clusters-merged",
   "clusters-separate",

@@ -4,6 +4,7 @@
  */
 import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { LOSS } from "./loss_report.ts";
+import { SERVICE_CHECK } from "./service_checks.ts";
 import { SLOW_WRITE } from "./slow_write.ts";
 import { STORM } from "./traffic.ts";
 
@@ -173,6 +174,12 @@ export const REPORT = objectOf({
   ),
   /** The event handlers that have run at least once. */
   handlers: listOf(HANDLER),
+  /** Undefined if the agent never had any. A report for another agent has only those that fail. */
+  serviceChecks: described(listOf(SERVICE_CHECK), "The checks of the option 'checks'."),
+  drainedAtMs: described(
+    NUMBER,
+    "When 'serf drain' removed the tags of the checks. Missing without a drain.",
+  ),
   /** Undefined if the agent has no snapshot file. */
   snapshot: SNAPSHOT,
   /** Undefined if there was none. */
@@ -200,6 +207,8 @@ export const REPORT = objectOf({
 }, [
   "restartedAtMs",
   "encryption",
+  "serviceChecks",
+  "drainedAtMs",
   "snapshot",
   "slowWrites",
   "storms",

@@ -195,7 +195,7 @@ export class Client implements ExtendedCluster {
   }
 
   /**
-   * Replaces all tags of the agent. After a restart, it has those of its configuration again, unless it has a
+   * Replaces all tags of the agent, except those of its checks. After a restart, it has those of its configuration again, unless it has a
    * `tags_file`.
    */
   async setTags(tags: Readonly<Record<string, string>>, options?: CallOptions): Promise<void> {
@@ -298,5 +298,7 @@ async function replaceTags(
   const [stats, members] = await Promise.all([client.stats(), client.members()]);
   const name = stats.get("agent")?.get("name");
   const old = members.find((member) => member.name === name)?.tags ?? new Map<string, string>();
-  await client.setTags(tags, [...new Set([...old.keys(), ...unread])].filter((key) => !tags.has(key)));
+  // The agent refuses to remove the tags of its checks.
+  const stays = (key: string) => tags.has(key) || stats.get("check_tags")?.has(key) === true;
+  await client.setTags(tags, [...new Set([...old.keys(), ...unread])].filter((key) => !stays(key)));
 }

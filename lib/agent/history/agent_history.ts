@@ -13,6 +13,7 @@ import { Tally } from "../../health/history/tally.ts";
 import type { LossKind } from "../../health/loss_report.ts";
 import { reasonText } from "../../health/reason_text.ts";
 import type { NameConflict } from "../../health/report.ts";
+import type { CheckChange } from "../../health/service_checks.ts";
 import { durationText } from "../../health/text.ts";
 import type { SerfEvent } from "../../serf/events.ts";
 import type { AgentConfig } from "../config/agent_config.ts";
@@ -127,6 +128,13 @@ export class AgentHistory {
   /** @param command the handler without its arguments, which can contain secrets. */
   onHandlerFailure(command: string, failure: string): void {
     this.#tally.count("handler-failed", command, failure);
+  }
+
+  /** A check has begun to fail or to pass again, or a drain has begun or ended. */
+  onCheck(change: CheckChange, name: string, reason: string): void {
+    if (change === "drained" || change === "undrained") this.#journal.add(change, "");
+    // The output of a command can differ in each run, and must not give each failure an entry of its own.
+    else this.#tally.count(change, name, reason, reason.split(": ")[0]);
   }
 
   /** The agent has missed events of `sender`, or has not passed them on. */

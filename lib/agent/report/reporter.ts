@@ -39,6 +39,7 @@ export interface ReportSources {
   /** The path of the snapshot file; "" if there is none. */
   readonly snapshotPath: string;
   readonly slowWrites?: () => SlowWrite[];
+  readonly serviceChecks?: () => Pick<AgentReport, "serviceChecks" | "drainedAtMs"> | undefined;
   readonly losses?: () => LossReport[];
   /** What the agent remembers of its earlier runs. */
   readonly past?: { readonly restartedAtMs: number[] };
@@ -185,6 +186,7 @@ export class Reporter {
       ...(storms.length > 0 && { storms }),
       ...(losses.length > 0 && { losses }),
       handlers: handlers.reports(),
+      ...this.#sources.serviceChecks?.(),
       ...(snapshotPath !== "" && {
         snapshot: {
           path: snapshotPath,

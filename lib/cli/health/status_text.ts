@@ -7,6 +7,7 @@ import { durationText } from "../../health/text.ts";
 import { sortByTrouble, troubleOf } from "../../health/trouble.ts";
 import { nameCell } from "../output.ts";
 import { type Colour, fit, fitName, type Paint, wrapText } from "../paint.ts";
+import { checkLines } from "./checks_text.ts";
 
 const COLOURS: Readonly<Record<MemberReport["status"], Colour>> = {
   alive: "green",
@@ -51,10 +52,16 @@ const COLUMNS: readonly Column[] = [
   { title: "TAGS", widthMax: Infinity, of: ({ tags }) => tagsText(tags) },
 ];
 
-/** Formats a report as a summary and a table of the members. @param width see {@linkcode statusTable}. */
+/** Formats a report as a summary, and tables of the checks and the members. @param width see {@linkcode statusTable}. */
 export function statusText(report: AgentReport, width: number, paint: Paint): string {
   const { head, members } = statusTable(report, width, paint);
-  return [wrapText(summaryOf(report), width), "", head, ...members.flat()].join("\n") + "\n";
+  return [
+    wrapText(summaryOf(report), width),
+    "",
+    ...checkLines(report, width, paint),
+    head,
+    ...members.flat(),
+  ].join("\n") + "\n";
 }
 
 /**

@@ -1,5 +1,6 @@
 /** An entry of an agent's history says what happened, and when. */
 import { LOSS_KINDS } from "../loss_report.ts";
+import { CHECK_CHANGES } from "../service_checks.ts";
 
 /** These kinds say what happened to a member, as this agent saw it. */
 const MEMBER_KINDS = ["joined", "returned", "moved", "failed", "left", "removed", "conflict"] as const;
@@ -13,6 +14,7 @@ const OWN_KINDS = [
   "solved",
   "reload-failed",
   ...LOSS_KINDS,
+  ...CHECK_CHANGES,
 ] as const;
 
 export const ENTRY_KINDS = [...MEMBER_KINDS, ...OWN_KINDS, "user-event"] as const;
@@ -23,7 +25,7 @@ export interface Entry {
   readonly atMs: number;
   readonly kind: EntryKind;
   /**
-   * The name of the member or of the user event, the command of the handler without its arguments, the code of the
+   * The name of the member, the user event or the check, the command of the handler without its arguments, the code of the
    * problem, or the sender of lost events. It is "" if the entry is about the agent itself.
    */
   readonly about: string;

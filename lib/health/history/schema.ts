@@ -9,7 +9,7 @@ const INCIDENT = objectOf({
   kind: described(oneOf(...ENTRY_KINDS), "Later versions can add kinds."),
   about: described(
     TEXT,
-    "The member, the user event, the command of the handler, the code of the problem, or the sender of lost events. It is '' for an agent itself.",
+    "The member, the user event, the check, the command of the handler, the code of the problem, or the sender of lost events. It is '' for an agent itself.",
   ),
   detail: described(TEXT, "A further fact, such as the new address of a member that moved. It is often ''."),
   reason: described(TEXT, "Why the first witness took the member for failed or left, for people."),

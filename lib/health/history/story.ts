@@ -1,6 +1,7 @@
 /** Tells a history in sentences. Each module in `sentences` tells one kind of incident. */
 import type { ClusterHistory } from "./schema.ts";
 import { tellChanges } from "./sentences/changes.ts";
+import { tellChecks } from "./sentences/checks.ts";
 import { tellEvents } from "./sentences/events.ts";
 import { tellFailures } from "./sentences/failures.ts";
 import { tellProblems } from "./sentences/problems.ts";
@@ -23,6 +24,7 @@ export function tellHistory(history: ClusterHistory, timeText: TimeText): Senten
     ...failures.sentences.map(withReason),
     ...tellChanges(failures.untold, timeText).map(withReason),
     ...tellRepeats(real, timeText),
+    ...tellChecks(real, timeText),
     ...tellProblems(real, splits, timeText),
     ...tellEvents(real, timeText),
   ].sort((a, b) => a.atMs - b.atMs || placeOf(a) - placeOf(b));

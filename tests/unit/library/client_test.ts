@@ -266,6 +266,15 @@ Deno.test("Client: setTags() replaces the tags of the agent", async () => {
   client.close();
 });
 
+Deno.test("Client: setTags() does not try to remove the tags of the agent's checks", async () => {
+  const agent = new Agent(), stats = { ...agent.backend.stats(), check_tags: { old: "1" } };
+  agent.backend.stats = () => stats;
+  const client = await agent.connect();
+  await client.setTags({});
+  deepEqual(agent.backend.calls.at(-1), ["setTags", new Map(), []]);
+  client.close();
+});
+
 Deno.test("Client: of two calls of setTags() at the same time, the last one counts", async () => {
   const agent = new Agent(), tags = new Map<string, string>();
   agent.backend.setTags = (set, remove) => {
