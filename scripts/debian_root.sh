@@ -23,7 +23,8 @@ for package in "$@"; do
   chroot "$root" dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")
 done
 [ ${#missing[@]} -eq 0 ] && exit
-cp /etc/resolv.conf "$root/etc/resolv.conf"
+# systemd-resolved leaves a link there, whose target exists only in a booted system.
+cp --remove-destination /etc/resolv.conf "$root/etc/resolv.conf"
 # The mounts disappear when this process ends.
 unshare --mount sh -c '
   root=$1
