@@ -42,7 +42,7 @@ export interface SerfOptions {
   readonly reconnectTimeoutByTag: readonly TagTimeout[];
   /** Time after which a member that left is erased. @default {86400000} */
   readonly tombstoneTimeoutMs: number;
-  /** Time after which a join or leave message about a node that is not a member is deleted. @default {300000} */
+  /** A join or leave message about a node that is not a member is kept at least this long. @default {300000} */
   readonly recentIntentTimeoutMs: number;
   /**
    * At regular checks, each of Serf's queues is shortened to this number of messages. Between two checks, a queue can

@@ -13,7 +13,7 @@ import { goBytes } from "../../base/go_text.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { SharedCopies } from "../../base/shared_copies.ts";
-import { ANNOUNCED, type ReasonKind, type StatusReason } from "../../base/status_reason.ts";
+import { ANNOUNCED, isCertainEnd, type ReasonKind, type StatusReason } from "../../base/status_reason.ts";
 import { refuseAddress } from "../network/address_filter.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import { LocalMember } from "./local_member.ts";
@@ -127,11 +127,8 @@ export class Membership {
 
   /** Applies a suspect message (protocol.md C.4). */
   onSuspect(accusation: Readonly<Accusation>): void {
-    this.#onAccusation(
-      "suspect",
-      accusation,
-      accusation.from === this.#local.name ? "unanswered" : "reported",
-    );
+    const kind = accusation.from === this.#local.name ? "unanswered" : "reported";
+    this.#onAccusation("suspect", accusation, kind);
   }
 
   /** Applies a dead message (protocol.md C.5). If the message is from the node itself, the node has left. */
@@ -161,7 +158,7 @@ export class Membership {
       return;
     }
     if (node === this.#local) {
-      this.self.onAccusation(claim === "suspect" ? "suspect" : "dead", accusation);
+      if (change !== "raise") this.self.onAccusation(claim === "suspect" ? "suspect" : "dead", accusation);
       return;
     }
     if (!isTextWithin(accusation.from, NAME_BYTES_MAX)) {
@@ -176,6 +173,8 @@ export class Membership {
         return this.#confirm(node, accusation);
       case "suspectBriefly":
         return this.#suspectBriefly(node, accusation, reason);
+      case "raise":
+        return void table.change(node, { incarnation: accusation.incarnation });
       default:
         this.#declareDead(node, accusation, reason);
     }
@@ -227,8 +226,8 @@ export class Membership {
   #declareDead(node: NodeState, accusation: Readonly<Accusation>, reason: StatusReason): void {
     const { delegate, metrics, peerLog, table } = this.#engine;
     const { incarnation, from } = accusation;
+    if (from !== node.name) this.#tombstones.onDead(node.name, incarnation, isCertainEnd(reason));
     if (reason.kind === "refused") {
-      this.#tombstones.add(node.name, { status: NodeStatus.dead, incarnation });
       const by = from === this.#local.name ? "" : `, reported by ${from}`;
       peerLog.log(
         LogLevel.info,
@@ -252,18 +251,17 @@ export class Membership {
    */
   mergeNode(entry: Readonly<PushPullNode>): void {
     const { name: node, state, incarnation, addr, port, meta, vsn } = entry;
+    const { delegate, table } = this.#engine;
     // Even an entry that is not alive can show that the sender knows the local node at an old address.
     if (state === NodeStatus.alive || node === this.#local.name && !sameEndpoint(this.#local, addr, port)) {
       this.onAlive({ incarnation, node, addr, port, meta, vsn });
     }
-    if (state === NodeStatus.left && isTextWithin(node, NAME_BYTES_MAX)) {
-      if (this.#engine.table.get(node) === undefined) {
-        this.#tombstones.add(node, { status: state, incarnation });
-      }
-      this.#engine.delegate.nodeEvents.onListedLeft?.(node, incarnation);
-    }
-    const claim = LISTED_CLAIMS[state];
-    if (claim !== undefined) this.#onAccusation(claim, accuse(entry, this.#local.name), "listedGone");
+    const claim = LISTED_CLAIMS[state], hasLeft = state === NodeStatus.left;
+    if (claim === undefined || !isTextWithin(node, NAME_BYTES_MAX)) return;
+    if (hasLeft) delegate.nodeEvents.onListedLeft?.(node, incarnation);
+    if (table.get(node) !== undefined) {
+      this.#onAccusation(claim, accuse(entry, this.#local.name), "listedGone");
+    } else if (claim !== "suspect") this.#tombstones.onListed(node, incarnation, hasLeft);
   }
 
   /** Adds a node that is not in the table yet. Ignores messages with incarnation 0, because incarnations begin at 1. */
@@ -271,11 +269,11 @@ export class Membership {
     if (alive.incarnation === 0) return;
     const node = this.#room.add(alive.node, Address.fromBytes(alive.addr, port)!);
     if (node === undefined) return;
-    const tombstone = this.#tombstones.find(node.name, alive.incarnation);
-    if (tombstone === undefined) return this.#makeAlive(node, alive, port);
-    // The message is old, or the node has started again. In the table, it is treated like one that has just ended.
+    const incarnation = this.#tombstones.of(node.name);
+    if (alive.incarnation > incarnation) return this.#makeAlive(node, alive, port);
+    // The message is old, or the node has started again. It stays dead, like a node that has just ended.
     this.#sendKnownState(
-      this.#engine.table.change(node, { ...tombstone, versions: sharedVersions(alive.vsn) }),
+      this.#engine.table.change(node, { incarnation, versions: sharedVersions(alive.vsn) }),
     );
   }
 

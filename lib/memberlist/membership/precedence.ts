@@ -29,9 +29,10 @@ import type { NodeState } from "../state/node_state.ts";
 export type Claim = "alive" | "suspect" | "reportedDead" | "dead" | "left";
 /**
  * The effect of a message on a node. `confirm` adds a confirmation to the suspicion. `suspectBriefly` begins a short
- * suspicion, or shortens the existing one. `none` means no effect. The other values are the new status.
+ * suspicion, or shortens the existing one. `raise` only takes over the incarnation: the node has returned and left again,
+ * and its alive message must not count if it arrives later. `none` means no effect. The other values are the new status.
  */
-export type Change = "alive" | "suspect" | "confirm" | "suspectBriefly" | "dead" | "left" | "none";
+export type Change = "alive" | "suspect" | "confirm" | "suspectBriefly" | "dead" | "left" | "raise" | "none";
 
 /**
  * The effect of each claim, by the current status of the node. With a lower incarnation, the message has no effect.
@@ -43,7 +44,7 @@ const CHANGES: Readonly<Record<Claim, readonly [Change, Change, Change, Change]>
   suspect:        ["suspect",        "confirm",        "none",  "none"],
   reportedDead:   ["suspectBriefly", "suspectBriefly", "none",  "none"],
   dead:           ["dead",           "dead",           "none",  "none"],
-  left:           ["left",           "left",           "none",  "none"],
+  left:           ["left",           "left",           "raise", "raise"],
 };
 
 /** @returns the effect that a message with this claim and incarnation has on `node`. */

@@ -1,31 +1,44 @@
 /**
- * Remembers ends of nodes that the node table does not have: it drops dead nodes after 30 s, and does not add nodes
- * that a push/pull lists as left. Otherwise a member that was cut off would bring such a node back with an old entry.
- *
- * Only a leave or the end of a process counts. A node that was merely silent can still run with its incarnation, and
- * after a long partition, each node would have to refute its death before the halves merge.
+ * Remembers incarnations that are over, for nodes that the node table does not have: it drops dead nodes after 30 s, and
+ * does not add nodes that a push/pull lists as gone. Otherwise a member that was cut off would bring such a node back.
  */
 import { setNewest } from "../../base/newest_entries.ts";
-import type { NodeState } from "../state/node_state.ts";
 
 /** The oldest ones are dropped first. None expires: a node that returns only has to refute it. */
 const TOMBSTONES_MAX = 4_096;
+/**
+ * The number of deaths that a member takes from push/pulls. It needs them for the crashes just before its start. More
+ * deaths are probably the other side of a partition.
+ */
+const LISTED_DEATHS_MAX = 32;
 /** A node could not refute the highest incarnation. */
 const INCARNATION_MAX = 0xffffffff;
 
-type Tombstone = Pick<NodeState, "status" | "incarnation">;
-
 export class Tombstones {
-  readonly #byName = new Map<string, Tombstone>();
+  readonly #byName = new Map<string, number>();
+  #listedDeaths = 0;
 
-  add(name: string, { status, incarnation }: Tombstone): void {
-    if (incarnation === INCARNATION_MAX || this.find(name, incarnation) !== undefined) return;
-    setNewest(this.#byName, name, { status, incarnation }, TOMBSTONES_MAX);
+  /**
+   * This member has declared a node dead. If the node was only silent, it can still run with its incarnation. If that
+   * counted as over, each node would have to refute its death after a long partition.
+   */
+  onDead(name: string, incarnation: number, hasEnded: boolean): void {
+    this.#add(name, hasEnded ? incarnation : incarnation - 1);
   }
 
-  /** @returns the end of the node, unless it has come before this incarnation. */
-  find(name: string, incarnation: number): Tombstone | undefined {
-    const tombstone = this.#byName.get(name);
-    return tombstone !== undefined && tombstone.incarnation >= incarnation ? tombstone : undefined;
+  /** A push/pull lists a node as dead or left. A death counts only if this member has not seen one itself. */
+  onListed(name: string, incarnation: number, hasLeft: boolean): void {
+    if (!hasLeft && (this.#byName.has(name) || this.#listedDeaths++ >= LISTED_DEATHS_MAX)) return;
+    this.#add(name, incarnation);
+  }
+
+  /** @returns the highest incarnation of the node that is over; 0 for none. */
+  of(name: string): number {
+    return this.#byName.get(name) ?? 0;
+  }
+
+  #add(name: string, incarnation: number): void {
+    if (incarnation === INCARNATION_MAX) return;
+    setNewest(this.#byName, name, Math.max(incarnation, this.of(name)), TOMBSTONES_MAX);
   }
 }

@@ -1,105 +1,62 @@
 /**
- * Stores join and leave messages ("intents") about nodes that are not members. Such a message can arrive before
- * memberlist knows the node. See protocol.md D.3.
+ * Stores the time of the newest join or leave message ("intent") about each node that is not a member. Such a message
+ * can arrive before memberlist knows the node. See protocol.md D.3.
  */
+import { isTextWithin } from "../../base/byte_text.ts";
+import { NAME_BYTES_MAX } from "../../memberlist/state/node_state.ts";
 import type { LamportClock, LamportTime } from "../lamport/lamport_clock.ts";
 
-/** The newest join or leave message about one node that is not a member. */
-export interface RecentIntent {
-  readonly lTime: LamportTime;
-  /** When the message arrived, in milliseconds of the monotonic clock. */
-  readonly arrivedMs: number;
-}
-
-/** The minimum capacity of the buffer, in messages. */
-const CAPACITY_MIN = 4096;
-/** Maximum length of a node name in characters. A longer name does not fit into a datagram. */
-const NAME_CHARS_MAX = 65_507;
-/** Maximum number of characters in all names together. Without this limit, long names could fill the memory. */
-const NAMES_CHARS_MAX = 4 * 1024 * 1024;
-/**
- * The part of a full buffer that remains after the oldest messages are dropped. Many messages are dropped at once,
- * because each search for the oldest message first steps over all deleted entries.
- */
-const KEPT_PART = 15 / 16;
+/** The minimum capacity of a generation. In a larger cluster, it is the number of members. */
+const GENERATION_MIN = 2_048;
 
 /**
- * Keeps one join or leave message for each node that is not a member: the one with the latest Lamport time. Messages
- * expire. When the buffer is full, the messages that arrived first are dropped.
+ * Has two generations of messages. When the newer one is full or has reached the timeout, it replaces the older one. So
+ * a message stays at least for the timeout, unless many others arrive, and no timer is needed.
  */
 export class IntentBuffer {
-  // The messages by node name, in order of arrival. At most max(4096, 2 * members) messages, with at most
-  // NAMES_CHARS_MAX characters in all names.
-  readonly #recent = new Map<string, RecentIntent>();
-  #chars = 0;
+  #newer = new Map<string, LamportTime>();
+  #older = new Map<string, LamportTime>();
+  /** When the newer generation began, in milliseconds of the monotonic clock. */
+  #beganMs = -Infinity;
   readonly #memberClock: LamportClock;
   readonly #memberCount: () => number;
+  readonly #timeoutMs: number;
 
-  /**
-   * @param memberClock must have advanced past the Lamport times of all messages in the buffer.
-   * @param memberCount returns the number of members. The capacity grows with it.
-   */
-  constructor(memberClock: LamportClock, memberCount: () => number) {
+  /** @param memberClock must have advanced past the Lamport times of all messages in the buffer. */
+  constructor(memberClock: LamportClock, memberCount: () => number, timeoutMs: number) {
     this.#memberClock = memberClock;
     this.#memberCount = memberCount;
+    this.#timeoutMs = timeoutMs;
   }
 
   get size(): number {
-    return this.#recent.size;
+    return this.#newer.size + this.#older.size;
   }
 
-  /** When the oldest message arrived, in milliseconds of the monotonic clock; undefined when the buffer is empty. */
-  get oldestMs(): number | undefined {
-    for (const intent of this.#recent.values()) return intent.arrivedMs;
-    return undefined;
-  }
-
-  /**
-   * Adds a join or leave message, or replaces the older message about the same node.
-   * @returns false if the buffer has a message about this node with the same or a later Lamport time, or if the name is
-   *   too long.
-   */
+  /** @returns false if the stored message about the node is not earlier, or if no member can have such a long name. */
   upsert(node: string, lTime: LamportTime, nowMs: number): boolean {
-    if (node.length > NAME_CHARS_MAX) return false;
-    const known = this.#recent.get(node);
-    if (known !== undefined && !this.#memberClock.isLater(lTime, known.lTime)) return false;
-    // Delete the old entry first, so that the Map stays in order of arrival.
-    this.#delete(node);
-    this.#recent.set(node, { lTime, arrivedMs: nowMs });
-    this.#chars += node.length;
-    this.#evict();
+    this.#age(nowMs);
+    const known = this.#newer.get(node) ?? this.#older.get(node);
+    if (known !== undefined && !this.#memberClock.isLater(lTime, known)) return false;
+    if (!isTextWithin(node, NAME_BYTES_MAX)) return false;
+    this.#older.delete(node);
+    this.#newer.set(node, lTime);
     return true;
   }
 
-  /**
-   * Removes and returns the message about a node that becomes a member. If the message stayed in the buffer, it would
-   * be applied again when the member is erased and joins again.
-   */
-  take(node: string): RecentIntent | undefined {
-    const intent = this.#recent.get(node);
-    this.#delete(node);
-    return intent;
+  /** Removes the message about a node that becomes a member, so that it is applied only once. @returns its time. */
+  take(node: string, nowMs: number): LamportTime | undefined {
+    this.#age(nowMs);
+    const lTime = this.#newer.get(node) ?? this.#older.get(node);
+    if (!this.#newer.delete(node)) this.#older.delete(node);
+    return lTime;
   }
 
-  /** Removes the messages that arrived at or before `beforeMs` (monotonic clock). */
-  expire(beforeMs: number): void {
-    for (const [node, intent] of this.#recent) {
-      if (intent.arrivedMs > beforeMs) return;
-      this.#delete(node);
-    }
-  }
-
-  #evict(): void {
-    const capacity = Math.max(CAPACITY_MIN, 2 * this.#memberCount());
-    if (this.#recent.size <= capacity && this.#chars <= NAMES_CHARS_MAX) return;
-    // Do not keep this iterator for the next call. An iterator that does not advance keeps removed messages in memory.
-    for (const node of this.#recent.keys()) {
-      if (this.#recent.size <= KEPT_PART * capacity && this.#chars <= KEPT_PART * NAMES_CHARS_MAX) return;
-      this.#delete(node);
-    }
-  }
-
-  #delete(node: string): void {
-    if (this.#recent.delete(node)) this.#chars -= node.length;
+  #age(nowMs: number): void {
+    const ageMs = nowMs - this.#beganMs;
+    if (ageMs < this.#timeoutMs && this.#newer.size < Math.max(GENERATION_MIN, this.#memberCount())) return;
+    this.#older = ageMs < 2 * this.#timeoutMs ? this.#newer : new Map();
+    this.#newer = new Map();
+    this.#beganMs = nowMs;
   }
 }

@@ -9,7 +9,6 @@ import { encodeJoin, encodeLeave } from "./intent_messages.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { MemberStatus } from "../members/member.ts";
 import type { NodeEvents } from "../members/node_events.ts";
-import type { Reaper } from "../members/reaper.ts";
 import { applyNews } from "../members/transitions.ts";
 
 /** The maximum burst and rate of log lines that join and leave messages can cause. */
@@ -27,16 +26,14 @@ const LISTED_LEFT: StatusReason = { kind: "listedLeft" };
 export class Intents {
   readonly #engine: SerfEngine;
   readonly #nodeEvents: NodeEvents;
-  readonly #reaper: Reaper;
   readonly #doubts: { onLeaving(): void };
   readonly #held: HeldLeaves;
   readonly #limiter: LogLimiter;
   readonly #writer = new MsgpackWriter(256);
 
-  constructor(engine: SerfEngine, nodeEvents: NodeEvents, reaper: Reaper, doubts: { onLeaving(): void }) {
+  constructor(engine: SerfEngine, nodeEvents: NodeEvents, doubts: { onLeaving(): void }) {
     this.#engine = engine;
     this.#nodeEvents = nodeEvents;
-    this.#reaper = reaper;
     this.#doubts = doubts;
     this.#limiter = new LogLimiter(engine.clock, engine.logger, LOG_BURST, LOG_PER_SECOND);
     this.#held = new HeldLeaves(engine);
@@ -178,10 +175,7 @@ export class Intents {
   }
 
   #remember(lTime: LamportTime, node: string): boolean {
-    const { intentBuffer, clock } = this.#engine;
-    if (!intentBuffer.upsert(node, lTime, clock.nowMs())) return false;
-    this.#reaper.onIntentRemembered();
-    return true;
+    return this.#engine.intentBuffer.upsert(node, lTime, this.#engine.clock.nowMs());
   }
 
   #hasReceivers(): boolean {

@@ -18,7 +18,7 @@ export class NodeEvents {
 
   /** Handles a node that became alive. It is a new member, or one that returns. */
   onJoin(node: NodeState): void {
-    const { table, intentBuffer, memberEvents } = this.#engine;
+    const { clock, table, intentBuffer, memberEvents } = this.#engine;
     const known = table.get(node.name);
     if (known !== undefined) {
       if (known.status === MemberStatus.left) table.note(known, { returnIncarnation: node.incarnation });
@@ -26,7 +26,7 @@ export class NodeEvents {
       return;
     }
     if (table.size >= MEMBERS_MAX) this.#eraseGone();
-    const statusTime = intentBuffer.take(node.name)?.lTime ?? 0n;
+    const statusTime = intentBuffer.take(node.name, clock.nowMs()) ?? 0n;
     memberEvents.joined(table.add(node, MemberStatus.alive, statusTime), false);
   }
 

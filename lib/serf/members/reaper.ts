@@ -1,14 +1,11 @@
-/**
- * Erases members that left or failed long ago, and old join and leave messages about nodes that are not members. See
- * protocol.md D.11.
- */
+/** Erases members that left or failed long ago. See protocol.md D.11. */
 import { Timer } from "../../base/timer_heap.ts";
 import { eraseMember, type SerfEngine } from "../engine.ts";
 import type { SerfOptions } from "../options.ts";
 import { MemberStatus } from "./member.ts";
 import type { MemberRecord } from "./member_table.ts";
 
-/** Erases expired members, and expired join and leave messages. The timer is only armed if something can expire. */
+/** The timer is only armed if a member can expire. */
 export class Reaper {
   readonly #engine: SerfEngine;
   readonly #timer = new Timer(() => this.onTimer());
@@ -33,17 +30,10 @@ export class Reaper {
     this.#armBy(this.#expiryMs(member));
   }
 
-  /** Arms the timer for the expiry of a join or leave message that was just stored. */
-  onIntentRemembered(): void {
-    const { clock, options } = this.#engine;
-    this.#armBy(clock.nowMs() + options.recentIntentTimeoutMs);
-  }
-
   onTimer(): void {
-    const { clock, options, table, intentBuffer } = this.#engine;
+    const { table } = this.#engine;
     this.#reap(table.failed);
     this.#reap(table.left);
-    intentBuffer.expire(clock.nowMs() - options.recentIntentTimeoutMs);
     this.rearm();
   }
 
@@ -56,13 +46,11 @@ export class Reaper {
     }
   }
 
-  /** Arms the timer for the next member or message that expires. Must also be called after a change of the options. */
+  /** Arms the timer for the next member that expires. Must also be called after a change of the options. */
   rearm(): void {
-    const { options, table, intentBuffer } = this.#engine;
+    const { table } = this.#engine;
     for (const member of table.failed) this.#armBy(this.#expiryMs(member));
     for (const member of table.left) this.#armBy(this.#expiryMs(member));
-    const { oldestMs } = intentBuffer;
-    if (oldestMs !== undefined) this.#armBy(oldestMs + options.recentIntentTimeoutMs);
   }
 
   /**

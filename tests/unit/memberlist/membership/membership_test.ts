@@ -633,3 +633,17 @@ Deno.test("after a leave, messages about the local node are ignored (C.3.1)", ()
   equal(world.memberlist.local.incarnation, 1);
   equal(world.memberlist.counters.refutes, 0);
 });
+
+Deno.test("dead: a node that has returned and left again stays gone, if its alive message arrives last", () => {
+  for (const from of ["other", "third"]) {
+    const world = new World(WITHOUT_REFUTABLE_DEATHS);
+    world.addNode("other", 2, 1);
+    world.receive(dead("other", 1, from));
+    world.delegate.take();
+    world.receive(dead("other", 2, "other"));
+    world.receive(alive({ incarnation: 2 }));
+    deepEqual(world.delegate.take(), []);
+    world.receive(alive({ incarnation: 3 }));
+    deepEqual(world.delegate.take(), ["join other"]);
+  }
+});

@@ -32,11 +32,12 @@ Deno.test("changeBy(): dead and left override alive and suspect, but not with an
   }
 });
 
-Deno.test("changeBy(): only a newer alive message changes a node that is dead or has left", () => {
+Deno.test("changeBy(): only a newer alive message changes the status of a node that is dead or has left", () => {
   for (const status of [NodeStatus.dead, NodeStatus.left]) {
-    for (const claim of ["suspect", "reportedDead", "dead", "left"] as const) {
+    for (const claim of ["suspect", "reportedDead", "dead"] as const) {
       equal(change(claim, 9, status), "none");
     }
+    equal(change("left", 9, status), "raise");
     equal(change("alive", 5, status), "none");
     equal(change("alive", 6, status), "alive");
   }

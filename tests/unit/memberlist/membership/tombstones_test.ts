@@ -1,8 +1,8 @@
-import { deepEqual, equal, ok } from "../../../support/assert.ts";
+import { deepEqual, equal } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { Tombstones } from "../../../../lib/memberlist/membership/tombstones.ts";
 import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
-import { alive, pushPull, World } from "../fakes.ts";
+import { alive, dead, pushPull, World } from "../fakes.ts";
 
 const FROM = Address.fromHost("127.0.0.9", 7946);
 
@@ -21,23 +21,50 @@ Deno.test("a leave in a push/pull keeps an old alive message from adding the nod
   world.receive(alive({ incarnation: 3 }));
   deepEqual(world.delegate.take(), []);
   deepEqual(world.takeMessages().flatMap(({ suspect }) => suspect?.incarnation ?? []), [3]);
+  equal(world.node("other").status, NodeStatus.dead, "as left, it would be repeated, and end a later life");
   equal(world.node("other").versions.pCur, 2, "HashiCorp's agents refuse a push/pull with versions 0");
   world.receive(alive({ incarnation: 4 }));
   deepEqual(world.delegate.take(), ["join other"]);
 });
 
-Deno.test("a node that was only silent, or could not refute its end, is added at once", () => {
-  for (const world of [afterEntry(NodeStatus.dead, 3), afterEntry(NodeStatus.left, 0xffffffff)]) {
+Deno.test("a member that starts after a death does not add the node for an old alive message", () => {
+  const world = afterEntry(NodeStatus.dead, 3);
+  world.receive(alive({ incarnation: 3 }));
+  deepEqual(world.delegate.take(), []);
+});
+
+Deno.test("a node that was only suspected, or could not refute its end, is added at once", () => {
+  for (const world of [afterEntry(NodeStatus.suspect, 3), afterEntry(NodeStatus.left, 0xffffffff)]) {
     world.receive(alive({ incarnation: 3 }));
     deepEqual(world.delegate.take(), ["join other"]);
   }
 });
 
+Deno.test("a node that was silent returns with its last incarnation, but not with an earlier one", () => {
+  for (const [incarnation, calls] of [[3, ["join other"]], [2, []]] as const) {
+    const world = new World({ isAnswering: true, options: { refutableDeaths: false } });
+    world.addNode("other", 2, 3);
+    world.receive(dead("other", 3, "third"));
+    world.runFor(60_000);
+    equal(world.memberlist.node("other"), undefined);
+    // Another member has declared it dead later.
+    world.exchange(FROM, pushPull([{ name: "other", state: NodeStatus.dead, incarnation: 3 }]));
+    world.delegate.take();
+    world.receive(alive({ incarnation }));
+    deepEqual(world.delegate.take(), calls);
+  }
+});
+
+Deno.test("Tombstones does not take the other side of a partition from a push/pull", () => {
+  const tombstones = new Tombstones(), names = Array.from({ length: 500 }, (_, i) => `n${i}`);
+  for (const name of names) tombstones.onListed(name, 1, false);
+  equal(names.filter((name) => tombstones.of(name) > 0).length, 32);
+});
+
 Deno.test("Tombstones keeps the highest incarnation of a node, and a bounded number of nodes", () => {
-  const tombstones = new Tombstones(), status = NodeStatus.left;
-  for (const incarnation of [5, 2]) tombstones.add("a", { status, incarnation });
-  equal(tombstones.find("a", 5)?.incarnation, 5);
-  for (let i = 0; i < 5_000; i++) tombstones.add(`n${i}`, { status, incarnation: 1 });
-  equal(tombstones.find("a", 1), undefined);
-  ok(tombstones.find("n4999", 1) !== undefined);
+  const tombstones = new Tombstones();
+  for (const incarnation of [5, 2]) tombstones.onDead("a", incarnation, true);
+  equal(tombstones.of("a"), 5);
+  for (let i = 0; i < 5_000; i++) tombstones.onListed(`n${i}`, 1, true);
+  deepEqual([tombstones.of("a"), tombstones.of("n4999")], [0, 1]);
 });

@@ -3,7 +3,6 @@ import { fc } from "../../../support/property.ts";
 import { Intents } from "../../../../lib/serf/intents/intents.ts";
 import { type MemberEvent, MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { NodeEvents } from "../../../../lib/serf/members/node_events.ts";
-import { Reaper } from "../../../../lib/serf/members/reaper.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { eventTexts, liveMember, makeNode, RecordingLogger } from "../fakes.ts";
 import { makeEngine } from "../parts.ts";
@@ -28,9 +27,7 @@ function fixture() {
     },
   });
   const { table, memberClock, intentBuffer: buffer } = engine;
-  const reaper = new Reaper(engine);
-  reaper.onIntentRemembered = () => void calls.push("remembered");
-  const intents = new Intents(engine, new NodeEvents(engine), reaper, { onLeaving: () => {} });
+  const intents = new Intents(engine, new NodeEvents(engine), { onLeaving: () => {} });
   intents.announceJoin = () => void calls.push(`refute at ${memberClock.time}`);
   const add = (name: string, status: MemberStatus, statusTime = 0) => {
     const member = table.add(makeNode(name), alive, BigInt(statusTime));
@@ -110,7 +107,7 @@ Deno.test("D.3: prune erases a member with any status at once", () => {
     const f = fixture();
     f.add("a", status);
     equal(f.intents.onLeave(7n, "a", true), true);
-    deepEqual(f.calls, ["prune a", "remembered"]);
+    deepEqual(f.calls, ["prune a"]);
     equal(f.table.get("a"), undefined);
   }
 });
@@ -125,7 +122,7 @@ Deno.test("D.3: after a prune, only a newer join intent makes a live node a memb
   equal(f.intents.onJoin(7n, "a"), false);
   deepEqual(f.calls, []);
   equal(f.intents.onJoin(8n, "a"), true);
-  deepEqual(f.calls, ["remembered", "restore a"]);
+  deepEqual(f.calls, ["restore a"]);
 });
 
 Deno.test("D.3: the local node refutes a leave about itself with a newer join, and does not pass it on", () => {
@@ -195,9 +192,9 @@ Deno.test("D.3: intents about unknown nodes are stored; only stored ones are pas
   equal(f.intents.onLeave(5n, "x", false), false);
   equal(f.intents.onLeave(6n, "x", true), true);
   equal(f.intents.onLeave(6n, "x", true), false);
-  deepEqual(f.calls, ["remembered", "restore x", "remembered"]);
+  deepEqual(f.calls, ["restore x"]);
   equal(f.memberClock.time, 7n);
-  equal(f.buffer.take("x")?.lTime, 6n);
+  equal(f.buffer.take("x", 0), 6n);
 });
 
 Deno.test("D.1: an intent whose Lamport time the clock refuses changes nothing", () => {
@@ -244,5 +241,5 @@ Deno.test("an intent about an unknown node replaces one from before the wrap of 
   f.memberClock.witness(2n ** 63n);
   equal(f.intents.onLeave(2n ** 64n - 1n, "a", false), true);
   equal(f.intents.onJoin(0n, "a"), true);
-  equal(f.buffer.take("a")?.lTime, 0n);
+  equal(f.buffer.take("a", 0), 0n);
 });

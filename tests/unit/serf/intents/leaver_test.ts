@@ -3,7 +3,6 @@ import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { Intents } from "../../../../lib/serf/intents/intents.ts";
 import { Leaver } from "../../../../lib/serf/intents/leaver.ts";
 import { NodeEvents } from "../../../../lib/serf/members/node_events.ts";
-import { Reaper } from "../../../../lib/serf/members/reaper.ts";
 import { RecordingLogger } from "../fakes.ts";
 import { makeEngine } from "../parts.ts";
 
@@ -22,7 +21,7 @@ function fixture() {
       },
     },
   });
-  const intents = new Intents(engine, new NodeEvents(engine), new Reaper(engine), { onLeaving: () => {} });
+  const intents = new Intents(engine, new NodeEvents(engine), { onLeaving: () => {} });
   intents.announceLeave = (name, prune, timeoutMs, done) => {
     deepEqual([name, prune], ["me", false]);
     trace.push(`announce ${timeoutMs}`);

@@ -20,22 +20,17 @@ function fixture(reconnectTimeoutByTag: readonly TagTimeout[] = []) {
       reconnectTimeoutMs: 24 * HOUR,
       reconnectTimeoutByTag,
       tombstoneTimeoutMs: 12 * HOUR,
-      recentIntentTimeoutMs: 300 * SECOND,
     },
     onEvent: (event) => {
       if (event.type === "member-reap") reaped.push(`${event.members[0]!.name} at ${clock.nowMs()}`);
     },
   });
-  const { table, intentBuffer: buffer } = engine;
+  const { table } = engine;
   const reaper = new Reaper(engine);
   table.onGone = (member) => reaper.onGone(member);
   const add = (name: string, tags: Record<string, string> = {}) =>
     table.add(makeNode(name, "127.0.0.1", 7946, encodeTags(new Map(Object.entries(tags)), 5)), alive, 0n);
-  const remember = (name: string) => {
-    buffer.upsert(name, 1n, clock.nowMs());
-    reaper.onIntentRemembered();
-  };
-  return { clock, table, buffer, reaped, reaper, add, remember };
+  return { clock, table, reaped, reaper, add };
 }
 
 Deno.test("D.11: the reaper erases failed members after the reconnect timeout, and left members after the tombstone timeout", () => {
@@ -73,27 +68,9 @@ Deno.test("D.11: the first timeout with a tag of the failed member counts, and n
   ]);
 });
 
-Deno.test("D.11: the reaper removes intents after five minutes", () => {
-  const f = fixture();
-  f.reaper.start();
-  f.remember("x");
-  f.clock.run(200 * SECOND);
-  f.remember("y");
-  f.clock.run(299 * SECOND);
-  equal(f.buffer.size, 2);
-  f.clock.run(315 * SECOND);
-  equal(f.buffer.size, 1);
-  f.clock.run(515 * SECOND);
-  equal(f.buffer.size, 0);
-});
-
 Deno.test("Reaper is armed only while there is something that will expire", () => {
   const f = fixture();
   f.reaper.start();
-  equal(f.clock.armedCount, 0);
-  f.remember("x");
-  equal(f.clock.armedCount, 1);
-  f.clock.run(HOUR);
   equal(f.clock.armedCount, 0);
   f.table.setStatus(f.add("f"), failed);
   const steps = f.clock.steps;
@@ -107,17 +84,13 @@ Deno.test("Reaper arms its timer for the earliest expiry, and runs at most once 
   const f = fixture();
   f.reaper.start();
   f.table.setStatus(f.add("f"), failed);
-  f.remember("x");
-  f.clock.run(300 * SECOND);
-  equal(f.buffer.size, 0);
-  const steps = f.clock.steps;
-  const startMs = f.clock.nowMs();
   for (let i = 0; i < 100; i++) {
-    f.clock.run(startMs + i * 100);
-    f.remember(`n${i}`);
+    f.clock.run(i * 100);
+    f.table.setStatus(f.add(`n${i}`), left);
   }
-  f.clock.run(startMs + 400 * SECOND);
-  equal(f.buffer.size, 0);
+  const steps = f.clock.steps;
+  f.clock.run(13 * HOUR);
+  equal(f.reaped.length, 100);
   equal(f.clock.steps - steps <= 2, true);
 });
 
