@@ -116,7 +116,7 @@ export function createEngine(
     table,
     memberLog,
     memberEvents: new MemberEventSource(memberLog, onEvent, metrics),
-    intentBuffer: new IntentBuffer(memberClock, () => table.size),
+    intentBuffer: new IntentBuffer(memberClock, () => table.size, options.recentIntentTimeoutMs),
     coordinates: new PingCoordinates(clock, random, logger, localName, isMember, metrics),
     eventBuffer: new EventBuffer(eventClock, options.eventBuffer, metrics),
     deliver: onEvent,

@@ -21,7 +21,7 @@ export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
   const reaper = new Reaper(engine);
   const doubts = new MemberDoubts(engine);
   const nodeEvents = new NodeEvents(engine);
-  const intents = new Intents(engine, nodeEvents, reaper, doubts);
+  const intents = new Intents(engine, nodeEvents, doubts);
   const eventLog = engine.coordinates.trailer = new EventLog(engine);
   const states = new StateExchange(engine, intents, eventLog);
   const responder = new QueryResponder(engine);

@@ -13,7 +13,7 @@ import type { SimNode } from "./sim_node.ts";
  */
 const COMPARED_EVERY = 16;
 /**
- * Maximum number of join and leave messages that a node stores about nodes that are not members: `CAPACITY_MIN` in
+ * Maximum number of join and leave messages that a node stores about nodes that are not members: twice `GENERATION_MIN` in
  * `lib/serf/intents/intent_buffer.ts`. In a cluster of more than 2048 members, the maximum is twice the number of
  * members.
  */
