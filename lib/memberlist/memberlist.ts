@@ -115,6 +115,7 @@ export class Memberlist implements TransportSink {
     const pinger = this.pinger = new Pinger({ engine, sender, frames });
     const parts = this.#parts = { engine, sender, frames, pinger, membership };
     const catchUp = new CatchUp(engine, membership, (asked) => doubts.onBehind("cutOff", asked));
+    engine.queue.isRelaying = () => !catchUp.isResuming;
     this.#pushPull = new PushPull(parts, catchUp);
     this.#repairs = new RepairScheduler(engine, pinger, this.#pushPull);
     const doubts = new NodeDoubts(parts, this.#repairs, this.#pushPull);

@@ -38,6 +38,28 @@ Deno.test("cut: a member that was cut off for 40 s brings nobody back who is gon
   }
 });
 
+Deno.test("pause: a member that resumes brings nobody back who has crashed meanwhile, to members that have restarted since", () => {
+  for (const seed of SEEDS.slice(0, 8)) {
+    const cluster = new SerfCluster({ seed, size: 8 });
+    cluster.formAtOnce();
+    const paused = cluster.node(7), crashed = cluster.node(6);
+    cluster.runFor(2_000);
+    paused.beginSlow({ blockedMs: 60_000, runningMs: 1e6 });
+    // This alive message waits in the socket of the paused member.
+    crashed.life.setTags({ role: "db" });
+    cluster.runFor(1_000);
+    crashed.crash();
+    cluster.runFor(50_000);
+    restart(cluster, cluster.nodes.slice(1, 6));
+    cluster.runFor(5_000);
+    cluster.clearEvents();
+    cluster.runFor(15_000);
+    for (const node of cluster.nodes.slice(0, 6)) {
+      equal(node.countEvents("member-join", "n6"), 0, `seed ${seed}`);
+    }
+  }
+});
+
 Deno.test("cut: members that missed a leave behind a cut list the member as left within 15 s, and not as failed", () => {
   for (const seed of SEEDS) {
     const cluster = new SerfCluster({ seed, size: 10 });

@@ -97,6 +97,20 @@ Deno.test("move: a member that cannot reach the old address keeps it, because ot
   }
 });
 
+Deno.test("move: a member whose own packets are lost does not give a name to a second agent", () => {
+  for (let seed = 1; seed <= 5; seed++) {
+    const cluster = running(seed, 10);
+    const [mute, first] = [cluster.node(2), cluster.node(1)];
+    cluster.world.faults.cut(mute.host, ANY_HOST);
+    cluster.runFor(2_500);
+    const twin = cluster.twinOf(first, cluster.world.address(70));
+    twin.start();
+    cluster.join(twin, cluster.node(0));
+    const hasMoved = () => !mute.life.serf.member(first.name)!.address.equals(first.address);
+    ok(!cluster.runUntil(hasMoved, 5_000), `seed ${seed}`);
+  }
+});
+
 Deno.test("move: two hosts that swap their names are both listed at their new addresses", () => {
   for (let seed = 1; seed <= 5; seed++) {
     const cluster = running(seed, 6);

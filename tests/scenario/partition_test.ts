@@ -5,7 +5,7 @@ import { suspect } from "../unit/memberlist/fakes.ts";
 
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i);
 
-Deno.test("cluster: partition: both sides declare each other failed, and agree again after two push/pulls (symmetric)", () => {
+Deno.test("cluster: partition: both sides declare each other failed, and agree again after one node joins (symmetric)", () => {
   const cluster = memberlistCluster({ seed: 1, size: 12 });
   cluster.form();
   cluster.partition([range(0, 4), range(4, 12)]);
@@ -14,9 +14,6 @@ Deno.test("cluster: partition: both sides declare each other failed, and agree a
   ok(cluster.settles(split), cluster.describe());
   ok(cluster.world.network.counters.packetsCut > 50);
   cluster.world.faults.heal();
-  // In the first one, both nodes learn that they must refute. In an agent, Serf's doubts about failed members begin them.
-  cluster.join(cluster.node(2), cluster.node(9));
-  cluster.runFor(100);
   cluster.join(cluster.node(2), cluster.node(9));
   ok(cluster.settles(), cluster.describe());
 });

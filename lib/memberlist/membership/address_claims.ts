@@ -112,7 +112,7 @@ export class AddressClaims {
   }
 
   #check(node: NodeState, claim: Claim): void {
-    const { engine: { clock, local, table }, membership, pinger } = this.#parts;
+    const { engine: { awareness, clock, local, table }, membership, pinger } = this.#parts;
     const { name } = node;
     const target = { name, address: node === local ? claim.address : node.address };
     pinger.ping(target, { effort: isGone(node) ? "brief" : "full", isAtAddress: true }, (error) => {
@@ -122,10 +122,18 @@ export class AddressClaims {
         membership.onConflict(table.get(name) ?? node, newest.addr, newest.port);
         return;
       }
-      this.#pending.delete(name);
-      if (node !== local) return membership.onMoved(newest, target.address);
-      this.#overrule(newest.incarnation);
+      if (node === local || awareness.score === 0) return onSilence();
+      // The silence can be this member's own fault (Lifeguard IV-A). An ack from the new address rules that out.
+      pinger.ping({ name, address: newest.address }, { effort: "brief" }, (error) => {
+        if (error === undefined) onSilence();
+        else this.#pending.delete(name);
+      });
     });
+    const onSilence = () => {
+      this.#pending.delete(name);
+      if (node === local) this.#overrule(pending.newest.incarnation);
+      else membership.onMoved(pending.newest, target.address);
+    };
     const pending: Pending = { newest: claim, expiry: new Timer(() => this.#pending.delete(name)) };
     this.#pending.set(name, pending);
   }

@@ -115,6 +115,11 @@ export class LocalMember {
     this.#refute(incarnation);
   }
 
+  /** @returns the latest alive message, valid until the next message about a node. */
+  encodeAlive(): Uint8Array {
+    return this.#broadcasts.encodeKnown(this.#engine.local);
+  }
+
   /** Broadcasts the latest alive message again. */
   announceAgain(): void {
     this.#broadcasts.alive(this.#engine.local);

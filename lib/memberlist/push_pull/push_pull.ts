@@ -285,7 +285,11 @@ export class PushPull {
   }
 
   *#mergeReply(remote: PushPullMessage, join: boolean, from: Address): Steps {
+    const { local } = this.#engine, { incarnation } = local;
     yield* this.#merge(remote, join, from);
+    // This node has refuted the reply. Gossip may not bring that to the partner, which can be dead in this table.
+    const hasRefuted = local.incarnation > incarnation && local.status === NodeStatus.alive;
+    if (hasRefuted) this.#parts.sender.sendAlone(from, this.#membership.self.encodeAlive());
     yield* this.review.onReply(remote);
   }
 

@@ -1,9 +1,9 @@
 /**
- * Brings the node table up to date after this node was cut off from many other members. Meanwhile members have left,
- * crashed and returned, and this node has not heard of it.
+ * Brings the node table up to date after this node was cut off from many other members, or was paused. Meanwhile
+ * members have left, crashed and returned, and this node has not heard of it.
  *
  * ```
- *              most probes fail, or many dead nodes return
+ *            most probes fail, many dead nodes return, or a pause
  * up to date ---------------------------------------------> outdated
  *      ^                                                       | one push/pull per probe interval
  *      +-------------------------------------------------------+
@@ -28,6 +28,8 @@ const LEAD_MAX = 6;
 /** The table is outdated when this part of the alive nodes returned from the dead in one probe interval. */
 const RETURNED_PART = 1 / 4;
 const RETURNED_MIN = 2;
+/** This process was paused if no tick has come for this number of probe intervals. */
+const PAUSE_INTERVALS = 3;
 /** The number of push/pulls. After a failure of the whole network, nobody is up to date. */
 const EXCHANGES = 10;
 /** The number of replies of members that are up to date. One alone can have missed the same changes. */
@@ -48,6 +50,8 @@ export class CatchUp implements TableReview {
   #repliesLeft = 0;
   /** The members that were asked since the table became outdated. At most EXCHANGES. */
   readonly #asked = new Set<string>();
+  #tickMs = Infinity;
+  #resumedMs = -Infinity;
   /** The counters at the previous tick. */
   #before = { packetsReceived: 0, probes: 0, probesFailed: 0, returns: 0 };
 
@@ -58,19 +62,28 @@ export class CatchUp implements TableReview {
   }
 
   get isOutdated(): boolean {
-    return this.#exchangesLeft > 0 && this.#repliesLeft > 0;
+    return this.isResuming || this.#exchangesLeft > 0 && this.#repliesLeft > 0;
+  }
+
+  /** True in the probe timeout after a pause, in which old packets are read. They can come before the next tick. */
+  get isResuming(): boolean {
+    const { clock, options: { probeIntervalMs, probeTimeoutMs } } = this.#engine, nowMs = clock.nowMs();
+    if (nowMs - this.#tickMs > PAUSE_INTERVALS * probeIntervalMs) this.#tickMs = this.#resumedMs = nowMs;
+    return nowMs - this.#resumedMs < probeTimeoutMs;
   }
 
   /** Called once per probe interval. */
   onTick(): void {
-    const { counters: { packetsReceived, probes, probesFailed, returns }, table } = this.#engine;
+    const { counters: { packetsReceived, probes, probesFailed, returns }, clock, table } = this.#engine;
     const before = this.#before;
     this.#before = { packetsReceived, probes, probesFailed, returns };
     const failed = probesFailed - before.probesFailed, succeeded = probes - before.probes - failed;
     this.#lead = Math.min(LEAD_MAX, Math.max(0, this.#lead + failed - succeeded));
     const returned = returns - before.returns;
     const isHealed = returned >= Math.max(RETURNED_MIN, table.aliveCount * RETURNED_PART);
-    if (isHealed || this.#lead >= LEAD_OUTDATED) {
+    const wasPaused = this.isResuming;
+    this.#tickMs = clock.nowMs();
+    if (wasPaused || isHealed || this.#lead >= LEAD_OUTDATED) {
       this.#exchangesLeft = EXCHANGES;
       this.#repliesLeft = REPLIES;
       this.#asked.clear();

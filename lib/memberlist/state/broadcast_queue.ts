@@ -87,6 +87,8 @@ class Tier {
  * limited, so their owner must call {@linkcode prune}.
  */
 export class BroadcastQueue {
+  /** While this returns false, messages of other members are not queued, because they may be old. */
+  isRelaying = (): boolean => true;
   readonly #options: BroadcastQueueOptions;
   /** Element n has the messages that were sent n times. At most one element for each n below the transmit limit. */
   readonly #tiers: Tier[] = [];
@@ -120,6 +122,7 @@ export class BroadcastQueue {
     startsHere = false,
     head?: number,
   ): void {
+    if (!startsHere && !this.isRelaying()) return;
     const replaced = key === undefined ? undefined : this.#byKey.get(key);
     if (replaced !== undefined) this.#remove(replaced);
     const entry = new Entry(slab.copy(message, head), key, onFinished, this.#nextId++);
