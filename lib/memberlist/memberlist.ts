@@ -13,7 +13,7 @@ import {
 import { isPrivate } from "../base/special_addresses.ts";
 import { Label } from "../wire/label.ts";
 import { refuseAddress } from "./network/address_filter.ts";
-import { BroadcastWait } from "./gossip/broadcast_wait.ts";
+import { BroadcastWaits } from "./gossip/broadcast_wait.ts";
 import { CatchUp } from "./repair/catch_up.ts";
 import type { Doubt } from "./repair/doubt.ts";
 import { NodeDoubts } from "./repair/node_doubts.ts";
@@ -45,8 +45,7 @@ import { SlowLinks } from "./diagnosis/slow_links.ts";
 import { Pinger } from "./ping/pinger.ts";
 import { pingOverTcp, type PingTarget } from "./ping/stream_ping.ts";
 import { StreamServer } from "./inbound/stream_server.ts";
-import { UserRequests } from "./network/user_requests.ts";
-import { encodeUserFrame, sendUserRequest } from "./network/user_stream.ts";
+import { ANY_REPLY, askUser, encodeUserFrame, sendUserRequest } from "./network/user_stream.ts";
 
 /** The address that the local node announces, and the port on which it listens. */
 export interface LocalEndpoint {
@@ -72,7 +71,6 @@ export interface LocalEndpoint {
 export class Memberlist implements TransportSink {
   /** The keys of an encrypted cluster; undefined without encryption. A change applies to the next packet. */
   readonly keyring: Keyring | undefined;
-  readonly requests: Pick<UserRequests, "send">;
   /** Pings a node by name, outside of the budget for repairs. */
   readonly pinger: Pick<Pinger, "ping">;
   readonly #repairs: RepairScheduler;
@@ -88,8 +86,7 @@ export class Memberlist implements TransportSink {
   readonly #longGossiper: LongGossiper;
   readonly #pushPull: PushPull;
   readonly #server: StreamServer;
-  // One entry for each pending call of leave() or updateMeta().
-  readonly #waits = new Set<BroadcastWait>();
+  readonly #waits: BroadcastWaits;
   #state: "new" | "running" | "stopped" = "new";
   #isLeaving = false;
 
@@ -122,7 +119,7 @@ export class Memberlist implements TransportSink {
     const responder = this.#responder = new PingResponder(engine, sender, (caller) => doubts.onPing(caller));
     this.#deathWatch = new DeathWatch(parts);
     this.#receiver = new PacketReceiver(engine, label, keyring, membership, responder, this.#deathWatch);
-    this.requests = new UserRequests(parts);
+    this.#waits = new BroadcastWaits(clock);
     this.#addressClaims = new AddressClaims(parts, () => doubts.onBehind("moved"));
     this.#linkChecks = new LinkChecks(parts);
     this.#prober = new Prober(parts, [this.#deathWatch.streams, catchUp, new SlowLinks(engine)]);
@@ -184,8 +181,7 @@ export class Memberlist implements TransportSink {
     this.#pushPull.stop();
     this.#responder.stop();
     this.#parts.membership.stop();
-    for (const wait of this.#waits) wait.cancel();
-    this.#waits.clear();
+    this.#waits.stop();
   }
 
   /**
@@ -202,16 +198,13 @@ export class Memberlist implements TransportSink {
    *   leave message has reached its transmit limit. After the timeout, `done` gets an error, but the node has left.
    */
   leave(timeoutMs: number, done: (error?: Error) => void): void {
-    const wait = this.#waitFor(timeoutMs, "timeout waiting for leave broadcast", done);
-    if (this.#state !== "running" || this.#isLeaving) {
-      wait.end();
-      return;
-    }
+    const end = this.#waits.begin(timeoutMs, "timeout waiting for leave broadcast", done);
+    if (this.#state !== "running" || this.#isLeaving) return end();
     this.#isLeaving = true;
     this.#deathWatch.stop();
     const isAlone = this.aliveCount === 1;
-    this.#parts.membership.self.announceLeave(() => wait.end());
-    if (isAlone) wait.end();
+    this.#parts.membership.self.announceLeave(end);
+    if (isAlone) end();
   }
 
   /**
@@ -221,14 +214,14 @@ export class Memberlist implements TransportSink {
    *   other Error is a timeout: the metadata has changed, but some members may not know the new metadata yet.
    */
   updateMeta(meta: Uint8Array, timeoutMs: number, done: (error?: Error) => void): void {
-    const wait = this.#waitFor(timeoutMs, "timeout waiting for update broadcast", done);
+    const end = this.#waits.begin(timeoutMs, "timeout waiting for update broadcast", done);
     if (meta.length > META_BYTES_MAX) {
-      wait.end(new SizeLimitError("Node meta data provided is longer than the limit"));
+      end(new SizeLimitError("Node meta data provided is longer than the limit"));
     } else if (this.#state !== "running" || this.#isLeaving) {
-      wait.end(new StateError("memberlist is not running, or has left"));
+      end(new StateError("memberlist is not running, or has left"));
     } else {
-      this.#parts.membership.self.announceMeta(meta, () => wait.end());
-      if (this.aliveCount === 1) wait.end();
+      this.#parts.membership.self.announceMeta(meta, end);
+      if (this.aliveCount === 1) end();
     }
   }
 
@@ -257,7 +250,18 @@ export class Memberlist implements TransportSink {
   sendLongUser(to: Address, message: Uint8Array, done: (error?: Error) => void): void {
     const { engine, frames } = this.#parts;
     if (this.#state !== "running") return;
-    sendUserRequest(engine, to, encodeUserFrame(frames, message.subarray(1), "request", true), done, true);
+    sendUserRequest(
+      engine,
+      to,
+      encodeUserFrame(frames, message.subarray(1), "request", true),
+      done,
+      () => ANY_REPLY,
+    );
+  }
+
+  /** Sends a message of Serf over TCP, and reads the reply. See {@linkcode askUser}. */
+  askUser(to: Address, message: Uint8Array, done: (reply?: Uint8Array) => void): void {
+    askUser(this.#parts, to, message, done);
   }
 
   /**
@@ -416,14 +420,5 @@ export class Memberlist implements TransportSink {
 
   onExchangeFailed(from: Address, received: number, error: TransportError): void {
     if (this.#state === "running") this.#server.onExchangeFailed(from, received, error);
-  }
-
-  #waitFor(timeoutMs: number, timeoutText: string, done: (error?: Error) => void): BroadcastWait {
-    const wait = new BroadcastWait(this.#engine.clock, timeoutMs, timeoutText, (error) => {
-      this.#waits.delete(wait);
-      done(error);
-    });
-    this.#waits.add(wait);
-    return wait;
   }
 }

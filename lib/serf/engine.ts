@@ -39,7 +39,7 @@ export type MemberlistCalls = Pick<
   | "standing"
   | "suspect"
   | "nodes"
-  | "requests"
+  | "askUser"
   | "pushPullWith"
   | "sendLongUser"
   | "sendUser"

@@ -1,9 +1,6 @@
 /** The joins, force-leaves and changes of tags that have no result yet. */
 
-/**
- * Keeps a callback for each call of Serf that has no result yet. A shutdown runs these callbacks,
- * because memberlist reports no results after it has stopped.
- */
+/** A shutdown gives these calls an error, because the parts below Serf report no results after they have stopped. */
 export class PendingCalls {
   readonly #calls = new Set<() => void>();
 

@@ -2,37 +2,38 @@
 import type { Clock } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 
-/**
- * Calls `done` once: after {@linkcode end}, or with an error after the timeout.
- *
- * `done` is always called from a timer. A broadcast can finish while a packet is being filled. At that moment, `done`
- * must not run, because it may send a message.
- */
-export class BroadcastWait {
+export class BroadcastWaits {
   readonly #clock: Clock;
-  readonly #timer: Timer;
-  #error: Error | undefined;
+  /** One timer for each call of a leave or an update that waits. */
+  readonly #timers = new Set<Timer>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
 
   /**
-   * @param timeoutMs greater than 0.
-   * @param timeoutText the message of the timeout error.
+   * @param done called once, with the error that ended the wait, or with `timeoutText` after the timeout. It is called from
+   *   a timer, because it may send a message, and a broadcast can finish while a packet is being filled.
+   * @returns the function that ends the wait.
    */
-  constructor(clock: Clock, timeoutMs: number, timeoutText: string, done: (error?: Error) => void) {
-    this.#clock = clock;
-    this.#error = new Error(timeoutText);
-    this.#timer = new Timer(() => done(this.#error));
-    clock.arm(this.#timer, timeoutMs);
+  begin(timeoutMs: number, timeoutText: string, done: (error?: Error) => void): (error?: Error) => void {
+    let result: Error | undefined = new Error(timeoutText);
+    const timer: Timer = new Timer(() => {
+      this.#timers.delete(timer);
+      done(result);
+    });
+    this.#timers.add(timer);
+    this.#clock.arm(timer, timeoutMs);
+    return (error) => {
+      if (!timer.armed) return;
+      result = error;
+      this.#clock.arm(timer, 0);
+    };
   }
 
-  /** Ends the wait, and passes `error` to `done`. @param error undefined after a success. */
-  end(error?: Error): void {
-    if (!this.#timer.armed) return;
-    this.#error = error;
-    this.#clock.arm(this.#timer, 0);
-  }
-
-  /** Ends the wait; `done` is not called. */
-  cancel(): void {
-    this.#clock.disarm(this.#timer);
+  /** Ends all waits. Their callbacks are not called. */
+  stop(): void {
+    for (const timer of this.#timers) this.#clock.disarm(timer);
+    this.#timers.clear();
   }
 }

@@ -83,7 +83,7 @@ export class Peers {
     fields: Partial<LogMessage>,
     done: (reply?: LogMessage) => void,
   ): void {
-    this.#engine.memberlist.requests.send(address, this.encode(name, fields), (reply) => {
+    this.#engine.memberlist.askUser(address, this.encode(name, fields), (reply) => {
       if (this.#engine.state !== "shutdown") done(reply === undefined ? undefined : this.#decode(reply));
     });
   }

@@ -7,7 +7,7 @@ import { LogLimiter } from "../../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { BroadcastQueue } from "../../memberlist/state/broadcast_queue.ts";
-import { BroadcastWait } from "../../memberlist/gossip/broadcast_wait.ts";
+import { BroadcastWaits } from "../../memberlist/gossip/broadcast_wait.ts";
 import type { BroadcastSink } from "../../memberlist/state/broadcast_queue.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
 
@@ -56,8 +56,7 @@ export class Broadcasts {
   readonly #queues: Readonly<Record<BroadcastKind, NamedQueue>>;
   /** The order in which the queues fill the next packet. */
   readonly #inOrder: NamedQueue[];
-  // One entry for each call of queueAndWait() that still waits.
-  readonly #waits = new Map<BroadcastWait, (sent: boolean) => void>();
+  readonly #waits: BroadcastWaits;
   readonly #checkTimer: Timer;
   readonly #measuring: MeasuringSink;
   /** If false, all queues are empty, and need not be checked for each packet. */
@@ -66,6 +65,7 @@ export class Broadcasts {
   constructor(clock: Clock, logger: Logger, options: BroadcastsOptions) {
     this.#clock = clock;
     this.#logger = logger;
+    this.#waits = new BroadcastWaits(clock);
     this.#limiter = new LogLimiter(clock, logger, LOG_BURST, LOG_PER_SECOND);
     this.#options = options;
     const { retransmitMult, memberCount: nodeCount, onQueued, metrics = NO_METRICS } = options;
@@ -126,28 +126,21 @@ export class Broadcasts {
   /**
    * Queues a join or leave message of the local node, and reports when it was sent.
    *
-   * @param done called once, from a timer or from {@linkcode stop}. It receives true when the message is no longer
-   *   queued, because it has reached its transmit limit or was dropped. It receives false after `timeoutMs` or after
-   *   {@linkcode stop}.
+   * @param done called once, from a timer, but not after {@linkcode stop}. It receives true when the message has reached
+   *   its transmit limit or was dropped, and false after `timeoutMs`.
    */
   queueAndWait(message: Uint8Array, timeoutMs: number, done: (sent: boolean) => void): void {
-    const wait = new BroadcastWait(this.#clock, timeoutMs, "timeout", (error) => {
-      this.#waits.delete(wait);
-      done(error === undefined);
-    });
-    this.#waits.set(wait, done);
-    this.queue("intent", message, () => wait.end());
+    this.queue(
+      "intent",
+      message,
+      this.#waits.begin(timeoutMs, "timeout", (error) => done(error === undefined)),
+    );
   }
 
   /** Ends all calls of {@linkcode queueAndWait} that still wait. Queued messages can still be sent. */
   stop(): void {
     this.#clock.disarm(this.#checkTimer);
-    const waits = [...this.#waits];
-    this.#waits.clear();
-    for (const [wait, done] of waits) {
-      wait.cancel();
-      done(false);
-    }
+    this.#waits.stop();
   }
 
   /** True if a message with `messageBytes` bytes, without memberlist's type byte, is too long for a packet. */

@@ -24,7 +24,7 @@ export class ForceLeaver {
    * @param prune true to also erase the member. If the member is alive, this method first pings it. If the member
    *   answers, no leave message is sent.
    * @param done called once. It receives an error if the member answered the ping, or if the message was not sent in time.
-   *   Not called if a shutdown ends the ping. If there is no other alive member, no message is sent, and this is not an error.
+   *   Not called after a shutdown. If there is no other alive member, no message is sent, and this is not an error.
    */
   leave(name: string, prune: boolean, done: (error?: Error) => void): void {
     const { localName, memberlist, table } = this.#engine, member = table.get(name);

@@ -45,7 +45,7 @@ export function makeEngine(overrides: EngineOverrides = {}): OwnedEngine {
       },
       standing: "new",
       nodes: [],
-      requests: { send: () => {} },
+      askUser: () => {},
       checkNamesake: (_, done) => done(true),
       liveNode: () => undefined,
       leave: () => {},

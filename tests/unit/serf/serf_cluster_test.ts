@@ -427,7 +427,7 @@ Deno.test("Serf.shutdown() calls all waiting callbacks, disarms all timers, and 
   serf.shutdown();
   equal(serf.state, "shutdown");
   deepEqual(outcomes.sort(), [
-    "force timed out broadcasting node removal",
+    "force Serf was shut down",
     "join 0 2",
     "leave Leave interrupted by Shutdown",
     "tags Serf was shut down",

@@ -73,12 +73,12 @@ Deno.test("Broadcasts.queueAndWait() calls back once after the timeout, even if 
   deepEqual(outcomes, [false]);
 });
 
-Deno.test("Broadcasts.stop() calls back for all waiting messages, and disarms its timers", () => {
+Deno.test("Broadcasts.stop() ends all waits without a call, and disarms its timers", () => {
   const f = fixture();
   const outcomes: boolean[] = [];
   for (let i = 0; i < 3; i++) f.broadcasts.queueAndWait(ascii("x"), 5000, (sent) => outcomes.push(sent));
   f.broadcasts.stop();
-  deepEqual(outcomes, [false, false, false]);
+  deepEqual(outcomes, []);
   equal(f.clock.armedCount, 0);
 });
 
