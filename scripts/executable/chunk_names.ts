@@ -6,7 +6,7 @@ const CHUNK = /\b([a-z0-9_]+)-[A-Z0-9]{8}\.js\b/g;
 
 /**
  * Renames the files of a bundle. In each name, a number replaces the hash. The numbers follow the order of the imports,
- * so that equal sources give equal names on every machine.
+ * so that equal sources give equal names on every machine. A number is as long as a hash, so that source maps stay right.
  *
  * @param texts the texts of the bundle's files, by name.
  * @param entries the files that import all others, directly or indirectly. They keep their names.
@@ -16,7 +16,8 @@ export function numberChunks(texts: ReadonlyMap<string, string>, ...entries: str
   const names = new Map(entries.map((entry) => [entry, entry]));
   for (const name of names.keys()) { // also visits the names that the loop adds
     for (const [part, stem] of texts.get(name)!.matchAll(CHUNK)) {
-      if (texts.has(part) && !names.has(part)) names.set(part, `${stem}-${names.size}.js`);
+      if (!texts.has(part) || names.has(part)) continue;
+      names.set(part, `${stem}-${String(names.size).padStart(8, "0")}.js`);
     }
   }
   return new Map(Array.from(names, ([name, numbered]) => {

@@ -9,9 +9,9 @@ Deno.test("numberChunks() gives names that do not depend on the bundler's hashes
       ["main.js", `await import("./agent-${a}.js");import"./chunk-${b}.js";`],
     ]);
   const numbered = new Map([
-    ["main.js", `await import("./agent-1.js");import"./chunk-2.js";`],
-    ["agent-1.js", `import"./chunk-2.js";"not-APARTXXX.js"`],
-    ["chunk-2.js", `import"./agent-1.js";`],
+    ["main.js", `await import("./agent-00000001.js");import"./chunk-00000002.js";`],
+    ["agent-00000001.js", `import"./chunk-00000002.js";"not-APARTXXX.js"`],
+    ["chunk-00000002.js", `import"./agent-00000001.js";`],
   ]);
   deepEqual(numberChunks(bundle("AAAAAAAA", "BBBBBBBB"), "main.js"), numbered);
   deepEqual(numberChunks(bundle("ZZZZ2222", "AAAA3333"), "main.js"), numbered);
