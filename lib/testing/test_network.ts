@@ -4,6 +4,7 @@ import { type Member, startMember } from "../library/member.ts";
 import type { MemberOptions } from "../library/member_options.ts";
 import { checkOptions } from "../library/option_checks.ts";
 import { SimWorld } from "../sim/sim_world.ts";
+import { HangHint } from "./hang_hint.ts";
 import { Machine } from "./machine.ts";
 import { VirtualTime } from "./virtual_time.ts";
 
@@ -44,13 +45,14 @@ interface Seat {
  * network.heal();
  * await network.until(async () => await countLive(b) === 3);
  *
- * // A promise that needs other members also needs virtual time.
+ * // A promise that needs other members also needs virtual time. Without `until`, it hangs, and a hint is printed.
  * await network.until(b.leave());
  * ```
  */
 export class TestNetwork {
   readonly #world: SimWorld;
   readonly #time: VirtualTime;
+  readonly #hint = new HangHint();
   readonly #seats = new Map<string, Seat>();
   #machines = 0;
   /** Groups of names. Members in none of them are one more group. */
@@ -133,7 +135,7 @@ export class TestNetwork {
    * times pass in turn, in small steps.
    */
   async run(durationMs: number): Promise<void> {
-    await this.#time.run(durationMs);
+    await this.#hint.whileTimePasses(() => this.#time.run(durationMs));
   }
 
   /**
@@ -142,7 +144,15 @@ export class TestNetwork {
    * @throws {Error} after `limitMs` milliseconds of virtual time.
    */
   async until<T>(goal: PromiseLike<T> | (() => T | PromiseLike<T>), limitMs = 60_000): Promise<T> {
-    return await this.#time.until(goal, limitMs);
+    return await this.#until(goal, limitMs);
+  }
+
+  #until<T>(
+    goal: PromiseLike<T> | (() => T | PromiseLike<T>),
+    limitMs: number,
+    failure?: string,
+  ): Promise<T> {
+    return this.#hint.whileTimePasses(() => this.#time.until(goal, limitMs, failure));
   }
 
   async #add(name: string, options: MemberOptions): Promise<Member> {
@@ -173,13 +183,13 @@ export class TestNetwork {
       starting = startMember(options, seat.machine.boot(resolve));
       starting.catch(reject);
     });
-    return seat.member = await this.#time.until(starting!, START_MS);
+    return seat.member = this.#hint.watch(await this.#until(starting!, START_MS));
   }
 
   /** Waits until the members `names` and all that they can reach know each other. */
   async #meet(names: readonly string[]): Promise<void> {
     const failure = `${names.join(", ")} and the other members do not know each other`;
-    await this.#time.until(() => this.#haveMet(names), START_MS, failure);
+    await this.#until(() => this.#haveMet(names), START_MS, failure);
   }
 
   async #haveMet(names: readonly string[]): Promise<boolean> {
