@@ -9,6 +9,7 @@ const SOURCES = [
   "scripts/build.ts",
   "scripts/declarations.ts",
   "scripts/executable",
+  "scripts/npm",
   "scripts/npm_package.ts",
   "scripts/root.ts",
   "deno.json",

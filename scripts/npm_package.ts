@@ -2,18 +2,15 @@
  * Creates the files of the npm package in `dist/npm`. npm runs this script (`prepare` in package.json) before it packs
  * the package, and when a user installs the package from a git repository.
  */
-import { stop, transform } from "esbuild";
-import { LIBRARY, writeDeclarations } from "./declarations.ts";
+import { stop } from "esbuild";
 import { RUNTIME_OPTIONS } from "./executable/compile.ts";
 import { writeDashboard } from "./executable/dashboard.ts";
-import { bundleParts } from "./executable/parts.ts";
 import { isFresh, newestSource } from "./freshness.ts";
+import { writeModules } from "./npm/modules.ts";
+import { writeTypes } from "./npm/types.ts";
 import { ROOT } from "./root.ts";
 
 const OUTPUT = `${ROOT}/dist/npm`;
-
-/** For an uncaught error, Node.js prints the whole line that has thrown it. Without a limit, a line has up to 60 KB. */
-const SHORT_LINES = { minifyWhitespace: true, lineLimit: 400, charset: "utf8" } as const;
 
 /**
  * Repairs what `npm install --global GIT-URL` does before it runs this script: it replaces the folder of the new package
@@ -30,22 +27,13 @@ async function restoreGlobalFolder(): Promise<void> {
   await Deno.mkdir(folder);
 }
 
-/** Writes the modules of the command `serf` and of the library, which share most of their code. */
-async function writeModules(): Promise<void> {
-  // Users see the names of the classes when they log an object.
-  const texts = await bundleParts(ROOT, OUTPUT, ["main", ...LIBRARY], "--minify", "--keep-names");
-  for (const [name, text] of texts) {
-    await Deno.writeTextFile(`${OUTPUT}/${name}`, (await transform(text, SHORT_LINES)).code);
-  }
-  await writeDeclarations(ROOT, OUTPUT, LIBRARY);
-}
-
 /** The options that packaging/npm/serf.js passes to Deno. This file is written last. */
 const options = `${OUTPUT}/options.json`;
 // For a git URL, npm runs this script twice.
 if (!await isFresh(options, await newestSource(ROOT))) {
   await Deno.remove(OUTPUT, { recursive: true }).catch(() => {});
-  await writeModules().then(() => writeDashboard(ROOT, OUTPUT)).finally(stop);
+  await writeModules(ROOT, OUTPUT).then(() => writeDashboard(ROOT, OUTPUT)).finally(stop);
+  await writeTypes(ROOT, OUTPUT);
   await Deno.writeTextFile(options, JSON.stringify(RUNTIME_OPTIONS));
 }
 await restoreGlobalFolder();

@@ -3,12 +3,13 @@
  * a git URL for Deno. There, the programs of docs/library.md run beside HashiCorp's agent.
  */
 import { equal, ok } from "../support/assert.ts";
-import { codeBlocks, readDocument } from "../support/documents.ts";
-import { ENV } from "../support/installation.ts";
 import { RunningChild } from "../support/running_child.ts";
 import { eventually, membersOf, runCommand, withPeers } from "../../lab/agents.ts";
 import { THEIRS } from "../../lab/binaries.ts";
 import { ROOT } from "../../scripts/root.ts";
+import * as loaders from "./loaders.ts";
+import { inProject, installArchive, run } from "./project.ts";
+import { testNewTypeScript, testOldTypeScript, writeTypedPrograms } from "./typed_programs.ts";
 
 /** The JavaScript blocks of docs/library.md, in their order. */
 const PROGRAMS = ["cache.js", "divide.js", "worker.js", "partition.js", "proxy.js"];
@@ -17,13 +18,10 @@ const PACKAGES = ["hono@5.0.3", "@hono/node-server@2.1.13", "@types/node@20"];
 const LIMIT_MS = 30_000;
 /** A release of the oldest Deno that the library supports. Its modules for Node.js are less complete. */
 const OLD_DENO = "deno@2.4.2";
-/**
- * The limit for the library's code without RE2, which is loaded for the first regular expression. An import of the
- * simulator or the whole agent would exceed it.
- */
-const LIBRARY_BYTES_MAX = 360_000;
-/** The limit for npm's archive, which also has the command `serf`, RE2 and the dashboard. docs/service.md has its size. */
-const ARCHIVE_BYTES_MAX = 480_000;
+/** The limit for the library's code, with RE2. An import of the whole agent would exceed it. */
+const LIBRARY_BYTES_MAX = 600_000;
+/** The limit for npm's archive, which also has the command `serf` and the dashboard. docs/service.md has its size. */
+const ARCHIVE_BYTES_MAX = 499_000;
 
 /** A folder in which a user has installed the package, and written the programs of the page. */
 interface Project {
@@ -34,35 +32,10 @@ interface Project {
   readonly network: string;
 }
 
-/** @returns the standard output. */
-async function run(folder: string, command: string, ...args: string[]): Promise<string> {
-  const options = { cwd: folder, env: ENV, timeoutMs: 300_000 };
-  const { code, stdout, stderr } = await runCommand(command, args, options);
-  equal(code, 0, `${command} ${args.join(" ")}\n${stdout}${stderr}`);
-  return stdout;
-}
-
 /** The path of the executable. `npx` would not pass signals on. */
 async function oldDeno(): Promise<string> {
   return (await run(ROOT, "npx", "-y", OLD_DENO, "eval", "--no-config", "console.log(Deno.execPath())"))
     .trim();
-}
-
-async function inFolder(use: (folder: string) => Promise<void>): Promise<void> {
-  const folder = await Deno.makeTempDir({ prefix: "serf-library-" });
-  try {
-    await Deno.writeTextFile(`${folder}/package.json`, '{ "type": "module" }');
-    const blocks = codeBlocks(await readDocument("docs/library.md")).filter(({ language }) =>
-      language === "js"
-    );
-    equal(blocks.length, PROGRAMS.length);
-    for (const [index, { text }] of blocks.entries()) {
-      await Deno.writeTextFile(`${folder}/${PROGRAMS[index]}`, text);
-    }
-    await use(folder);
-  } finally {
-    await Deno.remove(folder, { recursive: true });
-  }
 }
 
 /** Starts programs, and ends them after the test. */
@@ -154,42 +127,18 @@ async function testKeys(project: Project): Promise<void> {
   });
 }
 
-/** A program with the types of the package, which must be right without `skipLibCheck`. */
-const TYPED = `import { type ClusterEvent, Member, type MemberOptions } from "serf-agent";
-import { TestNetwork } from "serf-agent/testing";
-const options: MemberOptions = { name: "a" };
-export const network: TestNetwork = new TestNetwork();
-export const start = async (): Promise<Member> => await Member.start(options);
-export async function first(member: Member): Promise<ClusterEvent["type"] | undefined> {
-  for await (const event of member.events()) return event.type;
-  // @ts-expect-error: a payload is no number
-  await member.emit("x", 1);
-  return undefined;
-}
-`;
-
-async function testTypes(folder: string): Promise<void> {
-  await Deno.writeTextFile(`${folder}/typed.ts`, TYPED);
-  const tsc = ["run", "-A", "--node-modules-dir=none", "npm:typescript@6.0.3/tsc", "--strict", "--noEmit"];
-  for (const resolution of ["--module nodenext", "--module esnext --moduleResolution bundler"]) {
-    await run(folder, Deno.execPath(), ...tsc, "--target", "es2022", ...resolution.split(" "), "typed.ts");
-  }
-  await run(folder, Deno.execPath(), "check", "typed.ts", ...PROGRAMS);
+async function checkSize(path: string, bytesMax: number): Promise<void> {
+  const { size } = await Deno.stat(path);
+  ok(size < bytesMax, `${path} has ${size} bytes`);
 }
 
-/** The size of `mod.js` and all that it can load. The package `re2js` calls its file `build/index.js`. */
-function libraryBytes(folder: string): number {
-  const files = new Map<string, string>();
-  const add = (name: string) => {
-    if (files.has(name)) return;
-    const text = Deno.readTextFileSync(`${folder}/node_modules/serf-agent/dist/npm/${name}`);
-    files.set(name, text);
-    for (const [, imported] of text.matchAll(/"\.\/([\w-]+\.js)"/g)) add(imported!);
-  };
-  add("mod.js");
-  const names = [...files.keys()], re2 = names.filter((name) => name.startsWith("build-"));
-  equal(re2.length, 1, names.join());
-  return names.filter((name) => !re2.includes(name)).reduce((sum, name) => sum + files.get(name)!.length, 0);
+async function testLoading(
+  t: Deno.TestContext,
+  folder: string,
+  ...runtime: [string, ...string[]]
+): Promise<void> {
+  await t.step("import and require give the same classes", () => loaders.testSameClasses(folder, ...runtime));
+  await t.step("a test that hangs says why", () => loaders.testHangHint(folder, ...runtime));
 }
 
 Deno.test("deno.json has a valid entry for JSR", async () => {
@@ -199,16 +148,17 @@ Deno.test("deno.json has a valid entry for JSR", async () => {
 Deno.test({
   name: "the programs of library.md run under Node.js, with the package from npm's archive",
   ignore: THEIRS === undefined,
-  fn: () =>
-    inFolder(async (folder) => {
-      await run(folder, "npm", "pack", `--pack-destination=${folder}`, ROOT);
-      const archive = Array.from(Deno.readDirSync(folder), ({ name }) => name).find((name) =>
-        name.endsWith(".tgz")
-      );
-      const { size } = await Deno.stat(`${folder}/${archive}`);
-      ok(size < ARCHIVE_BYTES_MAX, `${size}`);
-      await run(folder, "npm", "install", `./${archive}`, ...PACKAGES);
-      ok(libraryBytes(folder) < LIBRARY_BYTES_MAX, `${libraryBytes(folder)}`);
+  fn: (t) =>
+    inProject("docs/library.md", PROGRAMS, async (folder) => {
+      const archive = await installArchive(folder, ...PACKAGES);
+      await checkSize(archive, ARCHIVE_BYTES_MAX);
+      await checkSize(`${folder}/node_modules/serf-agent/dist/npm/library.cjs`, LIBRARY_BYTES_MAX);
+      const tools = await loaders.installTools(folder);
+      await t.step("publint and attw find no fault", () => loaders.testLinters(folder, tools, archive));
+      await t.step("Jest loads it", () => loaders.testJest(folder, tools));
+      await t.step("esbuild bundles it", () => loaders.testBundles(folder));
+      await t.step("a stack trace has the lines of the sources", () => loaders.testSourceMap(folder));
+      await testLoading(t, folder, "node");
       const project: Project = { folder, runtime: ["node"], network: "127.20.73" };
       await run(folder, "node", "partition.js");
       await testCacheAndProxy(project);
@@ -219,10 +169,14 @@ Deno.test({
 Deno.test({
   name: "the programs of library.md run under Deno, with the package from a git URL, and its types are right",
   ignore: THEIRS === undefined,
-  fn: () =>
-    inFolder(async (folder) => {
+  fn: (t) =>
+    inProject("docs/library.md", PROGRAMS, async (folder) => {
       await run(folder, "npm", "install", "--allow-git=all", `git+file://${ROOT}`, ...PACKAGES);
-      await testTypes(folder);
+      await writeTypedPrograms(folder);
+      await t.step("TypeScript 5.0 and 5.6", () => testOldTypeScript(folder));
+      await t.step("TypeScript 6", () => testNewTypeScript(folder));
+      await run(folder, Deno.execPath(), "check", "typed.ts", "released.ts", ...PROGRAMS);
+      await testLoading(t, folder, Deno.execPath(), "run", "--allow-read");
       // Without --unstable-net, the library uses `node:dgram` for UDP.
       const projects: Project[] = [
         { folder, runtime: [Deno.execPath(), "run", "--allow-net", "--unstable-net"], network: "127.20.74" },
