@@ -169,18 +169,16 @@ export class AgentTags {
     if (this.#serf?.state !== "alive") throw new StateError("Tags can't be set after Leave or Shutdown");
   }
 
-  /** Gossips the tags only if they have changed. */
+  /** Gossips the tags only if they have changed, or if the last gossip has failed. */
   #publish(): Promise<void> {
     const { all } = this, { tags } = this.#serf!;
     const isSame = all.size === tags.size && [...all].every(([key, value]) => tags.get(key) === value);
-    return isSame ? this.#sent : this.#gossip();
+    return isSame ? this.#sent.catch(() => this.#gossip()) : this.#gossip();
   }
 
   #gossip(): Promise<void> {
-    const sent = new Promise<void>((resolve, reject) =>
+    return this.#sent = new Promise<void>((resolve, reject) =>
       this.#serf!.setTags(this.all, (error) => error === undefined ? resolve() : reject(error))
     );
-    this.#sent = sent.catch(() => {});
-    return sent;
   }
 }

@@ -6,7 +6,7 @@ import { A_MOMENT, HUP, PLACE } from "../interop/parity/starts.ts";
 export const CORRECTIONS: Differences = {
   commands: [
     ...RUNS.commands,
-    ["The list of commands has a new one.", /^ {4}reload +[A-Z].*\n/gm, ""],
+    ["The list of commands has new ones.", /^ {4}(?:drain|reload) +[A-Z].*\n/gm, ""],
     [
       "A refused command says how to pass a token.",
       /^The agent (?:requires a|does not know the) token.*\n/gm,

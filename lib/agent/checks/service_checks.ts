@@ -32,6 +32,8 @@ export class ServiceChecks {
   readonly #owner: ChecksOwner;
   #file: CheckFile | undefined = undefined;
   #checks: readonly Check[] = [];
+  /** The tags of the agent at the last reload. A check without a result does not take them away. */
+  #atReload: Tags = new Map();
   /** When the drain began, by the monotonic clock. Undefined without a drain. */
   #drainedMs: number | undefined = undefined;
   /** Counts the calls that begin a drain. */
@@ -80,7 +82,12 @@ export class ServiceChecks {
     if (this.#drainedMs !== undefined) return new Map();
     const tags = new Map(this.#checks.flatMap(({ spec }) => [...spec.tags]));
     for (const { spec, state } of this.#checks) {
-      if (state.status !== "passing") { for (const key of spec.tags.keys()) tags.delete(key); }
+      for (const [key, value] of spec.tags) {
+        const stays = state.status === "unknown"
+          ? this.#atReload.get(key) === value
+          : state.status === "passing";
+        if (!stays) tags.delete(key);
+      }
     }
     return tags;
   }
@@ -125,12 +132,12 @@ export class ServiceChecks {
    */
   replace(specs: readonly CheckSpec[], present: Tags): void {
     const old = this.#checks, nowMs = this.#owner.platform.clock.nowMs();
+    this.#atReload = present;
     this.#checks = specs.map((spec) => {
       const before = old.find((check) => check.spec.name === spec.name && hasAll(check.spec.tags, spec.tags));
       if (before !== undefined && textOf(before.spec) === textOf(spec)) return before;
       before?.state.reset();
-      const status = hasAll(present, spec.tags) ? "passing" : "unknown";
-      return this.#create(spec, before?.state ?? new CheckState(status, nowMs));
+      return this.#create(spec, before?.state ?? new CheckState("unknown", nowMs));
     });
     for (const check of old) if (!this.#checks.includes(check)) check.runner.stop();
     for (const check of this.#checks) if (this.#isRunning && !old.includes(check)) void check.runner.runNow();

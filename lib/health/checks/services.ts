@@ -25,7 +25,7 @@ function evidenceOf({ tags, runs, failures, delayMs }: ServiceCheck): string[] {
   return [
     ...names.length === 0
       ? []
-      : [`So the member lacks the tag${names.length === 1 ? "" : "s"} ${listNames(names)}.`],
+      : [`The member lacks the tag${names.length === 1 ? "" : "s"} ${listNames(names)}.`],
     `${failures} of ${runs} runs have failed since the agent started.`,
     ...delayMs === 0 ? [] : [`${flapText(delayMs)}.`],
   ];

@@ -541,6 +541,14 @@ Deno.test("keygen prints 32 random bytes, different each time, and ignores its a
   ok(first !== second && second.length === first.length);
 });
 
+Deno.test("serf drain refuses arguments, because 'serf drain off' and 'serf drain web2' would drain this agent", async () => {
+  for (const word of ["off", "web2"]) {
+    const { code, out } = await run(answering("drain", { error: "reached" }), "drain", word);
+    equal(code, 1);
+    match(out, /takes no arguments\. To end a drain, write -off/);
+  }
+});
+
 Deno.test("serf reload says what to do if the agent does not have the command", async () => {
   const { code, out } = await run(answering("reload", { error: "Unsupported command" }), "reload");
   equal(code, 1);

@@ -149,6 +149,18 @@ Deno.test("A reload adds, changes and removes checks, and takes no healthy servi
   deepEqual([await host.after(5_000), host.runs], ["web", ["web", "db", "other"]]);
 });
 
+Deno.test("A reload keeps the present tags of a check that gains a tag, or that shares one with a new check", async () => {
+  const host = new Host();
+  const agent = await host.start({ checks: [WEB, DB] });
+  await host.after(0);
+  host.hanging.add("web").add("disk");
+  const wider = { ...WEB, tags: { web: "8080", api: "" } };
+  await inTime(host, agent.tags.reload(NONE, [wider, DB, { ...DB, command: "disk" }]));
+  equal(await host.after(0), "db web");
+  for (const script of [...host.scripts]) script.end(script.text === "disk" ? "exit status 1" : undefined);
+  equal(await host.after(0), "api web");
+});
+
 Deno.test("With a snapshot, an agent starts with the last results; without one, it waits for the first", async () => {
   for (const [snapshotPath, expected] of [["/s", "web"], ["", ""]] as const) {
     const host = new Host(), moved = { ...WEB, name: "moved", tags: { api: "1" } };
