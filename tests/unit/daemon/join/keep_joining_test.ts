@@ -23,10 +23,13 @@ async function twoRacks(flags: CommandLine, downS: number) {
 }
 
 async function findingsOf(site: Site, { agent }: SiteAgent) {
-  const diagnosis = agent.diagnose(false);
-  // The agent loads this module now, which takes real time.
-  await import("../../../../lib/agent/report/agent_diagnosis.ts");
-  await site.run(10);
+  let hasEnded = false;
+  const diagnosis = agent.diagnose(false).finally(() => hasEnded = true);
+  while (!hasEnded) {
+    // The agent first loads a module, which needs turns of the real event loop.
+    await new Promise((resolve) => setTimeout(resolve));
+    await site.run(0.2);
+  }
   return (await diagnosis).findings;
 }
 
