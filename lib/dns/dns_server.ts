@@ -77,7 +77,7 @@ export class DnsServer {
     this.#budget = new ReplyBudget(clock);
     this.#lines = new LogLimiter(clock, parts.logger, LINES_BURST, LINES_PER_SECOND);
     this.#queries = parts.metrics.named("counter", "agent.dns.query");
-    this.#clients = new TcpClients(sockets.listener, clock, parts.socketsMax, {
+    this.#clients = new TcpClients(sockets, clock, parts.socketsMax, {
       admits: (from) => this.#admits(from),
       answer: (request) => this.#count(this.#answer(request))?.bytes,
       onOverLimit: () => this.counters.dropped.over_limit++,

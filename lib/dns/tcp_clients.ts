@@ -5,7 +5,7 @@ import { splitHostPort } from "../base/host_port.ts";
 import { HostQuota, type QuotaHolder } from "../base/host_quota.ts";
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
-import type { StreamConnection, StreamListener } from "../platform/platform.ts";
+import type { ServiceSockets, StreamConnection } from "../platform/platform.ts";
 
 /** The time in which a client must read a reply and send the whole next query. */
 const IDLE_MS = 10_000;
@@ -24,7 +24,7 @@ export interface TcpService {
 }
 
 export class TcpClients {
-  readonly #listener: StreamListener;
+  readonly #sockets: ServiceSockets;
   readonly #clock: Clock;
   readonly #service: TcpService;
   readonly #socketsMax: number;
@@ -33,8 +33,8 @@ export class TcpClients {
   readonly #connections = new Set<StreamConnection>();
 
   /** @param socketsMax half of them are for clients, and half for closed connections whose sockets are not free yet. */
-  constructor(listener: StreamListener, clock: Clock, socketsMax: number, service: TcpService) {
-    this.#listener = listener;
+  constructor(sockets: ServiceSockets, clock: Clock, socketsMax: number, service: TcpService) {
+    this.#sockets = sockets;
     this.#clock = clock;
     this.#service = service;
     this.#socketsMax = socketsMax;
@@ -43,14 +43,14 @@ export class TcpClients {
 
   /** Accepts clients until {@linkcode close}. */
   async run(): Promise<void> {
-    for (let next; (next = await this.#listener.accept()) !== null;) {
+    for (let next; (next = await this.#sockets.listener.accept()) !== null;) {
       this.#serve(next).catch(this.#service.onFault);
     }
   }
 
   /** Stops listening, and closes all connections. Idempotent. */
   close(): void {
-    this.#listener.close();
+    this.#sockets.listener.close();
     for (const connection of this.#connections) connection.close();
   }
 
@@ -68,9 +68,10 @@ export class TcpClients {
     try {
       this.#clock.arm(idle, IDLE_MS);
       for await (const request of requestsOf(connection, onEvicted)) {
+        for (let turn; (turn = this.#sockets.overdueTurn()) !== undefined;) await turn;
         // A reload can have changed the allowed networks.
         const reply = this.#service.admits(from) ? this.#service.answer(request) : undefined;
-        if (reply === undefined) break;
+        if (reply === undefined || connection.isClosed) break;
         this.#clock.arm(idle, IDLE_MS);
         this.#quota.touch(holder);
         connection.write(Uint8Array.of(reply.length >> 8, reply.length));

@@ -13,13 +13,15 @@ const RECEIVE_BYTES = 64 * 1024;
 const FAILURES_BEFORE_PAUSE = 8;
 const RETRY_PAUSE_MS = 100;
 
+export type DenoDatagrams = Pick<Deno.DatagramConn, "receive" | "send" | "close">;
+
 /**
- * The UDP socket of the gossip transport.
+ * The UDP socket of the gossip transport or of a service.
  * @param faults receives the errors that the handler of a packet throws.
  * @param lossWatch is notified of each packet.
  */
 export function datagramSocket(
-  socket: Deno.DatagramConn,
+  socket: DenoDatagrams,
   faults: FaultHook,
   lossWatch?: LossWatch,
 ): DatagramSocket {
@@ -45,7 +47,7 @@ export function datagramSocket(
  * @param faults receives the errors that `onPacket` throws. They do not end the loop.
  */
 export async function receivePackets(
-  socket: Deno.DatagramConn,
+  socket: DenoDatagrams,
   bytesMax: number,
   onPacket: (bytes: Uint8Array, from: Deno.NetAddr) => void,
   faults: FaultHook,

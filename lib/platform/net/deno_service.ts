@@ -2,22 +2,51 @@
 import { Address } from "../../base/address.ts";
 import { TransportCounters } from "../../base/transport_counters.ts";
 import type { FaultHook } from "../faults.ts";
+import { pause } from "../waiting.ts";
 import { bindSockets } from "./bind_sockets.ts";
-import { datagramSocket } from "./deno_datagrams.ts";
+import { datagramSocket, type DenoDatagrams } from "./deno_datagrams.ts";
 import { acceptStreams } from "./deno_stream.ts";
 import { LossWatch } from "./loss_watch.ts";
 import { QueuedConnection } from "./queued_connection.ts";
 import type { ServiceSockets } from "./service_sockets.ts";
 import { UdpSocket } from "./udp_socket.ts";
 
+/**
+ * How long a flood of requests can delay the timers and the other sockets. Streams have to wait first, so that their
+ * long replies leave time for datagrams.
+ */
+const DATAGRAM_TURN_MS = 30, STREAM_TURN_MS = 10;
+
 /** @throws {TransportError} `listen udp 127.0.0.1:8600: bind: address already in use`. No socket stays open. */
 export function bindService(host: string, wantedPort: number, faults: FaultHook): ServiceSockets {
   const { listener, datagrams, reach, port } = bindSockets(host, wantedPort);
+  const overdueTurn = watchTurns(DATAGRAM_TURN_MS);
+  const paced: DenoDatagrams = {
+    receive: (buffer) => overdueTurn()?.then(() => datagrams.receive(buffer)) ?? datagrams.receive(buffer),
+    send: (bytes, to) => datagrams.send(bytes, to),
+    close: () => datagrams.close(),
+  };
   // The watch enlarges the receive buffer.
-  const socket = datagramSocket(datagrams, faults, new LossWatch(datagrams));
+  const socket = datagramSocket(paced, faults, new LossWatch(datagrams));
   return {
     bound: Address.fromHost(host, port),
     listener: acceptStreams(listener, port, QueuedConnection.overTcp),
     datagrams: new UdpSocket(socket, reach, new TransportCounters()),
+    overdueTurn: watchTurns(STREAM_TURN_MS),
+  };
+}
+
+/**
+ * While a socket is ready, Deno looks at timers and other sockets only now and then: Deno 2.4 after 2000 operations. So
+ * a timer of our own shows whether they wait. It runs only after a request.
+ */
+function watchTurns(turnMs: number): ServiceSockets["overdueTurn"] {
+  let turn: Promise<void> | undefined, dueMs = 0;
+  return () => {
+    if (turn === undefined) {
+      dueMs = performance.now() + turnMs;
+      turn = pause(turnMs).then(() => turn = undefined);
+    }
+    return performance.now() > dueMs ? turn : undefined;
   };
 }

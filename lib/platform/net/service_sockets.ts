@@ -46,4 +46,9 @@ export interface ServiceSockets {
     /** Idempotent. */
     close(): void;
   };
+  /**
+   * Call it before the work for each request of a stream. Datagrams need no call.
+   * @returns a promise if requests have delayed other work, such as gossip. Wait for it, and call again.
+   */
+  overdueTurn(): Promise<void> | undefined;
 }

@@ -71,6 +71,7 @@ class World {
   readonly logger = new RecordingLogger();
   readonly server: DnsServer;
   options: DnsOptions;
+  turn: Promise<void> | undefined;
   readonly #accepted = new Queue<StreamConnection | null>();
   #sink!: Pick<TransportSink, "onPacket">;
   #reply: Uint8Array | undefined;
@@ -81,6 +82,7 @@ class World {
   ) {
     this.options = { dnsDomain: "serf", dnsTtlMs: 0, allowedNetworks };
     this.server = new DnsServer({
+      overdueTurn: () => this.turn,
       bound: Address.fromHost(host, 53),
       listener: { port: 53, accept: () => this.#accepted.take(), close: () => this.#accepted.put(null) },
       datagrams: {
@@ -260,4 +262,15 @@ Deno.test("dns: an internal error ends one connection, and not the agent", async
   equal(world.logger.matching("internal error").length, 1);
   memberlist.node = node;
   deepEqual((await world.connect("127.0.0.1", framed(QUERY))).replies, [1]);
+});
+
+Deno.test("dns: queries over TCP wait while the agent's other work is overdue", async () => {
+  const world = new World(new FakeMembers().addService(1)), turn = Promise.withResolvers<void>();
+  world.turn = turn.promise;
+  const connection = await world.connect("127.0.0.1", framed(QUERY));
+  deepEqual(connection.replies, []);
+  world.turn = undefined;
+  turn.resolve();
+  await settle();
+  deepEqual(connection.replies, [1]);
 });
