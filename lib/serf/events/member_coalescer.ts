@@ -1,6 +1,7 @@
 /** Collects member events, and delivers at most one event per member and time window. See protocol.md D.13. */
 import { sameIp } from "../../base/address.ts";
 import type { Clock } from "../../base/ports.ts";
+import { isCertainEnd } from "../../base/status_reason.ts";
 import { COALESCE_DEFAULTS, type CoalesceOptions, Coalescer } from "./coalescer.ts";
 import type { ListedMember, MemberEvent, MemberEventType } from "../members/member.ts";
 
@@ -57,8 +58,9 @@ export class MemberCoalescer {
   }
 
   onEvent(event: MemberEvent): void {
-    const { type, hasEnded = false } = event;
+    const { type } = event;
     for (const member of event.members) {
+      const hasEnded = type === "member-failed" && member.reason !== undefined && isCertainEnd(member.reason);
       const waiting = this.#latest.get(member.name);
       // The member has already returned at another address. Deliver both events, because many scripts handle no updates.
       if (waiting?.hasEnded && !isSameAddress(waiting.member, member)) this.#endedWindow.deliverNow();
@@ -68,8 +70,8 @@ export class MemberCoalescer {
       // Delete the old entry first, so that the Map is in the order of the last events.
       this.#latest.delete(member.name);
       this.#latest.set(member.name, { type, member, isChanged, hasEnded });
+      (hasEnded ? this.#endedWindow : this.#window).onEvent();
     }
-    (hasEnded ? this.#endedWindow : this.#window).onEvent();
   }
 
   /** Delivers the collected events now. Call this when the agent ends. */

@@ -38,9 +38,4 @@ export interface MemberEvent {
   readonly type: MemberEventType;
   /** The members as they were at the time of the event. */
   readonly members: readonly ListedMember[];
-  /**
-   * True for a failure if the process of the member has certainly ended. Such an event is not held back, because the
-   * member cannot refute it. Coalesced events do not have this field.
-   */
-  readonly hasEnded?: boolean;
 }

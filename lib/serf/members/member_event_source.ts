@@ -34,10 +34,9 @@ export class MemberEventSource {
     this.#emit("member-leave", member, kind, member.address.host);
   }
 
-  /** @param hasEnded true if the process of the member has certainly ended. */
-  failed(member: MemberRecord, hasEnded = false): void {
+  failed(member: MemberRecord): void {
     this.#metrics.counter("serf.member.failed", 1);
-    this.#emit("member-failed", member, "EventMemberFailed", member.address.host, hasEnded);
+    this.#emit("member-failed", member, "EventMemberFailed", member.address.host);
   }
 
   /** Reports that the tags of a member have changed. Its address and versions can have changed, too. */
@@ -52,8 +51,8 @@ export class MemberEventSource {
     else this.#emit("member-reap", member, "EventMemberReap");
   }
 
-  #emit(type: MemberEventType, member: MemberRecord, kind: string, host?: string, hasEnded = false): void {
+  #emit(type: MemberEventType, member: MemberRecord, kind: string, host?: string): void {
     this.#log.log(kind, member.name, host);
-    this.#onEvent({ type, members: [member], hasEnded });
+    this.#onEvent({ type, members: [member] });
   }
 }

@@ -16,57 +16,38 @@ export type Intent = "join" | "leave";
  * A member, with additional fields. A record never changes: the member table replaces it by a changed copy. So after a
  * change, read the record again.
  */
-export interface MemberRecord extends Readonly<ListedMember> {
-  /** The latest address from memberlist. */
+export class MemberRecord implements ListedMember {
+  readonly name: string;
   readonly address: Address;
+  readonly versions: Readonly<NodeVersions>;
   /** The encoded tags. */
   readonly meta: Uint8Array;
   /**
    * True if the member knows the extensions of the protocol, such as direct queries. Other members log an error for
    * each message of an unknown type. After a restart of the member, the value is old until its alive message arrives.
    */
-  readonly isCurrent: boolean;
+  readonly isCurrent: boolean = false;
+  readonly status: MemberStatus = MemberStatus.alive;
+  readonly reason: StatusReason = ANNOUNCED;
   /** The Lamport time of the newest join or leave message about the member; 0 for none. */
-  readonly statusTime: LamportTime;
+  readonly statusTime: LamportTime = 0n;
   /** The kind of that message. A return counts as a join, even if its message has not arrived. */
-  readonly lastIntent: Intent;
+  readonly lastIntent: Intent = "join";
   /** The incarnation with which the member has returned from its last leave; 0 if it has not. */
-  readonly returnIncarnation: number;
-  readonly reason: StatusReason;
+  readonly returnIncarnation: number = 0;
   /**
    * When the member last left or failed, in milliseconds of the monotonic clock; 0 for never. The value stays when the
    * member returns.
    */
-  readonly goneMs: number;
-}
-
-/** The fields of a record that RPC clients do not receive. */
-type Notes = Partial<Pick<MemberRecord, "statusTime" | "lastIntent" | "returnIncarnation">>;
-
-/** An entry of the member table. Address, versions and metadata are objects of memberlist's node. */
-class MemberEntry implements MemberRecord {
-  readonly name: string;
-  readonly address: Address;
-  readonly versions: Readonly<NodeVersions>;
-  readonly meta: Uint8Array;
-  readonly isCurrent: boolean;
   readonly goneMs: number = 0;
-  readonly lastIntent: Intent = "join";
-  readonly returnIncarnation: number = 0;
-  readonly reason: StatusReason = ANNOUNCED;
+  readonly revision: number = 0;
 
-  constructor(
-    { name, address, versions, meta }: Pick<NodeState, "name" | "address" | "versions" | "meta">,
-    isCurrent: boolean,
-    readonly status: MemberStatus,
-    readonly statusTime: LamportTime,
-    readonly revision: number,
-  ) {
+  /** The record shares these objects with memberlist's node. */
+  constructor({ name, address, versions, meta }: Pick<NodeState, "name" | "address" | "versions" | "meta">) {
     this.name = name;
     this.address = address;
     this.versions = versions;
     this.meta = meta;
-    this.isCurrent = isCurrent;
   }
 
   get ip(): Uint8Array {
@@ -81,23 +62,18 @@ class MemberEntry implements MemberRecord {
   get tags(): ReadonlyMap<string, string> {
     return decodeTags(this.meta);
   }
-
-  with(changes: Partial<MemberRecord>): MemberEntry {
-    return Object.assign(
-      new MemberEntry(this, this.isCurrent, this.status, this.statusTime, 0),
-      this,
-      changes,
-    );
-  }
 }
+
+/** The fields of a record that RPC clients do not receive. */
+type Notes = Partial<Pick<MemberRecord, "statusTime" | "lastIntent" | "returnIncarnation">>;
 
 /** Keeps the members in the order in which they became known. transitions.ts decides their status. */
 export class MemberTable {
   // At most MEMBERS_MAX entries (node_events.ts).
-  readonly #byName: RecordMap<MemberEntry>;
+  readonly #byName: RecordMap<MemberRecord>;
   // In any order. Each member is in at most one of these two lists.
-  readonly #failed: MemberEntry[] = [];
-  readonly #left: MemberEntry[] = [];
+  readonly #failed: MemberRecord[] = [];
+  readonly #left: MemberRecord[] = [];
   /** For each member in one of these two lists: its index in the list. */
   readonly #places = new Map<string, number>();
   /** Number of members, by status. */
@@ -172,7 +148,8 @@ export class MemberTable {
    */
   add(node: NodeState, status: MemberStatus, statusTime: LamportTime): MemberRecord {
     assert(this.#byName.get(node.name) === undefined, "a member is added once");
-    const entry = new MemberEntry(node, isMarked(node), status, statusTime, ++this.#revision);
+    const fields = { isCurrent: isMarked(node), status, statusTime, revision: ++this.#revision };
+    const entry = Object.assign(new MemberRecord(node), fields);
     this.#byName.set(entry.name, entry);
     this.#tally(entry, 1);
     this.#observer?.onStatus(entry.name, MEMBER_STATUS_NAMES[status]);
@@ -224,14 +201,14 @@ export class MemberTable {
   }
 
   /** @param member any record of the member, even one that was replaced. @returns the newest record. */
-  #entryOf({ name }: MemberRecord): MemberEntry {
+  #entryOf({ name }: MemberRecord): MemberRecord {
     const entry = this.#byName.get(name);
     assert(entry !== undefined, "the member is in the table");
     return entry;
   }
 
-  #change(entry: MemberEntry, changes: Partial<MemberRecord>): MemberEntry {
-    const changed = entry.with(changes);
+  #change(entry: MemberRecord, changes: Partial<MemberRecord>): MemberRecord {
+    const changed = Object.assign(new MemberRecord(entry), entry, changes);
     const place = this.#places.get(entry.name);
     this.#byName.set(entry.name, changed);
     this.#tally(entry, -1);
@@ -240,18 +217,18 @@ export class MemberTable {
     return changed;
   }
 
-  #tally({ status, isCurrent }: MemberEntry, change: 1 | -1): void {
+  #tally({ status, isCurrent }: MemberRecord, change: 1 | -1): void {
     this.#counts[status]! += change;
     if (!isCurrent) this.#olderCounts[status]! += change;
   }
 
-  #listOf(status: MemberStatus): MemberEntry[] | undefined {
+  #listOf(status: MemberStatus): MemberRecord[] | undefined {
     if (status === MemberStatus.failed) return this.#failed;
     return status === MemberStatus.left ? this.#left : undefined;
   }
 
   /** Removes an entry from its list in constant time: the last entry of the list takes its place. */
-  #unlist(entry: MemberEntry): void {
+  #unlist(entry: MemberRecord): void {
     const list = this.#listOf(entry.status);
     if (list === undefined) return;
     const place = this.#places.get(entry.name)!;

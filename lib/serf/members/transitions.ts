@@ -13,7 +13,7 @@
  * it stays left until it is live, or another member lists it as failed. After a leave message, it stays failed until
  * that message stands.
  */
-import { isCertainEnd, type StatusReason } from "../../base/status_reason.ts";
+import type { StatusReason } from "../../base/status_reason.ts";
 import type { SerfEngine } from "../engine.ts";
 import { type LamportTime, nextTime } from "../lamport/lamport_clock.ts";
 import { MemberStatus } from "./member.ts";
@@ -80,7 +80,7 @@ export function applyNews(
 /** Changes between alive and leaving have no event. */
 function emit({ clock, memberEvents }: SerfEngine, before: MemberRecord, after: MemberRecord): void {
   const hadFailed = before.status === failed;
-  if (after.status === failed) memberEvents.failed(after, isCertainEnd(after.reason));
+  if (after.status === failed) memberEvents.failed(after);
   else if (after.status === left) memberEvents.left(after, hadFailed);
   else if (hadFailed || before.status === left) {
     memberEvents.joined(after, hadFailed && clock.nowMs() - before.goneMs < FLAP_MS);

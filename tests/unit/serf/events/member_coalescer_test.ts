@@ -37,7 +37,10 @@ function fixture() {
   const emit = (type: MemberEventType, ...names: string[]) =>
     coalescer.onEvent({ type, members: names.map((name) => makeMember(name)) });
   const fail = (name: string) =>
-    coalescer.onEvent({ type: "member-failed", members: [makeMember(name)], hasEnded: true });
+    coalescer.onEvent({
+      type: "member-failed",
+      members: [{ ...makeMember(name), reason: { kind: "refused" } }],
+    });
   return { clock, out, delivered, coalescer, emit, fail };
 }
 
