@@ -40,7 +40,7 @@ import { PingResponder } from "./detector/ping_responder.ts";
 import { Prober } from "./detector/prober.ts";
 import { PushPull } from "./push_pull/push_pull.ts";
 import { StreamFrames } from "./network/stream_frames.ts";
-import { type LinkCheckEnd, LinkChecks } from "./diagnosis/link_checks.ts";
+import { LinkChecks } from "./diagnosis/link_checks.ts";
 import { SlowLinks } from "./diagnosis/slow_links.ts";
 import { Pinger } from "./ping/pinger.ts";
 import { pingOverTcp, type PingTarget } from "./ping/stream_ping.ts";
@@ -66,13 +66,14 @@ export interface LocalEndpoint {
  *                   +---------------stop--------------^
  * ```
  * In the state `left`, the node still answers other members and gossips. In the states `new` and `stopped`, all input
- * is ignored. But {@linkcode ask} and {@linkcode checkLink} send messages in every state.
+ * is ignored. But {@linkcode ask} and {@linkcode linkChecks} send messages in every state.
  */
 export class Memberlist implements TransportSink {
   /** The keys of an encrypted cluster; undefined without encryption. A change applies to the next packet. */
   readonly keyring: Keyring | undefined;
   /** Pings a node by name, outside of the budget for repairs. */
   readonly pinger: Pick<Pinger, "ping">;
+  readonly linkChecks: LinkChecks;
   readonly #repairs: RepairScheduler;
   readonly #engine: MemberlistEngine & { delegate: MemberlistDelegate };
   readonly #parts: Parts;
@@ -81,14 +82,12 @@ export class Memberlist implements TransportSink {
   readonly #prober: Prober;
   readonly #deathWatch: DeathWatch;
   readonly #addressClaims: AddressClaims;
-  readonly #linkChecks: LinkChecks;
   readonly #gossiper: Gossiper;
   readonly #longGossiper: LongGossiper;
   readonly #pushPull: PushPull;
   readonly #server: StreamServer;
   readonly #waits: BroadcastWaits;
   #state: "new" | "running" | "stopped" = "new";
-  #isLeaving = false;
 
   /**
    * @param options the caller must not change this object. Use {@linkcode change}.
@@ -121,7 +120,7 @@ export class Memberlist implements TransportSink {
     this.#receiver = new PacketReceiver(engine, label, keyring, membership, responder, this.#deathWatch);
     this.#waits = new BroadcastWaits(clock);
     this.#addressClaims = new AddressClaims(parts, () => doubts.onBehind("moved"));
-    this.#linkChecks = new LinkChecks(parts);
+    this.linkChecks = new LinkChecks(parts);
     this.#prober = new Prober(parts, [this.#deathWatch.streams, catchUp, new SlowLinks(engine)]);
     this.#gossiper = new Gossiper(engine, sender);
     this.#longGossiper = new LongGossiper(engine, frames);
@@ -175,7 +174,7 @@ export class Memberlist implements TransportSink {
     this.#addressClaims.stop();
     this.#repairs.stop();
     this.#parts.pinger.stop();
-    this.#linkChecks.stop();
+    this.linkChecks.stop();
     this.#gossiper.stop();
     this.#longGossiper.stop();
     this.#pushPull.stop();
@@ -199,8 +198,7 @@ export class Memberlist implements TransportSink {
    */
   leave(timeoutMs: number, done: (error?: Error) => void): void {
     const end = this.#waits.begin(timeoutMs, "timeout waiting for leave broadcast", done);
-    if (this.#state !== "running" || this.#isLeaving) return end();
-    this.#isLeaving = true;
+    if (this.#state !== "running" || isGone(this.local)) return end();
     this.#deathWatch.stop();
     const isAlone = this.aliveCount === 1;
     this.#parts.membership.self.announceLeave(end);
@@ -217,7 +215,7 @@ export class Memberlist implements TransportSink {
     const end = this.#waits.begin(timeoutMs, "timeout waiting for update broadcast", done);
     if (meta.length > META_BYTES_MAX) {
       end(new SizeLimitError("Node meta data provided is longer than the limit"));
-    } else if (this.#state !== "running" || this.#isLeaving) {
+    } else if (this.#state !== "running" || isGone(this.local)) {
       end(new StateError("memberlist is not running, or has left"));
     } else {
       this.#parts.membership.self.announceMeta(meta, end);
@@ -320,17 +318,6 @@ export class Memberlist implements TransportSink {
     pingOverTcp(this.#parts, node, { timeoutMs, ask: request }, (error, _, answer) => {
       done(error, answer);
     });
-  }
-
-  /**
-   * Measures the round-trip times to a node, and the largest UDP packet that arrives there. Takes at most about 1.5
-   * seconds and `slackMs`.
-   * @param done called once with the result, or with undefined if 64 other nodes are already being checked. Not called
-   *   if {@linkcode stop} ends the check.
-   * @param slackMs additional time for each ping over TCP.
-   */
-  checkLink(node: PingTarget, done: LinkCheckEnd, slackMs = 0): void {
-    this.#linkChecks.begin(node, done, slackMs);
   }
 
   /**

@@ -1,18 +1,16 @@
-/** The joins, force-leaves and changes of tags that have no result yet. */
+/** The joins, leaves, force-leaves and changes of tags that have no result yet. */
 
 /** A shutdown gives these calls an error, because the parts below Serf report no results after they have stopped. */
 export class PendingCalls {
   readonly #calls = new Set<() => void>();
 
-  /**
-   * Registers a call that waits for a result.
-   * @param giveUp called at a shutdown, because there will be no result.
-   * @returns a function to call before the result is delivered. If it returns false, `giveUp` was called, and the
-   *   result must not be delivered.
-   */
-  begin(giveUp: () => void): () => boolean {
+  /** @returns a callback that passes the result to `done`, unless a shutdown has passed `atShutdown()` before. */
+  guard<Result>(done: (result: Result) => void, atShutdown: () => NoInfer<Result>): (result: Result) => void {
+    const giveUp = () => done(atShutdown());
     this.#calls.add(giveUp);
-    return () => this.#calls.delete(giveUp);
+    return (result) => {
+      if (this.#calls.delete(giveUp)) done(result);
+    };
   }
 
   /** Ends all calls that still wait for a result. */

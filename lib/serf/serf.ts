@@ -12,6 +12,7 @@ import { type LocalEndpoint, Memberlist } from "../memberlist/memberlist.ts";
 import { createEngine, type OwnedEngine, type SerfState } from "./engine.ts";
 import type { EventReports } from "./event_log/event_log.ts";
 import type { SerfEvent } from "./events.ts";
+import { forceLeave } from "./intents/force_leaver.ts";
 import type { KeyManager } from "./keys/key_manager.ts";
 import type { LamportTime } from "./lamport/lamport_clock.ts";
 import type { MemberRecord } from "./members/member_table.ts";
@@ -181,16 +182,15 @@ export class Serf {
    */
   join(addresses: readonly Partner[], ignoreOld: boolean, done: (result: JoinResult) => void): void {
     if (this.state !== "alive") throw new StateError("Serf can't Join after Leave or Shutdown");
-    const settle = this.#pending.begin(() => done(interruptedJoin(addresses)));
+    const end = this.#pending.guard(done, () => interruptedJoin(addresses));
     const { states, intents } = this.#parts;
     // After a restart with a snapshot, the events that this node has missed are not old.
     const isReturn = this.remembered.length > 0 && this.memberlist.standing === "new";
     const endJoin = states.beginJoin(ignoreOld && !isReturn);
     this.memberlist.join(addresses, (result) => {
       endJoin();
-      if (!settle()) return;
       if (result.contacted > 0 && this.state === "alive") intents.announceJoin();
-      done(result);
+      end(result);
     });
   }
 
@@ -223,9 +223,10 @@ export class Serf {
     this.#parts.doubts.stop();
     this.#parts.reaper.stop();
     this.#recovery?.leave();
-    this.#parts.leaver.start((error) => {
-      if (error === undefined) engine.state = "left";
-      done(error);
+    const end = this.#pending.guard(done, () => new StateError("Leave interrupted by Shutdown"));
+    this.#parts.leaver.start(() => {
+      if (engine.state === "leaving") engine.state = "left";
+      end(undefined);
     });
   }
 
@@ -240,10 +241,7 @@ export class Serf {
    */
   forceLeave(name: string, prune: boolean, done: (error?: Error) => void): void {
     if (this.state === "shutdown") throw new StateError("Force-leave called after Shutdown");
-    const settle = this.#pending.begin(() => done(new StateError("Serf was shut down")));
-    this.#parts.forceLeaver.leave(name, prune, (error) => {
-      if (settle()) done(error);
-    });
+    forceLeave(this.#engine, this.#parts.intents, name, prune, this.#pending.guard(done, wasShutDown));
   }
 
   /**
@@ -260,10 +258,7 @@ export class Serf {
     const meta = encodeMeta(tags, options.memberlist.delegateProtocol);
     if (meta.length > META_BYTES_MAX) throw new SizeLimitError(TAGS_TOO_LONG_TEXT);
     this.#engine.tags = new Map(tags);
-    const settle = this.#pending.begin(() => done(new StateError("Serf was shut down")));
-    this.memberlist.updateMeta(meta, options.broadcastTimeoutMs, (error) => {
-      if (settle()) done(error);
-    });
+    this.memberlist.updateMeta(meta, options.broadcastTimeoutMs, this.#pending.guard(done, wasShutDown));
   }
 
   /** Applies the new values of the options that can change while a node runs. Ignores all other options. */
@@ -339,7 +334,7 @@ export class Serf {
    * @throws {StateError} for an unknown member, and after shutdown.
    */
   checkLink(name: string, done: LinkCheckEnd, slackMs = 0): void {
-    this.memberlist.checkLink(this.#knownMember(name), done, slackMs);
+    this.memberlist.linkChecks.begin(this.#knownMember(name), done, slackMs);
   }
 
   /**
@@ -430,8 +425,10 @@ export class Serf {
   }
 }
 
+const wasShutDown = () => new StateError("Serf was shut down");
+
 function interruptedJoin(addresses: readonly Partner[]): JoinResult {
-  const cause = new StateError("Serf was shut down");
+  const cause = wasShutDown();
   const failures = addresses.map((to, index) => ({
     text: `Failed to join ${addressOf(to)}: ${cause.message}`,
     cause,

@@ -1,7 +1,6 @@
 /** Creates the objects of the Serf layer of one node, and connects them. */
 import type { SerfEngine } from "./engine.ts";
 import { EventLog } from "./event_log/event_log.ts";
-import { ForceLeaver } from "./intents/force_leaver.ts";
 import { Intents } from "./intents/intents.ts";
 import { KeyManager } from "./keys/key_manager.ts";
 import { Leaver } from "./intents/leaver.ts";
@@ -29,7 +28,6 @@ export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
   const querySender = new QuerySender(engine, router);
   const keys = new KeyManager(engine, querySender);
   const conflicts = new NameConflicts(engine, querySender, onVoteLost);
-  const forceLeaver = new ForceLeaver(engine, intents);
   const leaver = new Leaver(engine, intents, eventLog.sender);
   engine.table.onGone = (member) => {
     reaper.onGone(member);
@@ -48,7 +46,6 @@ export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
     querySender,
     keys,
     conflicts,
-    forceLeaver,
     leaver,
   };
 }

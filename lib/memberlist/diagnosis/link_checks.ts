@@ -56,7 +56,7 @@ export class LinkChecks {
     this.#parts = parts;
   }
 
-  /** Checks the link to `node`. If a check of this node is already running, `done` gets its result. */
+  /** If a check of `node` is already running, `done` gets its result. @param slackMs more time for each ping over TCP. */
   begin(node: PingTarget, done: LinkCheckEnd, slackMs: number): void {
     const shared = this.#running.get(node.name);
     if (shared !== undefined) shared.listeners.push(done);
