@@ -112,8 +112,8 @@ export class AddressClaims {
   }
 
   #check(node: NodeState, claim: Claim): void {
-    const { engine: { awareness, clock, local, table }, membership, pinger } = this.#parts;
-    const { name } = node;
+    const { engine: { awareness, clock, local, queue, table }, membership, pinger } = this.#parts;
+    const { name } = node, isFresh = queue.isRelaying();
     const target = { name, address: node === local ? claim.address : node.address };
     pinger.ping(target, { effort: isGone(node) ? "brief" : "full", isAtAddress: true }, (error) => {
       const { newest } = pending;
@@ -122,8 +122,8 @@ export class AddressClaims {
         membership.onConflict(table.get(name) ?? node, newest.addr, newest.port);
         return;
       }
-      if (node === local || awareness.score === 0) return onSilence();
-      // The silence can be this member's own fault (Lifeguard IV-A). An ack from the new address rules that out.
+      if (node === local || isFresh && awareness.score === 0) return onSilence();
+      // The claim can be old, or the silence this member's own fault (Lifeguard IV-A). So the new address must answer.
       pinger.ping({ name, address: newest.address }, { effort: "brief" }, (error) => {
         if (error === undefined) onSilence();
         else this.#pending.delete(name);
