@@ -81,11 +81,6 @@ export class Suspicion implements AckSink {
     return Math.max(this.#startMs + timeoutMs, this.#postponedMs);
   }
 
-  /** The time until the deadline in milliseconds; 0 after the deadline. */
-  remainingMs(nowMs: number): number {
-    return Math.max(0, this.deadlineMs - nowMs);
-  }
-
   /**
    * Moves the deadline to `untilMs`. Later confirmations do not make the deadline earlier.
    * @returns false if this reason has already postponed the deadline.

@@ -1,6 +1,8 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { Suspicion } from "../../../../lib/memberlist/state/suspicion.ts";
 
+const remainingMs = ({ deadlineMs }: Suspicion, nowMs: number) => deadlineMs - nowMs;
+
 Deno.test("Suspicion.confirm() counts each member once, and not the member that began the suspicion (C.7)", () => {
   const suspicion = new Suspicion("a", 3, 2000, 30_000, 0);
   equal(suspicion.confirm("a"), false);
@@ -15,21 +17,21 @@ Deno.test("Suspicion.confirm() counts at most k confirmations", () => {
   equal(suspicion.confirmations, 2);
 });
 
-Deno.test("Suspicion.remainingMs() falls with the logarithm of confirmations", () => {
+Deno.test("the time until the deadline of a suspicion falls with the logarithm of confirmations", () => {
   const suspicion = new Suspicion("a", 3, 2000, 30_000, 1000);
-  equal(suspicion.remainingMs(1000), 30_000);
-  equal(suspicion.remainingMs(3000), 28_000);
+  equal(remainingMs(suspicion, 1000), 30_000);
+  equal(remainingMs(suspicion, 3000), 28_000);
   suspicion.confirm("b");
-  equal(suspicion.remainingMs(3000), 14_000);
+  equal(remainingMs(suspicion, 3000), 14_000);
   suspicion.confirm("c");
   suspicion.confirm("d");
   equal(suspicion.deadlineMs, 3000);
 });
 
-Deno.test("Suspicion.remainingMs() is 0, never negative, when a confirmation comes after the new deadline", () => {
+Deno.test("a late confirmation moves the deadline into the past", () => {
   const suspicion = new Suspicion("a", 1, 2000, 30_000, 0);
   suspicion.confirm("b");
-  equal(suspicion.remainingMs(10_000), 0);
+  equal(suspicion.deadlineMs, 2000);
 });
 
 Deno.test("Suspicion.postpone() moves the deadline once per reason, and a confirmation does not undo it", () => {
@@ -38,7 +40,7 @@ Deno.test("Suspicion.postpone() moves the deadline once per reason, and a confir
   equal(suspicion.deadlineMs, 60_500);
   suspicion.confirm("b");
   suspicion.confirm("c");
-  equal(suspicion.remainingMs(60_100), 400);
+  equal(remainingMs(suspicion, 60_100), 400);
   equal(suspicion.postpone("late", 70_000), false);
   equal(suspicion.deadlineMs, 60_500);
   equal(suspicion.postpone("answered", 64_500), true);
@@ -65,6 +67,6 @@ Deno.test("Suspicion.nextPingMs() is Infinity if a confirmation moves the deadli
 
 Deno.test("Suspicion with k = 0 has the minimum timeout and counts no confirmation", () => {
   const suspicion = new Suspicion("a", 0, 4000, 24_000, 0);
-  equal(suspicion.remainingMs(0), 4000);
+  equal(remainingMs(suspicion, 0), 4000);
   equal(suspicion.confirm("b"), false);
 });

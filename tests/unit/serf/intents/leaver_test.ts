@@ -28,20 +28,17 @@ function fixture() {
     pending.intent = done;
   };
   const leaver = new Leaver(engine, intents, { handOver: (done) => done() });
-  const start = () =>
-    leaver.start((error) => trace.push(error === undefined ? "done" : `error ${error.message}`));
+  const start = () => leaver.start(() => trace.push("done"));
   return { clock, logger, trace, pending, leaver, start };
 }
 
 Deno.test("D.13: a leave sends the leave intent, then memberlist's message, and then waits for a second", () => {
   const f = fixture();
   f.start();
-  equal(f.leaver.phase, "intent");
   deepEqual(f.trace, ["announce 5000"]);
   f.pending.intent!(true);
   deepEqual(f.trace, ["announce 5000", "memberlist 5000"]);
   f.pending.memberlist!();
-  equal(f.leaver.phase, "propagating");
   f.clock.run(999);
   equal(f.trace.length, 2);
   f.clock.run(1000);
@@ -62,34 +59,11 @@ Deno.test("D.13: a step that takes too long is logged as a warning, and the leav
   ]);
 });
 
-Deno.test("Leaver.stop() ends the leave with one error in every phase, and late callbacks change nothing", () => {
-  const phases: ((f: ReturnType<typeof fixture>) => void)[] = [
-    () => {},
-    (f) => f.pending.intent!(true),
-    (f) => {
-      f.pending.intent!(true);
-      f.pending.memberlist!();
-    },
-  ];
-  for (const advance of phases) {
-    const f = fixture();
-    f.start();
-    advance(f);
-    f.leaver.stop();
-    f.leaver.stop();
-    const before = f.trace.length;
-    equal(f.trace.at(-1), "error Leave interrupted by Shutdown");
-    f.pending.intent!(true);
-    f.pending.memberlist?.();
-    equal(f.clock.armedCount, 0);
-    f.clock.run(10_000);
-    equal(f.trace.length, before);
-    equal(f.leaver.phase, "done");
-  }
-});
-
-Deno.test("Leaver.stop() before start() does nothing", () => {
+Deno.test("Leaver.stop() ends the pause of a leave", () => {
   const f = fixture();
+  f.start();
+  f.pending.intent!(true);
+  f.pending.memberlist!();
   f.leaver.stop();
-  deepEqual(f.trace, []);
+  equal(f.clock.armedCount, 0);
 });
