@@ -7,6 +7,8 @@ import { BuildError } from "./executable/run.ts";
 export const LIBRARY = ["mod", "testing"] as const;
 
 const RELATIVE_IMPORT = /(?<=\bfrom ")(\.[^"]+)\.ts(?=")/g;
+/** `transpileDeclaration` declares a member such as `[Symbol.asyncDispose]` twice, first as a property. That does not compile. */
+const SURPLUS_PROPERTY = /^( +(?:static )?\[Symbol\.\w+\]): .*\n(?=(?: .*\n)*?\1[(:])/gm;
 
 /**
  * Writes the type declarations of the entry files, and of all files from which these take types. Omits exports with the tag
@@ -41,7 +43,7 @@ function declarationsOf(fileName: string, source: string): string {
   const options = { fileName, compilerOptions, reportDiagnostics: true };
   const { outputText, diagnostics } = ts.transpileDeclaration(source, options);
   const [fault] = diagnostics ?? [];
-  if (fault === undefined) return outputText;
+  if (fault === undefined) return outputText.replace(SURPLUS_PROPERTY, "");
   const line = source.slice(0, fault.start).split("\n").length;
   throw new BuildError(`${fileName}:${line}: ${ts.flattenDiagnosticMessageText(fault.messageText, "\n")}`);
 }

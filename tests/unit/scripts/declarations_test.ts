@@ -21,6 +21,16 @@ Deno.test("writeDeclarations() also writes the files of the public types, and fi
     await rejects(() => writeDeclarations(folder, `${folder}/out`, ["mod"]), /^BuildError: lib\/a\.ts:2: /);
   }));
 
+Deno.test("writeDeclarations() declares a method whose name is a symbol once, and keeps such a property", () =>
+  inFolder(async (folder) => {
+    const withProperty = "export class A { [Symbol.dispose]: () => void = () => {}; }";
+    const withMethod = "export class B { b = 1; [Symbol.dispose](): void {} }";
+    await Deno.writeTextFile(`${folder}/mod.ts`, `${withProperty}\n${withMethod}\n`);
+    await writeDeclarations(folder, folder, ["mod"]);
+    const text = await Deno.readTextFile(`${folder}/mod.d.ts`);
+    deepEqual(text.match(/class \w|dispose\]./g), ["class A", "dispose]:", "class B", "dispose]("]);
+  }));
+
 async function inFolder(run: (folder: string) => Promise<void>): Promise<void> {
   const folder = await Deno.makeTempDir();
   try {
