@@ -1,4 +1,5 @@
 /** Joins the cluster at the configured addresses, for as long as a member runs. See interfaces.md 2.13. */
+import type { Address } from "../../base/address.ts";
 import { errorText } from "../../base/error_text.ts";
 import { JoinError } from "../../base/errors.ts";
 import { formatGoDuration } from "../../base/go_duration.ts";
@@ -89,7 +90,7 @@ export class JoinLoop {
   readonly #running = new Map<string, Promise<JoinResult>>();
   /** The IP addresses of the plan that have not answered, and belong to no member. */
   readonly #unanswered: Set<string>;
-  /** The addresses that have answered a search, the oldest first. At most ANSWERED_MAX entries. */
+  /** The addresses that have answered a search and are no member's, the oldest first. At most ANSWERED_MAX entries. */
   readonly #answered = new Set<string>();
   readonly #startMs: number;
   #dueMs = 0;
@@ -195,16 +196,17 @@ export class JoinLoop {
 
   async #joinOutsiders(contacts: readonly Contact[]): Promise<JoinResult> {
     const { serf } = this.#member, before = serf.memberlist.aliveCount;
-    const isOutsider = outsiderFilter(serf), joined: string[] = [];
+    const isOutsider = outsiderFilter(serf), joined: Address[] = [];
     // This member has a cluster. If it ignored old events, it could lose those that are on their way there.
     const result = await this.#member.contact(contacts, true, {
       isWanted: (address) => isOutsider(address) && !this.#answered.has(String(address)),
-      onContacted: (address) => joined.push(String(address)),
+      onContacted: (address) => joined.push(address),
     });
-    for (const address of joined.slice(0, ANSWERED_MAX - this.#answered.size)) this.#answered.add(address);
+    const indirect = joined.filter(outsiderFilter(serf)).slice(0, ANSWERED_MAX - this.#answered.size);
+    for (const address of indirect) this.#answered.add(String(address));
     if (joined.length > 0 && serf.memberlist.aliveCount > before && !this.#isStopped) {
       this.#logger.log(LogLevel.info, `agent: Found more members at ${joined.join(", ")}`);
-      this.#member.onFound?.(joined);
+      this.#member.onFound?.(joined.map(String));
     }
     return result;
   }

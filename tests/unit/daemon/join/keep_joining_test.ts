@@ -156,6 +156,26 @@ Deno.test("a search joins no member again, and no stranger at an IP address that
   equal(a.agent.serf.lamportTimes.member, member, "each join would be announced");
 });
 
+Deno.test("a search finds a successor at the address of a member that an earlier search has found", async () => {
+  const site = new Site(), ips = Array.from({ length: 10 }, (_, i) => `10.1.0.${i + 2}`);
+  site.dns["all"] = ["10.1.0.1"];
+  const first = await site.agent("a", "10.1.0.1", { retryJoin: ["all"] });
+  await site.agent("b", "10.1.0.99", { startJoin: ["10.1.0.1"] });
+  // The pauses between searches grow to their maximum.
+  await site.run(90);
+  const others = [];
+  for (const ip of ips) others.push(await site.agent(`at-${ip}`, ip));
+  site.dns["all"] = ips;
+  await site.run(65);
+  equal(first.names().split(" ").length, 12);
+
+  others.at(-1)!.host.signal("SIGINT");
+  await site.run(10);
+  const successor = await site.agent("successor", ips.at(-1)!);
+  await site.run(65);
+  equal(successor.names().split(" ").length, 12);
+});
+
 for (const keepJoining of [undefined, false]) {
   Deno.test(`members of the library with keepJoining ${keepJoining} in two racks`, async () => {
     const site = new Site(), members = [];
