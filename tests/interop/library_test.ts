@@ -1,5 +1,6 @@
 /** Programs with the library, beside our agents and HashiCorp's. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
+import { checkOlderAgent } from "../support/library_beside_older.ts";
 import {
   type AgentSpec,
   commandAt,
@@ -162,4 +163,9 @@ testBoth(
         }
       }
     }),
+);
+
+testBoth(
+  "requests, bursts and stats() work beside HashiCorp's agent",
+  (_, theirs) => checkOlderAgent(theirs),
 );

@@ -2,6 +2,7 @@
 import { releasedSources } from "../../scripts/released.ts";
 import { ROOT } from "../../scripts/root.ts";
 import { deepEqual, ok } from "../support/assert.ts";
+import { checkOlderAgent } from "../support/library_beside_older.ts";
 import { librarySurface } from "./library_surface.ts";
 import { testReleased } from "./released.ts";
 
@@ -49,3 +50,5 @@ testReleased("the library has the same exports, properties, parameters and resul
   ok(before.includes("mod.Member.emit(0): string"), before.join("\n"));
   deepEqual(before.filter((fact) => !after.has(fact)), []);
 });
+
+testReleased("requests, bursts and stats() work beside its agent", ({ theirs }) => checkOlderAgent(theirs));
