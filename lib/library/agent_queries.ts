@@ -31,7 +31,7 @@ export class AgentQueries {
         this.#running.add(results);
         const timeoutNs = BigInt(Math.round(timeoutMs * NS_PER_MS));
         await client.query(
-          { name, payload, ...params },
+          { name, payload, ...params, progress: params.requestAck },
           timeoutNs,
           (record) => this.#onRecord(record, call, results),
         );
@@ -47,7 +47,13 @@ export class AgentQueries {
     this.#running.clear();
   }
 
-  #onRecord({ type, from, payload, lost }: QueryRecord, { name, params }: Call, results: Results): void {
+  #onRecord(
+    { type, from, payload, names = [], lost }: QueryRecord,
+    { name, params }: Call,
+    results: Results,
+  ): void {
+    if (type === "asked") results.onAsked(names);
+    if (type === "ack") results.onAck(from);
     // HashiCorp's agents can send a response without a name after the end.
     if (type === "response" && from !== "") results.onResponse(from, new Uint8Array(payload));
     if (type !== "done") return;

@@ -13,7 +13,7 @@ export interface Load {
   readonly lane: string;
   /** A call begins only while the fresh calls of its lane weigh less than {@linkcode FRESH_WEIGHT_MAX}. */
   readonly weight: number;
-  /** For how long the call is fresh, unless it ends. An older call waits for a slow handler, so it delays no others. */
+  /** For how long the call is fresh, unless it arrives or ends. An older call waits for a slow handler, so it delays no others. */
   readonly freshMs: number;
 }
 
@@ -23,6 +23,10 @@ export interface Turn {
   end(): void;
   /** The program does not wait for the call any more. It stays fresh, because its packets are on their way. */
   cancel(): void;
+  /** Keeps a fresh call fresh for `freshMs` from now, with at least this weight. */
+  hold(weight: number, freshMs: number): void;
+  /** The call is no longer fresh, because it has arrived. */
+  onArrived(): void;
 }
 
 interface Lane {
@@ -83,7 +87,13 @@ export class CallTurns {
     };
     this.#lanes.set(key, lane);
     lane.waiting.add(start);
-    return { cancel, end: () => (cancel(), freshness.onTimer()) };
+    const hold = (least: number, holdMs: number) => {
+      if (!this.#fresh.has(freshness) || this.#isStopped) return;
+      lane.freshWeight += Math.max(0, least - weight);
+      weight = Math.max(weight, least);
+      this.#clock.arm(freshness, holdMs);
+    };
+    return { cancel, hold, onArrived: () => freshness.onTimer(), end: () => (cancel(), freshness.onTimer()) };
   }
 
   /** Begins the calls whose turn it is. */

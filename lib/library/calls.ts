@@ -4,7 +4,8 @@ import { Timer } from "../base/timer_heap.ts";
 import type { RunningQuery } from "../serf/queries/query_collector.ts";
 import type { QueryParams } from "../serf/queries/query_sender.ts";
 import { AsyncQueue } from "./async_queue.ts";
-import { CallTurns, type Load } from "./call_turns.ts";
+import { Arrival, loadOf, paced } from "./call_pace.ts";
+import { CallTurns } from "./call_turns.ts";
 import type { Answer, QueryOptions, RequestOptions } from "./cluster.ts";
 import { coded, requestError } from "./error_codes.ts";
 import { keptPayload, payloadText } from "./payload.ts";
@@ -16,19 +17,6 @@ const AGENT_GRACE_MS = 1_000;
 const SIZE_ADVICE =
   "A request takes 60 000 bytes, unless it passes an agent of HashiCorp or of an earlier version";
 
-/** After this time, a request has arrived or is lost. The answers of 32 fresh ones fit into the buffer of a socket. */
-const REQUEST_FRESH_MS = 200;
-/**
- * A query has many answers, and may depend on gossip, which carries about 100 short queries in a second. So it has the
- * weight 4 for each 160 bytes, with its header. One that is longer than a packet goes over TCP.
- */
-const QUERY_FRESH_MS = 80;
-const QUERY_HEADER_BYTES = 120;
-const QUERY_UNIT = { bytes: 160, weight: 4 };
-const QUERY_UNITS_MAX = 8;
-/** With this number of other queries, a query belongs to a burst. */
-const BURST_QUERIES_MIN = 4;
-
 export interface Call {
   readonly name: string;
   readonly payload: Uint8Array | null;
@@ -39,6 +27,9 @@ export interface Call {
 export interface Results {
   /** True if nobody waits for the call any more. It must not be sent then. */
   readonly isOver: boolean;
+  /** The members that the call is for. HashiCorp's agents do not tell them. */
+  onAsked(names: readonly string[]): void;
+  onAck(from: string): void;
   /** @param payload a copy. */
   onResponse(from: string, payload: Uint8Array): void;
   /** @param lost the members whose responses are missing, each with the reason. */
@@ -137,7 +128,7 @@ export class Calls {
   /** @returns a function that ends the call. */
   #begin(call: Call, signal: AbortSignal | undefined, caller: Caller): () => void {
     const { isRequest } = call.params, open = this.#open;
-    let running: RunningQuery | undefined, isSent = false, forget = () => {};
+    let running: RunningQuery | undefined, arrival: Arrival | undefined, isSent = false, forget = () => {};
     const finish: Caller["onEnd"] = (end) => {
       if (!open.delete(results)) return;
       forget();
@@ -150,6 +141,8 @@ export class Calls {
       get isOver() {
         return !open.has(results);
       },
+      onAsked: (names) => arrival?.onAsked(names),
+      onAck: (from) => arrival?.onAck(from),
       onResponse: (from, payload) => {
         if (!results.isOver && caller.onAnswer({ from, payload, text: payloadText(payload) })) {
           results.onDone();
@@ -158,12 +151,14 @@ export class Calls {
       onDone: (lost) => (finish({ lost }), turn.end()),
       onError: (error) => (finish({ error: coded(error, isRequest ? SIZE_ADVICE : "") }), turn.end()),
     };
-    const turn = this.turns.add(loadOf(call), (others) => {
+    const turn = this.turns.add(loadOf(call.name, call.payload, call.params), (others) => {
       isSent = true;
       this.counts[isRequest ? "requestsSent" : "queriesSent"]++;
       caller.onSent?.(results);
+      const params = paced(call.params, others);
+      if (params.requestAck) arrival = new Arrival(turn);
       try {
-        running = this.#send(others < BURST_QUERIES_MIN || isRequest ? call : asBurst(call), results);
+        running = this.#send({ ...call, params }, results);
       } catch (error) {
         results.onError(error);
       }
@@ -173,16 +168,4 @@ export class Calls {
     this.turns.startNext();
     return () => finish({ lost: undefined });
   }
-}
-
-function asBurst(call: Call): Call {
-  return { ...call, params: { ...call.params, isBurst: true } };
-}
-
-/** Each member has a lane, so one that does not answer delays only the requests for it. */
-function loadOf({ name, payload, params }: Call): Load {
-  if (params.isRequest) return { lane: `to ${params.filterNodes[0]}`, weight: 1, freshMs: REQUEST_FRESH_MS };
-  const bytes = QUERY_HEADER_BYTES + name.length + (payload?.length ?? 0);
-  const units = Math.min(Math.ceil(bytes / QUERY_UNIT.bytes), QUERY_UNITS_MAX);
-  return { lane: "queries", weight: units * QUERY_UNIT.weight, freshMs: QUERY_FRESH_MS };
 }

@@ -195,8 +195,8 @@ export class Client implements ExtendedCluster {
   }
 
   /**
-   * Replaces all tags of the agent, except those of its checks. After a restart, it has those of its configuration again, unless it has a
-   * `tags_file`.
+   * Replaces all tags of the agent, except those of its checks. After a restart, it has those of its configuration
+   * again, unless it has a `tags_file`.
    */
   async setTags(tags: Readonly<Record<string, string>>, options?: CallOptions): Promise<void> {
     const set = toTags(tags);

@@ -97,10 +97,11 @@ export class Member implements ExtendedCluster {
    * @throws {Error} for an invalid option, or if the port is in use.
    */
   static async start(options: MemberOptions = {}): Promise<Member> {
-    return await abortable(options, async () => {
+    return await abortable(options, async (signal) => {
       const platform = await hostPlatform();
       // In Deno, the port of a member that was just closed is in use until the end of this turn of the event loop.
       await sleep(platform.clock, 1);
+      if (signal?.aborted) throw signal.reason;
       return await startMember(options, platform);
     }, closeLater);
   }
@@ -270,9 +271,10 @@ export class Member implements ExtendedCluster {
     });
   }
 
-  /** Leaves the cluster, unless the member is closed. */
+  /** Leaves the cluster, unless the member is closed. In a test network, it does not wait for that. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.leave().catch(() => this.closed);
+    const left = this.leave().catch(() => this.closed);
+    if (!this.#isTimeVirtual) await left;
   }
 
   /**
@@ -329,8 +331,7 @@ export class Member implements ExtendedCluster {
   }
 
   #send({ name, payload, params }: Call, results: Results): RunningQuery {
-    const sink = { onAck: () => {}, onResponse: results.onResponse, onDone: results.onDone };
-    const send = () => this.#serf.query(name, payload, params, sink);
+    const send = () => this.#serf.query(name, payload, params, results);
     if ([...params.filterTags.values()].every(isLiteral)) return send();
     let running: RunningQuery | undefined;
     // The check comes first, because HashiCorp's agents would run a query whose filter is too large for this member.

@@ -4,7 +4,7 @@
  * Why no other member is alive.
  *
  * - `key`: the other side has another `encryptKey`, or only one side has one.
- * - `label`: a member with another `label` has contacted this one.
+ * - `label`: a host with another `label` has contacted this one.
  * - `rejected`: the other side closes the connection. It has another `label`, does not allow this host, or is no member.
  * - `unreachable`: no address to join answers.
  * - `failed`, `left`: other members were known. At least one has failed, or all have left.

@@ -66,9 +66,9 @@ function whyAlone(others: readonly Pick<MemberInfo, "status">[], hints: Hints): 
   }
   if (others.length > 0) return alone("left", "The other members have left");
   if (hasMetOtherKey) {
-    return alone("key", "A member with another key, or without one, has tried to reach this one");
+    return alone("key", "A host has sent data that no key of this member decrypts");
   }
-  if (hasMetOtherLabel) return alone("label", "A member with another label has tried to reach this one");
+  if (hasMetOtherLabel) return alone("label", "A host has sent data with another label");
   if (joinFault !== "") return alone("unreachable", "No address to join answers");
   return alone("no-contact", "No other member is known yet");
 }

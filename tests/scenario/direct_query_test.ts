@@ -78,7 +78,7 @@ Deno.test("direct query: it does not run again after a restart of its target, if
   ok(target.logger.count(/dropped query reboot .* may have run here already/) > 0);
 });
 
-Deno.test("direct query: the repeats end with the receipt, although the handler is slow", () => {
+Deno.test("direct query: after the receipt, the repeats lack the payload, although the handler is slow", () => {
   const cluster = new SerfCluster({ seed: 6, size: 2 }, () => ({ onQuery: (query) => query.claim() }));
   cluster.formAtOnce();
   cluster.runFor(5_000);
@@ -87,10 +87,9 @@ Deno.test("direct query: the repeats end with the receipt, although the handler 
   const payload = Uint8Array.from({ length: 800 }, (_, i) => (i * i * 2654435761) >>> 13);
   sendQuery(cluster, cluster.node(0), { filterNodes: ["n1"] }, "slow", payload);
   cluster.runFor(900);
-  ok(
-    counters.packetBytesSent - bytesBefore < 2 * payload.length,
-    `${counters.packetBytesSent - bytesBefore} bytes`,
-  );
+  // Three copies were due. The other bytes are receipts and probes.
+  const bytes = counters.packetBytesSent - bytesBefore;
+  ok(bytes < 3 * payload.length, `${bytes} bytes`);
 });
 
 Deno.test("direct query: it is gossiped instead for an older member, an unknown one, and more than eight", () => {

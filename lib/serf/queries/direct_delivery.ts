@@ -1,4 +1,4 @@
-/** Sends a direct query to one member, and repeats it until the member has it. See protocol.md D.5. */
+/** Sends a direct query to one member, and repeats it until the member has answered. See protocol.md D.5. */
 import type { Address } from "../../base/address.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
@@ -18,9 +18,9 @@ const RELAYS = 2;
 const writer = new MsgpackWriter(1024);
 
 /**
- * A copy goes in a datagram, or over TCP if it is long. The copies end with the query, or when the member is gone. Those
- * of a request continue after it has arrived, so that the member repeats a lost response. They are then only pings
- * with the same ID, which run no handler even if the member has forgotten the request.
+ * A copy goes in a datagram, or over TCP if it is long. After the receipt, the copies are only pings with the same ID, so
+ * that the member repeats a lost response. They run no handler, even if the member has forgotten the query. The copies
+ * end with the response or the decline, with the query, or when the member is gone.
  */
 export class DirectDelivery {
   readonly #timer = new Timer(() => this.send());
@@ -46,7 +46,7 @@ export class DirectDelivery {
     const message = this.#encode();
     if (broadcasts.isLong(message.length - 1)) return this.#sendLong(to, message.length);
     memberlist.sendUser(to, message);
-    if (this.#copies > 0) {
+    if (this.#copies > 0 && !this.running.hasReached(this.member)) {
       sendToRelays(this.engine, wrapForRelay(to, this.member, message), RELAYS, this.member);
     }
     this.#armRepeat();
@@ -71,9 +71,13 @@ export class DirectDelivery {
 
   /** @returns the address of the member; undefined if it needs no further copy. */
   #address(): Address | undefined {
-    const isRequest = (this.query.flags & QueryFlag.request) !== 0;
-    const isNeeded = this.running.isRunning && (isRequest || !this.running.hasReached(this.member));
-    return isNeeded ? this.engine.memberlist.liveNode(this.member)?.address : undefined;
+    const { running, member } = this;
+    // Nobody declines an internal query.
+    const isDone = this.query.flags & QueryFlag.extended
+      ? running.hasSettled(member)
+      : running.hasReached(member);
+    const isNeeded = running.isRunning && !isDone;
+    return isNeeded ? this.engine.memberlist.liveNode(member)?.address : undefined;
   }
 
   /** @returns bytes that are valid until the next call. */

@@ -57,6 +57,8 @@ export interface CollectedQuery extends RunningQuery {
   end(): void;
   /** True if any message about the query has come from this node. */
   hasReached(name: string): boolean;
+  /** True if the response or the decline of this node has arrived. */
+  hasSettled(name: string): boolean;
   /** Called once, when the query has ended or was cancelled. */
   onEnded: () => void;
 }
@@ -72,7 +74,8 @@ interface Running {
    */
   readonly endMs: number;
   // At most `answersMax` names in each of these four.
-  readonly reached: Set<string>;
+  /** The value is true after a response or a decline. */
+  readonly reached: Map<string, boolean>;
   readonly acked: Set<string>;
   readonly answered: Set<string>;
   /** The nodes whose announced response has not arrived, with the reason. */
@@ -129,7 +132,7 @@ export class QueryCollector {
     if (this.#running.size >= RUNNING_MAX) throw new StateError("too many queries are running");
     const key = keyOf(query);
     const timer = new Timer(() => this.#finish(key));
-    const reached = new Set<string>();
+    const reached = new Map<string, boolean>();
     const handle: CollectedQuery = {
       get isRunning() {
         return timer.armed;
@@ -139,6 +142,7 @@ export class QueryCollector {
         if (timer.armed) this.#clock.arm(timer, 0);
       },
       hasReached: (name) => reached.has(name),
+      hasSettled: (name) => reached.get(name) === true,
       onEnded: () => {},
     };
     this.#running.set(key, {
@@ -174,12 +178,12 @@ export class QueryCollector {
     }
     if (this.#clock.nowMs() >= running.endMs) return;
     const { reached, acked, answered, missing, answersMax, sink } = running;
-    if (reached.size < answersMax) reached.add(from);
+    const isAck = (flags & ResponseFlag.ack) !== 0;
+    if (reached.size < answersMax && !reached.get(from)) reached.set(from, !isAck);
     const isDecline = (flags & ResponseFlag.decline) !== 0;
     if ((flags & ResponseFlag.announcement) !== 0 || isDecline && payload !== null) {
       noteMissing(running, from, payload);
     }
-    const isAck = (flags & ResponseFlag.ack) !== 0;
     // The ack of a node can be lost or late. So every other message of the node also counts as an ack.
     if (isAck && !isNotice || running.wantsAck && !acked.has(from)) {
       if (this.#isFirst("acks", acked, answersMax, from)) sink.onAck(from);

@@ -29,14 +29,14 @@ export interface ResponseTarget {
   readonly relayFactor: number;
   /** True if the node that sent the query understands {@linkcode ResponseFlag.decline}, and accepts long responses. */
   readonly isExtended: boolean;
-  readonly isRequest?: boolean;
+  readonly isDirect?: boolean;
 }
 
 /** The maximum burst and rate of log lines about responses that were not sent. */
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
 
-/** The number of remembered responses to requests, and the size of each. They take at most 6 MB. */
+/** The number of remembered responses to direct queries, and the size of each. They take at most 6 MB. */
 const OUTCOMES_MAX = 4_096;
 const OUTCOME_BYTES_MAX = 1_400;
 
@@ -52,7 +52,7 @@ export class ResponseSender {
   readonly #message = new MsgpackWriter(1024);
   readonly #streams: StreamQueue;
   readonly #limiter: LogLimiter;
-  /** The latest responses and declines to requests that went in datagrams, by keyOf(). */
+  /** The latest responses and declines to direct queries that went in datagrams, by keyOf(). */
   readonly #outcomes = new Map<string, Uint8Array>();
 
   constructor(engine: SerfEngine) {
@@ -96,14 +96,14 @@ export class ResponseSender {
     if (bytes > bytesMax) throw new SizeLimitError(`response exceeds limit of ${bytesMax} bytes`);
     if (this.#hasGone(target)) return isResponse ? this.#onUnsent(target, ASKER_GONE_TEXT) : undefined;
     if (isResponse && this.#isLong(bytes, bytesMax)) return this.#sendLong(target);
-    if (target.isRequest && (flags & ResponseFlag.ack) === 0 && bytes <= OUTCOME_BYTES_MAX) {
+    if (target.isDirect && (flags & ResponseFlag.ack) === 0 && bytes <= OUTCOME_BYTES_MAX) {
       setNewest(this.#outcomes, keyOf(target), this.#message.copy(), OUTCOMES_MAX);
     }
     this.#engine.memberlist.sendUser(target.to, this.#message.view());
     this.#sendThroughRelays(target);
   }
 
-  /** Sends the response or the decline to a request again. @returns false if there is none yet, or no longer. */
+  /** Sends the response or the decline to a direct query again. @returns false if there is none yet, or no longer. */
   repeat(target: ResponseTarget): boolean {
     const outcome = this.#outcomes.get(keyOf(target));
     if (outcome !== undefined) this.#engine.memberlist.sendUser(target.to, outcome);

@@ -1,5 +1,6 @@
 /** Signals, `await using`, error codes, pauses and statistics. */
 import { SerfError } from "../../../mod.ts";
+import { TestNetwork } from "../../../testing.ts";
 import { Member, startMember } from "../../../lib/library/member.ts";
 import { toSerfOptions } from "../../../lib/library/option_checks.ts";
 import { resolveMemberlistOptions } from "../../../lib/memberlist/options.ts";
@@ -46,14 +47,14 @@ testBoth(
     const calls = [
       Array.fromAsync(a.events(options)),
       Array.fromAsync(a.query("slow", "", options)),
-      ...Array.from({ length: 100 }, () => a.request("b", "slow", "", options)),
+      ...Array.from({ length: 300 }, () => a.request("b", "slow", "", options)),
     ].map(reasonOf);
-    await world.pass(100);
+    await world.pass(1_000);
     controller.abort("why");
     deepEqual(new Set(await world.wait(Promise.all(calls), 0)), new Set(["why"]));
     await world.wait(b.emit("still"));
     await world.pass(1_000);
-    equal(runs, 1 + 32);
+    equal(runs, 1 + 256);
     ok(other.some((event) => event.type === "user"));
   },
 );
@@ -109,6 +110,12 @@ testBoth("await using ends it, and its calls then have the code SERF_CLOSED", as
   );
   a.close();
   await world.wait(a[Symbol.asyncDispose]());
+});
+
+Deno.test("Member: in a test network, await using does not wait for the time to pass", async () => {
+  const network = new TestNetwork(), [a, b] = await network.start("a", "b");
+  await b[Symbol.asyncDispose]();
+  await network.until(async () => (await a.stats()).alone?.reason === "left");
 });
 
 testBoth("tags and queries that are too large have a code, and wrong arguments have none", async (world) => {

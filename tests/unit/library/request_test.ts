@@ -95,6 +95,21 @@ testBoth("1 000 queries at once are all answered", async (world) => {
   equal(answers.filter((list, i) => list.filter(({ text }) => text === `${i}`).length === 3).length, 1_000);
 });
 
+testBoth("the queries of a burst get all answers, although packets are lost", async (world) => {
+  const all = [await world.start("a"), await world.start("b"), await world.start("c")],
+    options = { timeoutMs: 30_000 };
+  let runs = 0;
+  for (const each of all.slice(1)) each.answer("count", () => `${++runs}`);
+  await world.pass(1_000);
+  for (const host of [2, 3]) {
+    world.platform.network.faults.setLink(`10.0.0.${host}:7946`, "10.0.0.1:7946", { lossRatio: 0.2 });
+  }
+  const calls = times(100, () => Array.fromAsync(all[0]!.query("count", "", options)));
+  // The first four are gossiped, because they are no burst yet.
+  const lists = (await world.wait(Promise.all(calls), 60_000)).slice(4);
+  deepEqual([new Set(lists.map(({ length }) => length)), runs], [new Set([2]), 200]);
+});
+
 testBoth(
   "slow requests delay neither requests to another member nor those that their handlers make",
   async (world) => {
