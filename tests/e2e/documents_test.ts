@@ -51,7 +51,7 @@ async function runDocuments(ours: string): Promise<void> {
   for (const document of DOCUMENTS) {
     // tests/packages/library_test.ts runs the programs in JavaScript.
     const blocks = codeBlocks(await readDocument(document))
-      .filter(({ language }) => language !== "text" && language !== "js");
+      .filter(({ language }) => !["text", "js", "ts"].includes(language));
     for (const { line, notRun } of blocks) {
       if (notRun !== undefined) left.push(`${document}:${line}: ${notRun}`);
     }

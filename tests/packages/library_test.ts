@@ -7,6 +7,7 @@ import { RunningChild } from "../support/running_child.ts";
 import { eventually, membersOf, runCommand, withPeers } from "../../lab/agents.ts";
 import { THEIRS } from "../../lab/binaries.ts";
 import { ROOT } from "../../scripts/root.ts";
+import { testApi } from "./library_api.ts";
 import * as loaders from "./loaders.ts";
 import { inProject, installArchive, run } from "./project.ts";
 import { testNewTypeScript, testOldTypeScript, writeTypedPrograms } from "./typed_programs.ts";
@@ -163,6 +164,7 @@ Deno.test({
       await run(folder, "node", "partition.js");
       await testCacheAndProxy(project);
       await testKeys(project);
+      await t.step("all calls work, with members and clients, on Node.js and Deno", () => testApi(folder));
     }),
 });
 
