@@ -1,12 +1,13 @@
 /** The program opens the history file that the released version has written, and the other way round. */
 import { commandAt, eventually, type RunningAgent, withAgents } from "../../lab/agents.ts";
-import { deepEqual, ok } from "../support/assert.ts";
+import { deepEqual, equal, ok } from "../support/assert.ts";
 import { lostFields } from "./fields.ts";
 import { testReleased } from "./released.ts";
 
 interface Incident {
   readonly kind: string;
   readonly about: string;
+  readonly reason?: string;
 }
 
 testReleased(
@@ -34,13 +35,14 @@ testReleased(
         const name = `crashes${index}`, host = `127.0.50.${32 + index}`;
         await (await start({ binary: theirs, name, host, args: ["-profile=local", "-join=127.0.50.31"] }))
           .kill();
-        failures.push(
-          await eventually(`${name} has failed`, 30_000, async () => {
-            return (await incidentsOf(theirs, agent)).find(({ kind, about }) =>
-              kind === "failed" && about === name
-            );
-          }, 500),
-        );
+        const { reason, ...failure } = await eventually(`${name} has failed`, 30_000, async () => {
+          return (await incidentsOf(theirs, agent)).find(({ kind, about }) =>
+            kind === "failed" && about === name
+          );
+        }, 500);
+        // The released version must read an entry with a reason, although it does not show the reason.
+        equal(reason !== undefined, binary === ours);
+        failures.push(failure);
         await agent.signal("SIGTERM");
       }
       await Deno.remove(directory, { recursive: true });
