@@ -120,8 +120,8 @@ export class DnsServer {
   /** @returns undefined if `request` is no query. */
   #answer(request: Uint8Array, datagramBytesMax?: number): Reply | undefined {
     if (!isQuery(request)) return undefined;
-    const reply = this.#responder.answer(request, this.#options(), datagramBytesMax),
-      { leftOut } = this.#zone;
+    const reply = this.#responder.answer(request, this.#options(), datagramBytesMax);
+    const { leftOut } = this.#zone;
     if (leftOut > 0) {
       this.#warn(`The members have too many tags: ${leftOut} members are missing in the answers`);
     }
@@ -139,7 +139,7 @@ export class DnsServer {
     return reply;
   }
 
-  /** The system drops packets from other hosts that claim to come from one of these addresses. */
+  /** A reply to one of these addresses never leaves this host, even if the query was forged. */
   #isLocal({ ip, host }: Address): boolean {
     return isLoopback(ip) || host === this.#sockets.bound.host;
   }
@@ -147,10 +147,7 @@ export class DnsServer {
   #admits(from: Address): boolean {
     const texts = this.#options().allowedNetworks;
     if (texts !== this.#allowed.texts) {
-      this.#allowed = {
-        texts,
-        networks: texts.map((text) => parseNetwork(text)!),
-      };
+      this.#allowed = { texts, networks: texts.map((text) => parseNetwork(text)!) };
     }
     if (texts.length === 0 || isInNetworks(this.#allowed.networks, from.ip) || this.#isLocal(from)) {
       return true;
