@@ -1,6 +1,5 @@
 /** A simulated host that runs the whole `serf agent`, with its configuration file and its HTTP server. */
 // An agent loads these modules on demand. Here they are loaded before, because time is virtual.
-import "../../../lib/agent/checks/service_checks.ts";
 import "../../../lib/agent/report/run_diagnosis.ts";
 import "../../../lib/daemon/validate/config_faults.ts";
 import "../../../lib/http/agent_server.ts";
@@ -16,6 +15,9 @@ import type { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { FakePlatform } from "../../unit/agent/fake_platform.ts";
 import { command, HANDSHAKE } from "../../unit/rpc/conversation.ts";
 import { FakeConnection, FakeListener } from "../../unit/rpc/fake_stream.ts";
+
+// The start of an agent waits for this module. Its first `import()` can take longer than a turn of the event loop.
+await import("../../../lib/agent/checks/service_checks.ts");
 
 const CONFIG_PATH = "/etc/serf/serf.json";
 

@@ -1,14 +1,11 @@
 /** What status, doctor, history and the metrics say about checks. */
 import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
-import "../../../../lib/agent/history/cluster_history.ts";
-import "../../../../lib/agent/report/run_diagnosis.ts";
 import { decodeReport, encodeReport } from "../../../../lib/agent/report/report_exchange.ts";
 import { statusText } from "../../../../lib/cli/health/status_text.ts";
 import { diagnoseWithoutLinks } from "../../../../lib/health/diagnose.ts";
 import { tellHistory } from "../../../../lib/health/history/story.ts";
 import { reportMetrics } from "../../../../lib/http/report_metrics.ts";
-import { inTime } from "../fake_platform.ts";
-import { DB, Host, WEB } from "./host.ts";
+import { DB, ended, Host, WEB } from "./host.ts";
 
 const status = ({ agent }: Host, width = 80) => statusText(agent.reporter.report(), width, (_, text) => text);
 
@@ -18,14 +15,14 @@ async function startPair(): Promise<[Host, Host]> {
   a.failing.add("web");
   await a.start({ checks: [DB, WEB] });
   await b.start({ nodeName: "b", bind: "10.1.0.2" });
-  await inTime(a, b.agent.join(["10.1.0.1"], false));
+  await ended(a, b.agent.join(["10.1.0.1"], false));
   await a.after(60_000);
   return [a, b];
 }
 
 /** The sentences about checks and drains that an agent tells. */
 async function story(host: Host): Promise<string[]> {
-  const history = await inTime(
+  const history = await ended(
     host,
     host.agent.findHistory({ beginAgeMs: 3_600_000, endAgeMs: 0, member: "" }),
   );
@@ -50,7 +47,7 @@ Deno.test("serf status and the metrics say which check fails, since when, and wh
 
 Deno.test("The doctor and the history of another member name a failing check, but not during a drain", async () => {
   const [a, b] = await startPair();
-  const { findings } = await inTime(b, b.agent.diagnose(false));
+  const { findings } = await ended(b, b.agent.diagnose(false));
   deepEqual(findings.map(({ code, members }) => [code, members]), [["check-failing", ["a"]]]);
   match(
     findings[0]!.text,
@@ -58,14 +55,14 @@ Deno.test("The doctor and the history of another member name a failing check, bu
   );
   deepEqual(await story(b), ["The check `web` failed on a: exit status 1."]);
 
-  await inTime(a, a.agent.tags.drain(true));
-  const drained = await inTime(b, b.agent.diagnose(false));
+  await ended(a, a.agent.tags.drain(true));
+  const drained = await ended(b, b.agent.diagnose(false));
   deepEqual(drained.findings, []);
   match(drained.notes!.join(), /^a has been drained for .* 'serf drain -off'/);
   match(status(a, Infinity), /a is drained\.\n[^]*\na has been drained for /);
   match(reportMetrics(a.agent.reporter.report(), true), /^serf_drained 1$/m);
   a.failing.clear();
-  await inTime(a, a.agent.tags.drain(false));
+  await ended(a, a.agent.tags.drain(false));
   const [check, ...drain] = await story(b);
   match(check!, /^The check `web` failed on a: exit status 1\. It passed again after \d+ s\.$/);
   deepEqual(drain, ["A drain began on a.", "A drain ended on a."]);

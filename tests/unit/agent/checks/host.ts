@@ -5,7 +5,12 @@ import { readSettings, resolveConfig } from "../../../../lib/agent/config/config
 import { AgentLogger } from "../../../../lib/agent/log/agent_logger.ts";
 import { LogLevel } from "../../../../lib/base/ports.ts";
 import type { ScriptOptions, ScriptResult } from "../../../../lib/platform/platform.ts";
-import { FakePlatform, pass } from "../fake_platform.ts";
+import { FakePlatform, inTime, pass } from "../fake_platform.ts";
+
+// An agent loads these modules on demand. The first `import()` of a module takes real time, and time is virtual here.
+await import("../../../../lib/agent/checks/service_checks.ts");
+await import("../../../../lib/agent/history/cluster_history.ts");
+await import("../../../../lib/agent/report/agent_diagnosis.ts");
 
 export const WEB = { tags: { web: "8080" }, command: "web", interval: "1s" };
 export const DB = { tags: { db: "5432" }, command: "db", interval: "1s" };
@@ -43,4 +48,11 @@ export class Host extends FakePlatform {
     await pass(this, ms);
     return Object.keys(this.tags).sort().join(" ");
   }
+}
+
+/** Lets the time pass until `work` has ended. Even a module that is loaded takes a turn of the event loop. */
+export async function ended<T>(host: Host, work: Promise<T>): Promise<T> {
+  work.catch(() => {});
+  await new Promise((resolve) => setTimeout(resolve, 0));
+  return await inTime(host, work);
 }

@@ -1,8 +1,8 @@
 /** The tags of checks, and the drain, with whole agents in virtual time. */
 import { deepEqual, equal, match, ok, rejects } from "../../../support/assert.ts";
 import type { ScriptResult } from "../../../../lib/platform/platform.ts";
-import { inTime, pass } from "../fake_platform.ts";
-import { DB, Host, WEB } from "./host.ts";
+import { pass } from "../fake_platform.ts";
+import { DB, ended, Host, WEB } from "./host.ts";
 
 const ROLE = new Map([["role", "x"]]), NONE = new Map<string, string>();
 
@@ -35,7 +35,7 @@ Deno.test("Other members follow the tags, and steady results cause no gossip", a
   const host = new Host(), other = new Host({ network: host.network });
   await host.start({ checks: [WEB] });
   const peer = await other.start({ nodeName: "b", bind: "10.1.0.2" });
-  await inTime(host, peer.join(["10.1.0.1"], false));
+  await ended(host, peer.join(["10.1.0.1"], false));
   const { local } = host.agent.serf.memberlist, { incarnation } = local;
   await pass(host, 10_000);
   deepEqual([peer.serf.member("a")!.tags.get("web"), local.incarnation], ["8080", incarnation]);
@@ -105,14 +105,14 @@ Deno.test("serf tags keeps the tags of checks, refuses a clash by name, and leav
   host.failing.add("db");
   const agent = await host.start({ checks: [WEB, DB], tagsFile: "/tags" });
   await host.after(0);
-  await inTime(host, agent.setTags(ROLE, []));
+  await ended(host, agent.setTags(ROLE, []));
   await rejects(agent.setTags(new Map([["db", "1"]]), []), /The tag 'db' belongs to the check 'db'/);
   await rejects(agent.setTags(NONE, ["role", "web"]), /The tag 'web' belongs to the check 'web'/);
   // This tag would fit beside the present ones.
   await rejects(agent.setTags(new Map([["x", "x".repeat(485)]]), []), /have 516 bytes, and the limit is 512/);
   deepEqual(host.tags, { role: "x", web: "8080" });
   deepEqual(JSON.parse(host.files.readText("/tags")), { role: "x" });
-  await inTime(host, agent.tags.reload(NONE, [WEB]));
+  await ended(host, agent.tags.reload(NONE, [WEB]));
   deepEqual([host.tags, host.files.writes.length], [{ role: "x", web: "8080" }, 1]);
 });
 
@@ -125,7 +125,7 @@ Deno.test("A check that changes while the tags file is written is not undone", a
   host.failing.add("web");
   equal(await host.after(2_000), "");
   disk.resolve();
-  await inTime(host, change);
+  await ended(host, change);
   deepEqual(host.tags, { role: "x" });
 });
 
@@ -134,18 +134,18 @@ Deno.test("A reload adds, changes and removes checks, and takes no healthy servi
   const agent = await host.start({ tags: web });
   // The tag moves from `tags` to a check, which has no result yet.
   host.hanging.add("web").add("db");
-  await inTime(host, agent.tags.reload(ROLE, [WEB, DB]));
+  await ended(host, agent.tags.reload(ROLE, [WEB, DB]));
   equal(await host.after(0), "role web");
   host.hanging.clear();
   for (const script of [...host.scripts]) script.end();
   equal(await host.after(0), "db role web");
-  await inTime(host, agent.tags.reload(ROLE, [DB, WEB]));
+  await ended(host, agent.tags.reload(ROLE, [DB, WEB]));
   deepEqual([await host.after(0), host.runs.length], ["db role web", 2]);
   // The first result of a changed check counts at once.
   host.failing.add("other");
-  await inTime(host, agent.tags.reload(ROLE, [{ ...WEB, command: "other" }]));
+  await ended(host, agent.tags.reload(ROLE, [{ ...WEB, command: "other" }]));
   equal(await host.after(0), "role");
-  await inTime(host, agent.tags.reload(web, []));
+  await ended(host, agent.tags.reload(web, []));
   deepEqual([await host.after(5_000), host.runs], ["web", ["web", "db", "other"]]);
 });
 
@@ -155,7 +155,7 @@ Deno.test("A reload keeps the present tags of a check that gains a tag, or that 
   await host.after(0);
   host.hanging.add("web").add("disk");
   const wider = { ...WEB, tags: { web: "8080", api: "" } };
-  await inTime(host, agent.tags.reload(NONE, [wider, DB, { ...DB, command: "disk" }]));
+  await ended(host, agent.tags.reload(NONE, [wider, DB, { ...DB, command: "disk" }]));
   equal(await host.after(0), "db web");
   for (const script of [...host.scripts]) script.end(script.text === "disk" ? "exit status 1" : undefined);
   equal(await host.after(0), "api web");
@@ -181,8 +181,8 @@ Deno.test("A drain removes the tags of checks, survives a reload and a restart, 
   const host = new Host(), flags = { checks: [WEB, DB], tags: ROLE, snapshotPath: "/s" };
   await host.start(flags);
   await host.after(0);
-  deepEqual(await inTime(host, host.agent.tags.drain(true)), []);
-  await inTime(host, host.agent.tags.reload(ROLE, [{ ...WEB, interval: "2s" }, DB]));
+  deepEqual(await ended(host, host.agent.tags.drain(true)), []);
+  await ended(host, host.agent.tags.reload(ROLE, [{ ...WEB, interval: "2s" }, DB]));
   equal(await host.after(5_000), "role");
   host.agent.shutdown();
   await host.start(flags);
@@ -190,7 +190,7 @@ Deno.test("A drain removes the tags of checks, survives a reload and a restart, 
   ok(host.log.some((line) => line.includes("still drained")));
   // No regular run has seen this failure yet.
   host.failing.add("db");
-  deepEqual(await inTime(host, host.agent.tags.drain(false)), [
+  deepEqual(await ended(host, host.agent.tags.drain(false)), [
     "The check 'db' fails, so its tags stay away: exit status 1",
   ]);
   equal(await host.after(0), "role web");
@@ -203,13 +203,13 @@ Deno.test("A drain says when it cannot last, and a later drain wins over its end
   const host = new Host();
   const { tags } = await host.start({});
   await rejects(tags.drain(true), /This agent has no checks/);
-  deepEqual(await inTime(host, tags.drain(false)), []);
-  await inTime(host, tags.reload(NONE, [WEB]));
-  deepEqual(await inTime(host, tags.drain(true)), ["The agent has no snapshot, so a restart ends the drain"]);
+  deepEqual(await ended(host, tags.drain(false)), []);
+  await ended(host, tags.reload(NONE, [WEB]));
+  deepEqual(await ended(host, tags.drain(true)), ["The agent has no snapshot, so a restart ends the drain"]);
   host.hanging.add("web");
   const end = tags.drain(false);
   await host.after(0);
-  await inTime(host, tags.drain(true));
+  await ended(host, tags.drain(true));
   host.scripts[0]!.end();
   await rejects(end, /Another drain has begun meanwhile/);
   equal(await host.after(0), "");
@@ -222,7 +222,7 @@ Deno.test("A drain that cannot be saved says so, and is saved when the disk has 
   const disk = host.disks.get("/s.checks")!;
   disk.capacityBytes = 0;
   await rejects(
-    inTime(host, tags.drain(true)),
+    ended(host, tags.drain(true)),
     /The drain has begun, but a restart would undo that: .*no space/,
   );
   equal(await host.after(0), "");
@@ -248,7 +248,7 @@ Deno.test("After a leave, checks change no tag, and a drain is refused", async (
   const host = new Host();
   const agent = await host.start({ checks: [WEB] });
   await host.after(0);
-  await inTime(host, agent.leave());
+  await ended(host, agent.leave());
   host.failing.add("web");
   equal(await host.after(3_000), "web");
   await rejects(agent.tags.drain(true), /after Leave or Shutdown/);
