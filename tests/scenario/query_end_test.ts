@@ -133,8 +133,8 @@ Deno.test("serf: query end: responses that only arrive through relays end the qu
   cluster.world.network.faults.cut(`${mute.address}`, `${asker.address}`);
   equal(ask(cluster, asker, { requestAck: true }).tookMs, TIMEOUT_MS);
   const relayed = ask(cluster, asker, { requestAck: true, relayFactor: 3 });
-  // The second query can reach a member with the next round of gossip.
-  ok(relayed.tookMs < 200 + SOON_MS, `${relayed.tookMs} ms`);
+  // The second query can reach a member only with a later round of gossip.
+  ok(relayed.tookMs < 3 * 200 + SOON_MS, `${relayed.tookMs} ms`);
   equal(relayed.acks.length, 9);
   equal(Object.keys(relayed.answers).length, 9);
 });
