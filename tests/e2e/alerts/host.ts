@@ -1,8 +1,4 @@
 /** A simulated host that runs the whole `serf agent`, with its configuration file and its HTTP server. */
-// An agent loads these modules on demand. Here they are loaded before, because time is virtual.
-import "../../../lib/agent/report/run_diagnosis.ts";
-import "../../../lib/daemon/validate/config_faults.ts";
-import "../../../lib/http/agent_server.ts";
 import { Address } from "../../../lib/base/address.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { TransportCounters } from "../../../lib/base/transport_counters.ts";
@@ -16,8 +12,11 @@ import { FakePlatform } from "../../unit/agent/fake_platform.ts";
 import { command, HANDSHAKE } from "../../unit/rpc/conversation.ts";
 import { FakeConnection, FakeListener } from "../../unit/rpc/fake_stream.ts";
 
-// The start of an agent waits for this module. Its first `import()` can take longer than a turn of the event loop.
+// An agent loads these modules on demand. The first `import()` of a module takes real time, and time is virtual here.
 await import("../../../lib/agent/checks/service_checks.ts");
+await import("../../../lib/agent/report/agent_diagnosis.ts");
+await import("../../../lib/daemon/validate/config_faults.ts");
+await import("../../../lib/http/agent_server.ts");
 
 const CONFIG_PATH = "/etc/serf/serf.json";
 
