@@ -2,9 +2,6 @@
 import { AccessTokens } from "../../../lib/access/access_tokens.ts";
 import { Agent } from "../../../lib/agent/agent.ts";
 import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
-// An agent loads these two modules on demand, which virtual time does not wait for.
-import "../../../lib/agent/history/cluster_history.ts";
-import "../../../lib/agent/report/run_diagnosis.ts";
 import { tellHistory } from "../../../lib/health/history/story.ts";
 import { ownStateOf } from "../../../lib/health/own_state.ts";
 import { processMetrics } from "../../../lib/http/process_metrics.ts";
@@ -17,6 +14,10 @@ import { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { connectionPair, type FakeConnection, FakeListener } from "../rpc/fake_stream.ts";
 import { FakePlatform, inTime, pass } from "./fake_platform.ts";
+
+// An agent loads these modules on demand. The first `import()` of a module takes real time, and time is virtual here.
+await import("../../../lib/agent/history/cluster_history.ts");
+await import("../../../lib/agent/report/agent_diagnosis.ts");
 
 const HOUR_MS = 3_600_000;
 
