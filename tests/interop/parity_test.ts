@@ -22,6 +22,7 @@ function testParity(name: string, compare: (programs: Programs) => Promise<void>
 const OWN_FLAGS: Readonly<Record<string, readonly string[]>> = {
   agent: [
     "-replay",
+    "-dns-addr=127.0.0.1:8600",
     "-history=path/to/file",
     "-http-addr=127.0.0.1:7380",
     "-mdns-iface",

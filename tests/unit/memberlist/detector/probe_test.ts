@@ -8,6 +8,7 @@ import { sharedVersions } from "../../../../lib/memberlist/messages/messages.ts"
 import { type LocalNode, NodeState, NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { NodeTable } from "../../../../lib/memberlist/state/node_table.ts";
 import { PacketSender } from "../../../../lib/memberlist/network/packet_sender.ts";
+import { Pinger } from "../../../../lib/memberlist/ping/pinger.ts";
 import { Probe, ProbeOutcome } from "../../../../lib/memberlist/detector/probe.ts";
 import { StreamFrames } from "../../../../lib/memberlist/network/stream_frames.ts";
 import { Label } from "../../../../lib/wire/label.ts";
@@ -32,7 +33,11 @@ function begun(helpers = 0) {
   const frames = new StreamFrames({ label, compression: false, keyring: undefined, random });
   const outcomes: ProbeOutcome[] = [];
   const membership = new Membership(engine, sender);
-  const probe = new Probe({ engine, membership, sender, frames }, (outcome) => outcomes.push(outcome));
+  const pinger = new Pinger({ engine, sender, frames });
+  const probe = new Probe(
+    { engine, membership, sender, frames, pinger },
+    (outcome) => outcomes.push(outcome),
+  );
   probe.begin(nodes[0]!, { timeoutMs: 100, deadlineMs: 300 });
   const [message] = messagesOf(engine.transport.packets[0]!.bytes);
   return { engine, table, probe, outcomes, seqNo: message!.ping!.seqNo };
