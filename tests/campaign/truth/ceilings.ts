@@ -13,16 +13,15 @@ import { sum, totalOf } from "../../../lab/stories/totals.ts";
 /** Upper estimates of the percentage of clusters that have a wrong report of a kind, from scripts/truth.ts. */
 export type Shares = { readonly usual: number } & Readonly<Partial<Record<Harm, number>>>;
 
-/** For clusters of 6 to 14 members. */
+/** For clusters of 6 to 14 members: the upper limits at 95 % confidence, after 200 clusters. */
 export const SMALL: Shares = {
-  usual: 2,
-  "call-join-crashed": 12,
-  "call-join-left": 5,
-  "call-outdated": 11,
-  "call-missed": 4,
-  "event-other": 28,
-  "entry-not-left": 6,
-  "entry-late": 6,
+  usual: 1.5,
+  "call-failed": 3,
+  "call-join-crashed": 2.5,
+  "call-outdated": 4,
+  "call-missed": 2.5,
+  "event-failed": 4,
+  "event-other": 5,
 };
 
 /** The probability that one kind exceeds its ceiling by chance. */
