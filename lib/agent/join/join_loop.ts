@@ -239,7 +239,12 @@ export class JoinLoop {
     contacts: readonly Contact[],
     join: (contacts: readonly Contact[]) => Promise<JoinResult>,
   ): Promise<JoinResult> {
-    const result = await join(contacts), failed = new Set(result.failures.map(({ index }) => index));
+    // A search skips the addresses of members. They count as answered, even if all the others fail.
+    const result = await join(contacts).catch((error) => {
+      if (error instanceof JoinError) return failedJoin(error);
+      throw error;
+    });
+    const failed = new Set(result.failures.map(({ index }) => index));
     contacts.forEach((one, index) => {
       if (typeof one === "string" && !failed.has(index)) this.#unanswered.delete(one);
     });

@@ -156,6 +156,19 @@ Deno.test("a search joins no member again, and no stranger at an IP address that
   equal(a.agent.serf.lamportTimes.member, member, "each join would be announced");
 });
 
+Deno.test("a search joins no stranger at the IP address of a former member, also while another address is silent", async () => {
+  const site = new Site();
+  await site.agent("a", "10.1.0.1");
+  await site.agent("b", "10.1.0.2", { retryJoin: ["10.1.0.1", "10.1.0.3", "10.1.0.9"] });
+  const late = await site.agent("late", "10.1.0.3", { startJoin: ["10.1.0.1"] });
+  await site.run(30);
+  late.host.signal("SIGINT");
+  await site.run(10);
+  const stranger = await site.agent("stranger", "10.1.0.3");
+  await site.run(70);
+  equal(stranger.names(), "stranger");
+});
+
 Deno.test("a search finds a successor at the address of a member that an earlier search has found", async () => {
   const site = new Site(), ips = Array.from({ length: 10 }, (_, i) => `10.1.0.${i + 2}`);
   site.dns["all"] = ["10.1.0.1"];
