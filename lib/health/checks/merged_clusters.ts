@@ -41,7 +41,9 @@ export function mergedClusters(facts: ReportIndex): Finding[] {
       listNames(ours)
     }, and the other had ${listNames(theirs)}.`,
     evidence: joins.slice(0, 8),
-    advice: "If this was an accident, give each cluster a `label` of its own, and restart its agents.",
+    // A merge by `retry_join` is reported too: a name that leads to another cluster is the same accident.
+    advice: "If they belong together, do nothing: this warning ends an hour after the merge. " +
+      "If this was an accident, give each cluster a `label` of its own, and restart its agents.",
     members: theirs,
   }];
 }
