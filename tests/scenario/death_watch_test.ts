@@ -202,3 +202,11 @@ Deno.test("cluster: death watch: a member whose sidecar is away for 3 seconds is
     equal(cluster.countEvents("leave", "n1") > 0, deathWatch);
   }
 });
+
+Deno.test("cluster: death watch: a process that ends just after the reset of one stream is reported within three seconds", () => {
+  const cluster = restingCluster(1, 2), victim = cluster.node(1);
+  [...victim.process.connections][0]!.forget("both");
+  cluster.runFor(100);
+  const { timesMs } = crashAndDetect(cluster, victim, { eventType: "leave", until: "all", limitMs: 60_000 });
+  ok(timesMs[0]! < 3_000, `${timesMs[0]} ms`);
+});

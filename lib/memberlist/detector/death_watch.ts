@@ -105,9 +105,10 @@ export class DeathWatch {
   #onStreamLost(name: string): void {
     const { table, logger } = this.#parts.engine;
     const node = table.get(name);
-    if (node === undefined || isGone(node) || this.#checks.has(name) || this.#checks.size >= CHECKS_MAX) {
-      return;
-    }
+    if (node === undefined || isGone(node) || this.#checks.size >= CHECKS_MAX) return;
+    const earlier = this.#checks.get(name);
+    if (earlier?.isAnswered === false) return;
+    earlier?.stop();
     logger.log(LogLevel.debug, `memberlist: Connection to ${name} has ended without a goodbye`);
     const check = new DeathCheck(this.#parts, node, (death) => {
       this.#checks.delete(name);
@@ -144,6 +145,8 @@ export class DeathWatch {
 
 /** Checks whether another member is dead, after the idle stream to the other member has ended. */
 class DeathCheck {
+  /** True if the node has answered. The check then only shows that this member runs. */
+  isAnswered = false;
   readonly #parts: Parts;
   readonly #node: NodeState;
   readonly #onEnd: (death?: Accusation) => void;
@@ -154,7 +157,6 @@ class DeathCheck {
   readonly #incarnationBefore: number;
   #connections = 0;
   #isRefused = false;
-  #isAnswered = false;
   #hasPinged = false;
 
   /** @param onEnd called at the end of the check. If the node seems to be dead, `death` is the dead message. */
@@ -198,7 +200,7 @@ class DeathCheck {
   }
 
   #onAnswer(): void {
-    this.#isAnswered = true;
+    this.isAnswered = true;
     this.#parts.engine.clock.arm(this.#timer, SIGN_OF_LIFE_MS);
   }
 
@@ -206,7 +208,7 @@ class DeathCheck {
     const { clock, table } = this.#parts.engine;
     const node = table.get(this.#node.name);
     if (node === undefined || isGone(node)) this.#end();
-    else if (this.#isAnswered) this.#showLife(node);
+    else if (this.isAnswered) this.#showLife(node);
     else if (clock.nowMs() < this.#probeMs) this.connect();
     else this.#probe.begin(node, PROBE_TIMES);
   }
