@@ -22,9 +22,10 @@ const ERROR_WAIT_MS = 100;
  */
 export async function startTls(connection: StreamConnection, options: TlsOptions): Promise<ClientStream> {
   const { host, skipsVerify } = options, listener = listenStream(LOOPBACK, 0);
-  void relay(listener, connection);
+  void connection.released().then(() => listener.close());
   const plain = connectTcp(listener.port, LOOPBACK).pause();
   await once(plain, "connect");
+  void relay(listener, `${LOOPBACK}:${plain.localPort}`, connection);
   const socket = connectTls({
     socket: plain.on("error", () => {}),
     host,
@@ -57,15 +58,18 @@ function fail(cause: unknown): never {
   throw new Error(`TLS: ${errorText(cause).trim()}`, { cause });
 }
 
-/** Connects the first client of `listener` with `connection`. When one of them ends, all is closed. */
-async function relay(listener: StreamListener, connection: StreamConnection): Promise<void> {
-  const released = connection.released().then(() => listener.close());
-  const inner = await listener.accept();
+/**
+ * Connects a client of `listener` with `connection`. When one of them ends, all is closed.
+ * @param remote the address of that client. Every user of this host can connect to the listener, too.
+ */
+async function relay(listener: StreamListener, remote: string, connection: StreamConnection): Promise<void> {
+  let inner;
+  while ((inner = await listener.accept()) !== null && inner.remote !== remote) inner.close();
   listener.close();
   if (inner === null) return;
   void pass(inner, connection);
   void pass(connection, inner);
-  await released;
+  await connection.released();
   inner.close();
 }
 
