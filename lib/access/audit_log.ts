@@ -17,10 +17,11 @@ export class AuditLog {
   /**
    * Logs a command that needs the role `admin`, and ignores other commands. Call this method before the command runs,
    * because `leave` ends the agent.
+   * @param flag follows the name of the command, such as ` -off`.
    */
-  onCommand(command: string, token: AccessToken, remote: string): void {
+  onCommand(command: string, token: AccessToken, remote: string, flag: string): void {
     if (roleFor(command) !== "admin") return;
-    this.#commands.log(LogLevel.info, `agent.audit: ${command} by ${clientText(token, remote)}`);
+    this.#commands.log(LogLevel.info, `agent.audit: ${command}${flag} by ${clientText(token, remote)}`);
   }
 
   /** Logs that a client sent a command that its role does not allow. */

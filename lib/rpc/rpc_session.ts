@@ -359,7 +359,6 @@ export class RpcSession implements BudgetedClient, EvictableClient {
     } else if (this.#token !== undefined && !this.allows(name)) {
       this.#deny(command, this.#token);
     } else {
-      if (this.#token !== undefined) this.context.audit.onCommand(name, this.#token, this.remote);
       this.#expected = "body";
       this.#command = command;
       if (command.request === undefined) this.#handle(command);
@@ -367,7 +366,10 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   #handle(command: ServedCommand): void {
-    const pending = command.handle(this, this.#header.seq, command.request?.read(this.context.reader));
+    const { command: name, seq } = this.#header, request = command.request?.read(this.context.reader);
+    const flag = name === "drain" && request === true ? " -off" : "";
+    if (this.#token !== undefined) this.context.audit.onCommand(name, this.#token, this.remote, flag);
+    const pending = command.handle(this, seq, request);
     if (pending !== undefined) this.#pending = pending;
     this.#expected = "header";
   }

@@ -95,10 +95,12 @@ Deno.test("RpcSession: the role write allows events, and no administration", asy
 
 Deno.test("RpcSession logs administrative commands with the token's name", async () => {
   const talk = await authenticated("a-secret");
-  await talk.say(STATS, EVENT, JOIN, INSTALL);
+  await talk.say(STATS, EVENT, JOIN, INSTALL, command("drain", 7, false), command("drain", 8, true));
   deepEqual(talk.backend.lines.map((line) => line.slice(20)), [
     "[INFO] agent.audit: join by 'alice' at 127.0.0.1:50000",
     "[INFO] agent.audit: install-key by 'alice' at 127.0.0.1:50000",
+    "[INFO] agent.audit: drain by 'alice' at 127.0.0.1:50000",
+    "[INFO] agent.audit: drain -off by 'alice' at 127.0.0.1:50000",
   ]);
   const open = await Conversation.begun();
   await open.say(JOIN);
