@@ -74,8 +74,8 @@ export function diagnose(facts: Facts): Finding[] {
 }
 
 /** Like {@linkcode diagnose}, but also returns notes about what the reports show without proving a problem. */
-export function examine(facts: Facts): { findings: Finding[]; notes: string[] } {
-  const all = new ReportIndex(facts);
+export function examine(facts: Facts): { findings: Finding[]; notes: string[]; drained: string[] } {
+  const all = new ReportIndex(facts), drained = drains(all);
   const aboutLinks = LINK_CHECKS.flatMap((check) => check(all));
   const findings = [...aboutLinks, ...OTHER_CHECKS.flatMap((check) => check(all))];
   return {
@@ -87,8 +87,9 @@ export function examine(facts: Facts): { findings: Finding[]; notes: string[] } 
       ...unprovenLoss(all, new Set(aboutLinks.flatMap(({ members }) => members))),
       ...quietStorms(all),
       ...lateEvents(all),
-      ...drains(all),
+      ...drained.map(({ note }) => note),
     ],
+    drained: drained.map(({ member }) => member),
   };
 }
 

@@ -104,11 +104,13 @@ export const DIAGNOSIS = objectOf({
   unchecked: described(TEXT, "What could not be checked, and why."),
   /** Undefined if there are none. A note blames nobody, and does not change the exit code of `serf doctor`. */
   notes: described(listOf(TEXT), "What the agents have seen, but is not yet enough for a finding."),
+  /** Undefined if there are none. */
+  drained: described(listOf(TEXT), "The members that were asked and are drained. Each has one of the notes."),
   isIncomplete: described(
     FLAG,
     "True if the time ran out, so that the links between members were not judged.",
   ),
   /** Undefined if an older version has made the diagnosis. */
   version: described(TEXT, "The version of the program that has made the diagnosis."),
-}, ["unchecked", "notes", "isIncomplete", "version"]);
+}, ["unchecked", "notes", "drained", "isIncomplete", "version"]);
 export type Diagnosis = Of<typeof DIAGNOSIS>;

@@ -2,8 +2,9 @@
 import type { Diagnosis } from "./finding.ts";
 
 /** True if the diagnosis has run to its end, and has seen nothing that could be a problem. */
-export function isAllClear({ findings, notes = [], isIncomplete = false }: Diagnosis): boolean {
-  return findings.length === 0 && notes.length === 0 && !isIncomplete;
+export function isAllClear({ findings, notes = [], drained = [], isIncomplete = false }: Diagnosis): boolean {
+  // A drain is on purpose, so its note does not count.
+  return findings.length === 0 && notes.length === drained.length && !isIncomplete;
 }
 
 /** Returns a text without a full stop, such as `2 errors, 1 warning`. */

@@ -84,7 +84,7 @@ export async function runDiagnosis(
       `Their hosts are probably overloaded. ${others.length} of the other agents sent a report in time.`;
     return { ...head, findings, links: {}, unchecked, isIncomplete: true };
   }
-  const { findings, notes } = examine(facts), unchecked = uncheckedAgents(facts, findings, RELEASE);
+  const { findings, notes, drained } = examine(facts), unchecked = uncheckedAgents(facts, findings, RELEASE);
   const links = Object.fromEntries([facts.self, ...others].map(({ name, checks }) => [name, checks]));
   return {
     ...head,
@@ -92,6 +92,7 @@ export async function runDiagnosis(
     links,
     ...(unchecked !== "" && { unchecked }),
     ...(notes.length > 0 && { notes }),
+    ...(drained.length > 0 && { drained }),
   };
 }
 

@@ -32,8 +32,8 @@ function evidenceOf({ tags, runs, failures, delayMs }: ServiceCheck): string[] {
 }
 
 /** A drain is on purpose, so it is a note and not a finding. */
-export function drains(facts: ReportIndex): string[] {
+export function drains(facts: ReportIndex): { member: string; note: string }[] {
   return facts.reports.flatMap(({ name, writtenAtMs, drainedAtMs }) =>
-    drainedAtMs === undefined ? [] : drainText(name, writtenAtMs - drainedAtMs)
+    drainedAtMs === undefined ? [] : { member: name, note: drainText(name, writtenAtMs - drainedAtMs) }
   );
 }

@@ -4,6 +4,7 @@ import { decodeReport, encodeReport } from "../../../../lib/agent/report/report_
 import { statusText } from "../../../../lib/cli/health/status_text.ts";
 import { diagnoseWithoutLinks } from "../../../../lib/health/diagnose.ts";
 import { tellHistory } from "../../../../lib/health/history/story.ts";
+import { verdictOf } from "../../../../lib/health/verdict.ts";
 import { reportMetrics } from "../../../../lib/http/report_metrics.ts";
 import { DB, ended, Host, WEB } from "./host.ts";
 
@@ -57,7 +58,8 @@ Deno.test("The doctor and the history of another member name a failing check, bu
 
   await ended(a, a.agent.tags.drain(true));
   const drained = await ended(b, b.agent.diagnose(false));
-  deepEqual(drained.findings, []);
+  deepEqual([drained.findings, verdictOf(drained), drained.drained], [[], "No problems found", ["a"]]);
+  equal(verdictOf({ ...drained, notes: ["Pings were lost.", ...drained.notes!] }), "There may be a problem");
   match(drained.notes!.join(), /^a has been drained for .* 'serf drain -off'/);
   match(status(a, Infinity), /a is drained\.\n[^]*\na has been drained for /);
   match(reportMetrics(a.agent.reporter.report(), true), /^serf_drained 1$/m);
