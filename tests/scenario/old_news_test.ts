@@ -4,11 +4,12 @@ import { MessageType } from "../../lib/memberlist/messages/messages.ts";
 import { encodeLeave } from "../../lib/serf/intents/intent_messages.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
+import { dead, suspect } from "../unit/memberlist/fakes.ts";
 
 const SEEDS = [1, 2, 3, 4];
 
-function formed(seed: number): SerfCluster {
-  const cluster = new SerfCluster({ seed, size: 6 });
+function formed(seed: number, checked = true): SerfCluster {
+  const cluster = new SerfCluster({ seed, size: 6, checked });
   cluster.formAtOnce();
   cluster.runFor(5_000);
   return cluster;
@@ -53,5 +54,28 @@ Deno.test("a member that sleeps through a crash does not bring the member back, 
     crashed.start();
     cluster.join(crashed, cluster.node(0));
     ok(cluster.runUntil(() => cluster.allSeeMember(crashed, "alive"), 1_000), `seed ${seed}`);
+  }
+});
+
+Deno.test("a restart frees a member from a forged incarnation, above which it can announce nothing", () => {
+  const cases = [
+    ["a silent end", suspect("n4", 0xfffffffe, "n0"), true],
+    ["a crash", suspect("n4", 0xfffffffd, "n0"), false],
+    ["a forged leave", dead("n4", 0xffffffff, "n4"), false],
+  ] as const;
+  for (const [what, message, isSilent] of cases) {
+    const cluster = formed(1, false), member = cluster.node(4);
+    cluster.node(0).memberlist.onPacket(cluster.node(1).address, message);
+    cluster.runFor(2_000);
+    if (isSilent) cluster.partition([[4], [0, 1, 2, 3, 5]]);
+    member.crash();
+    cluster.runFor(90_000);
+    cluster.world.faults.heal();
+    member.start();
+    cluster.join(member, cluster.node(0));
+    cluster.runFor(2_000);
+    member.life.serf.setTags(new Map([["role", "web"]]), () => {});
+    cluster.runFor(2_000);
+    equal(cluster.node(0).life.serf.member("n4")!.tags.get("role"), "web", `after ${what}`);
   }
 });

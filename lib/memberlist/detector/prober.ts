@@ -21,7 +21,7 @@ import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { Parts } from "../membership/parts.ts";
 import type { MemberlistEngine } from "../engine.ts";
-import { isGone, type NodeState, NodeStatus } from "../state/node_state.ts";
+import { INCARNATION_FORGED, isGone, type NodeState, NodeStatus } from "../state/node_state.ts";
 import { Probe, ProbeOutcome } from "./probe.ts";
 
 /** The maximum burst and rate of log lines about members that answer only over TCP. */
@@ -147,7 +147,8 @@ export class Prober {
     const leftMs = Math.max(gossipToTheDeadMs, leftMemoryMs);
     table.removeWhere((node) => {
       if (!isGone(node) || node === local) return false;
-      return nowMs - node.statusChangeMs > (node.status === NodeStatus.left ? leftMs : gossipToTheDeadMs);
+      const hasLeft = node.status === NodeStatus.left && node.incarnation < INCARNATION_FORGED;
+      return nowMs - node.statusChangeMs > (hasLeft ? leftMs : gossipToTheDeadMs);
     });
     table.shuffle();
     this.#index = 0;

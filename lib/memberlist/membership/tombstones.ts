@@ -3,6 +3,7 @@
  * does not add nodes that a push/pull lists as gone. Otherwise a member that was cut off would bring such a node back.
  */
 import { setNewest } from "../../base/newest_entries.ts";
+import { INCARNATION_FORGED } from "../state/node_state.ts";
 
 /** The oldest ones are dropped first. None expires: a node that returns only has to refute it. */
 const TOMBSTONES_MAX = 4_096;
@@ -11,8 +12,6 @@ const TOMBSTONES_MAX = 4_096;
  * deaths are probably the other side of a partition.
  */
 const LISTED_DEATHS_MAX = 32;
-/** A node could not refute the highest incarnation. */
-const INCARNATION_MAX = 0xffffffff;
 
 export class Tombstones {
   readonly #byName = new Map<string, number>();
@@ -38,7 +37,7 @@ export class Tombstones {
   }
 
   #add(name: string, incarnation: number): void {
-    if (incarnation === INCARNATION_MAX) return;
+    if (incarnation >= INCARNATION_FORGED) return;
     setNewest(this.#byName, name, Math.max(incarnation, this.of(name)), TOMBSTONES_MAX);
   }
 }

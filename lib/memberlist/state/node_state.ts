@@ -11,6 +11,11 @@ export type NodeStatus = typeof NodeStatus[keyof typeof NodeStatus];
 /** The maximum size of a node's metadata in bytes. HashiCorp's agents do not start with longer metadata. */
 export const META_BYTES_MAX = 512;
 /**
+ * Only a forged message takes an incarnation this high, and at 2^32 - 1 a node can no longer refute or change its tags.
+ * So members soon forget such an incarnation after the node's end, and a restart frees the node.
+ */
+export const INCARNATION_FORGED = 2 ** 31;
+/**
  * The maximum size of a node's name in bytes of UTF-8. With this limit, every message about a node fits into a packet.
  */
 export const NAME_BYTES_MAX = 512;
