@@ -180,11 +180,9 @@ export class Membership {
     }
   }
 
-  /** Asks all members about a node, with a suspicion. A running node refutes it, and a member that knows more says so. */
+  /** Asks all members about a live node, with a suspicion. A running node refutes it, and a member that knows more says so. */
   doubt(node: NodeState): void {
-    const suspicion = accuse(node, this.#local.name);
-    if (isGone(node)) this.#broadcasts.suspect(suspicion);
-    else this.#onAccusation("reportedDead", suspicion, "doubted");
+    this.#onAccusation("reportedDead", accuse(node, this.#local.name), "doubted");
   }
 
   /** Tells all members again that a node has left. Serf's leave message comes first, as in the node's own leave. */
