@@ -13,7 +13,7 @@ export type ReasonKind =
   | "farewell"
   /** A push/pull has listed the member as leaving or left. */
   | "listedLeft"
-  /** A push/pull has listed the member as failed after a return that this node has missed. */
+  /** A push/pull has listed the member as failed, with a join that is not older than its leave here. */
   | "listedFailed"
   /** A suspicion has begun with a failed probe of this node. */
   | "unanswered"

@@ -13,8 +13,8 @@ const ENDS: Readonly<Partial<Record<ReasonKind, (by: string) => string>>> = {
   listedGone: () => "another member listed it as suspected or gone",
   doubted: (by) => `${by} had lost track of it`,
   refused: () => "its host refused connections, so its process had ended",
-  moved: () => "it started again at another address",
-  listedFailed: () => "another member saw it return and fail",
+  moved: () => "it announced another address, and did not answer at the old one",
+  listedFailed: () => "another member listed it as failed, not as left",
 };
 
 const LEAVES: Readonly<Partial<Record<ReasonKind, (by: string) => string>>> = {
