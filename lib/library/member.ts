@@ -107,6 +107,8 @@ export class Member implements ExtendedCluster {
   }
 
   readonly name: string;
+  /** The IP address that this member advertises. Without `bind` and `advertise`, it changes if the host loses it. */
+  declare readonly host: string;
   /** The port that this member advertises. */
   readonly port: number;
   /**
@@ -143,6 +145,9 @@ export class Member implements ExtendedCluster {
   ) {
     const { name, address } = serf.memberlist.local;
     this.name = name;
+    // A getter of the class would be missing in a copy of the member, and in its JSON.
+    const host = { get: () => serf.memberlist.local.address.host, enumerable: true, configurable: true };
+    Object.defineProperty(this, "host", host);
     this.port = address.port;
     this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
     this.#serf = serf;
@@ -166,11 +171,6 @@ export class Member implements ExtendedCluster {
     );
     this.#expressions = new FilterCheck(platform.clock);
     this.#joins = new MemberJoins(serf, join, platform, logger);
-  }
-
-  /** The IP address that this member advertises. Without `bind` and `advertise`, it changes if the host loses it. */
-  get host(): string {
-    return this.#serf.memberlist.local.address.host;
   }
 
   /** The known members, this one included, also those that have failed or left in the last 24 hours. */

@@ -57,7 +57,8 @@ function whyAlone(others: readonly Pick<MemberInfo, "status">[], hints: Hints): 
     reason,
     text: joinFault === "" ? text : `${text}: ${joinFault}`,
   });
-  if (/(?:en|de)crypt/i.test(joinFault)) {
+  // The error of a name that does not resolve quotes the name, which can have these letters too.
+  if (/Failed to join \S+: [^;]*(?:en|de)crypt/i.test(joinFault)) {
     return alone("key", "The other side has another key, or only one side has one");
   }
   if (/: EOF\b/.test(joinFault)) return alone("rejected", "The other side rejects the join");

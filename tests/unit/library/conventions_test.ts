@@ -203,6 +203,17 @@ testBoth("stats() says why a member is alone", async ({ kind }) => {
   equal(await why(), "failed");
 });
 
+Deno.test("Member: the name of a host that does not resolve says nothing about keys", async () => {
+  const a = await new World("Member").start("a", { join: ["encryption-api.invalid"] });
+  const { alone } = await a.stats();
+  equal(alone?.reason, "unreachable", alone?.text);
+});
+
+Deno.test("Member: a copy and the JSON of a member have its address", async () => {
+  const [a] = await new TestNetwork().start("a");
+  deepEqual([{ ...a }.host, JSON.parse(JSON.stringify(a)).host], [a.host, a.host]);
+});
+
 Deno.test("Member: packetSize and disableDeathWatch reach the engine", async () => {
   const { memberlist } = toSerfOptions({ packetSize: 1_200, disableDeathWatch: true }, new FakePlatform());
   deepEqual([memberlist.packetBytesMax, memberlist.deathWatch], [1_200, false]);
