@@ -18,7 +18,7 @@ const never = () => new Promise(() => {});
 const times = (count, make) => Array.from({ length: count }, (_, index) => make(index));
 const failsWith = (call, code) => rejects(call, (error) => error instanceof SerfError && error.code === code);
 
-/** The agents are on the hosts 1 and 2, and one with a key is on the host 3. */
+/** library_api.ts lists the agents of the hosts. */
 function open(name, host, options = {}) {
   const log = () => {};
   if (!isMember) return Client.connect({ address: `${network}.${host}:7373`, log, signal: options.signal });
@@ -49,6 +49,9 @@ async function testRequests(a, b) {
   b.answer("throws", () => JSON.parse("{"));
   b.answer("sized", ({ text }) => new Uint8Array(Number(text)));
   b.answer("never", never);
+  let runs = 0;
+  // The sender repeats a request that takes so long.
+  b.answer("slow", () => sleep(300, `${++runs}`));
   // The agent handles the calls of a client in their order.
   await b.members();
   const long = "x".repeat(59_999), answer = await a.request("b", "echo", long, PATIENT);
@@ -60,6 +63,16 @@ async function testRequests(a, b) {
   await failsWith(a.request("b", "sized", "70000", PATIENT), "SERF_TOO_LARGE");
   await failsWith(a.request("b", "echo", new Uint8Array(70_000)), "SERF_TOO_LARGE");
   await failsWith(a.request("b", "never", "", { timeoutMs: 100 }), "SERF_TIMEOUT");
+  deepEqual([(await a.request("b", "slow", "", PATIENT)).text, runs], ["1", 1]);
+}
+
+async function testOlderAgent() {
+  const cluster = await open("newer", isMember ? 6 : 5, { join: [`${network}.5`] });
+  await until(async () => (await cluster.members()).some(({ name }) => name === "older"));
+  equal((await cluster.request("older", "echo", "x", PATIENT)).text, "x\n");
+  await failsWith(cluster.request("older", "echo", new Uint8Array(2_000)), "SERF_TOO_LARGE");
+  await failsWith(cluster.request("older", "other", "", { timeoutMs: 100 }), "SERF_TIMEOUT");
+  cluster.close();
 }
 
 async function testBursts(a) {
@@ -89,6 +102,7 @@ async function testMessages(a, b) {
 }
 
 async function testSignals(a) {
+  const leaver = isMember && await open("leaver", 7, { join: [] });
   const controller = new AbortController(),
     options = { signal: controller.signal },
     reason = new Error("enough");
@@ -99,7 +113,8 @@ async function testSignals(a) {
   ];
   controller.abort(reason);
   const refused = [a.members(options), a.stats(options), a.emit("x", "", options), a.setTags({}, options)];
-  refused.push(open("c", 1, options), ...isMember ? [a.join([`${network}.2`], options)] : []);
+  refused.push(open("c", 1, options));
+  if (isMember) refused.push(a.join([`${network}.2`], options), leaver.leave(options));
   for (const result of await Promise.allSettled([...waiting, ...refused])) equal(result.reason, reason);
 }
 
@@ -110,10 +125,14 @@ async function testStats(a) {
   await until(async () => (await stranger.stats()).alone.reason === "key");
   match((await stranger.stats()).alone.text, /another key.*Failed to join/);
   stranger.close();
+  const labelled = await open("labelled", 4, { label: "other" });
+  await until(async () => (await labelled.stats()).alone.reason === "rejected");
+  match((await labelled.stats()).alone.text, /the same 'label'/);
+  labelled.close();
 }
 
-/** Another process ends as soon as it can. */
-async function testLastMessage(b) {
+/** Another process ends as soon as it can. As a client, it uses the agent of `a`, so only `b` shows that it was sent. */
+async function testLastMessage(_a, b) {
   const events = await follow(b), deno = "Deno" in globalThis ? ["run", "--allow-all"] : [];
   await promisify(execFile)(process.execPath, [
     ...deno,
@@ -126,7 +145,7 @@ async function testLastMessage(b) {
 }
 
 async function sendLastMessage() {
-  const cluster = await open("last", isMember ? 4 : 1);
+  const cluster = await open("last", isMember ? 8 : 1);
   await until(async () => (await cluster.stats()).alone === undefined);
   await cluster.emit("last");
   cluster.close();
@@ -159,9 +178,8 @@ for (const each of [a, b]) {
   await until(async () => (await each.stats()).members.alive === 2);
 }
 const tests = [testRequests, testBursts, testDecline, testMessages, testSignals, testStats];
-for (const test of [...tests, testPause, testDispose]) {
+for (const test of [...tests, testOlderAgent, testLastMessage, testPause, testDispose]) {
   console.log(test.name);
   await test(a, b);
 }
-await testLastMessage(a);
 a.close();

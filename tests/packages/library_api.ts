@@ -1,4 +1,5 @@
 /** Runs library_api.js in a project with the installed package: with members and with clients, on Node.js and on Deno. */
+import { THEIRS } from "../../lab/binaries.ts";
 import { ROOT } from "../../scripts/root.ts";
 import { deepEqual, ok } from "../support/assert.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
@@ -6,11 +7,12 @@ import { RunningChild } from "../support/running_child.ts";
 import { copyPrograms, run } from "./project.ts";
 
 const LIMIT_MS = 120_000;
-/** The agents of the hosts 1 to 3. */
+/** The agents of the clients, on the hosts 1 to 4. HashiCorp's agent is alone on the host 5, also for members. */
 const AGENTS = [
   { node_name: "a", user_event_size_limit: 9216 },
   { node_name: "b" },
   { node_name: "stranger", encrypt_key: "MDEyMzQ1Njc4OWFiY2RlZg==" },
+  { node_name: "labelled", label: "other" },
 ];
 
 /** More that must compile with the examples of the page. */
@@ -42,6 +44,11 @@ function startAgents(folder: string, network: string): RunningChild[] {
   });
 }
 
+function startOlderAgent(folder: string, host: string): RunningChild {
+  const options = [`-bind=${host}`, `-rpc-addr=${host}:7373`, "-event-handler=query:echo=cat"];
+  return new RunningChild(THEIRS!, ["agent", "-node=older", ...options], folder);
+}
+
 async function runProgram(
   folder: string,
   runtime: readonly string[],
@@ -49,9 +56,10 @@ async function runProgram(
   network: string,
 ): Promise<void> {
   const agents = kind === "Client" ? startAgents(folder, network) : [];
+  agents.push(startOlderAgent(folder, `${network}.5`));
   try {
     for (const agent of agents) ok(await agent.until("Log data will now stream in", LIMIT_MS), agent.stderr);
-    const args = [...runtime.slice(1), "library_api.js", kind, network, `${agents[0]?.pid}`];
+    const args = [...runtime.slice(1), "library_api.js", kind, network, `${agents[0]!.pid}`];
     const program = new RunningChild(runtime[0]!, args, folder), code = await program.ended(LIMIT_MS);
     deepEqual([code, program.stderr], [0, ""], `${kind}, ${runtime[0]}:\n${program.stdout}${program.stderr}`);
   } finally {

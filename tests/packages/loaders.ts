@@ -8,7 +8,7 @@ import { run } from "./project.ts";
 
 const TOOLS = { "jest": "30.5.2", "publint": "0.3.25", "@arethetypeswrong/cli": "0.18.5" };
 
-/** The body of an asynchronous function with `Member`, `TestNetwork` and `assert`. It needs each part that is loaded late. */
+/** The body of an asynchronous function with `Client`, `Member`, `TestNetwork` and `assert`. It needs each part that is loaded late. */
 const USE = `
   const network = new TestNetwork(), [simulated] = await network.start("a", "b");
   assert.ok(simulated instanceof Member);
@@ -23,15 +23,16 @@ const USE = `
     for await (const { text } of b.query("echo", Buffer.from("x"), { tags: { role: "^w.b$" } })) texts.push(text);
     assert.equal(texts.join(), "x");
     await assert.rejects(Member.start({ bind: a.host + ":" + a.port }), /address already in use/);
+    await assert.rejects(Client.connect({ address: a.host + ":1" }), { code: "SERF_AGENT_UNREACHABLE" });
   } finally {
     for (const member of [a, b]) member.close();
   }
 `;
 const REQUIRES = `const assert = require("node:assert/strict");
-const { Member } = require("serf-agent"), { TestNetwork } = require("serf-agent/testing");
+const { Client, Member } = require("serf-agent"), { TestNetwork } = require("serf-agent/testing");
 `;
 const IMPORTS = `import assert from "node:assert/strict";
-import { Member } from "serf-agent";
+import { Client, Member } from "serf-agent";
 import { TestNetwork } from "serf-agent/testing";
 `;
 
