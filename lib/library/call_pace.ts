@@ -32,18 +32,20 @@ export function paced(params: QueryParams, others: number): QueryParams {
   return { ...params, requestAck: true, isBurst: !params.isRequest };
 }
 
-/** Keeps a call fresh until all its members have acknowledged it. */
+/** Keeps a call fresh until all its members have acknowledged or answered it. */
 export class Arrival {
   readonly #turn: Turn;
+  readonly #hasAcks: boolean;
   #awaited = new Set<string>();
 
-  constructor(turn: Turn) {
+  constructor(turn: Turn, hasAcks: boolean) {
     this.#turn = turn;
+    this.#hasAcks = hasAcks;
   }
 
   onAsked(names: readonly string[]): void {
     this.#awaited = new Set(names);
-    this.#turn.hold(Math.ceil(names.length * WEIGHT_PER_MEMBER), ACKS_MS);
+    if (this.#hasAcks) this.#turn.hold(Math.ceil(names.length * WEIGHT_PER_MEMBER), ACKS_MS);
   }
 
   onAck(from: string): void {

@@ -144,6 +144,7 @@ export class Calls {
       onAsked: (names) => arrival?.onAsked(names),
       onAck: (from) => arrival?.onAck(from),
       onResponse: (from, payload) => {
+        arrival?.onAck(from);
         if (!results.isOver && caller.onAnswer({ from, payload, text: payloadText(payload) })) {
           results.onDone();
         }
@@ -156,7 +157,7 @@ export class Calls {
       this.counts[isRequest ? "requestsSent" : "queriesSent"]++;
       caller.onSent?.(results);
       const params = paced(call.params, others);
-      if (params.requestAck) arrival = new Arrival(turn);
+      arrival = new Arrival(turn, params.requestAck);
       try {
         running = this.#send({ ...call, params }, results);
       } catch (error) {

@@ -1,5 +1,6 @@
 /** Requests to one member, and the turns of many calls. */
 import { SerfError } from "../../../mod.ts";
+import { Calls, type Results } from "../../../lib/library/calls.ts";
 import { ANY_HOST } from "../../../lib/sim/faults.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { testBoth, World } from "./world.ts";
@@ -129,6 +130,21 @@ testBoth(
     await world.wait(Promise.all(slow));
   },
 );
+
+Deno.test("a query whose loop ends with its only answer does not delay the next one", async () => {
+  const sent: Results[] = [];
+  const calls = new Calls(new World("Member").platform.clock, (_, results) => {
+    sent.push(results);
+    results.onAsked(["b"]);
+    return { cancel() {} };
+  });
+  for (let count = 1; count <= 100; count++) {
+    const answers = calls.query("q", "", { nodes: ["b"] });
+    equal(sent.length, count);
+    sent.at(-1)!.onResponse("b", new Uint8Array());
+    for await (const _ of answers) break;
+  }
+});
 
 testBoth("a query ends at once if the answers return undefined or throw", async (world) => {
   const a = await world.start("a"), b = await world.start("b");
