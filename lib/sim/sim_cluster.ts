@@ -1,6 +1,7 @@
 /** A simulated cluster: starts and joins its nodes, partitions the network, and compares the nodes' member lists. */
 import { assert } from "../base/assert.ts";
-import type { Address, AddressFamily } from "../base/address.ts";
+import { Address, type AddressFamily } from "../base/address.ts";
+import { SharedCopies } from "../base/shared_copies.ts";
 import { bytesEqual } from "../base/bytes.ts";
 import { LogLevel } from "../base/ports.ts";
 import { NodeState, NodeStatus } from "../memberlist/state/node_state.ts";
@@ -129,7 +130,8 @@ export class SimCluster<L extends SimLife> {
    */
   formAtOnce(among: readonly SimNode<L>[] = this.nodes): void {
     for (const node of among) node.start();
-    const known = among.map(({ memberlist }) => copyNode(memberlist.local));
+    const metas = new SharedCopies(64),
+      known = among.map(({ memberlist }) => copyNode(memberlist.local, metas));
     for (const node of among) {
       node.memberlist.addKnown(known.filter(({ name }) => name !== node.name));
       node.clearEvents();
@@ -256,10 +258,14 @@ export class SimCluster<L extends SimLife> {
   }
 }
 
-/** Copies a node's record about itself, for the tables of the other nodes. The original changes later. */
-function copyNode(local: NodeState): NodeState {
-  const { name, address, status, statusChangeMs, incarnation, meta, versions } = local;
-  return new NodeState(name, address, status, statusChangeMs, { incarnation, meta, versions });
+/**
+ * Copies a node's record about itself, for the tables of the other nodes. The original changes later. The copies share
+ * what received records share. Otherwise, each push/pull would read from the memory of all nodes, which is slow.
+ */
+function copyNode(local: NodeState, metas: SharedCopies): NodeState {
+  const { name, ip, port, status, statusChangeMs, incarnation, meta, versions } = local;
+  const others = { incarnation, meta: metas.copy(meta), versions };
+  return new NodeState(name, Address.fromBytes(ip, port)!, status, statusChangeMs, others);
 }
 
 /** Creates a simulated cluster that runs memberlist without Serf. @param choose returns the options of each node. */
