@@ -133,7 +133,7 @@ Deno.test("Agent.query() and Agent.forceLeave() log failures", async () => {
     message: "query exceeds limit of 1024 bytes",
   });
   ok(a.lines.includes("[WARN] agent: failed to start user query: query exceeds limit of 1024 bytes"));
-  const message = "timed out broadcasting node removal";
+  const message = "Serf was shut down";
   const removals = [false, true].map((prune) => rejects(a.agent.forceLeave("zork", prune), { message }));
   stop();
   await Promise.all(removals);

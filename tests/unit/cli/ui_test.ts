@@ -47,7 +47,7 @@ Deno.test("ui: the page can be opened with the host name in -http-addr, and with
   const code = runCli(["ui", "-http-addr=Tower:8080"], agent.fake.platform);
   const answer = await served;
   for (const [host, status] of [["tower:8080", 200], ["evil.example:8080", 403]] as const) {
-    const request = new Request("http://x/healthz", { headers: { host } });
+    const request = new Request("http://x/v1/report", { headers: { host } });
     equal((await answer(request, () => {}, "127.0.0.1:5000")).status, status);
   }
   agent.fake.signal("SIGINT");
