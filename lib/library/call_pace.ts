@@ -2,13 +2,18 @@
  * Decides how many calls may be on their way at once. A call makes room for the next one when its members have
  * acknowledged it. So a slow handler does not slow the calls down, but an overloaded member or network does.
  */
-import type { QueryParams } from "../serf/queries/query_sender.ts";
+import { BURST_MEMBERS_MAX, type QueryParams } from "../serf/queries/query_sender.ts";
 import type { Load, Turn } from "./call_turns.ts";
 
 /** For how long a call is fresh without acks. This allows the 100 short queries a second that gossip carries. */
 const FRESH_MS = 80;
-/** The longest wait for acks. A member that has just failed sends none. */
-const ACKS_MS = 1_000;
+/**
+ * The longest wait for acks. A member that has just failed sends none. After a shorter wait, new calls would add to the
+ * repeats from which overloaded members cannot recover.
+ */
+const ACKS_MS = 4_000;
+/** The same in a large cluster. There, nobody repeats a lost ack. */
+const GOSSIP_ACKS_MS = 1_000;
 /** A request has the weight 1. A query has 4 for each 160 bytes, with its header. A very long one goes over TCP. */
 const QUERY_HEADER_BYTES = 120;
 const UNIT_BYTES = 160;
@@ -45,7 +50,8 @@ export class Arrival {
 
   onAsked(names: readonly string[]): void {
     this.#awaited = new Set(names);
-    if (this.#hasAcks) this.#turn.hold(Math.ceil(names.length * WEIGHT_PER_MEMBER), ACKS_MS);
+    const waitMs = names.length <= BURST_MEMBERS_MAX ? ACKS_MS : GOSSIP_ACKS_MS;
+    if (this.#hasAcks) this.#turn.hold(Math.ceil(names.length * WEIGHT_PER_MEMBER), waitMs);
   }
 
   onAck(from: string): void {

@@ -21,7 +21,7 @@ export interface Load {
 export interface Turn {
   /** The call has ended, or will never begin. */
   end(): void;
-  /** The program does not wait for the call any more. It stays fresh, because its packets are on their way. */
+  /** The program does not wait for the call any more. It stays fresh for `freshMs`, because its packets are on their way. */
   cancel(): void;
   /** Keeps a fresh call fresh for `freshMs` from now, with at least this weight. */
   hold(weight: number, freshMs: number): void;
@@ -81,6 +81,8 @@ export class CallTurns {
       begin(lane.running + lane.waiting.size - 1);
     };
     const cancel = () => {
+      // No ack will end a longer hold any more.
+      hold(weight, freshMs);
       if (isRunning) this.#count(lane, -1);
       if (isRunning || lane.waiting.delete(start)) this.#onRoom(key, lane);
       isRunning = false;

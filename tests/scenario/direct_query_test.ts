@@ -67,6 +67,15 @@ Deno.test("direct query: other members relay it if the way to its target is cut,
   ok(Math.abs(target.life.queries[0]!.deadlineMs - endMs) < 20);
 });
 
+Deno.test("direct query: one of a burst is relayed to a few silent members, but not to many", () => {
+  for (const [silent, answering] of [[2, 12], [6, 6]] as const) {
+    const cluster = formed(6, 12), asker = cluster.node(0);
+    for (let i = 1; i <= silent; i++) cluster.world.faults.cut(asker.host, cluster.node(i).host);
+    const { answers } = ask(cluster, asker, { isBurst: true, timeoutMs: 3_000 });
+    equal(Object.keys(answers).length, answering);
+  }
+});
+
 Deno.test("direct query: it does not run again after a restart of its target, if the receipt was lost", () => {
   const cluster = formed(5), [asker, target] = [cluster.node(0), cluster.node(1)];
   cluster.world.faults.cut(target.host, ANY_HOST);

@@ -27,13 +27,14 @@ export class DirectDelivery {
   readonly #startMs: number;
   #copies = 0;
 
-  /** @param query must not change while it runs. */
+  /** @param query must not change while it runs. @param mayRelay asked before each repeat that has had no receipt. */
   constructor(
     readonly engine: SerfEngine,
     readonly streams: StreamQueue,
     readonly query: QueryMessage,
     readonly running: CollectedQuery,
     readonly member: string,
+    readonly mayRelay: () => boolean,
   ) {
     this.#startMs = engine.clock.nowMs();
   }
@@ -46,7 +47,7 @@ export class DirectDelivery {
     const message = this.#encode();
     if (broadcasts.isLong(message.length - 1)) return this.#sendLong(to, message.length);
     memberlist.sendUser(to, message);
-    if (this.#copies > 0 && !this.running.hasReached(this.member)) {
+    if (this.#copies > 0 && !this.running.hasReached(this.member) && this.mayRelay()) {
       sendToRelays(this.engine, wrapForRelay(to, this.member, message), RELAYS, this.member);
     }
     this.#armRepeat();

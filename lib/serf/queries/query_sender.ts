@@ -54,7 +54,9 @@ const ID_BOUND = 2 ** 31;
 /** A query for more members is gossiped. Up to this number, its sender sends no more packets than gossip would take. */
 const DIRECT_MEMBERS_MAX = 8;
 /** Up to this number of members, they respond without a delay anyway. A copy for each costs as much as their responses. */
-const BURST_MEMBERS_MAX = 64;
+export const BURST_MEMBERS_MAX = 64;
+/** If more members than this are silent in a burst, the cause is likely overload, to which relays would only add. */
+const RELAYED_MEMBERS_MAX = 2;
 const NS_PER_MS = 1_000_000;
 
 /** The default timeout of a query: long enough for gossip to reach all nodes. */
@@ -131,8 +133,11 @@ export class QuerySender {
 
   #deliver(query: QueryMessage, running: CollectedQuery, members: ReadonlySet<string>): void {
     const kept = { ...query, payload: query.payload && new Uint8Array(query.payload) };
+    const mayRelay = () =>
+      members.size <= DIRECT_MEMBERS_MAX ||
+      [...members].filter((name) => !running.hasReached(name)).length <= RELAYED_MEMBERS_MAX;
     const deliveries = [...members].map((name) =>
-      new DirectDelivery(this.#engine, this.#streams, kept, running, name)
+      new DirectDelivery(this.#engine, this.#streams, kept, running, name, mayRelay)
     );
     running.onEnded = () => deliveries.forEach((delivery) => delivery.stop());
     for (const delivery of deliveries) delivery.send();

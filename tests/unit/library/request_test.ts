@@ -146,6 +146,19 @@ Deno.test("a query whose loop ends with its only answer does not delay the next 
   }
 });
 
+Deno.test("a burst whose loops end before the acks does not wait for them", async () => {
+  const world = new World("Member");
+  const calls = new Calls(world.platform.clock, (_, results) => {
+    results.onAsked(["a", "b"]);
+    results.onResponse("a", new Uint8Array());
+    return { cancel() {} };
+  });
+  const first = async () => {
+    for await (const _ of calls.query("q", "", {})) break;
+  };
+  await world.wait(Promise.all(times(100, first)), 3_000);
+});
+
 testBoth("a query ends at once if the answers return undefined or throw", async (world) => {
   const a = await world.start("a"), b = await world.start("b");
   a.answer("q", () => undefined);
