@@ -214,12 +214,13 @@ async function finds(
   expected: Readonly<Record<string, readonly string[]>>,
 ): Promise<void> {
   const results = await Promise.all(Object.keys(expected).map((asker) => diagnose(cluster, asker)));
-  for (const { asker, findings, seconds } of results) {
+  for (const result of results) {
+    const { asker, findings, seconds } = result;
     const found = findings.map(({ code, members }) => `${code} ${[...members].sort()}`);
     console.log(`${fault}, asked at ${asker}: ${seconds} s: ${found}`);
     const wanted = expected[asker]!;
     const news = found.filter((one) => wanted.includes(one) || !lasting.has(one));
-    deepEqual(news.sort(), wanted.toSorted(), `at ${asker}: ${JSON.stringify(findings, null, 2)}`);
+    deepEqual(news.sort(), wanted.toSorted(), JSON.stringify(result));
   }
 }
 
