@@ -17,6 +17,11 @@ export const CORRECTIONS: Differences = {
     ...RUNS.starts,
     ["The last line repeats why the agent cannot listen.", /(?<=^==> )listen .*\. (?=Another program)/gm, ""],
     [
+      "One loop makes all joins. It leaves out an attempt of its own just before one of retry_join.",
+      / *TIME \[WARN\] agent: No other member is reachable.*\n/g,
+      "",
+    ],
+    [
       "Numbers that count as other numbers get a warning.",
       /^==> Warning: .*(?:the fraction of|is negative).*\n/gm,
       "",

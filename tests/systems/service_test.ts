@@ -49,7 +49,7 @@ async function startWithoutPrivateAddress(debian: BootedDebian): Promise<void> {
   await debian.run("ip address flush dev lo to 10.0.0.0/8");
   await debian.run("ip address add 203.0.113.5/32 dev lo");
   const output = await debian.run(INSTALL);
-  equal(output.match(/Set 'advertise' to the address/g)?.length, 1, output);
+  equal(output.match(/use -advertise=203\.0\.113\.5/g)?.length, 1, output);
   ok(!output.includes("Could not execute systemctl"), output);
   await debian.run("sleep 10");
   const restarts = Number(await debian.run(RESTARTS));

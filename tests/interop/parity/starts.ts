@@ -193,7 +193,6 @@ export const GOOD: readonly AgentCase[] = [
     steps: [{ until: "joined: 1 nodes" }],
   },
   {
-    // The second attempt must not fall together with one of an isolated agent, which begin at whole seconds.
     args: [...PLACE, "-retry-join=PEER:1", "-retry-max=1", "-retry-interval=1500ms"],
     steps: [{ until: "shutdown complete" }],
   },
