@@ -3,6 +3,7 @@
  * did: with an ack that has the right sequence number, or not at all.
  */
 import { deepEqual } from "../support/assert.ts";
+import { MessageType } from "../../lib/memberlist/messages/message_type.ts";
 import { sleep, withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
 
@@ -50,7 +51,8 @@ testOurs(
       const socket = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.72", port: 21710 });
       let answer: Uint8Array | undefined;
       const receiving = (async () => {
-        for await (const [packet] of socket) answer = packet.slice();
+        // The agent also pings the unknown sender of a ping, which is no answer.
+        for await (const [packet] of socket) if (packet[0] !== MessageType.ping) answer = packet.slice();
       })();
       const wrong: string[] = [];
       for (const { name, hex, result } of cases) {
