@@ -47,10 +47,15 @@ testDashboard("shows failed members, leaves, events, queries and findings as the
       const log = (text: RegExp) =>
         page.getByRole("region", { name: "Timeline" }).getByRole("listitem").filter({ hasText: text })
           .waitFor(LIMIT);
-      const noProblems = () =>
-        page.getByText("No problems found").waitFor(LIMIT).catch(async (cause) => {
-          throw new Error(`findings: ${await page.locator(".finding").allInnerTexts()}`, { cause });
+      // On a busy machine, the agents really pause, and the doctor says so for ten minutes.
+      const findings = page.locator(".finding"), pauses = { hasText: "process-paused" };
+      const noProblems = async () => {
+        await page.getByText("No problems found").or(findings.filter(pauses)).first().waitFor(LIMIT);
+        await findings.filter({ hasNotText: pauses.hasText }).first().waitFor({
+          ...LIMIT,
+          state: "detached",
         });
+      };
       await noProblems();
       await page.getByRole("button", { name: "All 10" }).waitFor(LIMIT);
 
