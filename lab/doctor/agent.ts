@@ -116,7 +116,7 @@ export class SimAgent {
   async #join(): Promise<JoinResult> {
     const { joins } = this.#settings;
     const texts = joins.map(String);
-    this.reporter.onJoin(texts, "no answer yet");
+    this.reporter.onJoinBegun(texts);
     const result = await new Promise<JoinResult>((resolve) => {
       this.#life.join(joins, (contacted, failures) => resolve({ contacted, failures }));
     });

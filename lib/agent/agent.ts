@@ -215,8 +215,7 @@ export class Agent {
   /** Logs and reports a join that has just begun. The results are those of {@linkcode tryJoin}. */
   async followJoin(texts: readonly string[], replay: boolean, join: Promise<JoinResult>): Promise<number> {
     this.#log(LogLevel.info, `joining: [${texts.join(" ")}] replay: ${replay}`);
-    // A join can take many seconds. Until it ends, reports show "no answer yet".
-    this.reporter.onJoin(texts, "no answer yet");
+    this.reporter.onJoinBegun(texts);
     try {
       const { contacted, failures } = await join;
       if (contacted > 0) this.#log(LogLevel.info, `joined: ${contacted} nodes`);

@@ -131,7 +131,7 @@ const SNAPSHOT = objectOf({ path: TEXT, error: TEXT, failedAtMs: TIME });
 const JOIN_FAULT = objectOf({
   /** The first 8 addresses of the join, as the user wrote them. */
   addresses: listOf(TEXT),
-  /** Why the join failed; `no answer yet` while it is running. */
+  /** Why the join failed; `no answer yet` while its first attempt is running. */
   error: TEXT,
   atMs: TIME,
 });

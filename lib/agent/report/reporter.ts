@@ -101,9 +101,15 @@ export class Reporter {
     this.#reloadFailedMs = isApplied ? undefined : this.#sources.clock.nowMs();
   }
 
+  /** A join can take many seconds. If it repeats one that has failed, that reason says more, and stays. */
+  onJoinBegun(addresses: readonly string[]): void {
+    const isRepeated = this.#joinFault?.addresses.join() === addresses.slice(0, 8).join();
+    if (!isRepeated) this.onJoin(addresses, "no answer yet");
+  }
+
   /**
-   * Stores the state of a join. Called at its start and at its end.
-   * @param error the reason why no member was contacted, at the start `no answer yet`; "" if the join succeeded.
+   * Stores the result of a join.
+   * @param error the reason why no member was contacted; "" if the join succeeded.
    */
   onJoin(addresses: readonly string[], error: string): void {
     this.hasJoined ||= error === "";

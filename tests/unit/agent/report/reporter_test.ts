@@ -47,3 +47,12 @@ Deno.test("Reporter reports a failed reload until another one succeeds", () => {
   reporter.onReload(true);
   deepEqual(findings(), []);
 });
+
+Deno.test("Reporter keeps the reason of a failed join while it is repeated, but not during another join", () => {
+  const { reporter } = loneAgent();
+  reporter.onJoin(["10.0.0.9"], "connection refused");
+  reporter.onJoinBegun(["10.0.0.9"]);
+  equal(reporter.report().joinFault!.error, "connection refused");
+  reporter.onJoinBegun(["10.0.0.8"]);
+  equal(reporter.report().joinFault!.error, "no answer yet");
+});
