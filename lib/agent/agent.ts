@@ -33,7 +33,7 @@ import { answerListQuestion } from "./join/shared_search.ts";
 import { joinFaultText } from "./join_fault.ts";
 import { Losses } from "./losses.ts";
 import { countTraffic, Reporter } from "./report/reporter.ts";
-import { waitAtMost } from "./timing.ts";
+import { finished, waitAtMost } from "./timing.ts";
 import { Turns } from "./turns.ts";
 
 /**
@@ -252,7 +252,7 @@ export class Agent {
 
   async #leave(): Promise<void> {
     this.#log(LogLevel.info, "requesting graceful leave from Serf");
-    await this.#call((done) => this.serf.leave(done));
+    await finished((done) => this.serf.leave(done));
     this.#outlet.flush();
   }
 
@@ -268,7 +268,7 @@ export class Agent {
     const suffix = prune ? " (prune)" : "";
     this.#log(LogLevel.info, `Force leaving node${suffix}: ${node}`);
     try {
-      await this.#call((done) => this.serf.forceLeave(node, prune, done));
+      await finished((done) => this.serf.forceLeave(node, prune, done));
     } catch (error) {
       this.#log(LogLevel.warn, `failed to remove node${suffix}: ${errorText(error)}`);
       throw error;
@@ -410,12 +410,6 @@ export class Agent {
       "serf.queue.Query": queryQueue,
       "memberlist.queue.broadcasts": this.serf.memberlist.sizes.broadcasts,
     };
-  }
-
-  #call(start: (done: (error?: Error) => void) => void): Promise<void> {
-    return new Promise((resolve, reject) => {
-      start((error) => error === undefined ? resolve() : reject(error));
-    });
   }
 
   #log(level: LogLevel, text: string, lines?: string): void {

@@ -10,6 +10,7 @@ import type { ChecksOwner, ServiceChecks } from "./checks/service_checks.ts";
 import type { AgentConfig } from "./config/agent_config.ts";
 import type { DiskWatch } from "./disk_watch.ts";
 import { checkTagsLength, writeTagsFile } from "./tags_file.ts";
+import { finished } from "./timing.ts";
 
 type TagsConfig = Pick<AgentConfig, "protocol" | "tagsFile" | "snapshotPath">;
 
@@ -177,8 +178,6 @@ export class AgentTags {
   }
 
   #gossip(): Promise<void> {
-    return this.#sent = new Promise<void>((resolve, reject) =>
-      this.#serf!.setTags(this.all, (error) => error === undefined ? resolve() : reject(error))
-    );
+    return this.#sent = finished((done) => this.#serf!.setTags(this.all, done));
   }
 }

@@ -1,4 +1,4 @@
-/** Waits with a time limit. */
+/** Waits for a time, for a callback, or with a time limit. */
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 
@@ -20,4 +20,9 @@ export async function waitAtMost(
 /** Resolves after `delayMs`. Other work can run before that, even if `delayMs` is 0. */
 export function sleep(clock: Pick<Clock, "arm">, delayMs: number): Promise<void> {
   return new Promise((resolve) => clock.arm(new Timer(resolve), delayMs));
+}
+
+/** Calls a function of the core, and waits for its callback. Rejects if the function throws or reports an error. */
+export function finished(start: (done: (error?: Error) => void) => void): Promise<void> {
+  return new Promise((resolve, reject) => start((error) => error === undefined ? resolve() : reject(error)));
 }

@@ -32,7 +32,7 @@ export class TcpClients {
   /** At most `socketsMax` entries. A closed connection stays here until its socket is free. */
   readonly #connections = new Set<StreamConnection>();
 
-  /** @param socketsMax half of them are for clients, and half for closed connections whose sockets are not free yet. */
+  /** @param socketsMax half of them are for clients. The others are for closed connections, until their sockets are free. */
   constructor(sockets: ServiceSockets, clock: Clock, socketsMax: number, service: TcpService) {
     this.#sockets = sockets;
     this.#clock = clock;

@@ -2,7 +2,7 @@
 import { errorText } from "../base/error_text.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
-import { RequestFault } from "../serf/queries/request_faults.ts";
+import { REASON_LENGTH_MAX, RequestFault } from "../serf/queries/request_faults.ts";
 import type { Cluster, Question, Reply } from "./cluster.ts";
 import { encodePayload } from "./payload.ts";
 import { checkQueryName } from "./query_options.ts";
@@ -14,8 +14,6 @@ const RUNNING_MAX = 1_024;
 /** The maximum burst and average rate of log lines. Any member can send queries. */
 const LINES_BURST = 20;
 const LINES_PER_SECOND = 1;
-/** The asker reads 200 bytes of a reason. */
-const REASON_LENGTH_MAX = 200;
 
 /** The way back to the member that asks. */
 export interface Asker {

@@ -3,7 +3,7 @@ import type { DiskWatch } from "../agent/disk_watch.ts";
 import { sourceOf } from "../agent/events/event_source.ts";
 import { FilterCheck } from "../agent/regex/filter_check.ts";
 import { isLiteral } from "../agent/regex/re2_engine.ts";
-import { sleep } from "../agent/timing.ts";
+import { finished, sleep } from "../agent/timing.ts";
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { suspicionMinMs } from "../memberlist/formulas.ts";
@@ -376,9 +376,4 @@ export class Member implements ExtendedCluster {
       ),
     );
   }
-}
-
-/** Calls a function of Serf, and waits for its callback. */
-function finished(start: (done: (error?: Error) => void) => void): Promise<void> {
-  return new Promise((resolve, reject) => start((error) => error === undefined ? resolve() : reject(error)));
 }

@@ -9,12 +9,10 @@ import { SERF_DEFAULTS } from "../serf/option_defaults.ts";
 import { resolveSerfOptions, type SerfOptions, USER_EVENT_BYTES_LIMIT } from "../serf/options.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
 import type { MemberOptions } from "./member_options.ts";
+import { PACKET_SIZE_MAX, PACKET_SIZE_MIN } from "../base/packet_sizes.ts";
 
 type OptionType = "string" | "number" | "boolean" | "object" | "function" | "list of strings";
 type OptionTypes<T> = Readonly<Record<keyof T, OptionType | `${OptionType} or ${OptionType}`>>;
-
-/** The range of the agent's option `packet_size`. The largest size is the default. */
-const PACKET_SIZES = [576, 1_400] as const;
 
 const MEMBER_OPTIONS: OptionTypes<MemberOptions> = {
   name: "string",
@@ -64,9 +62,9 @@ export function toSerfOptions(options: MemberOptions, platform: LibraryPlatform)
   const { name = platform.hostname(), profile = "lan", label = "" } = options;
   if (!Object.hasOwn(PROFILES, profile)) throw new Error(`profile must be lan, wan or local, not ${profile}`);
   const tags = toTags(options.tags ?? {});
-  const { messageBytesMax = SERF_DEFAULTS.userEventBytesMax, packetSize = PACKET_SIZES[1] } = options;
+  const { messageBytesMax = SERF_DEFAULTS.userEventBytesMax, packetSize = PACKET_SIZE_MAX } = options;
   checkRange("messageBytesMax", messageBytesMax, 1, USER_EVENT_BYTES_LIMIT);
-  checkRange("packetSize", packetSize, ...PACKET_SIZES);
+  checkRange("packetSize", packetSize, PACKET_SIZE_MIN, PACKET_SIZE_MAX);
   return resolveSerfOptions({
     memberlist: { name, profile, label, packetBytesMax: packetSize, deathWatch: !options.disableDeathWatch },
     tags,

@@ -3,6 +3,7 @@ import { isTextWithin } from "../base/byte_text.ts";
 import { OptionError } from "../base/errors.ts";
 import type { IpNetwork } from "../base/ip_network.ts";
 import { NAME_BYTES_MAX } from "./state/node_state.ts";
+import { PACKET_SIZE_MAX } from "../base/packet_sizes.ts";
 
 /** The values of the flag `-profile`. */
 export type ProfileName = "lan" | "wan" | "local";
@@ -189,7 +190,7 @@ export function resolveMemberlistOptions(
     delegateProtocol: 5,
     compression: true,
     tcpPings: true,
-    packetBytesMax: 1400,
+    packetBytesMax: PACKET_SIZE_MAX,
     eagerGossip: true,
     deathWatch: true,
     refutableDeaths: true,

@@ -8,11 +8,10 @@ import { QueryStream } from "./query_stream.ts";
 import type { KeyCommands } from "./rpc_backend.ts";
 import { RpcErrorText } from "./rpc_error.ts";
 import type { Handlers, RpcSession } from "./rpc_session.ts";
+import { REASON_LENGTH_MAX } from "../serf/queries/request_faults.ts";
 
 /** The maximum number of unfinished queries per connection. HashiCorp's agents have no limit. */
 const QUERIES_MAX = 512;
-/** The reason of a decline is cut, so that it fits into a datagram. */
-const REASON_LENGTH_MAX = 200;
 const NS_PER_MS = 1e6;
 
 export const QUERY_HANDLERS = {

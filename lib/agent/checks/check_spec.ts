@@ -6,7 +6,7 @@ import { parsePort, splitHostPort, withLoopback } from "../../base/host_port.ts"
 import { META_BYTES_MAX } from "../../memberlist/state/node_state.ts";
 import { encodeTags } from "../../serf/members/tags.ts";
 import { ConfigError } from "../config/config_error.ts";
-import { check, type ObjectKeys, readObject } from "../config/object_keys.ts";
+import { booleanOf, check, countOf, type ObjectKeys, readObject } from "../config/object_keys.ts";
 
 export type Tags = ReadonlyMap<string, string>;
 
@@ -104,19 +104,12 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
     type: "integer",
     about:
       `How many results in a row change the state of the check, from 1 to ${THRESHOLD_MAX}. The default is 2.`,
-    read(value) {
-      const isValid = Number.isInteger(value) && value as number >= 1 && value as number <= THRESHOLD_MAX;
-      check(isValid, `an integer from 1 to ${THRESHOLD_MAX}`);
-      return { threshold: value as number };
-    },
+    read: (value) => ({ threshold: countOf(value, THRESHOLD_MAX) }),
   },
   tls_skip_verify: {
     type: "boolean",
     about: "If true, an 'https://' check accepts every certificate.",
-    read(value) {
-      check(typeof value === "boolean", "true or false");
-      return { skipsVerify: value };
-    },
+    read: (value) => ({ skipsVerify: booleanOf(value) }),
   },
 };
 

@@ -9,6 +9,7 @@ import { CheckRunner } from "./check_runner.ts";
 import { type CheckSpec, requireRoom, type Tags } from "./check_spec.ts";
 import { CheckState } from "./check_state.ts";
 import type { ProbePlatform } from "./probes.ts";
+import { finished } from "../timing.ts";
 
 export { parseChecks, requireRoom } from "./check_spec.ts";
 
@@ -224,10 +225,7 @@ export class ServiceChecks {
   }
 
   #save(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      if (this.#file === undefined) resolve();
-      else this.#file.save((error) => error === undefined ? resolve() : reject(error));
-    });
+    return finished((done) => this.#file === undefined ? done() : this.#file.save(done));
   }
 
   #log(level: LogLevel, text: string): void {

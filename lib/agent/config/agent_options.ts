@@ -7,6 +7,7 @@ import { SERF_DEFAULTS } from "../../serf/option_defaults.ts";
 import { type AgentOption, option } from "./agent_option.ts";
 import { DNS } from "./dns_options.ts";
 import { OBSERVING } from "./observing_options.ts";
+import { PACKET_SIZE_MAX, PACKET_SIZE_MIN } from "../../base/packet_sizes.ts";
 
 const NODE = {
   nodeName: option(
@@ -101,7 +102,14 @@ const NETWORK = {
       "cluster is upgraded from an old version.",
   ),
   packetSize: option(
-    { key: "packet_size", type: "positive", unit: "bytes", default: 1400, range: [576, 1400], since: false },
+    {
+      key: "packet_size",
+      type: "positive",
+      unit: "bytes",
+      default: PACKET_SIZE_MAX,
+      range: [PACKET_SIZE_MIN, PACKET_SIZE_MAX],
+      since: false,
+    },
     "The largest payload of a UDP packet to other agents. Lower it on all agents if a tunnel or a VPN drops " +
       "fragments: an MTU of 1280 carries 1200 bytes. 'serf doctor' names a value that fits. Longer events, queries " +
       "and responses go over TCP.",

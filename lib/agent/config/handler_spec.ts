@@ -9,7 +9,7 @@ import {
 } from "../events/event_filter.ts";
 import type { EventHandler } from "../events/event_handler.ts";
 import { ConfigError } from "./config_error.ts";
-import { check, type ObjectKeys, readObject, unknownText } from "./object_keys.ts";
+import { booleanOf, check, countOf, type ObjectKeys, readObject, unknownText } from "./object_keys.ts";
 
 /**
  * An event handler in the configuration: `[FILTERS=]SCRIPT`, or an object with the keys of {@linkcode HANDLER_KEYS}.
@@ -63,21 +63,14 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
     about:
       `How many runs are allowed at the same time, from 1 to ${PARALLEL_MAX}. Further events wait. The default is ` +
       "1, which keeps the order of the events.",
-    read(value) {
-      const isValid = Number.isInteger(value) && value as number >= 1 && value as number <= PARALLEL_MAX;
-      check(isValid, `an integer from 1 to ${PARALLEL_MAX}`);
-      return { parallel: value as number };
-    },
+    read: (value) => ({ parallel: countOf(value, PARALLEL_MAX) }),
   },
   once: {
     type: "boolean",
     about:
       "If true, only one member runs the command for an event: one of the live members that have the 'tags'. All " +
       "these members need this handler. If members fail at that time, it can run twice or not at all.",
-    read(value) {
-      check(typeof value === "boolean", "true or false");
-      return { once: value };
-    },
+    read: (value) => ({ once: booleanOf(value) }),
   },
 };
 

@@ -43,3 +43,14 @@ export function unknownText(what: string, name: string, known: readonly string[]
 export function check(isValid: boolean, wanted: string): asserts isValid {
   if (!isValid) throw new ConfigError(`must be ${wanted}`);
 }
+
+export function countOf(value: unknown, most: number): number {
+  const isValid = typeof value === "number" && Number.isInteger(value) && value >= 1 && value <= most;
+  check(isValid, `an integer from 1 to ${most}`);
+  return value;
+}
+
+export function booleanOf(value: unknown): boolean {
+  check(typeof value === "boolean", "true or false");
+  return value;
+}

@@ -6,11 +6,10 @@ import type { Finding } from "../finding.ts";
 import { median } from "../median.ts";
 import { durationText, listNames } from "../text.ts";
 import { lateMembers } from "./late_answers.ts";
+import { PACKET_SIZE_MIN } from "../../base/packet_sizes.ts";
 
 /** Packets wait in a queue if their round trips take this much longer than three times those on the other links. */
 const QUEUED_MS = 10;
-/** The lowest value of the option `packet_size`. */
-const PACKET_SIZE_MIN = 576;
 
 /**
  * Finds members and links that lose large UDP packets. Each ping tests only one direction, because its ack is small.

@@ -33,7 +33,7 @@ export class MemberDoubts {
   readonly #failedTimer = new Timer(() => this.#doubtFailed());
   readonly #reconnectTimer = new Timer(() => this.#reconnect());
   readonly #leavingTimer = new Timer(() => this.#doubtLeaving());
-  /** The failed members at whose address another agent has answered. A member that returns gets a new record. */
+  /** Failed members. Another agent has answered at the address of each. A member that returns gets a new record. */
   readonly #replaced = new WeakSet<MemberRecord>();
   #leavingPauseMs = LEAVING_MS;
 

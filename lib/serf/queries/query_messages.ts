@@ -30,7 +30,7 @@ const reader = new MsgpackReader();
  * - `extended` means that the sender understands {@linkcode ResponseFlag.decline}, and accepts long responses over TCP.
  *   HashiCorp's agents ignore this bit.
  * - `direct` marks a query that its sender repeats to the named members. It does not advance the Lamport clock.
- * - `request` marks a query for one member, whose sender wants the response or the reason why there is none.
+ * - `request` marks a query for one member. Its sender wants the response, or the reason why there is none.
  */
 export const QueryFlag = {
   ack: 1,

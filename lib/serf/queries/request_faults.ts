@@ -5,3 +5,6 @@ export const RequestFault = {
   failed: "its handler has failed",
   declined: "its handler has given no answer",
 } as const;
+
+/** The reason in a decline is cut to this length, so that it fits into a datagram. */
+export const REASON_LENGTH_MAX = 200;
