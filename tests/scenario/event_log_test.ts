@@ -333,3 +333,33 @@ Deno.test("event log: a member that is paused with an open gap fills it before i
   cluster.runFor(20_000);
   deepEqual([heard(c!), c!.life.serf.events.missed.size], [sent, 0]);
 });
+
+Deno.test("event log: a joiner gets no earlier event, also if its first contact is alone and just started", () => {
+  const cluster = create(4, 2), [a, b, lone, joiner] = cluster.nodes;
+  send(a!, "old", 20);
+  cluster.runFor(60_000);
+  for (const node of [lone!, joiner!]) node.start();
+  joiner!.life.serf.join([lone!.address, b!.address], true, () => {});
+  cluster.runFor(100);
+  const fresh = send(a!, "new", 5);
+  cluster.runFor(70_000);
+  deepEqual(heard(joiner!), fresh);
+});
+
+Deno.test("event log: a replay has an event with a low Lamport time that only a later joiner has delivered", () => {
+  const cluster = create(4, 1), [first, holder, sender, replaying] = cluster.nodes;
+  send(first!, "old", 5);
+  holder!.start();
+  holder!.life.serf.join([first!.address], true, () => {});
+  cluster.runFor(3_000);
+  first!.crash();
+  sender!.start();
+  send(sender!, "low");
+  cluster.join(sender!, holder!);
+  cluster.runFor(6_000);
+  sender!.crash();
+  replaying!.start();
+  replaying!.life.serf.join([holder!.address], false, () => {});
+  cluster.runFor(6_000);
+  deepEqual([heard(holder!), heard(replaying!)], [["low0"], ["low0"]]);
+});

@@ -204,8 +204,10 @@ export class EventIntake {
     const { lTime, name, payload, coalesce } = event, { number } = id;
     const log = store.open(id.log, { atMs, lTime });
     if (log === undefined || !log.lacks(number)) return undefined;
-    const verdict = eventBuffer.record(lTime, name, payload, { untilMs: atMs + ACTIVE_MS, isCopy: false });
+    const inRing = { untilMs: atMs + ACTIVE_MS, isCopy: false };
+    const verdict = eventBuffer.record(lTime, name, payload, inRing);
     if (verdict !== "new" && this.#mayBePast(log, number, { atMs, lTime }, verdict, isOwed)) return undefined;
+    if (verdict === "ignored") eventBuffer.record(lTime, name, payload, { ...inRing, isWanted: true });
     const opensGap = number > log.head + 1, isLate = log.gapOf(number)?.isReported;
     const logged = { number, lTime, atMs, message: this.#copy(log, bytes), isGossiped: false };
     const isAdded = store.add(log, logged, clock.nowMs());

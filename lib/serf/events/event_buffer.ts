@@ -14,6 +14,8 @@ export interface Logged {
   readonly untilMs: number;
   /** True if this node has the event only from a push/pull, and not in its log. */
   readonly isCopy: boolean;
+  /** True if its log has shown that it is not an old event, whatever its Lamport time. */
+  readonly isWanted?: boolean;
 }
 
 export interface StoredEvent {
@@ -98,7 +100,7 @@ export class EventBuffer {
    * @param payload is copied.
    */
   record(lTime: LamportTime, name: string, payload: Uint8Array | null, logged?: Logged): EventVerdict {
-    const slot = this.#ring.open(lTime);
+    const slot = this.#ring.open(lTime, logged?.isWanted);
     if (typeof slot === "string") return slot;
     if (slot.entries.length >= EVENTS_PER_TIME_MAX || slot.entries === DROPPED) return "full";
     const isFirst = slot.entries.length === 0;
