@@ -5,6 +5,9 @@ import { median } from "./median.ts";
 import { type PingedLink, pingedLinksOf } from "./pinged_links.ts";
 import type { AgentReport, LinkCheck, MemberReport } from "./report.ts";
 
+/** With this many checks in each direction, any loss makes only one direction fail in at most one of 8 000 diagnoses. */
+const ONE_WAY_CHECKS_MIN = 7;
+
 /** The result of pings from the agent `from` to another member. */
 export interface CheckedLink extends LinkCheck {
   readonly from: string;
@@ -94,9 +97,9 @@ export class ReportIndex {
 
   /** Like {@linkcode unexplainedChecks}, but also leaves out the failed checks from or to members that lose packets. */
   steadyChecks(isOk: (check: CheckedLink) => boolean): readonly CheckedLink[] {
-    return this.unexplainedChecks().filter((check) =>
-      isOk(check) || !this.lossyMembers.has(check.from) && !this.lossyMembers.has(check.to)
-    );
+    const checks = this.unexplainedChecks();
+    const lossy = new Set([...this.lossyMembers].filter((name) => !failsOneWay(checks, name, isOk)));
+    return checks.filter((check) => isOk(check) || !lossy.has(check.from) && !lossy.has(check.to));
   }
 
   /** Returns the result of {@linkcode unexplainedChecks} as links. @param isOk decides whether a link is good. */
@@ -118,6 +121,21 @@ export class ReportIndex {
     return report.members.filter((member) => member.name !== name && hasHeard(report, member.name))
       .map((member) => member.name);
   }
+}
+
+/**
+ * True if all checks of a member fail in one direction and pass in the other. Loss cannot explain that, because each
+ * check needs packets in both directions.
+ */
+function failsOneWay(
+  checks: readonly CheckedLink[],
+  name: string,
+  isOk: (check: CheckedLink) => boolean,
+): boolean {
+  const inbound = checks.filter(({ to }) => to === name),
+    outbound = checks.filter(({ from }) => from === name);
+  return Math.min(inbound.length, outbound.length) >= ONE_WAY_CHECKS_MIN &&
+    (inbound.every(isOk) && !outbound.some(isOk) || outbound.every(isOk) && !inbound.some(isOk));
 }
 
 function hasHeard(report: AgentReport, name: string): boolean {

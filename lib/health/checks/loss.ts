@@ -20,8 +20,8 @@ const OTHERS_FACTOR = 2.5;
 const LINK_RATIO_MIN = 0.15;
 const LINK_LOST_MIN = 4;
 /**
- * The last minutes are divided into periods of this length. Lasting loss shows in at least PERIODS_MIN of them, and a
- * short interruption in fewer.
+ * The minutes before the last lost ping are divided into periods of this length. Lasting loss shows in at least
+ * PERIODS_MIN of them, and a short interruption in fewer.
  */
 const PERIOD_S = 30;
 const PERIODS_MIN = 3;
@@ -52,7 +52,7 @@ export function lostPackets(facts: ReportIndex): Finding[] {
     const whole = finding([name], `to and from ${facts.describe(name)}`, links);
     return isOnlyUdp(facts, name, links) ? limitFinding(facts, name, whole.evidence) : whole;
   });
-  if (isEverywhere(rest) && haveLostNow(facts)) {
+  if (isEverywhere(rest) && !isOver(rest) && haveLostNow(facts)) {
     findings.push(finding(namesOf(rest), "between most members", rest));
   } else {
     const bad = rest.filter(({ ends }) => !ends.some((name) => isSlowNow(facts, name))).filter((link) => {
@@ -146,9 +146,14 @@ function isOnlyUdp(facts: ReportIndex, name: string, links: readonly PingedLink[
 
 /** True if so many pings were answered after the last lost one that the fault has certainly ended. */
 function isOver(links: readonly PingedLink[]): boolean {
-  const lastS = links.flatMap(({ lost }) => lost).reduce((leastS, ageS) => Math.min(leastS, ageS), Infinity);
+  const lastS = lastLostS(links);
   const answered = links.flatMap((link) => link.answered).filter((ageS) => ageS < lastS);
   return (1 - lostRatio(links)) ** answered.length < CHANCE_MIN;
+}
+
+/** The age of the last lost ping; Infinity without one. */
+function lastLostS(links: readonly PingedLink[]): number {
+  return links.flatMap(({ lost }) => lost).reduce((leastS, ageS) => Math.min(leastS, ageS), Infinity);
 }
 
 /** Finds the member that loses most pings. Then leaves out its links, and searches for the next one. */
@@ -239,8 +244,9 @@ function isSteady(
   lostMin: number,
   periodsMin = PERIODS_MIN,
 ): boolean {
-  const ages = links.flatMap(({ lost }) => lost), periods = new Set(ages.map(periodOf)).size;
-  return ages.length >= lostMin && ages.some((ageS) => ageS < RECENT_S) && lostRatio(links) >= ratioMin &&
+  const ages = links.flatMap(({ lost }) => lost), lastS = lastLostS(links);
+  const periods = new Set(ages.map((ageS) => periodOf(ageS - lastS))).size;
+  return ages.length >= lostMin && lastS < RECENT_S && lostRatio(links) >= ratioMin &&
     (periods >= periodsMin || periods >= PERIODS_MIN && groupsOfLost(links) >= GROUPS_MIN);
 }
 

@@ -31,7 +31,9 @@ export function limitedUdp(facts: ReportIndex): Finding[] {
     const peerOf = ({ from, to }: CheckedLink) => from === name ? to : from;
     const short = own.filter((check) => check.udpBytes < check.udpBytesMax || check.udpMs === undefined);
     const peers = [...new Set(short.map(peerOf))];
-    const isTcpGood = own.every((check) => check.tcpMs !== undefined && !hasResent(check));
+    // A busy host delays some connections too. Random loss that stops small pings so often would make some fail.
+    const fast = own.filter((check) => !hasResent(check)).length;
+    const isTcpGood = own.every(({ tcpMs }) => tcpMs !== undefined) && fast >= own.length / 2;
     // With a wrong MTU, the largest size that passes can differ between links too. But small packets always pass.
     const sizes = new Set(short.map(({ udpBytes }) => udpBytes));
     // Small packets that are lost on only one link prove nothing, because the peer at its other end may be the cause.
@@ -54,7 +56,7 @@ export function limitedUdp(facts: ReportIndex): Finding[] {
     facts.limitedMembers.add(name);
     return [limitFinding(facts, name, [
       `${short.length} of ${own.length} checks between ${name} and others lost UDP packets, including small ones.`,
-      `All ${own.length} connections over TCP were fast.`,
+      `All ${own.length} connections over TCP ${fast === own.length ? "were fast" : "worked"}.`,
       `The lost packets were between ${name} and ${listNames(peers)}.`,
     ])];
   });

@@ -140,6 +140,46 @@ Deno.test("diagnose() blames no port for failed connections of a member that los
   deepEqual(codes(findingsOf(isLost, { tcp, udp })), ["packet-loss c"]);
 });
 
+/** Runs the diagnosis of `a`. The connections of `links`, such as "ab", took as long as after a lost packet. */
+function codesWithSlow(
+  links: readonly string[],
+  faults: Faults,
+  isLost = (_ageS: number) => false,
+): string[] {
+  const reports = Object.fromEntries([...NAMES].map((name) => {
+    const checks = factsOf(NAMES, name, faults).self.checks.map((check) =>
+      links.includes(name + check.to) ? { ...check, tcpMs: 400 } : check
+    );
+    return [name, { checks }];
+  }));
+  return codes(
+    findingsOf((from, to, ageS) => isAt("c")(from, to) && isLost(ageS), { ...faults, reports }, null),
+  );
+}
+
+Deno.test("diagnose() finds a firewall's rule at a host although a few of its connections were slow", () => {
+  deepEqual(codesWithSlow(["ca", "cb"], { tcp: noTcp("c", "in") }), ["tcp-inbound-blocked c"]);
+  deepEqual(codesWithSlow(["ac", "bc"], { tcp: noTcp("c", "out") }), ["tcp-outbound-blocked c"]);
+  const small: Faults = { udp: (_, to) => to === "c" ? 1_200 : 1_400 };
+  deepEqual(codesWithSlow(["ac", "cb"], small), ["large-packets-dropped c"]);
+  const passes = { b: 0, d: 100, e: 576, f: 1_200 } as Readonly<Record<string, number>>;
+  const limited: Faults = { udp: (from, to) => from === "c" ? passes[to] ?? 1_400 : 1_400 };
+  deepEqual(codesWithSlow(["ac", "cb"], limited), ["udp-limited c"]);
+});
+
+Deno.test("diagnose() needs a minute between the first and the last lost ping, whenever it is asked", () => {
+  const lostAt = (...agesS: number[]) => codesWithSlow(["ac", "cb"], {}, (ageS) => agesS.includes(ageS));
+  deepEqual(lostAt(24, 42, 60), []);
+  deepEqual(lostAt(24, 54, 84), ["packet-loss c"]);
+});
+
+Deno.test("diagnose() does not blame the network for a loss that is certainly over", () => {
+  const lostAt = (...agesS: number[]) =>
+    codes(findingsOf((_from, _to, ageS) => agesS.includes(ageS), {}, 220));
+  deepEqual(lostAt(30, 60, 90), []);
+  deepEqual(lostAt(0, 30, 60), ["packet-loss abcdefgh"]);
+});
+
 Deno.test("PingLog has the pings of the last 3 minutes, without those to a failed member", () => {
   const log = new PingLog();
   for (const atMs of [1_000, 181_000]) {
