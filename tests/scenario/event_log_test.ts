@@ -363,3 +363,24 @@ Deno.test("event log: a replay has an event with a low Lamport time that only a 
   cluster.runFor(6_000);
   deepEqual([heard(holder!), heard(replaying!)], [["low0"], ["low0"]]);
 });
+
+Deno.test("event log: a member that knew only older members skips nothing when it joins again after a partition", () => {
+  const isOlder = ({ name }: Node) => name === "n0";
+  const cluster = create(4, 2, (node) => isOlder(node) ? { memberlist: { delegateProtocol: 2 } } : {});
+  const [older, member, b, c] = cluster.nodes;
+  cluster.partition([[0, 2, 3], [1]]);
+  cluster.runFor(60_000);
+  for (const node of [b!, c!]) {
+    node.start();
+    cluster.join(node, older!);
+  }
+  cluster.runFor(3_000);
+  cluster.join(c!, b!);
+  cluster.runFor(3_000);
+  const sent = send(b!, "e", 5);
+  cluster.runFor(30_000);
+  cluster.world.faults.heal();
+  member!.life.serf.join([b!.address], true, () => {});
+  cluster.runFor(10_000);
+  deepEqual(heard(member!), sent);
+});

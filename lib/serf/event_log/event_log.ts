@@ -153,10 +153,8 @@ export class EventLog {
     const { start, store, fetcher } = this.#parts;
     const cluster = readSummary(log?.summary ?? NO_BYTES)?.cluster ?? 0;
     // A join with the own cluster, for example after a partition, must not skip what this node has missed.
-    const isForeign = cluster !== 0 && cluster !== start.cluster && eventLTime > 1n;
-    if (isFirst || isForeign && join === "ignoresOld") {
-      start.join(cluster, eventLTime > 0n ? eventLTime - 1n : 0n);
-    }
+    const skips = isFirst || join === "ignoresOld" && eventLTime > 1n && start.isForeign(cluster);
+    if (skips) start.join(cluster, eventLTime > 0n ? eventLTime - 1n : 0n);
     if (isFirst && store.lacking.size > 0) fetcher.hurry(false);
     if (log === undefined || !this.intake.isCurrent) return;
     this.onSummary(log.name, log.summary);

@@ -89,6 +89,13 @@ export class StartingPoint {
     return cluster !== 0 && cluster < this.cluster;
   }
 
+  /** Without a number of its own, this node takes a cluster for another one only while its first join can still run. */
+  isForeign(cluster: number): boolean {
+    const { clock, options } = this.#engine;
+    const isNew = clock.nowMs() - this.joined.atMs < options.memberlist.tcpTimeoutMs;
+    return cluster !== 0 && cluster !== this.cluster && (this.cluster !== 0 || isNew);
+  }
+
   /** Makes this moment the starting point, until {@linkcode join} knows its Lamport time. */
   beginJoin(): void {
     this.joined = { atMs: this.#engine.clock.nowMs(), lTime: LAMPORT_TIME_MAX };

@@ -9,7 +9,7 @@
  */
 import { WireError } from "../../base/errors.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
-import { runToEnd, type Steps } from "../../base/sliced_work.ts";
+import type { Steps } from "../../base/sliced_work.ts";
 import { MsgpackReader } from "../../wire/msgpack_reader.ts";
 import type { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { StructFields } from "../../wire/struct_fields.ts";
@@ -127,11 +127,6 @@ function writeEvents(writer: MsgpackWriter, slot: Readonly<BufferedEvents>): voi
     writer.string("Name").string(event.name).string("Payload").bytes(event.payload);
   }
   writer.string("LTime").uint64(slot.lTime);
-}
-
-/** Like {@linkcode readPushPull}, but decodes the whole message in one step. */
-export function decodePushPull(bytes: Uint8Array, start: number, end: number): PushPullState {
-  return runToEnd(readPushPull(bytes, start, end, () => true));
 }
 
 /**

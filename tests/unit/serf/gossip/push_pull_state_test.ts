@@ -1,9 +1,5 @@
 import { deepEqual, equal, ok, throws } from "../../../support/assert.ts";
-import {
-  decodePushPull,
-  encodePushPull,
-  type PushPullState,
-} from "../../../../lib/serf/gossip/push_pull_messages.ts";
+import { decodePushPull, encodePushPull, type PushPullState } from "../../../support/serf_messages.ts";
 import { decodeJoin, decodeLeave } from "../../../../lib/serf/intents/intent_messages.ts";
 import { MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { encodeMeta } from "../../../../lib/serf/members/tags.ts";
