@@ -5,7 +5,7 @@ import { median } from "./median.ts";
 import { type PingedLink, pingedLinksOf } from "./pinged_links.ts";
 import type { AgentReport, LinkCheck, MemberReport } from "./report.ts";
 
-/** With this many checks in each direction, any loss makes only one direction fail in at most one of 8 000 diagnoses. */
+/** With this many checks in each direction, random loss makes only one direction fail in at most one of 8 000 diagnoses. */
 const ONE_WAY_CHECKS_MIN = 7;
 
 /** The result of pings from the agent `from` to another member. */
@@ -124,8 +124,8 @@ export class ReportIndex {
 }
 
 /**
- * True if all checks of a member fail in one direction and pass in the other. Loss cannot explain that, because each
- * check needs packets in both directions.
+ * True if all checks of a member fail in one direction and pass in the other. Random loss cannot explain that, because
+ * each check needs packets in both directions.
  */
 function failsOneWay(
   checks: readonly CheckedLink[],

@@ -1,4 +1,4 @@
-/** Finds hosts whose firewall limits the rate of UDP packets: some of these are lost, but TCP loses nothing. */
+/** Finds hosts whose firewall limits the rate of UDP packets: some of these are lost, but TCP works. */
 import { advise } from "../advice.ts";
 import type { CheckedLink, ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
@@ -26,14 +26,17 @@ export function hasResent({ roundTripMs, tcpMs = 0 }: CheckedLink): boolean {
 export function limitedUdp(facts: ReportIndex): Finding[] {
   const checks = facts.unexplainedChecks();
   const names = [...new Set(checks.flatMap(({ from, to }) => [from, to]))];
+  const isShort = (check: CheckedLink) => check.udpBytes < check.udpBytesMax || check.udpMs === undefined;
+  const shortCount = checks.filter(isShort).length;
   return names.flatMap((name) => {
     const own = checks.filter(({ from, to }) => from === name || to === name);
     const peerOf = ({ from, to }: CheckedLink) => from === name ? to : from;
-    const short = own.filter((check) => check.udpBytes < check.udpBytesMax || check.udpMs === undefined);
+    const short = own.filter(isShort);
     const peers = [...new Set(short.map(peerOf))];
-    // A busy host delays some connections too. Random loss that stops small pings so often would make some fail.
     const fast = own.filter((check) => !hasResent(check)).length;
-    const isTcpGood = own.every(({ tcpMs }) => tcpMs !== undefined) && fast >= own.length / 2;
+    // A busy host delays some connections too. But if other links lose packets as well, the peers can be the cause.
+    const fastMin = short.length === shortCount ? own.length / 2 : own.length;
+    const isTcpGood = own.every(({ tcpMs }) => tcpMs !== undefined) && fast >= fastMin;
     // With a wrong MTU, the largest size that passes can differ between links too. But small packets always pass.
     const sizes = new Set(short.map(({ udpBytes }) => udpBytes));
     // Small packets that are lost on only one link prove nothing, because the peer at its other end may be the cause.

@@ -167,6 +167,13 @@ Deno.test("diagnose() finds a firewall's rule at a host although a few of its co
   deepEqual(codesWithSlow(["ac", "cb"], limited), ["udp-limited c"]);
 });
 
+Deno.test("diagnose() blames no healthy member for a limit of UDP when three of its peers lose packets", () => {
+  const passes = { b: 100, c: 100, d: 1_000 } as Readonly<Record<string, number>>;
+  const slow = [..."aefgh"].map((from) => `${from}b`);
+  const found = codesWithSlow(slow, { udp: (_, to) => passes[to] ?? 1_400 });
+  deepEqual(found.filter((one) => /^udp-limited [aefgh]/.test(one)), []);
+});
+
 Deno.test("diagnose() needs a minute between the first and the last lost ping, whenever it is asked", () => {
   const lostAt = (...agesS: number[]) => codesWithSlow(["ac", "cb"], {}, (ageS) => agesS.includes(ageS));
   deepEqual(lostAt(24, 42, 60), []);
