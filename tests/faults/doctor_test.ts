@@ -196,10 +196,17 @@ async function troubleOnHost(cluster: FaultCluster, name: string): Promise<void>
       "-event-handler=user:hang=sleep 60",
     ],
   });
-  await disk.fill();
-  await disk.fillPage("snapshot");
-  for (const event of ["fail", "hang"]) await cluster.agent(name).event(event);
-  await sleep(5_000);
+  const agent = cluster.agent(name);
+  for (const event of ["fail", "hang"]) await agent.event(event);
+  // After its join, the agent replaces its files. That can free space again.
+  await eventually("the snapshot cannot be written", 30_000, async () => {
+    if ((await agent.client.report()).snapshot?.error) return true;
+    await disk.fill();
+    await disk.fillPage("snapshot");
+    await agent.event("write");
+    return false;
+  }, 2_000);
+  await sleep(3_000);
   const expected = [`snapshot-failed ${name}`, `handler-failed ${name}`, `handler-slow ${name}`];
   await finds(cluster, "disk and handlers", { [HEALTHY]: expected, [name]: expected });
 }

@@ -102,8 +102,8 @@ export class SmallDisk {
    */
   async fillPage(name: string): Promise<void> {
     const { size } = await Deno.stat(this.#path(name));
-    const text = `#${"-".repeat(4_096 - size % 4_096 - 2)}\n`;
-    await Deno.writeTextFile(this.#path(name), text, { append: true });
+    const text = `#${"-".repeat(4_096)}`.slice(0, 4_095 - size % 4_096) + "\n";
+    if (size % 4_096 > 0) await Deno.writeTextFile(this.#path(name), text, { append: true });
   }
 
   /** Frees the space that {@linkcode fill} took. */
