@@ -21,6 +21,10 @@ Deno.test("events: a joiner whose fetch is held up by a cut skips no event from 
   for (const seed of [8503, 8690]) deepEqual(runEvents(seed).breaches, []);
 });
 
+Deno.test("events: a joiner gets an event with a low Lamport time that is sent a millisecond after its join", () => {
+  deepEqual(runEvents(890).breaches, []);
+});
+
 Deno.test("events: 20 random runs keep the promise", () => {
   for (let seed = 1; seed <= 20; seed++) {
     const { breaches, deliveries } = runEvents(seed);

@@ -50,8 +50,8 @@ export class Fetcher {
   /** When there was last a reason to hope that a fetch brings events. */
   #newsMs = -Infinity;
   #attempts = 0;
-  /** When the first of the slow replies arrived that have come since the last quick one. */
-  #slowSinceMs = Infinity;
+  /** A request dates the join of this node earlier by this time, because the request itself takes time to arrive. */
+  #marginMs = GAP_MS;
 
   constructor(engine: SerfEngine, parts: Parts) {
     this.#engine = engine;
@@ -110,7 +110,7 @@ export class Fetcher {
     const { atMs, lTime } = start.joined;
     const request: Partial<LogMessage> = {
       wants: this.#wants(),
-      joinedAgeMs: nowMs - atMs,
+      joinedAgeMs: nowMs - atMs + this.#marginMs,
       joinedTime: lTime,
     };
     if (differing !== undefined) request.buckets = store.buckets();
@@ -124,12 +124,12 @@ export class Fetcher {
     const { clock, metrics } = this.#engine;
     const { name } = member;
     this.#running.add(this.#awaited = name);
-    const sentMs = this.#lastMs = clock.nowMs();
+    const sentMs = this.#lastMs = clock.nowMs(), marginMs = this.#marginMs;
     metrics.counter("serf.user_events.fetches", 1);
     this.#parts.peers.request(member, request, (reply) => {
       this.#running.delete(name);
       if (this.#awaited === name) this.#awaited = undefined;
-      const hasNews = reply !== undefined && this.onReply(this.#trusted(reply, sentMs));
+      const hasNews = reply !== undefined && this.onReply(this.#trusted(reply, sentMs, marginMs));
       if (hasNews) this.#newsMs = clock.nowMs();
       const isFull = hasNews &&
         reply.events.reduce((sum, { message }) => sum + message.length, 0) >= FULL_BYTES;
@@ -139,13 +139,13 @@ export class Fetcher {
   }
 
   /**
-   * A request that was held up makes its receiver date the join of this node too late, so the reply can tell this node to
-   * skip events that were sent after its join. The next fetch asks again. If that is slow too, the network is slow.
+   * A request that took longer than its margin can make the receiver date the join of this node too late. The reply
+   * would then skip events that were sent after the join. So the next fetch asks again, with a larger margin.
    */
-  #trusted(reply: LogMessage, sentMs: number): LogMessage {
-    const nowMs = this.#engine.clock.nowMs(), isQuick = nowMs - sentMs <= this.#patienceMs;
-    this.#slowSinceMs = isQuick ? Infinity : Math.min(this.#slowSinceMs, nowMs);
-    if (isQuick || sentMs >= this.#slowSinceMs) return reply;
+  #trusted(reply: LogMessage, sentMs: number, marginMs: number): LogMessage {
+    const tookMs = this.#engine.clock.nowMs() - sentMs;
+    this.#marginMs = Math.max(GAP_MS, 2 * tookMs);
+    if (tookMs <= marginMs) return reply;
     return { ...reply, heads: reply.heads.map((head) => ({ ...head, start: 0 })) };
   }
 
