@@ -25,6 +25,10 @@ Deno.test("events: a joiner gets an event with a low Lamport time that is sent a
   deepEqual(runEvents(890).breaches, []);
 });
 
+Deno.test("events: a member asks all others in turn, and finds the only one that still has an event", () => {
+  deepEqual(runEvents(1101).breaches, []);
+});
+
 Deno.test("events: 20 random runs keep the promise", () => {
   for (let seed = 1; seed <= 20; seed++) {
     const { breaches, deliveries } = runEvents(seed);

@@ -28,9 +28,9 @@ interface Parts {
 }
 
 /**
- * One fetch asks for the gaps of all logs. It goes to the member that has announced the events, or else in turn to a
- * random member and to the sender. The longer nothing arrives, the longer the pauses are. If a member does not answer at
- * once, the next fetch does not wait for it.
+ * One fetch asks for the gaps of all logs. It goes to the member that has announced the events, or else alternately to
+ * the next member of the list and to the sender. The longer nothing arrives, the longer the pauses are. If a member does
+ * not answer at once, the next fetch does not wait for it.
  */
 export class Fetcher {
   /** Handles a reply. @returns true if it had news, or if it must be repeated. */
@@ -163,11 +163,11 @@ export class Fetcher {
     const source = this.#idle(log.source);
     // A reply with news names its member as the source again.
     for (const other of lacking) if (other.source === source?.name) other.source = undefined;
-    const sender = source === undefined && this.#attempts++ % 2 === 1
-      ? this.#idle(peers.senderOf(log))
-      : undefined;
-    return source ?? sender ??
-      peers.sample(1, ({ name, isCurrent }) => isCurrent && !this.#running.has(name))[0];
+    if (source !== undefined) return source;
+    const turn = this.#attempts++, { all } = this.#engine.table;
+    const name = turn % 2 === 1 ? peers.senderOf(log) : all[(turn / 2) % all.length]!.name;
+    return this.#idle(name) ??
+      peers.sample(1, (other) => other.isCurrent && !this.#running.has(other.name))[0];
   }
 
   /** The gaps of the logs whose turn it was last. Logs that hold events back come before the others. */
