@@ -78,8 +78,8 @@ const EVERYWHERE: readonly Difference[] = [
     "$1:",
   ],
   [
-    "Where no name server answers, the system's resolver knows no such host, and Go's tells how it failed.",
-    /(lookup \S*): (?:read udp \S+: i\/o timeout|dial udp \S+: connect: network is unreachable)/g,
+    "Where no name server answers, Go tells how it failed, Deno 2.9 that it is temporary, and Deno 2.4 nothing.",
+    /(lookup \S*): (?:read udp \S+: i\/o timeout|dial udp \S+: connect: network is unreachable|Temporary failure.*)/g,
     "$1: no such host",
   ],
   [
