@@ -1,8 +1,9 @@
 /** Names, tags and payloads with line ends and escape sequences: logs and terminals show them escaped. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { commandAt, eventually, membersOf, runCommand, sleep, withAgents } from "../../lab/agents.ts";
+import { commandAt, eventually, membersOf, runCommand, withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
 import { Forger } from "../support/forger.ts";
+import { RunningChild } from "../support/running_child.ts";
 
 const HOST = "127.18.1.1";
 /** A forged log line, then a sequence that clears a line of a terminal. */
@@ -73,14 +74,10 @@ testOurs(
     }),
 );
 
-/** The output of `monitor` in its first second. */
+/** The output of `monitor`, up to the end of the forged payload. */
 async function monitorText(binary: string, rpc: string): Promise<string> {
-  const monitor = new Deno.Command(binary, {
-    args: ["monitor", "-log-level=debug", `-rpc-addr=${rpc}`],
-    stdin: "null",
-    stdout: "piped",
-  }).spawn();
-  await sleep(1_000);
-  monitor.kill("SIGINT");
-  return new TextDecoder().decode((await monitor.output()).stdout);
+  const monitor = new RunningChild(binary, ["monitor", "-log-level=debug", `-rpc-addr=${rpc}`], "/");
+  await eventually("monitor shows what came", 20_000, () => monitor.stdout.includes("last line\n"))
+    .finally(() => monitor.kill());
+  return monitor.stdout;
 }
