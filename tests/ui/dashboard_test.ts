@@ -8,6 +8,8 @@ import { HAS_BROWSER, withBrowser, withPage } from "../../lab/dashboard/browser.
 
 const NETWORK = "127.0.73";
 const LIMIT = { timeout: 45_000 };
+/** For a minute after some pings were lost, the verdict is "There may be a problem". Then the page must ask again. */
+const ALL_CLEAR_LIMIT = { timeout: 150_000 };
 
 /** Registers a test that needs our executable and a browser. */
 function testDashboard(name: string, run: (ours: string) => Promise<void>): void {
@@ -50,7 +52,10 @@ testDashboard("shows failed members, leaves, events, queries and findings as the
       // On a busy machine, the agents really pause, and the doctor says so for ten minutes.
       const findings = page.locator(".finding"), pauses = { hasText: "process-paused" };
       const noProblems = async () => {
-        await page.getByText("No problems found").or(findings.filter(pauses)).first().waitFor(LIMIT);
+        await page.getByText("No problems found").or(findings.filter(pauses)).first().waitFor(ALL_CLEAR_LIMIT)
+          .catch(async (cause) => {
+            throw new Error(await commandAt(ours, first, "doctor").catch(String), { cause });
+          });
         await findings.filter({ hasNotText: pauses.hasText }).first().waitFor({
           ...LIMIT,
           state: "detached",
