@@ -43,3 +43,8 @@ export function linksByMember(links: readonly PingedLink[]): ReadonlyMap<string,
 export function linksWith(links: readonly PingedLink[], name: string): PingedLink[] {
   return links.filter(({ ends }) => ends.includes(name));
 }
+
+/** The age of the latest of some pings; Infinity without one. There can be too many for the arguments of Math.min. */
+export function leastAgeS(agesS: readonly number[]): number {
+  return agesS.reduce((leastS, ageS) => Math.min(leastS, ageS), Infinity);
+}

@@ -7,6 +7,8 @@ import type { AgentReport, LinkCheck, MemberReport } from "./report.ts";
 
 /** With this many checks in each direction, random loss makes only one direction fail in at most one of 8 000 diagnoses. */
 const ONE_WAY_CHECKS_MIN = 7;
+/** The shortest time after which Linux sends a lost packet of a TCP connection again. */
+const RESEND_MS = 180;
 
 /** The result of pings from the agent `from` to another member. */
 export interface CheckedLink extends LinkCheck {
@@ -20,8 +22,26 @@ export function isRefused({ tcpError }: LinkCheck): boolean {
 }
 
 /** True if the ping over TCP, or the pings of some size over UDP, got no answer. */
-export function isFaulty({ udpMs, udpBytes, udpBytesMax, tcpMs }: LinkCheck): boolean {
-  return udpMs === undefined || tcpMs === undefined || udpBytes < udpBytesMax;
+export function isFaulty(check: LinkCheck): boolean {
+  return check.tcpMs === undefined || losesUdp(check);
+}
+
+/** True if the pings of some size over UDP got no answer. */
+export function losesUdp({ udpMs, udpBytes, udpBytesMax }: LinkCheck): boolean {
+  return udpMs === undefined || udpBytes < udpBytesMax;
+}
+
+/** True if the ping over TCP got no answer, or got it only after a packet was sent again. */
+export function losesTcp(check: CheckedLink): boolean {
+  return check.tcpMs === undefined || hasResent(check);
+}
+
+/**
+ * True if a TCP connection took much longer than its two round trips. Either one of its packets was lost and sent again,
+ * or one of its hosts is busy.
+ */
+export function hasResent({ roundTripMs, tcpMs = 0 }: CheckedLink): boolean {
+  return tcpMs > 2 * roundTripMs + RESEND_MS;
 }
 
 export class ReportIndex {

@@ -2,20 +2,17 @@
  * Finds hosts that lose a large part of their packets. The pings of the regular probes do not show this, because the other
  * members often declare such a host failed, and then forget their pings to it.
  */
-import type { CheckedLink, ReportIndex } from "../report_index.ts";
+import { type CheckedLink, losesTcp, losesUdp, type ReportIndex } from "../report_index.ts";
 import { findCulprits } from "../culprits.ts";
 import type { Finding } from "../finding.ts";
 import { answersLate } from "./late_answers.ts";
 import { lossAdvice } from "./loss.ts";
-import { hasResent } from "./udp_limit.ts";
 
 /**
  * Each check notes the largest packet that has passed. Loss counts as random only if the checks show at least this many
  * different sizes. With a firewall or a wrong MTU, the size is always the same.
  */
 const LIMITS_MIN = 2;
-const losesUdp = ({ udpBytes, udpBytesMax }: CheckedLink) => udpBytes < udpBytesMax;
-const losesTcp = (check: CheckedLink) => check.tcpMs === undefined || hasResent(check);
 
 /** Later checks ignore the hosts that this one finds, because the loss explains all their failed links. */
 export function heavyLoss(facts: ReportIndex): Finding[] {

@@ -1,12 +1,12 @@
 /** Finds members and links that lose packets, from the pings of the regular probes of the last minutes. */
 import { advise } from "../advice.ts";
-import type { CheckedLink, ReportIndex } from "../report_index.ts";
+import { type CheckedLink, hasResent, losesTcp, losesUdp, type ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { listNames } from "../text.ts";
-import { linksWith, type PingedLink } from "../pinged_links.ts";
+import { leastAgeS, linksWith, type PingedLink } from "../pinged_links.ts";
 import { answersLate, lateMembers } from "./late_answers.ts";
 import { CHANCE_MIN, silentByChance } from "./silence.ts";
-import { hasResent, limitFinding } from "./udp_limit.ts";
+import { limitFinding } from "./udp_limit.ts";
 
 /**
  * A member is reported if it has lost this fraction of its pings, and at least MEMBER_LOST_MIN of them. The aim is to find
@@ -124,7 +124,7 @@ function busyHost(facts: ReportIndex, name: string, links: readonly PingedLink[]
 function losesNow(facts: ReportIndex, { ends }: PingedLink): boolean {
   return facts.checks.some((check) =>
     ends.includes(check.from) && ends.includes(check.to) &&
-    (hasResent(check) || check.tcpMs === undefined || check.udpBytes < check.udpBytesMax)
+    (losesTcp(check) || losesUdp(check))
   );
 }
 
@@ -141,19 +141,14 @@ function isSlowNow(facts: ReportIndex, name: string): boolean {
 function isOnlyUdp(facts: ReportIndex, name: string, links: readonly PingedLink[]): boolean {
   const checks = facts.checks.filter(({ from, to }) => from === name || to === name);
   return !isOver(links) && (1 - lostRatio(links)) ** checks.length < CHANCE_MIN &&
-    checks.every((check) => check.tcpMs !== undefined && !hasResent(check));
+    !checks.some(losesTcp);
 }
 
 /** True if so many pings were answered after the last lost one that the fault has certainly ended. */
 function isOver(links: readonly PingedLink[]): boolean {
-  const lastS = lastLostS(links);
+  const lastS = leastAgeS(links.flatMap(({ lost }) => lost));
   const answered = links.flatMap((link) => link.answered).filter((ageS) => ageS < lastS);
   return (1 - lostRatio(links)) ** answered.length < CHANCE_MIN;
-}
-
-/** The age of the last lost ping; Infinity without one. */
-function lastLostS(links: readonly PingedLink[]): number {
-  return links.flatMap(({ lost }) => lost).reduce((leastS, ageS) => Math.min(leastS, ageS), Infinity);
 }
 
 /** Finds the member that loses most pings. Then leaves out its links, and searches for the next one. */
@@ -244,7 +239,7 @@ function isSteady(
   lostMin: number,
   periodsMin = PERIODS_MIN,
 ): boolean {
-  const ages = links.flatMap(({ lost }) => lost), lastS = lastLostS(links);
+  const ages = links.flatMap(({ lost }) => lost), lastS = leastAgeS(ages);
   const periods = new Set(ages.map((ageS) => periodOf(ageS - lastS))).size;
   return ages.length >= lostMin && lastS < RECENT_S && lostRatio(links) >= ratioMin &&
     (periods >= periodsMin || periods >= PERIODS_MIN && groupsOfLost(links) >= GROUPS_MIN);

@@ -1,5 +1,5 @@
 /** Finds links on which small UDP packets pass, but large ones do not. The cause is a wrong MTU, or a saturated link. */
-import type { CheckedLink, ReportIndex } from "../report_index.ts";
+import { type CheckedLink, losesUdp, type ReportIndex } from "../report_index.ts";
 import { advise } from "../advice.ts";
 import { findOneWayCulprits } from "../culprits.ts";
 import type { Finding } from "../finding.ts";
@@ -15,14 +15,14 @@ const QUEUED_MS = 10;
  * Finds members and links that lose large UDP packets. Each ping tests only one direction, because its ack is small.
  */
 export function droppedPackets(facts: ReportIndex): Finding[] {
-  const answered = facts.steadyChecks((check) => !losesLargePackets(check))
+  const answered = facts.steadyChecks((check) => !losesUdp(check))
     .filter(({ udpMs }) => udpMs !== undefined);
   // The pings to a busy process fill its socket. Then any of them can be lost.
-  const busy = lateMembers(facts, answered.filter(losesLargePackets).map(({ to }) => to));
+  const busy = lateMembers(facts, answered.filter(losesUdp).map(({ to }) => to));
   const isClear = (name: string) => !busy.has(name) && !facts.limitedMembers.has(name);
   const checks = answered.filter(({ from, to }) => isClear(from) && isClear(to));
   const { inbound, outbound, rest } = findOneWayCulprits(
-    checks.map((check) => ({ from: check.from, to: check.to, isOk: !losesLargePackets(check) })),
+    checks.map((check) => ({ from: check.from, to: check.to, isOk: !losesUdp(check) })),
   );
   const findings = [...new Set([...inbound.keys(), ...outbound.keys()])].map((name) => {
     const host = facts.describe(name);
@@ -31,9 +31,7 @@ export function droppedPackets(facts: ReportIndex): Finding[] {
       : outbound.has(name)
       ? `to and from ${host}`
       : `to ${host}`;
-    const short = checks.filter((check) =>
-      losesLargePackets(check) && (check.to === name || check.from === name)
-    );
+    const short = checks.filter((check) => losesUdp(check) && (check.to === name || check.from === name));
     return finding(facts, name, where, short);
   });
   // One direction can lose a packet by chance. So two members are reported only if both directions lose large packets.
@@ -49,10 +47,6 @@ export function droppedPackets(facts: ReportIndex): Finding[] {
       return finding(facts, from, `between ${facts.describe(from)} and ${facts.describe(to)}`, short);
     }),
   ];
-}
-
-function losesLargePackets({ udpBytes, udpBytesMax }: CheckedLink): boolean {
-  return udpBytes < udpBytesMax;
 }
 
 /**

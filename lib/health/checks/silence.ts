@@ -1,6 +1,6 @@
 /** Decides whether a check got no answer by bad luck, or because the link is blocked. */
 import type { CheckedLink, ReportIndex } from "../report_index.ts";
-import { linksByMember, type PingedLink } from "../pinged_links.ts";
+import { leastAgeS, linksByMember, type PingedLink } from "../pinged_links.ts";
 import { lateMembers } from "./late_answers.ts";
 
 /** Bad luck is accepted as the explanation of an observation only if it has at least this probability. */
@@ -48,7 +48,7 @@ export function silentByChance(facts: ReportIndex): ReadonlySet<CheckedLink> {
  */
 function isChance(links: readonly PingedLink[], count: number): boolean {
   const answered = links.flatMap((link) => link.answered), lost = links.flatMap((link) => link.lost);
-  const lastS = answered.reduce((leastS, ageS) => Math.min(leastS, ageS), Infinity);
+  const lastS = leastAgeS(answered);
   const earlier = lost.filter((ageS) => ageS > lastS).length, since = lost.length - earlier;
   return earlier > 0 && (earlier / (earlier + answered.length)) ** (since + count) >= CHANCE_MIN;
 }

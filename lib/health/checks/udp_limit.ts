@@ -1,6 +1,6 @@
-/** Finds hosts whose firewall limits the rate of UDP packets: some of these are lost, but TCP works. */
+/** Finds hosts whose firewall limits the rate of UDP packets: some UDP packets are lost, but TCP works. */
 import { advise } from "../advice.ts";
-import type { CheckedLink, ReportIndex } from "../report_index.ts";
+import { type CheckedLink, hasResent, losesUdp, type ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { listNames } from "../text.ts";
 import { answersLate } from "./late_answers.ts";
@@ -11,13 +11,6 @@ const PEERS_MIN = 3;
 const SMALL_BYTES = 576;
 /** Packets of that size must be lost on the links to at least this many members. */
 const SMALL_PEERS_MIN = 2;
-/** The shortest time after which Linux sends a lost packet of a TCP connection again. */
-export const RESEND_MS = 180;
-
-/** True if a TCP connection took much longer than its two round trips. One of its packets was then lost and sent again. */
-export function hasResent({ roundTripMs, tcpMs = 0 }: CheckedLink): boolean {
-  return tcpMs > 2 * roundTripMs + RESEND_MS;
-}
 
 /**
  * A check sends its pings all at once, so a rate limit drops some of them, on different links each time. The host with the
@@ -26,12 +19,11 @@ export function hasResent({ roundTripMs, tcpMs = 0 }: CheckedLink): boolean {
 export function limitedUdp(facts: ReportIndex): Finding[] {
   const checks = facts.unexplainedChecks();
   const names = [...new Set(checks.flatMap(({ from, to }) => [from, to]))];
-  const isShort = (check: CheckedLink) => check.udpBytes < check.udpBytesMax || check.udpMs === undefined;
-  const shortCount = checks.filter(isShort).length;
+  const shortCount = checks.filter(losesUdp).length;
   return names.flatMap((name) => {
     const own = checks.filter(({ from, to }) => from === name || to === name);
     const peerOf = ({ from, to }: CheckedLink) => from === name ? to : from;
-    const short = own.filter(isShort);
+    const short = own.filter(losesUdp);
     const peers = [...new Set(short.map(peerOf))];
     const fast = own.filter((check) => !hasResent(check)).length;
     // A busy host delays some connections too. But if other links lose packets as well, the peers can be the cause.
