@@ -6,6 +6,12 @@ import { basename } from "node:path";
 import { optionsOf, type Program } from "./compile.ts";
 
 /**
+ * Turns off what only `deno run` does: it looks for new versions, and it adds a directory with its own `node` to PATH.
+ * If PATH was not set, handlers would then find no other program.
+ */
+const LIKE_AN_EXECUTABLE = "DENO_NO_UPDATE_CHECK=1 DENO_DISABLE_NODE_SHIM=1";
+
+/**
  * Writes the script `file`. The directory `FILE.files` gets the program and a copy of the Deno that runs the build,
  * because other users may be unable to read the original. The script has absolute paths: it can be copied, and the
  * directory must stay.
@@ -18,8 +24,8 @@ export async function writeDenoWrapper(program: Program, file: string): Promise<
   for (const path of [entry, ...included]) await Deno.copyFile(path, `${directory}/${basename(path)}`);
   await Deno.copyFile(Deno.execPath(), `${directory}/deno`);
   const command = [`${directory}/deno`, "run", ...optionsOf(program), `${directory}/${basename(entry)}`];
-  // An executable does not look for new versions of Deno either. A test hides /bin/sh from the agent.
-  const script = `#!/bin/bash\nDENO_NO_UPDATE_CHECK=1 exec ${command.map(quoted).join(" ")} "$@"\n`;
+  // A test hides /bin/sh from the agent.
+  const script = `#!/bin/bash\n${LIKE_AN_EXECUTABLE} exec ${command.map(quoted).join(" ")} "$@"\n`;
   await Deno.remove(file).catch(() => {});
   await Deno.writeTextFile(file, script, { mode: 0o755 });
 }

@@ -58,7 +58,8 @@ testOurs(
       signed: { http: `https://localhost:${tls}/` },
       skipped: { http: `https://127.0.0.1:${tls}/`, tls_skip_verify: true },
       tcp: { tcp: at },
-      command: { command: "true" },
+      // The agent has no PATH, so the shell searches its own directories.
+      command: { command: "sleep 0" },
     };
     const bad = {
       dead: [{ http: "http://127.0.39.1:9/" }, /connection refused/],
