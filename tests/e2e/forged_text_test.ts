@@ -77,7 +77,7 @@ testOurs(
 /** The output of `monitor`, up to the end of the forged payload. */
 async function monitorText(binary: string, rpc: string): Promise<string> {
   const monitor = new RunningChild(binary, ["monitor", "-log-level=debug", `-rpc-addr=${rpc}`], "/");
-  await eventually("monitor shows what came", 20_000, () => monitor.stdout.includes("last line\n"))
-    .finally(() => monitor.kill());
+  ok(await monitor.until("last line\n", 20_000), monitor.stdout + monitor.stderr);
+  await monitor.kill();
   return monitor.stdout;
 }

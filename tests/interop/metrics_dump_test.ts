@@ -1,6 +1,6 @@
 /** SIGUSR1: both agents print the metrics of the complete intervals to standard error, in the same format. */
 import { deepEqual, ok } from "../support/assert.ts";
-import { sleep } from "../../lab/agents.ts";
+import { eventually, sleep } from "../../lab/agents.ts";
 import { isScript, testBoth } from "../../lab/binaries.ts";
 import { RunningChild } from "../support/running_child.ts";
 
@@ -43,7 +43,13 @@ testBoth("metrics: both agents print the same names at SIGUSR1, in the same form
     await sleep(INTERVAL_MS);
     deepEqual(agents.map(({ stderr }) => stderr), ["", ""], "no interval was over");
     signalBoth();
-    await sleep(1_000); // there is no sign that the output is complete
+    // Nothing marks the end of the output, so it counts as complete when it has not grown for a second.
+    let before = "";
+    await eventually("both have printed their metrics", LIMIT_MS, () => {
+      const outputs = agents.map(({ stderr }) => stderr), hasGrown = outputs.join() !== before;
+      before = outputs.join();
+      return !hasGrown && !outputs.includes("");
+    }, 1_000);
     const [wanted, shown] = agents.map(({ stderr }) => kindsIn(stderr));
     ok(wanted!.some((line) => line.includes("serf-agent.serf.member.join")), wanted!.join("\n"));
     deepEqual(shown, wanted);

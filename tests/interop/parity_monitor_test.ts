@@ -1,36 +1,24 @@
 /** `serf monitor` of both programs with one agent: the same lines, events and exit codes. */
 import { equal, ok } from "../support/assert.ts";
-import { eventually, runCommand, type RunningAgent, sleep, withAgents } from "../../lab/agents.ts";
+import { eventually, runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
 import { testBoth } from "../../lab/binaries.ts";
+import { RunningChild } from "../support/running_child.ts";
 
-/** A running `serf monitor`. */
-class Monitor {
-  readonly #child: Deno.ChildProcess;
+const LIMIT_MS = 20_000;
 
-  constructor(program: string, rpc: string, level: string) {
-    this.#child = new Deno.Command(program, {
-      args: ["monitor", `-rpc-addr=${rpc}`, `-log-level=${level}`],
-      clearEnv: true,
-      stdin: "null",
-      stdout: "piped",
-      stderr: "piped",
-    }).spawn();
-  }
+/** Waits for the end of a monitor. @returns its log lines and events, sorted, because HashiCorp's order is random. */
+async function resultOf(monitor: RunningChild): Promise<string> {
+  const code = await monitor.ended(LIMIT_MS), { stdout, stderr } = monitor;
+  const events = Array.from(stdout.matchAll(/^Event Info:\n((?:\t.*\n)*)/gm), (match) => {
+    return "Event Info:\n" + match[1]!.split("\n").sort().join("\n");
+  });
+  const lines = stdout.replace(/^Event Info:\n(?:\t.*\n)*/gm, "").split("\n");
+  return JSON.stringify({ code, stderr, events: events.sort(), lines: comparable(lines) }, null, 1);
+}
 
-  interrupt(): void {
-    this.#child.kill("SIGINT");
-  }
-
-  /** The output: log lines and events, sorted, because HashiCorp's order is random. */
-  async finished(): Promise<string> {
-    const { code, stdout, stderr } = await this.#child.output();
-    const [text, complaint] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes));
-    const events = Array.from(text!.matchAll(/^Event Info:\n((?:\t.*\n)*)/gm), (match) => {
-      return "Event Info:\n" + match[1]!.split("\n").sort().join("\n");
-    });
-    const lines = text!.replace(/^Event Info:\n(?:\t.*\n)*/gm, "").split("\n");
-    return JSON.stringify({ code, complaint, events: events.sort(), lines: comparable(lines) }, null, 1);
-  }
+/** Waits until all monitors have printed `text`. */
+async function allShow(monitors: readonly RunningChild[], text: string): Promise<void> {
+  for (const monitor of monitors) ok(await monitor.until(text, LIMIT_MS), monitor.stdout + monitor.stderr);
 }
 
 /** Removes the lines about connections of the test's own commands. */
@@ -51,23 +39,25 @@ testBoth(
         10_000,
         () => agent.output.includes("event: member-join"),
       );
+      // A monitor subscribes to the events, and then to the log, which begins with earlier lines such as this warning.
+      await runCommand(theirs, ["join", `-rpc-addr=${agent.rpc}`, "127.0.30.18"]);
       const watch = (level: string) =>
-        [ours, theirs].map((program) => new Monitor(program, agent.rpc, level));
+        [ours, theirs].map((program) =>
+          new RunningChild(program, ["monitor", `-rpc-addr=${agent.rpc}`, `-log-level=${level}`], "/")
+        );
       const interrupted = watch("info"), ended = watch("WARN");
-      await eventually("four monitors are connected", 20_000, () => {
-        return agent.output.split("agent.ipc: Accepted client").length > 4;
-      });
-      await sleep(300); // the log does not show the monitors' next requests
+      await allShow([...interrupted, ...ended], "[WARN] agent: error joining");
       await makeEvents(theirs, agent, other);
-      await sleep(500); // the time that log lines and events need to reach the monitors
-      for (const monitor of interrupted) monitor.interrupt();
-      const [ownEvents, theirEvents] = await Promise.all(interrupted.map((monitor) => monitor.finished()));
+      await allShow([...interrupted, ...ended], '"member-update"');
+      await allShow(interrupted, "event: member-update");
+      for (const monitor of interrupted) monitor.signal("SIGINT");
+      const [ownEvents, theirEvents] = await Promise.all(interrupted.map(resultOf));
       for (const event of ["member-join", "member-update", "deploy", "load"]) {
         ok(theirEvents!.includes(event), event);
       }
       equal(ownEvents!, theirEvents!);
       await agent.kill();
-      const [ownEnd, theirEnd] = await Promise.all(ended.map((monitor) => monitor.finished()));
+      const [ownEnd, theirEnd] = await Promise.all(ended.map(resultOf));
       equal(ownEnd!, theirEnd!);
     }),
 );
