@@ -46,8 +46,8 @@ function canIsolate(): boolean {
 
 async function runFile(file: string, prefix: readonly string[]): Promise<FileResult> {
   const startMs = performance.now();
-  // `deno task check` checks the types once for all files.
-  const test = [Deno.execPath(), "test", "--quiet", "--no-check", "--allow-all", file];
+  // `deno task check` checks the types once for all files. `--quiet` would hide the agents' logs that a failed test prints.
+  const test = [Deno.execPath(), "test", "--no-check", "--allow-all", file];
   // A pipe would stay open as long as any agent that a failed test has left behind.
   const log = await Deno.makeTempFile({ prefix: "serf-test-output-" });
   const args = ["-c", 'exec "$@" >"$0" 2>&1', log, ...prefix, ...test];

@@ -2,7 +2,7 @@
  * Uses each call of the installed library, with members or with clients. It must end by itself, and print no warning.
  * Arguments: `Member` or `Client`, the beginning of the addresses, and the process ID of the agent on the host 1.
  */
-import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
+import { deepStrictEqual as deepEqual, match, ok, rejects, strictEqual as equal } from "node:assert/strict";
 import { execFile } from "node:child_process";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";

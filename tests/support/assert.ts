@@ -4,8 +4,23 @@
  */
 import strict from "node:assert/strict";
 
-export const deepEqual: typeof strict.deepStrictEqual = strict.deepStrictEqual;
-export const equal: typeof strict.strictEqual = strict.strictEqual;
-export const notDeepEqual: typeof strict.notDeepStrictEqual = strict.notDeepStrictEqual;
-export const notEqual: typeof strict.notStrictEqual = strict.notStrictEqual;
-export { doesNotThrow, match, ok, rejects, throws } from "node:assert/strict";
+export const deepEqual: typeof strict.deepStrictEqual = keepingValues(strict.deepStrictEqual);
+export const equal: typeof strict.strictEqual = keepingValues(strict.strictEqual);
+export const match: typeof strict.match = keepingValues(strict.match);
+export const notDeepEqual: typeof strict.notDeepStrictEqual = keepingValues(strict.notDeepStrictEqual);
+export const notEqual: typeof strict.notStrictEqual = keepingValues(strict.notStrictEqual);
+export { doesNotThrow, ok, rejects, throws } from "node:assert/strict";
+
+/** Node.js prints a message in place of the compared values. A failure that is hard to repeat must show both. */
+function keepingValues<A, E>(assertion: (actual: A, expected: E) => void) {
+  return function compare(actual: A, expected: E, message?: string | Error): void {
+    try {
+      assertion(actual, expected);
+    } catch (cause) {
+      const { message: values } = cause as Error;
+      const error = new Error(message === undefined ? values : `${message}\n${values}`);
+      Error.captureStackTrace(error, compare);
+      throw error;
+    }
+  };
+}

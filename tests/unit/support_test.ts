@@ -1,12 +1,18 @@
 import strict from "node:assert/strict";
 import { withAgents, withPeers } from "../../lab/agents.ts";
-import { deepEqual, equal, notDeepEqual, notEqual, ok, rejects } from "../support/assert.ts";
+import { deepEqual, equal, match, notDeepEqual, notEqual, ok, rejects } from "../support/assert.ts";
 
 Deno.test("equal() and deepEqual() distinguish a number from its text", () => {
   strict.throws(() => equal<unknown>(1, "1"));
   strict.throws(() => deepEqual<unknown>({ a: 1 }, { a: "1" }));
   notEqual(1, "1");
   notDeepEqual([1], ["1"]);
+});
+
+Deno.test("a failed comparison shows its message and the actual value", () => {
+  strict.throws(() => match("sleep: not found", /^no result/, "slow"), /slow\n[^]*sleep: not found/);
+  strict.throws(() => equal<number>(71, 72, "count"), /count\n[^]*71/);
+  strict.throws(() => deepEqual(["web1"], [], "members"), /members\n[^]*web1/);
 });
 
 /** Runs `attempt` with a program that starts like an agent, prints `line` to standard error, and ends. */

@@ -1,4 +1,4 @@
-import { equal } from "node:assert/strict";
+import { equal } from "../../support/assert.ts";
 import { isSameToken } from "../../../lib/access/token.ts";
 
 Deno.test("isSameToken() accepts only the configured token", () => {

@@ -1,4 +1,4 @@
-import { deepEqual, equal, notEqual, ok, throws } from "node:assert/strict";
+import { deepEqual, equal, notEqual, ok, throws } from "../../support/assert.ts";
 import { LogLevel } from "../../../lib/base/ports.ts";
 import { Timer } from "../../../lib/base/timer_heap.ts";
 import { Faults } from "../../../lib/sim/faults.ts";
