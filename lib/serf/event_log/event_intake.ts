@@ -209,7 +209,8 @@ export class EventIntake {
     if (verdict !== "new" && this.#mayBePast(log, number, { atMs, lTime }, verdict, isOwed)) return undefined;
     if (verdict === "ignored") eventBuffer.record(lTime, name, payload, { ...inRing, isWanted: true });
     const opensGap = number > log.head + 1, isLate = log.gapOf(number)?.isReported;
-    const logged = { number, lTime, atMs, message: this.#copy(log, bytes), isGossiped: false };
+    const message = this.#copy(log, bytes);
+    const logged = { number, lTime, atMs, message, isGossiped: false, isDelivered: false };
     const isAdded = store.add(log, logged, clock.nowMs());
     if (opensGap) this.#onGap();
     if (!isAdded) return undefined;

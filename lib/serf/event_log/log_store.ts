@@ -136,7 +136,7 @@ export class LogStore {
 
   #drop(log: SenderLog, count: number): void {
     if (count === 0) return;
-    if (log.events.some((event, index) => index < count && log.isWaiting(event))) this.onCrowded(log);
+    if (log.firstWaiting < count) this.onCrowded(log);
     this.#bytes -= log.bytes;
     log.drop(count);
     this.#bytes += log.bytes;

@@ -21,6 +21,7 @@ export interface LoggedEvent extends Moment {
   readonly message: Uint8Array;
   /** True if this node has sent the event, or has received it by gossip. */
   isGossiped: boolean;
+  isDelivered: boolean;
 }
 
 /** The numbers `from` to `to`, which this node knows of and lacks. */
@@ -60,8 +61,8 @@ export class SenderLog {
   readonly gaps: Gap[] = [];
   /** The stored events, by number. The store of all logs limits their size. */
   readonly events: LoggedEvent[] = [];
-  /** The stored events that are not delivered yet, by number. */
-  readonly #waiting: LoggedEvent[] = [];
+  /** The index in {@linkcode events} of the first event that waits for its delivery. If none waits, the length of the list. */
+  firstWaiting = 0;
   /** The events up to this number were sent by the moment `#baseMoment`. This is known without the events themselves. */
   #base = 0;
   #baseMoment: Moment;
@@ -78,14 +79,16 @@ export class SenderLog {
 
   /** The event that can be delivered now. */
   get next(): LoggedEvent | undefined {
-    const event = this.#waiting[0];
+    const event = this.events[this.firstWaiting];
     if (event === undefined || this.gaps.length === 0) return event;
     return this.gaps.some((gap) => !gap.isReported && gap.from < event.number) ? undefined : event;
   }
 
   /** Records that {@linkcode next} is delivered. */
   take(): void {
-    this.#waiting.shift();
+    this.events[this.firstWaiting]!.isDelivered = true;
+    // The events after a late one can be delivered already.
+    while (this.events[this.firstWaiting]?.isDelivered) this.firstWaiting++;
   }
 
   lacks(number: number): boolean {
@@ -97,17 +100,14 @@ export class SenderLog {
   }
 
   find(number: number): LoggedEvent | undefined {
-    const event = this.events[indexOf(this.events, number)];
+    const event = this.events[this.indexOf(number)];
     return event?.number === number ? event : undefined;
   }
 
   /** The index in {@linkcode events} of the first event that has at least this number. */
   indexOf(number: number): number {
-    return indexOf(this.events, number);
-  }
-
-  isWaiting({ number }: LoggedEvent): boolean {
-    return this.#waiting[indexOf(this.#waiting, number)]?.number === number;
+    const { events } = this, isNewest = number > (events.at(-1)?.number ?? 0);
+    return isNewest ? events.length : countWhile(events, (event) => event.number < number);
   }
 
   /** Learns that the log has the event `number`, which was sent at `sent`. */
@@ -131,8 +131,9 @@ export class SenderLog {
       this.raise(number, event, nowMs);
       if (!this.#fill(number, nowMs)) return false;
     }
-    insert(this.events, event);
-    insert(this.#waiting, event);
+    const index = this.indexOf(number);
+    this.events.splice(index, 0, event);
+    this.firstWaiting = Math.min(this.firstWaiting, index);
     this.bytes += weightOf(event);
     return true;
   }
@@ -148,6 +149,7 @@ export class SenderLog {
   /** Removes the first `count` stored events. None of them may be waiting. */
   drop(count: number): void {
     for (const event of this.events.splice(0, count)) {
+      this.firstWaiting--;
       this.bytes -= weightOf(event);
       this.#setBase(event.number, event);
     }
@@ -166,7 +168,8 @@ export class SenderLog {
 
   /** The numbers that are done, as a list `[from, to, from, to, ...]`. */
   doneRanges(): number[] {
-    const waiting = this.#waiting.map(({ number }) => ({ from: number, to: number }));
+    const waiting = this.events.slice(this.firstWaiting).filter(({ isDelivered }) => !isDelivered)
+      .map(({ number }) => ({ from: number, to: number }));
     const ranges: number[] = [];
     let next = 1;
     for (const { from, to } of [...this.gaps, ...waiting].sort((a, b) => a.from - b.from)) {
@@ -227,16 +230,6 @@ export class SenderLog {
 
 export function weightOf({ message }: LoggedEvent): number {
   return EVENT_OVERHEAD_BYTES + message.length;
-}
-
-function insert(events: LoggedEvent[], event: LoggedEvent): void {
-  const last = events.at(-1);
-  if (last === undefined || last.number < event.number) events.push(event);
-  else events.splice(indexOf(events, event.number), 0, event);
-}
-
-function indexOf(events: readonly LoggedEvent[], number: number): number {
-  return countWhile(events, (event) => event.number < number);
 }
 
 /** The number of events for which `holds` is true, by binary search. These events must come first. */

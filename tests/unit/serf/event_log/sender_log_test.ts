@@ -6,8 +6,8 @@ import { SenderLog } from "../../../../lib/serf/event_log/sender_log.ts";
 const createLog = () => new SenderLog(1, { atMs: 0, lTime: 0n });
 
 function add(log: SenderLog, number: number): boolean {
-  const event = { number, lTime: BigInt(number), atMs: number, message: NO_BYTES, isGossiped: false };
-  return log.lacks(number) && log.add(event, 0);
+  const event = { number, lTime: BigInt(number), atMs: number, message: NO_BYTES };
+  return log.lacks(number) && log.add({ ...event, isGossiped: false, isDelivered: false }, 0);
 }
 
 function takeAll(log: SenderLog): number[] {
@@ -23,6 +23,23 @@ Deno.test("a log delivers each event once and in order, whatever the order of ar
     const log = createLog(), all = Array.from({ length: 40 }, (_, i) => i + 1);
     deepEqual([...numbers, ...all].flatMap((number) => add(log, number) ? takeAll(log) : []), all);
     deepEqual(log.gaps, []);
+  }));
+});
+
+Deno.test("a log delivers the lowest waiting event next, also after late events and drops", () => {
+  const steps = fc.array(fc.oneof(fc.integer({ min: 1, max: 40 }), fc.constantFrom("take", "drop")), {
+    maxLength: 120,
+    size: "max",
+  });
+  fc.assert(fc.property(steps, (steps) => {
+    const log = createLog(), waiting = new Set<number>();
+    for (const step of steps) {
+      if (step === "drop") log.drop(Math.ceil(log.firstWaiting / 2));
+      else if (step !== "take") add(log, step) && waiting.add(step);
+      else if (waiting.delete(Math.min(...waiting))) log.take();
+      for (const gap of log.gaps) gap.isReported = true;
+      equal(log.next?.number ?? Infinity, Math.min(...waiting));
+    }
   }));
 });
 
