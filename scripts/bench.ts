@@ -87,7 +87,9 @@ async function measure(options: BenchOptions): Promise<Row[]> {
   return rows;
 }
 
-const options = parseBenchOptions(Deno.args, `${ROOT}/scripts/bench/baseline.json`);
+// A quick run measures agents that still compile their code, so its ratios compare only with those of a quick run.
+const baselineName = Deno.args.includes("--quick") ? "baseline_quick" : "baseline";
+const options = parseBenchOptions(Deno.args, `${ROOT}/scripts/bench/${baselineName}.json`);
 const rows = await measure(options);
 console.log(options.isMarkdown ? renderMarkdown(rows) : renderText(rows));
 if (options.baseline !== undefined) {
