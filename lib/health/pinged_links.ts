@@ -44,7 +44,7 @@ export function linksWith(links: readonly PingedLink[], name: string): PingedLin
   return links.filter(({ ends }) => ends.includes(name));
 }
 
-/** The age of the latest of some pings; Infinity without one. There can be too many for the arguments of Math.min. */
+/** The smallest of the ages, or Infinity if there is none. The list can be too long for the arguments of Math.min. */
 export function leastAgeS(agesS: readonly number[]): number {
   return agesS.reduce((leastS, ageS) => Math.min(leastS, ageS), Infinity);
 }

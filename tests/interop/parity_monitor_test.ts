@@ -48,7 +48,8 @@ testBoth(
       const interrupted = watch("info"), ended = watch("WARN");
       await allShow([...interrupted, ...ended], "[WARN] agent: error joining");
       await makeEvents(theirs, agent, other);
-      await allShow([...interrupted, ...ended], '"member-update"');
+      // The last event has a log line and two fields, which HashiCorp's monitor prints in random order.
+      for (const field of ['"member-update"', '"k":"v"']) await allShow([...interrupted, ...ended], field);
       await allShow(interrupted, "event: member-update");
       for (const monitor of interrupted) monitor.signal("SIGINT");
       const [ownEvents, theirEvents] = await Promise.all(interrupted.map(resultOf));

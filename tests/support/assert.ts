@@ -11,7 +11,7 @@ export const notDeepEqual: typeof strict.notDeepStrictEqual = keepingValues(stri
 export const notEqual: typeof strict.notStrictEqual = keepingValues(strict.notStrictEqual);
 export { doesNotThrow, ok, rejects, throws } from "node:assert/strict";
 
-/** Node.js prints a message in place of the compared values. A failure that is hard to repeat must show both. */
+/** If the caller passes a message, Node.js omits the compared values. A failure that is hard to repeat must show both. */
 function keepingValues<A, E>(assertion: (actual: A, expected: E) => void) {
   return function compare(actual: A, expected: E, message?: string | Error): void {
     try {

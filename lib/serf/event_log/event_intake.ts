@@ -210,7 +210,7 @@ export class EventIntake {
     if (verdict === "ignored") eventBuffer.record(lTime, name, payload, { ...inRing, isWanted: true });
     const opensGap = number > log.head + 1, isLate = log.gapOf(number)?.isReported;
     const message = this.#copy(log, bytes);
-    const logged = { number, lTime, atMs, message, isGossiped: false, isDelivered: false };
+    const logged = { number, lTime, atMs, message, isGossiped: false, isDone: false };
     const isAdded = store.add(log, logged, clock.nowMs());
     if (opensGap) this.#onGap();
     if (!isAdded) return undefined;

@@ -1,4 +1,5 @@
 /** The events that one member has sent between two of its starts, as far as this node has them. */
+import { assert } from "../../base/assert.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 
 /** The maximum time for which a gap holds back the events after it. */
@@ -21,7 +22,8 @@ export interface LoggedEvent extends Moment {
   readonly message: Uint8Array;
   /** True if this node has sent the event, or has received it by gossip. */
   isGossiped: boolean;
-  isDelivered: boolean;
+  /** False while the event waits for its delivery. */
+  isDone: boolean;
 }
 
 /** The numbers `from` to `to`, which this node knows of and lacks. */
@@ -86,9 +88,9 @@ export class SenderLog {
 
   /** Records that {@linkcode next} is delivered. */
   take(): void {
-    this.events[this.firstWaiting]!.isDelivered = true;
-    // The events after a late one can be delivered already.
-    while (this.events[this.firstWaiting]?.isDelivered) this.firstWaiting++;
+    this.events[this.firstWaiting]!.isDone = true;
+    // The events after a late one may have been delivered already.
+    while (this.events[this.firstWaiting]?.isDone) this.firstWaiting++;
   }
 
   lacks(number: number): boolean {
@@ -153,6 +155,7 @@ export class SenderLog {
       this.bytes -= weightOf(event);
       this.#setBase(event.number, event);
     }
+    assert(this.firstWaiting >= 0, "a waiting event was dropped");
   }
 
   /**
@@ -168,7 +171,7 @@ export class SenderLog {
 
   /** The numbers that are done, as a list `[from, to, from, to, ...]`. */
   doneRanges(): number[] {
-    const waiting = this.events.slice(this.firstWaiting).filter(({ isDelivered }) => !isDelivered)
+    const waiting = this.events.slice(this.firstWaiting).filter(({ isDone }) => !isDone)
       .map(({ number }) => ({ from: number, to: number }));
     const ranges: number[] = [];
     let next = 1;

@@ -21,7 +21,7 @@ function deliverLogs(count: number): { logs: number[]; looks: number } {
     const sent = { atMs: 0, lTime: BigInt(id) }, log = new WatchedLog(id, sent), writer = new MsgpackWriter();
     const number = { log: id, number: 1, stamp: 0 };
     encodeUserEvent(writer, { lTime: sent.lTime, name: "e", payload: null, coalesce: false, id: number });
-    log.add({ ...sent, number: 1, message: writer.view(), isGossiped: false, isDelivered: false }, 0);
+    log.add({ ...sent, number: 1, message: writer.view(), isGossiped: false, isDone: false }, 0);
     delivery.addLog(log);
   }
   delivery.flush();

@@ -7,7 +7,7 @@ const createLog = () => new SenderLog(1, { atMs: 0, lTime: 0n });
 
 function add(log: SenderLog, number: number): boolean {
   const event = { number, lTime: BigInt(number), atMs: number, message: NO_BYTES };
-  return log.lacks(number) && log.add({ ...event, isGossiped: false, isDelivered: false }, 0);
+  return log.lacks(number) && log.add({ ...event, isGossiped: false, isDone: false }, 0);
 }
 
 function takeAll(log: SenderLog): number[] {
