@@ -1,4 +1,4 @@
-/** Finds hosts whose firewall limits the rate of UDP packets: some UDP packets are lost, but TCP works. */
+/** Finds hosts whose firewall limits the UDP packet rate. Such a firewall drops some UDP packets, but passes TCP. */
 import { advise } from "../advice.ts";
 import { type CheckedLink, hasResent, losesUdp, type ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
