@@ -59,6 +59,18 @@ for (const [what, firstHost, cases] of AGENTS) {
   );
 }
 
+testParity("parity: both agents end in the same way if a leave exceeds its time limit", async (programs) => {
+  // With the profile wan, HashiCorp's agent needs more than the three seconds. Ours gossips a leave at once, and so
+  // sometimes ends in time. With slower gossip, it never does.
+  const slower: AgentCase = {
+    ...starts.leaveOfPeer("-profile=wan", "-config-file=c.json"),
+    files: { "c.json": '{"gossip_interval":"800ms"}' },
+  };
+  const theirs = await runAgentCase("theirs", programs, "127.0.40.221", starts.leaveOfPeer("-profile=wan"));
+  equal(theirs.code, 1, theirs.output);
+  deepEqual(await runAgentCase("ours", programs, "127.0.40.221", slower), theirs);
+});
+
 testParity(
   "parity: both agents refuse the same configuration files, and ours names the file",
   async (programs) => {

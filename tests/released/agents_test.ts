@@ -1,7 +1,6 @@
 /** Agents accept and refuse the same flags and files as the released version, and print the same lines. */
 import { AGENTS, compareStarts } from "../interop/parity/comparisons.ts";
 import { differenceOf } from "../interop/parity/start_runner.ts";
-import { SLOW_LEAVE } from "../interop/parity/starts.ts";
 import { ok } from "../support/assert.ts";
 import { CORRECTED_STARTS } from "./corrections.ts";
 import { testReleased } from "./released.ts";
@@ -9,8 +8,7 @@ import { testReleased } from "./released.ts";
 for (const [what, firstHost, cases] of AGENTS) {
   testReleased(
     `agents print the same: ${what}`,
-    // Whether the slow leave ends in time is a matter of luck with both versions.
-    (programs) => compareStarts(programs, firstHost, cases.filter((each) => each !== SLOW_LEAVE)),
+    (programs) => compareStarts(programs, firstHost, cases),
   );
 }
 

@@ -1,5 +1,6 @@
 /** Runs each command line with both programs in both clusters, and compares the output. */
 import { type CommandResult, runCommand } from "../../../lab/agents.ts";
+import { lastingDifference } from "./attempts.ts";
 import { type Programs, undone } from "./differences.ts";
 
 /** One command line and its options. */
@@ -11,8 +12,6 @@ export interface CommandLine {
   readonly unordered?: boolean;
 }
 
-/** A difference must occur in this number of successive attempts, because gossip can miss a member. */
-const ATTEMPTS = 3;
 const LIMIT_MS = 20_000;
 /** The networks of the two clusters. The command lines are written with the addresses of the other program's cluster. */
 const THEIR_NET = "127.0.30.", OUR_NET = "127.0.31.";
@@ -51,10 +50,7 @@ export class CommandParity {
   async compare(lines: readonly CommandLine[]): Promise<void> {
     for (const line of lines) {
       this.#compared++;
-      let difference = await this.#differenceOf(line);
-      for (let again = 1; again < ATTEMPTS && difference !== undefined; again++) {
-        difference = await this.#differenceOf(line);
-      }
+      const difference = await lastingDifference(() => this.#differenceOf(line));
       if (difference !== undefined) this.#failures.push(difference);
     }
   }

@@ -1,6 +1,7 @@
 /** Compares our program with another one, which is HashiCorp's or the released version of ours. */
 import { deepEqual, ok } from "../../support/assert.ts";
 import { runCommand } from "../../../lab/agents.ts";
+import { lastingDifference } from "./attempts.ts";
 import { isFailed, rttIsKnown, withClusters } from "./clusters.ts";
 import * as lines from "./command_lines.ts";
 import { type CommandLine, CommandParity } from "./command_runner.ts";
@@ -117,7 +118,8 @@ export async function compareStarts(
   let next = 0;
   const work = async () => {
     for (let index = next++; index < cases.length; index = next++) {
-      const difference = await differenceOf(programs, `127.0.40.${firstHost + index}`, cases[index]!);
+      const host = `127.0.40.${firstHost + index}`;
+      const difference = await lastingDifference(() => differenceOf(programs, host, cases[index]!));
       if (difference !== undefined) differences.push(difference);
     }
   };

@@ -1,6 +1,7 @@
 /** Plays the same RPC conversations with agents of both programs, and compares the replies. */
 import { ok } from "../../support/assert.ts";
 import { type AgentSpec, type RunningAgent, withPeers } from "../../../lab/agents.ts";
+import { lastingDifference } from "./attempts.ts";
 import { type Conversation, play, QUIET_MS } from "./conversation_player.ts";
 import { CONVERSATIONS, KEY, TOKEN } from "./conversations.ts";
 import { type Programs, undone } from "./differences.ts";
@@ -9,11 +10,6 @@ import { type Programs, undone } from "./differences.ts";
 const LAST_BYTES = { open: 4, locked: 5, keyed: 6 } as const;
 const THEIR_NET = "127.0.20", OUR_NET = "127.0.21";
 const PORT = 46305;
-/**
- * A difference must occur in this number of successive attempts, because a busy machine can delay responses. Each
- * attempt waits longer for them.
- */
-const ATTEMPTS = 3;
 
 /** @param onPurpose the names of the conversations that must differ, and the reasons. */
 export function compareConversations(
@@ -25,14 +21,15 @@ export function compareConversations(
     await Promise.all([begin(start, theirs, THEIR_NET), begin(start, ours, OUR_NET)]);
     const failures: string[] = [];
     for (const conversation of CONVERSATIONS) {
-      const isOnPurpose = conversation.name in onPurpose;
-      let difference = await differenceOf(programs, conversation);
-      for (let i = 1; i < ATTEMPTS && difference !== undefined && !isOnPurpose; i++) {
-        difference = await differenceOf(programs, conversation, QUIET_MS * 5 ** i);
+      if (conversation.name in onPurpose) {
+        const difference = await differenceOf(programs, conversation, QUIET_MS);
+        if (difference === undefined) failures.push(`${conversation.name} differs no more`);
+        continue;
       }
-      if (isOnPurpose) {
-        difference = difference === undefined ? `${conversation.name} differs no more` : undefined;
-      }
+      // Each attempt waits longer for late replies.
+      const difference = await lastingDifference((n) =>
+        differenceOf(programs, conversation, QUIET_MS * 5 ** n)
+      );
       if (difference !== undefined) failures.push(difference);
     }
     ok(
@@ -72,7 +69,7 @@ async function begin(
 async function differenceOf(
   { differences }: Programs,
   conversation: Conversation,
-  quietMs?: number,
+  quietMs: number,
 ): Promise<string | undefined> {
   const [theirs, ours] = await Promise.all([THEIR_NET, OUR_NET].map(async (net) => {
     const transcript = await play(`${net}.${LAST_BYTES[conversation.agent]}:7373`, conversation, quietMs);

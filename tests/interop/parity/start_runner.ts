@@ -38,7 +38,6 @@ const END_TEXT = "agent: shutdown complete";
 /** The agent handles signals shortly after its log begins. */
 const READY_MS = 300;
 const LIMIT_MS = 20_000;
-const ATTEMPTS = 3;
 
 /** Runs the same agent twice, the other program's first. */
 export async function runBoth(
@@ -52,25 +51,17 @@ export async function runBoth(
   };
 }
 
-/**
- * Runs the same agent with both programs.
- * @returns the difference, or undefined. It must occur in each attempt, because a busy machine can change the order of
- * lines, and can delay a leave beyond its timeout.
- */
+/** Runs the same agent with both programs. @returns the difference, or undefined. */
 export async function differenceOf(
   programs: Programs,
   host: string,
   agentCase: AgentCase,
 ): Promise<string | undefined> {
-  for (let attempt = 1;; attempt++) {
-    const outcome = await runBoth(programs, host, agentCase);
-    const [wanted, got] = [outcome.theirs, outcome.ours].map(({ code, output }) => `exit ${code}\n${output}`);
-    if (wanted === got) return undefined;
-    if (attempt === ATTEMPTS) {
-      return `serf agent ${agentCase.args.join(" ")}\n${JSON.stringify(agentCase.files ?? {})}\n` +
-        `--- theirs\n${wanted}\n--- ours\n${got}`;
-    }
-  }
+  const outcome = await runBoth(programs, host, agentCase);
+  const [wanted, got] = [outcome.theirs, outcome.ours].map(({ code, output }) => `exit ${code}\n${output}`);
+  if (wanted === got) return undefined;
+  return `serf agent ${agentCase.args.join(" ")}\n${JSON.stringify(agentCase.files ?? {})}\n` +
+    `--- theirs\n${wanted}\n--- ours\n${got}`;
 }
 
 /** @param whose the program that runs the agent. Peers and commands are always those of the other program. */

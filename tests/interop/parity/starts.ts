@@ -204,15 +204,12 @@ export const HUP: Step = { signal: "SIGHUP" };
 export const A_MOMENT: Step = { waitMs: 400 };
 const LEFT: Step = { until: "shutdown complete" };
 
-/**
- * With this profile, a leave takes about as long as its timeout of three seconds. During the pause, the agent reports
- * the join.
- */
-export const SLOW_LEAVE: AgentCase = {
-  args: [...PLACE, "-profile=wan", "-join=PEER:7946"],
+/** An agent that joins a peer and leaves again. During the pause, the agent reports the join. */
+export const leaveOfPeer = (...args: string[]): AgentCase => ({
+  args: [...PLACE, "-join=PEER:7946", ...args],
   peer: true,
   steps: [{ until: "joined" }, { waitMs: 1_500 }, INT, LEFT],
-};
+});
 
 export const SIGNALS: readonly AgentCase[] = [
   steps(flags(), INT, LEFT),
@@ -226,12 +223,8 @@ export const SIGNALS: readonly AgentCase[] = [
   steps(config('{"leave_on_terminate":true}'), TERM, LEFT),
   steps(config('{"skip_leave_on_interrupt":true}'), INT, LEFT),
   steps(flags(), { cli: ["leave"] }, LEFT),
-  SLOW_LEAVE,
-  {
-    args: [...PLACE, "-join=PEER:7946"],
-    peer: true,
-    steps: [{ until: "joined" }, { waitMs: 1_500 }, INT, LEFT],
-  },
+  // With this profile, a leave takes half of its time limit.
+  leaveOfPeer("-profile=local"),
   steps(
     config('{"tags":{"x":"1"},"log_level":"debug"}', "-tag=a=b"),
     {
