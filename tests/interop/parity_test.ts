@@ -6,11 +6,12 @@
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { runCommand, withAgents } from "../../lab/agents.ts";
 import { testBoth } from "../../lab/binaries.ts";
+import { lastingDifference } from "./parity/attempts.ts";
 import * as lines from "./parity/command_lines.ts";
 import { CommandParity } from "./parity/command_runner.ts";
 import { AGENTS, COMMANDS, compareLeave, compareStarts, flagsOf } from "./parity/comparisons.ts";
 import { HASHICORP, type Programs } from "./parity/differences.ts";
-import { type AgentCase, runAgentCase, runBoth } from "./parity/start_runner.ts";
+import { type AgentCase, differenceBetween, runAgentCase, runBoth } from "./parity/start_runner.ts";
 import * as starts from "./parity/starts.ts";
 
 /** Registers a test that compares our program with HashiCorp's. */
@@ -63,12 +64,20 @@ testParity("parity: both agents end in the same way if a leave exceeds its time 
   // With the profile wan, HashiCorp's agent needs more than the three seconds. Ours gossips a leave at once, and so
   // sometimes ends in time. With slower gossip, it never does.
   const slower: AgentCase = {
-    ...starts.leaveOfPeer("-profile=wan", "-config-file=c.json"),
+    ...starts.joinAndLeave("-profile=wan", "-config-file=c.json"),
     files: { "c.json": '{"gossip_interval":"800ms"}' },
   };
-  const theirs = await runAgentCase("theirs", programs, "127.0.40.221", starts.leaveOfPeer("-profile=wan"));
-  equal(theirs.code, 1, theirs.output);
-  deepEqual(await runAgentCase("ours", programs, "127.0.40.221", slower), theirs);
+  const difference = await lastingDifference(async () => {
+    const theirs = await runAgentCase(
+      "theirs",
+      programs,
+      "127.0.40.221",
+      starts.joinAndLeave("-profile=wan"),
+    );
+    const ours = await runAgentCase("ours", programs, "127.0.40.221", slower);
+    return theirs.code === 1 ? differenceBetween({ theirs, ours }) : `in time:\n${theirs.output}`;
+  });
+  ok(difference === undefined, difference);
 });
 
 testParity(

@@ -4,7 +4,7 @@ const ATTEMPTS = 3;
 
 /**
  * Compares until there is no difference, because a busy machine can change the order of lines and delay replies. Prints
- * each difference that has not lasted: a case that is often among them has a race, and will fail one day.
+ * the difference before each repetition. A case that is often repeated has a race, and will fail one day.
  * @param compare gets the number of earlier attempts.
  * @returns the last difference if every attempt had one, else undefined.
  */

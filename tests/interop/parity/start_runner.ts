@@ -33,6 +33,8 @@ export interface AgentOutcome {
   readonly output: string;
 }
 
+type Outcomes = Readonly<Record<"theirs" | "ours", AgentOutcome>>;
+
 const READY_TEXT = "Log data will now stream in";
 const END_TEXT = "agent: shutdown complete";
 /** The agent handles signals shortly after its log begins. */
@@ -44,7 +46,7 @@ export async function runBoth(
   programs: Programs,
   host: string,
   agentCase: AgentCase,
-): Promise<{ theirs: AgentOutcome; ours: AgentOutcome }> {
+): Promise<Outcomes> {
   return {
     theirs: await runAgentCase("theirs", programs, host, agentCase),
     ours: await runAgentCase("ours", programs, host, agentCase),
@@ -57,11 +59,15 @@ export async function differenceOf(
   host: string,
   agentCase: AgentCase,
 ): Promise<string | undefined> {
-  const outcome = await runBoth(programs, host, agentCase);
-  const [wanted, got] = [outcome.theirs, outcome.ours].map(({ code, output }) => `exit ${code}\n${output}`);
-  if (wanted === got) return undefined;
-  return `serf agent ${agentCase.args.join(" ")}\n${JSON.stringify(agentCase.files ?? {})}\n` +
-    `--- theirs\n${wanted}\n--- ours\n${got}`;
+  const difference = differenceBetween(await runBoth(programs, host, agentCase));
+  if (difference === undefined) return undefined;
+  return `serf agent ${agentCase.args.join(" ")}\n${JSON.stringify(agentCase.files ?? {})}\n${difference}`;
+}
+
+/** @returns both outcomes as text, or undefined if they are equal. */
+export function differenceBetween({ theirs, ours }: Outcomes): string | undefined {
+  const [wanted, got] = [theirs, ours].map(({ code, output }) => `exit ${code}\n${output}`);
+  return wanted === got ? undefined : `--- theirs\n${wanted}\n--- ours\n${got}`;
 }
 
 /** @param whose the program that runs the agent. Peers and commands are always those of the other program. */

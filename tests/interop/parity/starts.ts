@@ -205,7 +205,7 @@ export const A_MOMENT: Step = { waitMs: 400 };
 const LEFT: Step = { until: "shutdown complete" };
 
 /** An agent that joins a peer and leaves again. During the pause, the agent reports the join. */
-export const leaveOfPeer = (...args: string[]): AgentCase => ({
+export const joinAndLeave = (...args: string[]): AgentCase => ({
   args: [...PLACE, "-join=PEER:7946", ...args],
   peer: true,
   steps: [{ until: "joined" }, { waitMs: 1_500 }, INT, LEFT],
@@ -223,8 +223,8 @@ export const SIGNALS: readonly AgentCase[] = [
   steps(config('{"leave_on_terminate":true}'), TERM, LEFT),
   steps(config('{"skip_leave_on_interrupt":true}'), INT, LEFT),
   steps(flags(), { cli: ["leave"] }, LEFT),
-  // With this profile, a leave takes half of its time limit.
-  leaveOfPeer("-profile=local"),
+  // With the default profile, HashiCorp's leave ends only half a second before its time limit.
+  joinAndLeave("-profile=local"),
   steps(
     config('{"tags":{"x":"1"},"log_level":"debug"}', "-tag=a=b"),
     {
