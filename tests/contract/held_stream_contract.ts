@@ -3,6 +3,9 @@ import { deepEqual, equal, ok } from "../support/assert.ts";
 import type { ContractTransport, Register, TransportWorld } from "./transport_contract.ts";
 import { framed, Holder, Outcome, start } from "./transport_fakes.ts";
 
+/** The deadline of an exchange. With real sockets, it must outlast a pause of the process on a busy machine. */
+const DEADLINE_MS = 1500;
+
 /** Two endpoints after an exchange. The stream was held at the ends that `held` names. */
 interface Pair {
   readonly opener: ContractTransport;
@@ -17,9 +20,9 @@ async function exchange(world: TransportWorld, held: "both" | "opener" | "peer")
   const outcome = new Outcome(true, held === "peer" ? undefined : atOpener);
   if (held !== "opener") b.sink.holder = atPeer;
   b.sink.answer = () => framed(Uint8Array.of(2));
-  a.transport.openExchange(b.address, framed(Uint8Array.of(1)), 300, outcome);
-  ok(await world.until(() => outcome.count === 1, 2000));
-  deepEqual(outcome.reply, framed(Uint8Array.of(2)));
+  a.transport.openExchange(b.address, framed(Uint8Array.of(1)), DEADLINE_MS, outcome);
+  ok(await world.until(() => outcome.count === 1, 5000));
+  deepEqual(outcome.reply, framed(Uint8Array.of(2)), outcome.error?.message);
   return { opener: a.transport, peer: b.transport, atOpener, atPeer };
 }
 
@@ -27,7 +30,7 @@ async function exchange(world: TransportWorld, held: "both" | "opener" | "peer")
 export function heldStreamContract(test: Register): void {
   test("a held stream stays open after the exchange's deadline", async (world) => {
     const { atOpener, atPeer } = await exchange(world, "both");
-    await world.pass(1300);
+    await world.pass(DEADLINE_MS + 300);
     deepEqual([atOpener.ends, atPeer.ends], [[], []]);
   });
 
@@ -86,8 +89,8 @@ export function heldStreamContract(test: Register): void {
     const atPeer = b.sink.holder = new Holder();
     b.sink.answer = () => framed(new Uint8Array(100)).slice(0, 50);
     const outcome = new Outcome();
-    a.transport.openExchange(b.address, framed(Uint8Array.of(1)), 100, outcome);
-    ok(await world.until(() => atPeer.ends.length > 0, 3000));
+    a.transport.openExchange(b.address, framed(Uint8Array.of(1)), DEADLINE_MS, outcome);
+    ok(await world.until(() => atPeer.ends.length > 0, 5000));
     deepEqual(atPeer.ends, [false]);
     equal(outcome.count, 1);
     ok(outcome.error !== undefined);

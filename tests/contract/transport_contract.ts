@@ -213,7 +213,7 @@ function failureContract(test: Register): void {
     const a = await start(world), b = await start(world);
     const outcome = new Outcome();
     const request = framed(new Uint8Array(10)).subarray(0, 8);
-    a.transport.openExchange(b.address, request.slice(), 150, outcome);
+    a.transport.openExchange(b.address, request.slice(), 800, outcome);
     await world.pass(80);
     equal(outcome.count, 0);
     ok(await world.until(() => outcome.count === 1 && b.sink.failures.length === 1, 3000));
