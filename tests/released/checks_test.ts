@@ -1,10 +1,10 @@
-/** The released version has no checks, but opens the files of an agent that had some. */
+/** Version 1.1.0 has no checks, but opens the files of an agent that had some. */
 import { commandAt, runCommand, withAgents } from "../../lab/agents.ts";
 import { match, ok } from "../support/assert.ts";
-import { testReleased } from "./released.ts";
+import { testReleased, UNMARKED_COMMIT } from "./released.ts";
 
 testReleased(
-  "the released version opens the files of a drained agent, and leaves the drain as it is",
+  "version 1.1.0 opens the files of a drained agent, and leaves the drain as it is",
   ({ ours, theirs }) =>
     withAgents(async (start) => {
       const directory = await Deno.makeTempDir(), config = `-config-file=${directory}/a.json`;
@@ -32,4 +32,5 @@ testReleased(
       match(await commandAt(ours, await begin(ours, config), "status"), /a has been drained for /);
       await Deno.remove(directory, { recursive: true });
     }),
+  UNMARKED_COMMIT,
 );

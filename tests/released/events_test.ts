@@ -4,9 +4,8 @@ import { EventTap } from "../support/event_tap.ts";
 import { SPREAD_MS } from "../support/mixed_cluster.ts";
 import { type AgentSpec, commandAt, eventually, type RunningAgent, withPeers } from "../../lab/agents.ts";
 import { THEIRS } from "../../lab/binaries.ts";
-import { testReleased } from "./released.ts";
+import { testReleased, UNMARKED_COMMIT } from "./released.ts";
 
-const UNNUMBERED_COMMIT = "783bbd45";
 const KEY = "AAECAwQFBgcICQoLDA0ODw==";
 /** More than the 16 events with which a burst begins. Older members must get them by gossip all the same. */
 const BURST = 40;
@@ -73,6 +72,6 @@ for (const [kind, args] of [["plain", []], ["encrypted", [`-encrypt=${KEY}`]]] a
       const binaries = { o1: ours, o2: ours, released, h1: THEIRS!, h2: THEIRS! };
       return withPeers((start) => checkEvents(binaries, args, start));
     },
-    UNNUMBERED_COMMIT,
+    UNMARKED_COMMIT,
   );
 }

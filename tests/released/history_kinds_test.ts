@@ -1,10 +1,10 @@
-/** The released `serf history` has no words for the kinds of incidents that were added later. */
+/** `serf history` of version 1.1.0 has no words for the kinds of incidents that were added later. */
 import { commandAt, withAgents } from "../../lab/agents.ts";
 import { match, ok } from "../support/assert.ts";
-import { testReleased } from "./released.ts";
+import { testReleased, UNMARKED_COMMIT } from "./released.ts";
 
 testReleased(
-  "the released command gets no incident that it cannot tell",
+  "the command of 1.1.0 gets no incident that it cannot tell",
   ({ ours, theirs }) =>
     withAgents(async (start) => {
       const agent = await start({ binary: ours, name: "a", host: "127.0.50.41", args: ["-profile=local"] });
@@ -13,4 +13,5 @@ testReleased(
       const told = await commandAt(theirs, agent, "history");
       ok(told.includes("The agent on a started.") && !told.includes("undefined"), told);
     }),
+  UNMARKED_COMMIT,
 );

@@ -2,7 +2,8 @@
 import { commandAt, eventually, type RunningAgent, withAgents } from "../../lab/agents.ts";
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { lostFields } from "./fields.ts";
-import { testReleased } from "./released.ts";
+import { testReleased, UNMARKED_COMMIT } from "./released.ts";
+import { RELEASED_COMMIT } from "../../scripts/released.ts";
 
 interface Incident {
   readonly kind: string;
@@ -10,41 +11,44 @@ interface Incident {
   readonly reason?: string;
 }
 
-testReleased(
-  "the history survives the upgrade, and the way back",
-  ({ ours, theirs }) =>
-    withAgents(async (start) => {
-      const directory = await Deno.makeTempDir();
-      const begin = (binary: string) =>
-        start({
-          binary,
-          name: "a",
-          host: "127.0.50.31",
-          args: ["-profile=local", `-history=${directory}/history`],
-        });
-      const incidentsOf = async (program: string, agent: RunningAgent): Promise<Incident[]> =>
-        JSON.parse(await commandAt(program, agent, "history", "-format=json")).incidents;
-      const failures: Incident[] = [];
-      for (const [index, binary] of [theirs, ours, theirs].entries()) {
-        const agent = await begin(binary);
-        for (const program of [ours, theirs]) {
-          deepEqual(lostFields(failures, await incidentsOf(program, agent), true), [], agent.output);
+for (const commit of [UNMARKED_COMMIT, RELEASED_COMMIT]) {
+  testReleased(
+    `the history survives the upgrade from ${commit}, and the way back`,
+    ({ ours, theirs }) =>
+      withAgents(async (start) => {
+        const directory = await Deno.makeTempDir();
+        const begin = (binary: string) =>
+          start({
+            binary,
+            name: "a",
+            host: "127.0.50.31",
+            args: ["-profile=local", `-history=${directory}/history`],
+          });
+        const incidentsOf = async (program: string, agent: RunningAgent): Promise<Incident[]> =>
+          JSON.parse(await commandAt(program, agent, "history", "-format=json")).incidents;
+        const failures: Incident[] = [];
+        for (const [index, binary] of [theirs, ours, theirs].entries()) {
+          const agent = await begin(binary);
+          for (const program of [ours, theirs]) {
+            deepEqual(lostFields(failures, await incidentsOf(program, agent), true), [], agent.output);
+          }
+          ok(!/\[(?:WARN|ERR)\].*history/i.test(agent.output), agent.output);
+          if (index === 2) break;
+          const name = `crashes${index}`, host = `127.0.50.${32 + index}`;
+          await (await start({ binary: theirs, name, host, args: ["-profile=local", "-join=127.0.50.31"] }))
+            .kill();
+          const { reason, ...failure } = await eventually(`${name} has failed`, 30_000, async () => {
+            return (await incidentsOf(theirs, agent)).find(({ kind, about }) =>
+              kind === "failed" && about === name
+            );
+          }, 500);
+          // Version 1.1.0 must read an entry with a reason, although it does not show the reason.
+          equal(reason !== undefined, binary === ours || commit !== UNMARKED_COMMIT);
+          failures.push(failure);
+          await agent.signal("SIGTERM");
         }
-        ok(!/\[(?:WARN|ERR)\].*history/i.test(agent.output), agent.output);
-        if (index === 2) break;
-        const name = `crashes${index}`, host = `127.0.50.${32 + index}`;
-        await (await start({ binary: theirs, name, host, args: ["-profile=local", "-join=127.0.50.31"] }))
-          .kill();
-        const { reason, ...failure } = await eventually(`${name} has failed`, 30_000, async () => {
-          return (await incidentsOf(theirs, agent)).find(({ kind, about }) =>
-            kind === "failed" && about === name
-          );
-        }, 500);
-        // The released version must read an entry with a reason, although it does not show the reason.
-        equal(reason !== undefined, binary === ours);
-        failures.push(failure);
-        await agent.signal("SIGTERM");
-      }
-      await Deno.remove(directory, { recursive: true });
-    }),
-);
+        await Deno.remove(directory, { recursive: true });
+      }),
+    commit,
+  );
+}

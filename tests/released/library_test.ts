@@ -4,7 +4,7 @@ import { ROOT } from "../../scripts/root.ts";
 import { deepEqual, ok } from "../support/assert.ts";
 import { checkOlderAgent } from "../support/library_beside_older.ts";
 import { librarySurface } from "./library_surface.ts";
-import { testReleased } from "./released.ts";
+import { testReleased, UNMARKED_COMMIT } from "./released.ts";
 
 async function lostFacts(before: string, after: string, entries?: readonly string[]): Promise<string[]> {
   const kept = new Set(await librarySurface(after, entries));
@@ -51,4 +51,8 @@ testReleased("the library has the same exports, properties, parameters and resul
   deepEqual(before.filter((fact) => !after.has(fact)), []);
 });
 
-testReleased("requests, bursts and stats() work beside its agent", ({ theirs }) => checkOlderAgent(theirs));
+testReleased(
+  "requests, bursts and stats() work beside an agent of 1.1.0",
+  ({ theirs }) => checkOlderAgent(theirs),
+  UNMARKED_COMMIT,
+);

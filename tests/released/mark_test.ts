@@ -1,9 +1,6 @@
 import { withAgents } from "../../lab/agents.ts";
 import { checkMarkBesideOlder } from "../support/mark_beside_older.ts";
-import { testReleased } from "./released.ts";
-
-/** The last release without the mark. */
-const UNMARKED_COMMIT = "783bbd45";
+import { testReleased, UNMARKED_COMMIT } from "./released.ts";
 
 testReleased(
   "members know who is current, through an agent without the mark, a rollback and an upgrade",

@@ -1,8 +1,11 @@
 /** Registers tests that compare the program with the released version. */
-import { releasedSerf } from "../../scripts/released.ts";
+import { releasedSerf, RELEASES } from "../../scripts/released.ts";
 import type { Programs } from "../interop/parity/differences.ts";
 import { existing, OURS } from "../../lab/binaries.ts";
 import { CORRECTIONS } from "./corrections.ts";
+
+/** The last release without the mark, numbered events, checks and requests. */
+export const UNMARKED_COMMIT: string = RELEASES["1.1.0"];
 
 /**
  * Registers a test that needs both executables. Without them the test is reported as ignored.
