@@ -174,7 +174,10 @@ export class PositionFile implements EventJournal {
       }
     }
     this.#clock = BigInt(lines.at(-1)!.clock);
-    if (eventClock.witness(this.#clock)) eventBuffer.ignoreUntil(this.#clock);
+    // A member that has delivered nothing since its join must not take the events from before it for new ones.
+    for (const lTime of [this.#clock, start.joinedTime]) {
+      if (eventClock.witness(lTime)) eventBuffer.ignoreUntil(lTime);
+    }
   }
 
   #restoreLog(id: number, last: Moment, mark: number, ranges: readonly number[]): void {

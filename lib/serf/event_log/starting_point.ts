@@ -47,8 +47,12 @@ export class StartingPoint {
 
   /** The last Lamport time that the cluster has used, as far as this node knows. */
   get time(): LamportTime {
-    const { lTime } = this.joined;
-    return later(this.#engine.eventClock.time - 1n, lTime === LAMPORT_TIME_MAX ? 0n : lTime);
+    return later(this.#engine.eventClock.time - 1n, this.joinedTime);
+  }
+
+  /** The Lamport time of the starting point; 0 until it is known. */
+  get joinedTime(): LamportTime {
+    return this.joined.lTime === LAMPORT_TIME_MAX ? 0n : this.joined.lTime;
   }
 
   /** After a restart without positions, only the Lamport time of the snapshot tells what was delivered. */
