@@ -157,6 +157,7 @@ export class EventHandlers {
     this.#stats = undefined;
     const isRemoved = (script: string) => !handlers.some((handler) => handler.script === script);
     for (const [script, queue] of this.#queues) {
+      queue.undoStarts();
       if (isRemoved(script)) queue.takeAll().forEach((run) => this.#drop(run, "removed"));
       for (const run of queue.waiting) {
         run.handler = handlers.find((handler) => haveSameFilters(handler, run.handler)) ?? run.handler;

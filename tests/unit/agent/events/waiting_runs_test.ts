@@ -260,6 +260,19 @@ Deno.test("a reload without the handler drops its runs, and says so", async () =
   deepEqual(await (await Life.start(X, life.stop())).drain(), []);
 });
 
+Deno.test("a reload also reaches the run whose start waits for the disk", async () => {
+  for (const [handler, runs] of [["user=y", []], [X[0]!, ["0", "1"]]] as const) {
+    const life = await Life.start(X);
+    life.disk.stall();
+    await life.send(numbers(2));
+    life.agent.handlers.replace([parseEventHandler(handler)]);
+    life.disk.resume();
+    deepEqual([await life.drain(), life.drops.length], [runs, 2 - runs.length]);
+    deepEqual(life.agent.handlers.reports().map(({ command }) => command), runs.length > 0 ? ["x"] : []);
+    deepEqual(await (await Life.start(X, life.stop())).drain(), []);
+  }
+});
+
 Deno.test("an end without a snapshot counts the runs that waited, also those that waited to be coalesced", async () => {
   const life = await Life.start(X, null);
   await life.send(numbers(10));
