@@ -1,6 +1,7 @@
 /** Known ways in which gossip alone loses, repeats or reorders user events. Each case needs seven members. */
 import { ANY_HOST } from "../../lib/sim/faults.ts";
-import type { BreachKind, Sent } from "./ledger.ts";
+import type { BreachKind } from "./ledger.ts";
+import type { Sent } from "./membership.ts";
 import type { EventWorld } from "./world.ts";
 
 export interface Case {
@@ -36,8 +37,8 @@ export const CASES: readonly Case[] = [{
     const { cluster } = world, node = cluster.node(6);
     for (let i = 0; i < 112; i++) {
       if (i % 30 === 10) world.stop(node);
-      if (i % 30 === 20 && !node.running) world.restart(node, true, cluster.node(1));
-      if (i === 111 && !node.running) world.restart(node, true, cluster.node(1));
+      if (i % 30 === 20 && !node.running) world.restart(node, cluster.node(1));
+      if (i === 111 && !node.running) world.restart(node, cluster.node(1));
       world.send(cluster.node(0), "note");
       cluster.runFor(250);
     }
@@ -54,7 +55,7 @@ export const CASES: readonly Case[] = [{
       cluster.runFor(20);
     }
     cluster.runFor(30_000);
-    world.restart(node, true);
+    world.restart(node);
   },
 }, {
   name: "the sender is killed when it has acknowledged an event",

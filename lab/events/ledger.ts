@@ -1,4 +1,15 @@
-/** Holds every delivery of a user event against what was sent. It knows nothing about logs or their messages. */
+/** Holds every delivery and every report of a user event against what was sent, and against docs/events.md. */
+import { type Life, type Membership, type Sent, TWIN_NAME } from "./membership.ts";
+
+const HOUR_MS = 3_600_000;
+/** Members keep events for an hour and their numbers for 72 h, and both for the last 512 Lamport times. */
+const KEPT_MS = HOUR_MS;
+const KNOWN_MS = 72 * HOUR_MS;
+const RING_TIMES = 512n;
+/** An event is in flight until gossip has ended, this long after its last delivery. */
+const GOSSIP_MS = 3_000;
+/** With true clocks, an event is newer than those that were sent at least this much earlier. */
+const STAMP_MS = 1_000;
 
 /** The kinds of breaches of the promise about user events. */
 export type BreachKind =
@@ -17,134 +28,124 @@ export interface Breach {
   readonly text: string;
 }
 
-/** One process of a member: the time from a start to the next end. */
-export class Life {
-  /** The events that it has sent, in order. */
-  readonly sent: Sent[] = [];
-  /** The events that it has delivered. It has them in memory. */
-  readonly held = new Set<Sent>();
-
-  constructor(readonly member: Membership, readonly isOlder: boolean) {}
-}
-
-export interface Sent {
-  readonly serial: number;
-  readonly name: string;
-  readonly coalesce: boolean;
-  readonly sender: Life;
-  readonly atMs: number;
-  /** The number of members that have sent this name and payload at the same moment. */
-  copies: number;
-  /** True if the sender has promised that the event survives it. */
-  isPromised: boolean;
-  /** The coalescing events with this name that the sender had delivered before. */
-  readonly after: ReadonlySet<Sent>;
-}
-
-/** A member from its join on. Restarts with a snapshot do not end it. */
-export class Membership {
-  /** It must get the events that are sent from this time on. */
-  joinedMs = Infinity;
-  /** The deliveries of each event: their number, and the time of the last one. */
-  readonly delivered = new Map<Sent, { count: number; atMs: number }>();
-  /** Events that may come again, because the process was killed before their delivery was on the disk. */
-  readonly unsaved = new Set<Sent>();
-  /** For each sender: how many of its events are delivered or passed over. */
-  readonly passed = new Map<Life, number>();
-  /** The coalescing events for which a handler has run, by name, in order. */
-  readonly handled = new Map<string, Sent[]>();
-  /** The number of events that it has passed over, by the name of their sender. */
-  readonly skipped = new Map<string, number>();
-  /** The number of events that it has reported as missed, by the name of their sender; "" if it did not know the name. */
-  readonly #reported = new Map<string, number>();
-
-  /** @param earliestMs it must not get events that were sent before this time. */
-  constructor(readonly name: string, readonly earliestMs: number) {}
-
-  onReported(sender: string, count: number): void {
-    this.#reported.set(sender, (this.#reported.get(sender) ?? 0) + count);
-  }
-
-  /** True if its reports can cover so many events of this sender. */
-  hasReported(sender: string, count: number): boolean {
-    return count <= (this.#reported.get(sender) ?? 0) + (this.#reported.get("") ?? 0);
-  }
-
-  isOwed({ atMs, sender }: Sent): boolean {
-    return atMs > this.joinedMs && atMs > sender.member.joinedMs;
-  }
-}
-
 export class Ledger {
   readonly sent: Sent[] = [];
   readonly breaches: Breach[] = [];
   deliveries = 0;
+  reported = 0;
+  /** False after the wall clock of a host has been wrong. */
+  hasTrueClocks = true;
   readonly #isOrdered: boolean;
 
-  /** @param isOrdered false beside older members, where order and the newest event are not promised. */
+  /** @param isOrdered false beside older members, where order, the newest event and exact reports are not promised. */
   constructor(isOrdered: boolean) {
     this.#isOrdered = isOrdered;
   }
 
-  onSent(sender: Life, name: string, coalesce: boolean, atMs: number): Sent {
+  onSent(sender: Life, facts: Pick<Sent, "name" | "coalesce" | "atMs" | "lTime">): Sent {
+    const { name, coalesce, atMs } = facts;
     const after = new Set(coalesce ? [...sender.held].filter((other) => other.name === name) : []);
-    const sent = {
-      serial: this.sent.length,
-      name,
-      coalesce,
-      sender,
-      atMs,
-      copies: 1,
-      isPromised: false,
-      after,
-    };
+    const flags = { isPromised: false, isForeign: false };
+    const sent = { ...facts, ...flags, serial: this.sent.length, sender, copies: 1, movedMs: atMs, after };
     this.sent.push(sent);
     if (name !== TWIN_NAME) sender.sent.push(sent);
     return sent;
   }
 
+  /** Forbids `member` the events that are no longer in flight. @param lives those of the running members. */
+  onNewcomer(member: Membership, lives: readonly Life[], nowMs: number): void {
+    const others = lives.map((life) => life.member).filter((other) => other !== member);
+    for (const sent of this.sent) {
+      const isLacked = others.some((other) => !other.old.has(sent) && other.countOf(sent) < sent.copies);
+      if (!isLacked && sent.movedMs < nowMs - GOSSIP_MS) member.old.add(sent);
+    }
+  }
+
   onDelivered(life: Life, serial: number, atMs: number): void {
-    const { member } = life, sent = this.sent[serial]!;
-    const count = (member.delivered.get(sent)?.count ?? 0) + 1;
+    const { member } = life, sent = this.sent[serial]!, count = member.countOf(sent) + 1;
     this.deliveries++;
+    sent.movedMs = atMs;
     life.held.add(sent);
-    member.delivered.set(sent, { count: Math.min(count, sent.copies), atMs });
-    if (count > sent.copies && !member.unsaved.has(sent)) this.#breach("twice", member, sent);
-    if (sent.atMs < member.earliestMs) this.#breach("old", member, sent);
+    if (life.missed.has(sent)) life.doubts++;
+    member.known.add(sent);
+    member.runs.delivered.set(sent, { count: Math.min(count, sent.copies), atMs });
+    if (count > sent.copies && !member.runs.unsaved.delete(sent)) this.#breach("twice", member, sent);
+    else if (member.old.has(sent)) this.#breach("old", member, sent);
     if (this.#isOrdered && sent.name !== TWIN_NAME) this.#checkOrder(member, sent);
   }
 
-  /** A handler runs. It counts whether the sender has asked for coalescing, because a push/pull loses that flag. */
+  /** A handler runs. It counts whether the sender has asked for coalescing, because a push/pull can lose that flag. */
   onHandled({ member }: Life, serial: number): void {
-    const sent = this.sent[serial]!, earlier = member.handled.get(sent.name) ?? [];
-    if (!sent.coalesce || !member.isOwed(sent)) return;
+    const sent = this.sent[serial]!, earlier = member.runs.handled.get(sent.name) ?? [];
+    if (!sent.coalesce) return;
     const isNewer = (other: Sent) =>
-      other.after.has(sent) || other.sender === sent.sender && other.serial > serial;
-    const isOutdated = earlier.some(isNewer) && !member.unsaved.has(sent);
-    if (this.#isOrdered && isOutdated) this.#breach("outdated", member, sent);
-    member.handled.set(sent.name, [...earlier, sent]);
+      other.after.has(sent) || other.sender === sent.sender && other.serial > serial ||
+      this.hasTrueClocks && other.atMs > sent.atMs + STAMP_MS;
+    if (this.#isOrdered && earlier.some(isNewer)) this.#breach("outdated", member, sent);
+    member.runs.handled.set(sent.name, [...earlier, sent]);
   }
 
-  /** The process was killed. @param savedMs its deliveries before this time are on the disk. */
-  onKilled({ member, held }: Life, savedMs: number): void {
-    for (const sent of held) if (member.delivered.get(sent)!.atMs >= savedMs) member.unsaved.add(sent);
+  /**
+   * A member reports missed events. Each must be one that it lacks and has not reported yet. A member that cannot ask
+   * whether events were sent before its join reports them too, and must take that back later.
+   */
+  onReported(life: Life, sender: string, count: number, nowMs: number): void {
+    const { member } = life;
+    this.reported += count;
+    member.onReported(sender, count);
+    const mayBe = (sent: Sent) => sender === "" || sent.sender.member.name === sender || sent.copies > 1;
+    const all = this.sent.filter(mayBe), old = all.filter((sent) => member.old.has(sent));
+    const isLacked = (sent: Sent) => member.countOf(sent) < sent.copies || member.runs.unsaved.has(sent);
+    const fresh = all.filter((sent) => isLacked(sent) && !member.old.has(sent) && !member.missed.has(sent));
+    for (const sent of fresh.slice(0, count).filter(({ copies }) => copies === 1)) {
+      member.missed.add(sent);
+      life.missed.set(sent, nowMs);
+    }
+    const excess = Math.max(0, count - fresh.length);
+    if (excess > old.length) this.#falseGap(member, excess);
+    else life.doubts += excess;
+  }
+
+  /** A member says that reported events have arrived, or were sent before its join. */
+  onLate(life: Life, count: number): void {
+    life.doubts -= count;
+  }
+
+  /** Makes it no breach to repeat the deliveries and reports for which `isLost` is true. */
+  onUnsaved(life: Life, isLost: (sent: Sent, atMs: number) => boolean): void {
+    const { member: { runs, known, missed } } = life;
+    for (const [sent, { atMs }] of runs.delivered) {
+      if (!isLost(sent, atMs)) continue;
+      runs.unsaved.add(sent);
+      known.delete(sent);
+    }
+    for (const sent of missed) if (isLost(sent, life.missed.get(sent) ?? 0)) missed.delete(sent);
+    for (const [name, events] of runs.handled) {
+      runs.handled.set(name, events.filter((sent) => !runs.unsaved.has(sent)));
+    }
+  }
+
+  /** Checks that a process has taken back its reports of events from before its join. */
+  checkDoubts({ member, doubts }: Life): void {
+    if (doubts > 0) this.#falseGap(member, doubts);
   }
 
   /** What the running members lack, although they must get it. @param isAsked selects the pairs that are promised. */
-  lacking(lives: readonly Life[], isAsked: (life: Life, sent: Sent) => boolean): Breach[] {
+  lacking(lives: readonly Life[], nowMs: number, isAsked: (life: Life, sent: Sent) => boolean): Breach[] {
     // Nobody can fetch from an older member.
     const holders = lives.filter(({ isOlder }) => this.#isOrdered || !isOlder);
+    const time = this.sent.reduce((time, { lTime }) => lTime > time ? lTime : time, 0n);
+    const isWithin = (sent: Sent, ms: number) => nowMs - sent.atMs < ms || time - sent.lTime < RING_TIMES;
+    const isHeld = (sent: Sent) => isWithin(sent, KEPT_MS) && holders.some(({ held }) => held.has(sent));
     return lives.flatMap((life) => {
       const { member } = life;
       const missing = this.sent.filter((sent) =>
-        member.isOwed(sent) &&
-        (member.delivered.get(sent)?.count ?? 0) < Math.min(sent.copies, this.#needed(sent, lives)) &&
-        isAsked(life, sent)
+        member.isOwed(sent) && member.countOf(sent) < this.#needed(sent, lives) && isAsked(life, sent)
       );
-      const lost = missing.find((sent) => sent.isPromised || holders.some(({ held }) => held.has(sent)));
+      const lost = missing.find((sent) => sent.isPromised || isHeld(sent));
       if (lost !== undefined) return [breachOf("lost", member, lost, `, and ${missing.length - 1} more`)];
       const known = missing.filter((sent) =>
-        holders.some(({ member }) => member !== sent.sender.member && member.delivered.has(sent))
+        isWithin(sent, KNOWN_MS) && sent.copies === 1 && holders.some(({ member }) => member.known.has(sent))
       );
       return [...Map.groupBy(known, ({ sender }) => sender.member.name)]
         .filter(([name, { length }]) => !member.hasReported(name, length))
@@ -155,14 +156,13 @@ export class Ledger {
   /** Checks that all members that have the events of a name have ended on the same one. */
   checkNewest(lives: readonly Life[]): void {
     if (!this.#isOrdered) return;
-    for (
-      const [name, events] of Map.groupBy(this.sent.filter(({ coalesce }) => coalesce), ({ name }) => name)
-    ) {
-      const delivered = events.filter((sent) => lives.some(({ member }) => member.delivered.has(sent)));
+    const coalescing = this.sent.filter(({ coalesce }) => coalesce);
+    for (const [name, events] of Map.groupBy(coalescing, ({ name }) => name)) {
+      const delivered = events.filter((sent) => lives.some(({ member }) => member.countOf(sent) > 0));
       const complete = lives.filter(({ member }) =>
-        delivered.every((sent) => member.isOwed(sent) && member.delivered.has(sent))
+        delivered.every((sent) => member.countOf(sent) > 0 && !member.runs.unsaved.has(sent))
       );
-      const last = new Set(complete.map(({ member }) => member.handled.get(name)?.at(-1)?.serial));
+      const last = new Set(complete.map(({ member }) => member.runs.handled.get(name)?.at(-1)?.serial));
       if (last.size > 1) {
         this.breaches.push({ kind: "disagreement", text: `${name} ends on ${[...last].join(", ")}` });
       }
@@ -183,10 +183,18 @@ export class Ledger {
       index = all.indexOf(sent, passed);
     if (index < 0) return;
     member.passed.set(sent.sender, index + 1);
-    const skipped = all.slice(passed, index).filter((other) => member.isOwed(other)).length;
+    // After a day without an event, a sender begins a new log.
+    const isRecent = (other: Sent) => sent.atMs - other.atMs < 24 * HOUR_MS;
+    const skipped =
+      all.slice(passed, index).filter((other) => member.isOwed(other) && isRecent(other)).length;
     const { name } = sent.sender.member, total = (member.skipped.get(name) ?? 0) + skipped;
     member.skipped.set(name, total);
     if (skipped > 0 && !member.hasReported(name, total)) this.#breach("order", member, sent);
+  }
+
+  /** An event that an older member has passed on has lost its number, so its delivery closes no gap. */
+  #falseGap({ name }: Membership, count: number): void {
+    if (this.#isOrdered) this.breaches.push({ kind: "false gap", text: `at ${name}: ${count} too many` });
   }
 
   #breach(kind: BreachKind, member: Membership, sent: Sent): void {
@@ -194,15 +202,8 @@ export class Ledger {
   }
 }
 
-/** The name of the events that two members send at the same moment, with the same payload. */
-export const TWIN_NAME = "twin";
-
 function breachOf(kind: BreachKind, member: Membership, sent: Sent, more = ""): Breach {
   const { serial, name, sender, atMs } = sent;
-  return {
-    kind,
-    text: `at ${member.name}: event ${serial} (${name}) of ${sender.member.name} from ${
-      Math.round(atMs)
-    } ms${more}`,
-  };
+  const event = `event ${serial} (${name}) of ${sender.member.name} from ${Math.round(atMs)} ms`;
+  return { kind, text: `at ${member.name}: ${event}${more}` };
 }

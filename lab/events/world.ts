@@ -1,31 +1,34 @@
 /** A small simulated cluster whose user events a {@linkcode Ledger} follows. */
 import { readU32, writeU32 } from "../../lib/base/bytes.ts";
+import { SeededRandom } from "../../lib/base/seeded_random.ts";
 import { Timer } from "../../lib/base/timer_heap.ts";
 import type { UserEvent } from "../../lib/serf/events.ts";
 import { UserCoalescer } from "../../lib/serf/events/user_coalescer.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import type { SerfLife, SerfLifeOptions } from "../../lib/sim/serf_life.ts";
 import type { SimNode } from "../../lib/sim/sim_node.ts";
-import { SimDisk } from "../../lib/sim/sim_storage.ts";
-import { type Breach, Ledger, Life, Membership, type Sent, TWIN_NAME } from "./ledger.ts";
+import { type Damage, Host } from "./host.ts";
+import { type Breach, Ledger } from "./ledger.ts";
+import { type Life, type Sent, TWIN_NAME } from "./membership.ts";
 
 export type Node = SimNode<SerfLife>;
 
-/** The deliveries of this time before a kill may not be on the disk. */
-const UNSAVED_MS = 15;
-/** An event that was sent this long before a join may still count as new: gossip has not brought it everywhere. */
-const ON_ITS_WAY_MS = 60_000;
+/** The deliveries of this time before a kill may not be written, and those before a power failure not synced. */
+const UNWRITTEN_MS = 15;
+const UNSYNCED_MS = 520;
 /** Members get what they lack within this time after the last fault. It includes the repair of the member lists. */
 const SETTLE_MS = 150_000;
 /** The time in which members report gaps and end the coalescing of events. */
 const QUIET_MS = 6_000;
+/** Within this time after a merge, all members have noticed it, and have had a push/pull. */
+const MERGE_MS = 65_000;
 /** What older agents log about a message that they do not understand. */
 const NOISE = /unknown type|decod|malformed/i;
 
 export interface WorldOptions {
   readonly seed: number;
   readonly size: number;
-  /** The number of members that follow the rules of HashiCorp's agents for events. They are the last ones. @default {0} */
+  /** The number of members that begin with the rules of HashiCorp's agents. They are the last ones. @default {0} */
   readonly older?: number;
   /** True if the older members are held to the promise too, which they cannot keep. @default {false} */
   readonly isStrict?: boolean;
@@ -34,28 +37,39 @@ export interface WorldOptions {
 export class EventWorld {
   readonly cluster: SerfCluster;
   readonly ledger: Ledger;
+  /** True after a fault of the network or a pause, until {@linkcode calm}. */
+  isFaulty = false;
   readonly #options: WorldOptions;
-  readonly #disks = new Map<Node, readonly [snapshot: SimDisk, events: SimDisk]>();
-  readonly #lives = new Map<Node, Life>();
+  readonly #random: SeededRandom;
+  readonly #hosts: ReadonlyMap<Node, Host>;
   readonly #coalescers = new Map<Node, UserCoalescer>();
 
   /** Starts all members, each with a snapshot, and waits until they know each other. */
   constructor(options: WorldOptions) {
     const { seed, size, older = 0, isStrict = false } = options;
     this.#options = options;
+    this.#random = new SeededRandom(seed, "disks");
     this.ledger = new Ledger(isStrict || older === 0);
     this.cluster = new SerfCluster(
       { seed, size, checked: false, traced: false },
       (node) => this.#configure(node),
     );
-    for (const node of this.cluster.nodes) this.#start(node);
+    this.#hosts = new Map(this.cluster.nodes.map((node) => [node, new Host(node.name, this.ledger)]));
+    this.cluster.nodes.forEach((node, index) => {
+      this.host(node).isOlder = index >= size - older;
+      node.onHandled = () => this.#noticeJoin(node);
+      this.restart(node);
+    });
     this.cluster.form();
-    for (const { member } of this.#lives.values()) member.joinedMs = this.nowMs;
     this.cluster.runFor(1);
   }
 
   get nowMs(): number {
     return this.cluster.world.clock.nowMs();
+  }
+
+  host(node: Node): Host {
+    return this.#hosts.get(node)!;
   }
 
   later(delayMs: number, action: () => void): void {
@@ -64,97 +78,148 @@ export class EventWorld {
 
   /** @param onAnswered called when the sender has acknowledged the event. */
   send(node: Node, name: string, coalesce = false, bytes = 4, onAnswered?: (sent: Sent) => void): Sent {
-    const sent = this.ledger.onSent(this.#lives.get(node)!, name, coalesce, this.nowMs);
+    const sent = this.#record(node, name, coalesce);
     node.life.serf.userEvent(name, payloadOf(sent, bytes), coalesce, () => onAnswered?.(sent));
     return sent;
   }
 
-  /** Lets two members send the same name and payload. */
+  /** Lets two members send the same name and payload. They must have the same Lamport time. */
   sendTwins(first: Node, second: Node): Sent {
-    const sent = this.ledger.onSent(this.#lives.get(first)!, TWIN_NAME, false, this.nowMs);
+    const sent = this.#record(first, TWIN_NAME, false);
     sent.copies = 2;
     for (const { life } of [first, second]) life.serf.userEvent(TWIN_NAME, payloadOf(sent, 4), false);
     return sent;
   }
 
-  kill(node: Node): void {
+  kill(node: Node, cutsPower = false): void {
+    const host = this.host(node), unsavedMs = cutsPower ? UNSYNCED_MS : UNWRITTEN_MS;
     this.#end(node);
-    this.ledger.onKilled(this.#lives.get(node)!, node.process.blocked ? 0 : this.nowMs - UNSAVED_MS);
+    this.ledger.onUnsaved(host.life, (_, atMs) => atMs >= this.nowMs - unsavedMs);
+    host.isSaved = false;
     node.crash();
+    if (cutsPower) { for (const disk of [host.snapshot, host.positions]) disk.cutPower(this.#random); }
   }
 
-  /** Ends a member in an orderly way, without a leave. */
-  stop(node: Node, done: () => void = () => {}): void {
-    node.life.serf.handOver(() =>
+  /** Ends a member in an orderly way. */
+  stop(node: Node, done: () => void = () => {}, leaves = false): void {
+    const end = () =>
       this.later(0, () => {
         if (!node.running) return;
         node.shutdown();
         this.#end(node);
         done();
-      })
-    );
-  }
-
-  /** From now on, the events that this process has sent must reach all members, even if it ends. */
-  promiseSent(node: Node): void {
-    for (const sent of this.#lives.get(node)!.sent) sent.isPromised = true;
-  }
-
-  /** Starts a member again, and lets it join `via` as `-join` does. Without its snapshot, it is a new member. */
-  restart(node: Node, hasSnapshot: boolean, via?: Node): void {
-    if (!hasSnapshot) this.#disks.delete(node);
-    const { member } = this.#start(node);
-    if (via === undefined) return;
-    const { life } = node;
-    const join = (seed: Node) =>
-      life.serf.join([seed.address], true, ({ contacted }) => {
-        const isMember = this.#lives.get(seed)!.member.joinedMs < this.nowMs &&
-          life.serf.members().length > 2;
-        if (contacted > 0 && isMember) member.joinedMs = Math.min(member.joinedMs, this.nowMs);
-        if (contacted === 0) this.later(1_000, () => node.running && node.life === life && join(seed));
       });
-    join(via);
+    if (leaves) node.life.serf.leave(end);
+    else node.life.serf.handOver(end);
   }
 
-  /** Ends all faults of the network, and waits until the members have all events. @returns the breaches of the run. */
-  settle(): readonly Breach[] {
+  damage(node: Node, damage: Damage): void {
+    this.host(node).damage(damage, this.#random);
+  }
+
+  /** Sets the wall clock of a host, also while its process runs. */
+  setClock(node: Node, skewMs: number): void {
+    node.process.wallSkewMs = this.host(node).skewMs = skewMs;
+    this.ledger.hasTrueClocks &&= skewMs === 0;
+  }
+
+  /** Starts a member again, and lets it join `via` as `-retry-join` does. */
+  restart(node: Node, via?: Node): void {
+    const life = this.host(node).begin();
+    node.start();
+    if (life.member.joinedMs === Infinity) this.ledger.onNewcomer(life.member, this.#lives, this.nowMs);
+    node.life.serf.events.onGap = ({ sender, count }) =>
+      this.ledger.onReported(life, sender, count, this.nowMs);
+    node.life.serf.events.onLate = (_, count) => this.ledger.onLate(life, count);
+    if (via !== undefined) this.join(node, via);
+  }
+
+  /** Lets a member join `via` without `-replay`, and repeats that until it succeeds or the process ends. */
+  join(node: Node, via: Node): void {
+    const { life } = node;
+    const attempt = () => {
+      if (!node.running || node.life !== life || life.serf.state !== "alive") return;
+      life.serf.join([via.address], true, ({ contacted }) => contacted === 0 && this.later(1_000, attempt));
+    };
+    attempt();
+  }
+
+  /**
+   * Lets two stopped members found a cluster of their own, which `merge` then joins to the others.
+   * @param act sends events on both sides.
+   */
+  split([first, second]: readonly [Node, Node], act: () => void, merge: () => void): void {
+    const { cluster, ledger } = this, { nodes } = cluster, side = [first, second];
+    const indexes = (isInside: boolean) =>
+      nodes.flatMap((node, i) => side.includes(node) === isInside ? [i] : []);
+    cluster.partition([indexes(true), indexes(false)]);
+    this.restart(first);
+    this.restart(second, first);
+    cluster.runFor(2_000);
+    const members = side.map((node) => this.host(node).life.member), before = ledger.sent.length;
+    for (const member of members) member.joinedMs = Number.MAX_VALUE;
+    act();
+    for (const sent of ledger.sent.slice(before)) sent.isForeign = members.includes(sent.sender.member);
+    cluster.runFor(QUIET_MS);
+    for (const member of members) member.old.clear();
+    cluster.world.faults.heal();
+    merge();
+    cluster.runFor(MERGE_MS);
+    for (const member of members) member.joinedMs = this.nowMs;
+    cluster.runFor(1);
+  }
+
+  /** Lets hours or days pass. To save time, all processes are paused for most of them. */
+  rest(ms: number): void {
+    this.calm();
+    for (const { process } of this.cluster.running) process.blockFor(ms);
+    this.cluster.runFor(ms + 2 * QUIET_MS);
+  }
+
+  /** Ends all faults of the network, and waits until the running members have all events. @returns what they lack. */
+  calm(): readonly Breach[] {
     const { cluster, ledger } = this;
     cluster.world.faults.heal();
     cluster.world.faults.setEverywhere({ lossRatio: 0, reorderRatio: 0, duplicateRatio: 0, breakRatio: 0 });
-    const lives = cluster.running.map((node) => this.#lives.get(node)!);
     const isAsked = (life: Life, { sender }: Sent) =>
       this.#options.isStrict || !life.isOlder && !sender.isOlder;
-    const isWhole = () => ledger.lacking(lives, isAsked).length === 0;
+    const lacking = () => ledger.lacking(this.#lives, this.nowMs, isAsked);
+    const isWhole = () => cluster.converged() && lacking().length === 0;
     const endMs = this.nowMs + SETTLE_MS;
     // A member can deliver events in the quiet time that a gap has held back. The others then need them too.
     do {
       cluster.runUntil(isWhole, endMs - this.nowMs, 2_000);
       cluster.runFor(QUIET_MS);
     } while (!isWhole() && this.nowMs < endMs);
-    ledger.checkNewest(lives);
-    return [...ledger.breaches, ...ledger.lacking(lives, isAsked), ...this.#falseGaps(), ...this.#noise()];
+    this.isFaulty = false;
+    return lacking();
   }
 
-  /** Finds members that still report more events as missed than they lack. */
-  #falseGaps(): Breach[] {
-    // An event that an older member has passed on has lost its number.
-    if (this.#options.older) return [];
-    return this.cluster.running.flatMap((node) => {
-      const { member } = this.#lives.get(node)!;
-      const open = [...node.life.serf.events.missed.values()].reduce(
-        (sum, { missed, late }) => sum + missed - late,
-        0,
-      );
-      const lacking = this.ledger.sent.filter(({ atMs }) => atMs >= member.earliestMs)
-        .reduce(
-          (sum, sent) =>
-            sum + sent.copies - (member.unsaved.has(sent) ? 0 : member.delivered.get(sent)?.count ?? 0),
-          0,
-        );
-      return open > lacking
-        ? [{ kind: "false gap", text: `at ${node.name}: ${open} reported, ${lacking} lacking` }]
-        : [];
-    });
+  /** Ends a run. @returns its breaches. */
+  settle(): readonly Breach[] {
+    const { cluster, ledger } = this;
+    // Each member gets a push/pull, which offers it the old events.
+    for (const node of cluster.running.slice(1)) cluster.join(cluster.running[0]!, node);
+    const lacking = this.calm();
+    ledger.checkNewest(this.#lives);
+    for (const life of this.#lives) ledger.checkDoubts(life);
+    return [...ledger.breaches, ...lacking, ...this.#noise()];
+  }
+
+  get #lives(): Life[] {
+    return this.cluster.running.map((node) => this.host(node).life);
+  }
+
+  #record(node: Node, name: string, coalesce: boolean): Sent {
+    const lTime = node.life.serf.lamportTimes.event;
+    return this.ledger.onSent(this.host(node).life, { name, coalesce, atMs: this.nowMs, lTime });
+  }
+
+  /** A membership begins with the first push/pull, whoever has called. */
+  #noticeJoin(node: Node): void {
+    const { member } = this.host(node).life;
+    if (member.joinedMs < Infinity || !node.running || node.memberlist.standing !== "member") return;
+    member.joinedMs = this.nowMs;
   }
 
   #noise(): Breach[] {
@@ -166,37 +231,24 @@ export class EventWorld {
     );
   }
 
-  #start(node: Node): Life {
-    const { size, older = 0 } = this.#options;
-    const isOlder = this.cluster.nodes.indexOf(node) >= size - older;
-    const isNew = !this.#disks.has(node);
-    if (isNew) this.#disks.set(node, [new SimDisk(), new SimDisk()]);
-    const member = isNew
-      ? new Membership(node.name, this.nowMs - ON_ITS_WAY_MS)
-      : this.#lives.get(node)!.member;
-    const life = new Life(member, isOlder);
-    this.#lives.set(node, life);
-    node.start();
-    node.life.serf.events.onGap = ({ sender, count }) => member.onReported(sender, count);
-    return life;
-  }
-
   /** The queue of the handlers survives a restart, with the events that wait to be coalesced. */
   #end(node: Node): void {
     this.#coalescers.get(node)!.deliverNow();
+    if (!this.isFaulty) this.ledger.checkDoubts(this.host(node).life);
   }
 
   #configure(node: Node): SerfLifeOptions {
-    const life = this.#lives.get(node)!, [snapshot, events] = this.#disks.get(node)!;
+    const { life, snapshot, positions, skewMs, rejoinsAfterLeave } = this.host(node);
     const onHandled = (event: UserEvent) => this.ledger.onHandled(life, serialOf(event));
     const coalescer = new UserCoalescer(this.cluster.world.clock, onHandled);
     this.#coalescers.set(node, coalescer);
+    node.process.wallSkewMs = skewMs;
     return {
-      options: { userEventBytesMax: 9_216, replayOnReturn: false },
+      options: { userEventBytesMax: 9_216, replayOnReturn: false, rejoinAfterLeave: rejoinsAfterLeave },
       // With Serf protocol 2, a member cannot tell that it is current, and follows the old rules.
       memberlist: { compression: false, ...life.isOlder && { delegateProtocol: 2 } },
       storage: snapshot.open(),
-      eventStorage: events.open(),
+      eventStorage: life.isOlder ? undefined : positions.open(),
       onEvent: (event) => {
         if (event.type !== "user") return;
         this.ledger.onDelivered(life, serialOf(event), this.nowMs);

@@ -1,6 +1,7 @@
 /** The promise about user events, and the checker that holds simulated clusters to it. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { CASES } from "../../lab/events/cases.ts";
+import { deploy, EDGES } from "../../lab/events/edges.ts";
 import { runEvents } from "../../lab/events/random_run.ts";
 import { EventWorld } from "../../lab/events/world.ts";
 
@@ -13,21 +14,14 @@ for (const { name, play } of CASES) {
   });
 }
 
-Deno.test("events: a member that restarts without its snapshot does not hide the events of its earlier run", () => {
-  deepEqual(runEvents(5860).breaches, []);
-});
-
-Deno.test("events: a joiner whose fetch is held up by a cut skips no event from after its join", () => {
-  for (const seed of [8503, 8690]) deepEqual(runEvents(seed).breaches, []);
-});
-
-Deno.test("events: a joiner gets an event with a low Lamport time that is sent a millisecond after its join", () => {
-  deepEqual(runEvents(890).breaches, []);
-});
-
-Deno.test("events: a member asks all others in turn, and finds the only one that still has an event", () => {
-  deepEqual(runEvents(1101).breaches, []);
-});
+for (const { name, older = 0, missed = 0, play } of EDGES) {
+  Deno.test(`events: nothing runs twice or is lost in silence when ${name}`, () => {
+    const world = new EventWorld({ seed: 1, size: 5, older }), { nodes } = world.cluster;
+    deploy(world, nodes[0]!, 2);
+    play(world, nodes[4]!, nodes[0]!);
+    deepEqual([world.settle(), world.ledger.reported], [[], missed]);
+  });
+}
 
 Deno.test("events: 20 random runs keep the promise", () => {
   for (let seed = 1; seed <= 20; seed++) {

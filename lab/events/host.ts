@@ -1,0 +1,83 @@
+/** A simulated machine: its files, its clock and its version, and what these mean for its membership at a start. */
+import { NO_BYTES } from "../../lib/base/bytes.ts";
+import type { Random } from "../../lib/base/ports.ts";
+import { parsePositions } from "../../lib/serf/event_log/position_lines.ts";
+import { replaySnapshot } from "../../lib/serf/snapshot/snapshot_lines.ts";
+import { SimDisk } from "../../lib/sim/sim_storage.ts";
+import type { Ledger } from "./ledger.ts";
+import { Life, Membership } from "./membership.ts";
+
+export const DAMAGES = [
+  "rebuild",
+  "no snapshot",
+  "short snapshot",
+  "no positions",
+  "short positions",
+] as const;
+export type Damage = typeof DAMAGES[number];
+
+export class Host {
+  readonly snapshot = new SimDisk();
+  readonly positions = new SimDisk();
+  /** How far its wall clock is ahead. */
+  skewMs = 0;
+  /** True if its next process follows the rules of HashiCorp's agents. */
+  isOlder = false;
+  rejoinsAfterLeave = false;
+  /** Its running process, or the last one. */
+  life: Life;
+  /** False if the last process has ended without writing its files, or if they were damaged since. */
+  isSaved = true;
+  readonly #ledger: Ledger;
+  #isRebuilt = false;
+  #isPositionsCut = false;
+
+  constructor(readonly name: string, ledger: Ledger) {
+    this.#ledger = ledger;
+    this.life = new Life(new Membership(name), false);
+  }
+
+  /** Call this method while no process runs. */
+  damage(damage: Damage, random: Random): void {
+    const cut = (disk: SimDisk) => disk.replace(disk.content.slice(0, random.below(disk.content.length + 1)));
+    if (damage === "rebuild" || damage === "no snapshot") this.snapshot.replace(NO_BYTES);
+    if (damage === "rebuild" || damage === "no positions") this.positions.replace(NO_BYTES);
+    if (damage === "short snapshot") cut(this.snapshot);
+    if (damage === "short positions") cut(this.positions);
+    this.#isRebuilt ||= damage === "rebuild";
+    this.#isPositionsCut ||= damage === "short positions";
+    this.isSaved &&= !damage.includes("snapshot");
+  }
+
+  /** Begins the next process. */
+  begin(): Life {
+    this.life = new Life(this.#isRebuilt ? new Membership(this.name) : this.#continue(), this.isOlder);
+    this.#isRebuilt = this.#isPositionsCut = false;
+    this.isSaved = true;
+    return this.life;
+  }
+
+  #continue(): Membership {
+    const { member } = this.life, ledger = this.#ledger;
+    const options = { rejoinAfterLeave: this.rejoinsAfterLeave, warn: () => {}, onLeave: () => {} };
+    const { state: { eventClock }, hasLeft } = replaySnapshot(this.snapshot.content, options);
+    const lines = this.isOlder ? [] : parsePositions(new TextDecoder().decode(this.positions.content));
+    const hasPositions = lines.length > 0 && BigInt(lines.at(-1)!.clock) >= eventClock;
+    // A file that lacks whole lines at its end is like one from an older image.
+    const isStale = this.#isPositionsCut || this.life.isOlder;
+    if (hasPositions && isStale) ledger.onUnsaved(this.life, () => true);
+    if (!hasPositions) this.#losePositions(eventClock);
+    const isMember = hasPositions ? lines.some(({ joined }) => joined !== undefined) : eventClock > 0n;
+    return isMember && !hasLeft ? member : new Membership(this.name, member.runs);
+  }
+
+  /** Only the Lamport time of the snapshot tells what has run. A leave resets it. */
+  #losePositions(eventClock: bigint): void {
+    const { member } = this.life;
+    if (!this.isSaved || eventClock === 0n) {
+      this.#ledger.onUnsaved(this.life, ({ lTime }) => lTime > eventClock);
+    }
+    for (const sent of this.#ledger.sent) if (sent.lTime <= eventClock) member.excused.add(sent);
+    for (const lost of [member.known, member.missed, member.runs.handled]) lost.clear();
+  }
+}

@@ -1,0 +1,86 @@
+/** What the checker knows about events, processes and members. It knows nothing about logs or their messages. */
+
+/** The name of the events that two members send at the same moment, with the same payload. */
+export const TWIN_NAME = "twin";
+
+export interface Sent {
+  readonly serial: number;
+  readonly name: string;
+  readonly coalesce: boolean;
+  readonly sender: Life;
+  readonly atMs: number;
+  readonly lTime: bigint;
+  /** The number of members that have sent this name and payload at the same moment. */
+  copies: number;
+  /** True if the sender has promised that the event survives it. */
+  isPromised: boolean;
+  /** True if it was sent in another cluster, before a merge. Nobody is owed it. */
+  isForeign: boolean;
+  /** When a member has last delivered it. Gossip can still carry it for a moment after that. */
+  movedMs: number;
+  /** The coalescing events with this name that the sender had delivered before. */
+  readonly after: ReadonlySet<Sent>;
+}
+
+/** One process of a member: the time from a start to the next end. */
+export class Life {
+  /** The events that it has sent, in order. */
+  readonly sent: Sent[] = [];
+  /** The events that it has delivered. It has them in memory. */
+  readonly held = new Set<Sent>();
+  /** The events that it has reported as missed, and when. */
+  readonly missed = new Map<Sent, number>();
+  /** The number of reported events that were sent before its join, less those that it has taken back. */
+  doubts = 0;
+
+  constructor(readonly member: Membership, readonly isOlder: boolean) {}
+}
+
+/** What has run on a host. It outlasts a leave, but not the loss of both files. */
+export class Runs {
+  /** The number of deliveries of each event, and the time of the last one. */
+  readonly delivered = new Map<Sent, { count: number; atMs: number }>();
+  /** Events that may come again, because their delivery is not on the disk. */
+  readonly unsaved = new Set<Sent>();
+  /** The coalescing events for which a handler has run, by name, in order. */
+  readonly handled = new Map<string, Sent[]>();
+}
+
+/** A member from its join on. Restarts with its files do not end it. */
+export class Membership {
+  /** It must get the events that are sent from this time on. */
+  joinedMs = Infinity;
+  /** The events that it must not get, because the cluster was done with them when it joined. */
+  readonly old = new Set<Sent>();
+  /** The events that it may skip, because it has lost its positions. */
+  readonly excused = new Set<Sent>();
+  /** The events whose numbers are in its memory or in its file. */
+  readonly known = new Set<Sent>();
+  /** The events that it has reported as missed. */
+  readonly missed = new Set<Sent>();
+  /** For each sender: how many of its events are delivered or passed over. */
+  readonly passed = new Map<Life, number>();
+  /** The number of events that it has passed over, by the name of their sender. */
+  readonly skipped = new Map<string, number>();
+  /** The number of events that it has reported as missed, by the name of their sender; "" if it did not know the name. */
+  readonly #reported = new Map<string, number>();
+
+  constructor(readonly name: string, readonly runs: Runs = new Runs()) {}
+
+  onReported(sender: string, count: number): void {
+    this.#reported.set(sender, (this.#reported.get(sender) ?? 0) + count);
+  }
+
+  /** True if its reports can cover so many events of this sender. */
+  hasReported(sender: string, count: number): boolean {
+    return count <= (this.#reported.get(sender) ?? 0) + (this.#reported.get("") ?? 0);
+  }
+
+  isOwed(sent: Sent): boolean {
+    return sent.atMs > this.joinedMs && !sent.isForeign && !this.excused.has(sent);
+  }
+
+  countOf(sent: Sent): number {
+    return this.runs.delivered.get(sent)?.count ?? 0;
+  }
+}
