@@ -121,17 +121,20 @@ export const EDGES: readonly Edge[] = [
       sendEarly(world, seed);
     },
   },
-  {
-    name: "a new host sends before its join, while a member is down",
+  ...[3, 1].map((hours): Edge => ({
+    name: `a new host sends before its join, while a member of ${hours} h is down for 2 h`,
+    // Only its wall clock tells the younger member that the events are not from before its join.
+    missed: hours < 2 ? 2 : 0,
     play(world, host, seed) {
       rebuild(world, host);
       start(world, host, seed);
+      world.rest(hours * HOUR_MS);
       stop(world, host);
       sendEarly(world, seed);
       world.rest(2 * HOUR_MS);
       start(world, host);
     },
-  },
+  })),
   ...[2, 30, 70].map((hours): Edge => ({
     name: `a member is down during 605 events, and returns after ${hours} h`,
     missed: 93,

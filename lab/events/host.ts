@@ -1,7 +1,7 @@
 /** A simulated machine: its files, its clock and its version, and what these mean for its membership at a start. */
 import { NO_BYTES } from "../../lib/base/bytes.ts";
 import type { Random } from "../../lib/base/ports.ts";
-import { parsePositions } from "../../lib/serf/event_log/position_lines.ts";
+import { parsePositions, type PositionLine } from "../../lib/serf/event_log/position_lines.ts";
 import { replaySnapshot } from "../../lib/serf/snapshot/snapshot_lines.ts";
 import { SimDisk } from "../../lib/sim/sim_storage.ts";
 import type { Ledger } from "./ledger.ts";
@@ -16,13 +16,18 @@ export const DAMAGES = [
 ] as const;
 export type Damage = typeof DAMAGES[number];
 
+/** The age of an event is known only this exactly, unless its sender tells it. */
+const RELAYED_MS = 60_000;
+
 export class Host {
   readonly snapshot = new SimDisk();
   readonly positions = new SimDisk();
   /** How far its wall clock is ahead. */
   skewMs = 0;
+  wasSkewed = false;
   /** True if its next process follows the rules of HashiCorp's agents. */
   isOlder = false;
+  wasRolledBack = false;
   rejoinsAfterLeave = false;
   /** Its running process, or the last one. */
   life: Life;
@@ -50,14 +55,15 @@ export class Host {
   }
 
   /** Begins the next process. */
-  begin(): Life {
-    this.life = new Life(this.#isRebuilt ? new Membership(this.name) : this.#continue(), this.isOlder);
+  begin(nowMs: number): Life {
+    this.life = new Life(this.#isRebuilt ? new Membership(this.name) : this.#continue(nowMs), this.isOlder);
+    this.life.member.isUnsure ||= this.wasSkewed;
     this.#isRebuilt = this.#isPositionsCut = false;
     this.isSaved = true;
     return this.life;
   }
 
-  #continue(): Membership {
+  #continue(nowMs: number): Membership {
     const { member } = this.life, ledger = this.#ledger;
     const options = { rejoinAfterLeave: this.rejoinsAfterLeave, warn: () => {}, onLeave: () => {} };
     const { state: { eventClock }, hasLeft } = replaySnapshot(this.snapshot.content, options);
@@ -66,9 +72,19 @@ export class Host {
     // A file that lacks whole lines at its end is like one from an older image.
     const isStale = this.#isPositionsCut || this.life.isOlder;
     if (hasPositions && isStale) ledger.onUnsaved(this.life, () => true);
-    if (!hasPositions) this.#losePositions(eventClock);
+    if (hasPositions) this.#findUndated(lines, nowMs);
+    else this.#losePositions(eventClock);
     const isMember = hasPositions ? lines.some(({ joined }) => joined !== undefined) : eventClock > 0n;
     return isMember && !hasLeft ? member : new Membership(this.name, member.runs);
+  }
+
+  /** A member knows how long it has run since its join, but not how long it was down. */
+  #findUndated(lines: readonly PositionLine[], nowMs: number): void {
+    const { joined, joinedByMs = 0 } = lines[0]!, ranMs = (lines.at(-1)!.atMs ?? 0) - joinedByMs;
+    for (const sent of this.#ledger.sent) {
+      const isLow = sent.lTime <= BigInt(joined?.[2] ?? 0);
+      if (isLow && sent.atMs <= nowMs - ranMs + RELAYED_MS) this.life.member.undated.add(sent);
+    }
   }
 
   /** Only the Lamport time of the snapshot tells what has run. A leave resets it. */
@@ -77,7 +93,11 @@ export class Host {
     if (!this.isSaved || eventClock === 0n) {
       this.#ledger.onUnsaved(this.life, ({ lTime }) => lTime > eventClock);
     }
-    for (const sent of this.#ledger.sent) if (sent.lTime <= eventClock) member.excused.add(sent);
+    for (const sent of this.#ledger.sent) {
+      if (sent.lTime <= eventClock) member.excused.add(sent);
+      else if (!this.isSaved) member.old.delete(sent);
+    }
+    member.isUnsure ||= this.#ledger.sent.length > 0;
     for (const lost of [member.known, member.missed, member.runs.handled]) lost.clear();
   }
 }

@@ -6,8 +6,6 @@ const HOUR_MS = 3_600_000;
 const KEPT_MS = HOUR_MS;
 const KNOWN_MS = 72 * HOUR_MS;
 const RING_TIMES = 512n;
-/** An event is in flight until gossip has ended, this long after its last delivery. */
-const GOSSIP_MS = 3_000;
 /** With true clocks, an event is newer than those that were sent at least this much earlier. */
 const STAMP_MS = 1_000;
 
@@ -52,24 +50,29 @@ export class Ledger {
     return sent;
   }
 
-  /** Forbids `member` the events that are no longer in flight. @param lives those of the running members. */
-  onNewcomer(member: Membership, lives: readonly Life[], nowMs: number): void {
+  /**
+   * Forbids `member` the events that are no longer in flight.
+   * @param lives those of the running members.
+   * @param gossipMs gossip can still carry the events that a member has delivered since this time.
+   */
+  onNewcomer(member: Membership, lives: readonly Life[], gossipMs: number): void {
     const others = lives.map((life) => life.member).filter((other) => other !== member);
     for (const sent of this.sent) {
       const isLacked = others.some((other) => !other.old.has(sent) && other.countOf(sent) < sent.copies);
-      if (!isLacked && sent.movedMs < nowMs - GOSSIP_MS) member.old.add(sent);
+      if (!isLacked && sent.movedMs < gossipMs) member.old.add(sent);
     }
   }
 
-  onDelivered(life: Life, serial: number, atMs: number): void {
+  onDelivered(life: Life, serial: number, atMs: number, hasNumber: boolean): void {
     const { member } = life, sent = this.sent[serial]!, count = member.countOf(sent) + 1;
     this.deliveries++;
     sent.movedMs = atMs;
     life.held.add(sent);
+    if (!hasNumber) life.copies.add(sent);
     if (life.missed.has(sent)) life.doubts++;
-    member.known.add(sent);
+    if (hasNumber) member.known.add(sent);
     member.runs.delivered.set(sent, { count: Math.min(count, sent.copies), atMs });
-    if (count > sent.copies && !member.runs.unsaved.delete(sent)) this.#breach("twice", member, sent);
+    if (count > sent.copies && !member.runs.repeats(sent)) this.#breach("twice", member, sent);
     else if (member.old.has(sent)) this.#breach("old", member, sent);
     if (this.#isOrdered && sent.name !== TWIN_NAME) this.#checkOrder(member, sent);
   }
@@ -93,8 +96,8 @@ export class Ledger {
     const { member } = life;
     this.reported += count;
     member.onReported(sender, count);
-    const mayBe = (sent: Sent) => sender === "" || sent.sender.member.name === sender || sent.copies > 1;
-    const all = this.sent.filter(mayBe), old = all.filter((sent) => member.old.has(sent));
+    const mayBe = (sent: Sent) => sent.sender.member.name === sender || sent.copies > 1;
+    const all = this.sent.filter(mayBe), old = all.filter((sent) => !member.isOwed(sent));
     const isLacked = (sent: Sent) => member.countOf(sent) < sent.copies || member.runs.unsaved.has(sent);
     const fresh = all.filter((sent) => isLacked(sent) && !member.old.has(sent) && !member.missed.has(sent));
     for (const sent of fresh.slice(0, count).filter(({ copies }) => copies === 1)) {
@@ -116,7 +119,7 @@ export class Ledger {
     const { member: { runs, known, missed } } = life;
     for (const [sent, { atMs }] of runs.delivered) {
       if (!isLost(sent, atMs)) continue;
-      runs.unsaved.add(sent);
+      runs.unsaved.set(sent, sent.copies);
       known.delete(sent);
     }
     for (const sent of missed) if (isLost(sent, life.missed.get(sent) ?? 0)) missed.delete(sent);
@@ -127,7 +130,7 @@ export class Ledger {
 
   /** Checks that a process has taken back its reports of events from before its join. */
   checkDoubts({ member, doubts }: Life): void {
-    if (doubts > 0) this.#falseGap(member, doubts);
+    if (doubts > 0 && !member.isUnsure) this.#falseGap(member, doubts);
   }
 
   /** What the running members lack, although they must get it. @param isAsked selects the pairs that are promised. */
@@ -136,13 +139,15 @@ export class Ledger {
     const holders = lives.filter(({ isOlder }) => this.#isOrdered || !isOlder);
     const time = this.sent.reduce((time, { lTime }) => lTime > time ? lTime : time, 0n);
     const isWithin = (sent: Sent, ms: number) => nowMs - sent.atMs < ms || time - sent.lTime < RING_TIMES;
-    const isHeld = (sent: Sent) => isWithin(sent, KEPT_MS) && holders.some(({ held }) => held.has(sent));
+    const isHeld = (sent: Sent) =>
+      isWithin(sent, KEPT_MS) &&
+      holders.some(({ held, copies }) => held.has(sent) && (this.#isOrdered || !copies.has(sent)));
     return lives.flatMap((life) => {
       const { member } = life;
       const missing = this.sent.filter((sent) =>
         member.isOwed(sent) && member.countOf(sent) < this.#needed(sent, lives) && isAsked(life, sent)
       );
-      const lost = missing.find((sent) => sent.isPromised || isHeld(sent));
+      const lost = missing.find((sent) => !member.undated.has(sent) && (sent.isPromised || isHeld(sent)));
       if (lost !== undefined) return [breachOf("lost", member, lost, `, and ${missing.length - 1} more`)];
       const known = missing.filter((sent) =>
         isWithin(sent, KNOWN_MS) && sent.copies === 1 && holders.some(({ member }) => member.known.has(sent))
@@ -160,7 +165,7 @@ export class Ledger {
     for (const [name, events] of Map.groupBy(coalescing, ({ name }) => name)) {
       const delivered = events.filter((sent) => lives.some(({ member }) => member.countOf(sent) > 0));
       const complete = lives.filter(({ member }) =>
-        delivered.every((sent) => member.countOf(sent) > 0 && !member.runs.unsaved.has(sent))
+        delivered.every((sent) => member.known.has(sent) && !member.excused.has(sent))
       );
       const last = new Set(complete.map(({ member }) => member.runs.handled.get(name)?.at(-1)?.serial));
       if (last.size > 1) {

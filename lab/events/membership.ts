@@ -28,6 +28,8 @@ export class Life {
   readonly sent: Sent[] = [];
   /** The events that it has delivered. It has them in memory. */
   readonly held = new Set<Sent>();
+  /** Those of them that have come without a number. Nobody can fetch them here. */
+  readonly copies = new Set<Sent>();
   /** The events that it has reported as missed, and when. */
   readonly missed = new Map<Sent, number>();
   /** The number of reported events that were sent before its join, less those that it has taken back. */
@@ -40,10 +42,18 @@ export class Life {
 export class Runs {
   /** The number of deliveries of each event, and the time of the last one. */
   readonly delivered = new Map<Sent, { count: number; atMs: number }>();
-  /** Events that may come again, because their delivery is not on the disk. */
-  readonly unsaved = new Set<Sent>();
+  /** How often each event may come again, because its delivery is not on the disk. */
+  readonly unsaved = new Map<Sent, number>();
   /** The coalescing events for which a handler has run, by name, in order. */
   readonly handled = new Map<string, Sent[]>();
+
+  /** Uses up one allowed repetition. @returns false if there is none. */
+  repeats(sent: Sent): boolean {
+    const count = this.unsaved.get(sent) ?? 0;
+    if (count > 1) this.unsaved.set(sent, count - 1);
+    else this.unsaved.delete(sent);
+    return count > 0;
+  }
 }
 
 /** A member from its join on. Restarts with its files do not end it. */
@@ -54,6 +64,10 @@ export class Membership {
   readonly old = new Set<Sent>();
   /** The events that it may skip, because it has lost its positions. */
   readonly excused = new Set<Sent>();
+  /** The events that it may report and not deliver, because only its wall clock says that they are after its join. */
+  readonly undated = new Set<Sent>();
+  /** True if it cannot always tell which events are old: it has lost its positions, or its clock was wrong. */
+  isUnsure = false;
   /** The events whose numbers are in its memory or in its file. */
   readonly known = new Set<Sent>();
   /** The events that it has reported as missed. */
@@ -62,7 +76,7 @@ export class Membership {
   readonly passed = new Map<Life, number>();
   /** The number of events that it has passed over, by the name of their sender. */
   readonly skipped = new Map<string, number>();
-  /** The number of events that it has reported as missed, by the name of their sender; "" if it did not know the name. */
+  /** The number of events that it has reported as missed, by the name of their sender. */
   readonly #reported = new Map<string, number>();
 
   constructor(readonly name: string, readonly runs: Runs = new Runs()) {}
@@ -73,7 +87,7 @@ export class Membership {
 
   /** True if its reports can cover so many events of this sender. */
   hasReported(sender: string, count: number): boolean {
-    return count <= (this.#reported.get(sender) ?? 0) + (this.#reported.get("") ?? 0);
+    return count <= (this.#reported.get(sender) ?? 0);
   }
 
   isOwed(sent: Sent): boolean {

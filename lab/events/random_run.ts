@@ -117,7 +117,7 @@ class Run {
   /** Waits for the joins of others. Two new members that meet each other first are the case of {@linkcode #merge}. */
   #start(node: Node): void {
     const world = this.#world, host = world.host(node), via = this.#pick();
-    const isSettled = (other: Node) => !this.#isNew(other) && other.memberlist.standing === "member";
+    const isSettled = (other: Node) => !this.#isNew(other) && !other.memberlist.isNew;
     if (via === undefined || !world.cluster.running.every(isSettled)) {
       return world.later(100, () => this.#start(node));
     }
@@ -125,6 +125,7 @@ class Run {
     const joinMs = this.#oneOf(0, 0, 0, 500, UNCALLED_MS);
     if (damage !== undefined) world.damage(node, damage);
     if (this.#changesVersions && this.#oneIn(host.isOlder ? 2 : 8)) host.isOlder = !host.isOlder;
+    host.wasRolledBack ||= host.isOlder && !host.life.isOlder;
     if (this.#isSkewed && this.#oneIn(2)) this.#setClock(node);
     world.restart(node);
     const how = [
@@ -143,7 +144,7 @@ class Run {
     const { life } = node;
     this.#world.later(delayMs, () => {
       if (!node.running || node.life !== life || life.serf.state !== "alive") return;
-      if (delayMs > 0 && life.memberlist.standing === "member") return;
+      if (delayMs > 0 && !life.memberlist.isNew) return;
       if (via !== undefined && via !== node) life.serf.join([via.address], true, () => {});
       this.#joinAfter(1_000, node, this.#pick());
     });

@@ -2,6 +2,7 @@
 import { readU32, writeU32 } from "../../lib/base/bytes.ts";
 import { SeededRandom } from "../../lib/base/seeded_random.ts";
 import { Timer } from "../../lib/base/timer_heap.ts";
+import { isWrittenBy } from "../../lib/serf/event_log/log_id.ts";
 import type { UserEvent } from "../../lib/serf/events.ts";
 import { UserCoalescer } from "../../lib/serf/events/user_coalescer.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
@@ -22,6 +23,9 @@ const SETTLE_MS = 150_000;
 const QUIET_MS = 6_000;
 /** Within this time after a merge, all members have noticed it, and have had a push/pull. */
 const MERGE_MS = 65_000;
+/** The time for which a datagram can be on its way, and for which an event can wait in a queue of gossip or a pause. */
+const FLIGHT_MS = 1_000;
+const QUEUED_MS = 30_000;
 /** What older agents log about a message that they do not understand. */
 const NOISE = /unknown type|decod|malformed/i;
 
@@ -120,16 +124,19 @@ export class EventWorld {
   /** Sets the wall clock of a host, also while its process runs. */
   setClock(node: Node, skewMs: number): void {
     node.process.wallSkewMs = this.host(node).skewMs = skewMs;
+    this.host(node).wasSkewed ||= skewMs !== 0;
     this.ledger.hasTrueClocks &&= skewMs === 0;
   }
 
   /** Starts a member again, and lets it join `via` as `-retry-join` does. */
   restart(node: Node, via?: Node): void {
-    const life = this.host(node).begin();
+    const life = this.host(node).begin(this.nowMs);
     node.start();
-    if (life.member.joinedMs === Infinity) this.ledger.onNewcomer(life.member, this.#lives, this.nowMs);
-    node.life.serf.events.onGap = ({ sender, count }) =>
-      this.ledger.onReported(life, sender, count, this.nowMs);
+    if (life.member.joinedMs === Infinity) this.ledger.onNewcomer(life.member, this.#lives, this.#gossipMs);
+    node.life.serf.events.onGap = ({ log, count }) => {
+      const sender = this.cluster.nodes.find(({ name }) => isWrittenBy(log, name))!;
+      this.ledger.onReported(life, sender.name, count, this.nowMs);
+    };
     node.life.serf.events.onLate = (_, count) => this.ledger.onLate(life, count);
     if (via !== undefined) this.join(node, via);
   }
@@ -198,6 +205,7 @@ export class EventWorld {
   /** Ends a run. @returns its breaches. */
   settle(): readonly Breach[] {
     const { cluster, ledger } = this;
+    this.calm();
     // Each member gets a push/pull, which offers it the old events.
     for (const node of cluster.running.slice(1)) cluster.join(cluster.running[0]!, node);
     const lacking = this.calm();
@@ -210,6 +218,12 @@ export class EventWorld {
     return this.cluster.running.map((node) => this.host(node).life);
   }
 
+  /** Gossip can still carry the events that have arrived since this time. */
+  get #gossipMs(): number {
+    const isBusy = ({ life, process }: Node) => process.blocked || life.serf.sizes.eventQueue > 0;
+    return this.nowMs - (this.cluster.running.some(isBusy) ? QUEUED_MS : FLIGHT_MS);
+  }
+
   #record(node: Node, name: string, coalesce: boolean): Sent {
     const lTime = node.life.serf.lamportTimes.event;
     return this.ledger.onSent(this.host(node).life, { name, coalesce, atMs: this.nowMs, lTime });
@@ -218,12 +232,13 @@ export class EventWorld {
   /** A membership begins with the first push/pull, whoever has called. */
   #noticeJoin(node: Node): void {
     const { member } = this.host(node).life;
-    if (member.joinedMs < Infinity || !node.running || node.memberlist.standing !== "member") return;
+    if (member.joinedMs < Infinity || !node.running || node.memberlist.isNew) return;
     member.joinedMs = this.nowMs;
   }
 
   #noise(): Breach[] {
-    return this.cluster.nodes.flatMap(({ name, logger }) =>
+    // For a moment after a rollback, the others take a member for current.
+    return this.cluster.nodes.filter((node) => !this.host(node).wasRolledBack).flatMap(({ name, logger }) =>
       logger.lines.filter((line) => NOISE.test(line)).map((line): Breach => ({
         kind: "noise",
         text: `at ${name}: ${line}`,
@@ -251,7 +266,7 @@ export class EventWorld {
       eventStorage: life.isOlder ? undefined : positions.open(),
       onEvent: (event) => {
         if (event.type !== "user") return;
-        this.ledger.onDelivered(life, serialOf(event), this.nowMs);
+        this.ledger.onDelivered(life, serialOf(event), this.nowMs, event.id !== undefined);
         coalescer.onEvent(event);
       },
     };

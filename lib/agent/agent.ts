@@ -160,6 +160,7 @@ export class Agent {
     this.history = history;
     this.disk = disk;
     history.onStart();
+    serf.events.onSkipped = (cause) => history.onEventsSkipped(cause);
     this.handlers.onFailure = (command, failure) => history.onHandlerFailure(command, failure);
     tags.start(serf, (change, name, reason) => history.onCheck(change, name, reason));
     this.finished = promise;

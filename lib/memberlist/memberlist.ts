@@ -153,7 +153,7 @@ export class Memberlist implements TransportSink {
    */
   addKnown(nodes: Iterable<NodeState>): void {
     const { table, delegate } = this.#engine;
-    this.#pushPull.standing = "member";
+    this.#pushPull.isNew = false;
     for (const node of nodes) {
       table.add(node);
       delegate.nodeEvents.onJoin(node);
@@ -367,9 +367,9 @@ export class Memberlist implements TransportSink {
     return this.#engine.table.aliveCount;
   }
 
-  /** Whether this node has exchanged its state with another member yet. */
-  get standing(): PushPull["standing"] {
-    return this.#pushPull.standing;
+  /** True until this node has exchanged its state with a member. */
+  get isNew(): boolean {
+    return this.#pushPull.isNew;
   }
 
   get probeTimeoutMs(): number {

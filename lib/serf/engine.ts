@@ -36,7 +36,6 @@ export type MemberlistCalls = Pick<
   | "onBroadcastQueued"
   | "pinger"
   | "repair"
-  | "standing"
   | "suspect"
   | "nodes"
   | "askUser"

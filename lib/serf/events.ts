@@ -12,9 +12,9 @@ export interface UserEvent {
   readonly payload: Uint8Array | null;
   /** True if the receiver may skip this event when a newer event has the same name. */
   readonly coalesce: boolean;
-  /** The place in the sender's log. Missing if an older agent has sent the event, or if it comes from a push/pull. */
+  /** The place in the sender's log. Missing if an older agent has sent the event, or has had it in a push/pull. */
   readonly id?: EventNumber;
-  /** True if the event coalesces, and a newer one with its name was delivered before it. */
+  /** True if its sender has asked for coalescing, and a newer one with its name was delivered before it. */
   readonly isOutdated?: boolean;
 }
 

@@ -94,7 +94,7 @@ export interface SerfOptions {
    */
   readonly rejoinAfterLeave: boolean;
   /**
-   * False to ignore earlier user events if this node, after a restart without a snapshot, joins a member that pings it.
+   * False to skip earlier user events if the membership of this node begins without a join of its own: when it is called.
    * @default {true}
    */
   readonly replayOnReturn: boolean;

@@ -12,6 +12,7 @@ import { type LocalEndpoint, Memberlist } from "../memberlist/memberlist.ts";
 import { createEngine, type OwnedEngine, type SerfState } from "./engine.ts";
 import type { EventReports } from "./event_log/event_log.ts";
 import type { SerfEvent } from "./events.ts";
+import type { OwnJoin } from "./gossip/push_pull_state.ts";
 import { forceLeave } from "./intents/force_leaver.ts";
 import type { KeyManager } from "./keys/key_manager.ts";
 import type { LamportTime } from "./lamport/lamport_clock.ts";
@@ -73,7 +74,8 @@ export class Serf {
     this.memberlist = new Memberlist(options.memberlist, local, ports, keyring);
     this.#engine = createEngine(options, ports, keyring, this.memberlist, (event) => {
       if (this.state === "shutdown") return;
-      if (!this.#parts.eventLog.onEvent(event)) this.#recovery?.onEvent(event);
+      this.#parts.eventLog.onEvent(event);
+      this.#recovery?.onEvent(event);
       onEvent(event);
     });
     this.#parts = createSerfParts(this.#engine, () => {
@@ -82,7 +84,7 @@ export class Serf {
     });
     if (ports.storage === undefined) return;
     this.#recovery = new Recovery(this.#engine, ports.storage, (member, done) => {
-      this.join([member], false, ({ contacted }) => done(contacted > 0));
+      this.#join([member], "returns", ({ contacted }) => done(contacted > 0));
     });
   }
 
@@ -181,12 +183,16 @@ export class Serf {
    * @throws {StateError} after leave or shutdown.
    */
   join(addresses: readonly Partner[], ignoreOld: boolean, done: (result: JoinResult) => void): void {
+    // After a restart with a snapshot, the events that this node has missed are not old.
+    const isReturn = this.remembered.length > 0 && this.memberlist.isNew;
+    this.#join(addresses, !ignoreOld ? "replays" : isReturn ? "returns" : "skips", done);
+  }
+
+  #join(addresses: readonly Partner[], kind: OwnJoin, done: (result: JoinResult) => void): void {
     if (this.state !== "alive") throw new StateError("Serf can't Join after Leave or Shutdown");
     const end = this.#pending.guard(done, () => interruptedJoin(addresses));
     const { states, intents } = this.#parts;
-    // After a restart with a snapshot, the events that this node has missed are not old.
-    const isReturn = this.remembered.length > 0 && this.memberlist.standing === "new";
-    const endJoin = states.beginJoin(ignoreOld && !isReturn);
+    const endJoin = states.beginJoin(kind);
     this.memberlist.join(addresses, (result) => {
       endJoin();
       if (result.contacted > 0 && this.state === "alive") intents.announceJoin();
@@ -194,15 +200,12 @@ export class Serf {
     });
   }
 
-  /** Joins a node that lists this one as a member. A periodic push/pull comes later, and would deliver old user events. */
+  /** Joins a node that lists this one as a member. A periodic push/pull would come much later. */
   #joinCaller(address: Address, done: () => void): void {
-    const { logger, options, state } = this.#engine;
+    const { logger, state } = this.#engine;
     if (state !== "alive") return done();
     logger.log(LogLevel.info, `serf: Joining ${address}, which lists this node as a member`);
-    // A snapshot knows which user events are old. And after a partition, those of the other side are not old.
-    const ignoreOld = !this.#recovery?.isUsable && !options.replayOnReturn &&
-      this.memberlist.standing === "new";
-    this.join([address], ignoreOld, done);
+    this.#join([address], "returns", done);
   }
 
   /**

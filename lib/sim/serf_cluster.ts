@@ -24,6 +24,11 @@ export class SerfCluster extends SimCluster<SerfLife> {
     this.checker.also((observer) => checker.check(observer));
   }
 
+  override formAtOnce(among: readonly SimNode<SerfLife>[] = this.nodes): void {
+    super.formAtOnce(among);
+    for (const { life } of among) life.serf.events.assumeMembership();
+  }
+
   /** True if `subject` has one of these statuses in the member tables of all other running nodes. */
   allSeeMember(subject: SimNode<SerfLife>, ...sights: MemberSight[]): boolean {
     return this.running.every((observer) =>

@@ -5,6 +5,7 @@ import type { SerfEvent } from "../../lib/serf/events.ts";
 import type { LamportTime } from "../../lib/serf/lamport/lamport_clock.ts";
 import { IncomingQuery } from "../../lib/serf/queries/incoming_query.ts";
 import { isRecordable, replaySnapshot, type SnapshotState } from "../../lib/serf/snapshot/snapshot_lines.ts";
+import type { Serf } from "../../lib/serf/serf.ts";
 import type { SerfLife } from "../../lib/sim/serf_life.ts";
 import { latestTime } from "./latest_time.ts";
 import type { SimNode } from "../../lib/sim/sim_node.ts";
@@ -16,6 +17,7 @@ interface Model {
   readonly disk: SimDisk;
   /** The address of each alive member, by name. Bounded: the names of the run. */
   readonly alive: Map<string, string>;
+  /** Lamport time of the newest delivered event. The snapshot's clock can be higher, because it includes the floor. */
   eventTime: LamportTime;
   /**
    * Lamport time of the newest gossiped query that was delivered. The snapshot's clock can be higher, because it also counts
@@ -23,7 +25,7 @@ interface Model {
    */
   queryTime: LamportTime;
   /** The node's clocks at its most recent check. */
-  times: { readonly member: LamportTime; readonly query: LamportTime } | undefined;
+  times: Serf["lamportTimes"] | undefined;
   /** True if the disk has refused a write, and the file has not been rewritten since then. */
   wasBehind: boolean;
   /** Whether the node has begun to leave. The snapshot then records no more members. */
@@ -141,7 +143,9 @@ export class SnapshotChecker {
     const isForgotten = model.hasLeft && !this.#rejoinAfterLeave;
     this.#compare(node, "alive", textOf(isForgotten ? [] : model.alive), textOf(state.alive));
     const eventTime = isForgotten ? 0n : model.eventTime;
-    this.#compare(node, "event-clock", String(eventTime), String(state.eventClock));
+    if (state.eventClock < eventTime || state.eventClock >= (model.times?.event ?? eventTime + 1n)) {
+      this.#compare(node, "event-clock", String(eventTime), String(state.eventClock));
+    }
     if (!isForgotten) this.#compareClocks(node, model, state);
   }
 

@@ -185,7 +185,7 @@ Deno.test("event log: a burst is delivered in portions that the queues of stream
   }
 });
 
-Deno.test("event log: events expire after an hour and positions after three days, without a repeat or a gap", () => {
+Deno.test("event log: events outside of the ring expire after an hour, and positions stay, without a repeat or a gap", () => {
   const slow = { probeIntervalMs: 600_000, pushPullIntervalMs: HOUR_MS };
   const cluster = create(2, 2, () => ({ memberlist: slow })), [a, b] = cluster.nodes;
   const sent = send(a!, "e", 600), sizes = () => b!.life.serf.events.sizes;
@@ -194,9 +194,9 @@ Deno.test("event log: events expire after an hour and positions after three days
   cluster.runFor(2 * HOUR_MS);
   ok(sizes().bytes < bytes * 513 / 600 && sizes().bytes > bytes * 510 / 600);
   cluster.runFor(71 * HOUR_MS);
-  deepEqual(sizes(), { logs: 0, bytes: 0, lacking: 0 });
-  sent.push(...send(a!, "again"));
-  cluster.runFor(6_000);
+  sent.push(...send(a!, "again", 512));
+  cluster.runFor(2 * HOUR_MS);
+  ok(sizes().logs === 2 && sizes().bytes < bytes * 530 / 600);
   deepEqual([heard(b!), b!.life.serf.events.missed.size], [sent, 0]);
 });
 
@@ -293,8 +293,7 @@ Deno.test("event log: a cluster gets the last 512 of the events that a joiner ha
   cluster.runFor(6_000);
   for (const node of [a!, b!]) {
     deepEqual(heard(node).slice(-612), [...alone.slice(-512), ...fresh]);
-    // The queue of gossip has the first 16.
-    ok(heard(node).length <= 612 + 16, `${heard(node).length}`);
+    equal(heard(node).length, 612);
   }
 });
 

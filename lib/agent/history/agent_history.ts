@@ -15,6 +15,7 @@ import { reasonText } from "../../health/reason_text.ts";
 import type { NameConflict } from "../../health/report.ts";
 import type { CheckChange } from "../../health/service_checks.ts";
 import { durationText } from "../../health/text.ts";
+import type { SkipCause } from "../../serf/event_log/event_log.ts";
 import type { SerfEvent } from "../../serf/events.ts";
 import type { AgentConfig } from "../config/agent_config.ts";
 import type { DiskWatch } from "../disk_watch.ts";
@@ -140,6 +141,11 @@ export class AgentHistory {
   /** The agent has missed events of `sender`, or has not passed them on. */
   onLoss(kind: LossKind, sender: string, count: number, detail: string): void {
     this.#tally.add(kind, sender, detail, count);
+  }
+
+  /** The agent has joined as a new member, although it was one before. */
+  onEventsSkipped(cause: SkipCause): void {
+    this.#journal.add("events-skipped", "", cause);
   }
 
   /** The agent has refused a new configuration, and keeps its old one. */

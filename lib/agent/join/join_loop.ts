@@ -129,6 +129,11 @@ export class JoinLoop {
     this.#clock.disarm(this.#timer);
   }
 
+  /** False if this member has at most heard of others by gossip. */
+  get #hasCluster(): boolean {
+    return !this.#member.serf.memberlist.isNew;
+  }
+
   #onTick(): void {
     if (this.#member.serf.state !== "alive") return;
     const { isAlone } = this, nowMs = this.#clock.nowMs(), { pauseMaxMs, keepJoining } = this.#plan;
@@ -174,7 +179,7 @@ export class JoinLoop {
   #attempt(others: readonly Contact[]): Promise<JoinResult> {
     const { addresses, command } = this.#plan;
     // A member that returns needs the user events that it has missed.
-    const replay = this.#plan.replay || this.#hasHadOthers && this.isAlone;
+    const replay = this.#plan.replay || this.#hasHadOthers && this.isAlone && this.#hasCluster;
     const join = (contacts: readonly Contact[]) => this.#member.contact(contacts, replay);
     const listed = this.#joinEach("listed", addresses, command, join);
     const all = Promise.all([listed, this.#joinEach("other", others, undefined, join)]).then(sumOf);
@@ -197,8 +202,8 @@ export class JoinLoop {
   async #joinOutsiders(contacts: readonly Contact[]): Promise<JoinResult> {
     const { serf } = this.#member, before = serf.memberlist.aliveCount;
     const isOutsider = outsiderFilter(serf), joined: Address[] = [];
-    // This member has a cluster. If it ignored old events, it could lose those that are on their way there.
-    const result = await this.#member.contact(contacts, true, {
+    // If a member of a cluster ignored old events, it could lose those that are on their way there.
+    const result = await this.#member.contact(contacts, this.#plan.replay || this.#hasCluster, {
       isWanted: (address) => isOutsider(address) && !this.#answered.has(String(address)),
       onContacted: (address) => joined.push(address),
     });

@@ -13,6 +13,7 @@ const OWN_KINDS = [
   "problem",
   "solved",
   "reload-failed",
+  "events-skipped",
   ...LOSS_KINDS,
   ...CHECK_CHANGES,
 ] as const;

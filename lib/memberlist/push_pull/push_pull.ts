@@ -61,8 +61,8 @@ export interface TableReview {
 
 /** Exchanges the node table and Serf's data with other members over TCP. */
 export class PushPull {
-  /** `joining` during the merge of the first push/pull, which makes this node a member of a cluster. */
-  standing: "new" | "joining" | "member" = "new";
+  /** True until the first push/pull, which makes this node a member of a cluster. */
+  isNew = true;
   readonly review: TableReview;
   readonly #parts: Parts;
   readonly #engine: MemberlistEngine;
@@ -297,7 +297,7 @@ export class PushPull {
     const { counters, delegate } = this.#engine;
     yield* remote.visitNodes((node) => this.#membership.mergeNode(node));
     counters.pushPulls++;
-    this.standing = this.standing === "new" ? "joining" : "member";
+    this.isNew = false;
     try {
       if (remote.userState.length > 0) yield* delegate.states.merge(remote.userState, join);
     } catch (error) {
@@ -305,7 +305,6 @@ export class PushPull {
       counters.malformed++;
       this.#reportMerge(error.message, from);
     }
-    this.standing = "member";
   }
 
   #reportMerge(text: string, from: Address): void {

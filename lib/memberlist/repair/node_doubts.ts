@@ -47,7 +47,7 @@ export class NodeDoubts {
 
   /** Gossip alone does not make this node a member: only a push/pull brings all nodes, and Serf's clocks. */
   get #isAlone(): boolean {
-    return this.#pushPull.standing === "new" || this.#parts.engine.table.aliveCount === 1;
+    return this.#pushPull.isNew || this.#parts.engine.table.aliveCount === 1;
   }
 
   #isStranger(name: string): boolean {

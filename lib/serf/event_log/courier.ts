@@ -5,6 +5,7 @@ import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { MemberRecord } from "../members/member_table.ts";
 import { BATCH_BYTES_MAX, type BatchedEvent, EVENT_FRAME_BYTES, EVENTS_MAX } from "./log_messages.ts";
+import { KEEP_MS } from "./log_store.ts";
 import type { Peers } from "./peers.ts";
 import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 
@@ -164,8 +165,10 @@ export class Courier {
   #continue(): void {
     const keeper = this.#chooseKeeper();
     // A cluster that this node has joined since gets no more of the earlier events than their mark allows.
-    if (this.#unconfirmed[0]?.log.mark) {
-      this.#confirm(this.#unconfirmed.findLast(({ log, event }) => event.number <= log.mark)?.end ?? 0);
+    const oldMs = this.#engine.clock.nowMs() - KEEP_MS;
+    const isPast = ({ log, event }: Parcel) => event.number <= log.mark || event.atMs < oldMs;
+    if (this.#unconfirmed[0] && isPast(this.#unconfirmed[0])) {
+      this.#confirm(this.#unconfirmed.findLast(isPast)!.end);
     }
     const isDue = this.#confirmed < this.#urgent && !this.#gap.armed ||
       this.#added - this.#confirmed >= BATCH_BYTES_MAX;

@@ -7,7 +7,6 @@ import { setNewest } from "../../base/newest_entries.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { UserEvent } from "../events.ts";
 import { decodeUserEvent } from "../events/event_messages.ts";
-import type { LamportTime } from "../lamport/lamport_clock.ts";
 import type { NewestEvents } from "./newest_events.ts";
 import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 
@@ -23,11 +22,6 @@ const PLAIN_MAX = 4096;
 export const COPIES_MAX = 8192;
 
 export class Delivery {
-  /**
-   * After a restart without positions, the Lamport time of the snapshot; else 0. The earlier run may have delivered the
-   * events up to this time, so they are left out, as by HashiCorp's agents.
-   */
-  snapshotTime: LamportTime = 0n;
   /**
    * The events that were delivered from a push/pull, which has no numbers. Each one cancels the delivery of one numbered
    * event with the same content. At most COPIES_MAX entries.
@@ -117,7 +111,10 @@ export class Delivery {
       setNewest(this.copies, key, true, COPIES_MAX);
       this.onCopy(key);
     }
-    this.#engine.deliver(event);
+    const { name, id } = event;
+    if (!id?.stamp) return this.#engine.deliver(event);
+    this.#newest.onHeard(name, id.stamp);
+    this.#engine.deliver({ ...event, isOutdated: !this.#newest.onDelivered(name, id) });
   }
 
   #deliverLogged(log: SenderLog, { number, message }: LoggedEvent): void {
@@ -126,7 +123,6 @@ export class Delivery {
     const event: UserEvent = { type: "user", lTime, name, payload, coalesce, id: id!, isOutdated };
     log.take();
     this.onTaken(log, number);
-    if (this.snapshotTime > 0n && !this.#engine.eventClock.isLater(lTime, this.snapshotTime)) return;
     if (this.copies.size > 0 && this.copies.delete(contentKey(event))) this.onCopy(contentKey(event));
     else this.#engine.deliver(event);
   }

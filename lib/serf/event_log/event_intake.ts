@@ -1,16 +1,18 @@
-/** Takes in the events and heads that arrive by gossip, by push/pull and in the messages of logs. */
+/** Takes in the events and heads that arrive by gossip, by push/pull and in the messages of logs, as verdict.ts says. */
 import { WireError } from "../../base/errors.ts";
 import { Slab } from "../../base/slab.ts";
 import type { SerfEngine } from "../engine.ts";
-import type { EventVerdict } from "../events/event_buffer.ts";
-import { decodeUserEvent, type EventNumber, type UserEventMessage } from "../events/event_messages.ts";
+import type { EventVerdict, Logged } from "../events/event_buffer.ts";
+import { decodeUserEvent, type UserEventMessage } from "../events/event_messages.ts";
 import { SerfMessageType } from "../gossip/message_type.ts";
 import { type BufferedEvent, Numbered } from "../gossip/push_pull_messages.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
-import type { BatchedEvent, Head, LogMessage } from "./log_messages.ts";
+import { isWrittenBy } from "./log_id.ts";
+import type { Head, LogMessage } from "./log_messages.ts";
 import type { LogParts } from "./log_parts.ts";
 import { ACTIVE_MS } from "./log_store.ts";
-import type { LoggedEvent, Moment, SenderLog } from "./sender_log.ts";
+import type { LoggedEvent, SenderLog } from "./sender_log.ts";
+import { judge, type Moment, VERDICTS } from "./verdict.ts";
 
 /** Senders allow 9 KiB. A longer event is handled as one without a number, because it might not fit into a batch. */
 const EVENT_BYTES_MAX = 16 * 1024;
@@ -18,21 +20,19 @@ const EVENT_BYTES_MAX = 16 * 1024;
 const QUEUE_DEPTH_MAX = 32;
 /** The size of the buffers in which the events of a flood are stored together. */
 const CHUNK_BYTES = 4096;
-
-/** An event that was new, and its log. */
-interface Added {
-  readonly log: SenderLog;
-  readonly logged: LoggedEvent;
-}
+/** Only the sender knows the age of an event. Others count from its arrival, which gossip can delay by this time. */
+const RELAYED_MS = 60_000;
 
 export class EventIntake {
-  /** Called after events of a log were skipped, because they were sent before this node joined. */
+  /** Called after events of a log were skipped. */
   onSkipped: (log: SenderLog) => void = () => {};
   readonly #engine: SerfEngine;
   readonly #parts: LogParts;
   readonly #slab = new Slab(CHUNK_BYTES);
   /** The log of the last stored event. */
   #lastLog: SenderLog | undefined = undefined;
+  /** True from a skip until a reply tells the highest stamp that the skipped events can have. */
+  #lacksStamp = false;
 
   constructor(engine: SerfEngine, parts: LogParts) {
     this.#engine = engine;
@@ -46,136 +46,155 @@ export class EventIntake {
 
   /**
    * Handles an event that has arrived by gossip, and passes it on if it is new.
-   * @returns the verdict of the ring, if it decides about the event.
+   * @returns the result of the ring, if the event has no number and is owed.
    */
   onGossip(event: UserEventMessage, message: Uint8Array): EventVerdict | undefined {
     const { broadcasts, table, clock } = this.#engine;
-    const { id } = event;
-    if (id === undefined || message.length > EVENT_BYTES_MAX || !this.isCurrent) {
-      return this.#onPlain(event, message);
+    if (event.id === undefined || message.length > EVENT_BYTES_MAX || !this.isCurrent) {
+      const result = this.#onUnnumbered("gossip", event, false);
+      if (result === "new") broadcasts.passOn("event", message);
+      return result;
     }
-    const log = this.#add(event, id, message, clock.nowMs(), false)?.log ?? this.#parts.store.get(id.log);
+    this.#onNumbered(event, message, clock.nowMs(), Infinity);
     // An event that was fetched is passed on all the same. Older members depend on gossip.
-    const logged = log?.find(id.number);
+    const log = this.#parts.store.get(event.id.log)!, logged = log.find(event.id.number);
     if (logged === undefined || logged.isGossiped) return undefined;
     logged.isGossiped = true;
     const hasRoom = broadcasts.depth("event") < QUEUE_DEPTH_MAX && !broadcasts.isLong(message.length);
     if (hasRoom || !table.isAllCurrent) broadcasts.passOn("event", message);
-    else this.#parts.announcer.announce(log!, false);
+    else this.#parts.announcer.announce(log, false);
     return undefined;
   }
 
   /**
-   * Handles an event in the ring of a push/pull. It has neither a number nor the flag for coalescing.
+   * Handles an event in the ring of a push/pull. As with HashiCorp's agents, no later copy replaces it by coalescing.
    * @param isLevel true if the logs of that member have nothing for this node.
    */
-  onCopy(
-    lTime: LamportTime,
-    { name, payload, numbered = Numbered.no }: BufferedEvent,
-    isLevel: boolean,
-  ): void {
-    const { eventBuffer, clock } = this.#engine;
-    const { start, delivery } = this.#parts;
-    const isLogged = numbered !== Numbered.no && this.isCurrent;
-    // The log brings the original, unless it was sent before this node joined, or only copies have survived.
-    if (isLogged && lTime > start.joined.lTime && !(numbered === Numbered.copy && isLevel)) return;
-    const logged = isLogged ? { untilMs: clock.nowMs() + ACTIVE_MS, isCopy: true } : undefined;
-    if (eventBuffer.record(lTime, name, payload, logged) !== "new") return;
-    eventBuffer.count(name);
-    delivery.addPlain(
-      { type: "user", lTime, name, payload: eventBuffer.copy(payload), coalesce: false },
-      true,
-    );
+  onCopy(lTime: LamportTime, copy: BufferedEvent, isLevel: boolean): void {
+    const { name, payload, numbered = Numbered.no } = copy, id = this.isCurrent ? copy.id : undefined;
+    const hasNumber = id !== undefined || numbered !== Numbered.no && this.isCurrent;
+    const isDone = id !== undefined && this.#parts.store.get(id.log)?.lacks(id.number) === false;
+    const isInLog = hasNumber && !isDone && !(numbered === Numbered.copy && isLevel);
+    const event = { lTime, name, payload, coalesce: false, ...id && { id } };
+    this.#onUnnumbered("ring", event, isInLog, hasNumber ? { id, untilMs: undefined } : undefined);
   }
 
   /** Stores an event of this node. */
-  onOwn(event: UserEventMessage, message: Uint8Array): Added {
-    const added = this.#add(event, event.id!, message, this.#engine.clock.nowMs(), true)!;
-    added.logged.isGossiped = added.log.isLocal = true;
-    return added;
+  onOwn(event: UserEventMessage, message: Uint8Array): { log: SenderLog; logged: LoggedEvent } {
+    const atMs = this.#engine.clock.nowMs();
+    const log = this.#parts.store.open(event.id!.log, { atMs, lTime: event.lTime });
+    const logged = this.#store(log, event, message, atMs)!;
+    logged.isGossiped = true;
+    return { log, logged };
   }
 
   /**
    * Handles the heads and events of a message.
-   * @param isReply true if the sender has left out the events from before this node joined.
+   * @param tookMs the duration of the fetch that it answers. Infinity if the ages in it can be outdated.
    * @returns true if the message had news.
    * @throws {WireError} when an event is malformed. The events before it are stored.
    */
-  onMessage({ from, heads, events, stamp }: LogMessage, isReply: boolean): boolean {
-    const nowMs = this.#engine.clock.nowMs();
+  onMessage({ from, heads, events, stamp }: LogMessage, tookMs: number): boolean {
+    const nowMs = this.#engine.clock.nowMs(), { fetcher, announcer, newest } = this.#parts;
     const grown = new Set<SenderLog>();
     for (const head of heads) {
-      const log = this.#onHead(head, stamp);
-      if (log !== undefined) this.#offer(log, from, isReply);
+      const log = this.#onHead(head, tookMs < Infinity);
+      if (log === undefined || log.gaps.length === 0) continue;
+      // A member that tells of new events probably has them.
+      log.source = from;
+      if (tookMs === Infinity) fetcher.hurry(true);
     }
-    for (const event of events) {
-      const log = this.#onBatched(event, nowMs, isReply);
+    for (const { ageMs, message } of events) {
+      const isEvent = message[0] === SerfMessageType.userEvent && message.length <= EVENT_BYTES_MAX;
+      const event = isEvent ? decodeUserEvent(message, 1, message.length) : undefined;
+      if (event?.id === undefined) throw new WireError("an entry of the batch is not a numbered event");
+      const slackMs = tookMs + (isWrittenBy(event.id.log, from) ? 0 : RELAYED_MS);
+      const log = this.#onNumbered(event, message, nowMs - ageMs, slackMs);
       if (log !== undefined) grown.add(log);
     }
+    if (this.#lacksStamp && stamp > 0) newest.onSkipped(stamp);
+    this.#lacksStamp &&= stamp === 0;
     for (const log of grown) {
       if (log.gaps.length > 0) log.source = from;
-      this.#parts.announcer.announce(log, false);
+      announcer.announce(log, false);
     }
     return grown.size > 0;
   }
 
-  /** A member that tells of new events probably has them. */
-  #offer(log: SenderLog, from: string, isReply: boolean): void {
-    if (log.gaps.length === 0) return;
-    log.source = from;
-    if (!isReply) this.#parts.fetcher.hurry(true);
-  }
-
-  #onPlain({ lTime, name, payload, coalesce }: UserEventMessage, message: Uint8Array): EventVerdict {
-    const { eventBuffer, broadcasts } = this.#engine;
-    const verdict = eventBuffer.record(lTime, name, payload);
-    if (verdict !== "new") return verdict;
+  #onUnnumbered(
+    way: "gossip" | "ring",
+    { lTime, name, payload, coalesce, id }: UserEventMessage,
+    isInLog: boolean,
+    logged?: Logged,
+  ): EventVerdict | undefined {
+    const { eventBuffer, eventClock } = this.#engine, { floor, delivery } = this.#parts;
+    const isInRing = eventBuffer.has(lTime, name, payload);
+    if (VERDICTS[judge({ way, lTime, isInRing, isInLog }, floor)] !== "deliver") {
+      return eventClock.witness(lTime) ? undefined : "refused";
+    }
+    const result = eventBuffer.record(lTime, name, payload, logged);
+    if (result !== "new") return result;
     eventBuffer.count(name);
-    broadcasts.passOn("event", message);
-    this.#parts.delivery.addPlain(
-      { type: "user", lTime, name, payload: eventBuffer.copy(payload), coalesce },
-      false,
-    );
-    return verdict;
+    const event = { type: "user", lTime, name, payload: eventBuffer.copy(payload), coalesce } as const;
+    delivery.addPlain(way === "ring" && id !== undefined ? { ...event, id } : event, way === "ring");
+    return result;
   }
 
-  /** @returns the log, if it has grown. */
-  #onHead({ log: id, number, mark, start, ageMs, lTime }: Head, stamp: number): SenderLog | undefined {
-    const last = { atMs: this.#engine.clock.nowMs() - ageMs, lTime };
-    const log = number > 0 ? this.#parts.store.open(id, last) : undefined;
-    if (log === undefined) return undefined;
+  /** @returns the log of the event, if the event was new. */
+  #onNumbered(
+    event: UserEventMessage,
+    bytes: Uint8Array,
+    atMs: number,
+    slackMs: number,
+  ): SenderLog | undefined {
+    const sent = { atMs, lTime: event.lTime }, log = this.#parts.store.open(event.id!.log, sent);
+    const { number } = event.id!;
+    if (this.#admit(log, number, sent, slackMs)) return this.#store(log, event, bytes, atMs) && log;
+    this.#engine.eventClock.witness(event.lTime);
+    return undefined;
+  }
+
+  /** @param isStartTrue false if the sender may have dated the floor of this node too late. @returns a log that has grown. */
+  #onHead({ log: id, number, mark, start, ageMs, lTime }: Head, isStartTrue: boolean): SenderLog | undefined {
+    if (number === 0) return undefined;
+    const { store, floor } = this.#parts, last = { atMs: this.#engine.clock.nowMs() - ageMs, lTime };
+    const log = store.open(id, last), { head } = log;
     log.mark = Math.max(log.mark, Math.min(mark, number));
-    const { joined, met } = this.#parts.start, { isAnchored } = log;
-    const hasGrown = this.#raise(log, number, last);
-    // Gossip can bring the first events of a log right after a merge.
-    const isForeign = !isAnchored || log.openedMs >= met.atMs;
-    const skipped = Math.min(number, Math.max(isForeign ? mark : 0, isAnchored ? 0 : start));
-    if (skipped >= (log.gaps[0]?.from ?? Infinity)) {
-      this.#skip(log, skipped, start < mark || start === number ? last : joined, stamp);
-    }
-    return hasGrown ? log : undefined;
+    this.#raise(log, number, last);
+    // Each of these numbers stands for all earlier ones.
+    const beforeFloor = { atMs: floor.earliestMs, lTime: floor.lTime };
+    if (isStartTrue) this.#admit(log, Math.min(start, number, log.first - 1), beforeFloor, Infinity);
+    this.#admit(log, Math.min(log.mark, log.first - 1), last, Infinity);
+    this.#admit(log, Math.min(number, log.first - 1), last, Infinity);
+    return log.head > head ? log : undefined;
   }
 
-  #skip(log: SenderLog, number: number, sent: Moment, stamp: number): void {
-    const { store, delivery, newest, gaps } = this.#parts;
-    for (const { from, to, isReported } of log.gaps) {
-      if (isReported && from <= number) gaps.onLate(log, Math.min(to, number) - from + 1);
-    }
+  /** Skips a number of a log with all before it, or leaves it to a fetch. @returns true if it must be delivered instead. */
+  #admit(log: SenderLog, number: number, sent: Moment, slackMs: number): boolean {
+    const { atMs, lTime } = sent, place = log.placeOf(number);
+    const verdict = VERDICTS[judge({ way: "log", lTime, atMs, slackMs, place }, this.#parts.floor)];
+    if (verdict === "deliver") return true;
+    this.#raise(log, number, sent);
+    if (verdict !== "wait" && place !== "done") this.#skip(log, number, sent, verdict === "skipAndReport");
+    return false;
+  }
+
+  #skip(log: SenderLog, number: number, sent: Moment, isReported: boolean): void {
+    const { store, delivery, gaps } = this.#parts;
+    gaps.onSkipping(log, number, isReported);
     log.skip(number, sent);
     store.update(log, this.#engine.clock.nowMs());
     delivery.addLog(log);
-    if (stamp > 0) newest.onSkipped(stamp);
+    this.#lacksStamp = true;
     this.onSkipped(log);
   }
 
-  /** @returns true if the log has grown. */
-  #raise(log: SenderLog, number: number, sent: Moment): boolean {
-    if (number <= log.head) return false;
+  #raise(log: SenderLog, number: number, sent: Moment): void {
+    if (number <= log.head) return;
     const nowMs = this.#engine.clock.nowMs();
     log.raise(number, sent, nowMs);
     this.#parts.store.update(log, nowMs);
     this.#onGap();
-    return true;
   }
 
   #onGap(): void {
@@ -183,56 +202,21 @@ export class EventIntake {
     this.#parts.fetcher.hurry(false);
   }
 
-  /** @returns the log of the event, if the event was new. */
-  #onBatched({ ageMs, message }: BatchedEvent, nowMs: number, isOwed: boolean): SenderLog | undefined {
-    const isEvent = message[0] === SerfMessageType.userEvent && message.length <= EVENT_BYTES_MAX;
-    const event = isEvent ? decodeUserEvent(message, 1, message.length) : undefined;
-    if (event?.id === undefined) throw new WireError("an entry of the batch is not a numbered event");
-    return this.#add(event, event.id, message, nowMs - ageMs, isOwed)?.log;
-  }
-
-  /** @param isOwed true if the event was certainly sent after this node joined. */
-  #add(
-    event: UserEventMessage,
-    id: EventNumber,
-    bytes: Uint8Array,
-    atMs: number,
-    isOwed: boolean,
-  ): Added | undefined {
-    const { eventBuffer, clock } = this.#engine;
-    const { store, gaps, newest, delivery } = this.#parts;
-    const { lTime, name, payload, coalesce } = event, { number } = id;
-    const log = store.open(id.log, { atMs, lTime });
-    if (log === undefined || !log.lacks(number)) return undefined;
-    const inRing = { untilMs: atMs + ACTIVE_MS, isCopy: false };
-    const verdict = eventBuffer.record(lTime, name, payload, inRing);
-    if (verdict !== "new" && this.#mayBePast(log, number, { atMs, lTime }, verdict, isOwed)) return undefined;
-    if (verdict === "ignored") eventBuffer.record(lTime, name, payload, { ...inRing, isWanted: true });
+  /** @returns undefined if the log has too many gaps for the event. */
+  #store(log: SenderLog, event: UserEventMessage, bytes: Uint8Array, atMs: number): LoggedEvent | undefined {
+    const { eventBuffer, clock } = this.#engine, { store, gaps, newest, delivery } = this.#parts;
+    const { lTime, name, payload, coalesce } = event, id = event.id!, { number } = id;
     const opensGap = number > log.head + 1, isLate = log.gapOf(number)?.isReported;
-    const message = this.#copy(log, bytes);
-    const logged = { number, lTime, atMs, message, isGossiped: false, isDone: false };
+    const logged = { number, lTime, atMs, message: this.#copy(log, bytes), isGossiped: false, isDone: false };
     const isAdded = store.add(log, logged, clock.nowMs());
     if (opensGap) this.#onGap();
     if (!isAdded) return undefined;
+    eventBuffer.record(lTime, name, payload, { id, untilMs: atMs + ACTIVE_MS });
+    eventBuffer.count(name);
     if (isLate) gaps.onLate(log);
     if (coalesce) newest.onHeard(name, id.stamp);
-    eventBuffer.count(name);
     delivery.addLog(log);
-    return { log, logged };
-  }
-
-  /**
-   * Handles an event that the ring has refused, if it can be from before this node joined.
-   * @returns true if the event was skipped, or if a fetch must tell its age.
-   */
-  #mayBePast(log: SenderLog, number: number, sent: Moment, verdict: EventVerdict, isOwed: boolean): boolean {
-    const { joined } = this.#parts.start;
-    if (sent.lTime > joined.lTime || log.isAnchored && verdict !== "ignored") return false;
-    const isPast = verdict === "ignored" && sent.atMs <= joined.atMs;
-    if (isOwed && !isPast) return false;
-    this.#raise(log, number, sent);
-    if (isPast) this.#skip(log, number, sent, 0);
-    return true;
+    return logged;
   }
 
   /** A single event of a quiet log gets a buffer of its own. It would keep a shared one alive after a flood is cut. */

@@ -6,36 +6,50 @@
  * event_sender --> gossip, or announcer; courier
  *                         |
  * fetcher, fetch_server <-+-> event_intake --> log_store (sender_log) --> delivery, gap_reports
+ *                               |                                           |
+ *                             verdict <-- floor <-- earlier_run <-- position_file
  * ```
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
 import { once } from "../../base/once.ts";
+import { LogLevel } from "../../base/ports.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { SerfEvent } from "../events.ts";
 import type { LogState, PushPullState } from "../gossip/push_pull_messages.ts";
+import type { LamportTime } from "../lamport/lamport_clock.ts";
 import type { Recovery } from "../snapshot/recovery.ts";
+import { continueEarlierRun } from "./earlier_run.ts";
 import { EventIntake } from "./event_intake.ts";
 import { EventSender } from "./event_sender.ts";
+import type { JoinKind } from "./floor.ts";
 import type { EventGap, MissedEvents } from "./gap_reports.ts";
-import {
-  decodeLogMessage,
-  type LogMessage,
-  readSummary,
-  SUMMARY_BYTES,
-  writeSummary,
-} from "./log_messages.ts";
+import { decodeLogMessage, encodeSummary, type LogMessage, readSummary } from "./log_messages.ts";
 import { createLogParts, type LogParts } from "./log_parts.ts";
 import { type EventJournal, PositionFile } from "./position_file.ts";
 
 /** What the agent and the library use of the log. */
 export type EventReports = Pick<
   EventLog,
-  "onGap" | "onLate" | "missed" | "senderOf" | "sizes" | "journal" | "isBehind"
+  | "onGap"
+  | "onLate"
+  | "onSkipped"
+  | "assumeMembership"
+  | "missed"
+  | "senderOf"
+  | "sizes"
+  | "journal"
+  | "isBehind"
 >;
 
-/** Whether a push/pull can belong to a join that this node has begun, and how that join treats earlier events. */
-export type OwnJoin = "none" | "replays" | "ignoresOld";
+/** Why a node that has been a member before skips the events from before its join. */
+const SKIP_TEXTS = {
+  left:
+    "The user events since this node left the cluster are skipped. To get them after a reboot, set rejoin_after_leave",
+  unsaved:
+    "The user events from before this start are skipped, because the snapshot does not say which have run",
+} as const;
+export type SkipCause = keyof typeof SKIP_TEXTS;
 
 export class EventLog {
   readonly intake: EventIntake;
@@ -44,13 +58,17 @@ export class EventLog {
   onGap: (gap: EventGap) => void = () => {};
   /** Called when such events arrive afterwards, or prove to be from before this node joined. */
   onLate: (sender: string, count: number) => void = () => {};
+  /** Called at a join that skips events, if this node has been a member before. Their number is unknown. */
+  onSkipped: (cause: SkipCause) => void = () => {};
+  #skipCause: SkipCause | undefined = undefined;
+  /** Saves a Lamport time up to which events may have been delivered. */
+  #saveTime: (lTime: LamportTime) => void = () => {};
   /** The file of positions; undefined without a snapshot. */
   #file: PositionFile | undefined = undefined;
   /** The names of the members of the earlier run. */
   #remembered = (): ReadonlySet<string> | undefined => undefined;
   readonly #engine: SerfEngine;
   readonly #parts: LogParts;
-  readonly #summary = new Uint8Array(SUMMARY_BYTES);
 
   constructor(engine: SerfEngine) {
     const parts = this.#parts = createLogParts(engine);
@@ -59,7 +77,7 @@ export class EventLog {
     this.sender = new EventSender(engine, parts, this.intake);
     parts.gaps.onGap = (gap) => this.onGap(gap);
     parts.gaps.onCountedLate = (sender, count) => this.onLate(sender, count);
-    parts.fetcher.onReply = (reply) => this.#onReply(reply);
+    parts.fetcher.onReply = (reply, tookMs) => this.#onReply(reply, tookMs);
   }
 
   /** Undefined without a snapshot. */
@@ -67,29 +85,36 @@ export class EventLog {
     return this.#file;
   }
 
-  /** Continues the earlier run, if there is a snapshot and a file of positions. */
-  start(recovery: Pick<Recovery, "isUsable" | "earlier" | "onEvent" | "remembered"> | undefined): void {
-    const { eventStorage } = this.#engine;
-    if (recovery !== undefined) this.#parts.start.followSnapshot(recovery.earlier.eventTime);
-    this.#parts.delivery.snapshotTime = recovery?.earlier.eventTime ?? 0n;
-    if (eventStorage === undefined || !recovery?.isUsable) return eventStorage?.close();
-    const file = this.#file = new PositionFile(
-      this.#engine,
-      this.#parts,
-      eventStorage,
-      (event) => recovery.onEvent(event),
-    );
-    this.intake.onSkipped = (log) => file.onSkipped(log);
-    file.start(recovery.earlier);
+  /** Continues the earlier run, if there is a snapshot. */
+  start(recovery: Recovery | undefined): void {
+    const { eventStorage } = this.#engine, { floor, gaps } = this.#parts;
+    const storage = recovery?.isUsable ? eventStorage : undefined;
+    const snapshot = recovery?.earlier ?? { ending: "none", eventTime: 0n };
+    const earlier = continueEarlierRun(this.#engine, this.#parts, snapshot, storage);
+    if (snapshot.ending !== "none") this.#skipCause = snapshot.ending === "left" ? "left" : "unsaved";
+    if (storage === undefined) eventStorage?.close();
+    if (recovery === undefined) return;
+    const toSnapshot = (lTime: LamportTime) => recovery.onEventTime(lTime);
+    const file = this.#file = storage &&
+      new PositionFile(this.#engine, this.#parts, storage, earlier, toSnapshot);
+    this.#saveTime = file ? (lTime) => file.onTime(lTime) : toSnapshot;
+    this.intake.onSkipped = gaps.onReported = (log) => file?.onLog(log);
+    floor.onChanged = () => {
+      this.#saveTime(floor.ringTime > floor.lTime ? floor.ringTime : floor.lTime);
+      file?.outdate();
+    };
     this.#remembered = once(() => new Set(recovery.remembered.map(({ name }) => name)));
   }
 
-  /** Handles an event that Serf delivers. @returns true if the file of positions will pass it to the snapshot. */
-  onEvent(event: SerfEvent): boolean {
+  /** For a simulation that writes the member lists directly: this node has been a member since its start. */
+  assumeMembership(): void {
+    this.#parts.floor.resume(1);
+  }
+
+  /** Handles an event that Serf delivers. */
+  onEvent(event: SerfEvent): void {
     if (event.type === "member-join") this.#onJoin(event.members[0]!.name);
-    if (event.type !== "user" || this.#file === undefined) return false;
-    this.#file.onDelivered(event);
-    return true;
+    if (event.type === "user") this.#saveTime(event.lTime);
   }
 
   /** The events that have not arrived in time, by the name of their sender. At most 256 senders. */
@@ -119,54 +144,50 @@ export class EventLog {
     return log === undefined ? "" : this.#parts.peers.senderOf(log);
   }
 
-  /** The summary of the logs, for acks and push/pulls. Valid until the next call. */
-  summary(): Uint8Array {
-    const { start: { cluster }, store: { digest } } = this.#parts;
-    if (!this.intake.isCurrent) return NO_BYTES;
-    writeSummary(this.#summary, 0, { cluster, digest });
-    return this.#summary;
+  /** The summary of the logs, for acks. Valid until the next call. @param isWhole true for a push/pull. */
+  summary(isWhole = false): Uint8Array {
+    const { floor: { cluster }, store: { digest, listedDigest } } = this.#parts;
+    return this.intake.isCurrent
+      ? encodeSummary({ cluster, digest, ...isWhole && { listedDigest } })
+      : NO_BYTES;
   }
 
   /** Compares heads with a member if its summary differs. */
   onSummary(name: string, bytes: Uint8Array): void {
-    const { start, store, fetcher } = this.#parts;
+    const { floor, store, fetcher } = this.#parts;
     const theirs = readSummary(bytes);
     if (theirs === undefined || !this.intake.isCurrent) return;
-    if (start.cluster === 0 || theirs.digest === 0 && store.digest === 0) {
-      start.adopt(theirs.cluster);
+    if (floor.cluster === 0 || store.size === 0 && theirs.listedDigest === 0) floor.adopt(theirs.cluster);
+    if (floor.isYoungerThan(theirs.cluster) || !store.isLevelWith(theirs)) fetcher.compare(name);
+  }
+
+  /** Handles a push/pull, after the Lamport clocks have seen it. */
+  onPushPull({ eventLTime, log, events }: PushPullState, listsThisNode: boolean, join: JoinKind): void {
+    const { floor, store, fetcher } = this.#parts, { isSet } = floor;
+    // A node that joins its own address has not found a cluster.
+    if (log?.name === this.#engine.localName) return;
+    const lTime = eventLTime > 0n && !this.#engine.eventClock.isUnused(eventLTime - 1n)
+      ? eventLTime - 1n
+      : 0n;
+    const cluster = log && readSummary(log.summary)?.cluster,
+      hasEvents = events.some((slot) => slot !== null);
+    floor.onPushPull({ lTime, cluster, listsThisNode, hasEvents, join });
+    if (!isSet && this.#skipCause !== undefined && floor.ringTime > floor.earlierTime) {
+      this.#engine.logger.log(LogLevel.warn, `serf: ${SKIP_TEXTS[this.#skipCause]}`);
+      this.onSkipped(this.#skipCause);
     }
-    const isBehind = start.isYoungerThan(theirs.cluster);
-    if (isBehind || theirs.digest !== store.digest) fetcher.compare(name);
-  }
-
-  /** Call this method when the merge of a push/pull begins. @returns true if this node joins a cluster with it. */
-  beginMerge(): boolean {
-    const { start } = this.#parts;
-    const { isJoining } = start;
-    // The merge pauses before the Lamport time is known.
-    if (isJoining) start.beginJoin();
-    return isJoining;
-  }
-
-  /** Handles a push/pull. @param isFirst the result of {@linkcode beginMerge}. */
-  onPushPull({ eventLTime, log }: PushPullState, isFirst: boolean, join: OwnJoin): void {
-    const { start, store, fetcher } = this.#parts;
-    const cluster = readSummary(log?.summary ?? NO_BYTES)?.cluster ?? 0;
-    // A join with the own cluster, for example after a partition, must not skip what this node has missed.
-    const skips = isFirst || join === "ignoresOld" && eventLTime > 1n && start.isForeign(cluster);
-    if (skips) start.join(cluster, eventLTime > 0n ? eventLTime - 1n : 0n);
-    if (isFirst && store.lacking.size > 0) fetcher.hurry(false);
+    if (!isSet && store.lacking.size > 0) fetcher.hurry(false);
     if (log === undefined || !this.intake.isCurrent) return;
     this.onSummary(log.name, log.summary);
     // The question makes the other member found the cluster.
-    if (start.cluster === 0 && join !== "none") fetcher.compare(log.name);
+    if (floor.cluster === 0 && join !== "none") fetcher.compare(log.name);
   }
 
   /** True if the sender of a push/pull knows the same heads, and this node can fetch none of their events. */
   isLevelWith(state: LogState | undefined): boolean {
-    const { store: { digest, lacking }, fetcher } = this.#parts;
-    return readSummary(state?.summary ?? NO_BYTES)?.digest === digest &&
-      (lacking.size === 0 || fetcher.isInVain);
+    const { store, fetcher } = this.#parts, theirs = state && readSummary(state.summary);
+    return theirs !== undefined && store.isLevelWith(theirs) &&
+      (store.lacking.size === 0 || fetcher.isInVain);
   }
 
   /**
@@ -175,15 +196,15 @@ export class EventLog {
    * @throws {WireError} when the message is malformed.
    */
   onMessage(bytes: Uint8Array, isRequest: boolean): Uint8Array | null {
-    const { peers, server, start, newest } = this.#parts;
+    const { peers, server, floor, newest } = this.#parts;
     const message = decodeLogMessage(bytes, 1, bytes.length);
     if (message.to !== this.#engine.localName) return null;
-    this.#meet(message);
-    this.intake.onMessage(message, false);
+    floor.onMessage(message);
+    this.intake.onMessage(message, Infinity);
     if (!isRequest) return null;
-    start.found();
-    // A member of a younger cluster first moves its starting point, and then asks again.
-    const answer = start.cluster !== 0 && message.cluster > start.cluster ? {} : server.answer(message);
+    floor.found();
+    // A member of a younger cluster first raises its floor, and then asks again.
+    const answer = floor.cluster !== 0 && message.cluster > floor.cluster ? {} : server.answer(message);
     return peers.encode(message.from, { ...answer, stamp: newest.highest ?? 0 });
   }
 
@@ -196,37 +217,24 @@ export class EventLog {
 
   #onJoin(name: string): void {
     const { table, localName } = this.#engine;
-    const { start, store, fetcher } = this.#parts;
+    const { floor, store, fetcher } = this.#parts;
     const isNew = name !== localName && table.get(name)?.goneMs === 0;
-    if (isNew && !this.#remembered()?.has(name)) start.onStranger();
+    if (isNew && !this.#remembered()?.has(name)) floor.onNewMember();
     // The member may have events that nobody else had.
     if (store.lacking.size > 0) fetcher.hurry(false);
   }
 
-  #onReply(reply: LogMessage): boolean {
-    if (this.#meet(reply)) {
+  #onReply(reply: LogMessage, tookMs: number): boolean {
+    if (this.#parts.floor.onMessage(reply)) {
       this.#parts.fetcher.compare(reply.from);
       return true;
     }
     try {
-      return this.intake.onMessage(reply, true);
+      return this.intake.onMessage(reply, tookMs);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       this.#parts.peers.malformed++;
       return false;
     }
-  }
-
-  /** @returns true if the sender's cluster is older, so that this node now belongs to it. */
-  #meet({ from, cluster, members, time }: LogMessage): boolean {
-    const { table } = this.#engine, { start } = this.#parts;
-    if (!start.isYoungerThan(cluster)) {
-      start.adopt(cluster);
-      return false;
-    }
-    // The news of the merge can be faster than that of the members.
-    if (members > table.size || table.get(from) === undefined) start.onStranger();
-    start.merge(cluster, time);
-    return true;
   }
 }

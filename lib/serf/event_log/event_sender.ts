@@ -131,9 +131,9 @@ export class EventSender {
 
   #nextNumber({ name, coalesce }: UserEventMessage): EventNumber {
     const { clock, localName, random } = this.#engine;
-    const { store, newest, fetcher: { ownLog } } = this.#parts;
-    // Others forget a log that is not active. If somebody has forged a higher number, the log is spoilt.
-    const isUsable = ownLog !== undefined && store.isActive(ownLog) && ownLog.head === this.#number;
+    const { newest, fetcher: { ownLog } } = this.#parts;
+    // Members of version 1.2.0 forget a log that is not active. If somebody has forged a higher number, it is spoilt.
+    const isUsable = ownLog !== undefined && ownLog.isActive && ownLog.head === this.#number;
     this.#number = isUsable ? this.#number + 1 : 1;
     const log = isUsable ? ownLog.id : createLogId(localName, random);
     return { log, number: this.#number, stamp: coalesce ? newest.nextStamp(name, clock.wallMs()) : 0 };

@@ -8,7 +8,7 @@ import { type LogMessage, type Want, WANTS_MAX } from "./log_messages.ts";
 import type { LogStore } from "./log_store.ts";
 import type { Peers } from "./peers.ts";
 import type { SenderLog } from "./sender_log.ts";
-import type { StartingPoint } from "./starting_point.ts";
+import type { Floor } from "./floor.ts";
 
 /** The minimum time between two fetches, and the time for which a gap waits for gossip that is still on its way. */
 const GAP_MS = 20;
@@ -23,7 +23,7 @@ const FULL_BYTES = 32 * 1024;
 
 interface Parts {
   readonly store: LogStore;
-  readonly start: StartingPoint;
+  readonly floor: Floor;
   readonly peers: Peers;
 }
 
@@ -33,8 +33,12 @@ interface Parts {
  * not answer at once, the next fetch does not wait for it.
  */
 export class Fetcher {
-  /** Handles a reply. @returns true if it had news, or if it must be repeated. */
-  onReply: (reply: LogMessage) => boolean = () => false;
+  /**
+   * Handles a reply.
+   * @param tookMs the duration of the fetch; Infinity if it was too long to date events by.
+   * @returns true if it had news, or if it must be repeated.
+   */
+  onReply: (reply: LogMessage, tookMs: number) => boolean = () => false;
   /** The log of this node. A comparison tells its head, because the other member may be the one that is behind. */
   ownLog: SenderLog | undefined = undefined;
   readonly #engine: SerfEngine;
@@ -50,8 +54,6 @@ export class Fetcher {
   /** When there was last a reason to hope that a fetch brings events. */
   #newsMs = -Infinity;
   #attempts = 0;
-  /** A request dates the join of this node earlier by this time, because the request itself takes time to arrive. */
-  #marginMs = GAP_MS;
 
   constructor(engine: SerfEngine, parts: Parts) {
     this.#engine = engine;
@@ -84,6 +86,11 @@ export class Fetcher {
     return this.#engine.options.memberlist.probeTimeoutMs / 2;
   }
 
+  /** A request dates the floor earlier by this time, because the request itself takes time to arrive. */
+  get #marginMs(): number {
+    return this.#engine.options.memberlist.probeIntervalMs;
+  }
+
   get #pauseMs(): number {
     const { clock, options } = this.#engine;
     const pauseMsMax = PAUSE_INTERVALS_MAX * options.memberlist.probeIntervalMs;
@@ -98,23 +105,23 @@ export class Fetcher {
   }
 
   #fetch(): void {
-    const { store, start } = this.#parts;
+    const { store, floor } = this.#parts;
     const nowMs = this.#engine.clock.nowMs();
     const differing = this.#idle(this.#differing);
     this.#differing = undefined;
     if (differing === undefined && store.lacking.size === 0) return;
     this.#armAt(nowMs + Math.max(this.#patienceMs, this.#pauseMs));
-    if (!start.isKnown || this.#running.size === RUNNING_MAX) return;
+    if (!floor.isSet || this.#running.size === RUNNING_MAX) return;
     const member = differing ?? this.#choose();
     if (member === undefined) return;
-    const { atMs, lTime } = start.joined;
+    const { earliestMs, lTime } = floor;
     const request: Partial<LogMessage> = {
       wants: this.#wants(),
-      joinedAgeMs: nowMs - atMs + this.#marginMs,
+      joinedAgeMs: nowMs - earliestMs + this.#marginMs,
       joinedTime: lTime,
     };
     if (differing !== undefined) request.buckets = store.buckets();
-    if (differing !== undefined && this.ownLog !== undefined && store.isActive(this.ownLog)) {
+    if (differing !== undefined && this.ownLog !== undefined && this.ownLog.isActive) {
       request.heads = [headOf(this.ownLog, nowMs)];
     }
     this.#send(member, request);
@@ -124,29 +131,20 @@ export class Fetcher {
     const { clock, metrics } = this.#engine;
     const { name } = member;
     this.#running.add(this.#awaited = name);
-    const sentMs = this.#lastMs = clock.nowMs(), marginMs = this.#marginMs;
+    const sentMs = this.#lastMs = clock.nowMs();
     metrics.counter("serf.user_events.fetches", 1);
     this.#parts.peers.request(member, request, (reply) => {
       this.#running.delete(name);
       if (this.#awaited === name) this.#awaited = undefined;
-      const hasNews = reply !== undefined && this.onReply(this.#trusted(reply, sentMs, marginMs));
+      const tookMs = clock.nowMs() - sentMs;
+      const hasNews = reply !== undefined &&
+        this.onReply(reply, tookMs <= this.#marginMs ? tookMs : Infinity);
       if (hasNews) this.#newsMs = clock.nowMs();
       const isFull = hasNews &&
         reply.events.reduce((sum, { message }) => sum + message.length, 0) >= FULL_BYTES;
       if (this.#awaited !== undefined) return;
       this.#armAt(isFull ? 0 : this.#lastMs + (this.#differing === undefined ? this.#pauseMs : GAP_MS));
     });
-  }
-
-  /**
-   * A request that took longer than its margin can make the receiver date the join of this node too late. The reply
-   * would then skip events that were sent after the join. So the next fetch asks again, with a larger margin.
-   */
-  #trusted(reply: LogMessage, sentMs: number, marginMs: number): LogMessage {
-    const tookMs = this.#engine.clock.nowMs() - sentMs;
-    this.#marginMs = Math.max(GAP_MS, 2 * tookMs);
-    if (tookMs <= marginMs) return reply;
-    return { ...reply, heads: reply.heads.map((head) => ({ ...head, start: 0 })) };
   }
 
   #idle(name: string | undefined): MemberRecord | undefined {

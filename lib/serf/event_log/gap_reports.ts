@@ -8,7 +8,7 @@ import type { Delivery } from "./delivery.ts";
 import type { LogStore } from "./log_store.ts";
 import type { Peers } from "./peers.ts";
 import { HOLD_MS, type SenderLog } from "./sender_log.ts";
-import type { StartingPoint } from "./starting_point.ts";
+import type { Floor } from "./floor.ts";
 
 /** The maximum number of senders whose missed events are counted. */
 const SENDERS_MAX = 256;
@@ -37,7 +37,7 @@ export interface MissedEvents {
 
 interface Parts {
   readonly store: LogStore;
-  readonly start: StartingPoint;
+  readonly floor: Floor;
   readonly peers: Peers;
   readonly delivery: Delivery;
 }
@@ -47,6 +47,8 @@ export class GapReports {
   readonly missed = new Map<string, MissedEvents>();
   onGap: (gap: EventGap) => void = () => {};
   onCountedLate: (sender: string, count: number) => void = () => {};
+  /** Called after gaps of a log were reported. */
+  onReported: (log: SenderLog) => void = () => {};
   readonly #engine: SerfEngine;
   readonly #parts: Parts;
   readonly #limiter: LogLimiter;
@@ -66,23 +68,33 @@ export class GapReports {
 
   /** Reports the gaps of a log that are due by `untilMs`, and lets the events after them go on. */
   report(log: SenderLog, untilMs: number): void {
-    const { start, delivery } = this.#parts;
+    const { floor, delivery } = this.#parts;
     let count = 0;
     for (const gap of log.gaps) {
       if (gap.isReported || gap.dueMs > untilMs) continue;
       gap.isReported = true;
       // A node that has joined nobody has not missed the earlier events of a sender.
-      if (gap.from > 1 || start.isKnown) count += gap.to - gap.from + 1;
+      if (gap.from > 1 || floor.isSet) count += gap.to - gap.from + 1;
     }
     delivery.addLog(log);
     if (count > 0) this.#tell(log, count);
   }
 
+  /** Call this method before the events up to `number` are skipped. @param areMissed true if they may be owed. */
+  onSkipping(log: SenderLog, number: number, areMissed: boolean): void {
+    for (const { from, to, isReported } of log.gaps) {
+      const count = Math.min(to, number) - from + 1;
+      if (count <= 0 || isReported === areMissed) continue;
+      if (areMissed) this.#tell(log, count);
+      else this.onLate(log, count);
+    }
+  }
+
   /** Counts reported events that have arrived after all, or that prove to be from before this node joined. */
   onLate(log: SenderLog, count = 1): void {
-    const sender = log.reportedAs, known = this.missed.get(sender);
+    const sender = log.reportedAs, known = sender === undefined ? undefined : this.missed.get(sender);
+    if (sender === undefined || known === undefined || known.late === known.missed) return;
     this.#engine.metrics.counter("serf.user_events.late", count);
-    if (known === undefined || known.late === known.missed) return;
     this.missed.set(sender, { ...known, late: Math.min(known.missed, known.late + count) });
     this.onCountedLate(sender, Math.min(count, known.missed - known.late));
     if (known.late + count < known.missed) return;
@@ -104,6 +116,7 @@ export class GapReports {
       LogLevel.warn,
       `serf: Missed ${what}. Those that another member still has will be delivered late`,
     );
+    this.onReported(log);
     this.onGap({ sender, log: log.id, count });
   }
 

@@ -125,7 +125,7 @@ const LOG_MESSAGE = record({
   from: ["From", text],
   /** The name of the receiver. Any other node ignores the message. */
   to: ["To", text],
-  // The sender's cluster, the length of its member list, its Lamport time, and its starting point: see starting_point.ts.
+  // The sender's cluster, the length of its member list, its Lamport time, and its floor: see floor.ts.
   cluster: ["Cluster", omitEmpty(id)],
   members: ["Members", omitEmpty(id)],
   time: ["LTime", omitEmpty(uint64)],
@@ -151,21 +151,30 @@ export const createLogMessage: () => LogMessage = LOG_MESSAGE.none;
 /** What acks and push/pulls say about a member's logs. Members with equal summaries know the same heads. */
 export interface Summary {
   readonly cluster: number;
-  /** An unsigned hash of 32 bits; 0 without logs. */
+  /** A hash of the heads of the active logs; 0 without logs. */
   readonly digest: number;
+  /** The same for all listed logs. Only in a push/pull, and not from version 1.2.0. */
+  readonly listedDigest?: number;
 }
 
-export const SUMMARY_BYTES = 11;
+const SUMMARY_BYTES = 11;
+const wholeSummary = new Uint8Array(SUMMARY_BYTES + 4);
+const shortSummary = wholeSummary.subarray(0, SUMMARY_BYTES);
 
-/** Writes `cluster:u56be | digest:u32be`. */
-export function writeSummary(bytes: Uint8Array, at: number, { cluster, digest }: Summary): void {
-  writeUint(bytes, at, 7, cluster);
-  writeUint(bytes, at + 7, 4, digest);
+/** @returns `cluster:u56be | digest:u32be | listedDigest:u32be`, valid until the next call. */
+export function encodeSummary({ cluster, digest, listedDigest }: Summary): Uint8Array {
+  writeUint(wholeSummary, 0, 7, cluster);
+  writeUint(wholeSummary, 7, 4, digest);
+  writeUint(wholeSummary, SUMMARY_BYTES, 4, listedDigest ?? 0);
+  return listedDigest === undefined ? shortSummary : wholeSummary;
 }
 
 /** @returns undefined if the bytes are not a summary. Further bytes are ignored. */
 export function readSummary(bytes: Uint8Array): Summary | undefined {
   if (bytes.length < SUMMARY_BYTES) return undefined;
-  const cluster = readUint(bytes, 0, 7);
-  return Number.isSafeInteger(cluster) ? { cluster, digest: readUint(bytes, 7, 4) } : undefined;
+  const summary = { cluster: readUint(bytes, 0, 7), digest: readUint(bytes, 7, 4) };
+  if (!Number.isSafeInteger(summary.cluster)) return undefined;
+  return bytes.length < wholeSummary.length
+    ? summary
+    : { ...summary, listedDigest: readUint(bytes, SUMMARY_BYTES, 4) };
 }

@@ -9,31 +9,31 @@ import { GapReports } from "./gap_reports.ts";
 import { LogStore } from "./log_store.ts";
 import { NewestEvents } from "./newest_events.ts";
 import { Peers } from "./peers.ts";
-import { StartingPoint } from "./starting_point.ts";
+import { Floor } from "./floor.ts";
 
 export type LogParts = Readonly<ReturnType<typeof createLogParts>>;
 
 export function createLogParts(engine: SerfEngine) {
   const store = new LogStore(engine);
-  const start = new StartingPoint(engine, store);
-  const peers = new Peers(engine, start);
+  const floor = new Floor(engine, store);
+  const peers = new Peers(engine, floor);
   const newest = new NewestEvents();
   const delivery = new Delivery(engine, newest);
-  const gaps = new GapReports(engine, { store, start, peers, delivery });
+  const gaps = new GapReports(engine, { store, floor, peers, delivery });
   store.onCrowded = (log) => {
     gaps.report(log, Infinity);
     delivery.flush();
   };
-  store.onExpired = (last) => start.advance(last);
+  store.onForgotten = (last) => floor.onForgotten(last);
   return {
     store,
-    start,
+    floor,
     peers,
     newest,
     delivery,
     gaps,
     announcer: new Announcer(engine, peers),
-    fetcher: new Fetcher(engine, { store, start, peers }),
+    fetcher: new Fetcher(engine, { store, floor, peers }),
     server: new FetchServer(engine, store),
     courier: new Courier(engine, peers),
   };

@@ -2,19 +2,20 @@
 import { readU32, writeU32 } from "../../base/bytes.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { SerfEngine } from "../engine.ts";
-import { BUCKETS_MAX } from "./log_messages.ts";
-import { countWhile, type LoggedEvent, type Moment, SenderLog, weightOf } from "./sender_log.ts";
+import { BUCKETS_MAX, type Summary } from "./log_messages.ts";
+import { countWhile, type LoggedEvent, SenderLog, weightOf } from "./sender_log.ts";
+import type { Moment } from "./verdict.ts";
 
 const HOUR_MS = 60 * 60 * 1_000;
-/** The time for which events are kept and missed events are wanted. The events of the ring stay while the log is active. */
-const KEEP_MS = HOUR_MS;
-/** A log is active for this time after its last event. Only active logs are in the digest. */
+/** The time for which missed events are wanted, and events are kept. Those of the ring are kept without a time limit. */
+export const KEEP_MS: number = HOUR_MS;
+/** A log is active for this time after its last event. Acks have the digest of the active logs. */
 export const ACTIVE_MS: number = 24 * HOUR_MS;
-/** A log is remembered much longer than it is active, so that no member learns it anew from another one. */
-const REMEMBER_MS = 72 * HOUR_MS;
+/** A log is listed for this time after its last event, and while that is in the ring. Members compare the listed logs. */
+const LISTED_MS = 72 * HOUR_MS;
 /** The maximum memory of all stored events. */
 const BYTES_MAX = 16 * 1024 * 1024;
-/** The maximum number of logs. Above it, those that have been idle for the longest time are forgotten. */
+/** The maximum number of logs. Only above it are the idlest ones forgotten, so a wrong clock loses no position. */
 export const LOGS_MAX = 16_384;
 /** When a limit is exceeded, this part of it is freed, so that the search is rare. */
 const FREED_PART = 1 / 32;
@@ -28,18 +29,17 @@ export class LogStore {
   readonly lacking = new Set<SenderLog>();
   /** Called before events that still wait are dropped. It must deliver them. */
   onCrowded: (log: SenderLog) => void = () => {};
-  /** Called after a log was forgotten because of its age. @param last when its last known event was sent. */
-  onExpired: (last: Moment) => void = () => {};
+  /** Called after a log was forgotten. @param last when its last known event was sent. */
+  onForgotten: (last: Moment) => void = () => {};
   readonly #engine: SerfEngine;
   // At most LOGS_MAX entries.
   readonly #logs = new Map<number, SenderLog>();
-  /** The active logs, each with its part of the digest. */
-  readonly #active = new Map<SenderLog, number>();
+  /** The listed logs, each with its part of the digests. */
+  readonly #listed = new Map<SenderLog, number>();
   readonly #timer = new Timer(() => this.#sweep());
   #digest = 0;
+  #listedDigest = 0;
   #bytes = 0;
-  /** Unknown logs that have been idle since this time are refused, because this node may have forgotten them. */
-  #forgottenMs = -Infinity;
 
   constructor(engine: SerfEngine) {
     this.#engine = engine;
@@ -48,6 +48,10 @@ export class LogStore {
   /** An unsigned hash of the heads of all active logs. */
   get digest(): number {
     return this.#digest >>> 0;
+  }
+
+  get listedDigest(): number {
+    return this.#listedDigest >>> 0;
   }
 
   get bytes(): number {
@@ -66,17 +70,18 @@ export class LogStore {
     return this.#logs.get(id);
   }
 
-  isActive(log: SenderLog): boolean {
-    return this.#active.has(log);
+  /** True if another member knows the same heads. */
+  isLevelWith({ digest, listedDigest }: Summary): boolean {
+    return listedDigest === undefined ? digest === this.digest : listedDigest === this.listedDigest;
   }
 
   /**
    * Returns a log, and creates it if it is new. Call {@linkcode update} after each change of it.
    * @param last when its last known event was sent.
    */
-  open(id: number, last: Moment): SenderLog | undefined {
+  open(id: number, last: Moment): SenderLog {
     const known = this.#logs.get(id);
-    if (known !== undefined || last.atMs < this.#forgottenMs) return known;
+    if (known !== undefined) return known;
     if (this.#logs.size >= LOGS_MAX) this.#forgetIdlest();
     const log = new SenderLog(id, last);
     this.#logs.set(id, log);
@@ -96,25 +101,26 @@ export class LogStore {
   update(log: SenderLog, nowMs: number): void {
     if (log.gaps.length > 0) this.lacking.add(log);
     else this.lacking.delete(log);
-    this.#setActive(log, log.head > 0 && nowMs - log.last.atMs < ACTIVE_MS);
+    const idleMs = log.head > 0 ? nowMs - log.last.atMs : Infinity;
+    this.#list(log, idleMs < LISTED_MS || log.head > 0 && this.#isInRing(log.last), idleMs < ACTIVE_MS);
   }
 
   /** The digests of groups of logs. Their size is bounded, and they show roughly in which logs two members differ. */
-  buckets(count = Math.min(BUCKETS_MAX, 1 + Math.floor(this.#active.size / LOGS_PER_BUCKET))): Uint8Array {
+  buckets(count = Math.min(BUCKETS_MAX, 1 + Math.floor(this.#listed.size / LOGS_PER_BUCKET))): Uint8Array {
     const buckets = new Uint8Array(4 * count);
-    for (const [{ id }, hash] of this.#active) {
+    for (const [{ id }, hash] of this.#listed) {
       const at = 4 * (id % count);
       writeU32(buckets, at, readU32(buckets, at) ^ hash);
     }
     return buckets;
   }
 
-  /** The active logs in the buckets that differ from those of another member. At most `countMax`, in whole buckets. */
+  /** The listed logs in the buckets that differ from those of another member. At most `countMax`, in whole buckets. */
   differing(theirs: Uint8Array, countMax: number): SenderLog[] {
     const count = Math.min(BUCKETS_MAX, theirs.length >>> 2);
     if (count === 0) return [];
     const ours = this.buckets(count);
-    const logs = [...this.#active.keys()].filter(({ id }) =>
+    const logs = [...this.#listed.keys()].filter(({ id }) =>
       readU32(ours, 4 * (id % count)) !== readU32(theirs, 4 * (id % count))
     );
     if (logs.length <= countMax) return logs;
@@ -127,11 +133,18 @@ export class LogStore {
     this.#engine.clock.disarm(this.#timer);
   }
 
-  #setActive(log: SenderLog, isActive: boolean): void {
-    const hash = isActive ? hashOf(log) : 0;
-    this.#digest ^= (this.#active.get(log) ?? 0) ^ hash;
-    if (isActive) this.#active.set(log, hash);
-    else this.#active.delete(log);
+  #list(log: SenderLog, isListed: boolean, isActive: boolean): void {
+    const before = this.#listed.get(log) ?? 0, hash = isListed ? hashOf(log) : 0;
+    this.#listedDigest ^= before ^ hash;
+    this.#digest ^= (log.isActive ? before : 0) ^ (isActive ? hash : 0);
+    log.isActive = isActive;
+    if (isListed) this.#listed.set(log, hash);
+    else this.#listed.delete(log);
+  }
+
+  #isInRing({ lTime }: Moment): boolean {
+    const { eventClock, options } = this.#engine;
+    return eventClock.isUnused(lTime) || eventClock.age(lTime) < options.eventBuffer;
   }
 
   #drop(log: SenderLog, count: number): void {
@@ -159,10 +172,10 @@ export class LogStore {
 
   #forget(log: SenderLog): void {
     this.#drop(log, log.events.length);
-    this.#setActive(log, false);
+    this.#list(log, false, false);
     this.lacking.delete(log);
     this.#logs.delete(log.id);
-    this.#forgottenMs = Math.max(this.#forgottenMs, log.last.atMs);
+    this.onForgotten(log.last);
   }
 
   #sweep(): void {
@@ -171,10 +184,7 @@ export class LogStore {
     let delayMs = SWEEP_MS_MAX;
     for (const log of this.#logs.values()) {
       const idleMs = nowMs - log.last.atMs;
-      if (idleMs >= REMEMBER_MS) {
-        this.#forget(log);
-        this.onExpired(log.last);
-      } else this.#expire(log, nowMs);
+      this.#expire(log, nowMs);
       // Until all members have taken a log out of their digests, they compare their heads in vain.
       if (idleMs < ACTIVE_MS) delayMs = Math.min(delayMs, ACTIVE_MS - idleMs);
     }
@@ -182,14 +192,11 @@ export class LogStore {
   }
 
   #expire(log: SenderLog, nowMs: number): void {
-    const { eventClock, options } = this.#engine;
     while (log.gaps[0]?.isReported && nowMs - log.gaps[0].dueMs >= KEEP_MS) {
       log.skip(log.gaps[0].to, log.last);
     }
     this.update(log, nowMs);
-    const ringSize = this.isActive(log) ? options.eventBuffer : 0;
-    const isOld = ({ atMs, lTime }: LoggedEvent) =>
-      nowMs - atMs >= KEEP_MS && eventClock.age(lTime) >= ringSize;
+    const isOld = (event: LoggedEvent) => nowMs - event.atMs >= KEEP_MS && !this.#isInRing(event);
     this.#drop(log, countWhile(log.events, isOld));
   }
 }

@@ -19,11 +19,13 @@ export class NewestEvents {
   /** The highest stamp of any name. */
   highest: number | undefined = undefined;
   /** The highest stamp of the events that were sent before this node joined. It stands for all their names. */
-  floor: number | undefined = undefined;
+  skippedStamp: number | undefined = undefined;
+  /** Called after an entry of {@linkcode delivered} has changed. */
+  onChanged: (key: string) => void = () => {};
 
   /** The stamp for a new event: the wall clock, unless this node has heard of a later stamp of this name. */
   nextStamp(name: string, wallMs: number): number {
-    const last = this.#heard.get(keyOf(name)) ?? this.floor;
+    const last = this.#heard.get(keyOf(name)) ?? this.skippedStamp;
     const now = Math.floor(Math.abs(wallMs)) % STAMPS;
     return last === undefined || isLater(now, last) ? now : (last + 1) % STAMPS;
   }
@@ -36,7 +38,7 @@ export class NewestEvents {
 
   /** This node has skipped events. @param stamp the highest stamp that a member knows which has them. */
   onSkipped(stamp: number): void {
-    this.floor = latest(this.floor, stamp);
+    this.skippedStamp = latest(this.skippedStamp, stamp);
     this.highest = latest(this.highest, stamp);
   }
 
@@ -45,12 +47,13 @@ export class NewestEvents {
     const key = keyOf(name), known = this.delivered.get(key);
     if (known !== undefined && !isNewer(event, known)) return false;
     setNewest(this.delivered, key, event, NAMES_MAX);
+    this.onChanged(key);
     return true;
   }
 }
 
 /** The key of a name in the tables. The key of a key is the same key. */
-export function keyOf(name: string): string {
+function keyOf(name: string): string {
   return name.length <= KEY_LENGTH_MAX ? name : `${hashText(name)} ${name.length} ${name.slice(-32)}`;
 }
 

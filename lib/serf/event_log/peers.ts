@@ -10,7 +10,7 @@ import type { MemberRecord } from "../members/member_table.ts";
 import { isWrittenBy } from "./log_id.ts";
 import { createLogMessage, decodeLogMessage, encodeLogMessage, type LogMessage } from "./log_messages.ts";
 import type { SenderLog } from "./sender_log.ts";
-import type { StartingPoint } from "./starting_point.ts";
+import type { Floor } from "./floor.ts";
 
 // Only one message is encoded at a time, so all instances can share the writer.
 const writer = new MsgpackWriter(2048);
@@ -19,11 +19,11 @@ export class Peers {
   /** The number of replies that were malformed. */
   malformed = 0;
   readonly #engine: SerfEngine;
-  readonly #start: StartingPoint;
+  readonly #floor: Floor;
 
-  constructor(engine: SerfEngine, start: StartingPoint) {
+  constructor(engine: SerfEngine, floor: Floor) {
     this.#engine = engine;
-    this.#start = start;
+    this.#floor = floor;
   }
 
   /** The member with this name, if it is another member that runs and understands the messages of logs. */
@@ -57,8 +57,9 @@ export class Peers {
 
   /** Encodes a message to the member `to`. @returns Serf's type byte and the body, valid until the next call. */
   encode(to: string, fields: Partial<LogMessage>, head?: number): Uint8Array {
-    const { cluster, time } = this.#start;
-    const { table: { size: members }, localName: from } = this.#engine;
+    const { cluster } = this.#floor;
+    const { table: { size: members }, localName: from, eventClock } = this.#engine;
+    const time = eventClock.time > 0n ? eventClock.time - 1n : 0n;
     writer.reset();
     if (head !== undefined) writer.byte(head);
     encodeLogMessage(writer, {

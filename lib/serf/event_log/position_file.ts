@@ -1,25 +1,24 @@
 /** Records which user events this node has delivered, so that it continues there after a restart. */
 import type { StorageError } from "../../base/errors.ts";
-import { setNewest } from "../../base/newest_entries.ts";
 import { LogLevel, type Storage } from "../../base/ports.ts";
 import { StateFile } from "../../base/state_file.ts";
 import { Timer } from "../../base/timer_heap.ts";
-import { decodeText, encodeText } from "../../wire/text.ts";
+import { encodeText } from "../../wire/text.ts";
 import type { SerfEngine } from "../engine.ts";
-import type { UserEvent } from "../events.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
-import { COPIES_MAX } from "./delivery.ts";
+import type { EarlierRun } from "./earlier_run.ts";
 import type { LogParts } from "./log_parts.ts";
-import { keyOf } from "./newest_events.ts";
-import { parsePositions, type PositionLine, POSITIONS_HEADER } from "./position_lines.ts";
-import type { Moment, SenderLog } from "./sender_log.ts";
+import { type PositionLine, POSITIONS_HEADER } from "./position_lines.ts";
+import type { SenderLog } from "./sender_log.ts";
 
 /** The minimum time between two writes. If the process is killed, the events of this time are delivered again. */
 const FLUSH_MS = 10;
-/** The minimum time between two syncs for the sake of the snapshot. */
+/** The minimum time between two syncs that nobody waits for. */
 const SYNC_MS = 500;
 /** The size above which the file is written anew. */
 const BYTES_MAX = 256 * 1024;
+/** After a step of the wall clock by this much, the file is written anew. So all its times are those of one clock. */
+const STEP_MS = 60_000;
 
 /** Keeps records of the agent in the file of positions, so that an event and its position reach the disk together. */
 export interface EventJournal {
@@ -35,27 +34,21 @@ export interface EventJournal {
   sync(done: (error?: StorageError) => void): void;
 }
 
-/** What the snapshot says about the earlier run. */
-export interface EarlierRun {
-  /** `none` if the snapshot is new. After `left`, this node is a new member. */
-  readonly ending: "none" | "left" | "stopped";
-  readonly eventTime: LamportTime;
-}
-
 export class PositionFile implements EventJournal {
-  restored: readonly unknown[] = [];
-  discarded: readonly unknown[] = [];
+  readonly restored: readonly unknown[];
+  readonly discarded: readonly unknown[];
   records = (): readonly unknown[] => this.restored;
   readonly #engine: SerfEngine;
   readonly #parts: LogParts;
-  readonly #storage: Storage;
   readonly #file: StateFile;
-  readonly #onSaved: (event: UserEvent) => void;
+  readonly #onSaved: (lTime: LamportTime) => void;
   readonly #turnEnd = new Timer(() => this.#write());
-  readonly #syncPause = new Timer(() => this.#syncLatest());
-  #clock: LamportTime = 0n;
-  /** The delivered event with the highest Lamport time, until the snapshot has it. */
-  #latest: UserEvent | undefined = undefined;
+  readonly #syncPause = new Timer(() => this.#syncChanges());
+  #clock: LamportTime;
+  /** The wall clock minus the monotonic clock, and the same for the clock of the file, which does not go back at a start. */
+  #wallOffsetMs: number;
+  #fileOffsetMs: number;
+  #isSynced = true;
   #isSyncing = false;
   #hasFailed = false;
   #isStopped = false;
@@ -68,36 +61,40 @@ export class PositionFile implements EventJournal {
   #isOutdated = true;
 
   /**
-   * @param onSaved gets the latest delivered event once this file has it, for the snapshot. So a snapshot that is ahead
-   *   of this file was written by an older program.
+   * @param onSaved gets the Lamport time of this file once it is on the disk, for the snapshot. So a snapshot that is
+   *   ahead of this file was written by an older program.
    */
-  constructor(engine: SerfEngine, parts: LogParts, storage: Storage, onSaved: (event: UserEvent) => void) {
-    this.#engine = engine;
+  constructor(
+    engine: SerfEngine,
+    parts: LogParts,
+    storage: Storage,
+    earlier: EarlierRun,
+    onSaved: (lTime: LamportTime) => void,
+  ) {
+    const { clock } = this.#engine = engine;
     this.#parts = parts;
-    this.#storage = storage;
     this.#onSaved = onSaved;
-    this.#file = new StateFile(engine.clock, storage, {
+    this.restored = earlier.records;
+    this.discarded = earlier.discarded;
+    this.#clock = parts.floor.earlierTime;
+    this.#wallOffsetMs = clock.wallMs() - clock.nowMs();
+    this.#fileOffsetMs = earlier.offsetMs;
+    this.#file = new StateFile(clock, storage, {
       flushMs: FLUSH_MS,
       content: () => this.#content(),
       bytesMax: () => BYTES_MAX,
       onWritten: (_mode, error) => this.#onWritten(error),
     });
-  }
-
-  /** Continues the earlier run if the file belongs to it, and starts to write. */
-  start(earlier: EarlierRun): void {
-    const { delivery, start } = this.#parts;
-    const lines = this.#read(earlier);
-    this.#clock = earlier.eventTime;
-    this.restored = recordsOf(lines);
-    if (earlier.ending === "stopped" && lines.length > 0) this.#restore(lines);
-    delivery.onTaken = (log, number) => this.#onTaken(log, number);
-    delivery.onCopy = (key) => {
+    parts.delivery.onTaken = (log, number) => this.#onTaken(log, number);
+    parts.delivery.onCopy = (key) => {
       this.#copies.add(key);
       this.#changed();
     };
-    start.onChanged = () => this.outdate();
-    this.outdate();
+    parts.newest.onChanged = (key) => {
+      this.#names.add(key);
+      this.#changed();
+    };
+    this.#changed();
   }
 
   /** Writes the file anew, after a change for which there is no line. */
@@ -106,15 +103,15 @@ export class PositionFile implements EventJournal {
     this.#changed();
   }
 
-  onSkipped(log: SenderLog): void {
+  /** Saves a log in which events were skipped or reported. */
+  onLog(log: SenderLog): void {
     this.#logs.set(log, log.doneRanges());
     this.#changed();
   }
 
-  onDelivered(event: UserEvent): void {
-    const { id, coalesce, isOutdated, name, lTime } = event;
-    if (id !== undefined && coalesce && !isOutdated) this.#names.add(keyOf(name));
-    if (this.#engine.eventClock.isLater(lTime, this.#clock)) [this.#clock, this.#latest] = [lTime, event];
+  /** Saves that events up to this Lamport time may have been delivered. */
+  onTime(lTime: LamportTime): void {
+    if (this.#engine.eventClock.isLater(lTime, this.#clock)) this.#clock = lTime;
     this.#changed();
   }
 
@@ -135,61 +132,7 @@ export class PositionFile implements EventJournal {
     this.#write();
     this.#engine.clock.disarm(this.#syncPause);
     this.#file.close();
-    if (this.#latest !== undefined) this.#onSaved(this.#latest);
-  }
-
-  #read({ ending, eventTime }: EarlierRun): PositionLine[] {
-    const storage = this.#storage;
-    const bytes = storage.read(), lines = parsePositions(decodeText(bytes, 0, bytes.length));
-    if (ending !== "none" && lines.length > 0 && BigInt(lines.at(-1)!.clock) >= eventTime) return lines;
-    this.discarded = recordsOf(lines);
-    if (ending === "none" || storage.size === 0) return [];
-    const text =
-      `${storage.path} is damaged or older than the snapshot. User events continue from the snapshot`;
-    this.#engine.logger.log(LogLevel.info, `serf: ${text}`);
-    return [];
-  }
-
-  #restore(lines: readonly PositionLine[]): void {
-    const { clock, eventClock, eventBuffer } = this.#engine;
-    const { start, newest, delivery } = this.#parts;
-    const nowMs = clock.nowMs(), wallMs = clock.wallMs();
-    delivery.snapshotTime = 0n;
-    const localMs = (atMs: number) => nowMs - Math.max(0, wallMs - atMs);
-    for (const { joined, floor, logs = [], names = [], copies = [] } of lines) {
-      if (joined !== undefined) {
-        start.restore(joined[0], { atMs: localMs(joined[1]), lTime: BigInt(joined[2]) });
-      }
-      if (floor !== undefined) newest.onSkipped(floor);
-      for (const [id, atMs, lTime, mark, done] of logs) {
-        this.#restoreLog(id, { atMs: localMs(atMs), lTime: BigInt(lTime) }, mark, done);
-      }
-      for (const [key, log, number, stamp] of names) {
-        newest.onHeard(key, stamp);
-        newest.onDelivered(key, { log, number, stamp });
-      }
-      for (const [key, waits] of copies) {
-        if (waits) setNewest(delivery.copies, key, true, COPIES_MAX);
-        else delivery.copies.delete(key);
-      }
-    }
-    this.#clock = BigInt(lines.at(-1)!.clock);
-    // A member that has delivered nothing since its join must not take the events from before it for new ones.
-    for (const lTime of [this.#clock, start.joinedTime]) {
-      if (eventClock.witness(lTime)) eventBuffer.ignoreUntil(lTime);
-    }
-  }
-
-  #restoreLog(id: number, last: Moment, mark: number, ranges: readonly number[]): void {
-    const { store } = this.#parts;
-    const nowMs = this.#engine.clock.nowMs();
-    const log = store.open(id, last);
-    if (log === undefined) return;
-    log.last = last;
-    log.mark = mark;
-    log.isLocal = true;
-    for (let i = 0; i < ranges.length; i += 2) log.restore(ranges[i]!, ranges[i + 1]!, nowMs);
-    store.update(log, nowMs);
+    this.#onSaved(this.#clock);
   }
 
   #onTaken(log: SenderLog, number: number): void {
@@ -205,38 +148,42 @@ export class PositionFile implements EventJournal {
   }
 
   #write(): void {
-    this.#engine.clock.disarm(this.#turnEnd);
+    const { clock } = this.#engine, offsetMs = clock.wallMs() - clock.nowMs();
+    clock.disarm(this.#turnEnd);
+    if (Math.abs(offsetMs - this.#wallOffsetMs) > STEP_MS) {
+      this.#wallOffsetMs = this.#fileOffsetMs = offsetMs;
+      this.#isOutdated = true;
+    }
     const line = this.#line(this.#logs, this.#names, this.#copies, this.#records.splice(0));
     for (const changes of [this.#logs, this.#names, this.#copies]) changes.clear();
     if (this.#isOutdated) this.#file.outdate();
-    this.#isOutdated = false;
+    this.#isOutdated = this.#isSynced = false;
     this.#file.append(encodeText(`${JSON.stringify(line)}\n`));
     for (const done of this.#syncs.splice(0)) this.#file.sync(done);
-    if (!this.#syncPause.armed) this.#syncLatest();
+    if (!this.#syncPause.armed) this.#syncChanges();
   }
 
-  #syncLatest(): void {
-    const latest = this.#latest;
-    if (latest === undefined || this.#turnEnd.armed) return;
+  #syncChanges(): void {
+    if (this.#isSynced || this.#turnEnd.armed) return;
     this.#engine.clock.arm(this.#syncPause, SYNC_MS);
     if (this.#isSyncing) return;
-    this.#isSyncing = true;
+    const lTime = this.#clock;
+    this.#isSyncing = this.#isSynced = true;
     this.#file.sync(() => {
       this.#isSyncing = false;
-      if (this.#latest === latest) this.#latest = undefined;
-      this.#onSaved(latest);
+      this.#onSaved(lTime);
     });
   }
 
   #content(): Uint8Array {
-    const { store, start, newest, delivery } = this.#parts;
+    const { store, floor, newest, delivery } = this.#parts;
     const logs = [...store.all()].map((log) => [log, log.doneRanges()] as const);
     this.#records.length = 0;
     const line: PositionLine = {
       ...this.#line(logs, newest.delivered.keys(), delivery.copies.keys(), this.records()),
-      joined: start.isKnown
-        ? [start.cluster, this.#wallMsOf(start.joined.atMs), `${start.joined.lTime}`]
-        : undefined,
+      node: this.#engine.localName,
+      joined: floor.isSet ? [floor.cluster, this.#fileMsOf(floor.earliestMs), `${floor.lTime}`] : undefined,
+      joinedByMs: this.#fileMsOf(floor.atMs),
     };
     return encodeText(`${POSITIONS_HEADER}${JSON.stringify(line)}\n`);
   }
@@ -249,14 +196,18 @@ export class PositionFile implements EventJournal {
   ): PositionLine {
     const { newest, delivery } = this.#parts;
     const unlessEmpty = <T>(items: readonly T[]) => items.length === 0 ? undefined : items;
-    const done = [...logs].filter(([, ranges]) => ranges.length > 0);
+    const changed = [...logs].filter(([log, ranges]) => ranges.length > 0 || log.reported > 0);
     return {
       clock: `${this.#clock}`,
-      floor: newest.floor,
+      atMs: this.#fileMsOf(this.#engine.clock.nowMs()),
+      floor: newest.skippedStamp,
       logs: unlessEmpty(
-        done.map(([{ id, last, mark }, ranges]) =>
-          [id, this.#wallMsOf(last.atMs), `${last.lTime}`, mark, ranges] as const
+        changed.map(([{ id, last, mark }, ranges]) =>
+          [id, this.#fileMsOf(last.atMs), `${last.lTime}`, mark, ranges] as const
         ),
+      ),
+      reported: unlessEmpty(
+        changed.flatMap(([{ id, reported }]) => reported > 0 ? [[id, reported] as const] : []),
       ),
       names: unlessEmpty([...names].flatMap((key) => {
         const id = newest.delivered.get(key);
@@ -267,9 +218,8 @@ export class PositionFile implements EventJournal {
     };
   }
 
-  #wallMsOf(atMs: number): number {
-    const { clock } = this.#engine;
-    return Math.max(0, Math.round(clock.wallMs() - (clock.nowMs() - atMs)));
+  #fileMsOf(atMs: number): number {
+    return Math.max(0, Math.round(atMs + this.#fileOffsetMs));
   }
 
   #onWritten(error: StorageError | undefined): void {
@@ -284,8 +234,4 @@ export class PositionFile implements EventJournal {
     const text = `Failed to save the positions of user events: ${error.message}`;
     logger.log(LogLevel.error, `serf: ${text}. After a restart, events can be lost or repeated`);
   }
-}
-
-function recordsOf(lines: readonly PositionLine[]): unknown[] {
-  return lines.flatMap(({ records = [] }) => records);
 }

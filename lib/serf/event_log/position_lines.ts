@@ -17,13 +17,21 @@ export type LogPosition = readonly [
 
 /** Times are milliseconds since the Unix epoch. Lamport times are decimal texts, because they have 64 bits. */
 export interface PositionLine {
-  /** The highest Lamport time of a delivered event. */
+  /** The highest Lamport time of a delivered event and of the floor. */
   readonly clock: string;
-  /** The cluster, and the time and the Lamport time at which this node joined it. */
+  /** When the line was written. */
+  readonly atMs?: number | undefined;
+  /** The name of the node. Only in the first line. */
+  readonly node?: string | undefined;
+  /** The cluster, and the floor of the membership. Only in the first line. */
   readonly joined?: readonly [cluster: number, atMs: number, lTime: string] | undefined;
+  /** The latest possible time of that floor. It leaves out the times in which the node did not run. */
+  readonly joinedByMs?: number | undefined;
   /** The highest stamp of the events from before that. */
   readonly floor?: number | undefined;
   readonly logs?: readonly LogPosition[] | undefined;
+  /** For entries of `logs`: the missing events up to this number were reported. */
+  readonly reported?: readonly (readonly [id: number, number: number])[] | undefined;
   /** The newest coalescing event of each name. */
   readonly names?:
     | readonly (readonly [key: string, log: number, number: number, stamp: number])[]
@@ -63,7 +71,11 @@ const isRanges: Check = (value) =>
   (value as number[]).every((number, i, all) => i % 2 === 1 || number >= 1 && number <= (all[i + 1] ?? 0));
 
 const OPTIONAL_FIELDS: Readonly<Record<string, Check>> = {
+  atMs: isId,
+  node: isText,
+  joinedByMs: isId,
   joined: tuple(isId, isId, isLamportTime),
+  reported: list(tuple(isId, isNumber)),
   floor: isNumber,
   logs: list(tuple(isId, isId, isLamportTime, isNumber, isRanges)),
   names: list(tuple(isText, isId, isNumber, isNumber)),

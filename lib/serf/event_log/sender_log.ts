@@ -1,6 +1,6 @@
 /** The events that one member has sent between two of its starts, as far as this node has them. */
 import { assert } from "../../base/assert.ts";
-import type { LamportTime } from "../lamport/lamport_clock.ts";
+import { isBefore, type Moment, type Numbered } from "./verdict.ts";
 
 /** The maximum time for which a gap holds back the events after it. */
 export const HOLD_MS = 5_000;
@@ -8,12 +8,6 @@ export const HOLD_MS = 5_000;
 const GAPS_MAX = 64;
 /** The memory of a stored event in addition to its message, in bytes. */
 const EVENT_OVERHEAD_BYTES = 200;
-
-/** A moment in the life of the cluster: a time of this node's monotonic clock, and the last Lamport time used by then. */
-export interface Moment {
-  readonly atMs: number;
-  readonly lTime: LamportTime;
-}
 
 /** `atMs` is when the event was sent. It is late by the time that the network took. */
 export interface LoggedEvent extends Moment {
@@ -47,10 +41,10 @@ export class SenderLog {
   head = 0;
   /** The events up to this number were sent before two clusters merged. Members that never had them skip them. */
   mark = 0;
-  /** When the first of its events arrived in this run. */
-  openedMs = -Infinity;
-  /** True if this run writes the log, or has read it from the file of positions. */
-  isLocal = false;
+  /** The lowest number that this node has accepted. It is owed all later ones. */
+  first = Infinity;
+  /** True if the log is in the digest of acks. */
+  isActive = false;
   /** The estimated memory of the stored events. */
   bytes = 0;
   /** A member that has announced events which this node lacks. */
@@ -58,7 +52,7 @@ export class SenderLog {
   /** The name of the sender, once it was looked up. */
   sender: string | undefined = undefined;
   /** The name under which its last gap was reported. */
-  reportedAs = "";
+  reportedAs: string | undefined = undefined;
   /** In ascending order. At most {@linkcode GAPS_MAX}. */
   readonly gaps: Gap[] = [];
   /** The stored events, by number. The store of all logs limits their size. */
@@ -79,6 +73,11 @@ export class SenderLog {
     return this.head > 0 && this.gaps[0]?.from !== 1;
   }
 
+  /** The end of the last reported gap; 0 for none. */
+  get reported(): number {
+    return this.gaps.findLast(({ isReported }) => isReported)?.to ?? 0;
+  }
+
   /** The event that can be delivered now. */
   get next(): LoggedEvent | undefined {
     const event = this.events[this.firstWaiting];
@@ -95,6 +94,11 @@ export class SenderLog {
 
   lacks(number: number): boolean {
     return number > this.head || this.gapOf(number) !== undefined;
+  }
+
+  placeOf(number: number): Numbered["place"] {
+    if (!this.lacks(number)) return "done";
+    return number > this.first ? "follows" : number <= this.mark ? "marked" : "first";
   }
 
   gapOf(number: number): Gap | undefined {
@@ -126,7 +130,6 @@ export class SenderLog {
   /** Stores an event that the log {@linkcode lacks}. @returns false if the log has too many gaps for it. */
   add(event: LoggedEvent, nowMs: number): boolean {
     const { number } = event;
-    if (this.head === 0) this.openedMs = nowMs;
     if (number === this.head + 1) {
       this.#setHead(number, event);
     } else {
@@ -136,6 +139,7 @@ export class SenderLog {
     const index = this.indexOf(number);
     this.events.splice(index, 0, event);
     this.firstWaiting = Math.min(this.firstWaiting, index);
+    this.first = Math.min(this.first, number);
     this.bytes += weightOf(event);
     return true;
   }
@@ -158,15 +162,11 @@ export class SenderLog {
     assert(this.firstWaiting >= 0, "a waiting event was dropped");
   }
 
-  /**
-   * The highest number that was certainly sent before a moment; 0 for none. Neither clock decides alone: times arrive
-   * late, and the other side of a partition uses low Lamport times.
-   */
-  lastBefore({ atMs, lTime }: Moment): number {
-    const isBefore = (sent: Moment) => sent.atMs <= atMs && sent.lTime <= lTime;
-    if (isBefore(this.last)) return this.head;
-    const stored = this.events[countWhile(this.events, isBefore) - 1];
-    return Math.max(stored?.number ?? 0, isBefore(this.#baseMoment) ? this.#base : 0);
+  /** The highest number that was certainly sent before a moment; 0 for none. */
+  lastBefore(moment: Moment): number {
+    if (isBefore(this.last, moment)) return this.head;
+    const stored = this.events[countWhile(this.events, (event) => isBefore(event, moment)) - 1];
+    return Math.max(stored?.number ?? 0, isBefore(this.#baseMoment, moment) ? this.#base : 0);
   }
 
   /** The numbers that are done, as a list `[from, to, from, to, ...]`. */
@@ -183,8 +183,15 @@ export class SenderLog {
     return ranges;
   }
 
-  /** Makes numbers done that an earlier run has delivered. That run has reported the gaps between them. */
-  restore(from: number, to: number, nowMs: number): void {
+  /** Takes over the {@linkcode doneRanges} of an earlier run. That run has reported the gaps up to them and to `reported`. */
+  restore(ranges: readonly number[], reported: number, nowMs: number): void {
+    for (let i = 0; i < ranges.length; i += 2) this.#restore(ranges[i]!, ranges[i + 1]!, nowMs);
+    if (reported > this.head) this.#restore(reported + 1, reported, nowMs);
+    // The floor decides again about a gap at the beginning.
+    this.first = Math.min(this.first, ranges[0] ?? Infinity);
+  }
+
+  #restore(from: number, to: number, nowMs: number): void {
     const isNew = from > this.head + 1;
     const gaps = this.gaps.splice(0);
     if (isNew) gaps.push({ from: this.head + 1, to: from - 1, dueMs: nowMs, isReported: true });

@@ -7,15 +7,17 @@ import { type Metric, type MetricsSink, NO_METRICS } from "../../base/metrics.ts
 import { Slab } from "../../base/slab.ts";
 import type { LamportClock, LamportTime } from "../lamport/lamport_clock.ts";
 import { LamportRing, type RingRefusal, type RingSlot } from "../lamport/lamport_ring.ts";
+import type { EventNumber } from "./event_messages.ts";
 
 /** What the ring knows about a numbered event. */
 export interface Logged {
-  /** Until this time of the monotonic clock, current members get the event from a log. */
-  readonly untilMs: number;
-  /** True if this node has the event only from a push/pull, and not in its log. */
-  readonly isCopy: boolean;
-  /** True if its log has shown that it is not an old event, whatever its Lamport time. */
-  readonly isWanted?: boolean;
+  /** Undefined for a copy from a member of version 1.2.0. */
+  readonly id: EventNumber | undefined;
+  /**
+   * Until this time of the monotonic clock, members of version 1.2.0 get the event from a log. Undefined if this node has
+   * it only from a push/pull, and not in its log.
+   */
+  readonly untilMs: number | undefined;
 }
 
 export interface StoredEvent {
@@ -90,17 +92,12 @@ export class EventBuffer {
     return this.#ring.slots;
   }
 
-  /** From now on, ignores events up to the Lamport time `lTime`. The Lamport clock must have advanced past `lTime`. */
-  ignoreUntil(lTime: LamportTime): void {
-    this.#ring.ignoreUntil(lTime);
-  }
-
   /**
    * Adds an event to the buffer if it is new.
    * @param payload is copied.
    */
   record(lTime: LamportTime, name: string, payload: Uint8Array | null, logged?: Logged): EventVerdict {
-    const slot = this.#ring.open(lTime, logged?.isWanted);
+    const slot = this.#ring.open(lTime);
     if (typeof slot === "string") return slot;
     if (slot.entries.length >= EVENTS_PER_TIME_MAX || slot.entries === DROPPED) return "full";
     const isFirst = slot.entries.length === 0;

@@ -46,12 +46,7 @@ const USER_EVENT = new StructFields("LTime", "Name", "Payload", "CC", "ID");
 export function encodeUserEvent(writer: MsgpackWriter, event: Readonly<UserEventMessage>): void {
   const { id, coalesce } = event;
   writer.byte(SerfMessageType.userEvent).mapHeader(id === undefined ? 4 : 5).string("CC").bool(coalesce);
-  if (id !== undefined) {
-    writeUint(idWithStamp, 0, 7, id.log);
-    writeUint(idWithStamp, 7, 6, id.number);
-    writeUint(idWithStamp, ID_BYTES, 6, id.stamp);
-    writer.string("ID").bytes(coalesce ? idWithStamp : idAlone);
-  }
+  if (id !== undefined) writeId(writer, id, coalesce);
   writer.string("LTime").uint64(event.lTime).string("Name").string(event.name);
   writer.string("Payload").bytes(event.payload);
 }
@@ -65,13 +60,25 @@ export function decodeUserEvent(bytes: Uint8Array, start: number, end: number): 
     else if (field === 1) event.name = reader.string();
     else if (field === 2) event.payload = reader.bytes();
     else if (field === 3) event.coalesce = reader.bool();
-    else readId(bytes, event);
+    else readId(reader, bytes, event);
   }
   return event;
 }
 
-/** Ignores a value of another form, as older agents do. */
-function readId(input: Uint8Array, event: UserEventMessage): void {
+/** Writes the field `ID`, with its key. */
+export function writeId(writer: MsgpackWriter, id: EventNumber, hasStamp: boolean): void {
+  writeUint(idWithStamp, 0, 7, id.log);
+  writeUint(idWithStamp, 7, 6, id.number);
+  writeUint(idWithStamp, ID_BYTES, 6, id.stamp);
+  writer.string("ID").bytes(hasStamp ? idWithStamp : idAlone);
+}
+
+/** Reads the value of `ID` from `input` into `event`. Ignores a value of another form, as older agents do. */
+export function readId(
+  reader: MsgpackReader,
+  input: Uint8Array,
+  event: { id?: EventNumber | undefined },
+): void {
   const start = reader.position;
   reader.skip();
   const length = reader.position - start - 1;

@@ -37,7 +37,7 @@ export class UserCoalescer {
   }
 
   onEvent(event: UserEvent): void {
-    if (!event.coalesce) return this.#deliver(event);
+    if (!event.coalesce) return this.#pass(event);
     if (!event.isOutdated) this.#collect(event);
     // As in HashiCorp's agents, every event extends the time window, even an old event that was not collected.
     this.#window.onEvent();
@@ -47,6 +47,13 @@ export class UserCoalescer {
   /** Delivers the collected events now. Call this when the agent ends. */
   deliverNow(): void {
     this.#window.deliverNow();
+  }
+
+  /** A copy from a push/pull is not collected. If it has a stamp, it must still not run out of order. */
+  #pass(event: UserEvent): void {
+    if (event.isOutdated) return;
+    if (event.id?.stamp) this.#window.deliverNow();
+    this.#deliver(event);
   }
 
   #collect(event: UserEvent): void {

@@ -137,6 +137,11 @@ export class Broadcasts {
     );
   }
 
+  /** Drops the queued messages of one kind. */
+  clear(kind: BroadcastKind): void {
+    this.#queues[kind].queue.prune(0);
+  }
+
   /** Ends all calls of {@linkcode queueAndWait} that still wait. Queued messages can still be sent. */
   stop(): void {
     this.#clock.disarm(this.#checkTimer);

@@ -2,7 +2,7 @@
  * Encodes and decodes Serf's part of a push/pull: Lamport times, members that left, and user events.
  *
  * ```
- * 02 {EventLTime, Events [nil | {Events: [{N?, Name, Payload}], LTime}], FailedMembers?, LTime, LeftMembers,
+ * 02 {EventLTime, Events [nil | {Events: [{ID?, N?, Name, Payload}], LTime}], FailedMembers?, LTime, LeftMembers,
  *     Log? [name, summary], QueryLTime, StatusLTimes {name: u64}}
  * ```
  * It has an entry for each member of the cluster, so its codec is written by hand, for speed. See protocol.md D.
@@ -13,6 +13,7 @@ import type { Steps } from "../../base/sliced_work.ts";
 import { MsgpackReader } from "../../wire/msgpack_reader.ts";
 import type { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { StructFields } from "../../wire/struct_fields.ts";
+import { type EventNumber, readId, writeId } from "../events/event_messages.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { SerfMessageType } from "./message_type.ts";
 
@@ -37,6 +38,8 @@ export interface BufferedEvent {
   payload: Uint8Array | null;
   /** Set if current members get the event from the log of its sender: see {@linkcode Numbered}. */
   numbered?: number;
+  /** The place in that log. Version 1.2.0 does not send it. */
+  id?: EventNumber | undefined;
 }
 
 /** The name of a current member, and the summary of its logs. */
@@ -91,7 +94,7 @@ const STATE = new StructFields(
   "Log",
 );
 const EVENTS = new StructFields("LTime", "Events");
-const EVENT = new StructFields("Name", "Payload", "N");
+const EVENT = new StructFields("Name", "Payload", "N", "ID");
 
 export function encodePushPull(
   writer: MsgpackWriter,
@@ -122,8 +125,10 @@ function writeNames(writer: MsgpackWriter, names: readonly string[]): void {
 function writeEvents(writer: MsgpackWriter, slot: Readonly<BufferedEvents>): void {
   writer.mapHeader(2).string("Events").arrayHeader(slot.events.length);
   for (const event of slot.events) {
-    if (event.numbered) writer.mapHeader(3).string("N").uint(event.numbered);
-    else writer.mapHeader(2);
+    const { id, numbered } = event;
+    writer.mapHeader(2 + (id ? 1 : 0) + (numbered ? 1 : 0));
+    if (id) writeId(writer, id, id.stamp > 0);
+    if (numbered) writer.string("N").uint(numbered);
     writer.string("Name").string(event.name).string("Payload").bytes(event.payload);
   }
   writer.string("LTime").uint64(slot.lTime);
@@ -166,7 +171,7 @@ export function* readPushPull(
         leftStart = reader.position;
         skipNames();
       } else if (field === 3) state.eventLTime = reader.uint64();
-      else if (field === 4) state.events = readSlots();
+      else if (field === 4) state.events = readSlots(bytes);
       else if (field === 5) state.queryLTime = reader.uint64();
       else if (field === 7) state.log = readLog();
       else {
@@ -233,13 +238,13 @@ function* readNames(reader: MsgpackReader): Steps<string[]> {
   return names;
 }
 
-function readSlots(): (BufferedEvents | null)[] {
+function readSlots(bytes: Uint8Array): (BufferedEvents | null)[] {
   const slots: (BufferedEvents | null)[] = [];
   let room = EVENTS_MAX;
   for (let count = limited(reader.arrayHeader(), EVENTS_MAX); count > 0; count--) {
     if (reader.takeNil()) slots.push(null);
     else {
-      const slot = readEvents(room);
+      const slot = readEvents(bytes, room);
       room -= slot.events.length;
       slots.push(slot);
     }
@@ -247,27 +252,28 @@ function readSlots(): (BufferedEvents | null)[] {
   return slots;
 }
 
-function readEvents(room: number): BufferedEvents {
+function readEvents(bytes: Uint8Array, room: number): BufferedEvents {
   const slot: BufferedEvents = { lTime: 0n, events: [] };
   reader.beginStruct(EVENTS);
   for (let field = reader.nextField(); field >= 0; field = reader.nextField()) {
     if (field === 0) slot.lTime = reader.uint64();
     else {
       const events: BufferedEvent[] = [];
-      for (let count = limited(reader.arrayHeader(), room); count > 0; count--) events.push(readEvent());
+      for (let count = limited(reader.arrayHeader(), room); count > 0; count--) events.push(readEvent(bytes));
       slot.events = events;
     }
   }
   return slot;
 }
 
-function readEvent(): BufferedEvent {
+function readEvent(bytes: Uint8Array): BufferedEvent {
   const event: BufferedEvent = { name: "", payload: null };
   reader.beginStruct(EVENT);
   for (let field = reader.nextField(); field >= 0; field = reader.nextField()) {
     if (field === 0) event.name = reader.string();
     else if (field === 1) event.payload = reader.bytes();
-    else event.numbered = reader.uint(0xff);
+    else if (field === 2) event.numbered = reader.uint(0xff);
+    else readId(reader, bytes, event);
   }
   return event;
 }

@@ -7,13 +7,18 @@ import type { Steps } from "../../base/sliced_work.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { EventLog } from "../event_log/event_log.ts";
-import type { StoredEvent } from "../events/event_buffer.ts";
+import type { JoinKind } from "../event_log/floor.ts";
+import type { Logged, StoredEvent } from "../events/event_buffer.ts";
 import type { Intents } from "../intents/intents.ts";
 import { type LamportTime, nextTime } from "../lamport/lamport_clock.ts";
 import type { MemberRecord } from "../members/member_table.ts";
 import { applyNews } from "../members/transitions.ts";
 import { SerfMessageType } from "./message_type.ts";
 import { encodePushPull, Numbered, type PushPullState, readPushPull } from "./push_pull_messages.ts";
+
+/** If several joins run, the first of these kinds counts. */
+const OWN_JOINS = ["skips", "replays", "returns"] as const satisfies JoinKind[];
+export type OwnJoin = typeof OWN_JOINS[number];
 
 // Only one push/pull is encoded at a time, so all instances can share this object. The buffer grows with the cluster.
 const writer = new MsgpackWriter(2048);
@@ -33,7 +38,7 @@ export class StateExchange {
     return known === undefined || memberClock.isLater(lTime, known.statusTime) || memberClock.isUnused(lTime);
   };
   /** The numbers of running joins. */
-  readonly #joins = { ignoresOld: 0, replays: 0 };
+  readonly #joins = { skips: 0, replays: 0, returns: 0 };
 
   constructor(engine: SerfEngine, intents: Intents, events: EventLog) {
     this.#events = events;
@@ -43,11 +48,9 @@ export class StateExchange {
 
   /**
    * Call this method when a join begins.
-   * @param ignoreOld true to ignore, after each push/pull of a join, the user events that are older than the push/pull.
    * @returns a function to call at the end of the join.
    */
-  beginJoin(ignoreOld: boolean): () => void {
-    const kind = ignoreOld ? "ignoresOld" : "replays";
+  beginJoin(kind: OwnJoin): () => void {
     this.#joins[kind]++;
     return () => this.#joins[kind]--;
   }
@@ -58,15 +61,12 @@ export class StateExchange {
    */
   encode(): Uint8Array {
     const { memberClock, eventClock, queryClock, table, eventBuffer, clock, localName } = this.#engine;
-    const members = table.all, summary = this.#events.summary(), nowMs = clock.nowMs();
+    const members = table.all, summary = this.#events.summary(true), nowMs = clock.nowMs();
     const sent = ({ name, payload, logged }: StoredEvent) => ({
       name,
       payload,
-      numbered: logged === undefined || nowMs >= logged.untilMs
-        ? Numbered.no
-        : logged.isCopy
-        ? Numbered.copy
-        : Numbered.inLog,
+      id: logged?.id,
+      numbered: numberedOf(logged, nowMs),
     });
     encodePushPull(writer.reset(), {
       lTime: memberClock.time,
@@ -96,22 +96,17 @@ export class StateExchange {
    */
   *merge(bytes: Uint8Array, join: boolean): Steps {
     checkPrefix(bytes);
-    const isFirst = this.#events.beginMerge();
-    const state = yield* readPushPull(bytes, 1, bytes.length, this.#isNews);
+    const { localName } = this.#engine;
+    let isListed = false;
+    const state = yield* readPushPull(bytes, 1, bytes.length, (name, lTime) => {
+      isListed ||= name === localName;
+      return this.#isNews(name, lTime);
+    });
     this.#mergeClocks(state);
     // This comes before #mergeIntents(), because #mergeIntents() pauses. Another member can send the old events during
     // a pause.
-    const ownJoin = !join
-      ? "none"
-      : this.#joins.ignoresOld > 0
-      ? "ignoresOld"
-      : this.#joins.replays > 0
-      ? "replays"
-      : "none";
-    if (ownJoin === "ignoresOld" && state.eventLTime > 0n) {
-      this.#engine.eventBuffer.ignoreUntil(state.eventLTime - 1n);
-    }
-    this.#events.onPushPull(state, isFirst, ownJoin);
+    const ownJoin = OWN_JOINS.find((kind) => join && this.#joins[kind] > 0);
+    this.#events.onPushPull(state, isListed, ownJoin ?? "none");
     yield* this.#mergeIntents(state);
     yield* this.#mergeEvents(state);
   }
@@ -149,10 +144,7 @@ export class StateExchange {
     }
   }
 
-  /**
-   * Delivers the new events in the order of their Lamport times. The events are not coalesced, because a push/pull does
-   * not say which events may be coalesced.
-   */
+  /** Delivers the new events in the order of their Lamport times. */
   *#mergeEvents(state: PushPullState): Steps {
     const { eventClock } = this.#engine;
     const isLevel = this.#events.isLevelWith(state.log);
@@ -165,6 +157,12 @@ export class StateExchange {
       }
     }
   }
+}
+
+function numberedOf(logged: Logged | undefined, nowMs: number): number {
+  if (logged === undefined) return Numbered.no;
+  if (logged.untilMs === undefined) return Numbered.copy;
+  return nowMs < logged.untilMs ? Numbered.inLog : Numbered.no;
 }
 
 /** For members that left, one is subtracted, because the receiver adds one. */

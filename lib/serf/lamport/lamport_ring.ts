@@ -68,14 +68,13 @@ export class LamportRing<Entry> {
   /**
    * Advances the clock past `lTime`, and returns the slot of `lTime`. If there is no slot yet, creates one or reuses
    * the slot of an older time.
-   * @param isWanted true if {@linkcode ignoreUntil} does not apply.
    * @returns the slot, or the reason why `lTime` cannot have a slot.
    */
-  open(lTime: LamportTime, isWanted = false): RingSlot<Entry> | RingRefusal {
+  open(lTime: LamportTime): RingSlot<Entry> | RingRefusal {
     const clock = this.#clock;
     if (!clock.witness(lTime)) return "refused";
     if (clock.age(lTime) >= this.#size) return "old";
-    if (!isWanted && this.#isIgnored(lTime)) return "ignored";
+    if (this.#isIgnored(lTime)) return "ignored";
     const index = this.#indexOf(lTime);
     const present = this.#slots[index];
     if (present !== undefined && present.lTime === lTime) return present;

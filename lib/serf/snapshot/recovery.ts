@@ -6,12 +6,20 @@ import { LogLevel, type Storage } from "../../base/ports.ts";
 import type { PingTarget } from "../../memberlist/ping/stream_ping.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { SerfEvent } from "../events.ts";
+import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { type JoinMember, Rejoiner } from "./rejoiner.ts";
 import { Snapshot, type SnapshotFault } from "./snapshot.ts";
 
 const LEFT_BEFORE_TEXT =
   "serf: The snapshot records that this node left the cluster: it does not rejoin. To rejoin also after a leave, " +
   "use -rejoin (rejoin_after_leave)";
+
+/** What the snapshot says about the earlier run. */
+export interface SnapshotEnd {
+  /** `none` if the snapshot is new. */
+  readonly ending: "none" | "left" | "stopped";
+  readonly eventTime: LamportTime;
+}
 
 /** Uses the snapshot after a restart, and then keeps it up to date. */
 export class Recovery {
@@ -33,12 +41,11 @@ export class Recovery {
    * first increment of the clocks, and before memberlist starts.
    */
   restore(): void {
-    const { memberClock, eventClock, queryClock, eventBuffer, queryBuffer } = this.#engine;
+    const { memberClock, eventClock, queryClock, queryBuffer } = this.#engine;
     const { state } = this.#snapshot;
     memberClock.witness(state.clock);
     eventClock.witness(state.eventClock);
     queryClock.witness(state.queryClock);
-    eventBuffer.ignoreUntil(state.eventClock);
     queryBuffer.ignoreUntil(state.queryClock);
     this.#snapshot.start();
   }
@@ -59,7 +66,7 @@ export class Recovery {
   }
 
   /** How the earlier run ended, and its last Lamport time for events. Read it before memberlist starts. */
-  get earlier(): { readonly ending: "none" | "left" | "stopped"; readonly eventTime: bigint } {
+  get earlier(): SnapshotEnd {
     const { state: { alive, eventClock }, earlierRunLeft } = this.#snapshot;
     return { ending: earlierRunLeft ? "left" : alive.size > 0 ? "stopped" : "none", eventTime: eventClock };
   }
@@ -74,10 +81,14 @@ export class Recovery {
     return this.#snapshot.fault;
   }
 
-  /** Records an event in the snapshot. */
+  /** Records a change of members in the snapshot. */
   onEvent(event: SerfEvent): void {
-    if (event.type === "user") this.#snapshot.onUserEvent(event.lTime);
-    else if (event.type !== "query") this.#snapshot.onMemberEvent(event);
+    if (event.type !== "user" && event.type !== "query") this.#snapshot.onMemberEvent(event);
+  }
+
+  /** Records that the next run must not deliver user events up to this Lamport time. */
+  onEventTime(lTime: LamportTime): void {
+    this.#snapshot.onUserEvent(lTime);
   }
 
   /** Records in the snapshot that the local node leaves, and ends the rejoin. */

@@ -58,7 +58,7 @@ export function isUsableSnapshot(storage: Storage, content: Uint8Array): boolean
  * ```
  * recording --leave--> left        any --stop--> stopped
  * ```
- * After a leave, only the latest Lamport time of join and leave messages is recorded.
+ * After a leave, only the Lamport times of user events, which arrive until the end, and of the leave are recorded.
  *
  * If a compaction fails, the next attempt starts after 30 seconds, or earlier at a leave or a stop.
  *
@@ -151,12 +151,12 @@ export class Snapshot {
       }
     }
     this.#recordClock();
-    // If a power failure left the snapshot empty, the next start would discard the file of positions.
+    // If a power failure left the snapshot empty, the next start would not know its cluster.
     if (isNew && alive.size > 0) this.#file.sync();
   }
 
   onUserEvent(lTime: LamportTime): void {
-    if (this.#hasLeft || this.#isStopped) return;
+    if (this.#isStopped) return;
     if (!this.#engine.eventClock.isLater(lTime, this.#state.eventClock)) return;
     this.#state.eventClock = lTime;
     this.#append(clockLine("event-clock", lTime));

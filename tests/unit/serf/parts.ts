@@ -43,7 +43,6 @@ export function makeEngine(overrides: EngineOverrides = {}): OwnedEngine {
       get aliveCount() {
         return engine.table.size - engine.table.left.length - engine.table.failed.length;
       },
-      standing: "new",
       nodes: [],
       askUser: () => {},
       checkNamesake: (_, done) => done(true),

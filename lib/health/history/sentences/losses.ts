@@ -15,6 +15,14 @@ export function missedText(same: readonly Incident[], timeText: TimeText): strin
   return `${lossText(missed, "missed", "of", timeText)}.${after}`;
 }
 
+/** @param same the incidents with one cause. */
+export function skippedText(same: readonly Incident[]): string {
+  const agents = agentsText(same.map(subjectOf));
+  return same[0]!.detail === "left"
+    ? `${agents} skipped the user events that were sent after the leave, because \`rejoin_after_leave\` is not set.`
+    : `${agents} skipped the user events from before the start, because the snapshot did not say which had run.`;
+}
+
 export function droppedRunsText(same: readonly Incident[], timeText: TimeText): string {
   return lossText(same, "dropped", "for events of", timeText);
 }

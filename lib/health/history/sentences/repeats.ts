@@ -2,7 +2,7 @@
 import { durationText } from "../../text.ts";
 import { type EntryKind, lastMsOf } from "../entry.ts";
 import { type Incident, isCertain } from "../schema.ts";
-import { droppedRecordsText, droppedRunsText, missedText } from "./losses.ts";
+import { droppedRecordsText, droppedRunsText, missedText, skippedText } from "./losses.ts";
 import {
   agentsText,
   clause,
@@ -54,6 +54,8 @@ export function tellRepeats(incidents: readonly Incident[], timeText: TimeText):
     ...seriesOf(repeats, ({ kind, about }) => [kind, about]).map((same) =>
       sentenceOf(same, WORDINGS[same[0]!.kind]!(same, timeText), true)
     ),
+    ...seriesOf(incidents.filter(({ kind }) => kind === "events-skipped"), ({ detail }) => detail)
+      .map((same) => sentenceOf(same, skippedText(same), false)),
     ...tellPauses(incidents.filter(({ kind }) => kind === "paused"), timeText),
   ];
 }

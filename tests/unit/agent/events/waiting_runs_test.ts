@@ -215,12 +215,27 @@ Deno.test("no file of events is created beside a file that is not a snapshot", a
   equal(life.logged(/The snapshot is not used/).length, 1);
 });
 
-for (const [what, snapshot] of [["empty", ""], ["ahead", "alive: a 10.1.0.1:7946\nevent-clock: 99\n"]]) {
-  Deno.test(`a restart with a snapshot that is ${what} drops the saved runs, and says so once`, async () => {
+Deno.test("the saved runs survive a power failure that empties the snapshot", async () => {
+  const first = await Life.start(X);
+  await first.send(numbers(3));
+  const disks = first.kill();
+  disks.get("/s")!.replace(encodeText(""));
+  deepEqual(await (await Life.start(X, disks)).drain(), ["1", "2"]);
+});
+
+for (
+  const [what, snapshot, node] of [
+    ["a new snapshot and the file of another host", "", "template"],
+    ["a snapshot that is ahead", "alive: a 10.1.0.1:7946\nevent-clock: 99\n", "a"],
+  ]
+) {
+  Deno.test(`a restart with ${what} drops the saved runs, and says so once`, async () => {
     const first = await Life.start(X);
     await first.send(numbers(3));
-    const disks = first.kill();
+    const disks = first.kill(), positions = disks.get("/s.events")!;
     disks.get("/s")!.replace(encodeText(snapshot!));
+    const text = new TextDecoder().decode(positions.content);
+    positions.replace(encodeText(text.replace('"node":"a"', `"node":"${node}"`)));
     const second = await Life.start(X, disks);
     deepEqual(await second.drain(), []);
     match(

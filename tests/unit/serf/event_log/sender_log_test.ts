@@ -51,7 +51,7 @@ Deno.test("a restored log lacks exactly the events that were not delivered", () 
     const delivered = takeAll(log);
     for (const number of late) add(log, number);
     const ranges = log.doneRanges();
-    for (let i = 0; i < ranges.length; i += 2) restored.restore(ranges[i]!, ranges[i + 1]!, 0);
+    restored.restore(ranges, 0, 0);
     for (let number = 1; number <= 41; number++) equal(restored.lacks(number), !delivered.includes(number));
   }));
 });

@@ -48,16 +48,6 @@ Deno.test("D.4: no event is too old while the clock is below the size of the buf
   equal(events.record(0n, "x", null), "new");
 });
 
-Deno.test("D.8: ignored events still advance the clock", () => {
-  const { clock, events } = fixture();
-  clock.witness(9n);
-  events.ignoreUntil(9n);
-  events.ignoreUntil(4n);
-  equal(events.record(9n, "x", null), "ignored");
-  equal(clock.time, 10n);
-  equal(events.record(10n, "x", null), "new");
-});
-
 Deno.test("D.1: an event whose Lamport time the clock refuses changes nothing", () => {
   const { clock, events } = fixture();
   equal(events.record(2n ** 64n - 1n, "x", null), "refused");

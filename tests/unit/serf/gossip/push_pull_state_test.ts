@@ -265,18 +265,19 @@ Deno.test("D.8: a join that ignores old events drops all events from before the 
   const f = partsFixture();
   const old = { lTime: 8n, events: [{ name: "old", payload: null }] };
   const fresh = { lTime: 9n, events: [{ name: "new", payload: null }] };
-  const endJoin = f.states.beginJoin(true);
+  const endJoin = f.states.beginJoin("skips");
   learn(f, stateOf({ eventLTime: 9n, events: [old, fresh] }), true);
   endJoin();
   equal(f.eventBuffer.slots[8], undefined);
   equal(f.eventBuffer.slots[9]!.entries.length, 1);
-  equal(f.eventBuffer.record(8n, "old", null), "ignored");
+  learn(f, stateOf({ eventLTime: 10n, events: [old] }), false);
+  equal(f.eventBuffer.slots[8], undefined);
 });
 
 Deno.test("D.8: old events from a push/pull are delivered, except in a join that ignores them", () => {
   const f = partsFixture();
   const events = [{ lTime: 8n, events: [{ name: "old", payload: null }] }];
-  const endJoin = f.states.beginJoin(true);
+  const endJoin = f.states.beginJoin("skips");
   learn(f, stateOf({ eventLTime: 9n, events }), false);
   endJoin();
   learn(f, stateOf({ eventLTime: 9n, events: [{ lTime: 7n, events: events[0]!.events }] }), true);
@@ -321,7 +322,7 @@ Deno.test("D.8: empty and malformed states, and other types, are refused, and no
 });
 
 Deno.test("D.8: a node merges the encoded state of another", () => {
-  const one = partsFixture(["other", "gone"]);
+  const one = partsFixture(["none", "gone"]);
   one.nodeEvents.onLeave(goneNode("gone", NodeStatus.left));
   one.eventBuffer.record(3n, "deploy", ascii("v1"));
   const other = partsFixture(["gone"]);
@@ -371,7 +372,7 @@ Deno.test("D.8: a join that ignores old events also drops old events that anothe
   const f = partsFixture();
   const events = [{ lTime: 5n, events: [{ name: "old", payload: null }] }];
   const statusLTimes = new Map([["a", 1n], ["b", 1n]]);
-  f.states.beginJoin(true);
+  f.states.beginJoin("skips");
   const join = f.states.merge(stateOf({ lTime: 2n, eventLTime: 9n, statusLTimes, events }), true);
   while (f.eventClock.time === 0n) join.next();
   learn(f, stateOf({ eventLTime: 9n, events }), false);

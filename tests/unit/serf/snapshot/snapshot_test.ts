@@ -136,7 +136,7 @@ Deno.test("Snapshot writes each line within 500 ms, and arms no timer when no li
   equal(world.process.armedCount, 0);
 });
 
-Deno.test("Snapshot.leave() syncs at once; afterwards only a last clock line is written", () => {
+Deno.test("Snapshot.leave() syncs at once; afterwards only the times of user events and a last clock line are written", () => {
   const world = new World().start();
   world.member("member-join", "a");
   world.memberClock.witness(5n);
@@ -149,10 +149,10 @@ Deno.test("Snapshot.leave() syncs at once; afterwards only a last clock line is 
   world.userEvent(3n);
   world.query(3n);
   world.clock.runFor(5000);
-  equal(world.text, rest);
+  equal(world.text, `${rest}event-clock: 3\n`);
   world.snapshot.stop();
   world.snapshot.stop();
-  equal(world.text, `${rest}clock: 8\n`);
+  equal(world.text, `${rest}event-clock: 3\nclock: 8\n`);
   equal(world.disk.syncedBytes, world.disk.content.length);
   deepEqual(world.start().alive, []);
   deepEqual(world.start(true).alive, ["a"]);

@@ -1,0 +1,105 @@
+/**
+ * Continues what the snapshot and the file of positions say about the earlier run.
+ *
+ * ```
+ * snapshot        positions                 the membership
+ * after a leave   any                       begins anew. Its floor is at least the Lamport time of the files
+ * any other       whole                     continues
+ * has events      lost, or older            continues. Its floor is this start, and the snapshot's Lamport time
+ * has none        lost, or of another node  begins anew
+ * ```
+ */
+import { setNewest } from "../../base/newest_entries.ts";
+import { LogLevel, type Storage } from "../../base/ports.ts";
+import { decodeText } from "../../wire/text.ts";
+import type { SerfEngine } from "../engine.ts";
+import type { LamportTime } from "../lamport/lamport_clock.ts";
+import type { SnapshotEnd } from "../snapshot/recovery.ts";
+import { COPIES_MAX } from "./delivery.ts";
+import type { LogParts } from "./log_parts.ts";
+import { parsePositions, type PositionLine } from "./position_lines.ts";
+
+export interface EarlierRun {
+  /** The records of the journal, from a file that is used and from one that is not. */
+  readonly records: readonly unknown[];
+  readonly discarded: readonly unknown[];
+  /** The clock of the file minus the monotonic clock. */
+  readonly offsetMs: number;
+}
+
+export function continueEarlierRun(
+  engine: SerfEngine,
+  parts: LogParts,
+  snapshot: SnapshotEnd,
+  storage: Storage | undefined,
+): EarlierRun {
+  const { clock } = engine, { floor } = parts;
+  const bytes = storage?.read(), all = bytes ? parsePositions(decodeText(bytes, 0, bytes.length)) : [];
+  const lines = belongsTo(all, snapshot, engine.localName) ? all : [];
+  if (lines.length === 0 && snapshot.ending !== "none" && bytes?.length) {
+    const text = `${
+      storage!.path
+    } is damaged or older than the snapshot. User events continue from the snapshot`;
+    engine.logger.log(LogLevel.info, `serf: ${text}`);
+  }
+  const savedMs = lines.at(-1)?.atMs ?? 0, offsetMs = Math.max(clock.wallMs(), savedMs) - clock.nowMs();
+  floor.start(lines.length > 0 ? timeOf(lines) : snapshot.eventTime);
+  restoreNewest(parts, lines);
+  const { joined, joinedByMs = savedMs } = lines[0] ?? {}, nowMs = clock.nowMs();
+  if (snapshot.ending !== "left" && joined !== undefined) {
+    const atMs = nowMs - Math.max(0, savedMs - joinedByMs),
+      hasGoneBack = Math.round(clock.wallMs()) < savedMs;
+    const earliestMs = hasGoneBack ? -Infinity : Math.min(atMs, joined[1] - offsetMs);
+    floor.resume(joined[0], { atMs, earliestMs, lTime: BigInt(joined[2]) });
+    restoreLogs(parts, lines, offsetMs, nowMs);
+  } else if (snapshot.ending === "stopped" && lines.length === 0 && snapshot.eventTime > 0n) floor.resume();
+  const recordsOf = (lines: PositionLine[]) => lines.flatMap(({ records = [] }) => records);
+  return { records: recordsOf(lines), discarded: lines === all ? [] : recordsOf(all), offsetMs };
+}
+
+/** Beside a new snapshot, the file can be from the image of another host. */
+function belongsTo(
+  lines: readonly PositionLine[],
+  { ending, eventTime }: SnapshotEnd,
+  name: string,
+): boolean {
+  if (lines.length === 0 || BigInt(lines.at(-1)!.clock) < eventTime) return false;
+  return ending !== "none" || (lines[0]!.node ?? name) === name;
+}
+
+/** In files of version 1.2.0, which lack `node`, the clock does not include the floor. */
+function timeOf(lines: readonly PositionLine[]): LamportTime {
+  const { node, joined } = lines[0]!, clock = BigInt(lines.at(-1)!.clock), floor = BigInt(joined?.[2] ?? 0);
+  return node === undefined && floor > clock ? floor : clock;
+}
+
+function restoreNewest({ newest }: LogParts, lines: readonly PositionLine[]): void {
+  for (const { floor, names = [] } of lines) {
+    if (floor !== undefined) newest.onSkipped(floor);
+    for (const [key, log, number, stamp] of names) {
+      newest.onHeard(key, stamp);
+      newest.onDelivered(key, { log, number, stamp });
+    }
+  }
+}
+
+function restoreLogs(
+  { store, delivery }: LogParts,
+  lines: PositionLine[],
+  offsetMs: number,
+  nowMs: number,
+): void {
+  for (const { logs = [], reported = [], copies = [] } of lines) {
+    const reportedOf = new Map(reported);
+    for (const [id, atMs, lTime, mark, done] of logs) {
+      const last = { atMs: Math.min(nowMs, atMs - offsetMs), lTime: BigInt(lTime) };
+      const log = Object.assign(store.open(id, last), { last, mark });
+      log.restore(done, reportedOf.get(id) ?? 0, nowMs);
+      store.update(log, nowMs);
+    }
+    for (const [key, waits] of copies) {
+      if (waits) setNewest(delivery.copies, key, true, COPIES_MAX);
+      else delivery.copies.delete(key);
+    }
+  }
+}

@@ -1,0 +1,174 @@
+/**
+ * Sets the floor of this node's membership, for verdict.ts. The floor only rises. See protocol.md D.14.
+ *
+ * When two clusters merge, their members have joined long ago. So each cluster has a number. The members of the younger
+ * one take the number of the older one, raise their floor to the merge, and mark their own logs for the other side.
+ */
+import type { SerfEngine } from "../engine.ts";
+import type { LamportTime } from "../lamport/lamport_clock.ts";
+import type { LogMessage } from "./log_messages.ts";
+import type { LogStore } from "./log_store.ts";
+import type { FloorState, Moment } from "./verdict.ts";
+
+/** More than the times that two members have for one event can differ. */
+const SLACK_MS = 60 * 60 * 1_000;
+
+/** The other side of a push/pull. */
+export interface Partner {
+  /** The last Lamport time that it knows. */
+  readonly lTime: LamportTime;
+  /** Undefined for an older member. 0 if it does not know the number of its cluster. */
+  readonly cluster: number | undefined;
+  /** True if it has listed this node before. */
+  readonly listsThisNode: boolean;
+  readonly hasEvents: boolean;
+  readonly join: JoinKind;
+}
+
+/** A join that skips the earlier events, one with `-replay`, or one with the own cluster. `none`: this node is called. */
+export type JoinKind = "skips" | "replays" | "returns" | "none";
+
+export class Floor implements FloorState {
+  isSet = false;
+  atMs = -Infinity;
+  earliestMs = -Infinity;
+  lTime: LamportTime = 0n;
+  earlierTime: LamportTime = 0n;
+  /** When the cluster was founded, by the wall clock. The smaller number is older. 0 until this node knows it. */
+  cluster = 0;
+  /** Called after a change of the floor or of the cluster. */
+  onChanged: () => void = () => {};
+  readonly #engine: SerfEngine;
+  readonly #store: LogStore;
+  #ringTime = -1n;
+  /** When this node last listed a member that was new to it. If there was a merge, it has happened by then. */
+  #metMs = -Infinity;
+  /** When the membership has begun, if that was in this run. */
+  #beganMs = -Infinity;
+
+  constructor(engine: SerfEngine, store: LogStore) {
+    this.#engine = engine;
+    this.#store = store;
+  }
+
+  /** It ends when the ring has passed it, because Lamport times can continue at 0. */
+  get ringTime(): LamportTime {
+    const { eventClock, options } = this.#engine;
+    if (eventClock.age(this.#ringTime) >= options.eventBuffer) this.#ringTime = -1n;
+    return this.#ringTime;
+  }
+
+  /** Call this method at the start. @param earlierTime the highest Lamport time that the files of this node know. */
+  start(earlierTime: LamportTime): void {
+    this.#engine.eventClock.witness(earlierTime);
+    this.atMs = this.earliestMs = this.#engine.clock.nowMs();
+    this.lTime = this.#ringTime = this.earlierTime = earlierTime;
+  }
+
+  /** Continues a membership. Without a file of positions, its floor is the start. */
+  resume(cluster = 0, { atMs, earliestMs, lTime }: Moment & { earliestMs: number } = this): void {
+    Object.assign(this, { isSet: true, cluster, atMs, earliestMs, lTime });
+  }
+
+  /** The first push/pull begins the membership, whoever has called. Later ones count only in a join without `-replay`. */
+  onPushPull(partner: Partner): void {
+    if (!this.isSet) this.#begin(partner);
+    else if (partner.join === "skips") this.#joinAgain(partner);
+  }
+
+  /** Records that this node has listed a member that was new to it. */
+  onNewMember(): void {
+    this.#metMs = this.#engine.clock.nowMs();
+  }
+
+  /** @returns true if the sender's cluster is older, so that this node now belongs to it. */
+  onMessage({ from, cluster, members, time }: LogMessage): boolean {
+    const { table, eventClock } = this.#engine;
+    if (!this.isYoungerThan(cluster)) {
+      this.adopt(cluster);
+      return false;
+    }
+    // The news of the merge can be faster than that of the members.
+    if (members > table.size || table.get(from) === undefined) this.onNewMember();
+    this.#move(cluster, { atMs: this.#metMs, lTime: eventClock.witness(time) ? time : 0n });
+    return true;
+  }
+
+  /** Raises the floor past the last event of a forgotten log, because other members can still have its events. */
+  onForgotten(last: Moment): void {
+    const { clock, eventClock } = this.#engine;
+    const lTime = eventClock.isUnused(last.lTime) ? 0n : last.lTime;
+    this.#raise({ atMs: Math.min(clock.nowMs(), last.atMs + SLACK_MS), lTime });
+  }
+
+  /** Chooses a number if the cluster has none. Only a node that is asked does this, so that all its joiners get the same. */
+  found(): void {
+    const { clock, random } = this.#engine;
+    if (this.cluster === 0 && this.isSet) {
+      this.adopt(Math.floor(Math.abs(clock.wallMs())) % 2 ** 42 * 1024 + random.below(1024) + 1);
+    }
+  }
+
+  /** Takes the number of a cluster if it is older, or if this node has none. The floor stays. */
+  adopt(cluster: number): void {
+    const isFirst = this.cluster === 0 && cluster !== 0 && this.isSet;
+    if (!isFirst && !this.isYoungerThan(cluster)) return;
+    this.cluster = cluster;
+    this.onChanged();
+  }
+
+  isYoungerThan(cluster: number): boolean {
+    return cluster !== 0 && cluster < this.cluster;
+  }
+
+  #begin({ lTime, cluster, listsThisNode, hasEvents, join }: Partner): void {
+    const { clock, options, table } = this.#engine, nowMs = this.#beganMs = clock.nowMs();
+    // If a single node joins this one, this one has been the cluster since its start. An older node tells no ages.
+    const isFounder = join === "none" && !listsThisNode && table.size <= 2;
+    const replays = join === "replays" || join !== "skips" && options.replayOnReturn ||
+      isFounder && cluster === undefined && hasEvents;
+    if (!replays) this.#ringTime = later(this.ringTime, lTime);
+    this.#move(cluster ?? 0, { atMs: isFounder ? this.atMs : nowMs, lTime });
+    // The queue has the first events that this node has sent alone. With one of them, others would fetch all the rest.
+    if ([...this.#store.all()].some(({ mark, events }) => events[0] && events[0].number <= mark)) {
+      this.#engine.broadcasts.clear("event");
+    }
+  }
+
+  /** A join with the own cluster, for example after a partition, must not skip what this node has missed. */
+  #joinAgain({ lTime, cluster = 0, listsThisNode }: Partner): void {
+    const { clock, options } = this.#engine, nowMs = clock.nowMs();
+    // The first join can still run, and its first contact may have been alone.
+    const isFirstJoin = nowMs - this.#beganMs < options.memberlist.tcpTimeoutMs;
+    const isOwn = cluster !== 0 && cluster === this.cluster;
+    if (isOwn && !isFirstJoin || lTime === 0n) return;
+    this.#ringTime = later(this.ringTime, lTime);
+    const isForeign = !isOwn && cluster !== 0 && (isFirstJoin || this.cluster !== 0 && !listsThisNode);
+    if (isForeign) this.#move(cluster, { atMs: nowMs, lTime });
+    else this.onChanged();
+  }
+
+  /** The other cluster can fetch the events of the ring that this node has, and skips the earlier ones. */
+  #move(cluster: number, moment: Moment): void {
+    const logs = [...this.#store.all()].filter(({ isAnchored }) => isAnchored);
+    const top = logs.reduce((top, { last }) => later(top, last.lTime), 0n);
+    const beforeRing = { atMs: Infinity, lTime: top - BigInt(this.#engine.options.eventBuffer) };
+    for (const log of logs) {
+      log.mark = Math.max(log.mark, log.lastBefore(beforeRing), (log.events[0]?.number ?? log.head + 1) - 1);
+    }
+    this.isSet = true;
+    this.adopt(cluster);
+    this.#raise(moment);
+  }
+
+  #raise({ atMs, lTime }: Moment): void {
+    this.atMs = Math.max(this.atMs, atMs);
+    this.earliestMs = Math.max(this.earliestMs, atMs);
+    this.lTime = later(this.lTime, lTime);
+    this.onChanged();
+  }
+}
+
+function later(a: LamportTime, b: LamportTime): LamportTime {
+  return a > b ? a : b;
+}

@@ -1,0 +1,89 @@
+/**
+ * The one rule for what a member is owed. Each user event of another member passes {@linkcode judge}, whichever way it
+ * arrives, and so does each head of a log. architecture.md has the rule as a table.
+ */
+import type { LamportTime } from "../lamport/lamport_clock.ts";
+
+/** A moment in the life of the cluster: a time of this node's monotonic clock, and the last Lamport time used by then. */
+export interface Moment {
+  readonly atMs: number;
+  readonly lTime: LamportTime;
+}
+
+/** The beginning of a membership. Until there is one, it is the start of this process. floor.ts sets it. */
+export interface FloorState extends Moment {
+  /** False until the first push/pull of the membership. */
+  readonly isSet: boolean;
+  /**
+   * After a restart, `atMs` is as late as if the node had been down for no time. The wall clock says that the floor is
+   * at this earlier time. It decides whether an event is reported, but never that one is delivered.
+   */
+  readonly earliestMs: number;
+  /** The floor for events without a number; -1 for none. It is lower than `lTime` after `-replay` and after a merge. */
+  readonly ringTime: LamportTime;
+  /** Earlier runs of this node may have delivered events up to this Lamport time. */
+  readonly earlierTime: LamportTime;
+}
+
+/** An event with a number. It was sent at `atMs`, or up to `slackMs` earlier. */
+export interface Numbered extends Moment {
+  readonly way: "log";
+  /** Infinity if its age is unknown, as in gossip. */
+  readonly slackMs: number;
+  /** `follows`: this node has accepted an earlier event of the log. `marked`: it is at most the mark of the log. */
+  readonly place: "done" | "follows" | "marked" | "first";
+}
+
+/** An event from an older member, or a copy in the ring of a push/pull. */
+export interface Unnumbered {
+  readonly way: "gossip" | "ring";
+  readonly lTime: LamportTime;
+  /** True if the ring of this node has it. */
+  readonly isInRing: boolean;
+  /** True if it is a copy of a numbered event that this node can still fetch. */
+  readonly isInLog: boolean;
+}
+
+/** The reasons, and what follows from each. An event that waits is fetched, or comes with the next push/pull. */
+export const VERDICTS = {
+  seen: "skip",
+  continuesLog: "deliver",
+  beforeMerge: "skip",
+  noMembership: "wait",
+  afterFloor: "deliver",
+  beforeFloor: "skip",
+  inFlightAtJoin: "deliver",
+  ageUnknown: "wait",
+  mayBeBeforeFloor: "skipAndReport",
+  comesFromLog: "wait",
+} as const;
+
+export type Reason = keyof typeof VERDICTS;
+
+export function judge(event: Numbered | Unnumbered, floor: FloorState): Reason {
+  return event.way === "log" ? judgeNumbered(event, floor) : judgeUnnumbered(event, floor);
+}
+
+/** Neither clock decides alone: ages arrive late, and a member that is cut off or new uses low Lamport times. */
+export function isBefore(sent: Moment, moment: Moment): boolean {
+  return sent.atMs <= moment.atMs && sent.lTime <= moment.lTime;
+}
+
+function judgeNumbered(event: Numbered, floor: FloorState): Reason {
+  const { lTime, atMs, slackMs, place } = event, isDated = slackMs < Infinity;
+  if (place === "done") return "seen";
+  if (place === "follows") return "continuesLog";
+  if (place === "marked") return "beforeMerge";
+  if (!floor.isSet && atMs <= floor.atMs) return "noMembership";
+  if (isBefore(event, floor)) return atMs <= floor.earliestMs ? "beforeFloor" : "mayBeBeforeFloor";
+  if (lTime > floor.lTime || atMs - slackMs > floor.atMs) return "afterFloor";
+  // A repeated deployment is worse than a reported gap.
+  return isDated && lTime > floor.earlierTime ? "inFlightAtJoin" : "ageUnknown";
+}
+
+function judgeUnnumbered({ way, lTime, isInRing, isInLog }: Unnumbered, floor: FloorState): Reason {
+  if (isInRing) return "seen";
+  if (lTime <= floor.ringTime) return "beforeFloor";
+  if (way === "ring" && !floor.isSet) return "noMembership";
+  return isInLog && lTime > floor.lTime ? "comesFromLog" : "afterFloor";
+}
