@@ -1,4 +1,5 @@
 /** What hosts go through at the edges of a membership. Each case needs five members, and has two old deployments. */
+import { ANY_HOST, CutKind } from "../../lib/sim/faults.ts";
 import { SIM_EPOCH_MS } from "../../lib/sim/sim_clock.ts";
 import type { EventWorld, Node } from "./world.ts";
 
@@ -173,12 +174,37 @@ export const EDGES: readonly Edge[] = [
       world.split([host, other], () => {}, () => world.join(seed, host));
     },
   },
+  ...[0, 3_000].map((cutMs): Edge => ({
+    name: `an event with a low Lamport time follows a join at once, and TCP is cut for ${cutMs} ms`,
+    play(world, host, seed) {
+      const { cluster } = world, { faults } = cluster.world, behind = cluster.node(1);
+      faults.cut(ANY_HOST, behind.host);
+      rebuild(world, host);
+      burst(world, seed, 3);
+      world.restart(host, seed);
+      cluster.runUntil(() => !host.memberlist.isNew, 1_000, 0);
+      faults.cut(host.host, ANY_HOST, CutKind.exchanges);
+      cluster.runFor(1);
+      world.send(behind, "note");
+      cluster.runFor(cutMs);
+      faults.heal();
+    },
+  })),
   {
     name: "a sender is quiet for 73 h, and leaves",
     play(world, _host, seed) {
       world.rest(73 * HOUR_MS);
       stop(world, seed, true);
       world.cluster.runFor(10_000);
+    },
+  },
+  {
+    name: "only one member still has the events that another one has missed",
+    play(world, host, seed) {
+      stop(world, host);
+      burst(world, seed, 5);
+      for (const node of world.cluster.nodes.slice(0, 3)) restart(world, node);
+      start(world, host);
     },
   },
   {

@@ -95,7 +95,7 @@ export class Host {
     }
     for (const sent of this.#ledger.sent) {
       if (sent.lTime <= eventClock) member.excused.add(sent);
-      else if (!this.isSaved) member.old.delete(sent);
+      else if (!this.isSaved || member.joinedMs === Infinity) member.old.delete(sent);
     }
     member.isUnsure ||= this.#ledger.sent.length > 0;
     for (const lost of [member.known, member.missed, member.runs.handled]) lost.clear();

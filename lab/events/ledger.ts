@@ -69,7 +69,6 @@ export class Ledger {
     sent.movedMs = atMs;
     life.held.add(sent);
     if (!hasNumber) life.copies.add(sent);
-    if (life.missed.has(sent)) life.doubts++;
     if (hasNumber) member.known.add(sent);
     member.runs.delivered.set(sent, { count: Math.min(count, sent.copies), atMs });
     if (count > sent.copies && !member.runs.repeats(sent)) this.#breach("twice", member, sent);
@@ -106,12 +105,12 @@ export class Ledger {
     }
     const excess = Math.max(0, count - fresh.length);
     if (excess > old.length) this.#falseGap(member, excess);
-    else life.doubts += excess;
+    life.open += count;
   }
 
   /** A member says that reported events have arrived, or were sent before its join. */
   onLate(life: Life, count: number): void {
-    life.doubts -= count;
+    life.open -= count;
   }
 
   /** Makes it no breach to repeat the deliveries and reports for which `isLost` is true. */
@@ -129,8 +128,13 @@ export class Ledger {
   }
 
   /** Checks that a process has taken back its reports of events from before its join. */
-  checkDoubts({ member, doubts }: Life): void {
-    if (doubts > 0 && !member.isUnsure) this.#falseGap(member, doubts);
+  checkDoubts({ member, open }: Life): void {
+    const lacked = this.sent.filter((sent) => !member.old.has(sent))
+      .reduce(
+        (sum, sent) => sum + sent.copies - (member.runs.unsaved.has(sent) ? 0 : member.countOf(sent)),
+        0,
+      );
+    if (open > lacked && !member.isUnsure) this.#falseGap(member, open - lacked);
   }
 
   /** What the running members lack, although they must get it. @param isAsked selects the pairs that are promised. */

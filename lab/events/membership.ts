@@ -32,8 +32,8 @@ export class Life {
   readonly copies = new Set<Sent>();
   /** The events that it has reported as missed, and when. */
   readonly missed = new Map<Sent, number>();
-  /** The number of reported events that were sent before its join, less those that it has taken back. */
-  doubts = 0;
+  /** The number of events that it has reported as missed, less those that it has taken back. */
+  open = 0;
 
   constructor(readonly member: Membership, readonly isOlder: boolean) {}
 }
@@ -66,7 +66,7 @@ export class Membership {
   readonly excused = new Set<Sent>();
   /** The events that it may report and not deliver, because only its wall clock says that they are after its join. */
   readonly undated = new Set<Sent>();
-  /** True if it cannot always tell which events are old: it has lost its positions, or its clock was wrong. */
+  /** True if it cannot always tell which events are old: it has lost its positions, or a clock or the network was faulty. */
   isUnsure = false;
   /** The events whose numbers are in its memory or in its file. */
   readonly known = new Set<Sent>();

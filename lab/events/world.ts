@@ -130,9 +130,12 @@ export class EventWorld {
 
   /** Starts a member again, and lets it join `via` as `-retry-join` does. */
   restart(node: Node, via?: Node): void {
-    const life = this.host(node).begin(this.nowMs);
+    const host = this.host(node), earlier = host.life.member, life = host.begin(this.nowMs);
     node.start();
-    if (life.member.joinedMs === Infinity) this.ledger.onNewcomer(life.member, this.#lives, this.#gossipMs);
+    if (life.member !== earlier) {
+      this.ledger.onNewcomer(life.member, this.#lives, this.#gossipMs);
+      life.member.isUnsure ||= this.isFaulty;
+    }
     node.life.serf.events.onGap = ({ log, count }) => {
       const sender = this.cluster.nodes.find(({ name }) => isWrittenBy(log, name))!;
       this.ledger.onReported(life, sender.name, count, this.nowMs);
@@ -221,7 +224,7 @@ export class EventWorld {
   /** Gossip can still carry the events that have arrived since this time. */
   get #gossipMs(): number {
     const isBusy = ({ life, process }: Node) => process.blocked || life.serf.sizes.eventQueue > 0;
-    return this.nowMs - (this.cluster.running.some(isBusy) ? QUEUED_MS : FLIGHT_MS);
+    return this.nowMs - (this.isFaulty || this.cluster.running.some(isBusy) ? QUEUED_MS : FLIGHT_MS);
   }
 
   #record(node: Node, name: string, coalesce: boolean): Sent {

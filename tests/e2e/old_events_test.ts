@@ -1,6 +1,7 @@
 /** Old deployments do not run again on hosts with the manual's configuration. */
+import { runCommand } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
-import { equal } from "../support/assert.ts";
+import { equal, match } from "../support/assert.ts";
 import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";
 
 async function deploy(seed: ServiceHost, payload: string): Promise<void> {
@@ -49,4 +50,45 @@ for (const rejoins of [false, true]) {
         equal(await offerOld(seed, fresh, "v3"), "v3");
       }),
   );
+
+  testOurs(
+    `e2e: an event during a reboot runs, or the host says that it skips it${suffix}`,
+    (ours) =>
+      withServiceHosts("127.0.172", async (add) => {
+        const seed = add("seed"), web = add("web");
+        // The manual has the key.
+        for (const host of [seed, web]) await host.boot(ours, rejoins ? {} : config);
+        await web.agent.signal("SIGINT");
+        await deploy(seed, "v1");
+        await web.boot(ours, rejoins ? {} : config);
+        if (rejoins) await web.reaches("v1");
+        equal(await offerOld(seed, web, "v2"), rejoins ? "v1 v2" : "v2");
+        equal(
+          /\[WARN\] serf: The user events since this node left .* set rejoin_after_leave/.test(
+            web.agent.output,
+          ),
+          !rejoins,
+        );
+        equal(
+          /web skipped the user events that were sent after the leave/.test(await seed.run("history")),
+          !rejoins,
+        );
+        const { stdout } = await runCommand(ours, ["doctor", "-format=json", `-rpc-addr=${web.agent.rpc}`]);
+        match(stdout, /^(?!.*events-)/s);
+      }),
+  );
 }
+
+testOurs(
+  "e2e: a rebuilt host that the cluster calls runs no earlier event",
+  (ours) =>
+    withServiceHosts("127.0.172", async (add) => {
+      const seed = add("seed"), web = add("web");
+      for (const host of [seed, web]) await host.boot(ours);
+      for (const payload of ["v1", "v2"]) await deploy(seed, payload);
+      await web.agent.kill();
+      await Deno.remove(web.directory, { recursive: true });
+      await web.boot(ours, { retry_join: [] });
+      equal(await offerOld(seed, web, "v3"), "v3");
+    }),
+);

@@ -30,7 +30,7 @@ export class ServiceHost {
     await Deno.writeTextFile(`${directory}/serf.json`, JSON.stringify(config));
     const args = [`-config-file=${directory}/serf.json`];
     this.agent = await this.#start({ binary, name, host, args, env: { PATH: "/usr/bin:/bin" } });
-    if (host !== seed) {
+    if (host !== seed && config.retry_join.length > 0) {
       await eventually(`${name} has joined`, 60_000, () => this.agent.output.includes("Join completed"));
     }
   }

@@ -1,0 +1,43 @@
+import { judge, type Numbered, type Unnumbered } from "../../../../lib/serf/event_log/verdict.ts";
+import { equal } from "../../../support/assert.ts";
+
+/** A node has restarted. Its floor lies between 1000 and 2000 ms, and its earlier run has delivered up to time 5. */
+const FLOOR = { isSet: true, earliestMs: 1_000, atMs: 2_000, lTime: 10n, ringTime: 5n, earlierTime: 5n };
+const NUMBERED: Numbered = { way: "log", place: "first", atMs: 0, lTime: 1n, slackMs: Infinity };
+const COPY: Unnumbered = { way: "ring", lTime: 11n, isInRing: false, isInLog: false };
+
+for (
+  const [change, reason, isSet = true] of [
+    [{ place: "done", lTime: 11n }, "seen"],
+    [{ place: "follows" }, "continuesLog"],
+    [{ place: "marked", lTime: 11n }, "beforeMerge"],
+    [{ lTime: 11n }, "noMembership", false],
+    [{ lTime: 11n, atMs: 2_001 }, "afterFloor", false],
+    [{ lTime: 10n, atMs: 1_000 }, "beforeFloor"],
+    [{ lTime: 10n, atMs: 1_001 }, "mayBeBeforeFloor"],
+    [{ lTime: 11n }, "afterFloor"],
+    [{ atMs: 2_011, slackMs: 10 }, "afterFloor"],
+    [{ atMs: 2_010, slackMs: 10, lTime: 6n }, "inFlightAtJoin"],
+    [{ atMs: 2_010, slackMs: 10, lTime: 5n }, "ageUnknown"],
+    [{ atMs: 9_000, lTime: 6n }, "ageUnknown"],
+  ] as const
+) {
+  Deno.test(`a numbered event with ${Deno.inspect(change)} is ${reason}`, () => {
+    equal(judge({ ...NUMBERED, ...change }, { ...FLOOR, isSet }), reason);
+  });
+}
+
+for (
+  const [change, reason, isSet = true] of [
+    [{ isInRing: true }, "seen"],
+    [{ lTime: 5n }, "beforeFloor"],
+    [{ lTime: 12n }, "noMembership", false],
+    [{ way: "gossip" }, "afterFloor", false],
+    [{ isInLog: true }, "comesFromLog"],
+    [{ isInLog: true, lTime: 10n }, "afterFloor"],
+  ] as const
+) {
+  Deno.test(`an event without a number with ${Deno.inspect(change)} is ${reason}`, () => {
+    equal(judge({ ...COPY, ...change }, { ...FLOOR, isSet }), reason);
+  });
+}
