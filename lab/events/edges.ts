@@ -174,6 +174,41 @@ export const EDGES: readonly Edge[] = [
       world.split([host, other], () => {}, () => world.join(seed, host));
     },
   },
+  {
+    name: "two hosts are rebuilt together, and meet each other first",
+    play(world, host, seed) {
+      const other = world.cluster.node(3);
+      for (const node of [host, other]) rebuild(world, node);
+      world.cluster.runFor(60_000);
+      world.restart(other);
+      start(world, host, other);
+      world.join(seed, host);
+    },
+  },
+  {
+    name: "a rebuilt host joins a member that has been down for hours",
+    play(world, host, seed) {
+      const stale = world.cluster.node(3);
+      stop(world, stale);
+      deploy(world, seed, 2);
+      rebuild(world, host);
+      world.rest(5 * HOUR_MS);
+      world.restart(stale);
+      start(world, host, stale);
+    },
+  },
+  {
+    name: "a new host sends before its join, after a member of a quiet cluster was killed",
+    play(world, host, seed) {
+      rebuild(world, host);
+      start(world, host, seed);
+      world.rest(10 * HOUR_MS);
+      world.kill(host);
+      sendEarly(world, seed);
+      world.cluster.runFor(120_000);
+      start(world, host);
+    },
+  },
   ...[0, 3_000].map((cutMs): Edge => ({
     name: `an event with a low Lamport time follows a join at once, and TCP is cut for ${cutMs} ms`,
     play(world, host, seed) {

@@ -29,6 +29,8 @@ export class Host {
   isOlder = false;
   wasRolledBack = false;
   rejoinsAfterLeave = false;
+  /** The last number of a cluster that it has had. */
+  cluster = 0;
   /** Its running process, or the last one. */
   life: Life;
   /** False if the last process has ended without writing its files, or if they were damaged since. */

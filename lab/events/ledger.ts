@@ -1,4 +1,5 @@
 /** Holds every delivery and every report of a user event against what was sent, and against docs/events.md. */
+import type { EventGap } from "../../lib/serf/event_log/gap_reports.ts";
 import { type Life, type Membership, type Sent, TWIN_NAME } from "./membership.ts";
 
 const HOUR_MS = 3_600_000;
@@ -63,13 +64,13 @@ export class Ledger {
     }
   }
 
-  onDelivered(life: Life, serial: number, atMs: number, hasNumber: boolean): void {
+  onDelivered(life: Life, serial: number, atMs: number, log: number | undefined): void {
     const { member } = life, sent = this.sent[serial]!, count = member.countOf(sent) + 1;
     this.deliveries++;
     sent.movedMs = atMs;
     life.held.add(sent);
-    if (!hasNumber) life.copies.add(sent);
-    if (hasNumber) member.known.add(sent);
+    (log === undefined ? life.copies : member.known).add(sent);
+    if (log !== undefined) sent.log = log;
     member.runs.delivered.set(sent, { count: Math.min(count, sent.copies), atMs });
     if (count > sent.copies && !member.runs.repeats(sent)) this.#breach("twice", member, sent);
     else if (member.old.has(sent)) this.#breach("old", member, sent);
@@ -91,7 +92,7 @@ export class Ledger {
    * A member reports missed events. Each must be one that it lacks and has not reported yet. A member that cannot ask
    * whether events were sent before its join reports them too, and must take that back later.
    */
-  onReported(life: Life, sender: string, count: number, nowMs: number): void {
+  onReported(life: Life, sender: string, { log, count }: EventGap, nowMs: number): void {
     const { member } = life;
     this.reported += count;
     member.onReported(sender, count);
@@ -99,6 +100,7 @@ export class Ledger {
     const all = this.sent.filter(mayBe), old = all.filter((sent) => !member.isOwed(sent));
     const isLacked = (sent: Sent) => member.countOf(sent) < sent.copies || member.runs.unsaved.has(sent);
     const fresh = all.filter((sent) => isLacked(sent) && !member.old.has(sent) && !member.missed.has(sent));
+    fresh.sort((a, b) => Number(b.log === log) - Number(a.log === log));
     for (const sent of fresh.slice(0, count).filter(({ copies }) => copies === 1)) {
       member.missed.add(sent);
       life.missed.set(sent, nowMs);
@@ -153,9 +155,13 @@ export class Ledger {
       );
       const lost = missing.find((sent) => !member.undated.has(sent) && (sent.isPromised || isHeld(sent)));
       if (lost !== undefined) return [breachOf("lost", member, lost, `, and ${missing.length - 1} more`)];
-      const known = missing.filter((sent) =>
-        isWithin(sent, KNOWN_MS) && sent.copies === 1 && holders.some(({ member }) => member.known.has(sent))
-      );
+      // No report is promised if the sender has ended before another member had the event.
+      const isKnown = (sent: Sent) =>
+        holders.some((holder) =>
+          holder.member.known.has(sent) &&
+          (holder === sent.sender || holder.member.name !== sent.sender.member.name)
+        );
+      const known = missing.filter((sent) => isWithin(sent, KNOWN_MS) && sent.copies === 1 && isKnown(sent));
       return [...Map.groupBy(known, ({ sender }) => sender.member.name)]
         .filter(([name, { length }]) => !member.hasReported(name, length))
         .map(([, [first]]) => breachOf("silent", member, first!));

@@ -12,6 +12,8 @@ export interface Sent {
   readonly lTime: bigint;
   /** The number of members that have sent this name and payload at the same moment. */
   copies: number;
+  /** The log that has it, once a member has delivered it with its number. */
+  log?: number;
   /** True if the sender has promised that the event survives it. */
   isPromised: boolean;
   /** True if it was sent in another cluster, before a merge. Nobody is owed it. */

@@ -61,7 +61,10 @@ export class EventWorld {
     this.#hosts = new Map(this.cluster.nodes.map((node) => [node, new Host(node.name, this.ledger)]));
     this.cluster.nodes.forEach((node, index) => {
       this.host(node).isOlder = index >= size - older;
-      node.onHandled = () => this.#noticeJoin(node);
+      node.onHandled = () => {
+        this.#noticeJoin(node);
+        if (older > 0) this.#noticeMerge(node);
+      };
       this.restart(node);
     });
     this.cluster.form();
@@ -136,9 +139,9 @@ export class EventWorld {
       this.ledger.onNewcomer(life.member, this.#lives, this.#gossipMs);
       life.member.isUnsure ||= this.isFaulty;
     }
-    node.life.serf.events.onGap = ({ log, count }) => {
-      const sender = this.cluster.nodes.find(({ name }) => isWrittenBy(log, name))!;
-      this.ledger.onReported(life, sender.name, count, this.nowMs);
+    node.life.serf.events.onGap = (gap) => {
+      const sender = this.cluster.nodes.find(({ name }) => isWrittenBy(gap.log, name))!;
+      this.ledger.onReported(life, sender.name, gap, this.nowMs);
     };
     node.life.serf.events.onLate = (_, count) => this.ledger.onLate(life, count);
     if (via !== undefined) this.join(node, via);
@@ -239,6 +242,18 @@ export class EventWorld {
     member.joinedMs = this.nowMs;
   }
 
+  /** Older members do not keep the number of the cluster. If it gets a second one, events.md promises as for a merge. */
+  #noticeMerge(node: Node): void {
+    if (!node.running) return;
+    const host = this.host(node), { cluster } = node.life.serf.events;
+    if (cluster !== 0 && cluster < host.cluster) {
+      for (const sent of this.ledger.sent) {
+        sent.isForeign = true;
+      }
+    }
+    host.cluster = cluster || host.cluster;
+  }
+
   #noise(): Breach[] {
     // For a moment after a rollback, the others take a member for current.
     return this.cluster.nodes.filter((node) => !this.host(node).wasRolledBack).flatMap(({ name, logger }) =>
@@ -269,7 +284,7 @@ export class EventWorld {
       eventStorage: life.isOlder ? undefined : positions.open(),
       onEvent: (event) => {
         if (event.type !== "user") return;
-        this.ledger.onDelivered(life, serialOf(event), this.nowMs, event.id !== undefined);
+        this.ledger.onDelivered(life, serialOf(event), this.nowMs, event.id?.log);
         coalescer.onEvent(event);
       },
     };

@@ -49,7 +49,7 @@ export interface JoinPlan {
 
 /** The member that a {@linkcode JoinLoop} works for. */
 export interface JoiningMember {
-  readonly serf: Pick<Serf, "state" | "memberlist" | "members">;
+  readonly serf: Pick<Serf, "state" | "memberlist" | "members" | "events">;
   /** See `contact()`. */
   contact(contacts: readonly Contact[], replay: boolean, choice?: AddressChoice): Promise<JoinResult>;
   /** The time of the monotonic clock at which the member wants an attempt even if it has others; else Infinity. */
@@ -131,7 +131,8 @@ export class JoinLoop {
 
   /** False if this member has at most heard of others by gossip. */
   get #hasCluster(): boolean {
-    return !this.#member.serf.memberlist.isNew;
+    const { memberlist, events } = this.#member.serf;
+    return !memberlist.isNew && events.hasMembership;
   }
 
   #onTick(): void {

@@ -164,7 +164,7 @@ export class Courier {
   /** Begins the push that is due, and answers those who need not wait any longer. */
   #continue(): void {
     const keeper = this.#chooseKeeper();
-    // A cluster that this node has joined since gets no more of the earlier events than their mark allows.
+    // Events up to the mark are from before a merge. Those older than KEEP_MS are no longer wanted by anybody.
     const oldMs = this.#engine.clock.nowMs() - KEEP_MS;
     const isPast = ({ log, event }: Parcel) => event.number <= log.mark || event.atMs < oldMs;
     if (this.#unconfirmed[0] && isPast(this.#unconfirmed[0])) {

@@ -89,12 +89,14 @@ function restoreLogs(
   offsetMs: number,
   nowMs: number,
 ): void {
-  for (const { logs = [], reported = [], copies = [] } of lines) {
-    const reportedOf = new Map(reported);
+  for (const { logs = [], reported = [], firsts = [], copies = [] } of lines) {
+    const reportedOf = new Map(reported), firstOf = new Map(firsts);
     for (const [id, atMs, lTime, mark, done] of logs) {
       const last = { atMs: Math.min(nowMs, atMs - offsetMs), lTime: BigInt(lTime) };
       const log = Object.assign(store.open(id, last), { last, mark });
       log.restore(done, reportedOf.get(id) ?? 0, nowMs);
+      // The floor decides again about what is missing before the first accepted event.
+      log.first = Math.min(log.first, (firstOf.get(id) ?? done[0]) || Infinity);
       store.update(log, nowMs);
     }
     for (const [key, waits] of copies) {

@@ -95,7 +95,7 @@ export class EventIntake {
    * @throws {WireError} when an event is malformed. The events before it are stored.
    */
   onMessage({ from, heads, events, stamp }: LogMessage, tookMs: number): boolean {
-    const nowMs = this.#engine.clock.nowMs(), { fetcher, announcer, newest } = this.#parts;
+    const nowMs = this.#engine.clock.nowMs(), { fetcher, announcer, newest, floor } = this.#parts;
     const grown = new Set<SenderLog>();
     for (const head of heads) {
       const log = this.#onHead(head, tookMs < Infinity);
@@ -109,6 +109,7 @@ export class EventIntake {
       const event = isEvent ? decodeUserEvent(message, 1, message.length) : undefined;
       if (event?.id === undefined) throw new WireError("an entry of the batch is not a numbered event");
       const slackMs = tookMs + (isWrittenBy(event.id.log, from) ? 0 : RELAYED_MS);
+      floor.onDated({ atMs: nowMs - ageMs, lTime: event.lTime });
       const log = this.#onNumbered(event, message, nowMs - ageMs, slackMs);
       if (log !== undefined) grown.add(log);
     }
@@ -161,7 +162,9 @@ export class EventIntake {
     const log = store.open(id, last), { head } = log;
     log.mark = Math.max(log.mark, Math.min(mark, number));
     this.#raise(log, number, last);
-    // Each of these numbers stands for all earlier ones.
+    floor.onDated(last);
+    // A head names three numbers up to which the log may be skipped: those that the sender of the head dates before the
+    // floor, those up to the mark, and all. Each is judged as if that event had arrived, with the latest moment it can have.
     const beforeFloor = { atMs: floor.earliestMs, lTime: floor.lTime };
     if (isStartTrue) this.#admit(log, Math.min(start, number, log.first - 1), beforeFloor, Infinity);
     this.#admit(log, Math.min(log.mark, log.first - 1), last, Infinity);

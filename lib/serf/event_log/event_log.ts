@@ -35,6 +35,8 @@ export type EventReports = Pick<
   | "onLate"
   | "onSkipped"
   | "assumeMembership"
+  | "hasMembership"
+  | "cluster"
   | "missed"
   | "senderOf"
   | "sizes"
@@ -91,7 +93,9 @@ export class EventLog {
     const storage = recovery?.isUsable ? eventStorage : undefined;
     const snapshot = recovery?.earlier ?? { ending: "none", eventTime: 0n };
     const earlier = continueEarlierRun(this.#engine, this.#parts, snapshot, storage);
-    if (snapshot.ending !== "none") this.#skipCause = snapshot.ending === "left" ? "left" : "unsaved";
+    if (snapshot.ending !== "none" && !floor.isSet) {
+      this.#skipCause = snapshot.ending === "left" ? "left" : "unsaved";
+    }
     if (storage === undefined) eventStorage?.close();
     if (recovery === undefined) return;
     const toSnapshot = (lTime: LamportTime) => recovery.onEventTime(lTime);
@@ -100,8 +104,9 @@ export class EventLog {
     this.#saveTime = file ? (lTime) => file.onTime(lTime) : toSnapshot;
     this.intake.onSkipped = gaps.onReported = (log) => file?.onLog(log);
     floor.onChanged = () => {
-      this.#saveTime(floor.ringTime > floor.lTime ? floor.ringTime : floor.lTime);
+      this.#saveTime(floor.skippedTime);
       file?.outdate();
+      if ((floor.ringTime ?? 0n) > floor.earlierTime) this.#noteSkip();
     };
     this.#remembered = once(() => new Set(recovery.remembered.map(({ name }) => name)));
   }
@@ -109,6 +114,16 @@ export class EventLog {
   /** For a simulation that writes the member lists directly: this node has been a member since its start. */
   assumeMembership(): void {
     this.#parts.floor.resume(1);
+  }
+
+  /** False until the first push/pull with another node, unless an earlier run has had one. */
+  get hasMembership(): boolean {
+    return this.#parts.floor.isSet;
+  }
+
+  /** The number of the cluster; 0 if it is unknown. */
+  get cluster(): number {
+    return this.#parts.floor.cluster;
   }
 
   /** Handles an event that Serf delivers. */
@@ -172,10 +187,6 @@ export class EventLog {
     const cluster = log && readSummary(log.summary)?.cluster,
       hasEvents = events.some((slot) => slot !== null);
     floor.onPushPull({ lTime, cluster, listsThisNode, hasEvents, join });
-    if (!isSet && this.#skipCause !== undefined && floor.ringTime > floor.earlierTime) {
-      this.#engine.logger.log(LogLevel.warn, `serf: ${SKIP_TEXTS[this.#skipCause]}`);
-      this.onSkipped(this.#skipCause);
-    }
     if (!isSet && store.lacking.size > 0) fetcher.hurry(false);
     if (log === undefined || !this.intake.isCurrent) return;
     this.onSummary(log.name, log.summary);
@@ -213,6 +224,13 @@ export class EventLog {
     const { delivery, store, gaps, announcer, fetcher } = this.#parts;
     delivery.flush();
     for (const part of [this.sender, store, gaps, announcer, fetcher, this.#file]) part?.stop();
+  }
+
+  #noteSkip(): void {
+    if (this.#skipCause === undefined) return;
+    this.#engine.logger.log(LogLevel.warn, `serf: ${SKIP_TEXTS[this.#skipCause]}`);
+    this.onSkipped(this.#skipCause);
+    this.#skipCause = undefined;
   }
 
   #onJoin(name: string): void {

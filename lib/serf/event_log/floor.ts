@@ -1,13 +1,15 @@
 /**
- * Sets the floor of this node's membership, for verdict.ts. The floor only rises. See protocol.md D.14.
+ * Sets the floor of this node's membership, for verdict.ts. No change of it makes an old event owed. See protocol.md D.14.
  *
  * When two clusters merge, their members have joined long ago. So each cluster has a number. The members of the younger
  * one take the number of the older one, raise their floor to the merge, and mark their own logs for the other side.
  */
 import type { SerfEngine } from "../engine.ts";
-import type { LamportTime } from "../lamport/lamport_clock.ts";
+import { isAfter, type LamportTime } from "../lamport/lamport_clock.ts";
+import { isWrittenBy } from "./log_id.ts";
 import type { LogMessage } from "./log_messages.ts";
 import type { LogStore } from "./log_store.ts";
+import type { SenderLog } from "./sender_log.ts";
 import type { FloorState, Moment } from "./verdict.ts";
 
 /** More than the times that two members have for one event can differ. */
@@ -40,22 +42,32 @@ export class Floor implements FloorState {
   onChanged: () => void = () => {};
   readonly #engine: SerfEngine;
   readonly #store: LogStore;
-  #ringTime = -1n;
+  #ringTime: LamportTime | undefined = undefined;
+  /** True after a join that asks for the earlier events. */
+  #replays = false;
   /** When this node last listed a member that was new to it. If there was a merge, it has happened by then. */
   #metMs = -Infinity;
-  /** When the membership has begun, if that was in this run. */
-  #beganMs = -Infinity;
+  /** The first floor of the membership, if it has begun in this run. */
+  #began = { atMs: -Infinity, wallMs: -Infinity };
+  /** The time of its first push/pull. */
+  #joinedMs = -Infinity;
 
   constructor(engine: SerfEngine, store: LogStore) {
     this.#engine = engine;
     this.#store = store;
   }
 
-  /** It ends when the ring has passed it, because Lamport times can continue at 0. */
-  get ringTime(): LamportTime {
-    const { eventClock, options } = this.#engine;
-    if (eventClock.age(this.#ringTime) >= options.eventBuffer) this.#ringTime = -1n;
-    return this.#ringTime;
+  /** Undefined once the ring refuses these times by itself. They can come again, because Lamport times continue at 0. */
+  get ringTime(): LamportTime | undefined {
+    const { eventClock, options } = this.#engine, time = this.#ringTime;
+    return this.#ringTime = time !== undefined && eventClock.age(time) < options.eventBuffer
+      ? time
+      : undefined;
+  }
+
+  /** The events up to this Lamport time may have been skipped. */
+  get skippedTime(): LamportTime {
+    return later(this.ringTime, this.lTime);
   }
 
   /** Call this method at the start. @param earlierTime the highest Lamport time that the files of this node know. */
@@ -72,8 +84,20 @@ export class Floor implements FloorState {
 
   /** The first push/pull begins the membership, whoever has called. Later ones count only in a join without `-replay`. */
   onPushPull(partner: Partner): void {
+    this.#replays ||= partner.join === "replays";
     if (!this.isSet) this.#begin(partner);
     else if (partner.join === "skips") this.#joinAgain(partner);
+  }
+
+  /** The first partner can have been behind. So an event from before the membership raises the floor to its Lamport time. */
+  onDated({ atMs, lTime }: Moment): void {
+    const { clock, eventClock } = this.#engine, began = this.#began;
+    if (atMs >= began.atMs || !isAfter(lTime, this.lTime)) return;
+    // The monotonic clock stands still while the machine is suspended, so the wall clock must agree.
+    const isOld = clock.nowMs() - atMs > clock.wallMs() - began.wallMs;
+    if (!isOld || !eventClock.witness(lTime)) return;
+    this.#skipRing(lTime);
+    this.#raise({ atMs, lTime });
   }
 
   /** Records that this node has listed a member that was new to it. */
@@ -90,14 +114,18 @@ export class Floor implements FloorState {
     }
     // The news of the merge can be faster than that of the members.
     if (members > table.size || table.get(from) === undefined) this.onNewMember();
-    this.#move(cluster, { atMs: this.#metMs, lTime: eventClock.witness(time) ? time : 0n });
+    const merge = { atMs: this.#metMs, lTime: eventClock.witness(time) ? time : this.lTime };
+    // Hosts that boot together can meet each other first. Without events of their own, they count as newcomers.
+    const hasEvents = this.#anchored().some(({ events }) => events[0] && events[0].atMs <= merge.atMs);
+    if (!hasEvents) this.#skipRing(merge.lTime);
+    this.#move(cluster, merge);
     return true;
   }
 
   /** Raises the floor past the last event of a forgotten log, because other members can still have its events. */
   onForgotten(last: Moment): void {
     const { clock, eventClock } = this.#engine;
-    const lTime = eventClock.isUnused(last.lTime) ? 0n : last.lTime;
+    const lTime = eventClock.isUnused(last.lTime) ? this.lTime : last.lTime;
     this.#raise({ atMs: Math.min(clock.nowMs(), last.atMs + SLACK_MS), lTime });
   }
 
@@ -122,14 +150,17 @@ export class Floor implements FloorState {
   }
 
   #begin({ lTime, cluster, listsThisNode, hasEvents, join }: Partner): void {
-    const { clock, options, table } = this.#engine, nowMs = this.#beganMs = clock.nowMs();
-    // If a single node joins this one, this one has been the cluster since its start. An older node tells no ages.
+    const { clock, options, table } = this.#engine, nowMs = clock.nowMs();
+    // If a single node joins this one, this one has been the cluster since its start.
     const isFounder = join === "none" && !listsThisNode && table.size <= 2;
-    const replays = join === "replays" || join !== "skips" && options.replayOnReturn ||
-      isFounder && cluster === undefined && hasEvents;
-    if (!replays) this.#ringTime = later(this.ringTime, lTime);
-    this.#move(cluster ?? 0, { atMs: isFounder ? this.atMs : nowMs, lTime });
-    // The queue has the first events that this node has sent alone. With one of them, others would fetch all the rest.
+    const atMs = isFounder ? this.atMs : nowMs;
+    this.#began = { atMs, wallMs: clock.wallMs() - (nowMs - atMs) };
+    this.#joinedMs = nowMs;
+    this.#replays ||= join !== "skips" && options.replayOnReturn;
+    // An older node does not tell the ages of its events, so the founder takes them all.
+    if (!(isFounder && cluster === undefined && hasEvents)) this.#skipRing(lTime);
+    this.#move(cluster ?? 0, { atMs, lTime });
+    // Gossip must not carry an event below the mark: a member that accepts it is owed all later ones of its log.
     if ([...this.#store.all()].some(({ mark, events }) => events[0] && events[0].number <= mark)) {
       this.#engine.broadcasts.clear("event");
     }
@@ -139,7 +170,7 @@ export class Floor implements FloorState {
   #joinAgain({ lTime, cluster = 0, listsThisNode }: Partner): void {
     const { clock, options } = this.#engine, nowMs = clock.nowMs();
     // The first join can still run, and its first contact may have been alone.
-    const isFirstJoin = nowMs - this.#beganMs < options.memberlist.tcpTimeoutMs;
+    const isFirstJoin = nowMs - this.#joinedMs < options.memberlist.tcpTimeoutMs;
     const isOwn = cluster !== 0 && cluster === this.cluster;
     if (isOwn && !isFirstJoin || lTime === 0n) return;
     this.#ringTime = later(this.ringTime, lTime);
@@ -150,7 +181,9 @@ export class Floor implements FloorState {
 
   /** The other cluster can fetch the events of the ring that this node has, and skips the earlier ones. */
   #move(cluster: number, moment: Moment): void {
-    const logs = [...this.#store.all()].filter(({ isAnchored }) => isAnchored);
+    const { localName } = this.#engine;
+    // Before its membership, a node can have heard events of the cluster that it joins.
+    const logs = this.#anchored().filter(({ id }) => this.isSet || isWrittenBy(id, localName));
     const top = logs.reduce((top, { last }) => later(top, last.lTime), 0n);
     const beforeRing = { atMs: Infinity, lTime: top - BigInt(this.#engine.options.eventBuffer) };
     for (const log of logs) {
@@ -161,6 +194,14 @@ export class Floor implements FloorState {
     this.#raise(moment);
   }
 
+  #anchored(): SenderLog[] {
+    return [...this.#store.all()].filter(({ isAnchored }) => isAnchored);
+  }
+
+  #skipRing(lTime: LamportTime): void {
+    if (!this.#replays) this.#ringTime = later(this.ringTime, lTime);
+  }
+
   #raise({ atMs, lTime }: Moment): void {
     this.atMs = Math.max(this.atMs, atMs);
     this.earliestMs = Math.max(this.earliestMs, atMs);
@@ -169,6 +210,6 @@ export class Floor implements FloorState {
   }
 }
 
-function later(a: LamportTime, b: LamportTime): LamportTime {
-  return a > b ? a : b;
+function later(a: LamportTime | undefined, b: LamportTime): LamportTime {
+  return a !== undefined && isAfter(a, b) ? a : b;
 }

@@ -144,7 +144,7 @@ export class LogStore {
 
   #isInRing({ lTime }: Moment): boolean {
     const { eventClock, options } = this.#engine;
-    return eventClock.isUnused(lTime) || eventClock.age(lTime) < options.eventBuffer;
+    return eventClock.age(lTime) < options.eventBuffer;
   }
 
   #drop(log: SenderLog, count: number): void {

@@ -15,6 +15,8 @@ import type { SenderLog } from "./sender_log.ts";
 const FLUSH_MS = 10;
 /** The minimum time between two syncs that nobody waits for. */
 const SYNC_MS = 500;
+/** The maximum time between two lines. After a kill, the last one tells how long the node has been a member. */
+const HEARTBEAT_MS = 600_000;
 /** The size above which the file is written anew. */
 const BYTES_MAX = 256 * 1024;
 /** After a step of the wall clock by this much, the file is written anew. So all its times are those of one clock. */
@@ -43,6 +45,7 @@ export class PositionFile implements EventJournal {
   readonly #file: StateFile;
   readonly #onSaved: (lTime: LamportTime) => void;
   readonly #turnEnd = new Timer(() => this.#write());
+  readonly #heartbeat = new Timer(() => this.#changed());
   readonly #syncPause = new Timer(() => this.#syncChanges());
   #clock: LamportTime;
   /** The wall clock minus the monotonic clock, and the same for the clock of the file, which does not go back at a start. */
@@ -130,7 +133,7 @@ export class PositionFile implements EventJournal {
   stop(): void {
     this.#isStopped = true;
     this.#write();
-    this.#engine.clock.disarm(this.#syncPause);
+    for (const timer of [this.#heartbeat, this.#syncPause]) this.#engine.clock.disarm(timer);
     this.#file.close();
     this.#onSaved(this.#clock);
   }
@@ -150,6 +153,7 @@ export class PositionFile implements EventJournal {
   #write(): void {
     const { clock } = this.#engine, offsetMs = clock.wallMs() - clock.nowMs();
     clock.disarm(this.#turnEnd);
+    clock.arm(this.#heartbeat, HEARTBEAT_MS);
     if (Math.abs(offsetMs - this.#wallOffsetMs) > STEP_MS) {
       this.#wallOffsetMs = this.#fileOffsetMs = offsetMs;
       this.#isOutdated = true;
@@ -208,6 +212,10 @@ export class PositionFile implements EventJournal {
       ),
       reported: unlessEmpty(
         changed.flatMap(([{ id, reported }]) => reported > 0 ? [[id, reported] as const] : []),
+      ),
+      firsts: unlessEmpty(
+        changed.filter(([{ first }, ranges]) => first > ranges[0]!)
+          .map(([{ id, first }]) => [id, first < Infinity ? first : 0] as const),
       ),
       names: unlessEmpty([...names].flatMap((key) => {
         const id = newest.delivered.get(key);

@@ -27,11 +27,13 @@ export interface PositionLine {
   readonly joined?: readonly [cluster: number, atMs: number, lTime: string] | undefined;
   /** The latest possible time of that floor. It leaves out the times in which the node did not run. */
   readonly joinedByMs?: number | undefined;
-  /** The highest stamp of the events from before that. */
+  /** The highest stamp of the skipped events. */
   readonly floor?: number | undefined;
   readonly logs?: readonly LogPosition[] | undefined;
   /** For entries of `logs`: the missing events up to this number were reported. */
   readonly reported?: readonly (readonly [id: number, number: number])[] | undefined;
+  /** For entries of `logs` with skipped events: the first accepted number; 0 for none. */
+  readonly firsts?: readonly (readonly [id: number, number: number])[] | undefined;
   /** The newest coalescing event of each name. */
   readonly names?:
     | readonly (readonly [key: string, log: number, number: number, stamp: number])[]
@@ -76,6 +78,7 @@ const OPTIONAL_FIELDS: Readonly<Record<string, Check>> = {
   joinedByMs: isId,
   joined: tuple(isId, isId, isLamportTime),
   reported: list(tuple(isId, isNumber)),
+  firsts: list(tuple(isId, isNumber)),
   floor: isNumber,
   logs: list(tuple(isId, isId, isLamportTime, isNumber, isRanges)),
   names: list(tuple(isText, isId, isNumber, isNumber)),

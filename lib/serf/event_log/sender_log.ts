@@ -187,8 +187,6 @@ export class SenderLog {
   restore(ranges: readonly number[], reported: number, nowMs: number): void {
     for (let i = 0; i < ranges.length; i += 2) this.#restore(ranges[i]!, ranges[i + 1]!, nowMs);
     if (reported > this.head) this.#restore(reported + 1, reported, nowMs);
-    // The floor decides again about a gap at the beginning.
-    this.first = Math.min(this.first, ranges[0] ?? Infinity);
   }
 
   #restore(from: number, to: number, nowMs: number): void {

@@ -2,7 +2,7 @@
  * The one rule for what a member is owed. Each user event of another member passes {@linkcode judge}, whichever way it
  * arrives, and so does each head of a log. architecture.md has the rule as a table.
  */
-import type { LamportTime } from "../lamport/lamport_clock.ts";
+import { isAfter, type LamportTime } from "../lamport/lamport_clock.ts";
 
 /** A moment in the life of the cluster: a time of this node's monotonic clock, and the last Lamport time used by then. */
 export interface Moment {
@@ -15,12 +15,15 @@ export interface FloorState extends Moment {
   /** False until the first push/pull of the membership. */
   readonly isSet: boolean;
   /**
-   * After a restart, `atMs` is as late as if the node had been down for no time. The wall clock says that the floor is
-   * at this earlier time. It decides whether an event is reported, but never that one is delivered.
+   * The monotonic clock does not count the time in which the node was down, so after a restart `atMs` is too late by
+   * that time. This is the floor by the wall clock. It decides whether an event is reported, but never makes one owed.
    */
   readonly earliestMs: number;
-  /** The floor for events without a number; -1 for none. It is lower than `lTime` after `-replay` and after a merge. */
-  readonly ringTime: LamportTime;
+  /**
+   * The floor for events without a number. After `-replay` and after a merge it is lower than `lTime`: the events between
+   * the two are skipped in their logs, and are delivered as copies from the ring.
+   */
+  readonly ringTime: LamportTime | undefined;
   /** Earlier runs of this node may have delivered events up to this Lamport time. */
   readonly earlierTime: LamportTime;
 }
@@ -55,6 +58,7 @@ export const VERDICTS = {
   inFlightAtJoin: "deliver",
   ageUnknown: "wait",
   mayBeBeforeFloor: "skipAndReport",
+  replayed: "deliver",
   comesFromLog: "wait",
 } as const;
 
@@ -66,7 +70,7 @@ export function judge(event: Numbered | Unnumbered, floor: FloorState): Reason {
 
 /** Neither clock decides alone: ages arrive late, and a member that is cut off or new uses low Lamport times. */
 export function isBefore(sent: Moment, moment: Moment): boolean {
-  return sent.atMs <= moment.atMs && sent.lTime <= moment.lTime;
+  return sent.atMs <= moment.atMs && !isAfter(sent.lTime, moment.lTime);
 }
 
 function judgeNumbered(event: Numbered, floor: FloorState): Reason {
@@ -76,14 +80,15 @@ function judgeNumbered(event: Numbered, floor: FloorState): Reason {
   if (place === "marked") return "beforeMerge";
   if (!floor.isSet && atMs <= floor.atMs) return "noMembership";
   if (isBefore(event, floor)) return atMs <= floor.earliestMs ? "beforeFloor" : "mayBeBeforeFloor";
-  if (lTime > floor.lTime || atMs - slackMs > floor.atMs) return "afterFloor";
-  // A repeated deployment is worse than a reported gap.
-  return isDated && lTime > floor.earlierTime ? "inFlightAtJoin" : "ageUnknown";
+  if (isAfter(lTime, floor.lTime) || atMs - slackMs > floor.atMs) return "afterFloor";
+  // The event was sent at about the time of the join. It runs only if no earlier run of this node can have had it.
+  return isDated && isAfter(lTime, floor.earlierTime) ? "inFlightAtJoin" : "ageUnknown";
 }
 
 function judgeUnnumbered({ way, lTime, isInRing, isInLog }: Unnumbered, floor: FloorState): Reason {
   if (isInRing) return "seen";
-  if (lTime <= floor.ringTime) return "beforeFloor";
+  if (floor.ringTime !== undefined && !isAfter(lTime, floor.ringTime)) return "beforeFloor";
   if (way === "ring" && !floor.isSet) return "noMembership";
-  return isInLog && lTime > floor.lTime ? "comesFromLog" : "afterFloor";
+  if (!isAfter(lTime, floor.lTime)) return "replayed";
+  return isInLog ? "comesFromLog" : "afterFloor";
 }

@@ -18,6 +18,11 @@ export function nextTime(time: LamportTime): LamportTime {
   return BigInt.asUintN(64, time + 1n);
 }
 
+/** True if `a` is later than `b`, also if the times have continued at 0 between them. */
+export function isAfter(a: LamportTime, b: LamportTime): boolean {
+  return a > b ? a - b <= DISTANCE_MAX : b - a > DISTANCE_MAX;
+}
+
 /**
  * A clock that counts messages. It shows the first Lamport time that no message has used yet.
  *
@@ -68,9 +73,7 @@ export class LamportClock {
 
   /** Returns true if `time` is the clock's time or later. In this case, {@linkcode witness} advances the clock. */
   isUnused(time: LamportTime): boolean {
-    const isGreater = time >= this.#time;
-    const isAcrossWrap = (isGreater ? time - this.#time : this.#time - time) > DISTANCE_MAX;
-    return isGreater !== isAcrossWrap;
+    return time === this.#time || isAfter(time, this.#time);
   }
 
   /** Returns the age of `time`: the latest used Lamport time (the clock's time minus 1) minus `time`. */

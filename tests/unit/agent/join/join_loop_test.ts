@@ -20,7 +20,7 @@ function looping(pauseMaxMs = 30_000) {
     },
   };
   const member: JoiningMember = {
-    serf: { state: "alive", memberlist } as JoiningMember["serf"],
+    serf: { state: "alive", memberlist, events: { hasMembership: true } } as JoiningMember["serf"],
     contact: (_, replay) => {
       joins.push({ atMs: clock.nowMs(), replay });
       return world.outcome instanceof Error ? Promise.reject(world.outcome) : Promise.resolve(world.outcome);

@@ -34,7 +34,8 @@ for (
     [{ lTime: 12n }, "noMembership", false],
     [{ way: "gossip" }, "afterFloor", false],
     [{ isInLog: true }, "comesFromLog"],
-    [{ isInLog: true, lTime: 10n }, "afterFloor"],
+    [{ isInLog: true, lTime: 10n }, "replayed"],
+    [{ lTime: 2n ** 64n - 1n }, "beforeFloor"],
   ] as const
 ) {
   Deno.test(`an event without a number with ${Deno.inspect(change)} is ${reason}`, () => {
