@@ -81,13 +81,28 @@ groups:
 
       - alert: SerfCheckFails
         # The average also finds a check that flaps. During a drain, a service is expected to be down.
-        expr: avg_over_time(serf_check_failing[5m]) > 0.5 unless on (job, instance) serf_drained == 1
+        expr: >-
+          avg_over_time(serf_check_failing[5m]) > 0.5
+          unless serf_check_excused == 1
+          unless on (job, instance) serf_drained == 1
         for: 3m
         labels:
           severity: warning
         annotations:
           summary: The check {{ $labels.check }} fails at {{ $labels.instance }}, so its tags are removed.
           description: "`serf status` on this host tells why, and since when. Repair the service, or correct the check."
+
+      - alert: SerfServiceDown
+        # At least half of the agents must agree. If all copies are drained, that is maintenance.
+        expr: >-
+          quantile by (job, service) (0.5, serf_service_copies{state="passing"}) == 0
+          and max by (job, service) (serf_service_copies{state=~"failing|standby|down"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: No copy of the service {{ $labels.service }} passes.
+          description: "`serf services {{ $labels.service }}` lists its copies, and tells why they fail."
 
       - alert: SerfHandlerFails
         # Some scripts fail for events that do not concern them. So most runs must fail. increase() misses the runs

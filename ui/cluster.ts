@@ -241,12 +241,13 @@ export class ClusterFeed {
     for (const event of this.#events) {
       activities = withActivity(activities, activityOf(event, ++this.#activityId));
       if (!("members" in event)) continue;
-      // A check that begins to fail or to pass, and a drain, show only as tags that go or come.
+      // On a member of version 1.2.0, a check that begins to fail or to pass, and a drain, show only as tags that go or come.
       const hasOtherKeys = event.members.some(({ name, tags }) =>
         keysOf(members.get(name)?.tags) !== keysOf(tags)
       );
+      const hasCopies = event.members.some(({ name }) => members.get(name)?.copies?.length);
       applyChange(members, event);
-      if (event.event !== "member-update") {
+      if (event.event !== "member-update" || hasCopies) {
         this.#changedAtMs = event.atMs;
         this.#refreshAfter(SETTLE_MS + SETTLE_MS_PER_MEMBER * members.size);
       } else if (hasOtherKeys) this.#refreshAfter(FINDINGS_MS);

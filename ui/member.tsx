@@ -9,6 +9,7 @@ import { historyOf } from "./history.ts";
 import { Icon } from "./icons.tsx";
 import { LogEntry } from "./log_entry.tsx";
 import { STATUS_TEXT } from "./member_table.tsx";
+import { MissingCopies } from "./services.tsx";
 import { Sentence } from "./visible_text.tsx";
 
 interface MemberProps {
@@ -94,6 +95,7 @@ function Facts({ member, nowMs }: { member: MemberReport; nowMs: number }) {
       </dl>
       <h3>Tags</h3>
       <p class="tags">
+        <MissingCopies member={member} />
         {Object.entries(tags).map(([key, value]) => <span class="tag" key={key}>{key}={value}</span>)}
         {Object.keys(tags).length === 0 && <span class="quiet">None</span>}
       </p>

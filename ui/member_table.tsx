@@ -6,6 +6,7 @@ import { type Problems, type Sort, type SortKey, toggleTag } from "./filter.ts";
 import { ageText, NONE, roundTripText } from "./format.ts";
 import { Icon } from "./icons.tsx";
 import { Name } from "./name.tsx";
+import { isDrained, MissingCopies } from "./services.tsx";
 
 /** The height of a row with one line, and with two lines. styles/members.css has the same numbers. */
 const ROW_PX = 32, TALL_ROW_PX = 54;
@@ -190,8 +191,14 @@ function Row({ member, problem, nowMs, index, topPx, isActive, isSelected, onCli
       onClick={onClick}
     >
       <div role="gridcell" class="status" title={problem?.text}>
-        <Icon name={status === "alive" && problem !== undefined ? problem.severity : status} />{" "}
-        <span>{STATUS_TEXT[status]}</span>
+        <Icon
+          name={status === "alive" && problem !== undefined
+            ? problem.severity
+            : isDrained(member)
+            ? "leave"
+            : status}
+        />{" "}
+        <span>{isDrained(member) ? "Drained" : STATUS_TEXT[status]}</span>
       </div>
       <div role="gridcell" class="name" title={name}>
         <Name name={name} />
@@ -204,6 +211,7 @@ function Row({ member, problem, nowMs, index, topPx, isActive, isSelected, onCli
       <div role="gridcell" class="roundTrip">{status === "alive" ? roundTripText(roundTripMs) : NONE}</div>
       <div role="gridcell" class="version">{version || NONE}</div>
       <div role="gridcell" class="tags">
+        <MissingCopies member={member} />
         {Object.entries(tags).map(([key, value]) => (
           <button
             type="button"

@@ -6,6 +6,7 @@ import { type Problems, type Sort, sortMembers, tagChoices, toggleTag } from "./
 import { numberText } from "./format.ts";
 import { Icon } from "./icons.tsx";
 import { MemberTable, type Selection, STATUS_TEXT } from "./member_table.tsx";
+import { Services } from "./services.tsx";
 
 /** The width of a character in pixels, and the maximum length of an address before it is cut off. */
 const CHAR_PX = 7.3, ADDRESS_CHARS_MAX = 32;
@@ -35,6 +36,7 @@ export function Members(props: MembersProps) {
   }, [members]);
   return (
     <section class="pane members" aria-label="Members" style={{ "--address": `${addressPx}px` }}>
+      <Services {...props} />
       <Filters {...props} searched={searched} />
       <MemberTable {...props} rows={rows} sort={sort} onSort={setSort} />
     </section>

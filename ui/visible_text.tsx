@@ -8,6 +8,9 @@ const SHOWN_ATTRIBUTES = ["title", "label", "aria-label"];
 /** Matches a word in the blocks of Unicode that are written from right to left, such as Hebrew and Arabic. */
 const RIGHT_TO_LEFT = /([\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]+)/u;
 
+/** Matches whole words between backticks. A backtick inside a name stays. */
+const QUOTED = /(?<![^\s(])`([^`]+)`(?![^\s.,:;)])/;
+
 /**
  * Escapes control characters and direction marks in all text of the page, as the commands do in a terminal. This happens
  * when an element is created, so no component can forget it. Values and keys stay as they are.
@@ -28,8 +31,16 @@ function escaped(value: unknown): unknown {
   return typeof value === "string" ? printableLine(value) : Array.isArray(value) ? value.map(escaped) : value;
 }
 
-/** A sentence with names in it. A name that is written from right to left does not change places with its neighbours. */
+/** A sentence with names in it. The names of checks, services and events are between backticks, and are shown as code. */
 export function Sentence({ text }: { text: string }): ComponentChildren {
-  const parts = printableLine(text).split(RIGHT_TO_LEFT);
-  return parts.map((part, index) => index % 2 === 0 ? part : <bdi key={index}>{part}</bdi>);
+  return printableLine(text).split(QUOTED).map((part, index) =>
+    index % 2 === 0 ? isolated(part) : <code key={index}>{isolated(part)}</code>
+  );
+}
+
+/** A name that is written from right to left does not change places with its neighbours. */
+function isolated(text: string): ComponentChildren {
+  return text.split(RIGHT_TO_LEFT).map((part, index) =>
+    index % 2 === 0 ? part : <bdi key={index}>{part}</bdi>
+  );
 }

@@ -1,12 +1,15 @@
 /** A cluster in memory, for tests of the HTTP server and of the dashboard: three sites, flapping and failed members. */
 import type { Diagnosis, Finding } from "../../lib/health/finding.ts";
 import type { ClusterHistory, Incident } from "../../lib/health/history/schema.ts";
+import { servicesOf } from "../../lib/health/services.ts";
 import type { AgentReport, MemberReport } from "../../lib/health/report.ts";
 import type { ClusterSource, MemberCoordinate, SourceEvent } from "../../lib/http/cluster_source.ts";
+import { type ServiceCopy, tagsOf } from "../../lib/base/service_copy.ts";
 import { SeededRandom } from "../../lib/base/seeded_random.ts";
 
 const MINUTE_MS = 60_000;
 const ROLES = ["web", "web", "web", "worker", "worker", "cache", "db"];
+const SERVICES = ["web", "api", "db", "search", "mail", "thumbnails", "billing", "queue"];
 /** The sites with their network coordinates in seconds. The distances between the sites are 82, 157 and 219 ms. */
 const SITES = [
   { dc: "fra", vec: [0, 0, 0, 0, 0, 0, 0, 0] },
@@ -80,6 +83,25 @@ function exampleMember(index: number, size: number, nowMs: number, random: Seede
     tcpFailedAtMs: hasFailed ? nowMs - 15 * MINUTE_MS : 0,
     tcpError: hasFailed ? "connect: connection refused" : "",
   };
+}
+
+/** Gives each member some of `count` services. Some copies fail, one member is drained, and no copy of the last passes. */
+export function withServices(report: AgentReport, count: number): AgentReport {
+  const names = Array.from(
+    { length: count },
+    (_, i) => SERVICES[i % SERVICES.length]! + (i < SERVICES.length ? "" : `-${i}`),
+  );
+  const members = report.members.map((member, index) => {
+    const copies = names.flatMap((service, i): ServiceCopy[] => {
+      const fails = i === count - 1 || index === 6 && i % 2 === 0;
+      const state = index === 3 ? "drained" : fails ? "failing" : "passing";
+      return (index + i) % Math.ceil(count / 2) === 0
+        ? [{ service, value: `${8080 + i}`, state, weight: 100 }]
+        : [];
+    });
+    return { ...member, copies, tags: { ...member.tags, ...Object.fromEntries(tagsOf(copies)) } };
+  });
+  return { ...report, members };
 }
 
 function exampleCoordinate(name: string, index: number, random: SeededRandom): MemberCoordinate {
@@ -158,6 +180,7 @@ export class ExampleSource implements ClusterSource {
   }
 
   report = () => Promise.resolve(this.example.report);
+  services = (name: string) => Promise.resolve(servicesOf(this.example.report.members, name));
   readiness = () => Promise.resolve("");
   diagnose = () => Promise.resolve(this.example.diagnosis);
   history = () => Promise.resolve(exampleHistory(this.example.report));

@@ -75,7 +75,7 @@ export class Host {
     const isStale = this.#isPositionsCut || this.life.isOlder;
     if (hasPositions && isStale) ledger.onUnsaved(this.life, () => true);
     if (hasPositions) this.#findUndated(lines, nowMs);
-    else this.#losePositions(eventClock);
+    else this.#losePositions(eventClock, nowMs);
     const isMember = hasPositions ? lines.some(({ joined }) => joined !== undefined) : eventClock > 0n;
     return isMember && !hasLeft ? member : new Membership(this.name, member.runs);
   }
@@ -83,14 +83,11 @@ export class Host {
   /** A member knows how long it has run since its join, but not how long it was down. */
   #findUndated(lines: readonly PositionLine[], nowMs: number): void {
     const { joined, joinedByMs = 0 } = lines[0]!, ranMs = (lines.at(-1)!.atMs ?? 0) - joinedByMs;
-    for (const sent of this.#ledger.sent) {
-      const isLow = sent.lTime <= BigInt(joined?.[2] ?? 0);
-      if (isLow && sent.atMs <= nowMs - ranMs + RELAYED_MS) this.life.member.undated.add(sent);
-    }
+    this.life.member.undated.push({ atMs: nowMs - ranMs + RELAYED_MS, lTime: BigInt(joined?.[2] ?? 0) });
   }
 
   /** Only the Lamport time of the snapshot tells what has run. A leave resets it. */
-  #losePositions(eventClock: bigint): void {
+  #losePositions(eventClock: bigint, nowMs: number): void {
     const { member } = this.life;
     if (!this.isSaved || eventClock === 0n) {
       this.#ledger.onUnsaved(this.life, ({ lTime }) => lTime > eventClock);
@@ -99,6 +96,7 @@ export class Host {
       if (sent.lTime <= eventClock) member.excused.add(sent);
       else if (!this.isSaved || member.joinedMs === Infinity) member.old.delete(sent);
     }
+    member.undated.push({ atMs: nowMs + RELAYED_MS, lTime: eventClock });
     member.isUnsure ||= this.#ledger.sent.length > 0;
     for (const lost of [member.known, member.missed, member.runs.handled]) lost.clear();
   }

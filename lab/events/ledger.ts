@@ -153,7 +153,7 @@ export class Ledger {
       const missing = this.sent.filter((sent) =>
         member.isOwed(sent) && member.countOf(sent) < this.#needed(sent, lives) && isAsked(life, sent)
       );
-      const lost = missing.find((sent) => !member.undated.has(sent) && (sent.isPromised || isHeld(sent)));
+      const lost = missing.find((sent) => !member.isUndated(sent) && (sent.isPromised || isHeld(sent)));
       if (lost !== undefined) return [breachOf("lost", member, lost, `, and ${missing.length - 1} more`)];
       // No report is promised if the sender has ended before another member had the event.
       const isKnown = (sent: Sent) =>

@@ -66,8 +66,8 @@ export class Membership {
   readonly old = new Set<Sent>();
   /** The events that it may skip, because it has lost its positions. */
   readonly excused = new Set<Sent>();
-  /** The events that it may report and not deliver, because only its wall clock says that they are after its join. */
-  readonly undated = new Set<Sent>();
+  /** It may report and not deliver the events up to both of these times. It cannot tell that they are after its floor. */
+  readonly undated: Pick<Sent, "atMs" | "lTime">[] = [];
   /** True if it cannot always tell which events are old: it has lost its positions, or a clock or the network was faulty. */
   isUnsure = false;
   /** The events whose numbers are in its memory or in its file. */
@@ -94,6 +94,10 @@ export class Membership {
 
   isOwed(sent: Sent): boolean {
     return sent.atMs > this.joinedMs && !sent.isForeign && !this.excused.has(sent);
+  }
+
+  isUndated(sent: Sent): boolean {
+    return this.undated.some(({ atMs, lTime }) => sent.atMs <= atMs && sent.lTime <= lTime);
   }
 
   countOf(sent: Sent): number {

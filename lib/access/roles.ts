@@ -15,6 +15,7 @@ const READING: ReadonlySet<string> = new Set([
   "monitor",
   "stop",
   "report",
+  "services",
   "diagnose",
   "history",
 ]);

@@ -26,6 +26,7 @@ import { type EventListener, EventOutlet } from "./events/event_outlet.ts";
 import type { Diagnosis } from "../health/finding.ts";
 import type { ClusterHistory } from "../health/history/schema.ts";
 import { MemberHistory } from "../health/member_history.ts";
+import type { Services } from "../health/services.ts";
 import type { AgentReport } from "../health/report.ts";
 import type { LogRing } from "./log/log_ring.ts";
 import { type AddressChoice, type Contact, contact } from "./contact.ts";
@@ -294,6 +295,12 @@ export class Agent {
   async report(): Promise<AgentReport> {
     await waitAtMost(this.#platform.clock, this.reporter.peers.learnVersions(), VERSIONS_MS);
     return await this.#reportTurns.take(() => this.reporter.report());
+  }
+
+  /** Lists the services of the cluster. @param name of one service, with the reasons of its failures; "" for all. */
+  async services(name: string): Promise<Services> {
+    const { findServices } = await import("./report/find_services.ts"), { reporter } = this;
+    return await findServices(await this.#reportTurns.take(() => reporter.report()), reporter.peers, name);
   }
 
   /**

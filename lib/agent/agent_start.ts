@@ -55,7 +55,10 @@ export async function startSerf(
     "Failed to setup the Serf agent",
     () => loadFiles(config, platform, logger),
   );
-  const checks = await orExplainAsync("Failed to setup the Serf agent", () => readChecks(config, own));
+  const checks = await orExplainAsync(
+    "Failed to setup the Serf agent",
+    () => readChecks(config, own, platform.files),
+  );
   logger.log(LogLevel.info, "agent: Serf agent starting");
   return await orExplainAsync("Failed to start the Serf agent: Error creating Serf", async () => {
     const options = serfOptions(config, own);
@@ -76,7 +79,7 @@ export async function startSerf(
       const keyring = await createKeyring(keys);
       if (keyring !== undefined) setVerification(keyring, config, logger);
       const files = { storage, eventStorage, saveKeys: keySaver(config, platform, disk) };
-      const first = { ...options, tags: tags.all };
+      const first = { ...options, tags: tags.all, copies: tags.copies };
       return {
         tags,
         ...await bindAndStart(config, first, keyring, files, platform, logger, metrics, listener),
@@ -98,7 +101,7 @@ export async function startSerf(
 export async function checkSerf(config: AgentConfig, platform: Platform): Promise<void> {
   const { tags, keys } = loadFiles(config, platform, { enabled: () => false, log: () => {} });
   serfOptions(config, tags);
-  await readChecks(config, tags);
+  await readChecks(config, tags, platform.files);
   await createKeyring(keys);
 }
 

@@ -3,7 +3,8 @@ import { errorText } from "../base/error_text.ts";
 import { StateError } from "../base/errors.ts";
 import type { JsonObject } from "../base/go_json.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
-import type { Platform } from "../platform/platform.ts";
+import { type ServiceCopy, tagsOf } from "../base/service_copy.ts";
+import type { Files, Platform } from "../platform/platform.ts";
 import type { Serf } from "../serf/serf.ts";
 import type { CheckSpec, Tags } from "./checks/check_spec.ts";
 import type { ChecksOwner, ServiceChecks } from "./checks/service_checks.ts";
@@ -21,10 +22,11 @@ const loadChecks = () => import("./checks/service_checks.ts");
 export async function readChecks(
   { checks, protocol }: Pick<AgentConfig, "checks" | "protocol">,
   own: Tags,
+  files: Files,
 ): Promise<CheckSpec[]> {
   if (checks.length === 0) return [];
   const { parseChecks, requireRoom } = await loadChecks();
-  const specs = parseChecks(checks);
+  const specs = parseChecks(checks, files);
   requireRoom(specs, own, protocol);
   return specs;
 }
@@ -41,8 +43,9 @@ export class AgentTags {
   /** Both are set by {@linkcode start}. */
   #serf: Serf | undefined = undefined;
   #record: ChecksOwner["record"] = () => {};
-  /** The gossip of the last change. */
+  /** The gossip of the last change, and its copies as JSON. */
   #sent = Promise.resolve();
+  #sentCopies = "";
 
   /** @param config `snapshotPath` is "" if nothing may be saved beside the snapshot. */
   constructor(own: Tags, config: TagsConfig, platform: Platform, disk: DiskWatch, logger: Logger) {
@@ -55,7 +58,11 @@ export class AgentTags {
 
   /** The agent's own tags, and those of the checks that pass. */
   get all(): Tags {
-    return this.checks === undefined ? this.#own : new Map([...this.#own, ...this.checks.tags]);
+    return this.checks === undefined ? this.#own : new Map([...this.#own, ...tagsOf(this.copies)]);
+  }
+
+  get copies(): ServiceCopy[] {
+    return this.checks?.copies ?? [];
   }
 
   /** Gives the checks their last results, so that Serf starts with their tags. Call it before {@linkcode start}. */
@@ -67,11 +74,12 @@ export class AgentTags {
   start(serf: Serf, record: ChecksOwner["record"]): void {
     this.#serf = serf;
     this.#record = record;
+    this.#sentCopies = JSON.stringify(this.copies);
     this.checks?.start();
   }
 
   stop(): void {
-    this.checks?.stop();
+    this.checks?.stop(this.#serf?.state === "left" || this.#serf?.state === "leaving");
   }
 
   /**
@@ -95,21 +103,21 @@ export class AgentTags {
    * @throws the errors of {@linkcode set}.
    */
   async reload(tags: Tags, checks: readonly JsonObject[]): Promise<void> {
-    const specs = await readChecks({ checks, protocol: this.#config.protocol }, tags);
+    const specs = await readChecks({ checks, protocol: this.#config.protocol }, tags, this.#platform.files);
     if (specs.length > 0) await this.#open([]);
     const keepsOwn = this.#config.tagsFile !== "" && tags.size === 0;
     if (!keepsOwn || this.checks !== undefined) await this.#change(() => keepsOwn ? this.#own : tags, specs);
   }
 
   /** See {@linkcode ServiceChecks.drain}. */
-  async drain(isOn: boolean): Promise<string[]> {
+  async drain(isOn: boolean, targets: readonly string[] = []): Promise<string[]> {
     if (isOn && (this.checks?.specs.length ?? 0) === 0) {
       throw new Error(
         "This agent has no checks, and a drain removes only their tags. Use 'serf tags -delete'",
       );
     }
     this.#requireAlive();
-    return await (await this.#open([])).drain(isOn);
+    return await (await this.#open([])).drain(isOn, targets);
   }
 
   #open(specs: readonly CheckSpec[]): Promise<ServiceChecks> {
@@ -170,14 +178,15 @@ export class AgentTags {
     if (this.#serf?.state !== "alive") throw new StateError("Tags can't be set after Leave or Shutdown");
   }
 
-  /** Gossips the tags only if they have changed, or if the last gossip has failed. */
+  /** Gossips only if the copies have changed, or if the last gossip has failed. */
   #publish(): Promise<void> {
-    const { all } = this, { tags } = this.#serf!;
-    const isSame = all.size === tags.size && [...all].every(([key, value]) => tags.get(key) === value);
+    const isSame = JSON.stringify(this.copies) === this.#sentCopies;
     return isSame ? this.#sent.catch(() => this.#gossip()) : this.#gossip();
   }
 
   #gossip(): Promise<void> {
-    return this.#sent = finished((done) => this.#serf!.setTags(this.all, done));
+    const { all, copies } = this;
+    this.#sentCopies = JSON.stringify(copies);
+    return this.#sent = finished((done) => this.#serf!.setTags(all, done, copies));
   }
 }

@@ -47,7 +47,7 @@ export async function runCli(
 function unknownCommand({ name, hasLeadingFlags }: Invocation, commands: readonly CommandEntry[]): string {
   // The name is perhaps the value of that flag, and a secret.
   if (hasLeadingFlags) return "unknown command after a flag. Write the command first";
-  const nearest = nearestWord(name, commands.map((each) => each.name));
+  const nearest = name === "undrain" ? "drain -off" : nearestWord(name, commands.map((each) => each.name));
   const hint = nearest === undefined ? "" : `. Did you mean '${nearest}'?`;
   return `unknown command '${hideKeys(printableLine(name))}'${hint}`;
 }

@@ -6,17 +6,28 @@
  * HEX.addr           its address, for SRV records that cannot name the member
  * KEY.service        its address, for each tag
  * VALUE.KEY.tag      its address, for each tag
- * _KEY._tcp          an SRV record, for each tag whose value is a port
+ * _KEY._tcp          an SRV record for each port in the value of a tag
  * ```
+ * Other names below `service` are not stored: {@linkcode readingsOf} leads them back to these.
  * No character is replaced, because two different values must never get one name.
  */
 import { isV4Mapped } from "../base/address.ts";
 import { encodeText } from "../base/byte_text.ts";
-import type { ListedMember } from "../serf/members/member.ts";
+import { DEFAULT_WEIGHT, portsOf } from "../base/service_copy.ts";
+import type { MemberRecord } from "../serf/members/member_table.ts";
 import { LABEL_BYTES_MAX, lowerCase, NAME_CHARS_MAX, RecordType } from "./query.ts";
 
 /** The names that exist even if no member is below them. */
-export const BRANCHES: readonly string[] = ["", "node", "addr", "service", "tag", "role.tag", "_tcp"];
+export const BRANCHES: ReadonlySet<string> = new Set([
+  "",
+  "node",
+  "addr",
+  "service",
+  "tag",
+  "role.tag",
+  "_tcp",
+  "_tcp.service",
+]);
 
 const VALID_NAME = new RegExp(`^[^.]{1,${LABEL_BYTES_MAX}}(?:\\.[^.]{1,${LABEL_BYTES_MAX}})*$`);
 /** Clients refuse other names as the target of an SRV record. */
@@ -30,6 +41,8 @@ export interface Host {
   /** Undefined if the name of the member is no host name. */
   readonly hostName: string | undefined;
   readonly addressName: string;
+  /** The values of its tags, as labels. */
+  readonly values: readonly string[];
 }
 
 export interface ZoneRecord {
@@ -38,23 +51,66 @@ export interface ZoneRecord {
   readonly host: Host;
   /** 0 unless the type is SRV. */
   readonly port: number;
+  readonly weight: number;
 }
 
-/** All records of a member. What has an empty label, or is too long for DNS, has no record. */
-export function recordsOf({ name, ip: announced, tags }: ListedMember): ZoneRecord[] {
+/** One way to read a name: the stored names of its addresses and its SRV records, and values that their hosts must have. */
+export interface Reading {
+  readonly addressName: string;
+  readonly serviceName: string;
+  readonly values: readonly string[];
+}
+
+/** All records of a member, and those of its failing copies. What has an empty label, or is too long, has no record. */
+export function recordsOf(member: MemberRecord): { live: ZoneRecord[]; failing: ZoneRecord[] } {
+  const { name, ip: announced, tags, copies = [] } = member;
   const ip = isV4Mapped(announced) ? announced.subarray(12) : announced;
-  const nodeName = `${labelsOf(name)}.node`;
+  const nodeName = `${labelsOf(name)}.node`, hostName = HOST_NAME.test(nodeName) ? nodeName : undefined;
   const addressName = `${Array.from(ip, (byte) => byte.toString(16).padStart(2, "0")).join("")}.addr`;
-  const host = { member: name, ip, hostName: HOST_NAME.test(nodeName) ? nodeName : undefined, addressName };
+  const host = { member: name, ip, hostName, addressName, values: Array.from(tags.values(), labelsOf) };
   const type = ip.length === 4 ? RecordType.A : RecordType.AAAA;
-  const address = (name: string): ZoneRecord => ({ name, type, host, port: 0 });
-  const records = [address(nodeName), address(addressName)];
-  for (const [text, value] of tags) {
-    const key = labelsOf(text), port = /^[1-9]\d*$/.test(value) ? Number(value) : Infinity;
-    records.push(address(`${key}.service`), address(`${labelsOf(value)}.${key}.tag`));
-    if (port <= 65_535) records.push({ name: `_${key}._tcp`, type: RecordType.SRV, host, port });
+  const address = (name: string): ZoneRecord => ({ name, type, host, port: 0, weight: DEFAULT_WEIGHT });
+  const service = (key: string, value: string): ZoneRecord[] => [
+    address(`${labelsOf(key)}.service`),
+    ...portsOf(value).map((port) => {
+      const copy = copies.find((copy) => copy.service === key && copy.value === `${port}`);
+      return {
+        name: `_${labelsOf(key)}._tcp`,
+        type: RecordType.SRV,
+        host,
+        port,
+        weight: copy?.weight ?? DEFAULT_WEIGHT,
+      };
+    }),
+  ];
+  const live = [address(nodeName), address(addressName)];
+  for (const [key, value] of tags) {
+    live.push(...service(key, value), address(`${labelsOf(value)}.${labelsOf(key)}.tag`));
   }
-  return records.filter(({ name }) => name.length <= NAME_CHARS_MAX && VALID_NAME.test(name));
+  const failing = copies.flatMap((copy) => copy.state === "failing" ? service(copy.service, copy.value) : []);
+  const isValid = ({ name }: ZoneRecord) => name.length <= NAME_CHARS_MAX && VALID_NAME.test(name);
+  return { live: live.filter(isValid), failing: failing.filter(isValid) };
+}
+
+/**
+ * The readings of a name, the most literal one first. The name of a service can have dots.
+ * ```
+ * VALUE.VALUE.KEY.service    the members with the tag KEY and with these values in any tags
+ * _KEY._tcp.service          as _KEY._tcp
+ * _KEY._VALUE.service        as the SRV records of VALUE.KEY.service
+ * ```
+ */
+export function* readingsOf(name: string): Generator<Reading> {
+  if (!name.endsWith(".service")) return yield { addressName: name, serviceName: name, values: [] };
+  const labels = name.split(".").slice(0, -1);
+  for (let count = 0; count < labels.length; count++) {
+    const key = labels.slice(count).join("."), values = [...new Set(labels.slice(0, count))];
+    yield { addressName: `${key}.service`, serviceName: `_${key}._tcp`, values };
+  }
+  const [, key, value] = /^_(.+)\._([^.]+)\.service$/.exec(name) ?? [];
+  if (key !== undefined) {
+    yield { addressName: "", serviceName: `_${key}._tcp`, values: value === "tcp" ? [] : [value!] };
+  }
 }
 
 /** Expands the short form: `shop.role` is `shop.role.tag`. */

@@ -82,13 +82,12 @@ export class ReplyWriter {
   }
 
   /**
-   * Adds an SRV record to the answer. All have the same priority and weight. RFC 2782 forbids to compress the target.
+   * Adds an SRV record to the answer. All have the same priority. RFC 2782 forbids to compress the target.
    * @returns the offset of the target; undefined if the record does not fit.
    */
-  addService(port: number, target: string): number | undefined {
+  addService(weight: number, port: number, target: string): number | undefined {
     if (!this.#beginRecord(Section.answer, HEADER_BYTES, RecordType.SRV, 8 + target.length)) return undefined;
-    // HAProxy sends nothing to a server with the weight 0.
-    this.#write16(1, 1, port);
+    this.#write16(1, weight, port);
     const targetAt = this.#end;
     this.#writeLabels(target);
     this.#bytes[this.#end++] = 0;

@@ -11,18 +11,19 @@ import {
   RecordType,
 } from "./query.ts";
 import { MESSAGE_BYTES_MAX, ReplyWriter, type ResponseCode, Section } from "./reply_writer.ts";
-import type { Zone } from "./zone.ts";
+import type { Found, Zone } from "./zone.ts";
 
 /** Every client receives a datagram of this size. */
 const DATAGRAM_BYTES_MIN = 512;
 
-/** The answer to ANY has the records of one type (RFC 8482): the first of these that the name has. */
-const TYPES_FOR_ANY = [RecordType.A, RecordType.AAAA, RecordType.SRV];
+/** HAProxy divides the weight of an SRV record by this number. */
+const WEIGHT_FACTOR = 256;
 
 export interface ZoneOptions {
   /** In lower case, without a dot at its end. */
   readonly dnsDomain: string;
   readonly dnsTtlMs: number;
+  readonly dnsFallback?: boolean;
 }
 
 export interface Reply {
@@ -48,7 +49,11 @@ export class Responder {
    * @param datagramBytesMax the server's limit for a reply over UDP; undefined over TCP. A reply without records can
    *   exceed it, but is never longer than the request.
    */
-  answer(request: Uint8Array, { dnsDomain, dnsTtlMs }: ZoneOptions, datagramBytesMax?: number): Reply {
+  answer(
+    request: Uint8Array,
+    { dnsDomain, dnsTtlMs, dnsFallback = false }: ZoneOptions,
+    datagramBytesMax?: number,
+  ): Reply {
     const query = tryDecode(request), writer = this.#writer;
     const bytesMax = datagramBytesMax === undefined
       ? MESSAGE_BYTES_MAX
@@ -58,11 +63,11 @@ export class Responder {
       ? "NOTIMP"
       : query === undefined
       ? "FORMERR"
-      : refusalOf(query, dnsDomain) ?? this.#addRecords(query, dnsDomain);
+      : refusalOf(query, dnsDomain) ?? this.#addRecords(query, dnsDomain, dnsFallback);
     return { bytes: writer.finish(code), code, isTruncated: writer.isTruncated };
   }
 
-  #addRecords(query: Query, domain: string): ResponseCode {
+  #addRecords(query: Query, domain: string, fallsBack: boolean): ResponseCode {
     const zone = this.#zone, prefixChars = query.name.length - domain.length;
     const name = expand(query.name.slice(0, Math.max(0, prefixChars - 1)));
     // Each character of the name is one byte of the question.
@@ -72,21 +77,18 @@ export class Responder {
       return "NOERROR";
     }
     zone.refresh();
-    const wanted = query.type === RecordType.ANY ? TYPES_FOR_ANY : [query.type];
-    const type = wanted.find((each) => zone.count(name, each) > 0);
-    if (type === RecordType.SRV) this.#addServices(name, domain);
-    else if (type !== undefined) this.#addAddresses(name, type);
-    else {
-      if (!zone.has(name) && this.#isJoining()) return "SERVFAIL";
-      this.#writer.addSoa(Section.authority, domainAt);
-    }
-    return zone.has(name) ? "NOERROR" : "NXDOMAIN";
+    const found = zone.find(name, query.type, fallsBack);
+    if (found === undefined && this.#isJoining()) return "SERVFAIL";
+    if (found === undefined || found.records.length === 0) this.#writer.addSoa(Section.authority, domainAt);
+    else if (found.records[0]!.type === RecordType.SRV) this.#addServices(found, domain);
+    else this.#addAddresses(found);
+    return found === undefined ? "NXDOMAIN" : "NOERROR";
   }
 
   /** Several members can run on one host, but no record may be in an answer twice (RFC 2181 section 5). */
-  #addAddresses(name: string, type: number): void {
+  #addAddresses({ records }: Found): void {
     const added = new Set<string>();
-    this.#zone.choose(name, type, ({ host: { addressName, ip } }) => {
+    this.#zone.choose(records, ({ host: { addressName, ip } }) => {
       if (added.has(addressName)) return true;
       added.add(addressName);
       return this.#writer.addAddress(Section.answer, HEADER_BYTES, ip);
@@ -94,15 +96,15 @@ export class Responder {
   }
 
   /** Adds the SRV records, and then as many addresses of their targets as fit. */
-  #addServices(name: string, domain: string): void {
+  #addServices({ records, isWeighted }: Found, domain: string): void {
     const added = new Set<string>(), targets = new Map<string, { at: number; host: Host }>();
-    this.#zone.choose(name, RecordType.SRV, ({ host, port }) => {
+    this.#zone.choose(records, ({ host, port, weight }) => {
       let target = `${this.#zone.nameOf(host)}.${domain}`;
       if (target.length > NAME_CHARS_MAX) target = `${host.addressName}.${domain}`;
       const record = `${port} ${target}`;
       if (added.has(record)) return true;
       added.add(record);
-      const at = this.#writer.addService(port, target);
+      const at = this.#writer.addService(isWeighted ? weight * WEIGHT_FACTOR : 1, port, target);
       if (at !== undefined) targets.set(target, { at, host });
       return at !== undefined;
     });

@@ -3,8 +3,9 @@ import type { Random } from "../base/ports.ts";
 import { NodeStatus } from "../memberlist/state/node_state.ts";
 import { MemberStatus } from "../serf/members/member.ts";
 import type { Serf } from "../serf/serf.ts";
-import { BRANCHES, type Host, recordsOf, withAncestors, type ZoneRecord } from "./names.ts";
+import { BRANCHES, type Host, readingsOf, recordsOf, type ZoneRecord } from "./names.ts";
 import { RecordType } from "./query.ts";
+import { RecordIndex } from "./record_index.ts";
 
 /**
  * The maximum number of records and names together. 10 000 members with 20 tags each need about half of it. Without a
@@ -12,20 +13,25 @@ import { RecordType } from "./query.ts";
  */
 const ENTRIES_MAX = 1_000_000;
 
+/** The types of records, in the order in which ANY prefers them. Its answer has only one type (RFC 8482). */
+const TYPES = [RecordType.A, RecordType.AAAA, RecordType.SRV];
+
+/** The records of one type that answer a query. There are none if the name has only other types. */
+export interface Found {
+  readonly records: ZoneRecord[];
+  /** True if a record of the service has a weight of its own. */
+  readonly isWeighted: boolean;
+}
+
 /** An index of the member list. It changes only in {@linkcode refresh}, and only for the members that have changed. */
 export class Zone {
   readonly #serf: Serf;
   readonly #random: Random;
   readonly #entriesMax: number;
   /** The records of each live member, and the revision of the member from which they were made. */
-  readonly #members = new Map<string, { readonly revision: number; readonly records: ZoneRecord[] }>();
-  /** The records by type and name, in any order. */
-  readonly #records = new Map<number, Map<string, ZoneRecord[]>>(
-    [RecordType.A, RecordType.AAAA, RecordType.SRV].map((type) => [type, new Map()]),
-  );
-  /** For each name that exists: the number of records at it and below it. */
-  readonly #names = new Map<string, number>(BRANCHES.map((name) => [name, Infinity]));
-  #recordCount = 0;
+  readonly #members = new Map<string, { readonly revision: number } & ReturnType<typeof recordsOf>>();
+  readonly #live = new RecordIndex();
+  readonly #failing = new RecordIndex();
   #revision = -1;
   /** The number of live members for which the zone has no room. */
   leftOut = 0;
@@ -41,21 +47,23 @@ export class Zone {
     const serf = this.#serf;
     if (this.#revision === serf.membersRevision) return;
     this.#revision = serf.membersRevision;
-    for (const [name, { revision, records }] of this.#members) {
+    for (const [name, { revision, live, failing }] of this.#members) {
       if (serf.member(name)?.revision === revision) continue;
       this.#members.delete(name);
-      for (const record of records) this.#remove(record);
+      for (const record of live) this.#live.remove(record);
+      for (const record of failing) this.#failing.remove(record);
     }
     this.leftOut = 0;
     for (const member of serf.members()) {
       if (member.status !== MemberStatus.alive || this.#members.has(member.name)) continue;
-      if (this.#recordCount + this.#names.size >= this.#entriesMax) {
+      if (BRANCHES.size + this.#live.size + this.#failing.size >= this.#entriesMax) {
         this.leftOut++;
         continue;
       }
       const records = recordsOf(member);
-      this.#members.set(member.name, { revision: member.revision, records });
-      for (const record of records) this.#add(record);
+      this.#members.set(member.name, { revision: member.revision, ...records });
+      for (const record of records.live) this.#live.add(record);
+      for (const record of records.failing) this.#failing.add(record);
     }
   }
 
@@ -64,19 +72,24 @@ export class Zone {
     return this.#members.size <= 1;
   }
 
-  /** True if the name has records, or names below it (RFC 8020). */
-  has(name: string): boolean {
-    return this.#names.has(name);
-  }
-
-  count(name: string, type: number): number {
-    return this.#records.get(type)?.get(name)?.length ?? 0;
+  /**
+   * @param fallsBack true to find the failing copies of a service that has no passing one.
+   * @returns undefined if the name does not exist: it has neither records nor names below it (RFC 8020).
+   */
+  find(name: string, type: number, fallsBack: boolean): Found | undefined {
+    const records = this.#live.get(name, type);
+    if (records.length > 0) return { records, isWeighted: this.#live.isWeighted(name) };
+    const found = findIn(this.#live, name, type) ??
+      (fallsBack ? findIn(this.#failing, name, type) : undefined);
+    const exists = BRANCHES.has(name) || this.#live.has(name) || fallsBack && this.#failing.has(name);
+    return found ?? (exists ? { records, isWeighted: false } : undefined);
   }
 
   /** A name that has the address of `host`, and no other. Names of members can differ in the case of letters only. */
   nameOf({ hostName, addressName }: Host): string {
     if (hostName === undefined) return addressName;
-    const count = this.count(hostName, RecordType.A) + this.count(hostName, RecordType.AAAA);
+    const count = this.#live.get(hostName, RecordType.A).length +
+      this.#live.get(hostName, RecordType.AAAA).length;
     return count === 1 ? hostName : addressName;
   }
 
@@ -84,8 +97,7 @@ export class Zone {
    * Gives records to `take` in random order, until it returns false. Leaves out suspected members, unless all are
    * suspected. It shuffles only as far as necessary, so a short answer about a large service is cheap.
    */
-  choose(name: string, type: number, take: (record: ZoneRecord) => boolean): void {
-    const records = this.#records.get(type)?.get(name) ?? [];
+  choose(records: ZoneRecord[], take: (record: ZoneRecord) => boolean): void {
     let isAnyTrusted = false;
     for (let i = 0; i < records.length; i++) {
       const other = i + this.#random.below(records.length - i), record = records[other]!;
@@ -97,28 +109,20 @@ export class Zone {
     }
     if (!isAnyTrusted) records.every(take);
   }
+}
 
-  #add(record: ZoneRecord): void {
-    const byName = this.#records.get(record.type)!, records = byName.get(record.name);
-    if (records === undefined) byName.set(record.name, [record]);
-    else records.push(record);
-    this.#tally(record, 1);
+/** The first reading that has records of any type decides. So A and SRV name the same members. */
+function findIn(index: RecordIndex, name: string, wanted: number): Found | undefined {
+  for (const { addressName, serviceName, values } of readingsOf(name)) {
+    const isSelected = ({ host }: ZoneRecord) => values.every((value) => host.values.includes(value));
+    const all = (type: number) => index.get(type === RecordType.SRV ? serviceName : addressName, type);
+    const first = TYPES.find((type) => all(type).some(isSelected));
+    if (first === undefined) continue;
+    const records = all(wanted === RecordType.ANY ? first : wanted);
+    return {
+      records: values.length === 0 ? records : records.filter(isSelected),
+      isWeighted: index.isWeighted(serviceName),
+    };
   }
-
-  #remove(record: ZoneRecord): void {
-    const byName = this.#records.get(record.type)!, records = byName.get(record.name)!;
-    records[records.indexOf(record)] = records.at(-1)!;
-    records.pop();
-    if (records.length === 0) byName.delete(record.name);
-    this.#tally(record, -1);
-  }
-
-  #tally(record: ZoneRecord, change: 1 | -1): void {
-    this.#recordCount += change;
-    for (const name of withAncestors(record.name)) {
-      const count = (this.#names.get(name) ?? 0) + change;
-      if (count === 0) this.#names.delete(name);
-      else this.#names.set(name, count);
-    }
-  }
+  return undefined;
 }

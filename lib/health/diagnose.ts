@@ -16,7 +16,7 @@ import { droppedPackets } from "./checks/packet_size.ts";
 import { openEncryption } from "./checks/open_encryption.ts";
 import { mergedClusters } from "./checks/merged_clusters.ts";
 import { restarts } from "./checks/restarts.ts";
-import { drains, failingChecks } from "./checks/services.ts";
+import { drains, failingChecks, servicesDown } from "./checks/services.ts";
 import { slowDisks } from "./checks/slow_disks.ts";
 import { slowNetwork } from "./checks/round_trips.ts";
 import { pauses } from "./checks/pauses.ts";
@@ -57,6 +57,7 @@ const OTHER_CHECKS: readonly Check[] = [
   reloads,
   slowDisks,
   failingChecks,
+  servicesDown,
   handlers,
   lostEvents,
   queues,

@@ -51,6 +51,7 @@ export const FINDING_CODES = [
   "reload-failed",
   "route-missing",
   "runs-dropped",
+  "service-down",
   "snapshot-failed",
   "stream-dropped",
   "tcp-inbound-blocked",

@@ -1,10 +1,12 @@
 /** Searches for members, in the dashboard and in `serf status -watch`. */
 import type { MemberReport } from "./report.ts";
 
+export const SERVICE_TERM = "service:";
+
 /**
  * Finds the members that match `search` and have the status `status`.
  *
- * @param search words that must all match. `role=web` matches a tag. A word without `=` matches the status, or a part of
+ * @param search words that must all match. `role=web` matches a tag, and `service:web` a copy in any state. A word without `=` matches the status, or a part of
  *   the name, of the address or of a tag's value. A word with spaces needs quotation marks.
  * @param status "" for members with any status.
  */
@@ -26,6 +28,10 @@ export function termsOf(search: string): string[] {
 }
 
 function matches(member: MemberReport, term: string): boolean {
+  if (term.startsWith(SERVICE_TERM)) {
+    const names = [...Object.keys(member.tags), ...(member.copies ?? []).map(({ service }) => service)];
+    if (names.some((name) => SERVICE_TERM + name.toLowerCase() === term)) return true;
+  }
   const equals = term.indexOf("=");
   if (equals > 0) {
     const key = term.slice(0, equals), value = term.slice(equals + 1);

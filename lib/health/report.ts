@@ -4,7 +4,7 @@
  */
 import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { LOSS } from "./loss_report.ts";
-import { SERVICE_CHECK } from "./service_checks.ts";
+import { DRAIN, SERVICE_CHECK, SERVICE_COPY } from "./service_checks.ts";
 import { SLOW_WRITE } from "./slow_write.ts";
 import { STORM } from "./traffic.ts";
 
@@ -32,6 +32,7 @@ export const MEMBER = objectOf({
     "What this agent saw when the status changed, for people. Missing if the member has announced its status itself.",
   ),
   tags: mapOf(TEXT),
+  copies: described(listOf(SERVICE_COPY), "The copies of its services. Missing if it cannot report them."),
   /** The version of the Serf protocol that the member uses. */
   protocol: NUMBER,
   version: described(TEXT, "The version of its program; '' while unknown, as for HashiCorp's agents."),
@@ -53,7 +54,7 @@ export const MEMBER = objectOf({
   tcpFailedAtMs: described(NUMBER, "When the last probe over TCP failed."),
   /** The error of the last failed probe over TCP. */
   tcpError: TEXT,
-}, ["reason", "returnedAtMs", "roundTripMs", "roundTripMaxMs"]);
+}, ["reason", "copies", "returnedAtMs", "roundTripMs", "roundTripMaxMs"]);
 
 /** The result of pings from an agent to another member, in several sizes over UDP, and over TCP. */
 export const LINK_CHECK = objectOf({
@@ -180,6 +181,7 @@ export const REPORT = objectOf({
     NUMBER,
     "When 'serf drain' removed the tags of the checks. Missing without a drain.",
   ),
+  drains: described(listOf(DRAIN), "The drains of single services and copies. Missing if there are none."),
   /** Undefined if the agent has no snapshot file. */
   snapshot: SNAPSHOT,
   /** Undefined if there was none. */
@@ -209,6 +211,7 @@ export const REPORT = objectOf({
   "encryption",
   "serviceChecks",
   "drainedAtMs",
+  "drains",
   "snapshot",
   "slowWrites",
   "storms",

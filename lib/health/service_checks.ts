@@ -1,5 +1,6 @@
 /** The state of an agent's checks of its services, as a part of its report. See checks.md. */
-import { described, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
+import { described, FLAG, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
+import { COPY_STATES } from "../base/service_copy.ts";
 import { durationText } from "./text.ts";
 
 export const SERVICE_CHECK = objectOf({
@@ -13,6 +14,20 @@ export const SERVICE_CHECK = objectOf({
   delayMs: described(NUMBER, "If it flaps: how long it must pass before its tags return. Otherwise 0."),
   runs: NUMBER,
   failures: described(NUMBER, "How many runs have failed."),
+  isExcused: described(
+    FLAG,
+    "True if it may fail: it has 'may_fail', or one of its tags is drained. Otherwise missing.",
+  ),
+}, ["isExcused"]);
+
+/** The drain of a service such as `web`, or of a copy such as `web=5001`. */
+export const DRAIN = objectOf({ target: TEXT, sinceMs: NUMBER });
+
+export const SERVICE_COPY = objectOf({
+  service: TEXT,
+  value: TEXT,
+  state: oneOf(...COPY_STATES),
+  weight: NUMBER,
 });
 
 export type ServiceCheck = Of<typeof SERVICE_CHECK>;
@@ -27,9 +42,27 @@ export function flapText(delayMs: number): string {
   return `It flaps, so it must pass for ${durationText(delayMs)} before its tags return`;
 }
 
-export function drainText(member: string, lengthMs: number): string {
-  return `${member} has been drained for ${
-    durationText(Math.max(0, lengthMs))
-  }, so it lacks the tags of its checks. ` +
-    "'serf drain -off' on that host gives them back.";
+interface Drained {
+  readonly name: string;
+  readonly writtenAtMs: number;
+  readonly drainedAtMs?: number | undefined;
+  readonly drains?: readonly Of<typeof DRAIN>[] | undefined;
+}
+
+/** One note for each drain of an agent. */
+export function drainTexts({ name, writtenAtMs, drainedAtMs, drains = [] }: Drained): string[] {
+  const since = (sinceMs: number) =>
+    `has been drained for ${durationText(Math.max(0, writtenAtMs - sinceMs))}`;
+  const whole = (sinceMs: number) =>
+    `${name} ${
+      since(sinceMs)
+    }, so it lacks the tags of its checks. 'serf drain -off' on that host gives them back.`;
+  return [
+    ...drainedAtMs === undefined ? [] : [whole(drainedAtMs)],
+    ...drains.map(({ target, sinceMs }) =>
+      `The service ${target} on ${name} ${
+        since(sinceMs)
+      }. 'serf drain -off ${target}' on that host ends that.`
+    ),
+  ];
 }

@@ -10,6 +10,7 @@ import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
 import type { Diagnosis } from "../health/finding.ts";
 import type { ClusterHistory } from "../health/history/schema.ts";
 import type { AgentReport } from "../health/report.ts";
+import type { Services } from "../health/services.ts";
 import type { RpcBackend } from "../rpc/rpc_backend.ts";
 import type { SerfEvent } from "../serf/events.ts";
 import type { KeyResult } from "../serf/keys/key_manager.ts";
@@ -28,6 +29,7 @@ import { readinessOf } from "./readiness.ts";
 export type HttpBackend = Pick<
   RpcBackend,
   | "report"
+  | "services"
   | "diagnose"
   | "findHistory"
   | "members"
@@ -59,6 +61,10 @@ export class AgentSource implements ClusterSource {
 
   report(): Promise<AgentReport> {
     return this.#agent.report();
+  }
+
+  services(name: string): Promise<Services> {
+    return this.#agent.services(name);
   }
 
   // deno-lint-ignore require-await

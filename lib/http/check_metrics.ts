@@ -1,7 +1,24 @@
-/** Metrics about the checks of an agent. */
+/** Metrics about the checks of an agent, and about the services of its cluster. */
+import { COPY_STATES } from "../base/service_copy.ts";
 import type { AgentReport } from "../health/report.ts";
 import type { ServiceCheck } from "../health/service_checks.ts";
+import { servicesOf } from "../health/services.ts";
 import type { Labelled, Metrics } from "./metric_text.ts";
+
+/** The maximum number of services that have metrics. Other members choose their names. */
+const SERVICES_MAX = 256;
+
+/** A cluster without services has none of these metrics. */
+export function serviceMetrics({ members }: AgentReport): Metrics {
+  const services = servicesOf(members).services.slice(0, SERVICES_MAX);
+  const values = services.flatMap(({ name, copies }) =>
+    [...COPY_STATES, "down"].map((state) => {
+      return [[name.toWellFormed(), state], copies.filter((copy) => copy.state === state).length] as const;
+    })
+  );
+  const about = "The number of copies of a service in the cluster, by their state.";
+  return services.length === 0 ? {} : { serf_service_copies: [about, { by: ["service", "state"], values }] };
+}
 
 /** An agent without checks has none of these metrics. */
 export function checkMetrics({ serviceChecks = [], drainedAtMs }: AgentReport): Metrics {
@@ -15,6 +32,10 @@ export function checkMetrics({ serviceChecks = [], drainedAtMs }: AgentReport): 
     serf_check_failing: [
       "1 while a check fails, else 0.",
       byCheck(({ status }) => Number(status === "failing")),
+    ],
+    serf_check_excused: [
+      "1 if a check may fail, because it has may_fail or is drained, else 0.",
+      byCheck(({ isExcused = false }) => Number(isExcused)),
     ],
     serf_check_failure_info: ["Why a check fails. The value is always 1.", {
       by: ["check", "cause"],

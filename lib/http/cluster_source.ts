@@ -9,6 +9,7 @@ import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
 import type { Diagnosis } from "../health/finding.ts";
 import type { ClusterHistory } from "../health/history/schema.ts";
 import type { AgentReport } from "../health/report.ts";
+import type { Services } from "../health/services.ts";
 
 /** The network coordinate of a member. The distance between two coordinates is a round-trip time in seconds. */
 export const COORDINATE = objectOf({
@@ -82,6 +83,8 @@ export interface QueryResult {
 /** The functions through which the HTTP server reads and changes the cluster. */
 export interface ClusterSource {
   report(): Promise<AgentReport>;
+  /** @param name of one service, with the reasons of its failures; "" for all. */
+  services(name: string): Promise<Services>;
   /** @returns why the agent is not ready, such as `The agent has not joined its cluster yet.`; "" if it is ready. */
   readiness(): Promise<string>;
   /**

@@ -5,6 +5,7 @@ import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, TEXT } from 
 import { DIAGNOSIS } from "../health/finding.ts";
 import { CLUSTER_HISTORY } from "../health/history/schema.ts";
 import { MEMBER, type MemberReport, REPORT } from "../health/report.ts";
+import { SERVICES } from "../health/services.ts";
 import { COORDINATE, KEYS } from "./cluster_source.ts";
 import { HttpError } from "./http_error.ts";
 import { openApiDocument } from "./openapi.ts";
@@ -100,11 +101,36 @@ export const ROUTES: readonly Route[] = [
   },
   {
     method: "GET",
+    path: "/v1/services",
+    command: "services",
+    summary: "The services of the cluster, with the state of each copy.",
+    schema: SERVICES,
+    answer: async ({ context }) => jsonResponse(await context.source.services("")),
+  },
+  {
+    method: "GET",
+    path: "/v1/services/{name}",
+    command: "services",
+    summary: "One service. Up to 32 members are asked why their copies fail.",
+    parameters: { name: "The name of the service." },
+    statuses: { 404: "No member has this service." },
+    schema: SERVICES,
+    async answer({ context, path }) {
+      const found = await context.source.services(path["name"]!);
+      if (found.services.length === 0) throw new HttpError(404, "No member has a service of this name.");
+      return jsonResponse(found);
+    },
+  },
+  {
+    method: "GET",
     path: "/v1/targets",
     command: "members",
     summary: "The alive and the failed members as targets for Prometheus (HTTP service discovery).",
-    parameters: { port: "The port from which Prometheus reads the metrics of each member.", tag: TAG },
-    required: ["port"],
+    parameters: {
+      port: "The port from which Prometheus reads the metrics of each member. Required without 'service'.",
+      service: "Lists each copy of this service, healthy or not, with its own port unless 'port' is given.",
+      tag: TAG,
+    },
     schema: TARGETS,
     answer: async ({ context, query }) =>
       jsonResponse(targetsOf((await context.source.report()).members, query)),

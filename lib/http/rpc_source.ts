@@ -7,6 +7,7 @@ import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
 import type { Diagnosis } from "../health/finding.ts";
 import type { ClusterHistory } from "../health/history/schema.ts";
 import type { AgentReport } from "../health/report.ts";
+import { type Services, servicesOf } from "../health/services.ts";
 import type { EventRecord, RpcClient } from "../rpc/rpc_client.ts";
 import { RpcError, RpcErrorText } from "../rpc/rpc_error.ts";
 import type {
@@ -54,6 +55,13 @@ export class RpcSource implements ClusterSource {
 
   report(): Promise<AgentReport> {
     return this.#ask((client) => client.report(), this.#foreign.report);
+  }
+
+  /** An agent that reports no copies does not have the command. */
+  async services(name: string): Promise<Services> {
+    const { members } = await this.report();
+    const hasCommand = name !== "" && members.some(({ copies }) => copies !== undefined);
+    return hasCommand ? await (await this.#client()).services(name) : servicesOf(members, name);
   }
 
   async readiness(): Promise<string> {

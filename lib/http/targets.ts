@@ -3,25 +3,37 @@ import { joinHostPort, parseIp } from "../base/address.ts";
 import { splitHostPort } from "../base/host_port.ts";
 import { listOf, mapOf, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { MemberReport } from "../health/report.ts";
-import { portNumber, refuseOthers, tagFilter } from "./parameters.ts";
+import { servicesOf } from "../health/services.ts";
+import { HttpError } from "./http_error.ts";
+import { portNumber, refuseOthers, single, tagFilter } from "./parameters.ts";
 
 export const TARGETS = listOf(objectOf({ targets: listOf(TEXT), labels: mapOf(TEXT) }));
 
 /**
- * Lists the members that match all parameters `tag`, each at the port `port`. Failed members are included, because
+ * Lists the members that match all parameters `tag`, each at the port `port`, or their copies of a service. Failed members are included, because
  * Prometheus raises no alert for a target that disappears. Members that left on purpose are not.
  * @throws {HttpError} 400.
  */
 export function targetsOf(members: readonly MemberReport[], query: URLSearchParams): Of<typeof TARGETS> {
-  refuseOthers(query, ["port", "tag"]);
-  const port = portNumber(query), hasTags = tagFilter(query);
+  refuseOthers(query, ["port", "service", "tag"]);
+  const service = single(query, "service"), hasTags = tagFilter(query);
+  if (service === "") throw new HttpError(400, "Write the name of a service as the parameter 'service'.");
+  const port = service !== undefined && !query.has("port") ? undefined : portNumber(query);
   const isWanted = ({ status, tags }: MemberReport) => ["alive", "failed"].includes(status) && hasTags(tags);
   return members.filter(isWanted).flatMap((member) => {
-    const { host } = splitHostPort(member.address);
+    const { host } = splitHostPort(member.address), labels = labelsOf(member);
     // An agent can know a member whose address it has not heard yet.
-    return parseIp(host) === undefined
-      ? []
-      : [{ targets: [joinHostPort(host, port)], labels: labelsOf(member) }];
+    if (parseIp(host) === undefined) return [];
+    if (service === undefined) return { targets: [joinHostPort(host, port!)], labels };
+    return (servicesOf([member], service).services[0]?.copies ?? []).flatMap(
+      ({ port: own, value, state }) => {
+        const ofCopy = { __meta_serf_service: service, __meta_serf_value: value, __meta_serf_state: state };
+        const used = port ?? own;
+        return used === undefined
+          ? []
+          : { targets: [joinHostPort(host, used)], labels: { ...labels, ...ofCopy } };
+      },
+    );
   });
 }
 

@@ -42,6 +42,7 @@ export function createPlatform(): Platform {
     hasInterface,
     defaultRoute,
     socketLimits,
+    uptimeMs: () => Deno.osUptime() * 1_000,
     systemMonotonicUs: async () => (await import("./process/c_library.ts")).systemMonotonicUs(),
     listenStream,
     bindService: async (host, port) =>

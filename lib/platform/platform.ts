@@ -304,6 +304,8 @@ export interface Platform {
    * can use. Only the first call does this. Further calls return the same limits.
    */
   socketLimits(): Promise<SocketLimits>;
+  /** The time since the host has booted, in steps of a second. */
+  uptimeMs(): number;
   /** The system's monotonic time in microseconds, which other processes can compare; undefined if it is unknown. */
   systemMonotonicUs(): Promise<number | undefined>;
   /**

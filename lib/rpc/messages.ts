@@ -195,6 +195,13 @@ export const RPC_COMMANDS = {
   "reload": { reply: record({ faults: ["Faults", list(text)], notes: ["Notes", list(text)] }) },
   /** True ends the drain. The reply has lines for the user. HashiCorp's agents do not have this command. */
   "drain": { request: single("Off", flag), reply: single("Notes", list(text)) },
+  /** Like `drain`, for single services and copies. An older agent would ignore a further field of `drain`. */
+  "drain-services": {
+    request: record({ isOff: ["Off", flag], targets: ["Services", list(text)] }),
+    reply: single("Notes", list(text)),
+  },
+  /** The name of a service, or "" for all. The reply has Services in JSON. */
+  "services": { request: single("Name", text), reply: single("Services", text) },
   /** An AgentReport in JSON. HashiCorp's agents do not have this command. */
   "report": { reply: single("Report", text) },
   /**

@@ -1,5 +1,5 @@
 /**
- * Handles the RPC commands `report`, `diagnose` and `history`, which HashiCorp's agents do not have. The replies contain
+ * Handles the RPC commands `report`, `services`, `diagnose` and `history`, which HashiCorp's agents do not have. The replies contain
  * JSON in a string.
  */
 import { errorText } from "../base/error_text.ts";
@@ -16,6 +16,8 @@ const RELEASED_KINDS: readonly string[] =
 export const REPORT_HANDLERS = {
   report: (session, seq) =>
     replyWithJson(session, seq, RPC_COMMANDS.report.reply, () => session.context.backend.report()),
+  services: (session, seq, name) =>
+    replyWithJson(session, seq, RPC_COMMANDS.services.reply, () => session.context.backend.services(name)),
   diagnose: (session, seq, all) =>
     replyWithJson(session, seq, RPC_COMMANDS.diagnose.reply, () => session.context.backend.diagnose(all)),
   history: (session, seq, { skipsUnknown, ...period }) =>

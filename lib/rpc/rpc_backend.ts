@@ -8,6 +8,7 @@ import type { Coordinate } from "../coordinate/coordinate.ts";
 import type { MetricsSink } from "../base/metrics.ts";
 import type { Logger, LogLevel } from "../base/ports.ts";
 import type { Diagnosis } from "../health/finding.ts";
+import type { Services } from "../health/services.ts";
 import type { AgentReport } from "../health/report.ts";
 import type { SerfEvent } from "../serf/events.ts";
 import type { KeyResult } from "../serf/keys/key_manager.ts";
@@ -57,14 +58,16 @@ export interface RpcBackend {
   forceLeave(node: string, prune: boolean): Promise<void>;
   /** Removes the agent's tags `remove`. Then adds or changes the tags `set`. */
   setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void>;
-  /** `drain` removes the tags of all checks, or gives them back. It returns what the user should know. */
-  readonly tags: { drain(isOn: boolean): Promise<readonly string[]> };
+  /** `drain` takes services out, all without a target, or gives them back. It returns what the user should know. */
+  readonly tags: { drain(isOn: boolean, targets: readonly string[]): Promise<readonly string[]> };
   /** Reads the configuration files again. Resolves also if the agent refuses them. */
   reload(): Promise<ReloadResult>;
   /** Returns the statistics by section. Returns the same object for a section until one of its values changes. */
   stats(): Readonly<Record<string, Readonly<Record<string, string>>>>;
   /** Returns what the agent knows about the cluster and about itself. */
   report(): Promise<AgentReport>;
+  /** @param name of one service; "" for all. */
+  services(name: string): Promise<Services>;
   /**
    * Searches for problems in the cluster.
    * @param all true to check many links between members, false to check only a few.

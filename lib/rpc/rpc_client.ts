@@ -12,6 +12,7 @@ import type { Coordinate } from "../coordinate/coordinate.ts";
 import type { Diagnosis } from "../health/finding.ts";
 import type { ClusterHistory } from "../health/history/schema.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
+import type { Services } from "../health/services.ts";
 import type { AgentReport } from "../health/report.ts";
 import type { Platform, StreamConnection } from "../platform/platform.ts";
 import { MsgpackReader } from "../wire/msgpack_reader.ts";
@@ -167,9 +168,16 @@ export class RpcClient {
     });
   }
 
-  /** Removes the tags of the agent's checks, or gives them back. @returns lines for the user. */
-  drain(isOn: boolean): Promise<ReplyOf<"drain">> {
-    return this.#call("drain", !isOn);
+  /** Takes services of the agent out, all without a target, or gives them back. @returns lines for the user. */
+  drain(isOn: boolean, targets: readonly string[] = []): Promise<ReplyOf<"drain">> {
+    return targets.length === 0
+      ? this.#call("drain", !isOn)
+      : this.#call("drain-services", { isOff: !isOn, targets });
+  }
+
+  /** @param name of one service; "" for all. */
+  async services(name: string): Promise<Services> {
+    return JSON.parse(await this.#call("services", name));
   }
 
   /** Returns the agent's statistics: sections of names and values. */

@@ -94,13 +94,8 @@ const HANDLERS: Handlers = {
   tags: (session, seq, { set, remove }) =>
     replyWhenDone(session, seq, session.context.backend.setTags(set, remove)),
 
-  async drain(session, seq, isOff) {
-    let notes: readonly string[] = [];
-    const error = await outcomeOf(
-      session.context.backend.tags.drain(!isOff).then((all) => void (notes = all)),
-    );
-    session.resume(() => RPC_COMMANDS.drain.reply.write(session.reply(seq, error), notes));
-  },
+  drain: (session, seq, isOff) => drain(session, seq, isOff, []),
+  "drain-services": (session, seq, { isOff, targets }) => drain(session, seq, isOff, targets),
 
   reload: (session, seq) =>
     session.replyBeforeRevocation(async () => {
@@ -213,4 +208,17 @@ async function replyWhenDone(session: RpcSession, seq: Seq, work: Promise<void>)
 /** Resolves to the text of the error, or to "" if `work` succeeds. */
 function outcomeOf(work: Promise<void>): Promise<string> {
   return work.then(() => "", errorText);
+}
+
+async function drain(
+  session: RpcSession,
+  seq: Seq,
+  isOff: boolean,
+  targets: readonly string[],
+): Promise<void> {
+  let notes: readonly string[] = [];
+  const error = await outcomeOf(
+    session.context.backend.tags.drain(!isOff, targets).then((all) => void (notes = all)),
+  );
+  session.resume(() => RPC_COMMANDS.drain.reply.write(session.reply(seq, error), notes));
 }

@@ -367,7 +367,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
 
   #handle(command: ServedCommand): void {
     const { command: name, seq } = this.#header, request = command.request?.read(this.context.reader);
-    const flag = name === "drain" && request === true ? " -off" : "";
+    const isOff = name === "drain-services" ? (request as RequestOf<typeof name>).isOff : request === true;
+    const flag = name.startsWith("drain") && isOff ? " -off" : "";
     if (this.#token !== undefined) this.context.audit.onCommand(name, this.#token, this.remote, flag);
     const pending = command.handle(this, seq, request);
     if (pending !== undefined) this.#pending = pending;

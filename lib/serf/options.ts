@@ -2,6 +2,7 @@
 import { OptionError } from "../base/errors.ts";
 import { META_BYTES_MAX } from "../memberlist/state/node_state.ts";
 import { type MemberlistOptions, type ProfileName, resolveMemberlistOptions } from "../memberlist/options.ts";
+import type { ServiceCopy } from "../base/service_copy.ts";
 import { encodeTags } from "./members/tags.ts";
 import { SERF_DEFAULTS } from "./option_defaults.ts";
 
@@ -19,6 +20,8 @@ export interface SerfOptions {
   readonly memberlist: MemberlistOptions;
   /** The local node's tags; at most 512 bytes when encoded. @default {an empty map} */
   readonly tags: ReadonlyMap<string, string>;
+  /** The copies of the local node's services. @default {none} */
+  readonly copies?: readonly ServiceCopy[];
   /**
    * The maximum time that a leave, a force-leave or a change of tags waits until its message has been sent.
    * @default {5000}

@@ -26,6 +26,7 @@ import type { SnapshotFault } from "./snapshot/snapshot.ts";
 import { createSerfParts, type SerfParts } from "./serf_parts.ts";
 import type { SerfPorts } from "./serf_ports.ts";
 import { SerfStats } from "./stats.ts";
+import type { ServiceCopy } from "../base/service_copy.ts";
 import { encodeMeta } from "./members/tags.ts";
 
 /** Number of entries in some of Serf's collections. */
@@ -109,7 +110,7 @@ export class Serf {
     this.#parts.eventLog.start(this.#recovery);
     this.memberlist.start(
       { router, broadcasts, states, coordinates, nodeEvents, conflicts, intents, callers },
-      encodeMeta(tags, options.memberlist.delegateProtocol),
+      encodeMeta(tags, options.memberlist.delegateProtocol, options.copies),
     );
     this.#parts.reaper.start();
     if (this.#recovery === undefined) onRejoined();
@@ -248,17 +249,21 @@ export class Serf {
   }
 
   /**
-   * Replaces the tags of the local node, and sends them to the other members.
+   * Replaces the tags of the local node and the copies of its services, and sends them to the other members.
    *
    * @param done called when the tags were sent, or with an error if this took too long. The node keeps the new tags
    *   even after this error.
    * @throws {SizeLimitError} when the tags are too long.
    * @throws {StateError} after leave or shutdown.
    */
-  setTags(tags: ReadonlyMap<string, string>, done: (error?: Error) => void): void {
+  setTags(
+    tags: ReadonlyMap<string, string>,
+    done: (error?: Error) => void,
+    copies: readonly ServiceCopy[] = [],
+  ): void {
     const { state, options } = this.#engine;
     if (state !== "alive") throw new StateError("Tags can't be set after Leave or Shutdown");
-    const meta = encodeMeta(tags, options.memberlist.delegateProtocol);
+    const meta = encodeMeta(tags, options.memberlist.delegateProtocol, copies);
     if (meta.length > META_BYTES_MAX) throw new SizeLimitError(TAGS_TOO_LONG_TEXT);
     this.#engine.tags = new Map(tags);
     this.memberlist.updateMeta(meta, options.broadcastTimeoutMs, this.#pending.guard(done, wasShutDown));

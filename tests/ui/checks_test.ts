@@ -31,7 +31,7 @@ Deno.test({
             Object.assign(diagnosis, { findings: findings.filter(({ code }) => code === "check-failing") });
             const { name, address } = report.members[0]!, entries = page.locator(".timeline li");
             await entries.first().waitFor();
-            const text = page.getByText(/The check `web` has failed on .* for 4 min: HTTP status 503\./);
+            const text = page.getByText(/The check web has failed on .* for 4 min: HTTP status 503\./);
             source.emit({ event: "member-update", atMs: Date.now(), members: [{ name, address, tags: {} }] });
             await entries.getByText(/changed/).first().waitFor();
             equal(await text.count(), 0);

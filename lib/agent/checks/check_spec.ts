@@ -1,12 +1,11 @@
-/** A check in the configuration, and the rules for its tags. See checks.md. */
+/** A check in the configuration. See checks.md. */
 import { attempt } from "../../base/attempt.ts";
-import { parseGoDuration } from "../../base/go_duration.ts";
 import { isObject, type JsonObject } from "../../base/go_json.ts";
 import { parsePort, splitHostPort, withLoopback } from "../../base/host_port.ts";
-import { META_BYTES_MAX } from "../../memberlist/state/node_state.ts";
-import { encodeTags } from "../../serf/members/tags.ts";
-import { ConfigError } from "../config/config_error.ts";
-import { booleanOf, check, countOf, type ObjectKeys, readObject } from "../config/object_keys.ts";
+import { WEIGHT_MAX } from "../../base/service_copy.ts";
+import type { Files } from "../../platform/platform.ts";
+import { ConfigError, orExplain } from "../config/config_error.ts";
+import { booleanOf, check, countOf, durationOf, type ObjectKeys, readObject } from "../config/object_keys.ts";
 
 export type Tags = ReadonlyMap<string, string>;
 
@@ -20,7 +19,16 @@ export interface CheckSpec {
   readonly intervalMs: number;
   readonly timeoutMs: number;
   readonly threshold: number;
+  readonly weight: number | undefined;
+  readonly mayFail: boolean;
+  /** The values can be secrets. */
+  readonly headers: Readonly<Record<string, string>>;
   readonly skipsVerify: boolean;
+  /** The next three are "" if they are not set. */
+  readonly serverName: string;
+  readonly caFile: string;
+  /** The content of `caFile`. */
+  readonly authorities: string;
 }
 
 const KINDS = ["http", "tcp", "command"] as const;
@@ -28,6 +36,8 @@ const KINDS = ["http", "tcp", "command"] as const;
 const CHECKS_MAX = 64;
 const NAME_LENGTH_MAX = 64;
 const THRESHOLD_MAX = 100;
+/** RFC 9110, 5.1. The excluded headers would change how the request ends. */
+const HEADER_NAME = /^(?!(?:connection|content-length|transfer-encoding)$)[\w!#$%&'*+.^`|~-]+$/i;
 
 const DEFAULTS: CheckSpec = {
   name: "",
@@ -37,7 +47,13 @@ const DEFAULTS: CheckSpec = {
   intervalMs: 5_000,
   timeoutMs: 2_000,
   threshold: 2,
+  weight: undefined,
+  mayFail: false,
+  headers: {},
   skipsVerify: false,
+  serverName: "",
+  caFile: "",
+  authorities: "",
 };
 
 /** The keys of a check, in the order of docs/configuration.md. */
@@ -106,17 +122,65 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
       `How many results in a row change the state of the check, from 1 to ${THRESHOLD_MAX}. The default is 2.`,
     read: (value) => ({ threshold: countOf(value, THRESHOLD_MAX) }),
   },
+  weight: {
+    type: "integer",
+    about:
+      `The share of the requests for this copy in SRV records, from 1 to ${WEIGHT_MAX}. The default is 100.`,
+    read: (value) => ({ weight: countOf(value, WEIGHT_MAX) }),
+  },
+  may_fail: {
+    type: "boolean",
+    about: "If true, it is normal that the check fails, as for 'is the primary'. Nobody is warned of that.",
+    read: (value) => ({ mayFail: booleanOf(value) }),
+  },
+  headers: {
+    type: "object of strings",
+    about: "Headers of the HTTP request, such as 'Host' or 'Authorization'. Their values are secrets.",
+    read(value) {
+      check(isObject(value), 'an object of strings, such as {"Host": "shop.example.com"}');
+      for (const [name, text] of Object.entries(value)) {
+        check(
+          HEADER_NAME.test(name),
+          "an object with names of headers, other than Connection and those about a body",
+        );
+        check(
+          typeof text === "string" && !/\p{Cc}/u.test(text),
+          `an object with one line of text for '${name}'`,
+        );
+      }
+      return { headers: value as Record<string, string> };
+    },
+  },
   tls_skip_verify: {
     type: "boolean",
-    about: "If true, an 'https://' check accepts every certificate.",
+    about: "If true, an 'https://' check does not verify the name and the authority of the certificate.",
     read: (value) => ({ skipsVerify: booleanOf(value) }),
+  },
+  tls_server_name: {
+    type: "string",
+    about:
+      "The name that the check asks the server for, and that its certificate must have. The default is the URL's.",
+    read(value) {
+      check(typeof value === "string" && /^[\w.-]{1,253}$/.test(value), 'a name such as "shop.example.com"');
+      return { serverName: value };
+    },
+  },
+  tls_ca_file: {
+    type: "string",
+    about:
+      "A PEM file with the authorities that the check trusts, in place of the usual ones. A reload reads it again.",
+    read(value) {
+      check(typeof value === "string" && value !== "", "the path of a file");
+      return { caFile: value };
+    },
   },
 };
 
 /** @throws {ConfigError} `Invalid check: unknown key 'intervall'. Did you mean 'interval'?` */
-export function parseChecks(objects: readonly JsonObject[]): CheckSpec[] {
+export function parseChecks(objects: readonly JsonObject[], files: Pick<Files, "readText">): CheckSpec[] {
   if (objects.length > CHECKS_MAX) throw new ConfigError(`An agent can have at most ${CHECKS_MAX} checks`);
-  const specs = objects.map(parseCheck), taken = new Set<string>();
+  const specs = objects.map((object) => withAuthorities(parseCheck(object), files)),
+    taken = new Set<string>();
   for (const { name } of specs) {
     if (taken.has(name)) throw new ConfigError(`Two checks have the name '${name}'. Rename one of them`);
     if (name !== "") taken.add(name);
@@ -147,39 +211,20 @@ function parseCheck(object: JsonObject): CheckSpec {
       "Invalid check: 'tls_skip_verify' needs 'http' with a URL that begins with https://",
     );
   }
+  if (given.includes("headers") && spec.kind !== "http") {
+    throw new ConfigError("Invalid check: 'headers' needs 'http'");
+  }
+  if (spec.serverName + spec.caFile !== "" && !spec.target.startsWith("https:")) {
+    throw new ConfigError(
+      "Invalid check: 'tls_server_name' and 'tls_ca_file' need a URL that begins with https://",
+    );
+  }
   return spec;
 }
 
-function durationOf(value: unknown, least: string, most: string): number {
-  const durationMs = typeof value === "string" ? attempt(() => parseGoDuration(value)) ?? 0 : 0;
-  const isValid = durationMs >= parseGoDuration(least) && durationMs <= parseGoDuration(most);
-  check(isValid, `a duration such as "1s", from ${least} to ${most}`);
-  return durationMs;
-}
-
-/**
- * Makes sure that all checks can pass at the same time: each tag has one value, and all tags fit.
- * @param own the tags of the agent that depend on no check.
- * @throws {ConfigError} that names the tag, or says how long the tags are.
- */
-export function requireRoom(specs: readonly CheckSpec[], own: Tags, protocol: number): void {
-  const all = new Map(own);
-  for (const { name, tags } of specs) {
-    for (const [key, value] of tags) {
-      if (own.has(key)) {
-        throw new ConfigError(
-          `The tag '${key}' belongs to the check '${name}', but is also in 'tags' or in the tags file. Remove it there`,
-        );
-      }
-      if ((all.get(key) ?? value) !== value) {
-        throw new ConfigError(`Two checks have the tag '${key}' with different values. Give it one value`);
-      }
-      all.set(key, value);
-    }
-  }
-  const { length } = encodeTags(all, protocol & 0xff);
-  if (specs.length === 0 || length <= META_BYTES_MAX) return;
-  throw new ConfigError(
-    `With the tags of all checks, the tags have ${length} bytes, and the limit is ${META_BYTES_MAX}. Shorten or remove some`,
-  );
+function withAuthorities(spec: CheckSpec, files: Pick<Files, "readText">): CheckSpec {
+  if (spec.caFile === "") return spec;
+  const authorities = orExplain("Invalid check: 'tls_ca_file'", () => files.readText(spec.caFile));
+  if (authorities.includes("-----BEGIN CERTIFICATE-----")) return { ...spec, authorities };
+  throw new ConfigError(`Invalid check: 'tls_ca_file': ${spec.caFile} has no certificate in the format PEM`);
 }

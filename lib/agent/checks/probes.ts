@@ -49,7 +49,7 @@ const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
   },
 
   // `fetch` does not fit. It obeys HTTP_PROXY, refuses some ports, and cannot accept every certificate.
-  async http({ target, timeoutMs, skipsVerify }, platform, canceled) {
+  async http({ target, timeoutMs, headers, skipsVerify, serverName, authorities }, platform, canceled) {
     const url = new URL(target), host = url.hostname.replace(/^\[|\]$/g, "");
     const isTls = url.protocol === "https:", port = Number(url.port || (isTls ? 443 : 80));
     const connection = await platform.dialStream(host, port, timeoutMs, canceled);
@@ -57,8 +57,10 @@ const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
     let stream: ClientStream = connection;
     try {
       canceled.throwIfAborted();
-      if (isTls) stream = await platform.startTls(connection, { host, skipsVerify });
-      stream.write(requestFor(url));
+      if (isTls) {
+        stream = await platform.startTls(connection, { host: serverName || host, skipsVerify, authorities });
+      }
+      stream.write(requestFor(url, headers));
       const status = await readStatus(stream);
       // A connection that is closed with unread bytes is reset, and many servers log that.
       await waitAtMost(platform.clock, skipRest(stream).catch(() => {}), Math.min(REST_MS, timeoutMs / 4));
@@ -70,19 +72,24 @@ const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
   },
 };
 
-function requestFor({ host, pathname, search, username, password }: URL): Uint8Array {
+function requestFor(
+  { host, pathname, search, username, password }: URL,
+  own: CheckSpec["headers"],
+): Uint8Array {
   // A URL has only ASCII. btoa() takes one character for each byte.
   const user = `${username}:${password}`
     .replace(/%([0-9a-f]{2})/gi, (_, hex) => String.fromCharCode(parseInt(hex, 16)));
-  return encodeText([
-    `GET ${pathname}${search} HTTP/1.1`,
-    `Host: ${host}`,
-    "User-Agent: serf-check",
-    "Accept: */*",
-    "Connection: close",
-    ...user === ":" ? [] : [`Authorization: Basic ${btoa(user)}`],
-    "\r\n",
-  ].join("\r\n"));
+  const usual = {
+    "Host": host,
+    "User-Agent": "serf-check",
+    "Accept": "*/*",
+    "Connection": "close",
+    ...user !== ":" && { Authorization: `Basic ${btoa(user)}` },
+  };
+  const lines = new Map(
+    [usual, own].flatMap(Object.entries).map(([name, value]) => [name.toLowerCase(), `${name}: ${value}`]),
+  );
+  return encodeText([`GET ${pathname}${search} HTTP/1.1`, ...lines.values(), "\r\n"].join("\r\n"));
 }
 
 /** @throws {Error} if the server sends no status. */

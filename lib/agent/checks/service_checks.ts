@@ -1,25 +1,29 @@
-/** The checks of an agent, and its drain. They decide which of the checks' tags exist. See checks.md. */
+/** The checks of an agent, and its drains. They decide the states of its services. See checks.md. */
 import { errorText } from "../../base/error_text.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
+import { portsOf, type ServiceCopy } from "../../base/service_copy.ts";
 import { wallMsAt } from "../../base/wall_time.ts";
 import { type CheckChange, flapText, type ServiceCheck } from "../../health/service_checks.ts";
 import type { DiskWatch } from "../disk_watch.ts";
-import { CheckFile, type ChecksReport } from "./check_file.ts";
+import { CheckFile, type ChecksReport, type FileHost } from "./check_file.ts";
 import { CheckRunner } from "./check_runner.ts";
-import { type CheckSpec, requireRoom, type Tags } from "./check_spec.ts";
+import type { CheckSpec, Tags } from "./check_spec.ts";
 import { CheckState } from "./check_state.ts";
+import { allTagsOf, copiesOf, requireRoom } from "./copies.ts";
+import { ALL, covers, Drains } from "./drains.ts";
 import type { ProbePlatform } from "./probes.ts";
 import { finished } from "../timing.ts";
 
-export { parseChecks, requireRoom } from "./check_spec.ts";
+export { parseChecks } from "./check_spec.ts";
+export { requireRoom } from "./copies.ts";
 
 export interface ChecksOwner {
-  readonly platform: ProbePlatform;
+  readonly platform: ProbePlatform & FileHost;
   readonly disk: Pick<DiskWatch, "open">;
   readonly logger: Logger;
-  /** Gossips {@linkcode ServiceChecks.tags}. Resolves when they are sent. */
+  /** Gossips {@linkcode ServiceChecks.copies} and their tags. Resolves when they are sent. */
   publish(): Promise<void>;
-  /** Writes a change into the history. @param name of the check; "" for a drain. */
+  /** Writes a change into the history. @param name of the check, or the target of the drain. */
   record(change: CheckChange, name: string, reason: string): void;
 }
 
@@ -31,29 +35,25 @@ interface Check {
 
 export class ServiceChecks {
   readonly #owner: ChecksOwner;
-  #file: CheckFile | undefined = undefined;
+  readonly #file: CheckFile | undefined;
+  readonly #drains: Drains;
   #checks: readonly Check[] = [];
   /** The tags of the agent at the last reload. A check without a result does not take them away. */
   #atReload: Tags = new Map();
-  /** When the drain began, by the monotonic clock. Undefined without a drain. */
-  #drainedMs: number | undefined = undefined;
-  /** Counts the calls that begin a drain. */
-  #drains = 0;
+  /** For each call that ends drains and waits for new results: the targets that were drained again meanwhile. */
+  readonly #endings = new Set<string[]>();
   #isRunning = false;
 
   /**
-   * Restores the drain, and the last results of `specs`. Runs no check before {@linkcode start}.
+   * Restores the drains, and the last results of `specs`. Runs no check before {@linkcode start}.
    * @param snapshotPath "" if nothing is saved.
    */
   static async open(owner: ChecksOwner, snapshotPath: string, specs: readonly CheckSpec[]) {
-    const checks = new ServiceChecks(owner), { clock } = owner.platform;
-    if (snapshotPath !== "") {
-      checks.#file = new CheckFile(owner.logger);
-      await checks.#file.open(`${snapshotPath}.checks`, clock, owner.disk, () => checks.report());
-    }
-    const { serviceChecks = [], drainedAtMs } = checks.#file?.saved ?? {};
+    const { clock } = owner.platform,
+      file = snapshotPath === "" ? undefined : new CheckFile(owner.platform, owner.logger);
+    await file?.open(`${snapshotPath}.checks`, owner.disk, () => checks.report());
+    const checks: ServiceChecks = new ServiceChecks(owner, file), { serviceChecks = [] } = file?.saved ?? {};
     const monotonic = (atMs: number) => clock.nowMs() - Math.max(0, clock.wallMs() - atMs);
-    if (drainedAtMs !== undefined) checks.#drainedMs = monotonic(drainedAtMs);
     checks.#checks = specs.map((spec) => {
       const last = serviceChecks.find(({ name, tags }) =>
         name === spec.name && hasAll(new Map(Object.entries(tags)), spec.tags)
@@ -65,8 +65,10 @@ export class ServiceChecks {
     return checks;
   }
 
-  private constructor(owner: ChecksOwner) {
+  private constructor(owner: ChecksOwner, file: CheckFile | undefined) {
     this.#owner = owner;
+    this.#file = file;
+    this.#drains = new Drains(owner.platform.clock, file?.saved ?? {});
   }
 
   get specs(): CheckSpec[] {
@@ -75,39 +77,34 @@ export class ServiceChecks {
 
   /** The tags of all checks, also those that do not exist now. */
   get configuredTags(): Record<string, string> {
-    return Object.fromEntries(this.#checks.flatMap(({ spec }) => [...spec.tags]));
+    return Object.fromEntries(allTagsOf(this.specs));
   }
 
-  /** The tags that exist now. A tag of several checks needs all of them to pass. */
-  get tags(): Tags {
-    if (this.#drainedMs !== undefined) return new Map();
-    const tags = new Map(this.#checks.flatMap(({ spec }) => [...spec.tags]));
-    for (const { spec, state } of this.#checks) {
-      for (const [key, value] of spec.tags) {
-        const stays = state.status === "unknown"
-          ? this.#atReload.get(key) === value
-          : state.status === "passing";
-        if (!stays) tags.delete(key);
-      }
-    }
-    return tags;
+  get copies(): ServiceCopy[] {
+    return copiesOf(this.specs, (index, service, value) => {
+      const { spec, state: { status } } = this.#checks[index]!, before = this.#atReload.get(service);
+      if (this.#drains.covers(service, value)) return "drained";
+      if (status !== "unknown") return status === "failing" && spec.mayFail ? "standby" : status;
+      return before === value || portsOf(before ?? "").includes(Number(value)) ? "passing" : "unknown";
+    });
   }
 
   start(): void {
     this.#isRunning = true;
-    if (this.#drainedMs !== undefined) {
-      this.#log(
-        LogLevel.warn,
-        "This agent is still drained. 'serf drain -off' gives the tags of its checks back",
-      );
+    for (const target of this.#drains.targets) {
+      const text = target === ALL
+        ? "This agent is still drained. 'serf drain -off' gives the tags of its checks back"
+        : `The service ${target} is still drained. 'serf drain -off ${target}' ends that`;
+      this.#log(LogLevel.warn, text);
     }
+    if (this.#checks.length > 0) this.#file?.save();
     for (const { runner } of this.#checks) void runner.runNow();
   }
 
-  stop(): void {
+  stop(hasLeft = false): void {
     this.#isRunning = false;
     for (const { runner } of this.#checks) runner.stop();
-    this.#file?.close();
+    this.#file?.close(hasLeft);
   }
 
   /** @throws {Error} if a check has one of the tags. */
@@ -146,18 +143,23 @@ export class ServiceChecks {
   }
 
   /**
-   * Begins or ends a drain. Resolves when the tags are sent and the drain is saved.
+   * Begins or ends drains. Resolves when the tags are sent and the drains are saved.
+   * @param targets services and copies; none for all.
    * @returns what the user should know.
    * @throws {Error} that says whether the agent is drained.
    */
-  async drain(isOn: boolean): Promise<string[]> {
-    if (isOn) this.#drains++;
-    else if (this.#drainedMs !== undefined) await this.#runAfterDrain();
-    if (isOn !== (this.#drainedMs !== undefined)) {
-      this.#drainedMs = isOn ? this.#owner.platform.clock.nowMs() : undefined;
-      this.#log(LogLevel.info, isOn ? "Drained: the tags of all checks are removed" : "The drain has ended");
-      this.#owner.record(isOn ? "drained" : "undrained", "", "");
+  async drain(isOn: boolean, targets: readonly string[] = []): Promise<string[]> {
+    const unknown = targets.find((target) =>
+      target === ALL ||
+      this.#guarding([target]).length === 0 && (isOn || this.#drains.within(target).length === 0)
+    );
+    if (unknown !== undefined) {
+      const known = [...allTagsOf(this.specs)].map(([key, value]) => `${key}=${value}`).join(", ");
+      throw new Error(`This agent has no service '${unknown}'. Its checks have the tags ${known}`);
     }
+    const named = targets.length === 0 ? [ALL] : targets;
+    if (isOn) this.#begin(named);
+    else await this.#end(named.flatMap((target) => this.#drains.within(target)));
     const fail = (what: string) => (error: unknown) => {
       throw new Error(`The drain has ${isOn ? "begun" : "ended"}, but ${what}: ${errorText(error)}`);
     };
@@ -168,30 +170,63 @@ export class ServiceChecks {
     if (isOn) {
       return this.#file === undefined ? ["The agent has no snapshot, so a restart ends the drain"] : [];
     }
-    return this.#checks.filter(({ state }) => state.status === "failing")
-      .map(({ spec, state }) => `The check '${spec.name}' fails, so its tags stay away: ${state.reason}`);
+    const rest = this.#drains.targets.filter((target) => this.#guarding([target], named).length > 0);
+    return [
+      ...rest.map((target) =>
+        `The drain of ${target || "all services"} goes on. 'serf drain -off' ends all drains`
+      ),
+      ...this.#guarding(named).filter(({ state, spec }) => state.status === "failing" && !spec.mayFail)
+        .map(({ spec, state }) => `The check '${spec.name}' fails, so its tags stay away: ${state.reason}`),
+    ];
   }
 
   report(): ChecksReport {
     const { clock } = this.#owner.platform;
-    const serviceChecks = this.#checks.map(({ spec: { name, kind, tags }, state }): ServiceCheck => {
+    const serviceChecks = this.#checks.map(({ spec: { name, kind, tags, mayFail }, state }): ServiceCheck => {
       const { status, reason, delayMs, runs, failures } = state, sinceMs = wallMsAt(clock, state.sinceMs);
-      return { name, kind, tags: Object.fromEntries(tags), status, sinceMs, reason, delayMs, runs, failures };
+      const isExcused = mayFail || [...tags].some((tag) => this.#drains.covers(...tag));
+      const facts = { status, sinceMs, reason, delayMs, runs, failures, ...isExcused && { isExcused } };
+      return { name, kind, tags: Object.fromEntries(tags), ...facts };
     });
-    if (this.#drainedMs === undefined) return { serviceChecks };
-    return { serviceChecks, drainedAtMs: wallMsAt(clock, this.#drainedMs) };
+    return { serviceChecks, ...this.#drains.report() };
+  }
+
+  /** The checks of the copies that a target of each list includes. */
+  #guarding(...lists: (readonly string[])[]): Check[] {
+    return this.#checks.filter(({ spec }) =>
+      [...spec.tags].some((tag) => lists.every((targets) => targets.some((target) => covers(target, ...tag))))
+    );
+  }
+
+  #begin(targets: readonly string[]): void {
+    for (const again of this.#endings) again.push(...targets);
+    for (const target of targets.filter((target) => this.#drains.begin(target))) {
+      this.#log(
+        LogLevel.info,
+        target === ALL ? "Drained: the tags of all checks are removed" : `Drained: ${target}`,
+      );
+      this.#owner.record("drained", target, "");
+    }
   }
 
   /** A service is often restarted during a drain. So only a new result shows whether it is ready. */
-  async #runAfterDrain(): Promise<void> {
-    const drains = this.#drains;
-    await Promise.all(this.#checks.map(({ state, runner }) => {
-      state.reset();
-      return runner.runNow();
-    }));
+  async #end(targets: readonly string[]): Promise<void> {
+    const again: string[] = [];
+    this.#endings.add(again);
+    await Promise.all(
+      this.#guarding(targets).map(({ state, runner }) => {
+        state.reset();
+        return runner.runNow();
+      }),
+    );
+    this.#endings.delete(again);
     if (!this.#isRunning) throw new Error("The agent is shutting down, and stays drained");
-    if (drains !== this.#drains) {
+    if (targets.some((target) => again.includes(target))) {
       throw new Error("Another drain has begun meanwhile, so the agent stays drained");
+    }
+    for (const target of targets.filter((target) => this.#drains.end(target))) {
+      this.#log(LogLevel.info, `The drain ${target === ALL ? "" : `of ${target} `}has ended`);
+      this.#owner.record("undrained", target, "");
     }
   }
 
@@ -207,14 +242,14 @@ export class ServiceChecks {
   }
 
   #onChange(
-    { name }: CheckSpec,
+    { name, mayFail }: CheckSpec,
     { status, reason, delayMs }: CheckState,
     before: CheckState["status"],
   ): void {
     if (status === "failing") {
       const flaps = delayMs === 0 ? "" : `. ${flapText(delayMs)}`;
-      this.#log(LogLevel.warn, `The check '${name}' fails: ${reason}${flaps}`);
-      this.#owner.record("check-failed", name, reason);
+      this.#log(mayFail ? LogLevel.info : LogLevel.warn, `The check '${name}' fails: ${reason}${flaps}`);
+      if (!mayFail || before === "passing") this.#owner.record("check-failed", name, reason);
     } else {
       this.#log(LogLevel.info, `The check '${name}' passes`);
       if (before === "failing") this.#owner.record("check-passed", name, "");

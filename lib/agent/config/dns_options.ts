@@ -17,4 +17,9 @@ export const DNS = {
     "How long clients may keep an answer of -dns-addr, also a negative one, in whole seconds. By default they must " +
       "not keep it. A failed service gets requests for this much longer.",
   ),
+  dnsFallback: option(
+    { key: "dns_fallback", type: "bool", reload: true, since: false },
+    "If no copy of a service passes, DNS answers with the copies that fail. It never answers with those that are " +
+      "drained, have no result yet, or have 'may_fail'.",
+  ),
 };

@@ -1,4 +1,6 @@
 /** Reads an object in a list of the configuration, such as an event handler or a check, by a table of its keys. */
+import { attempt } from "../../base/attempt.ts";
+import { parseGoDuration } from "../../base/go_duration.ts";
 import type { JsonObject } from "../../base/go_json.ts";
 import { nearestWord } from "../../base/spelling.ts";
 import { ConfigError } from "./config_error.ts";
@@ -53,4 +55,14 @@ export function countOf(value: unknown, most: number): number {
 export function booleanOf(value: unknown): boolean {
   check(typeof value === "boolean", "true or false");
   return value;
+}
+
+/** @returns milliseconds. */
+export function durationOf(value: unknown, least: string, most: string): number {
+  const lacksUnit = /^\d+$/.test(`${value}`) && Number(value) > 0;
+  check(!lacksUnit, `a duration, and its unit is missing. Write "${value}s" for seconds`);
+  const durationMs = typeof value === "string" ? attempt(() => parseGoDuration(value)) ?? -1 : -1;
+  const isValid = durationMs >= parseGoDuration(least) && durationMs <= parseGoDuration(most);
+  check(isValid, `a duration such as "1s", from ${least} to ${most}`);
+  return durationMs;
 }

@@ -76,7 +76,12 @@ function readTokens(rpcAuth: string, { readTokens, writeTokens, adminTokens }: S
 
 /** True if one of the options contains a secret. An option with the path of a secret file does not count. */
 export function hasSecret(layer: ConfigLayer): boolean {
-  return OPTION_ENTRIES.some(([field, { secret }]) => secret === true && (layer[field] ?? "") !== "");
+  const headers = (layer.checks ?? []).flatMap(Object.entries).filter(([key]) =>
+    key.toLowerCase() === "headers"
+  )
+    .flatMap(([, value]) => Object.keys(value ?? {}));
+  return headers.some((name) => name.toLowerCase() !== "host") ||
+    OPTION_ENTRIES.some(([field, { secret }]) => secret === true && (layer[field] ?? "") !== "");
 }
 
 /** True if every user of the host can read the file. False for a directory and for a missing file. */

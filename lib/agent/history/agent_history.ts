@@ -133,7 +133,7 @@ export class AgentHistory {
 
   /** A check has begun to fail or to pass again, or a drain has begun or ended. */
   onCheck(change: CheckChange, name: string, reason: string): void {
-    if (change === "drained" || change === "undrained") this.#journal.add(change, "");
+    if (change === "drained" || change === "undrained") this.#journal.add(change, name);
     // The output of a command can differ in each run, and must not give each failure an entry of its own.
     else this.#tally.count(change, name, reason, reason.split(": ")[0]);
   }

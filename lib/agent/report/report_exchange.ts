@@ -25,10 +25,12 @@ export function decodeRequest(bytes: Uint8Array): readonly string[] {
   return Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
 }
 
-/** Encodes a report for another agent. To save space, the encoded report leaves out the tags of members, and the checks that pass. */
+/** Encodes a report for another agent. To save space, the encoded report leaves out the tags and copies of members, and the checks that pass or may fail. */
 export function encodeReport(report: AgentReport): Uint8Array {
-  const members = report.members.map((member) => ({ ...member, tags: {} }));
-  const serviceChecks = report.serviceChecks?.filter(({ status }) => status === "failing").slice(
+  const members = report.members.map(({ copies: _, ...member }) => ({ ...member, tags: {} }));
+  const serviceChecks = report.serviceChecks?.filter(({ status, isExcused }) =>
+    status === "failing" && !isExcused
+  ).slice(
     0,
     FAILING_MAX,
   );

@@ -17,7 +17,8 @@ import {
   STANDSTILLS_MAX,
 } from "../../health/report.ts";
 import type { SlowWrite } from "../../health/slow_write.ts";
-import { type ListedMember, MEMBER_STATUS_NAMES } from "../../serf/members/member.ts";
+import { MEMBER_STATUS_NAMES } from "../../serf/members/member.ts";
+import type { MemberRecord } from "../../serf/members/member_table.ts";
 import type { SerfEvent } from "../../serf/events.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { RELEASE } from "../../version.ts";
@@ -39,7 +40,7 @@ export interface ReportSources {
   /** The path of the snapshot file; "" if there is none. */
   readonly snapshotPath: string;
   readonly slowWrites?: () => SlowWrite[];
-  readonly serviceChecks?: () => Pick<AgentReport, "serviceChecks" | "drainedAtMs"> | undefined;
+  readonly serviceChecks?: () => Pick<AgentReport, "serviceChecks" | "drainedAtMs" | "drains"> | undefined;
   readonly losses?: () => LossReport[];
   /** What the agent remembers of its earlier runs. */
   readonly past?: { readonly restartedAtMs: number[] };
@@ -157,7 +158,7 @@ export class Reporter {
     return this.#reportAbout(this.#sources.serf.members());
   }
 
-  #reportAbout(members: readonly ListedMember[]): AgentReport {
+  #reportAbout(members: readonly MemberRecord[]): AgentReport {
     const { clock, serf, history, handlers, snapshotPath, past } = this.#sources;
     const { memberlist, snapshotFault } = serf, { keyring } = memberlist;
     const slowWrites = this.#sources.slowWrites?.() ?? [], losses = this.#sources.losses?.() ?? [];
@@ -216,14 +217,17 @@ export class Reporter {
     return { members: broadcasts, intents: intentQueue, events: eventQueue, queries: queryQueue };
   }
 
-  #memberReport(member: ListedMember): MemberReport {
-    const status = MEMBER_STATUS_NAMES[member.status], reason = reasonText(status, member.reason);
+  #memberReport(member: MemberRecord): MemberReport {
+    const status = MEMBER_STATUS_NAMES[member.status],
+      reason = reasonText(status, member.reason),
+      { copies } = member;
     return {
       name: member.name,
       address: joinHostPort(member.ip.length === 0 ? "" : ipText(member.ip), member.port),
       status,
       ...(reason !== "" && { reason }),
       tags: Object.fromEntries(member.tags),
+      ...(copies !== undefined && { copies }),
       protocol: member.versions.dCur,
       ...this.#sources.history.of(member.name),
     };

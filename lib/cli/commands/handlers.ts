@@ -1,3 +1,4 @@
+import { allTagsOf } from "../../agent/checks/copies.ts";
 import { readChecks } from "../../agent/agent_tags.ts";
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
 import { ConfigError, toConfigError } from "../../agent/config/config_error.ts";
@@ -68,7 +69,7 @@ async function readConfiguration(
     const { nodeName, tags, tagsFile, eventHandlers } = settings;
     const stored = tagsFile === "" ? undefined : readTagsFile(tagsFile, platform.files);
     const own = stored ?? tags,
-      checked = (await readChecks(settings, own)).flatMap((check) => [...check.tags]);
+      checked = allTagsOf(await readChecks(settings, own, platform.files));
     return { eventHandlers, self: { name: nodeName, tags: new Map([...own, ...checked]) } };
   } catch (error) {
     const cause = error instanceof ConfigError ? error : toConfigError("", error);

@@ -1,7 +1,7 @@
 /** Formats the checks and the drain of an agent, for `serf status`. */
 import { printableLine } from "../../base/printable.ts";
 import type { AgentReport } from "../../health/report.ts";
-import { type CheckStatus, drainText, flapText } from "../../health/service_checks.ts";
+import { type CheckStatus, drainTexts, flapText } from "../../health/service_checks.ts";
 import { durationText } from "../../health/text.ts";
 import { type Colour, fit, type Paint, wrapText } from "../paint.ts";
 
@@ -16,7 +16,7 @@ const SHORT_WIDTH = 7;
 
 /** @returns a table with an empty line after it; no lines for an agent without checks. */
 export function checkLines(report: AgentReport, width: number, paint: Paint): string[] {
-  const { name, serviceChecks = [], drainedAtMs, writtenAtMs } = report;
+  const { serviceChecks = [], writtenAtMs } = report;
   if (serviceChecks.length === 0) return [];
   const longest = Math.max(
     "CHECK".length,
@@ -33,12 +33,17 @@ export function checkLines(report: AgentReport, width: number, paint: Paint): st
       const tags = Object.entries(check.tags).map(([key, value]) => `${key}=${value}`).join(",");
       const why = check.delayMs === 0 ? check.reason : `${check.reason}. ${flapText(check.delayMs)}`;
       return [
-        row(check.name, paint(colour, status), durationText(Math.max(0, writtenAtMs - check.sinceMs)), tags),
+        row(
+          check.name,
+          paint(check.isExcused && status === "failing" ? "dim" : colour, status),
+          durationText(Math.max(0, writtenAtMs - check.sinceMs)),
+          tags,
+        ),
         ...why === "" ? [] : warning(why, "  "),
       ];
     })
   );
-  const drain = drainedAtMs === undefined ? [] : warning(drainText(name, writtenAtMs - drainedAtMs));
+  const drain = drainTexts(report).flatMap((text) => warning(text));
   return [
     paint("dim", row("CHECK", "STATUS ", "SINCE", "TAGS")),
     ...rows,

@@ -33,6 +33,10 @@ export function adviceOn(
       const [spec] = value as readonly unknown[];
       return typeof spec === "string" ? adviceOnHandler(spec) : undefined;
     }
+    case "dnsAddr":
+    case "httpAddr":
+    case "rpcAddr":
+      return /^\d+$/.test(`${value}`) ? `Write it as "127.0.0.1:${value}"` : undefined;
     case "retryJoin":
     case "startJoin":
       return adviceOnAddress(`${value}`);

@@ -30,7 +30,8 @@ export async function configFailure(
 
 function portAdvice(failure: string): string | undefined {
   if (!failure.endsWith("address already in use")) return undefined;
-  const flag = failure.includes("RPC") ? "-rpc-addr" : failure.includes("HTTP") ? "-http-addr" : "-bind";
+  const server = /\b(?:RPC|HTTP|DNS)\b/.exec(failure)?.[0];
+  const flag = server === undefined ? "-bind" : `-${server.toLowerCase()}-addr`;
   const what = failure.includes("listen unix ") ? "socket" : "port";
   return `Another program, perhaps another agent, uses this ${what}. Stop it, or change ${flag}`;
 }

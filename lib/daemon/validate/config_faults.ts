@@ -1,4 +1,5 @@
 /** Finds all faults of a configuration, for `serf validate` and for an agent that cannot start. */
+import { attempt } from "../../base/attempt.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import { printableLine } from "../../base/printable.ts";
 import type { Platform } from "../../platform/platform.ts";
@@ -8,6 +9,7 @@ import { readConfigFiles } from "../../agent/config/config_file.ts";
 import { DEFAULTS, mergeLayers } from "../../agent/config/config_layer.ts";
 import { checkValues } from "../../agent/config/config_validate.ts";
 import { adviceOn } from "./advice.ts";
+import { findCheckWarnings } from "./check_warnings.ts";
 import { findCommandFaults } from "./command_faults.ts";
 import { type FileFinding, readSettingsOf, type Setting } from "./file_faults.ts";
 import { findJoinFaults } from "./join_faults.ts";
@@ -141,7 +143,8 @@ async function findInvalidSettings(settings: readonly Setting[], platform: Platf
       findings.push(startsAnyway ? { ...finding, isWarning: true } : finding);
     }
   }
-  return findings;
+  const result = attempt(() => checkValues(valid, platform, () => {}));
+  return [...findings, ...result === undefined ? [] : findCheckWarnings(settings, result, platform.files)];
 }
 
 /** True if an agent starts with all settings together, for example because later settings override the invalid ones. */

@@ -13,4 +13,6 @@ export interface TlsOptions {
   readonly host: string;
   /** True to accept every certificate. */
   readonly skipsVerify: boolean;
+  /** The certificates of the trusted authorities, in PEM. Without any, the runtime's list counts. */
+  readonly authorities?: string;
 }

@@ -1,5 +1,5 @@
 /** Speaks TLS on a connection. Deno's own function cannot accept every certificate, so this file uses that of Node.js. */
-import { once } from "node:events";
+import { on, once } from "node:events";
 import { connect as connectTcp } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { parseIp } from "../../base/address.ts";
@@ -12,6 +12,7 @@ import { listenStream } from "./deno_stream.ts";
 const LOOPBACK = "127.0.0.1";
 /** After the end of the connection, the TLS socket has this time to report a better reason. */
 const ERROR_WAIT_MS = 100;
+const SELF_SIGNED_ADVICE = ". Make the certificate with CA:FALSE, or sign it with a separate authority";
 
 /**
  * See `Platform.startTls`.
@@ -21,7 +22,7 @@ const ERROR_WAIT_MS = 100;
  * the bytes on to `connection`.
  */
 export async function startTls(connection: StreamConnection, options: TlsOptions): Promise<ClientStream> {
-  const { host, skipsVerify } = options, listener = listenStream(LOOPBACK, 0);
+  const { host, skipsVerify, authorities } = options, listener = listenStream(LOOPBACK, 0);
   void connection.released().then(() => listener.close());
   const plain = connectTcp(listener.port, LOOPBACK).pause();
   await once(plain, "connect");
@@ -32,6 +33,7 @@ export async function startTls(connection: StreamConnection, options: TlsOptions
     // RFC 6066 allows no IP address as the name of a server.
     ...(parseIp(host) === undefined && { servername: host }),
     rejectUnauthorized: !skipsVerify,
+    ...(authorities && { ca: authorities }),
   });
   const close = () => {
     connection.close();
@@ -46,16 +48,20 @@ export async function startTls(connection: StreamConnection, options: TlsOptions
     close();
     fail(cause);
   });
-  const chunks = socket[Symbol.asyncIterator]();
+  // Unlike the socket's own iterator, this one gives out the bytes that have arrived before an error. Many servers close
+  // without TLS's close_notify, which is an error in Deno 2.4.
+  const chunks = on(socket, "data", { close: ["end", "close"] });
   return {
-    read: () => chunks.next().then(({ value }) => value ?? null, fail),
+    read: () => chunks.next().then(({ value }) => value?.[0] ?? null, fail),
     write: (bytes) => void socket.write(bytes),
     close,
   };
 }
 
 function fail(cause: unknown): never {
-  throw new Error(`TLS: ${errorText(cause).trim()}`, { cause });
+  const text = errorText(cause).trim();
+  const advice = text.includes("CaUsedAsEndEntity") ? SELF_SIGNED_ADVICE : "";
+  throw new Error(`TLS: ${text}${advice}`, { cause });
 }
 
 /**

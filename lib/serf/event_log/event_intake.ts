@@ -130,7 +130,7 @@ export class EventIntake {
   ): EventVerdict | undefined {
     const { eventBuffer, eventClock } = this.#engine, { floor, delivery } = this.#parts;
     const isInRing = eventBuffer.has(lTime, name, payload);
-    if (VERDICTS[judge({ way, lTime, isInRing, isInLog }, floor)] !== "deliver") {
+    if (VERDICTS[judge({ way, lTime, isInRing, isInLog, hasId: id !== undefined }, floor)] !== "deliver") {
       return eventClock.witness(lTime) ? undefined : "refused";
     }
     const result = eventBuffer.record(lTime, name, payload, logged);
@@ -162,7 +162,6 @@ export class EventIntake {
     const log = store.open(id, last), { head } = log;
     log.mark = Math.max(log.mark, Math.min(mark, number));
     this.#raise(log, number, last);
-    floor.onDated(last);
     // A head names three numbers up to which the log may be skipped: those that the sender of the head dates before the
     // floor, those up to the mark, and all. Each is judged as if that event had arrived, with the latest moment it can have.
     const beforeFloor = { atMs: floor.earliestMs, lTime: floor.lTime };

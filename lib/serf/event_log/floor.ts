@@ -36,6 +36,7 @@ export class Floor implements FloorState {
   earliestMs = -Infinity;
   lTime: LamportTime = 0n;
   earlierTime: LamportTime = 0n;
+  replays = false;
   /** When the cluster was founded, by the wall clock. The smaller number is older. 0 until this node knows it. */
   cluster = 0;
   /** Called after a change of the floor or of the cluster. */
@@ -43,8 +44,6 @@ export class Floor implements FloorState {
   readonly #engine: SerfEngine;
   readonly #store: LogStore;
   #ringTime: LamportTime | undefined = undefined;
-  /** True after a join that asks for the earlier events. */
-  #replays = false;
   /** When this node last listed a member that was new to it. If there was a merge, it has happened by then. */
   #metMs = -Infinity;
   /** The first floor of the membership, if it has begun in this run. */
@@ -84,12 +83,15 @@ export class Floor implements FloorState {
 
   /** The first push/pull begins the membership, whoever has called. Later ones count only in a join without `-replay`. */
   onPushPull(partner: Partner): void {
-    this.#replays ||= partner.join === "replays";
+    this.replays ||= partner.join === "replays";
     if (!this.isSet) this.#begin(partner);
     else if (partner.join === "skips") this.#joinAgain(partner);
   }
 
-  /** The first partner can have been behind. So an event from before the membership raises the floor to its Lamport time. */
+  /**
+   * The first partner can have been behind. So an event from before the membership raises the floor to its Lamport time.
+   * Heads do not count: after a restart, their ages depend on a wall clock.
+   */
   onDated({ atMs, lTime }: Moment): void {
     const { clock, eventClock } = this.#engine, began = this.#began;
     if (atMs >= began.atMs || !isAfter(lTime, this.lTime)) return;
@@ -150,20 +152,24 @@ export class Floor implements FloorState {
   }
 
   #begin({ lTime, cluster, listsThisNode, hasEvents, join }: Partner): void {
-    const { clock, options, table } = this.#engine, nowMs = clock.nowMs();
+    const { broadcasts, clock, localName, options, table } = this.#engine, nowMs = clock.nowMs();
     // If a single node joins this one, this one has been the cluster since its start.
     const isFounder = join === "none" && !listsThisNode && table.size <= 2;
     const atMs = isFounder ? this.atMs : nowMs;
     this.#began = { atMs, wallMs: clock.wallMs() - (nowMs - atMs) };
     this.#joinedMs = nowMs;
-    this.#replays ||= join !== "skips" && options.replayOnReturn;
+    this.replays ||= join !== "skips" && options.replayOnReturn;
     // An older node does not tell the ages of its events, so the founder takes them all.
     if (!(isFounder && cluster === undefined && hasEvents)) this.#skipRing(lTime);
-    this.#move(cluster ?? 0, { atMs, lTime });
-    // Gossip must not carry an event below the mark: a member that accepts it is owed all later ones of its log.
-    if ([...this.#store.all()].some(({ mark, events }) => events[0] && events[0].number <= mark)) {
-      this.#engine.broadcasts.clear("event");
+    // The cluster gets the last events that this node has sent alone, as many as a ring holds.
+    for (const log of this.#anchored().filter(({ id }) => isWrittenBy(id, localName))) {
+      mark(log, log.head - options.eventBuffer);
+      // Gossip must not carry an event below the mark: a member that accepts it is owed all later ones of its log.
+      if (log.find(log.mark) !== undefined) broadcasts.clear("event");
     }
+    this.isSet = true;
+    this.adopt(cluster ?? 0);
+    this.#raise({ atMs, lTime });
   }
 
   /** A join with the own cluster, for example after a partition, must not skip what this node has missed. */
@@ -181,15 +187,10 @@ export class Floor implements FloorState {
 
   /** The other cluster can fetch the events of the ring that this node has, and skips the earlier ones. */
   #move(cluster: number, moment: Moment): void {
-    const { localName } = this.#engine;
-    // Before its membership, a node can have heard events of the cluster that it joins.
-    const logs = this.#anchored().filter(({ id }) => this.isSet || isWrittenBy(id, localName));
+    const logs = this.#anchored();
     const top = logs.reduce((top, { last }) => later(top, last.lTime), 0n);
     const beforeRing = { atMs: Infinity, lTime: top - BigInt(this.#engine.options.eventBuffer) };
-    for (const log of logs) {
-      log.mark = Math.max(log.mark, log.lastBefore(beforeRing), (log.events[0]?.number ?? log.head + 1) - 1);
-    }
-    this.isSet = true;
+    for (const log of logs) mark(log, log.lastBefore(beforeRing));
     this.adopt(cluster);
     this.#raise(moment);
   }
@@ -199,7 +200,7 @@ export class Floor implements FloorState {
   }
 
   #skipRing(lTime: LamportTime): void {
-    if (!this.#replays) this.#ringTime = later(this.ringTime, lTime);
+    if (!this.replays) this.#ringTime = later(this.ringTime, lTime);
   }
 
   #raise({ atMs, lTime }: Moment): void {
@@ -208,6 +209,11 @@ export class Floor implements FloorState {
     this.lTime = later(this.lTime, lTime);
     this.onChanged();
   }
+}
+
+/** Marks the events up to `number`, and those that this node no longer has. */
+function mark(log: SenderLog, number: number): void {
+  log.mark = Math.max(log.mark, number, (log.events[0]?.number ?? log.head + 1) - 1);
 }
 
 function later(a: LamportTime | undefined, b: LamportTime): LamportTime {

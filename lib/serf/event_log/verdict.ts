@@ -24,6 +24,8 @@ export interface FloorState extends Moment {
    * the two are skipped in their logs, and are delivered as copies from the ring.
    */
   readonly ringTime: LamportTime | undefined;
+  /** True after a join that asks for the earlier events. */
+  readonly replays: boolean;
   /** Earlier runs of this node may have delivered events up to this Lamport time. */
   readonly earlierTime: LamportTime;
 }
@@ -45,6 +47,8 @@ export interface Unnumbered {
   readonly isInRing: boolean;
   /** True if it is a copy of a numbered event that this node can still fetch. */
   readonly isInLog: boolean;
+  /** True if the copy names that event. Those of version 1.2.0 do not. */
+  readonly hasId: boolean;
 }
 
 /** The reasons, and what follows from each. An event that waits is fetched, or comes with the next push/pull. */
@@ -85,10 +89,11 @@ function judgeNumbered(event: Numbered, floor: FloorState): Reason {
   return isDated && isAfter(lTime, floor.earlierTime) ? "inFlightAtJoin" : "ageUnknown";
 }
 
-function judgeUnnumbered({ way, lTime, isInRing, isInLog }: Unnumbered, floor: FloorState): Reason {
+function judgeUnnumbered({ way, lTime, isInRing, isInLog, hasId }: Unnumbered, floor: FloorState): Reason {
   if (isInRing) return "seen";
   if (floor.ringTime !== undefined && !isAfter(lTime, floor.ringTime)) return "beforeFloor";
   if (way === "ring" && !floor.isSet) return "noMembership";
-  if (!isAfter(lTime, floor.lTime)) return "replayed";
-  return isInLog ? "comesFromLog" : "afterFloor";
+  if (isAfter(lTime, floor.lTime)) return isInLog ? "comesFromLog" : "afterFloor";
+  // A low Lamport time can also be that of a new host, so the log must have skipped the event.
+  return isInLog && hasId && !floor.replays ? "comesFromLog" : "replayed";
 }

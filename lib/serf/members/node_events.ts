@@ -1,4 +1,5 @@
 /** Adds, updates and erases members when memberlist reports a change of a node. See protocol.md D.2. */
+import { bytesEqual } from "../../base/bytes.ts";
 import { type NodeState, NodeStatus } from "../../memberlist/state/node_state.ts";
 import { NODES_MAX } from "../../memberlist/state/node_table.ts";
 import { eraseMember, type SerfEngine } from "../engine.ts";
@@ -50,9 +51,11 @@ export class NodeEvents {
     const member = table.get(node.name);
     if (member === undefined) return this.onJoin(node);
     const updated = table.refresh(member, node);
-    // An upgrade or a rollback changes nothing that users see.
-    const isOnlyMark = updated.isCurrent !== member.isCurrent && hasSameTags(member.meta, updated.meta);
-    if (!isOnlyMark) memberEvents.updated(updated);
+    // An upgrade, a rollback and the state of a service change nothing that an event shows.
+    const hasChangedRest = updated.isCurrent !== member.isCurrent || !bytesEqual(member.meta, updated.meta);
+    const isHidden = hasChangedRest && hasSameTags(member.meta, updated.meta) &&
+      member.address.equals(updated.address);
+    if (!isHidden) memberEvents.updated(updated);
   }
 
   /**

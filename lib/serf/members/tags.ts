@@ -1,9 +1,9 @@
 /**
- * Encodes the tags of a member as metadata of memberlist, and the mark of an agent that knows the extensions of the
- * protocol.
+ * Encodes the metadata of a member: its tags, the mark of an agent that knows the extensions of the protocol, and the
+ * copies of its services.
  *
  * ```
- * Serf protocol 3 and later   ff | MessagePack map {key: value}, both strings | mark 01, if there is room
+ * Serf protocol 3 and later   ff | MessagePack map {key: value}, both strings | mark | copies, each if there is room
  * Serf protocol 2             the value of the tag "role"
  * ```
  * See protocol.md D.9.
@@ -11,18 +11,20 @@
 import { bytesEqual } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
 import { compareBytewise } from "../../base/go_text.ts";
+import type { ServiceCopy } from "../../base/service_copy.ts";
 import { FULL_META_PROTOCOL_MIN } from "../../memberlist/membership/local_member.ts";
 import { META_BYTES_MAX, type NodeState } from "../../memberlist/state/node_state.ts";
 import { MsgpackReader } from "../../wire/msgpack_reader.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { decodeText, encodeText } from "../../wire/text.ts";
+import { decodeCopies, encodeCopies } from "./copies.ts";
 
 const TAGS_MAGIC = 0xff;
 /** The first Serf protocol with tags other than "role". */
 const TAGS_PROTOCOL_MIN = 3;
 
-/** Other agents stop reading after the map, and pass the mark on. Later extensions can use higher values. */
-const MARK = 1;
+/** Other agents stop reading after the map, and pass the rest on. Each mark includes the extensions of the lower ones. */
+export const Mark = { eventLog: 1, services: 2 } as const;
 
 const reader = new MsgpackReader();
 
@@ -35,26 +37,48 @@ const reader = new MsgpackReader();
 export function encodeTags(tags: ReadonlyMap<string, string>, protocol: number): Uint8Array {
   if (protocol < TAGS_PROTOCOL_MIN) return encodeText(tags.get("role") ?? "");
   const writer = new MsgpackWriter(META_BYTES_MAX).byte(TAGS_MAGIC).mapHeader(tags.size);
-  for (const key of [...tags.keys()].sort(compareBytewise)) writer.string(key).string(tags.get(key)!);
+  for (const [key, value] of sorted(tags)) writer.string(key).string(value);
   return writer.copy();
 }
 
-/** Encodes the metadata of the local node: the result of {@linkcode encodeTags}, and the mark if it has room. */
-export function encodeMeta(tags: ReadonlyMap<string, string>, protocol: number): Uint8Array {
-  const meta = encodeTags(tags, protocol);
-  return protocol < TAGS_PROTOCOL_MIN || meta.length >= META_BYTES_MAX ? meta : Uint8Array.of(...meta, MARK);
+/** Encodes the metadata of the local node: the result of {@linkcode encodeTags}, and what else has room. */
+export function encodeMeta(
+  tags: ReadonlyMap<string, string>,
+  protocol: number,
+  copies: readonly ServiceCopy[] = [],
+): Uint8Array {
+  const meta = encodeTags(tags, protocol), rest = encodeCopies(copies, sorted(tags));
+  if (protocol < TAGS_PROTOCOL_MIN || meta.length >= META_BYTES_MAX) return meta;
+  return Uint8Array.of(...meta, Mark.services, ...meta.length + rest.length < META_BYTES_MAX ? rest : []);
+}
+
+/** The mark in the metadata; 0 for none. */
+export function markOf(meta: Uint8Array): number {
+  return meta[tagsEnd(meta)] ?? 0;
+}
+
+/** The copies of the member's services. Undefined if it cannot report them. Never throws. */
+export function readCopies(meta: Uint8Array): ServiceCopy[] | undefined {
+  const end = tagsEnd(meta);
+  return (meta[end] ?? 0) < Mark.services
+    ? undefined
+    : decodeCopies(meta.subarray(end + 1), [...decodeTags(meta)]);
 }
 
 /** True if the node announces that it knows the extensions: by the mark, or by its versions if the mark has no room. */
 export function isMarked({ meta, versions }: Pick<NodeState, "meta" | "versions">): boolean {
   if (meta[0] !== TAGS_MAGIC) return false;
   if (meta.length === META_BYTES_MAX && versions.pMin === FULL_META_PROTOCOL_MIN) return true;
-  return (meta[tagsEnd(meta)] ?? 0) >= MARK;
+  return markOf(meta) >= Mark.eventLog;
 }
 
-/** True if both have the same bytes, apart from the mark. */
+/** True if both have the same bytes, apart from what follows the tags. */
 export function hasSameTags(a: Uint8Array, b: Uint8Array): boolean {
   return bytesEqual(a.subarray(0, tagsEnd(a)), b.subarray(0, tagsEnd(b)));
+}
+
+function sorted(tags: ReadonlyMap<string, string>): [string, string][] {
+  return [...tags].sort(([a], [b]) => compareBytewise(a, b));
 }
 
 /** @returns the index after the map of tags. Without a valid map, all of `meta` counts as tags. */

@@ -246,6 +246,13 @@ export class FakePlatform implements Platform {
     return Promise.resolve({ gossipStreams: 1280, httpClients: 256, rpcClients: 1024 });
   }
 
+  /** When the host has booted, by the monotonic clock. */
+  bootedMs = -3_600_000;
+
+  uptimeMs(): number {
+    return Math.floor((this.simClock.nowMs() - this.bootedMs) / 1_000) * 1_000;
+  }
+
   systemMonotonicUs(): Promise<number | undefined> {
     return Promise.resolve(this.simClock.nowMs() * 1_000);
   }

@@ -12,6 +12,7 @@ import { repair } from "../../../lib/base/schema.ts";
 import type { HistoryPeriod } from "../../../lib/agent/history/history_exchange.ts";
 import type { Diagnosis } from "../../../lib/health/finding.ts";
 import type { ClusterHistory } from "../../../lib/health/history/schema.ts";
+import { servicesOf } from "../../../lib/health/services.ts";
 import { type AgentReport, MEMBER, type MemberReport } from "../../../lib/health/report.ts";
 
 export function fakeMemberReport(name: string, overrides: Partial<MemberReport> = {}): MemberReport {
@@ -62,6 +63,10 @@ export class FakeSource implements ClusterSource {
   onWatchers: (count: number) => void = () => {};
   readonly #watchers = new Set<{ onEvent(event: SourceEvent): void; onEnd(): void }>();
   answerQuery: (onResult: (result: QueryResult) => void) => void = () => {};
+
+  services(name: string) {
+    return Promise.resolve(servicesOf(this.current.members, name));
+  }
 
   emit(event: SourceEvent): void {
     for (const { onEvent } of this.#watchers) onEvent(event);

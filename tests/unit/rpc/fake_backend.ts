@@ -136,6 +136,10 @@ export class FakeBackend implements RpcBackend {
   stats() {
     return this.statistics;
   }
+  services() {
+    return Promise.resolve({ services: [], unreported: [] });
+  }
+
   report(): Promise<AgentReport> {
     return Promise.resolve(this.agentReport);
   }

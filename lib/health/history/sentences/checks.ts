@@ -21,8 +21,9 @@ export function tellChecks(incidents: readonly Incident[], timeText: TimeText): 
   return [
     ...seriesOf(results, (each) => [subjectOf(each), each.about])
       .map((same) => sentenceOf(same, checkText(same, timeText), same.some(isFailure))),
-    ...togetherOf(drains, ({ kind }) => kind).map((group) => {
-      const what = group[0]!.kind === "drained" ? "began" : "ended";
+    ...togetherOf(drains, ({ kind, about }) => [kind, about]).map((group) => {
+      const { kind, about } = group[0]!;
+      const what = `${about === "" ? "" : `of \`${about}\` `}${kind === "drained" ? "began" : "ended"}`;
       return sentenceOf(group, `A drain ${what} on ${namesText(group.map(subjectOf))}.`, false);
     }),
   ];

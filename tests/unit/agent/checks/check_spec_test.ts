@@ -56,6 +56,9 @@ Deno.test("serf validate adds up the tags of all checks, and names a clash", asy
 });
 
 Deno.test("A check without a name is named after its tags", () => {
-  const specs = parseChecks([WEB, WEB, { ...WEB, name: "web #2" }, { ...WEB, tags: { a: "", b: "" } }]);
+  const specs = parseChecks(
+    [WEB, WEB, { ...WEB, name: "web #2" }, { ...WEB, tags: { a: "", b: "" } }],
+    new Host().files,
+  );
   deepEqual(specs.map(({ name }) => name), ["web", "web #3", "web #2", "a,b"]);
 });

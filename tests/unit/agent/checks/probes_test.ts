@@ -20,7 +20,7 @@ async function ask(pieces: Iterable<string | null>, http = "http://127.0.0.1/") 
     close: () => void (isClosed = true),
   } as StreamConnection;
   platform.dialStream = (...dial: unknown[]) => (sent.push(...dial.slice(0, 2)), Promise.resolve(connection));
-  const [spec] = parseChecks([{ tags: { web: "" }, http }]);
+  const [spec] = parseChecks([{ tags: { web: "" }, http }], platform.files);
   const failure = await inTime(platform, probe(spec!, platform, new AbortController().signal));
   equal(isClosed, true);
   return { failure, sent };

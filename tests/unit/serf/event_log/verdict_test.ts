@@ -2,9 +2,17 @@ import { judge, type Numbered, type Unnumbered } from "../../../../lib/serf/even
 import { equal } from "../../../support/assert.ts";
 
 /** A node has restarted. Its floor lies between 1000 and 2000 ms, and its earlier run has delivered up to time 5. */
-const FLOOR = { isSet: true, earliestMs: 1_000, atMs: 2_000, lTime: 10n, ringTime: 5n, earlierTime: 5n };
+const FLOOR = {
+  isSet: true,
+  earliestMs: 1_000,
+  atMs: 2_000,
+  lTime: 10n,
+  ringTime: 5n,
+  earlierTime: 5n,
+  replays: false,
+};
 const NUMBERED: Numbered = { way: "log", place: "first", atMs: 0, lTime: 1n, slackMs: Infinity };
-const COPY: Unnumbered = { way: "ring", lTime: 11n, isInRing: false, isInLog: false };
+const COPY: Unnumbered = { way: "ring", lTime: 11n, isInRing: false, isInLog: false, hasId: false };
 
 for (
   const [change, reason, isSet = true] of [
@@ -35,6 +43,7 @@ for (
     [{ way: "gossip" }, "afterFloor", false],
     [{ isInLog: true }, "comesFromLog"],
     [{ isInLog: true, lTime: 10n }, "replayed"],
+    [{ isInLog: true, hasId: true, lTime: 10n }, "comesFromLog"],
     [{ lTime: 2n ** 64n - 1n }, "beforeFloor"],
   ] as const
 ) {

@@ -1,0 +1,26 @@
+/** Lists the services of the cluster, and asks the members of one service why their copies fail. */
+import type { AgentReport } from "../../health/report.ts";
+import { type ListedCopy, type Services, servicesOf } from "../../health/services.ts";
+import type { Peers } from "./peers.ts";
+
+/** The maximum number of members that are asked, all at the same time. */
+const ASKED_MAX = 32;
+
+/** @param own the report of this agent. @param name "" for all services, which needs no request. */
+export async function findServices(own: AgentReport, peers: Peers, name: string): Promise<Services> {
+  const found = servicesOf(own.members, name), [service] = found.services;
+  if (name === "" || service === undefined) return found;
+  const failing = new Set(
+    service.copies.filter(({ state }) => state === "failing").map(({ member }) => member),
+  );
+  const others = [...failing].filter((member) => member !== own.name).slice(0, ASKED_MAX);
+  const answers = await Promise.all(others.map((member) => peers.askFor(member, [])));
+  const checksOf = new Map([own, ...answers].map((report) => [report?.name, report?.serviceChecks]));
+  const withReason = (copy: ListedCopy): ListedCopy => {
+    const check = checksOf.get(copy.member)?.find(({ status, tags }) =>
+      status === "failing" && tags[name] === copy.value
+    );
+    return check === undefined || copy.state !== "failing" ? copy : { ...copy, reason: check.reason };
+  };
+  return { ...found, services: [{ ...service, copies: service.copies.map(withReason) }] };
+}

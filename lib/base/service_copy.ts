@@ -1,0 +1,34 @@
+/** A service is a tag of a check. Each value that the checks of a member give to this tag is one copy. See checks.md. */
+
+/** The states of a copy, by their numbers on the wire. A `standby` copy fails, and its check says that this is normal. */
+export const COPY_STATES = ["passing", "failing", "drained", "unknown", "standby"] as const;
+export type CopyState = typeof COPY_STATES[number];
+
+export const DEFAULT_WEIGHT = 100;
+/** HAProxy knows no higher weights. */
+export const WEIGHT_MAX = 255;
+
+export interface ServiceCopy {
+  /** The name of the tag. */
+  readonly service: string;
+  readonly value: string;
+  readonly state: CopyState;
+  readonly weight: number;
+}
+
+/** Lists of tags separate them with commas. */
+const PORT_SEPARATOR = ";";
+
+/** The ports in the value of a tag, such as `8080` or `5001;5002`. None for any other value. */
+export function portsOf(value: string): number[] {
+  const ports = value.split(PORT_SEPARATOR).map((text) => /^[1-9]\d*$/.test(text) ? Number(text) : Infinity);
+  return ports.every((port) => port <= 65_535) ? ports : [];
+}
+
+/** The tags that the passing copies give to their member. */
+export function tagsOf(copies: readonly ServiceCopy[]): Map<string, string> {
+  const passing = Map.groupBy(copies.filter(({ state }) => state === "passing"), ({ service }) => service);
+  return new Map(Array.from(passing, ([service, same]) => {
+    return [service, same.map(({ value }) => value).sort((a, b) => +a - +b).join(PORT_SEPARATOR)];
+  }));
+}

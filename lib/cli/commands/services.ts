@@ -1,0 +1,76 @@
+import { joinHostPort } from "../../base/address.ts";
+import { printableLine } from "../../base/printable.ts";
+import { DEFAULT_WEIGHT } from "../../base/service_copy.ts";
+import { isDown, type ListedCopy, type Service, troubleText } from "../../health/services.ts";
+import { listNames } from "../../health/text.ts";
+import { CommandFailure, defineCommand } from "../command.ts";
+import { withEitherAgent } from "../health/agent_reports.ts";
+import { columnize, goJson, type JsonValue, nameCell, readFormat } from "../output.ts";
+import { type Paint, paintFor } from "../paint.ts";
+import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
+
+export default defineCommand({
+  name: "services",
+  args: "[options] [service]",
+  about: [
+    "Lists the services of the cluster, and how many copies of each pass. A service is a tag of a check. With the name " +
+    "of a service, it lists each copy with its member, address and state, and asks up to 32 members why theirs fail.",
+  ],
+  flags: [FORMAT_FLAG, ...RPC_FLAGS],
+}, (context) => {
+  const format = readFormat(context.flags),
+    [name = "", ...more] = context.flags.rest,
+    { ui } = context.platform;
+  if (more.length > 0) throw new CommandFailure("Name at most one service, after the options");
+  return withEitherAgent(
+    context,
+    async (client) => {
+      const found = await client.services(name), { services, unreported } = found;
+      if (name !== "" && services.length === 0) {
+        throw new CommandFailure(
+          `No member has the service '${printableLine(name)}'. 'serf services' lists all`,
+        );
+      }
+      if (format === "json") ui.out(`${goJson(found as unknown as JsonValue)}\n`);
+      else if (services.length === 0) ui.err("No member reports a service. A service is a tag of a check\n");
+      else {ui.out(
+          `${name === "" ? overview(services, paintFor(context.platform)) : copiesText(services[0]!)}\n`,
+        );}
+      if (format === "text" && unreported.length > 0) {
+        ui.err(`${printableLine(unreportedText(unreported))}\n`);
+      }
+      return 0;
+    },
+    () =>
+      Promise.reject(new CommandFailure("This agent is older than 1.3.0. Ask another one with -rpc-addr")),
+  );
+});
+
+function overview(services: readonly Service[], paint: Paint): string {
+  const rows = services.map((each) =>
+    [nameCell(each.name), `${each.passing} of ${each.total}`, nameCell(troubleText(each))].join("|")
+  );
+  return columnize(rows).split("\n").map((line, i) =>
+    isDown(services[i]!) ? paint("red", line.trimEnd()) : line.trimEnd()
+  )
+    .join("\n");
+}
+
+function copiesText({ copies }: Service): string {
+  const isWeighted = copies.some(({ weight }) => weight !== DEFAULT_WEIGHT);
+  const row = ({ member, address, port, state, weight, reason }: ListedCopy) => [
+    member,
+    port === undefined ? address : joinHostPort(address, port),
+    ...isWeighted ? [`weight ${weight}`] : [],
+    state,
+    ...reason === undefined ? [] : [reason],
+  ];
+  return columnize(copies.map((copy) => row(copy).map(nameCell).join("|")));
+}
+
+function unreportedText(names: readonly string[]): string {
+  const count = names.length === 1 ? "1 member cannot" : `${names.length} members cannot`;
+  return `${count} report copies that do not pass: ${
+    listNames(names)
+  }. That needs version 1.3.0, and room beside the tags`;
+}
