@@ -36,7 +36,7 @@ export function servicesDown(facts: ReportIndex): Finding[] {
       severity: "warning",
       text: `No copy of the service \`${service.name}\` passes.`,
       evidence: [`${troubleText(service)}.`],
-      advice: "'serf services' with its name lists the copies. Start or repair one of them.",
+      advice: "`serf services NAME` lists the copies. Start or repair one of them.",
       members: [],
     }));
 }

@@ -1,5 +1,6 @@
 /** A member list that a test writes directly, with the parts of Serf that a zone reads. */
 import { parseIp } from "../../../lib/base/address.ts";
+import type { ServiceCopy } from "../../../lib/base/service_copy.ts";
 import { NodeStatus } from "../../../lib/memberlist/state/node_state.ts";
 import { type ListedMember, MemberStatus } from "../../../lib/serf/members/member.ts";
 import type { Serf } from "../../../lib/serf/serf.ts";
@@ -19,9 +20,11 @@ export class FakeMembers {
     ip: string | Uint8Array,
     tags: Record<string, string> = {},
     status: keyof typeof MemberStatus = "alive",
+    copies: readonly ServiceCopy[] = [],
   ): this {
     this.#byName.set(name, {
       ...fakeMember(name),
+      ...{ copies },
       ip: typeof ip === "string" ? parseIp(ip)! : ip,
       tags: new Map(Object.entries(tags)),
       status: MemberStatus[status],

@@ -11,6 +11,7 @@ import { FakePlatform, inTime, pass } from "../fake_platform.ts";
 await import("../../../../lib/agent/checks/service_checks.ts");
 await import("../../../../lib/agent/history/cluster_history.ts");
 await import("../../../../lib/agent/report/agent_diagnosis.ts");
+await import("../../../../lib/agent/report/find_services.ts");
 
 export const WEB = { tags: { web: "8080" }, command: "web", interval: "1s" };
 export const DB = { tags: { db: "5432" }, command: "db", interval: "1s" };
