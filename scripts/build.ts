@@ -17,7 +17,7 @@ import { packScripts } from "./executable/code_cache.ts";
 import { type Compile, compileExecutable, UnreachableRuntimeError } from "./executable/compile.ts";
 import { DASHBOARD } from "./executable/dashboard.ts";
 import { writeDenoWrapper } from "./executable/deno_wrapper.ts";
-import { BuildError } from "./executable/run.ts";
+import { BuildError, run } from "./executable/run.ts";
 import { isFresh, newestSource } from "./freshness.ts";
 import { ROOT } from "./root.ts";
 import { executableFor, EXIT_UNREACHABLE, TARGETS } from "./targets.ts";
@@ -63,11 +63,9 @@ function parseArguments(args: readonly string[]): BuildArguments {
 async function smokeRun(file: string): Promise<void> {
   const directory = await Deno.makeTempDir();
   try {
-    const result = await new Deno.Command(file, { args: ["version"], cwd: directory, clearEnv: true })
-      .output();
-    const text = new TextDecoder().decode(result.stdout);
-    if (!result.success || !text.includes("Agent Protocol: 5")) {
-      throw new BuildError(`${file} does not run: exit ${result.code}, printed ${JSON.stringify(text)}`);
+    const { ok, code, text } = await run(directory, file, ["version"], {}, true);
+    if (!ok || !text.includes("Agent Protocol: 5")) {
+      throw new BuildError(`${file} does not run: exit ${code}, printed ${JSON.stringify(text)}`);
     }
     console.log(`${file}: ${text.split("\n")[0]}`);
   } finally {

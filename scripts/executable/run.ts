@@ -12,8 +12,17 @@ export interface Outcome {
 }
 
 /**
+ * The variables that a program needs even in an empty environment. On Windows, no socket opens without `SystemRoot`
+ * (Winsock's error 10106).
+ */
+function systemVariables(): Record<string, string> {
+  const root = Deno.env.get("SystemRoot");
+  return root === undefined ? {} : { SystemRoot: root };
+}
+
+/**
  * Runs a command in `cwd` until it ends. In the result, `text` is standard output, followed by standard error.
- * @param clearEnv true if the command does not inherit the environment of this process.
+ * @param clearEnv true if the command inherits only the variables that the system needs.
  */
 export async function run(
   cwd: string,
@@ -25,7 +34,7 @@ export async function run(
   const result = await new Deno.Command(command, {
     args: [...args],
     cwd,
-    env: { NO_COLOR: "1", ...env },
+    env: { NO_COLOR: "1", ...systemVariables(), ...env },
     clearEnv,
     stdin: "null",
   }).output();
