@@ -1,6 +1,9 @@
 /** Runs agents and commands of our Serf and of HashiCorp's. The processes inherit no environment variables. */
 import { ok } from "node:assert/strict";
 import { OURS, THEIRS } from "./binaries.ts";
+import { eventually, PATIENCE_MS } from "./waiting.ts";
+
+export { eventually, PATIENCE_MS, sleep } from "./waiting.ts";
 
 export interface CommandResult {
   readonly code: number;
@@ -23,35 +26,11 @@ export async function runCommand(
     stdout: "piped",
     stderr: "piped",
   }).spawn();
-  const timer = setTimeout(() => kill(child, "SIGKILL"), options.timeoutMs ?? 30_000);
+  const timer = setTimeout(() => kill(child, "SIGKILL"), options.timeoutMs ?? PATIENCE_MS);
   const result = await child.output();
   clearTimeout(timer);
   const decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
   return { code: result.code, stdout: decode(result.stdout), stderr: decode(result.stderr) };
-}
-
-/**
- * Repeats `condition` every `everyMs` until its result is neither undefined nor false, and returns this result. Throws
- * an error with the text `what` after `limitMs`.
- */
-export async function eventually<T>(
-  what: string,
-  limitMs: number,
-  condition: () => Promise<T | undefined | false> | T | undefined | false,
-  everyMs = 100,
-): Promise<T> {
-  const end = performance.now() + limitMs;
-  for (;;) {
-    const value = await condition();
-    if (value !== undefined && value !== false) return value;
-    if (performance.now() > end) throw new Error(`not within ${limitMs} ms: ${what}`);
-    await sleep(everyMs);
-  }
-}
-
-/** Waits in real time. Only for tests that start agents as processes. */
-export function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
 export interface AgentSpec {
@@ -95,7 +74,7 @@ export class RunningAgent {
       stderr: "piped",
     }).spawn();
     const agent = new RunningAgent(spec, child, directory);
-    await eventually(`${spec.name} runs; it printed:\n${agent.output}`, 30_000, () => {
+    await eventually(`${spec.name} runs`, PATIENCE_MS, () => {
       return agent.output.includes("Log data will now stream in");
     }).catch(async (error) => {
       await agent.kill();
@@ -139,17 +118,13 @@ export class RunningAgent {
     return await this.ended();
   }
 
-  /** Waits until the agent has ended. Throws an error after 30 s. @returns the exit code. */
+  /** Waits until the agent has ended. Throws an error if it does not. @returns the exit code. */
   async ended(): Promise<number> {
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const late = new Promise<never>((_, reject) => {
-      timer = setTimeout(() => reject(new Error(`${this.name} has not ended:\n${this.output}`)), 30_000);
-    });
-    const status = await Promise.race([this.#child.status, late]);
-    clearTimeout(timer);
+    await eventually(`${this.name} ends`, PATIENCE_MS, () => this.#code !== undefined, 10)
+      .catch((error) => Promise.reject(new Error(`${error.message}\n${this.output}`)));
     await this.#drained;
     await Deno.remove(this.directory, { recursive: true }).catch(() => {});
-    return status.code;
+    return this.#code!;
   }
 
   /** Ends the agent at once. It does not leave the cluster first. */

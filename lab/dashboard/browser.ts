@@ -1,6 +1,7 @@
 /** Chromium, for tests of the dashboard. */
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 import { deepStrictEqual } from "node:assert/strict";
+import { PATIENCE_MS } from "../waiting.ts";
 
 /** The path of the browser in Debian's package `chromium`. */
 const CHROMIUM = "/usr/bin/chromium";
@@ -29,6 +30,7 @@ export async function withPage(
   use: (page: Page) => Promise<void>,
 ): Promise<void> {
   const page = await browser.newPage(options);
+  page.setDefaultTimeout(PATIENCE_MS);
   const faults: string[] = [], { origin } = new URL(url);
   page.on("pageerror", ({ message }) => faults.push(message));
   page.on("console", (message) => {

@@ -1,4 +1,7 @@
 /** A child process with an empty environment. Its output can be read while it runs. */
+import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
+
+const POLL_MS = 10;
 
 /** A running process. The test must wait until the process ends, or kill it. */
 export class RunningChild {
@@ -7,7 +10,6 @@ export class RunningChild {
   #hasEnded = false;
   readonly #child: Deno.ChildProcess;
   readonly #end: Promise<number>;
-  #onOutput: (() => void) | undefined = undefined;
 
   constructor(program: string, args: readonly string[], directory: string) {
     this.#child = new Deno.Command(program, {
@@ -24,7 +26,6 @@ export class RunningChild {
     ]);
     this.#end = Promise.all([this.#child.status, drained]).then(([status]) => {
       this.#hasEnded = true;
-      this.#onOutput?.();
       return status.code;
     });
   }
@@ -45,21 +46,8 @@ export class RunningChild {
    * Waits until standard output has `text`. Kills the process and throws after `limitMs`.
    * @returns false when the process ended without that text.
    */
-  async until(text: string, limitMs: number): Promise<boolean> {
-    const late = Date.now() + limitMs;
-    while (!this.#stdout.includes(text) && !this.#hasEnded) {
-      if (Date.now() > late) {
-        await this.kill();
-        throw new Error(`not within ${limitMs} ms: ${text}; printed so far:\n${this.#stdout}${this.#stderr}`);
-      }
-      await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, 100);
-        this.#onOutput = () => {
-          clearTimeout(timer);
-          resolve();
-        };
-      });
-    }
+  async until(text: string, limitMs = PATIENCE_MS): Promise<boolean> {
+    await this.#waitFor(`it prints ${text}`, limitMs, () => this.#hasEnded || this.#stdout.includes(text));
     return this.#stdout.includes(text);
   }
 
@@ -73,16 +61,9 @@ export class RunningChild {
   }
 
   /** Waits until the process has ended. Kills the process and throws after `limitMs`. @returns the exit code. */
-  async ended(limitMs: number): Promise<number> {
-    let isLate = false;
-    const timer = setTimeout(() => {
-      isLate = true;
-      this.signal("SIGKILL");
-    }, limitMs);
-    const code = await this.#end;
-    clearTimeout(timer);
-    if (isLate) throw new Error(`it did not end within ${limitMs} ms:\n${this.#stdout}${this.#stderr}`);
-    return code;
+  async ended(limitMs = PATIENCE_MS): Promise<number> {
+    await this.#waitFor("it ends", limitMs, () => this.#hasEnded);
+    return await this.#end;
   }
 
   async kill(): Promise<void> {
@@ -90,11 +71,17 @@ export class RunningChild {
     await this.#end;
   }
 
+  async #waitFor(what: string, limitMs: number, condition: () => boolean): Promise<void> {
+    await eventually(what, limitMs, condition, POLL_MS).catch(async (error) => {
+      await this.kill();
+      throw new Error(`${error.message}; printed so far:\n${this.#stdout}${this.#stderr}`);
+    });
+  }
+
   async #collect(stream: ReadableStream<Uint8Array>, add: (text: string) => void): Promise<void> {
     const decoder = new TextDecoder();
     for await (const chunk of stream) {
       add(decoder.decode(chunk, { stream: true }));
-      this.#onOutput?.();
     }
   }
 }
