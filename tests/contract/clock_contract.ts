@@ -63,14 +63,14 @@ export function clockContract(name: string, makeWorld: () => ClockWorld): void {
     const random = new SeededRandom(11);
     const armed: { delay: number; index: number }[] = [];
     const fired: number[] = [];
-    const startMs = clock.nowMs();
+
     for (let index = 0; index < 200; index++) {
       const delay = 5 + random.below(20);
       const timer = new Timer(() => fired.push(index));
       clock.arm(timer, delay);
       armed.push({ delay: timer.deadlineMs, index });
     }
-    await pass(80 + clock.nowMs() - startMs);
+    await pass(25);
     const expected = armed.sort((a, b) => a.delay - b.delay || a.index - b.index).map(({ index }) => index);
     deepEqual(fired, expected);
   });
@@ -81,12 +81,11 @@ export function clockContract(name: string, makeWorld: () => ClockWorld): void {
     const earlier = new Timer(() => fired.push("earlier"));
     clock.arm(later, 5);
     clock.arm(earlier, 100_000);
-    clock.arm(later, 60);
     clock.arm(earlier, 5);
-    await pass(30);
-    deepEqual(fired, ["earlier"]);
-    await pass(80);
-    deepEqual(fired, ["earlier", "later"]);
+    clock.arm(new Timer(() => fired.push("between")), 30);
+    clock.arm(later, 60);
+    await pass(60);
+    deepEqual(fired, ["earlier", "between", "later"]);
   });
 
   test("disarm() prevents a timer from firing, and is idempotent", async ({ clock, pass }) => {
@@ -112,7 +111,8 @@ export function clockContract(name: string, makeWorld: () => ClockWorld): void {
       else clock.arm(other, 0);
     });
     clock.arm(again, 1);
-    await pass(80);
+    // A real timer can be late, and then the next one is later, too.
+    for (let i = 0; i < 4; i++) await pass(1);
     deepEqual(fired, ["again", "again", "again", "other"]);
   });
 

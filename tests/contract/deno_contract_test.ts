@@ -5,11 +5,11 @@ import { openDenoStorage } from "../../lib/platform/files/deno_storage.ts";
 import { DenoTransport } from "../../lib/platform/net/deno_transport.ts";
 import { FaultHook } from "../../lib/platform/faults.ts";
 import { clockContract } from "./clock_contract.ts";
-import { pass, realWorld } from "./real_world.ts";
+import { realClockWorld, realWorld } from "./real_world.ts";
 import { storageContract } from "./storage_contract.ts";
 import { transportContract, type TransportWorld } from "./transport_contract.ts";
 
-clockContract("SystemClock", () => ({ clock: new SystemClock(new FaultHook()), pass, close() {} }));
+clockContract("SystemClock", () => realClockWorld(new SystemClock(new FaultHook())));
 
 // Outgoing streams come from the host's first address. The tests expect the bound address, so both must be equal.
 transportContract("DenoTransport over IPv4", () => denoWorld("127.0.0.1"));
@@ -31,7 +31,5 @@ storageContract("DenoStorage", () => {
 });
 
 function denoWorld(host: string): TransportWorld {
-  const faults = new FaultHook();
-  const clock = new SystemClock(faults);
-  return realWorld(() => new DenoTransport(host, 0, { tcpTimeoutMs: 1000 }, clock, faults));
+  return realWorld((clock) => new DenoTransport(host, 0, { tcpTimeoutMs: 1000 }, clock, new FaultHook()));
 }

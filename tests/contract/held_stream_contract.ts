@@ -3,8 +3,8 @@ import { deepEqual, equal, ok } from "../support/assert.ts";
 import type { ContractTransport, Register, TransportWorld } from "./transport_contract.ts";
 import { framed, Holder, Outcome, start } from "./transport_fakes.ts";
 
-/** The deadline of an exchange. With real sockets, it must outlast a pause of the process on a busy machine. */
-const DEADLINE_MS = 1500;
+/** The deadline of an exchange. */
+const DEADLINE_MS = 300;
 
 /** Two endpoints after an exchange. The stream was held at the ends that `held` names. */
 interface Pair {
@@ -21,7 +21,7 @@ async function exchange(world: TransportWorld, held: "both" | "opener" | "peer")
   if (held !== "opener") b.sink.holder = atPeer;
   b.sink.answer = () => framed(Uint8Array.of(2));
   a.transport.openExchange(b.address, framed(Uint8Array.of(1)), DEADLINE_MS, outcome);
-  ok(await world.until(() => outcome.count === 1, 5000));
+  await world.until(() => outcome.count === 1);
   deepEqual(outcome.reply, framed(Uint8Array.of(2)), outcome.error?.message);
   return { opener: a.transport, peer: b.transport, atOpener, atPeer };
 }
@@ -30,7 +30,7 @@ async function exchange(world: TransportWorld, held: "both" | "opener" | "peer")
 export function heldStreamContract(test: Register): void {
   test("a held stream stays open after the exchange's deadline", async (world) => {
     const { atOpener, atPeer } = await exchange(world, "both");
-    await world.pass(DEADLINE_MS + 300);
+    await world.pass(60_000);
     deepEqual([atOpener.ends, atPeer.ends], [[], []]);
   });
 
@@ -43,7 +43,7 @@ export function heldStreamContract(test: Register): void {
       near.stream!.close();
       near.stream!.close();
       deepEqual(far.ends, []);
-      ok(await world.until(() => far.ends.length > 0, 2000));
+      await world.until(() => far.ends.length > 0);
       far.stream!.close();
       await world.pass(50);
       deepEqual([near.ends, far.ends], [[], [true]]);
@@ -54,7 +54,7 @@ export function heldStreamContract(test: Register): void {
       const [near, far] = ends(pair);
       pair[closing].close();
       near.stream!.close();
-      ok(await world.until(() => far.ends.length > 0, 2000));
+      await world.until(() => far.ends.length > 0);
       await world.pass(50);
       deepEqual([near.ends, far.ends], [[], [false]]);
     });
@@ -64,13 +64,13 @@ export function heldStreamContract(test: Register): void {
       const [near, far] = ends(pair);
       near.stream!.close();
       pair[closing].close();
-      ok(await world.until(() => far.ends.length > 0, 2000));
+      await world.until(() => far.ends.length > 0);
       deepEqual([near.ends, far.ends], [[], [true]]);
     });
 
     test(`only the ${closing} holds the stream: it is notified without a goodbye`, async (world) => {
       const [near, far] = ends(await exchange(world, closing));
-      ok(await world.until(() => near.ends.length > 0, 2000));
+      await world.until(() => near.ends.length > 0);
       await world.pass(50);
       deepEqual([near.ends, far.ends], [[false], []]);
     });
@@ -90,7 +90,8 @@ export function heldStreamContract(test: Register): void {
     b.sink.answer = () => framed(new Uint8Array(100)).slice(0, 50);
     const outcome = new Outcome();
     a.transport.openExchange(b.address, framed(Uint8Array.of(1)), DEADLINE_MS, outcome);
-    ok(await world.until(() => atPeer.ends.length > 0, 5000));
+    await world.pass(DEADLINE_MS);
+    await world.until(() => atPeer.ends.length > 0 && outcome.count === 1);
     deepEqual(atPeer.ends, [false]);
     equal(outcome.count, 1);
     ok(outcome.error !== undefined);
@@ -101,7 +102,7 @@ export function heldStreamContract(test: Register): void {
     const atPeer = b.sink.holder = new Holder();
     const outcome = new Outcome();
     a.transport.openExchange(b.address, framed(Uint8Array.of(1)), 2000, outcome);
-    ok(await world.until(() => atPeer.ends.length > 0 && outcome.count === 1, 1500));
+    await world.until(() => atPeer.ends.length > 0 && outcome.count === 1);
     deepEqual([atPeer.ends, outcome.reply], [[false], null]);
   });
 }

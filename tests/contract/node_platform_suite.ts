@@ -8,8 +8,9 @@ import { Address } from "../../lib/base/address.ts";
 import type { LibraryPlatform } from "../../lib/library/library_platform.ts";
 import { createNodePlatform } from "../../lib/platform/node/node_platform.ts";
 import { resolveService } from "../../lib/platform/node/node_host.ts";
-import { pass, realWorld } from "./real_world.ts";
+import { realWorld } from "./real_world.ts";
 import { start } from "./transport_fakes.ts";
+import { nextTurn, PATIENCE_MS } from "../../lab/waiting.ts";
 
 const OPTIONS = { tcpTimeoutMs: 1000 };
 const platform: LibraryPlatform = createNodePlatform();
@@ -23,11 +24,11 @@ Deno.test("Node.js: a wildcard address serves IPv4 and IPv6 peers, with plain ad
     equal(wild.address.host, "0.0.0.0");
     v4.transport.sendPacket(Address.fromHost("127.0.0.1", port), Uint8Array.of(4));
     v6.transport.sendPacket(Address.fromHost("::1", port), Uint8Array.of(6));
-    ok(await world.until(() => wild.sink.packets.length === 2, 2000));
+    await world.until(() => wild.sink.packets.length === 2);
     const senders = wild.sink.packets.map(({ from }) => from).sort();
     deepEqual(senders, [`${v4.address}`, `${v6.address}`].sort());
     for (const { address } of [v4, v6]) wild.transport.sendPacket(address, Uint8Array.of(1));
-    ok(await world.until(() => v4.sink.packets.length === 1 && v6.sink.packets.length === 1, 2000));
+    await world.until(() => v4.sink.packets.length === 1 && v6.sink.packets.length === 1);
   } finally {
     world.close();
   }
@@ -40,7 +41,7 @@ Deno.test("Node.js: errors have Go's texts", async () => {
     message: `listen tcp 127.0.0.1:${port}: bind: address already in use`,
   });
   taken.close();
-  await rejects(platform.dialStream("127.0.0.1", port, 1000), {
+  await rejects(platform.dialStream("127.0.0.1", port, PATIENCE_MS), {
     message: `dial tcp 127.0.0.1:${port}: connect: connection refused`,
   });
   await rejects(platform.dialUnix("/missing/socket"), {
@@ -62,7 +63,7 @@ Deno.test("Node.js: if only the UDP port is in use, no socket stays open", async
       message: `listen udp 127.0.0.1:${port}: bind: address already in use`,
     });
     // Up to Deno 2.6, a closed TCP port is in use until the end of this turn of the event loop.
-    await pass(1);
+    await nextTurn();
   }
   const after = countFiles();
   taken.close();
@@ -76,7 +77,7 @@ Deno.test("Node.js: streams over TCP and Unix sockets transfer bytes both ways, 
     const { port } = servers[0]!.address() as { port: number };
     for (
       const stream of [
-        await platform.dialStream("127.0.0.1", port, 1000),
+        await platform.dialStream("127.0.0.1", port, PATIENCE_MS),
         await platform.dialUnix(`${directory}/socket`),
       ]
     ) {

@@ -7,16 +7,17 @@ import { nodeDisk } from "../../lib/platform/node/node_disk.ts";
 import { createNodePlatform } from "../../lib/platform/node/node_platform.ts";
 import { clockContract } from "./clock_contract.ts";
 import "./node_platform_suite.ts";
-import { pass, realWorld } from "./real_world.ts";
+import { realClockWorld, realWorld } from "./real_world.ts";
 import { storageContract } from "./storage_contract.ts";
 import { transportContract } from "./transport_contract.ts";
+import { bindGossip } from "../../lib/platform/node/bind_gossip.ts";
+import { FaultHook } from "../../lib/platform/faults.ts";
 
-clockContract("Node.js", () => ({ clock: createNodePlatform().clock, pass, close() {} }));
+clockContract("Node.js", () => realClockWorld(createNodePlatform().clock));
 
 for (const [family, host] of [["IPv4", "127.0.0.1"], ["IPv6", "::1"]] as const) {
   transportContract(`Node.js over ${family}`, () => {
-    const platform = createNodePlatform();
-    return realWorld(() => platform.bindGossip(host, 0, { tcpTimeoutMs: 1000 }));
+    return realWorld((clock) => bindGossip(host, 0, { tcpTimeoutMs: 1000 }, clock, new FaultHook()));
   });
 }
 

@@ -7,6 +7,10 @@ import { clockContract } from "./clock_contract.ts";
 import { SimDisk } from "../../lib/sim/sim_storage.ts";
 import { storageContract } from "./storage_contract.ts";
 import { transportContract, type TransportWorld } from "./transport_contract.ts";
+import { ok } from "../support/assert.ts";
+
+/** What needs no deadline happens within this virtual time. */
+const ARRIVAL_MS = 500;
 
 clockContract("SimClock", () => {
   const clock = new SimClock();
@@ -38,7 +42,7 @@ function simWorld(hostOf: (index: number) => string): TransportWorld {
       return transport;
     },
     deadAddress: () => Address.fromHost(hostOf(200), 7946),
-    until: (predicate, limitMs) => Promise.resolve(clock.runUntil(predicate, limitMs)),
+    until: (predicate) => Promise.resolve(ok(clock.runUntil(predicate, ARRIVAL_MS), `${predicate}`)),
     pass: passOn(clock),
     close: () => bound.forEach((transport) => transport.close()),
   };

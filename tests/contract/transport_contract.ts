@@ -1,9 +1,11 @@
 /** The tests that every Transport must pass. They run on the simulated network and on real sockets. */
+import { Buffer } from "node:buffer";
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { Address } from "../../lib/base/address.ts";
 import type { Transport, TransportSink } from "../../lib/base/ports.ts";
 import { heldStreamContract } from "./held_stream_contract.ts";
 import { framed, Outcome, start } from "./transport_fakes.ts";
+import { nextTurn } from "../../lab/waiting.ts";
 
 /** A transport with the methods that both implementations share. */
 export interface ContractTransport extends Transport {
@@ -18,9 +20,9 @@ export interface TransportWorld {
   bind(): ContractTransport | Promise<ContractTransport>;
   /** An address of this machine where nothing listens. */
   deadAddress(): Address | Promise<Address>;
-  /** Waits until `predicate` returns true, at most `limitMs`. @returns false if the time was not sufficient. */
-  until(predicate: () => boolean, limitMs: number): Promise<boolean>;
-  /** Waits for `ms`. */
+  /** Waits until `predicate` returns true. Throws if it does not, or only after a deadline of the transport. */
+  until(predicate: () => boolean): Promise<void>;
+  /** Advances the clock of the transports by `ms`, and waits for what follows from that. */
   pass(ms: number): Promise<void>;
   /** Closes all endpoints. */
   close(): void;
@@ -40,7 +42,7 @@ export function transportContract(name: string, makeWorld: () => TransportWorld)
         await body(world);
       } finally {
         world.close();
-        await world.pass(1);
+        await nextTurn();
       }
     });
   };
@@ -57,7 +59,7 @@ function packetContract(test: Register): void {
   test("a packet arrives complete, with its sender's address", async (world) => {
     const a = await start(world), b = await start(world);
     equal(a.transport.sendPacket(b.address, Uint8Array.of(1, 2, 3)), true);
-    ok(await world.until(() => b.sink.packets.length === 1, 2000));
+    await world.until(() => b.sink.packets.length === 1);
     deepEqual(b.sink.packets[0]!.bytes, Uint8Array.of(1, 2, 3));
     equal(b.sink.packets[0]!.from, a.address.toString());
   });
@@ -70,7 +72,7 @@ function packetContract(test: Register): void {
       a.transport.sendPacket(b.address, buffer);
     }
     buffer.fill(99);
-    ok(await world.until(() => b.sink.packets.length === 20, 2000));
+    await world.until(() => b.sink.packets.length === 20);
     const seen = b.sink.packets.map(({ bytes }) => bytes.join()).sort();
     deepEqual(seen, Array.from({ length: 20 }, (_, i) => `${i},${i}`).sort());
   });
@@ -78,7 +80,7 @@ function packetContract(test: Register): void {
   test("only the given view of a larger buffer is sent", async (world) => {
     const a = await start(world), b = await start(world);
     a.transport.sendPacket(b.address, new Uint8Array(100).fill(7).subarray(10, 14));
-    ok(await world.until(() => b.sink.packets.length === 1, 2000));
+    await world.until(() => b.sink.packets.length === 1);
     deepEqual(b.sink.packets[0]!.bytes, Uint8Array.of(7, 7, 7, 7));
   });
 
@@ -86,14 +88,14 @@ function packetContract(test: Register): void {
     const a = await start(world);
     a.transport.sendPacket(a.address, Uint8Array.of(5));
     equal(a.sink.packets.length, 0);
-    ok(await world.until(() => a.sink.packets.length === 1, 2000));
+    await world.until(() => a.sink.packets.length === 1);
   });
 
   test("a datagram of 60000 bytes arrives, a datagram of 65508 bytes is refused at once", async (world) => {
     const a = await start(world), b = await start(world);
     const large = new Uint8Array(60_000).map((_, i) => i * 7);
     equal(a.transport.sendPacket(b.address, large), true);
-    ok(await world.until(() => b.sink.packets.length === 1, 2000));
+    await world.until(() => b.sink.packets.length === 1);
     deepEqual(b.sink.packets[0]!.bytes, large);
     equal(a.transport.sendPacket(b.address, new Uint8Array(65_508)), false);
   });
@@ -103,7 +105,7 @@ function packetContract(test: Register): void {
     for (let i = 0; i < 5; i++) a.transport.sendPacket(await world.deadAddress(), Uint8Array.of(1));
     await world.pass(20);
     a.transport.sendPacket(b.address, Uint8Array.of(2));
-    ok(await world.until(() => b.sink.packets.length === 1, 2000));
+    await world.until(() => b.sink.packets.length === 1);
   });
 
   test("after close() nothing is sent or delivered; close() is idempotent", async (world) => {
@@ -126,8 +128,13 @@ function exchangeContract(test: Register): void {
       b.sink.answer = (request) => framed(request.map((byte) => byte ^ 0xff));
       a.transport.openExchange(b.address, framed(payload), 5000, outcome);
       equal(outcome.count, 0);
-      ok(await world.until(() => outcome.count === 1, 5000), `length ${length}`);
-      deepEqual(outcome.reply, framed(payload.map((byte) => byte ^ 0xff)));
+      await world.until(() => outcome.count === 1);
+      // `deepEqual` would take half a minute on Deno 2.4.
+      equal(
+        Buffer.compare(outcome.reply!, framed(payload.map((byte) => byte ^ 0xff))),
+        0,
+        `length ${length}`,
+      );
       equal(b.sink.exchangeFrom, a.address.host);
     }
   });
@@ -137,7 +144,7 @@ function exchangeContract(test: Register): void {
     const outcome = new Outcome();
     b.sink.answer = () => framed(new Uint8Array(500_000));
     a.transport.openExchange(b.address, framed(new Uint8Array(500_000)), 5000, outcome);
-    ok(await world.until(() => outcome.count === 1, 5000));
+    await world.until(() => outcome.count === 1);
     for (const lengths of [b.sink.scannedLengths, outcome.scannedLengths]) {
       ok(lengths.length > 1);
       ok(lengths.every((length, i) => i === 0 || length > lengths[i - 1]!), lengths.join());
@@ -149,7 +156,7 @@ function exchangeContract(test: Register): void {
     const outcome = new Outcome();
     b.sink.answer = () => Uint8Array.of(...framed(Uint8Array.of(1, 2)), 9, 9, 9);
     a.transport.openExchange(b.address, framed(Uint8Array.of(1)), 5000, outcome);
-    ok(await world.until(() => outcome.count === 1, 5000));
+    await world.until(() => outcome.count === 1);
     deepEqual(outcome.reply, framed(Uint8Array.of(1, 2)));
   });
 
@@ -158,7 +165,7 @@ function exchangeContract(test: Register): void {
     const outcome = new Outcome();
     b.sink.answer = () => null;
     a.transport.openExchange(b.address, framed(Uint8Array.of(1)), 5000, outcome);
-    ok(await world.until(() => outcome.count === 1, 5000));
+    await world.until(() => outcome.count === 1);
     equal(outcome.reply, null);
   });
 
@@ -166,7 +173,7 @@ function exchangeContract(test: Register): void {
     const a = await start(world), b = await start(world);
     const outcome = new Outcome(false);
     a.transport.openExchange(b.address, framed(new Uint8Array(200_000).fill(3)), 5000, outcome);
-    ok(await world.until(() => outcome.count === 1 && b.sink.requests.length === 1, 5000));
+    await world.until(() => outcome.count === 1 && b.sink.requests.length === 1);
     equal(outcome.reply, null);
     equal(b.sink.requests[0]!.length, 200_000);
   });
@@ -181,7 +188,7 @@ function exchangeContract(test: Register): void {
       from.transport.openExchange((i % 2 === 0 ? b : a).address, framed(Uint8Array.of(i, i)), 5000, outcome);
       return outcome;
     });
-    ok(await world.until(() => outcomes.every(({ count }) => count === 1), 5000));
+    await world.until(() => outcomes.every(({ count }) => count === 1));
     outcomes.forEach(({ reply }, i) => deepEqual(reply, framed(Uint8Array.of(i, i))));
   });
 }
@@ -193,7 +200,7 @@ function failureContract(test: Register): void {
     const dead = await world.deadAddress();
     a.transport.openExchange(dead, framed(Uint8Array.of(1)), 5000, outcome);
     equal(outcome.count, 0);
-    ok(await world.until(() => outcome.count === 1, 5000));
+    await world.until(() => outcome.count === 1);
     equal(outcome.error?.kind, "refused");
     equal(outcome.error?.message, `dial tcp ${dead}: connect: connection refused`);
     equal(outcome.error?.remote, true);
@@ -204,7 +211,7 @@ function failureContract(test: Register): void {
     b.sink.refusesStreams = true;
     const outcome = new Outcome();
     a.transport.openExchange(b.address, framed(Uint8Array.of(1)), 60_000, outcome);
-    ok(await world.until(() => outcome.count === 1, 5000));
+    await world.until(() => outcome.count === 1);
     ok(outcome.error?.kind === "closed" || outcome.reply === null, outcome.error?.message);
     deepEqual([b.sink.requests, b.sink.failures], [[], []]);
   });
@@ -214,13 +221,14 @@ function failureContract(test: Register): void {
     const outcome = new Outcome();
     const request = framed(new Uint8Array(10)).subarray(0, 8);
     a.transport.openExchange(b.address, request.slice(), 800, outcome);
-    await world.pass(80);
-    equal(outcome.count, 0);
-    ok(await world.until(() => outcome.count === 1 && b.sink.failures.length === 1, 3000));
+    await world.pass(799);
+    deepEqual([outcome.count, b.sink.failures], [0, []]);
+    await world.pass(1);
+    await world.until(() => outcome.count === 1 && b.sink.failures.length === 1);
     equal(outcome.error?.kind, "timeout");
     match(outcome.error?.message, /i\/o timeout$/);
     deepEqual(b.sink.failures, [8]);
-    await world.pass(50);
+    await world.pass(5_000);
     equal(outcome.count + b.sink.failures.length, 2);
   });
 
@@ -229,7 +237,7 @@ function failureContract(test: Register): void {
     const outcome = new Outcome();
     b.sink.answer = () => framed(new Uint8Array(100)).slice(0, 50);
     a.transport.openExchange(b.address, framed(Uint8Array.of(1)), 5000, outcome);
-    ok(await world.until(() => outcome.count === 1, 5000));
+    await world.until(() => outcome.count === 1);
     equal(outcome.error?.kind, "closed");
   });
 
@@ -248,7 +256,7 @@ function failureContract(test: Register): void {
     const other = Address.fromHost(a.address.isIpv6 ? "127.0.0.1" : "::1", (await world.deadAddress()).port);
     a.transport.sendPacket(other, Uint8Array.of(1));
     a.transport.openExchange(other, framed(Uint8Array.of(1)), 300, outcome);
-    ok(await world.until(() => outcome.count === 1, 3000));
+    await world.until(() => outcome.count === 1);
     ok(outcome.error !== undefined);
   });
 }
