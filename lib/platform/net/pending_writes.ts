@@ -3,7 +3,7 @@
  *
  * In Deno 2.4, closing a connection does not end a pending write. Only the peer can end it, by reading or disconnecting.
  * Until then, the write uses a file descriptor and memory. Later versions of Deno end the write at once. When all
- * supported versions do (tests/unit/platform/workarounds_test.ts), the callers need nothing of this file.
+ * supported versions do (tests/unit/platform/workarounds_long_test.ts), the callers need nothing of this file.
  */
 
 /** The write in progress on one connection. Each connection has at most one. */

@@ -19,7 +19,7 @@ import { takeRequestedBytes } from "./allocation_meter.ts";
 import { Digest } from "./digest.ts";
 import { Mutator } from "./mutator.ts";
 import { type ErrorClass, type Subject, type Target, weightMaxOf } from "./target.ts";
-import { threadCpuMs } from "./thread_cpu.ts";
+import { threadCpuMs } from "../../support/thread_cpu.ts";
 import { widened } from "./widen.ts";
 
 /** Number of cases in a batch. */

@@ -12,6 +12,7 @@ import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import { decodeText } from "../../../lib/wire/text.ts";
 import { FakePlatform, type FakeWorld, inTime, pass } from "./fake_platform.ts";
+import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
 
 const KEY16 = "AAECAwQFBgcICQoLDA0ODw==";
 const A: CommandLine = { nodeName: "a", bind: "10.1.0.1" };
@@ -178,9 +179,10 @@ Deno.test("Agent.query() rejects Serf's internal names, except a ping without pa
 
 Deno.test("Agent.query() matches tags with RE2, and loads the engine on demand", async () => {
   const { a, b, stop } = await pair({ tags: new Map([["role", "database"]]) });
+  const timeoutMs = 3_600_000;
   for (const [expr, count] of [["^data(?i:BASE)$", 2], ["(", 0], ["tab", 2], ["x{1000}{1000}", 0]] as const) {
     const acks: string[] = [];
-    const params = { ...QUERY_DEFAULTS, filterTags: new Map([["role", expr]]), requestAck: true };
+    const params = { ...QUERY_DEFAULTS, filterTags: new Map([["role", expr]]), requestAck: true, timeoutMs };
     a.agent.query("q", new Uint8Array(0), params, {
       onAck: (from) => acks.push(from),
       onResponse: () => {},
@@ -188,10 +190,10 @@ Deno.test("Agent.query() matches tags with RE2, and loads the engine on demand",
     });
     await pass(a.platform, 1500);
     // The engine is loaded in real time.
-    for (let i = 0; i < 200 && acks.length < count; i++) {
-      await new Promise((resolve) => setTimeout(resolve, 5));
+    await eventually(`the acks for ${expr}`, PATIENCE_MS, async () => {
       await pass(a.platform, 1);
-    }
+      return acks.length >= count;
+    }, 1);
     equal(acks.length, count, expr);
   }
   const fault = "error parsing regexp: missing closing ): `(`";

@@ -3,6 +3,7 @@ import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { runCli } from "../../../lib/cli/dispatcher.ts";
 import { type Answer, FakeAgent } from "./fake_agent.ts";
 import type { FakePlatform } from "./fake_platform.ts";
+import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
 
 interface Outcome {
   code: number;
@@ -282,7 +283,7 @@ Deno.test("serf query and serf reachability end at an interrupt", async () => {
 });
 
 async function until(condition: () => boolean): Promise<void> {
-  for (let i = 0; i < 1000 && !condition(); i++) await new Promise((resolve) => setTimeout(resolve, 1));
+  await eventually(`${condition}`, PATIENCE_MS, condition, 1);
 }
 
 function noListeners(fake: FakePlatform): boolean {

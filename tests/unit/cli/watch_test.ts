@@ -5,6 +5,7 @@ import { WatchScreen } from "../../../lib/cli/health/watch_screen.ts";
 import type { Finding } from "../../../lib/health/finding.ts";
 import { fakeMemberReport, fakeReport, NOW_MS } from "../health/fake_reports.ts";
 import { FakeAgent } from "./fake_agent.ts";
+import { eventually, nextTurn, PATIENCE_MS } from "../../../lab/waiting.ts";
 
 const FINDING: Finding = {
   code: "udp-inbound-blocked",
@@ -82,9 +83,6 @@ Deno.test("many problems leave room for the members, on a small terminal too", (
   shown(new WatchScreen(), "refused", findings, { columns: 20, rows: 4 });
 });
 
-/** Lets the command work until it waits for its timers. */
-const settle = () => new Promise((resolve) => setTimeout(resolve, 5));
-
 function watch() {
   /** The commands that the agent does not answer. */
   const unanswered = new Set<string>();
@@ -99,13 +97,13 @@ function watch() {
   const ended = runCli(["status", "-watch"], agent.fake.platform);
   const pass = async (seconds: number) => {
     // The first command of a process loads its code.
-    while (agent.fake.type === undefined) await settle();
+    await eventually("the screen is open", PATIENCE_MS, () => agent.fake.type !== undefined, 1);
     for (let i = 0; i < seconds; i++) {
-      await settle();
+      await nextTurn();
       agent.fake.stdout = "";
       agent.fake.clock.runFor(1_000);
     }
-    await settle();
+    await nextTurn();
   };
   return { agent, fake: agent.fake, ended, pass, unanswered };
 }

@@ -2,6 +2,7 @@ import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { Address } from "../../../lib/base/address.ts";
 import { MemberHistory } from "../../../lib/health/member_history.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
+import { cpuMsOf } from "../../support/thread_cpu.ts";
 
 const HOME = Address.fromHost("10.0.0.2", 7946);
 const OTHER = Address.fromHost("10.0.0.9", 7946);
@@ -129,8 +130,9 @@ Deno.test("MemberHistory finds the typical round-trip time at once, also among 5
     history.onStatus(`m${i}`, "alive");
     history.onRoundTrip(`m${i}`, 10 + i % 3);
   }
-  const startMs = performance.now();
-  // So many requests for reports can begin in one turn of the event loop.
-  for (let i = 0; i < 64; i++) equal(history.typicalRoundTripMs, 11);
-  ok(performance.now() - startMs < 250);
+  const ms = cpuMsOf(() => {
+    // So many requests for reports can begin in one turn of the event loop.
+    for (let i = 0; i < 64; i++) equal(history.typicalRoundTripMs, 11);
+  });
+  ok(ms < 250, `${ms} ms`);
 });

@@ -5,6 +5,7 @@ import { BODY_BYTES_MAX } from "../../../lib/http/request_body.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { FakeClock } from "../rpc/fake_backend.ts";
 import { eventsOf, HOST, send, withServer } from "./http_client.ts";
+import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
 
 const JSON_TYPE = { "Content-Type": "application/json" };
 const REQUEST = new TextEncoder().encode(`GET / HTTP/1.1\r\nHost: ${HOST}\r\n\r\n`);
@@ -30,7 +31,7 @@ function listen(connectionsMax: number, answer: () => Promise<Response>, unreadB
 
 /** Waits until the listener has that many connections. */
 async function untilOpen(listener: DenoHttpListener, count: number): Promise<void> {
-  while (listener.connectionCount !== count) await new Promise((resolve) => setTimeout(resolve, 1));
+  await eventually(`${count} connections`, PATIENCE_MS, () => listener.connectionCount === count, 1);
 }
 
 Deno.test("HTTP limits: a body may have 64 KiB", async () => {

@@ -2,6 +2,7 @@
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { eventsOf, withServer } from "./http_client.ts";
 import { fakeMemberReport, fakeReport } from "./fake_source.ts";
+import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
 
 async function get(url: string): Promise<{ status: number; body: unknown }> {
   const response = await fetch(url);
@@ -160,10 +161,10 @@ Deno.test("HTTP API: clients get events while they are connected, and the source
     for (const stream of streams) deepEqual((await stream.next()).value, { event: "user", data: event });
     for (const stream of streams) await stream.return(undefined);
     // The server detects that a client has disconnected only when it writes to the client.
-    while (counts.at(-1) !== 0) {
+    await eventually("the watchers are gone", PATIENCE_MS, () => {
       source.emit(event);
-      await new Promise((resolve) => setTimeout(resolve, 1));
-    }
+      return counts.at(-1) === 0;
+    }, 1);
     deepEqual(counts, [1, 0]);
   });
 });
@@ -254,10 +255,10 @@ Deno.test("HTTP API: a query ends when its client is gone", async () => {
     answer();
     equal((await results.next()).value?.event, "ack");
     await results.return(undefined);
-    while (source.cancelled === 0) {
+    await eventually("the query is cancelled", PATIENCE_MS, () => {
       answer();
-      await new Promise((resolve) => setTimeout(resolve, 1));
-    }
+      return source.cancelled > 0;
+    }, 1);
   });
 });
 

@@ -15,6 +15,7 @@ import { RpcServer } from "../../../lib/rpc/rpc_server.ts";
 import type { ServedCommand } from "../../../lib/rpc/rpc_session.ts";
 import { FakeBackend, fakeMember } from "../rpc/fake_backend.ts";
 import { fakeReport } from "./fake_source.ts";
+import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
 
 const HOST = "127.0.33.3";
 const CLOCK = { nowMs: () => 0, wallMs: () => 1_000, arm: (timer: Timer) => timer.onTimer() };
@@ -132,7 +133,7 @@ Deno.test("HTTP sources: both deliver events until the subscription ends", async
       { atMs: 1_000, event: "query", name: "load", payload: "", lTime: 6 },
     ]);
     stop();
-    while (backend.listenerCount > 0) await new Promise((resolve) => setTimeout(resolve, 1));
+    await eventually("the listener is gone", PATIENCE_MS, () => backend.listenerCount === 0, 1);
   });
 });
 

@@ -1,6 +1,6 @@
 /** Runs the examples in the doc comments of the library, as a user would copy them. */
 import { deepEqual, ok } from "../../support/assert.ts";
-import { eventually } from "../../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../../../lab/agents.ts";
 import { ROOT } from "../../../scripts/root.ts";
 
 /** What a program imports, and the file that it gets. */
@@ -64,7 +64,7 @@ Deno.test("library: each exported name has an example that runs", async () => {
     }
     await eventually(
       "the agent listens",
-      20_000,
+      PATIENCE_MS,
       () => Deno.stat(`${directory}/rpc.sock`).catch(() => false),
     );
     // Users' own settings are often less strict than those of this repository.

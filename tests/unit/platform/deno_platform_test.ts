@@ -2,7 +2,8 @@ import { deepEqual, equal, ok, rejects } from "../../support/assert.ts";
 import { Timer } from "../../../lib/base/timer_heap.ts";
 import { createPlatform } from "../../../lib/platform/deno_platform.ts";
 import { FaultHook } from "../../../lib/platform/faults.ts";
-import { pass, until } from "./fakes.ts";
+import { until } from "./fakes.ts";
+import { nextTurn, PATIENCE_MS } from "../../../lab/waiting.ts";
 
 /** Runs a script that can import the project's modules. @returns its exit code and output. */
 async function runScript(
@@ -33,7 +34,7 @@ Deno.test("createPlatform() binds gossip and streams, and connects by name", asy
   gossip.close();
   const listener = platform.listenStream("0.0.0.0", 0);
   const [near, far] = await Promise.all([
-    platform.dialStream("localhost", listener.port, 2000),
+    platform.dialStream("localhost", listener.port, PATIENCE_MS),
     listener.accept(),
   ]);
   near.write(Uint8Array.of(1));
@@ -41,11 +42,11 @@ Deno.test("createPlatform() binds gossip and streams, and connects by name", asy
   near.close();
   far!.close();
   listener.close();
-  await rejects(platform.dialStream("no such name", 1, 2000), {
+  await rejects(platform.dialStream("no such name", 1, PATIENCE_MS), {
     name: "TransportError",
     message: "dial tcp: lookup no such name: no such host",
   });
-  await pass(2);
+  await nextTurn();
 });
 
 Deno.test("createPlatform() passes errors of timers and sinks to one listener", async () => {
@@ -83,7 +84,7 @@ Deno.test("FaultHook accepts a listener that throws", async () => {
   };
   addEventListener("error", onError);
   hook.report(new Error("first"));
-  await pass(1);
+  await nextTurn();
   removeEventListener("error", onError);
   deepEqual(uncaught, ["second"]);
 });

@@ -2,9 +2,10 @@
 import type { Address } from "../../../lib/base/address.ts";
 import type { TransportError } from "../../../lib/base/errors.ts";
 import type { ExchangeSink, ExchangeStream, FrameReader, TransportSink } from "../../../lib/base/ports.ts";
-import { SystemClock } from "../../../lib/platform/system_clock.ts";
 import { DenoTransport } from "../../../lib/platform/net/deno_transport.ts";
 import { FaultHook } from "../../../lib/platform/faults.ts";
+import { SimClock } from "../../../lib/sim/sim_clock.ts";
+import { eventually, nextTurn, PATIENCE_MS } from "../../../lab/waiting.ts";
 
 /** Reads messages whose first byte is their length in thousands of bytes. A 0 means one byte. */
 export class ThousandsReader implements FrameReader {
@@ -77,11 +78,11 @@ export class Outcome implements ExchangeSink {
   }
 }
 
-/** A started transport, its sink, and the errors that it reported. */
+/** A started transport, its sink, and the errors that it reported. Its deadlines pass only when the test runs its clock. */
 export class World {
   readonly faults = new FaultHook();
   readonly reported: unknown[] = [];
-  readonly clock = new SystemClock(this.faults);
+  readonly clock = new SimClock();
   readonly transport: DenoTransport;
 
   constructor(host: string, tcpTimeoutMs = 2000, readonly sink = new EchoSink(), streamsMax = Infinity) {
@@ -99,22 +100,29 @@ export class World {
   /** Closes the transport, and waits until its pending operations have ended. */
   async close(): Promise<void> {
     this.transport.close();
-    await pass(5);
+    await nextTurn();
   }
 }
 
-/** Waits for `ms` of real time. */
-export function pass(ms: number): Promise<void> {
-  return new Promise((done) => setTimeout(done, ms));
+/** Waits until `predicate` holds. */
+export async function until(predicate: () => boolean, what: string): Promise<void> {
+  await eventually(what, PATIENCE_MS, predicate, 1);
 }
 
-/** Waits until `predicate` holds. @throws after `limitMs`. */
-export async function until(predicate: () => boolean, what: string, limitMs = 5000): Promise<void> {
-  const endMs = performance.now() + limitMs;
-  while (!predicate()) {
-    if (performance.now() > endMs) throw new Error(`not within ${limitMs} ms: ${what}`);
-    await pass(2);
-  }
+/** A listener that never accepts, and whose queue is full. The system ignores further connections. */
+export async function fullListener(hostname: string): Promise<{ readonly port: number } & Disposable> {
+  const listener = Deno.listen({ hostname, port: 0, ...{ tcpBacklog: 1 } }), { port } = listener.addr;
+  const queued: Deno.TcpConn[] = [], stop = new AbortController();
+  // In this table, 02 is the state of a connection whose first packet has no answer.
+  const ignored = `:${port.toString(16).toUpperCase().padStart(4, "0")} 02 `;
+  const isFull = () => Deno.readTextFileSync("/proc/net/tcp").includes(ignored);
+  await until(() => {
+    if (isFull()) return true;
+    void Deno.connect({ hostname, port, signal: stop.signal }).then((conn) => queued.push(conn), () => {});
+    return false;
+  }, "a full queue");
+  stop.abort();
+  return { port, [Symbol.dispose]: () => closeAll(listener, ...queued) };
 }
 
 /** Reads a connection until it ends. @returns the number of bytes, and whether a reset ended it. */

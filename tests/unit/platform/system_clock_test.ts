@@ -1,69 +1,84 @@
+/** Tests SystemClock on simulated timers of the system. The contract tests use the real ones. */
 import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { Timer } from "../../../lib/base/timer_heap.ts";
 import { SystemClock } from "../../../lib/platform/system_clock.ts";
 import { FaultHook } from "../../../lib/platform/faults.ts";
-import { pass } from "./fakes.ts";
+import { SimClock } from "../../../lib/sim/sim_clock.ts";
 
-/** Counts the calls of setTimeout() while `body` runs. */
-async function countingTimeouts(body: (set: () => number) => Promise<void>): Promise<void> {
-  const original = globalThis.setTimeout;
-  let count = 0;
-  globalThis.setTimeout = ((...args: Parameters<typeof original>) => {
-    count++;
-    return original(...args);
-  }) as typeof original;
-  try {
-    await body(() => count);
-  } finally {
-    globalThis.setTimeout = original;
+/** Replaces the timers and the time of the runtime, until it is disposed of. */
+class FakeSystem {
+  readonly time = new SimClock();
+  /** The number of calls of setTimeout(). */
+  timeouts = 0;
+  /** For how long the process did not run. The timers are late by so much. */
+  stalledMs = 0;
+  readonly #real = { setTimeout, clearTimeout, setImmediate, clearImmediate };
+  readonly #realNow = performance.now;
+
+  constructor() {
+    const set = (callback: () => void, ms: number) => {
+      ok(ms < 2 ** 31, "setTimeout() would fire at once");
+      const timer = new Timer(callback);
+      this.time.arm(timer, ms);
+      return timer;
+    };
+    const clear = (timer: Timer | undefined) => timer && this.time.disarm(timer);
+    Object.assign(globalThis, {
+      setTimeout: (callback: () => void, ms: number) => (this.timeouts++, set(callback, ms)),
+      setImmediate: (callback: () => void) => set(callback, 0),
+      clearTimeout: clear,
+      clearImmediate: clear,
+    });
+    performance.now = () => this.time.nowMs() + this.stalledMs;
+  }
+
+  [Symbol.dispose](): void {
+    Object.assign(globalThis, this.#real);
+    performance.now = this.#realNow;
   }
 }
 
-Deno.test("SystemClock moves its wake-up only when the earliest deadline becomes earlier", async () => {
-  await countingTimeouts((timeouts) => {
-    const clock = new SystemClock(new FaultHook());
-    const timers = Array.from({ length: 100 }, () => new Timer(() => {}));
-    timers.forEach((timer, i) => clock.arm(timer, 10_000 + i));
-    equal(timeouts(), 1);
-    clock.arm(timers[50]!, 20_000);
-    clock.disarm(timers[60]!);
-    equal(timeouts(), 1);
-    clock.arm(timers[70]!, 5_000);
-    equal(timeouts(), 2);
-    timers.forEach((timer) => clock.disarm(timer));
-    return Promise.resolve();
-  });
+Deno.test("SystemClock moves its wake-up only when the earliest deadline becomes earlier", () => {
+  using system = new FakeSystem();
+  const clock = new SystemClock(new FaultHook());
+  const timers = Array.from({ length: 100 }, () => new Timer(() => {}));
+  timers.forEach((timer, i) => clock.arm(timer, 10_000 + i));
+  equal(system.timeouts, 1);
+  clock.arm(timers[50]!, 20_000);
+  clock.disarm(timers[60]!);
+  equal(system.timeouts, 1);
+  clock.arm(timers[70]!, 5_000);
+  equal(system.timeouts, 2);
 });
 
-Deno.test("SystemClock delays its wake-up when the earliest timer is disarmed", async () => {
-  await countingTimeouts(async (timeouts) => {
-    const clock = new SystemClock(new FaultHook());
-    const probe = new Timer(() => {}), later = new Timer(() => {});
-    clock.arm(later, 60_000);
-    clock.arm(probe, 20);
-    equal(timeouts(), 2);
-    clock.disarm(probe);
-    equal(timeouts(), 3);
-    const before = timeouts();
-    // An unnecessary wake-up would set another one.
-    await new Promise((done) => AbortSignal.timeout(50).addEventListener("abort", done));
-    equal(timeouts(), before);
-    clock.disarm(later);
-  });
+Deno.test("SystemClock delays its wake-up when the earliest timer is disarmed", () => {
+  using system = new FakeSystem();
+  const clock = new SystemClock(new FaultHook());
+  const probe = new Timer(() => {}), later = new Timer(() => {});
+  clock.arm(later, 60_000);
+  clock.arm(probe, 20);
+  equal(system.timeouts, 2);
+  clock.disarm(probe);
+  equal(system.timeouts, 3);
+  // An unnecessary wake-up would set another one.
+  system.time.runFor(59_999);
+  equal(system.timeouts, 3);
 });
 
-Deno.test("SystemClock has no system timer when nothing is armed", async () => {
-  // The test runner reports a leaked system timer.
+Deno.test("SystemClock has no system timer when nothing is armed", () => {
+  using system = new FakeSystem();
   const clock = new SystemClock(new FaultHook());
   const timer = new Timer(() => {});
   clock.arm(timer, 1_000_000);
   clock.disarm(timer);
+  equal(system.time.armedCount, 0);
   clock.arm(timer, 1);
-  await pass(20);
-  equal(timer.armed, false);
+  system.time.runFor(1);
+  deepEqual([timer.armed, system.time.armedCount], [false, 0]);
 });
 
-Deno.test("SystemClock reports an error of a timer, and fires the others", async () => {
+Deno.test("SystemClock reports an error of a timer, and fires the others", () => {
+  using system = new FakeSystem();
   const faults = new FaultHook();
   const reported: unknown[] = [], fired: string[] = [];
   faults.listen((error) => reported.push(error));
@@ -77,60 +92,57 @@ Deno.test("SystemClock reports an error of a timer, and fires the others", async
   );
   clock.arm(new Timer(() => fired.push("same round")), 1);
   clock.arm(new Timer(() => fired.push("next round")), 20);
-  await pass(60);
+  system.time.runFor(20);
   deepEqual(reported, [fault]);
   deepEqual(fired, ["same round", "next round"]);
 });
 
-Deno.test("SystemClock lets other work run while a timer re-arms itself without delay", async () => {
+Deno.test("SystemClock lets other work run while a timer re-arms itself without delay", () => {
+  using system = new FakeSystem();
   const clock = new SystemClock(new FaultHook());
   let rounds = 0;
   const again: Timer = new Timer(() => {
     rounds++;
+    system.stalledMs += 0.01; // The work takes some time.
     clock.arm(again, 0);
   });
   clock.arm(again, 0);
-  await pass(30);
-  clock.disarm(again);
-  ok(rounds > 1, `${rounds} rounds`);
+  for (const turns of [1, 2, 3]) {
+    system.time.step();
+    equal(rounds, turns);
+  }
 });
 
-Deno.test("SystemClock fires all timers that became due while the event loop was blocked, in order", async () => {
+Deno.test("SystemClock fires all timers that became due while the event loop was blocked, in order", () => {
+  using system = new FakeSystem();
   const clock = new SystemClock(new FaultHook());
   const fired: number[] = [];
   for (const delay of [30, 10, 20]) clock.arm(new Timer(() => fired.push(delay)), delay);
-  const endMs = performance.now() + 60;
-  while (performance.now() < endMs);
-  await pass(10);
+  system.stalledMs = 60;
+  system.time.step();
   deepEqual(fired, [10, 20, 30]);
 });
 
-Deno.test("SystemClock reports that the process did not run, before the late timers fire", async () => {
+Deno.test("SystemClock reports that the process did not run, before the late timers fire", () => {
+  using system = new FakeSystem();
   const clock = new SystemClock(new FaultHook());
   const events: unknown[] = [];
-  clock.onStall = (stalledMs) => events.push(Math.floor(stalledMs / 1000));
-  const { now } = performance;
-  let stalledMs = 0;
-  performance.now = () => now.call(performance) + stalledMs;
-  try {
-    clock.arm(new Timer(() => events.push("punctual")), 1);
-    await pass(20);
-    clock.arm(new Timer(() => events.push("late")), 20);
-    stalledMs = 9_100;
-    await pass(60);
-  } finally {
-    performance.now = now;
-  }
-  deepEqual(events, ["punctual", 9, "late"]);
+  clock.onStall = (stalledMs) => events.push(stalledMs);
+  clock.arm(new Timer(() => events.push("punctual")), 1);
+  system.time.runFor(1);
+  clock.arm(new Timer(() => events.push("late")), 20);
+  system.stalledMs = 9_100;
+  system.time.runFor(20);
+  deepEqual(events, ["punctual", 9_100, "late"]);
 });
 
-Deno.test("SystemClock accepts delays beyond the range of setTimeout()", async () => {
+Deno.test("SystemClock accepts delays beyond the range of setTimeout()", () => {
+  using system = new FakeSystem();
   const clock = new SystemClock(new FaultHook());
   let fired = 0;
-  const timer = new Timer(() => fired++);
-  clock.arm(timer, 2 ** 31 + 1000);
-  await pass(20);
+  clock.arm(new Timer(() => fired++), 2 ** 31 + 1000);
+  system.time.runFor(2 ** 31 + 999);
   equal(fired, 0);
-  ok(timer.armed);
-  clock.disarm(timer);
+  system.time.runFor(1);
+  equal(fired, 1);
 });

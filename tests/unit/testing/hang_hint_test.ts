@@ -1,7 +1,7 @@
-import { sleep } from "../../../lab/agents.ts";
 import { TestNetwork } from "../../../testing.ts";
 import type { Member } from "../../../mod.ts";
 import { deepEqual, equal, rejects } from "../../support/assert.ts";
+import { nextTurn } from "../../../lab/waiting.ts";
 
 type Case = (member: Member, network: TestNetwork) => unknown;
 
@@ -30,7 +30,7 @@ const QUIET: Readonly<Record<string, Case>> = {
   driven: (member, network) => network.until(member.leave()),
   drivenLater: async (member, network) => {
     const left = member.leave().then(() => {});
-    await sleep(1);
+    await nextTurn();
     await network.until(left);
   },
   givenUp: (member, network) => rejects(network.until(member.leave(), 1), /not settled/),

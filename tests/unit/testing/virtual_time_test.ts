@@ -5,16 +5,16 @@ import { VirtualTime } from "../../../lib/testing/virtual_time.ts";
 
 function newTime() {
   const clock = new SimClock();
-  const sleep = (ms: number) => new Promise<void>((resolve) => clock.arm(new Timer(resolve), ms));
-  return { clock, sleep, time: new VirtualTime(clock) };
+  const after = (ms: number) => new Promise<void>((resolve) => clock.arm(new Timer(resolve), ms));
+  return { clock, after, time: new VirtualTime(clock) };
 }
 
 Deno.test("asynchronous code runs at the virtual time of the timer for which it waits", async () => {
-  const { clock, sleep, time } = newTime();
+  const { clock, after, time } = newTime();
   const seen: string[] = [];
   const loop = async (name: string, everyMs: number) => {
     for (;;) {
-      await sleep(everyMs);
+      await after(everyMs);
       // Longer chains of promises do not delay the code either.
       for (let i = 0; i < 50; i++) await Promise.resolve();
       seen.push(`${name} ${clock.nowMs()}`);
@@ -28,27 +28,27 @@ Deno.test("asynchronous code runs at the virtual time of the timer for which it 
 });
 
 Deno.test("until() returns the result of a promise or of a condition, as soon as it is there", async () => {
-  const { clock, sleep, time } = newTime();
+  const { clock, after, time } = newTime();
   const condition = async () => {
     const startedMs = clock.nowMs();
-    await sleep(10);
+    await after(10);
     return startedMs >= 20 && "late enough";
   };
-  assert.equal(await time.until(sleep(5).then(() => "slept"), 100), "slept");
+  assert.equal(await time.until(after(5).then(() => "slept"), 100), "slept");
   assert.equal(clock.nowMs(), 5);
-  sleep(20);
+  after(20);
   assert.equal(await time.until(condition, 100), "late enough");
   assert.equal(clock.nowMs(), 35);
   assert.equal(await time.until(() => clock.nowMs(), 100), 35);
 });
 
 Deno.test("until() passes errors on, and has a limit", async () => {
-  const { clock, sleep, time } = newTime();
+  const { clock, after, time } = newTime();
   const failure = new Error("no");
-  await assert.rejects(time.until(sleep(5).then(() => Promise.reject(failure)), 100), failure);
+  await assert.rejects(time.until(after(5).then(() => Promise.reject(failure)), 100), failure);
   await assert.rejects(time.until(() => Promise.reject(failure), 100), failure);
   await assert.rejects(
-    time.until(sleep(200), 100),
+    time.until(after(200), 100),
     /^Error: The promise is not settled after 100 ms of virtual time$/,
   );
   assert.equal(clock.nowMs(), 105);

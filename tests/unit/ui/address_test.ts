@@ -1,3 +1,4 @@
+import { mock } from "node:test";
 import { AddressWriter, hashOf, viewOf } from "../../../ui/address.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
@@ -16,23 +17,26 @@ Deno.test("an address with unknown fields or a wrong status shows everything", (
   deepEqual(viewOf("#status=constructor&x=1&%ff"), { member: "", status: "", search: "" });
 });
 
-Deno.test("an arrow key that is held down changes the address twice, because browsers refuse many changes", async () => {
+Deno.test("an arrow key that is held down changes the address twice, because browsers refuse many changes", () => {
   const changes: string[] = [];
   const note = (method: string) => (_data: unknown, _unused: string, url: string) =>
     changes.push(`${method} ${url}`);
   Object.assign(globalThis, { history: { pushState: note("push"), replaceState: note("replace") } });
+  mock.timers.enable({ apis: ["setTimeout", "Date"] });
   try {
     const writer = new AddressWriter();
     for (let index = 0; index < 300; index++) {
       writer.write({ member: `web-${index}`, status: "", search: "" });
     }
+    mock.timers.tick(499);
     deepEqual(changes, ["push #member=web-0"]);
-    await new Promise((resolve) => setTimeout(resolve, 600));
+    mock.timers.tick(1);
     deepEqual(changes, ["push #member=web-0", "replace #member=web-299"]);
     writer.onMoved();
     writer.write({ member: "web-7", status: "", search: "" });
     equal(changes.at(-1), "push #member=web-7");
   } finally {
+    mock.timers.reset();
     Reflect.deleteProperty(globalThis, "history");
   }
 });

@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { loadRe2 } from "../../../../lib/agent/regex/re2_engine.ts";
 import { Re2Matcher } from "../../../../lib/agent/regex/re2_matcher.ts";
-import { threadCpuMs } from "../../../fuzz/support/thread_cpu.ts";
+import { threadCpuMs } from "../../../support/thread_cpu.ts";
 
 /** A clock that never advances. */
 const CLOCK = { nowMs: () => 0 };

@@ -5,7 +5,7 @@ import { runScript } from "../../../../lib/platform/process/deno_process.ts";
 import type { ScriptOptions } from "../../../../lib/platform/platform.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { RecordingLogger } from "../../../support/recording_logger.ts";
-import { eventually } from "../../../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../../../../lab/agents.ts";
 
 /** Creates a command. Its processes have ended when a promise of `addresses()` settles. */
 function joinCommand(text: string) {
@@ -106,7 +106,7 @@ testShell(
   async () => {
     const { command, clock, logger, world } = joinCommand("printf '10.0.0.1\\n10.0.0.'; sleep 1000");
     const [first, second] = [command.addresses(), command.addresses()];
-    await eventually("the command prints", 20_000, () => Promise.resolve(world.hasPrinted));
+    await eventually("the command prints", PATIENCE_MS, () => Promise.resolve(world.hasPrinted));
     clock.runFor(30_000);
     deepEqual([await first, await second], [["10.0.0.1"], ["10.0.0.1"]]);
     equal(world.runs, 1, "joins at the same time share one run");
@@ -210,7 +210,7 @@ Deno.test("JoinCommand gives up after 40 s if the system cannot end a command, a
     return new Promise<never>(() => {});
   };
   const command = new JoinCommand("cat /nfs/peers", { clock, runScript }, new RecordingLogger());
-  for (let attempt = 0; attempt < 2; attempt++) {
+  for (let call = 0; call < 2; call++) {
     const joining = rejects(command.addresses(), /^Error: join_command does not end$/);
     clock.runFor(40_000);
     await joining;

@@ -3,6 +3,7 @@ import { deepEqual, ok } from "../../../support/assert.ts";
 import { mergeHistories } from "../../../../lib/health/history/merge.ts";
 import { tellHistory } from "../../../../lib/health/history/story.ts";
 import { at, MINUTE, tell, witness } from "./witnesses.ts";
+import { cpuMsOf } from "../../../support/thread_cpu.ts";
 
 Deno.test("history: what several agents saw within seconds is told once, with the time of the absence", () => {
   const saw = (delayMs: number) => [
@@ -186,10 +187,11 @@ Deno.test("history: thousands of failures at once are told without delay", () =>
   const incidents = Array.from({ length: 4_000 }, (_, i) => {
     return { atMs: i, kind: "failed", about: `web-${i}`, detail: "", seenBy: ["a"], witnesses: 9 } as const;
   });
-  const beganMs = performance.now();
-  deepEqual(tellHistory({ writtenAtMs: 0, witnesses: [], silent: [], incidents }, String).length, 1);
+  const ms = cpuMsOf(() => {
+    deepEqual(tellHistory({ writtenAtMs: 0, witnesses: [], silent: [], incidents }, String).length, 1);
+  });
   // It took 5 s when each was compared with each.
-  ok(performance.now() - beganMs < 1_000);
+  ok(ms < 1_000, `${ms} ms`);
 });
 
 Deno.test("history: an agent that has just started does not date a move before the failure", () => {

@@ -6,17 +6,21 @@ import { dialFirst } from "../../../../lib/platform/net/dial.ts";
 import { QueuedConnection } from "../../../../lib/platform/net/queued_connection.ts";
 import type { StreamConnection } from "../../../../lib/platform/platform.ts";
 import { BlockPool } from "../../../../lib/platform/net/send_queue.ts";
-import { closeAll, pass } from "../fakes.ts";
+import { closeAll, fullListener } from "../fakes.ts";
+import { nextTurn, PATIENCE_MS } from "../../../../lab/waiting.ts";
 
 const HOST = "127.0.10.90";
 
 /** Both ends of a connection. */
 async function pair(): Promise<{ near: StreamConnection; far: StreamConnection; close(): Promise<void> }> {
   const listener = listenStream(HOST, 0);
-  const [far, near] = await Promise.all([listener.accept(), dialFirst(connect, [HOST], listener.port, 1000)]);
+  const [far, near] = await Promise.all([
+    listener.accept(),
+    dialFirst(connect, [HOST], listener.port, PATIENCE_MS),
+  ]);
   const close = async () => {
     closeAll(near, far!, listener);
-    await pass(2);
+    await nextTurn();
   };
   return { near, far: far!, close };
 }
@@ -145,19 +149,19 @@ Deno.test("StreamConnection.write() returns the number of queued bytes", async (
     let waiting = 0;
     for (let i = 0; i < 20; i++) {
       waiting = near.write(new Uint8Array(1_000_000));
-      await pass(1);
+      await nextTurn();
     }
     ok(waiting > 1_000_000, `${waiting}`);
     let isDrained = false;
     const drained = near.drained().then(() => isDrained = true);
-    await pass(20);
+    await nextTurn();
     equal(isDrained, false);
     // Closing the connection resolves drained().
     near.close();
     await drained;
     equal(near.write(new Uint8Array(1)), 0);
     far.close();
-    await pass(20);
+    await nextTurn();
   } finally {
     await close();
   }
@@ -183,20 +187,20 @@ Deno.test("StreamConnection.released() resolves when it is closed and no write i
   const idle = QueuedConnection.overTcp(new FakeConn().conn, new BlockPool());
   let idleReleased = false;
   const released = idle.released().then(() => idleReleased = true);
-  await pass(1);
+  await nextTurn();
   equal(idleReleased, false);
   idle.close();
   await released;
 
   const stream = QueuedConnection.overTcp(fake.conn, new BlockPool());
   equal(stream.write(new Uint8Array(9)), stream.queuedBytes);
-  await pass(1);
+  await nextTurn();
   stream.close();
   equal(stream.queuedBytes, 0);
   await stream.drained();
   let isReleased = false;
   void stream.released().then(() => isReleased = true);
-  await pass(1);
+  await nextTurn();
   equal(isReleased, false);
   read();
   await stream.released();
@@ -206,7 +210,7 @@ Deno.test("StreamConnection.released() resolves when it is closed and no write i
 Deno.test("StreamListener accepts connections until it is closed", async () => {
   const listener = listenStream(HOST, 0);
   const waiting = listener.accept();
-  const near = await dialFirst(connect, [HOST], listener.port, 1000);
+  const near = await dialFirst(connect, [HOST], listener.port, PATIENCE_MS);
   const far = await waiting;
   ok(far !== null);
   const last = listener.accept();
@@ -232,33 +236,26 @@ Deno.test("StreamListener names a port that is in use", () => {
 Deno.test("dialFirst() throws Go's texts, or connects to the first address that accepts", async () => {
   const listener = listenStream(HOST, 0);
   const { port } = listener;
-  await rejects(dialFirst(connect, ["127.0.10.91", "127.0.10.92"], port, 1000), {
+  await rejects(dialFirst(connect, ["127.0.10.91", "127.0.10.92"], port, PATIENCE_MS), {
     name: "TransportError",
     kind: "refused",
     message: `dial tcp 127.0.10.91:${port}: connect: connection refused`,
   });
-  const found = await dialFirst(connect, ["127.0.10.91", HOST], port, 1000);
+  const found = await dialFirst(connect, ["127.0.10.91", HOST], port, PATIENCE_MS);
   closeAll(found, listener);
-  await pass(2);
+  await nextTurn();
 });
 
 Deno.test("dialFirst() throws at its deadline, and when it is canceled", async () => {
-  const listener = Deno.listen({ hostname: HOST, port: 0, ...{ tcpBacklog: 1 } });
-  const queued: Deno.TcpConn[] = [];
-  for (let full = false; !full;) {
-    const signal = AbortSignal.timeout(150);
-    await Deno.connect({ hostname: HOST, port: listener.addr.port, signal })
-      .then((conn) => queued.push(conn), () => full = true);
-  }
-  await rejects(dialFirst(connect, [HOST], listener.addr.port, 80), {
+  using listener = await fullListener(HOST);
+  await rejects(dialFirst(connect, [HOST], listener.port, 80), {
     kind: "timeout",
-    message: `dial tcp ${HOST}:${listener.addr.port}: i/o timeout`,
+    message: `dial tcp ${HOST}:${listener.port}: i/o timeout`,
   });
   const canceled = new AbortController();
-  const dial = () => dialFirst(connect, [HOST], listener.addr.port, 3_600_000, canceled.signal);
+  const dial = () => dialFirst(connect, [HOST], listener.port, 3_600_000, canceled.signal);
   const running = dial();
   canceled.abort();
   await rejects(running, { kind: "timeout" });
   await rejects(dial(), { kind: "timeout" });
-  closeAll(listener, ...queued);
 });

@@ -1,16 +1,18 @@
-import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
+import { deepEqual, equal, match } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
-import { SystemClock } from "../../../../lib/platform/system_clock.ts";
 import { connect } from "../../../../lib/platform/net/deno_tcp.ts";
 import { ExchangeClient } from "../../../../lib/platform/net/exchange_client.ts";
 import { FaultHook } from "../../../../lib/platform/faults.ts";
 import { STREAM_LIMITS, StreamBudget, type StreamLimits } from "../../../../lib/base/transport_limits.ts";
-import { closeAll, message, Outcome, pass, until } from "../fakes.ts";
+import { closeAll, fullListener, message, Outcome, until } from "../fakes.ts";
+import { SimClock } from "../../../../lib/sim/sim_clock.ts";
+import { nextTurn } from "../../../../lab/waiting.ts";
 
 const HOST = "127.0.10.70";
 
-/** A client, and a peer that calls `behaviour` for each connection. */
+/** A client, and a peer that reads the beginning of each request, and then calls `behaviour`. */
 class Scene {
+  readonly clock = new SimClock();
   readonly faults = new FaultHook();
   readonly reported: unknown[] = [];
   readonly budget: StreamBudget;
@@ -18,13 +20,15 @@ class Scene {
   readonly #listener = Deno.listen({ hostname: HOST, port: 0 });
   readonly #conns: Deno.TcpConn[] = [];
   readonly peer: Address;
+  /** The number of requests of which the peer has read the beginning. */
+  begun = 0;
 
   constructor(behaviour: (conn: Deno.TcpConn) => Promise<unknown>, limits?: StreamLimits) {
     this.faults.listen((error) => this.reported.push(error));
     this.budget = new StreamBudget(limits);
     this.client = new ExchangeClient({
       connect,
-      clock: new SystemClock(this.faults),
+      clock: this.clock,
       budget: this.budget,
       faults: this.faults,
     });
@@ -38,10 +42,23 @@ class Scene {
     return outcome;
   }
 
+  /** Opens an exchange, waits until the peer has received its first bytes, and checks that it fails at its deadline. */
+  async timeOut(request: Uint8Array): Promise<Outcome> {
+    const { begun } = this, outcome = this.open(request, 100);
+    await until(() => this.begun > begun, "the request");
+    this.clock.runFor(99);
+    await nextTurn();
+    equal(outcome.count, 0);
+    this.clock.runFor(1);
+    await outcome.settled;
+    equal(outcome.error?.kind, "timeout");
+    return outcome;
+  }
+
   async close(): Promise<void> {
     this.client.close();
     closeAll(this.#listener, ...this.#conns);
-    await pass(5);
+    await nextTurn();
   }
 
   async #accept(behaviour: (conn: Deno.TcpConn) => Promise<unknown>): Promise<void> {
@@ -49,7 +66,10 @@ class Scene {
       for (;;) {
         const conn = await this.#listener.accept();
         this.#conns.push(conn);
-        void behaviour(conn).catch(() => {});
+        void conn.read(new Uint8Array(10_000)).then(() => {
+          this.begun++;
+          return behaviour(conn);
+        }).catch(() => {});
       }
     } catch {
       // The listener was closed at the end of the test.
@@ -61,48 +81,32 @@ const never = () => new Promise(() => {});
 const PATH = `127\\.0\\.0\\.1:\\d+->127\\.0\\.10\\.70:\\d+`;
 
 Deno.test("ExchangeClient: a connection attempt without an answer times out", async () => {
-  // The listener never accepts. Once its queue is full, the system ignores further connections.
-  const listener = Deno.listen({ hostname: HOST, port: 0, ...{ tcpBacklog: 1 } });
-  const peer = Address.fromHost(HOST, listener.addr.port);
-  const queued: Deno.TcpConn[] = [];
-  const faults = new FaultHook();
-  const client = new ExchangeClient({
-    connect,
-    clock: new SystemClock(faults),
-    budget: new StreamBudget(),
-    faults,
-  });
+  using listener = await fullListener(HOST);
+  const scene = new Scene(never), peer = Address.fromHost(HOST, listener.port), outcome = new Outcome();
   try {
-    for (let full = false; !full;) {
-      const signal = AbortSignal.timeout(150);
-      await Deno.connect({ hostname: HOST, port: peer.port, signal })
-        .then((conn) => queued.push(conn), () => full = true);
-    }
-    const outcome = new Outcome();
-    const startMs = performance.now();
-    client.open(peer, message(1), 100, outcome);
+    scene.client.open(peer, message(1), 100, outcome);
+    scene.clock.runFor(99);
+    await nextTurn();
+    equal(outcome.count, 0);
+    scene.clock.runFor(1);
     await outcome.settled;
     equal(outcome.error?.message, `dial tcp ${peer}: i/o timeout`);
     equal(outcome.error?.kind, "timeout");
-    ok(performance.now() - startMs >= 99);
   } finally {
-    client.close();
-    closeAll(listener, ...queued);
-    await pass(5);
+    await scene.close();
   }
 });
 
 Deno.test("ExchangeClient: an exchange with a peer that does not reply or read times out", async () => {
   const scene = new Scene(never);
   try {
-    const silent = scene.open(message(1), 80);
-    await silent.settled;
+    const silent = await scene.timeOut(message(1));
     match(silent.error!.message, new RegExp(`^read tcp ${PATH}: i/o timeout$`));
-    equal(silent.error!.kind, "timeout");
-    const unread = scene.open(new Uint8Array(30_000_000), 150);
-    await unread.settled;
+
+    const unread = await scene.timeOut(new Uint8Array(30_000_000));
     match(unread.error!.message, new RegExp(`^write tcp ${PATH}: i/o timeout$`));
     const late = scene.open(message(1), 0);
+    scene.clock.runFor(0);
     await late.settled;
     equal(late.error!.kind, "timeout");
   } finally {
@@ -133,16 +137,13 @@ Deno.test("ExchangeClient: an exchange also ends if the system refuses a socket 
 Deno.test("ExchangeClient: peers that never read do not use up the limit of open exchanges", async () => {
   const scene = new Scene(never, { ...STREAM_LIMITS, openMax: 2, largeWritesMax: 4 });
   try {
-    for (let i = 0; i < 2; i++) {
-      const outcome = scene.open(new Uint8Array(30_000_000), 100);
-      await outcome.settled;
-      equal(outcome.error?.kind, "timeout");
-    }
-    await pass(20);
-    equal(scene.budget.open, 0);
+    for (let i = 0; i < 2; i++) await scene.timeOut(new Uint8Array(30_000_000));
+    await until(() => scene.budget.open === 0, "the end of both");
+    await nextTurn();
     // In Deno 2.4, closing does not end a write. Then large requests to that host are refused.
     const stranded = scene.budget.largeWrites.total;
     const large = scene.open(new Uint8Array(30_000_000), 100);
+    scene.clock.runFor(100);
     await large.settled;
     if (stranded > 0) equal(large.error!.message, `dial tcp ${scene.peer}: too many open exchanges`);
     else equal(large.error!.kind, "timeout");
@@ -156,21 +157,18 @@ Deno.test("ExchangeClient: peers that never read do not use up the limit of open
 });
 
 Deno.test("ExchangeClient: an exchange with a slow reply fails at the deadline of the whole exchange", async () => {
-  const scene = new Scene(async (conn) => {
-    const reply = message(1);
-    for (let i = 0;; i++) {
-      await conn.write(reply.subarray(i, i + 1));
-      await pass(10);
-    }
-  });
+  const accepted = Promise.withResolvers<Deno.TcpConn>();
+  const scene = new Scene((conn) => Promise.resolve(accepted.resolve(conn)));
   try {
-    const startMs = performance.now();
-    const outcome = scene.open(message(1), 120);
+    const outcome = scene.open(message(1), 120), conn = await accepted.promise;
+    for (let i = 0; i < 12; i++) {
+      await conn.write(message(1).subarray(i, i + 1));
+      await nextTurn();
+      equal(outcome.count, 0);
+      scene.clock.runFor(10);
+    }
     await outcome.settled;
     equal(outcome.error?.kind, "timeout");
-    ok(performance.now() - startMs < 1000);
-    // In this time, the peer's next write fails, because its connection is closed.
-    await pass(30);
   } finally {
     await scene.close();
   }
@@ -182,7 +180,8 @@ Deno.test("ExchangeClient reports a reset connection with Go's text", async () =
   const outcome = new Outcome();
   try {
     scene.client.open(Address.fromHost(HOST, listener.addr.port), message(1), 2000, outcome);
-    await pass(50);
+    scene.open(message(1), 2000);
+    await until(() => scene.begun === 1, "the later request");
     // The system resets connections that were not accepted before their listener closed.
     listener.close();
     await outcome.settled;
@@ -198,7 +197,6 @@ Deno.test("ExchangeClient: a partial reply is EOF, no reply is null, and any con
   let index = 0;
   const scene = new Scene(async (conn) => {
     const reply = replies[index++]!;
-    await conn.read(new Uint8Array(10_000));
     await conn.write(reply);
     conn.close();
   });
@@ -221,7 +219,6 @@ Deno.test("ExchangeClient: a partial reply is EOF, no reply is null, and any con
 Deno.test("ExchangeClient: exchanges beyond the limits fail with a local error", async () => {
   const limits = { ...STREAM_LIMITS, openMax: 2, largeBytesMax: 50_000 };
   const scene = new Scene(async (conn) => {
-    await conn.read(new Uint8Array(10_000));
     await conn.write(message(60));
   }, limits);
   try {
@@ -234,7 +231,7 @@ Deno.test("ExchangeClient: exchanges beyond the limits fail with a local error",
     await third.settled;
     match(third.error!.message, new RegExp(`^read tcp ${PATH}: too many buffered bytes$`));
     equal(third.error!.remote, false);
-    await pass(1);
+    await nextTurn();
     deepEqual([scene.budget.open, scene.budget.largeBuffers.total], [0, 0]);
   } finally {
     await scene.close();
@@ -242,19 +239,18 @@ Deno.test("ExchangeClient: exchanges beyond the limits fail with a local error",
 });
 
 Deno.test("ExchangeClient: if no reply is expected, the exchange ends when the request was sent", async () => {
-  let received = 0;
+  let received = 0, hasEnded = false;
   const scene = new Scene(async (conn) => {
     const buffer = new Uint8Array(65_536);
     for (let count; (count = await conn.read(buffer)) !== null;) received += count;
-    received += 0.5;
+    hasEnded = true;
   });
   try {
     const outcome = scene.open(message(200), 2000, new Outcome(false));
     await outcome.settled;
     equal(outcome.reply, null);
-    const endMs = performance.now() + 2000;
-    while (received < 200_000.5 && performance.now() < endMs) await pass(2);
-    equal(received, 200_000.5);
+    await until(() => hasEnded, "the end of the request");
+    equal(received, 190_000, "all after the beginning");
   } finally {
     await scene.close();
   }
@@ -262,7 +258,6 @@ Deno.test("ExchangeClient: if no reply is expected, the exchange ends when the r
 
 Deno.test("ExchangeClient reports an error of a sink, and closes the connection", async () => {
   const scene = new Scene(async (conn) => {
-    await conn.read(new Uint8Array(10_000));
     await conn.write(message(1));
   });
   try {
@@ -274,7 +269,7 @@ Deno.test("ExchangeClient reports an error of a sink, and closes the connection"
       }
     }
     await scene.open(message(1), 2000, new Faulty()).settled;
-    await pass(5);
+    await nextTurn();
     deepEqual(scene.reported, [bug]);
     equal(scene.budget.open, 0);
   } finally {
@@ -285,13 +280,13 @@ Deno.test("ExchangeClient reports an error of a sink, and closes the connection"
 Deno.test("ExchangeClient.close() ends open exchanges silently, and later ones fail", async () => {
   const scene = new Scene(never);
   const open = scene.open(message(1), 50);
-  await pass(10);
+  await until(() => scene.begun === 1, "the request");
   scene.client.close();
   const late = scene.open(message(1), 50);
   await late.settled;
   equal(late.error?.message, `dial tcp ${scene.peer}: use of closed network connection`);
-  await pass(80);
+  scene.clock.runFor(80);
+  await until(() => scene.budget.open === 0, "the end");
   equal(open.count, 0);
-  equal(scene.budget.open, 0);
   await scene.close();
 });

@@ -3,7 +3,8 @@ import { tcpListener } from "../../../../lib/platform/net/deno_tcp.ts";
 import { ExchangeServer } from "../../../../lib/platform/net/exchange_server.ts";
 import type { TransportCounters } from "../../../../lib/base/transport_counters.ts";
 import { StreamBudget, type StreamLimits } from "../../../../lib/base/transport_limits.ts";
-import { closeAll, message, pass, readToEnd, until, World } from "../fakes.ts";
+import { closeAll, message, readToEnd, until, World } from "../fakes.ts";
+import { nextTurn } from "../../../../lab/waiting.ts";
 
 const LIMITS: StreamLimits = { openMax: 4, smallBytes: 16_384, largeBytesMax: 65_536, largeWritesMax: 8 };
 
@@ -58,21 +59,22 @@ Deno.test("ExchangeServer: a stream that ends before its request is complete fai
   }
 });
 
-Deno.test("ExchangeServer handles timers and packets between long requests", async () => {
+Deno.test("ExchangeServer pauses between long requests, so that timers and packets are handled", async () => {
   const world = new World("127.0.10.111");
   const conns = await Promise.all(Array.from({ length: 8 }, () => world.dial()));
-  const order: string[] = [];
   world.sink.answer = (request) => {
-    order.push("request");
-    setTimeout(() => order.push("timer"), 0);
-    const endMs = performance.now() + 6;
-    while (performance.now() < endMs);
+    world.clock.runFor(6); // The request takes so long.
     return request.slice();
   };
   try {
     await Promise.all(conns.map((conn) => conn.write(message(5))));
+    for (let count = 1; count <= conns.length; count++) {
+      await until(() => world.sink.requests.length >= count, "the next request");
+      await nextTurn();
+      equal(world.sink.requests.length, count);
+      world.clock.runFor(5);
+    }
     for (const conn of conns) equal((await readToEnd(conn)).count, 5000);
-    deepEqual(order.slice(0, 15), Array.from({ length: 15 }, (_, i) => i % 2 === 0 ? "request" : "timer"));
   } finally {
     closeAll(...conns);
     await world.close();
@@ -83,27 +85,22 @@ Deno.test("ExchangeServer answers a request that arrives in small parts, if it i
   const world = new World("127.0.10.53", 250);
   const patient = await world.dial(), slow = await world.dial();
   try {
+    await until(() => world.transport.counters.streamsAccepted === 2, "both streams");
     const request = message(1);
-    for (let i = 0; i < 1000; i += 100) {
-      await patient.write(request.subarray(i, i + 100));
-      await pass(2);
+    for (let i = 0; i < 10; i++) {
+      world.clock.runFor(24.9);
+      await patient.write(request.subarray(100 * i, 100 * i + 100));
+      await slow.write(request.subarray(i, i + 1));
+      await nextTurn();
     }
     equal((await readToEnd(patient)).count, 1000);
-
-    const startMs = performance.now();
-    const dripping = (async () => {
-      for (let i = 0; i < 1000; i++) {
-        await slow.write(request.subarray(i, i + 1));
-        await pass(20);
-      }
-    })().catch(() => {});
+    deepEqual(world.sink.failures.length, 0);
+    world.clock.runFor(1.1);
     await until(() => world.sink.failures.length === 1, "the deadline");
-    await dripping;
     const { received, error } = world.sink.failures[0]!;
     equal(error.kind, "timeout");
     match(error.message, /^read tcp 127\.0\.10\.53:\d+->127\.0\.0\.1:\d+: i\/o timeout$/);
-    ok(received > 0 && received < 100, `${received}`);
-    ok(performance.now() - startMs < 1500);
+    equal(received, 10);
   } finally {
     closeAll(patient, slow);
     await world.close();
@@ -132,7 +129,7 @@ Deno.test("ExchangeServer writes a reply of many megabytes completely to a slow 
   try {
     world.sink.answer = () => new Uint8Array(12_000_000).fill(1);
     await conn.write(message(0));
-    await pass(100);
+    await until(() => world.sink.requests.length === 1, "the request");
     deepEqual(await readToEnd(conn), { count: 12_000_000, reset: false });
   } finally {
     closeAll(conn);
@@ -146,7 +143,11 @@ Deno.test("ExchangeServer closes the connection shortly after the reply", async 
   const conn = await limited.dial();
   try {
     await conn.write(message(1));
-    await until(() => budget.open === 1, "the request");
+    // The connection of the peer stays open, although it has read the end of the reply.
+    equal((await readToEnd(conn)).count, 1000);
+    await nextTurn();
+    equal(budget.open, 1);
+    limited.world.clock.runFor(200);
     await until(() => budget.open === 0, "the end");
     equal(budget.largeBuffers.total, 0);
   } finally {
@@ -169,9 +170,10 @@ Deno.test("ExchangeServer: peers that never read their replies do not exclude ot
   try {
     for (let i = 0; i < 4; i++) await dial(message(0));
     await until(() => budget.largeBuffers.total === 120_000_000, "the replies");
+    world.clock.runFor(1_000);
     // In Deno 2.4, closing does not end a write. The streams are then stranded, and no longer count as open.
     await until(() => budget.open === 0, "the deadline");
-    await pass(20);
+    await nextTurn();
     ok(budget.largeWrites.total === 0 || budget.largeWrites.total === 4, `${budget.largeWrites.total}`);
     equal(budget.largeBuffers.total, 0);
     const refused = counters.streamsRefused, stranded = budget.largeWrites.total;
@@ -311,7 +313,7 @@ Deno.test("ExchangeServer repeats a failed accept after a pause", async () => {
     faults,
   });
   server.start(sink);
-  await pass(20);
+  await nextTurn();
   equal(calls, 1);
   await until(() => calls === 3, "two more attempts");
   server.close();

@@ -1,7 +1,8 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import type { ExchangeStream, HeldStream, HeldStreamSink } from "../../../../lib/base/ports.ts";
-import { closeAll, EchoSink, message, Outcome, pass, readToEnd, until, World } from "../fakes.ts";
+import { closeAll, EchoSink, message, Outcome, readToEnd, until, World } from "../fakes.ts";
+import { nextTurn, PATIENCE_MS } from "../../../../lab/waiting.ts";
 
 /** Answers like {@linkcode EchoSink}, and holds every stream. */
 class HoldingSink extends EchoSink implements HeldStreamSink {
@@ -60,8 +61,10 @@ Deno.test("HeldStream: bytes of any number and value from the peer are one goodb
     const conn = await world.dial();
     await conn.write(message(1));
     await readReply(conn, 1000);
+    await nextTurn();
     // This is longer than the deadline of the exchange.
-    await pass(400);
+    world.clock.runFor(400);
+    await nextTurn();
     deepEqual(sink.ends, []);
     await conn.write(new Uint8Array(100_000).fill(9));
     const { count } = await readToEnd(conn);
@@ -159,7 +162,7 @@ class Holder extends Outcome {
     setTimeout(() => { ENDING }, 20);
   }
 }
-transport.openExchange(Address.fromHost("127.0.101.26", PORT), message(1), 5000, new Holder());
+transport.openExchange(Address.fromHost("127.0.101.26", PORT), message(1), ${PATIENCE_MS}, new Holder());
 `;
 
 Deno.test("HeldStream: the end of the peer's process is reported at once, and whether it sent a goodbye", async () => {

@@ -3,6 +3,7 @@ import { equal, ok, rejects } from "../../../support/assert.ts";
 import { connect } from "../../../../lib/platform/net/deno_tcp.ts";
 import { dialFirst } from "../../../../lib/platform/net/dial.ts";
 import { startTls } from "../../../../lib/platform/net/tls_stream.ts";
+import { PATIENCE_MS } from "../../../../lab/waiting.ts";
 
 Deno.test({
   name: "startTls(): closing the connection ends a handshake that the server does not answer",
@@ -11,7 +12,7 @@ Deno.test({
   sanitizeResources: false,
   async fn() {
     using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-    const connection = await dialFirst(connect, ["127.0.0.1"], listener.addr.port, 10_000);
+    const connection = await dialFirst(connect, ["127.0.0.1"], listener.addr.port, PATIENCE_MS);
     const reply = startTls(connection, { host: "localhost", skipsVerify: true }).then(async (stream) => {
       // Deno 2.4 reports the failure only now.
       stream.write(Uint8Array.of(1));
@@ -34,7 +35,7 @@ Deno.test({
   sanitizeResources: false,
   async fn() {
     using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-    const connection = await dialFirst(connect, ["127.0.0.1"], listener.addr.port, 10_000);
+    const connection = await dialFirst(connect, ["127.0.0.1"], listener.addr.port, PATIENCE_MS);
     using server = await listener.accept();
     const { listen } = Deno;
     let other: Promise<unknown> | undefined;

@@ -5,7 +5,8 @@ import { FaultHook } from "../../../../lib/platform/faults.ts";
 import { datagramSocket } from "../../../../lib/platform/net/deno_datagrams.ts";
 import type { DatagramSocket } from "../../../../lib/platform/net/sockets.ts";
 import { UdpSocket } from "../../../../lib/platform/net/udp_socket.ts";
-import { pass, until, World } from "../fakes.ts";
+import { until, World } from "../fakes.ts";
+import { nextTurn } from "../../../../lab/waiting.ts";
 
 /**
  * A socket whose sends settle when the test calls {@linkcode settle}, and whose receives the test defines.
@@ -95,7 +96,7 @@ Deno.test("UdpSocket continues after failed receives, without a busy loop", asyn
   };
   const received: string[] = [];
   socket.start({ onPacket: (sender, bytes) => void received.push(`${sender} ${bytes}`) });
-  await pass(30);
+  await nextTurn();
   equal(calls, 8);
   await until(() => received.length === 1, "the packet after the failures");
   deepEqual(received, ["127.0.0.1:5 9"]);

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match, ok, rejects } from "../../../support/assert.ts";
 import { runScript } from "../../../../lib/platform/process/deno_process.ts";
-import { eventually, sleep } from "../../../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../../../../lab/agents.ts";
 import { decodeText, encodeText } from "../../../../lib/wire/text.ts";
 
 const ON_UNIX = Deno.build.os !== "windows";
@@ -111,13 +111,13 @@ Deno.test({
   sanitizeResources: false,
   fn: async () => {
     const directory = await Deno.makeTempDir();
-    // The process waits for at most 5 s. If its pipe were closed, its next write would end the process.
-    const wait = "for i in $(seq 250); do [ -e go ] && break; sleep 0.02; done";
+    // The process waits for at most a minute. If its pipe were closed, its next write would end the process.
+    const wait = "for i in $(seq 3000); do [ -e go ] && break; sleep 0.02; done";
     const child = `${wait}; echo unheard && echo alive > end`;
     const { output, failure } = await run(`cd ${directory}; (${child}) & echo started`);
     deepEqual([output, failure], ["started\n", undefined]);
     Deno.writeTextFileSync(`${directory}/go`, "");
-    await eventually("the child continues", 10_000, () => hasFile(`${directory}/end`));
+    await eventually("the child continues", PATIENCE_MS, () => hasFile(`${directory}/end`));
     await Deno.remove(directory, { recursive: true });
   },
 });
@@ -125,7 +125,7 @@ Deno.test({
 testShell(
   "runScript() returns all output of a shell whose background process keeps the pipe open",
   async () => {
-    const { output, failure } = await run("sleep 30 & echo $!; head -c 300000 /dev/zero; exit 3");
+    const { output, failure } = await run("sleep 300 & echo $!; head -c 300000 /dev/zero; exit 3");
     const [sleeper, rest] = output.split("\n");
     Deno.kill(Number(sleeper), "SIGKILL");
     deepEqual([rest, failure], ["\0".repeat(300_000), "exit status 3"]);
@@ -164,15 +164,17 @@ testShell("runScript() names the Windows line ends of a script that the shell do
 });
 
 testShell("runScript() passes the output of background processes until they close it", async () => {
-  const chunks: string[] = [];
-  const { outputEnd } = await runScript("(sleep 0.3; echo late) &", {
+  const chunks: string[] = [], directory = await Deno.makeTempDir();
+  const { outputEnd } = await runScript(`(until [ -e ${directory}/go ]; do sleep 0.02; done; echo late) &`, {
     env: {},
     input: new Uint8Array(),
     onOutput: (chunk) => chunks.push(new TextDecoder().decode(chunk)),
   });
   deepEqual(chunks, []);
+  await Deno.writeTextFile(`${directory}/go`, "");
   await outputEnd;
   deepEqual(chunks, ["late\n"]);
+  await Deno.remove(directory, { recursive: true });
 });
 
 testShell("runScript() runs the script in its own process group", async () => {
@@ -185,35 +187,36 @@ testShell("runScript() ends all processes of an aborted script, also those that 
   const directory = await Deno.makeTempDir();
   const abort = new AbortController();
   const stubborn =
-    `(trap "touch ${directory}/term" TERM; while :; do touch ${directory}/alive; sleep 0.05; done)`;
-  const running = run(`${stubborn} & sleep 60 & wait`, "", {}, abort.signal);
-  await eventually("the processes run", 10_000, () => hasFile(`${directory}/alive`));
+    `sh -c 'trap "touch term" TERM; echo $$ > pid; mv pid alive; while :; do sleep 0.05; done'`;
+  const running = run(`cd ${directory}; ${stubborn} & sleep 60 & wait`, "", {}, abort.signal);
+  await eventually("the processes run", PATIENCE_MS, () => hasFile(`${directory}/alive`));
   abort.abort();
   equal((await running).failure, "signal: terminated");
   ok(hasFile(`${directory}/term`));
-  await Deno.remove(`${directory}/alive`);
-  await sleep(300);
-  ok(!hasFile(`${directory}/alive`));
+  const stat = `/proc/${Deno.readTextFileSync(`${directory}/alive`).trim()}/stat`;
+  // It is a zombie until the first process of the system has noticed its end.
+  await eventually(
+    "it has ended",
+    PATIENCE_MS,
+    () => Deno.readTextFile(stat).then((text) => / Z /.test(text), () => true),
+  );
   await Deno.remove(directory, { recursive: true });
 });
 
 testShell("runScript() gives an aborted script the time to end by itself", async () => {
   const abort = new AbortController();
   const script = "trap 'sleep 0.2; echo bye; exit 0' TERM; echo up; while :; do sleep 0.01; done";
-  const running = run(script, "", {}, abort.signal);
-  await sleep(300);
-  abort.abort();
-  const { output, failure } = await running;
+  let output = "";
+  const onOutput = (chunk: Uint8Array) => {
+    output += new TextDecoder().decode(chunk);
+    abort.abort();
+  };
+  const { failure } = await runScript(script, {
+    env: {},
+    input: new Uint8Array(),
+    onOutput,
+    abort: abort.signal,
+  });
   match(output, /^up\n[^]*bye\n$/);
   equal(failure, undefined);
-});
-
-testShell("runScript() limits the speed of a script's output, so that other work continues", async () => {
-  let ticks = 0, total = 0;
-  const timer = setInterval(() => ticks++, 5);
-  const input = new Uint8Array(0);
-  await runScript("timeout 1 yes; true", { env: {}, input, onOutput: ({ length }) => total += length });
-  clearInterval(timer);
-  ok(ticks > 20, `${ticks} ticks of 5 ms within a second`);
-  ok(total > 1_000_000 && total < 40_000_000, `${total} bytes; without the limit, about a billion`);
 });

@@ -1,5 +1,6 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { QueuedOutput } from "../../../../lib/platform/terminal/queued_output.ts";
+import { eventually, nextTurn, PATIENCE_MS } from "../../../../lab/waiting.ts";
 
 /** A reader that accepts bytes when the test calls {@linkcode take}. */
 class SlowReader {
@@ -27,18 +28,13 @@ class SlowReader {
     const taken = bytes.subarray(0, bytesMax);
     this.#text += new TextDecoder().decode(taken);
     settle.resolve(taken.length);
-    await settled();
+    await nextTurn();
   }
 
   async refuse(error: Error): Promise<void> {
     this.#offers.shift()!.settle.reject(error);
-    await settled();
+    await nextTurn();
   }
-}
-
-/** Waits until all callbacks of settled promises have run. */
-function settled(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, 5));
 }
 
 function create() {
@@ -106,7 +102,7 @@ Deno.test("QueuedOutput repeats a write when the output is full for a moment", a
   const { reader, output } = create();
   output.write("again\n");
   await reader.refuse(new Deno.errors.WouldBlock("again"));
-  while (reader.offered === 0) await settled();
+  await eventually("the next write", PATIENCE_MS, () => reader.offered > 0, 1);
   await reader.take();
   equal(reader.read(), "again\n");
 });

@@ -1,6 +1,7 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { DenoUi } from "../../../../lib/platform/terminal/deno_ui.ts";
 import { type KeyInput, openScreen } from "../../../../lib/platform/terminal/screen.ts";
+import { nextTurn } from "../../../../lab/waiting.ts";
 
 /** Standard input that gives these texts, and then ends. */
 function keys(isTerminal: boolean, texts: string[], modes: boolean[]): KeyInput {
@@ -22,7 +23,7 @@ Deno.test("openScreen() passes on keys and the end of the terminal, and restores
     (text) => void received.push(text),
     keys(true, ["q", "\x1b[A"], modes),
   );
-  await new Promise((resolve) => setTimeout(resolve, 5));
+  await nextTurn();
   deepEqual(received, ["q", "\x1b[A", null]);
   close();
   close();
@@ -33,7 +34,7 @@ Deno.test("openScreen() passes on keys and the end of the terminal, and restores
 Deno.test("openScreen() does not read an input that is no terminal, such as /dev/null", async () => {
   const modes: boolean[] = [], received: (string | null)[] = [];
   openScreen(() => {}, (text) => void received.push(text), keys(false, ["q"], modes))();
-  await new Promise((resolve) => setTimeout(resolve, 5));
+  await nextTurn();
   deepEqual([modes, received], [[], []]);
 });
 

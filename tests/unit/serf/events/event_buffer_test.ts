@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { LamportClock } from "../../../../lib/serf/lamport/lamport_clock.ts";
 import { EventBuffer } from "../../../../lib/serf/events/event_buffer.ts";
 import { ascii } from "../fakes.ts";
+import { cpuMsOf } from "../../../support/thread_cpu.ts";
 
 function fixture(size = 512) {
   const clock = new LamportClock();
@@ -165,14 +166,12 @@ Deno.test("EventBuffer distinguishes events with any bytes, in slots with few an
 Deno.test("EventBuffer: recording an event takes the same time in a slot of thousands as in a slot of a few dozen", () => {
   const costOf = (perTime: number) => {
     const { events } = fixture();
-    const startMs = performance.now();
-    for (let i = 0; i < 16_384; i++) {
-      events.record(BigInt(1 + 512 * Math.floor(i / perTime)), "e", Uint8Array.of(i, i >> 8));
-    }
-    return performance.now() - startMs;
+    return cpuMsOf(() => {
+      for (let i = 0; i < 65_536; i++) {
+        events.record(BigInt(1 + 512 * Math.floor(i / perTime)), "e", Uint8Array.of(i, i >> 8));
+      }
+    });
   };
-  // Takes the shortest of several runs, because other processes can slow down a run.
-  const best = (perTime: number) => Math.min(...[1, 2, 3].map(() => costOf(perTime)));
-  const ratio = best(4096) / best(64);
-  equal(ratio < 5, true, `${ratio}`);
+  const smallMs = costOf(64), largeMs = costOf(4096);
+  equal(largeMs <= 5 * smallMs, true, `${largeMs} ms against ${smallMs} ms`);
 });

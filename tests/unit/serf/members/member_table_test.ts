@@ -5,6 +5,7 @@ import { MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { MemberTable } from "../../../../lib/serf/members/member_table.ts";
 import { encodeMeta } from "../../../../lib/serf/members/tags.ts";
 import { ascii, liveMember, makeNode } from "../fakes.ts";
+import { cpuMsOf } from "../../../support/thread_cpu.ts";
 
 const { alive, leaving, left, failed } = MemberStatus;
 
@@ -153,21 +154,14 @@ Deno.test("MemberTable keeps lists and counts consistent with the members, for a
 
 Deno.test("MemberTable: to erase 100 000 members takes about as long as to add them", () => {
   const nodes = Array.from({ length: 100_000 }, (_, i) => makeNode(`n${i}`));
-  const measure = () => {
-    const table = new MemberTable(new SimClock());
-    const startMs = performance.now();
-    for (const node of nodes) table.add(node, alive, 0n);
-    const addedMs = performance.now();
-    for (let i = 0; i < nodes.length; i++) {
-      // Visits each index once, with large steps: 7919 and the number of nodes have no common factor.
-      table.erase(table.get(nodes[i * 7919 % nodes.length]!.name)!);
-    }
-    return (performance.now() - addedMs) / (addedMs - startMs);
-  };
-  // Takes the shortest of several runs, because other processes can slow down a run. The ratio is about 2. With a search
-  // through the list it would be above 100.
-  const ratio = Math.min(...[1, 2, 3].map(measure));
-  ok(ratio < 20, `${ratio}`);
+  const table = new MemberTable(new SimClock());
+  const addMs = cpuMsOf(() => nodes.forEach((node) => table.add(node, alive, 0n)));
+  const eraseMs = cpuMsOf(() => {
+    // Visits each index once, with large steps: 7919 and the number of nodes have no common factor.
+    for (let i = 0; i < nodes.length; i++) table.erase(table.get(nodes[i * 7919 % nodes.length]!.name)!);
+  });
+  // The ratio is about 2. With a search through the list it would be above 100.
+  ok(eraseMs <= 20 * addMs, `${eraseMs} ms against ${addMs} ms`);
 });
 
 Deno.test("MemberTable.isAllCurrent is false while an older member is alive or leaving", () => {

@@ -8,3 +8,10 @@ export function threadCpuMs(): number | undefined {
     return undefined;
   }
 }
+
+/** @returns the processor time that `work` takes, in steps of a few milliseconds. Always 0 on systems other than Linux. */
+export function cpuMsOf(work: () => void): number {
+  const beforeMs = threadCpuMs() ?? 0;
+  work();
+  return (threadCpuMs() ?? 0) - beforeMs;
+}

@@ -8,7 +8,8 @@ import { match, ok } from "../../support/assert.ts";
 import { readDocument } from "../../support/documents.ts";
 import { DenoFiles } from "../../../lib/platform/files/deno_files.ts";
 import { systemMonotonicUs } from "../../../lib/platform/process/c_library.ts";
-import { closeAll, pass } from "./fakes.ts";
+import { closeAll } from "./fakes.ts";
+import { sleep } from "../../../lab/waiting.ts";
 
 const HOST = "127.0.10.130";
 const [, OLDEST] = /The code runs on Deno ([\d.]+) to/.exec(await readDocument("CONTRIBUTING.md"))!;
@@ -36,7 +37,7 @@ testWorkaround(
     await new Promise<void>((done) => server.listen(0, HOST, done));
     const { port } = server.address() as AddressInfo;
     const first = await Deno.connect({ hostname: HOST, port });
-    await pass(20);
+    await sleep(20);
     const second = await Deno.connect({ hostname: HOST, port });
     try {
       await second.write(new TextEncoder().encode("GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"));
@@ -59,9 +60,9 @@ testWorkaround(
     const written = (async () => {
       for (;;) await near.write(new Uint8Array(1_000_000));
     })().catch(() => isPending = false);
-    await pass(50);
+    await sleep(50);
     near.close();
-    await pass(20);
+    await sleep(20);
     const wasPending = isPending;
     far.close();
     await written;
@@ -127,7 +128,7 @@ testWorkaround(
     await server.read(bytes);
     secure.close();
     const end = server.read(bytes).then(() => false, () => false);
-    const [isOpen] = await Promise.all([Promise.race([end, pass(100).then(() => true)]), pass(100)]);
+    const [isOpen] = await Promise.all([Promise.race([end, sleep(100).then(() => true)]), sleep(100)]);
     server.close();
     await Promise.all([end, handshake]);
     return isOpen;
