@@ -59,7 +59,9 @@ testOurs(
         host: `${NET}.42`,
         args: ["-profile=local", `-join=${NET}.41`],
       });
-      equal((await membersOf(ours, a.rpc)).length, 2);
+      const began = performance.now();
+      for (let i = 0; i < 20; i++) equal((await membersOf(ours, a.rpc)).length, 2);
+      ok(performance.now() - began < 20_000, "it answers");
       await commandAt(ours, b, "event", "-coalesce=false", "e", "x".repeat(300));
       await eventually("the others run", 10_000, () => a.output.includes("script output: still here\n"));
       await eventually("deaths are reported", 10_000, () => {

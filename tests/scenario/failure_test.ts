@@ -42,6 +42,23 @@ Deno.test("cluster: failure: in a cluster of three there are no confirmations, s
   ok(Math.abs(declaredMs - 4000) < 1, `${declaredMs} ms`);
 });
 
+Deno.test("cluster: failure: three members with the death watch and three without all report a crash within ten seconds", () => {
+  // HashiCorp's agents have none of these.
+  const plain = { options: { deathWatch: false, eagerGossip: false, finalPings: false } };
+  for (let seed = 1; seed <= 10; seed++) {
+    for (const victim of [2, 5]) {
+      const cluster = memberlistCluster({ seed, size: 6 }, ({ name }) => name < "n3" ? {} : plain);
+      cluster.form();
+      cluster.runFor(5_000);
+      cluster.node(victim).crash();
+      ok(
+        cluster.runUntil(() => cluster.allSee(cluster.node(victim), "dead"), 10_000),
+        `seed ${seed}, n${victim}`,
+      );
+    }
+  }
+});
+
 Deno.test("cluster: failure: after half of the nodes crash at once, the other half reports all of them", () => {
   const cluster = memberlistCluster({ seed: 7, size: 16 });
   cluster.form();

@@ -2,6 +2,7 @@ import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { doctorPlanOf, type FaultName, HELD_OUT_NAMES, KNOWN_FAULTS } from "../../../lab/doctor/plan.ts";
 import { askDoctor, runDoctor } from "../../../lab/doctor/run.ts";
 import { DoctorWorld } from "../../../lab/doctor/world.ts";
+import { type BeginFault, FAULTS } from "../../../lab/doctor/faults.ts";
 
 for (const name of KNOWN_FAULTS) {
   Deno.test(`doctor: it names the fault ${name}, and nothing else`, async () => {
@@ -23,6 +24,28 @@ for (const pair of PAIRS) {
   Deno.test(`doctor: it names both ${pair.join(" and ")}, and nothing else`, async () => {
     const { named, falseFindings } = await runDoctor({ seed: 1, among: pair, count: 2 });
     deepEqual({ named: [...named].sort(), falseFindings }, { named: [...pair].sort(), falseFindings: [] });
+  });
+}
+
+/** Faults of one host that have several findings, and these in the order in which the doctor prints them. */
+const ORDERS: readonly (readonly [readonly BeginFault[], codes: readonly string[]])[] = [
+  [[FAULTS["udp-out-blocked"], FAULTS["tcp-out-blocked"]], ["udp-outbound-blocked", "tcp-outbound-blocked"]],
+  [[FAULTS["handler-fails"], FAULTS["full-disk"]], ["snapshot-failed", "handler-failed"]],
+];
+
+for (const [faults, codes] of ORDERS) {
+  Deno.test(`doctor: a healthy member and the faulty one both print ${codes.join(", then ")}`, async () => {
+    const world = new DoctorWorld({ seed: 1, size: 10, isEncrypted: true });
+    world.form();
+    world.beginEvents();
+    await world.run(30_000);
+    const [healthy, faulty] = [world.members[3]!, world.members[2]!];
+    for (const begin of faults) begin(world, [faulty], world.random("fault"), healthy);
+    await world.run(30_000);
+    for (const asker of [healthy, faulty]) {
+      const found = (await askDoctor(world, asker)).map(({ code, members }) => `${code} ${members}`);
+      deepEqual(found, codes.map((code) => `${code} ${faulty.name}`), `at ${asker.name}`);
+    }
   });
 }
 
