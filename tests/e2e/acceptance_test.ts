@@ -4,8 +4,10 @@
  */
 import { deepEqual } from "../support/assert.ts";
 import { MessageType } from "../../lib/memberlist/messages/message_type.ts";
-import { sleep, withAgents } from "../../lab/agents.ts";
+import { withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
+import { createPing, encodePing } from "../../lib/memberlist/messages/probe_messages.ts";
+import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
 
 interface AcceptanceCase {
   readonly name: string;
@@ -14,6 +16,8 @@ interface AcceptanceCase {
 }
 
 const FILE = new URL("../golden/acceptance.json", import.meta.url);
+/** No case has a sequence number near this one. */
+const LATER_SEQUENCE = 1_234_000;
 
 /** Decodes hex. A final `...(N bytes)` repeats the last byte until there are N bytes. */
 function fromHex(hex: string): Uint8Array {
@@ -37,6 +41,29 @@ function ackSequence(packet: Uint8Array): number | undefined {
   return undefined;
 }
 
+/**
+ * Sends a packet, and then a ping with the sequence number `later`. The agent handles packets in their order.
+ * @returns the sequence numbers of the replies before the ack of that ping.
+ */
+async function acksOf(
+  socket: Deno.DatagramConn,
+  packet: Uint8Array,
+  later: number,
+): Promise<(number | undefined)[]> {
+  const writer = new MsgpackWriter(64), acks: (number | undefined)[] = [];
+  encodePing(writer, { ...createPing(), seqNo: later, node: "peerA" });
+  for (const each of [packet, writer.view()]) {
+    await socket.send(each, { transport: "udp", hostname: "127.0.0.71", port: 21700 });
+  }
+  for (;;) {
+    const [reply] = await socket.receive();
+    // The agent also pings the unknown sender of a ping, which is no answer.
+    if (reply[0] === MessageType.ping) continue;
+    if (ackSequence(reply) === later) return acks;
+    acks.push(ackSequence(reply));
+  }
+}
+
 testOurs(
   "e2e: the agent answers every case of acceptance.json like HashiCorp's agents",
   (ours) =>
@@ -49,26 +76,17 @@ testOurs(
         args: ["-bind=127.0.0.71:21700", "-disable-compression"],
       });
       const socket = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.72", port: 21710 });
-      let answer: Uint8Array | undefined;
-      const receiving = (async () => {
-        // The agent also pings the unknown sender of a ping, which is no answer.
-        for await (const [packet] of socket) if (packet[0] !== MessageType.ping) answer = packet.slice();
-      })();
       const wrong: string[] = [];
-      for (const { name, hex, result } of cases) {
-        const expected = result["0.9.4"]!;
-        answer = undefined;
-        await socket.send(fromHex(hex), { transport: "udp", hostname: "127.0.0.71", port: 21700 });
-        for (
-          let waited = 0;
-          waited < (expected === "NO REPLY" ? 60 : 2_000) && answer === undefined;
-          waited += 5
-        ) await sleep(5);
-        const got = answer === undefined ? "NO REPLY" : `ACK seq=${ackSequence(answer)}`;
-        if (got !== expected) wrong.push(`${name}: expected ${expected}, got ${got}`);
+      try {
+        for (const [index, { name, hex, result }] of cases.entries()) {
+          const expected = result["0.9.4"]!,
+            acks = await acksOf(socket, fromHex(hex), LATER_SEQUENCE + index);
+          const got = acks.map((sequence) => `ACK seq=${sequence}`).at(-1) ?? "NO REPLY";
+          if (got !== expected) wrong.push(`${name}: expected ${expected}, got ${got}`);
+        }
+      } finally {
+        socket.close();
       }
-      socket.close();
-      await receiving;
       deepEqual(wrong, []);
     }),
 );

@@ -1,7 +1,7 @@
 /** Tests tokens, roles, Unix sockets and files with secrets of the compiled program. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { RunningChild } from "../support/running_child.ts";
-import { eventually, runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
 
 const KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
@@ -90,7 +90,8 @@ testOurs(
       texts.push(installed.stdout);
       setup.configure({ ...TOKENS, rpc_auth: 1234567 });
       Deno.kill(agent.pid, "SIGHUP");
-      await eventually("the reload fails", 10_000, () => agent.output.includes("Failed to reload configs"));
+      await eventually("the reload fails", PATIENCE_MS, () =>
+        agent.output.includes("Failed to reload configs"));
       texts.push(agent.output);
       for (const secret of [KEY, NEW_KEY, "-secret", "1234567"]) {
         ok(!texts.join("\n").includes(secret), `${secret} appears in\n${texts.join("\n")}`);
@@ -118,10 +119,10 @@ testOurs("e2e: a reload withdraws a token, and ends its connections", (ours) =>
     const args = ["monitor", `-rpc-addr=unix:${setup.socket}`, "-rpc-auth=grafana-secret"];
     const monitor = new RunningChild(ours, args, setup.directory);
     // The monitor prints the agent's log only after its last request. A reload before that would fail this request.
-    ok(await monitor.until("Accepted client", 10_000), monitor.stdout);
+    ok(await monitor.until("Accepted client"), monitor.stdout);
     setup.configure({ read_tokens: { grafana: "other" } });
     Deno.kill(agent.pid, "SIGHUP");
-    await monitor.ended(10_000);
+    await monitor.ended();
     match(monitor.stdout, /Remote side ended the monitor/);
     match((await setup.run("grafana-secret", "members")).output, /Invalid authentication token/);
     equal((await setup.run("other", "members")).code, 0);

@@ -1,5 +1,5 @@
 /** Options that need real processes: a command that finds the cluster, and failed members with tags. */
-import { eventually } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
 import { OURS } from "../../lab/binaries.ts";
 import { equal, ok } from "../support/assert.ts";
 import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
@@ -17,7 +17,7 @@ function start(sandbox: Sandbox, name: string, host: number, config: unknown) {
 
 async function output(sandbox: Sandbox, commands: string): Promise<string> {
   const child = sandbox.run(commands);
-  await child.ended(20_000);
+  await child.ended();
   return child.stdout;
 }
 
@@ -27,22 +27,22 @@ Deno.test({
   fn: async () => {
     await using sandbox = await Sandbox.create(OURS!);
     const one = start(sandbox, "one", 1, {});
-    ok(await one.until("Log data will now stream in", 30_000), one.stdout);
+    ok(await one.until("Log data will now stream in"), one.stdout);
     const two = start(sandbox, "two", 2, {
       join_command: "if test -e hang; then exec sleep 4321; fi; cat peers --",
       retry_interval: "1s",
     });
-    ok(await two.until("Join failed: join_command printed no address, retrying in 1s", 30_000), two.stdout);
+    ok(await two.until("Join failed: join_command printed no address, retrying in 1s"), two.stdout);
     ok(two.stdout.includes("failed: exit status 1: cat: "), two.stdout);
     await output(sandbox, "printf '# peers\\r\\n127.0.0.1\\r\\n' > new; mv new peers");
-    ok(await two.until("EventMemberJoin: one 127.0.0.1", 30_000), two.stdout);
+    ok(await two.until("EventMemberJoin: one 127.0.0.1"), two.stdout);
 
     await output(sandbox, "touch hang; kill -KILL $(cat one.pid)");
     const isHanging = async () => (await output(sandbox, "pgrep -fx 'sleep 4321' || true")) !== "";
-    await eventually("the isolated agent runs the command again", 30_000, isHanging);
+    await eventually("the isolated agent runs the command again", PATIENCE_MS, isHanging);
     await output(sandbox, "kill -TERM $(cat two.pid)");
-    await two.ended(20_000);
-    await eventually("the command has ended", 10_000, async () => !await isHanging());
+    await two.ended();
+    await eventually("the command has ended", PATIENCE_MS, async () => !await isHanging());
   },
 });
 
@@ -52,13 +52,13 @@ Deno.test({
   fn: async () => {
     await using sandbox = await Sandbox.create(OURS!);
     const one = start(sandbox, "one", 1, { reconnect_timeout_by_tag: { "role=pod": "1s" } });
-    ok(await one.until("Log data will now stream in", 30_000), one.stdout);
+    ok(await one.until("Log data will now stream in"), one.stdout);
     for (const [index, role] of ["pod", "machine"].entries()) {
       start(sandbox, role, 2 + index, { tags: { role }, retry_join: ["127.0.0.1"] });
-      ok(await one.until(`EventMemberJoin: ${role} `, 30_000), one.stdout);
+      ok(await one.until(`EventMemberJoin: ${role} `), one.stdout);
     }
     await output(sandbox, "kill -KILL $(cat pod.pid machine.pid)");
-    ok(await one.until("EventMemberReap: pod", 60_000), one.stdout);
+    ok(await one.until("EventMemberReap: pod"), one.stdout);
     const members = await output(sandbox, "serf members -rpc-addr=127.0.0.1:7373");
     equal(/^pod /m.test(members), false, members);
     ok(/^machine .* failed /m.test(members), members);

@@ -4,6 +4,7 @@ import {
   commandAt,
   eventually,
   membersOf,
+  PATIENCE_MS,
   runCommand,
   type RunningAgent,
   withAgents,
@@ -12,7 +13,7 @@ import { testOurs } from "../../lab/binaries.ts";
 
 /** Waits until the agent lists exactly these tags of the member `web1`. */
 function hasTags(ours: string, agent: RunningAgent, names: string): Promise<boolean> {
-  return eventually(`the tags '${names}'`, 30_000, async () => {
+  return eventually(`the tags '${names}'`, PATIENCE_MS, async () => {
     const member = (await membersOf(ours, agent.rpc)).find(({ name }) => name === "web1");
     return Object.keys(member?.tags ?? { none: "" }).sort().join(" ") === names;
   }, 250);
@@ -90,7 +91,7 @@ testOurs(
       const args = [`-config-file=${directory}/a.json`];
       const agent = await start({ binary: ours, name: "web1", host: "127.0.39.1", args, env });
       const told = () => [...agent.output.matchAll(/The check '(\w+)' (?:passes|fails: (.*))/g)];
-      await eventually("all results", 40_000, () => told().length === checks.length);
+      await eventually("all results", PATIENCE_MS, () => told().length === checks.length);
       const reasons = new Map(told().map(([, name, reason]) => [name, reason ?? ""]));
       for (const name of Object.keys(good)) equal(reasons.get(name), "", name);
       for (const [name, [, reason]] of Object.entries(bad)) match(reasons.get(name)!, reason, name);
@@ -107,7 +108,12 @@ testOurs(
     let status = 200;
     const local = { hostname: "127.0.0.1", port: 0, onListen() {} };
     await using service = Deno.serve(local, () => new Response("", { status }));
-    const web = { tags: { web: "8080" }, http: `http://127.0.0.1:${service.addr.port}/`, interval: "200ms" };
+    const web = {
+      tags: { web: "8080" },
+      http: `http://127.0.0.1:${service.addr.port}/`,
+      interval: "200ms",
+      timeout: "1m",
+    };
     const configure = (...checks: object[]) =>
       Deno.writeTextFile(`${directory}/a.json`, JSON.stringify({ checks }));
     const args = [`-config-file=${directory}/a.json`, `-snapshot=${directory}/snapshot`, "-join=127.0.39.3"];
@@ -120,7 +126,7 @@ testOurs(
       status = 503;
       await hasTags(ours, other, "");
       status = 200;
-      await configure(web, { tags: { db: "" }, command: "true" });
+      await configure(web, { tags: { db: "" }, command: "true", timeout: "1m" });
       await commandAt(ours, first, "reload");
       await hasTags(ours, other, "db web");
       const clash = await runCommand(ours, ["tags", `-rpc-addr=${first.rpc}`, "-delete=db"]);

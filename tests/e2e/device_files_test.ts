@@ -1,5 +1,5 @@
 /** Deno refuses paths in /dev and /proc to a program that has less than all permissions. */
-import { commandAt, eventually, membersOf, runCommand, withAgents } from "../../lab/agents.ts";
+import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
 import { OURS, testOurs } from "../../lab/binaries.ts";
 import { deepEqual, equal, match } from "../support/assert.ts";
 import { CAN_MOUNT, MountNamespace } from "../support/namespaces.ts";
@@ -76,7 +76,7 @@ testOurs("e2e: -config-file and -payload-file read standard input and other pipe
         env: { FLAG: "-payload-file", TEXT: "hello", LAST: "deploy" },
       });
       equal(sent.code, 0, `${way}: ${sent.stdout}${sent.stderr}`);
-      await eventually(`the handler has the payload: ${way}`, 20_000, async () => {
+      await eventually(`the handler has the payload: ${way}`, PATIENCE_MS, async () => {
         return await Deno.readTextFile(`${agent.directory}/payload`).catch(() => "") === "hello\n";
       });
     }).finally(() => Deno.remove(binary));

@@ -63,7 +63,10 @@ Deno.test({
       try {
         for (const host of WEB_HOSTS) {
           const file = `${directory}/${host}.json`, args = [`-config-file=${file}`, `-join=${FRONT}`];
-          await Deno.writeTextFile(file, example("json", { "127.0.0.1": host, '"1s"': '"200ms"' }));
+          await Deno.writeTextFile(
+            file,
+            example("json", { "127.0.0.1": host, '"1s"': '"200ms", "timeout": "1m"' }),
+          );
           servers.push(
             new WebServer(host, await start({ binary: OURS!, name: `web${servers.length}`, host, args })),
           );
@@ -130,8 +133,10 @@ async function restartUnderLoad(servers: readonly WebServer[]): Promise<void> {
       await untilBalanced(WEB_HOSTS.filter((host) => host !== server.host));
       await eventually("its requests have ended", LIMIT_MS, () => server.running === 0);
       await server.stop();
-      const { requests } = server;
-      await sleep(200);
+      const { requests } = server,
+        total = () => servers.reduce((sum, { requests }) => sum + requests, 0),
+        before = total();
+      await eventually("the others get requests", LIMIT_MS, () => total() >= before + 20);
       server.start();
       await commandAt(OURS!, server.agent, "drain", "-off");
       await eventually("it gets requests again", LIMIT_MS, () => server.requests > requests);

@@ -1,5 +1,5 @@
 /** The DNS server of a real agent, asked by `dig` (Debian's package bind9-dnsutils). */
-import { commandAt, eventually, runCommand, withAgents } from "../../lab/agents.ts";
+import { commandAt, eventually, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
 import { existing, OURS } from "../../lab/binaries.ts";
 import { equal, match } from "../support/assert.ts";
 
@@ -7,7 +7,14 @@ const DIG = existing("/usr/bin/dig");
 const ALICE = "127.0.74.11", BOB = "127.0.74.12";
 
 async function dig(...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await runCommand(DIG!, ["-r", `@${ALICE}`, "-p", "8600", ...args]);
+  const { code, stdout, stderr } = await runCommand(DIG!, [
+    "-r",
+    "+timeout=60",
+    `@${ALICE}`,
+    "-p",
+    "8600",
+    ...args,
+  ]);
   equal(code, 0, stdout + stderr);
   return stdout;
 }
@@ -39,7 +46,7 @@ test(
       });
       await eventually(
         "bob is known",
-        30_000,
+        PATIENCE_MS,
         async () => await dig("+short", "web.service.serf") === `${BOB}\n`,
       );
       for (const transport of ["+noedns", "+tcp", "+dnssec"]) {
@@ -62,7 +69,7 @@ test(
       await bob.kill();
       await eventually(
         "bob is gone",
-        30_000,
+        PATIENCE_MS,
         async () => (await dig("web.service.cluster.test")).includes("NXDOMAIN"),
       );
       const metrics = await (await fetch(`http://${ALICE}:7380/metrics`)).text();

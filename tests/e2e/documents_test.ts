@@ -5,7 +5,7 @@
  * print the expected output, because gossip takes time. An agent is started with the configuration in each JSON block.
  * Blocks that cannot run here have a comment with the reason.
  */
-import { sleep } from "../../lab/agents.ts";
+import { eventually } from "../../lab/agents.ts";
 import { OURS } from "../../lab/binaries.ts";
 import { type CodeBlock, codeBlocks, DOCUMENTS, readDocument } from "../support/documents.ts";
 import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
@@ -98,14 +98,12 @@ async function faultOf(block: CodeBlock, sandbox: Sandbox): Promise<string | und
     const child = sandbox.run(text);
     return await child.until(running[1], LIMIT_MS) ? undefined : `it ended:\n${child.stdout}`;
   }
-  const end = performance.now() + LIMIT_MS;
-  for (;;) {
-    const child = sandbox.run(text);
-    const code = await child.ended(LIMIT_MS);
-    if (code === 0 && prints(child.stdout, output ?? "")) return undefined;
-    if (performance.now() > end) return `exit code ${code}, and it printed:\n${child.stdout}`;
-    await sleep(200);
-  }
+  let fault: string | undefined;
+  return await eventually("the block prints its output", LIMIT_MS, async () => {
+    const child = sandbox.run(text), code = await child.ended(LIMIT_MS);
+    fault = `exit code ${code}, and it printed:\n${child.stdout}`;
+    return code === 0 && prints(child.stdout, output ?? "");
+  }, 200).then(() => undefined, (error) => `${error.message}\n${fault ?? ""}`);
 }
 
 /** The shell commands that start an agent with this configuration. */

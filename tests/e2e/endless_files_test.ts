@@ -1,6 +1,6 @@
 /** Each file that a user can name has a limit, and the refusal names the file. */
 import { equal, match, ok } from "../support/assert.ts";
-import { eventually, runCommand, withAgents } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
 
 const HOST = "127.0.95.1";
@@ -40,7 +40,7 @@ testOurs(
         for (const file of files) await Deno.truncate(file, 2 ** 36);
         const args = [`-snapshot=${files[0]}`, `-history=${files[1]}`];
         const agent = await start({ binary: ours, name: "a", host: HOST, args });
-        await eventually("the log names both files and their limits", 30_000, () =>
+        await eventually("the log names both files and their limits", PATIENCE_MS, () =>
           files.every((file) =>
             new RegExp(`${file}.*the limit is \\d+ M`).test(agent.output)
           ));

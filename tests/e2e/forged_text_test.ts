@@ -1,6 +1,6 @@
 /** Names, tags and payloads with line ends and escape sequences: logs and terminals show them escaped. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { commandAt, eventually, membersOf, runCommand, withAgents } from "../../lab/agents.ts";
+import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
 import { Forger } from "../support/forger.ts";
 import { RunningChild } from "../support/running_child.ts";
@@ -40,7 +40,7 @@ testOurs(
       await forger.alive(NAME, TAGS, Uint8Array.of(127, 18, 1, 9));
       await forger.event(5, NAME, new TextEncoder().encode(`payload${FORGED}\nlast line`));
       forger.close();
-      await eventually("the log shows what came", 10_000, () => agent.output.includes("last line"));
+      await eventually("the log shows what came", PATIENCE_MS, () => agent.output.includes("last line"));
 
       const members = await commandAt(ours, agent, "members", "-detailed");
       equal(members.trimEnd().split("\n").length, 2);
@@ -59,7 +59,7 @@ testOurs(
         );
       }
 
-      const query = ["query", "-timeout=1s", `-rpc-addr=${agent.rpc}`, "q"];
+      const query = ["query", "-timeout=1m", "-node=target", `-rpc-addr=${agent.rpc}`, "q"];
       const piped = await runCommand(ours, query);
       ok(
         piped.stdout.includes("Response from 'target': one\n\x1b[2Ktwo\n"),
@@ -77,7 +77,7 @@ testOurs(
 /** The output of `monitor`, up to the end of the forged payload. */
 async function monitorText(binary: string, rpc: string): Promise<string> {
   const monitor = new RunningChild(binary, ["monitor", "-log-level=debug", `-rpc-addr=${rpc}`], "/");
-  ok(await monitor.until("last line\n", 20_000), monitor.stdout + monitor.stderr);
+  ok(await monitor.until("last line\n"), monitor.stdout + monitor.stderr);
   await monitor.kill();
   return monitor.stdout;
 }

@@ -1,6 +1,6 @@
 /** Events that wait for a slow handler while its agent ends. */
 import { equal, match } from "../support/assert.ts";
-import { commandAt, eventually, membersOf, withAgents } from "../../lab/agents.ts";
+import { commandAt, eventually, membersOf, PATIENCE_MS, withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
 
 const NET = "127.0.171";
@@ -28,7 +28,7 @@ async function restart(binary: string, signal: Deno.Signal, hasSnapshot: boolean
   const reaches = (file: string, last: string) =>
     eventually(
       `${last} in ${file}`,
-      30_000,
+      PATIENCE_MS,
       async () => (await linesOf(`${directory}/${file}`)).endsWith(last),
     );
   let output = "";
@@ -39,7 +39,7 @@ async function restart(binary: string, signal: Deno.Signal, hasSnapshot: boolean
         commandAt(binary, sender, "event", "-coalesce=false", "deploy", payload);
       await eventually(
         "web is a member",
-        30_000,
+        PATIENCE_MS,
         async () => (await membersOf(binary, sender.rpc)).length === 2,
       );
       for (let i = 0; i < 10; i++) await send(`v${i}`);

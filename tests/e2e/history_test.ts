@@ -1,6 +1,13 @@
 /** `serf history` and the file of the option `-history`. */
 import { equal, match, ok } from "../support/assert.ts";
-import { type AgentSpec, commandAt, eventually, runCommand, withAgents } from "../../lab/agents.ts";
+import {
+  type AgentSpec,
+  commandAt,
+  eventually,
+  PATIENCE_MS,
+  runCommand,
+  withAgents,
+} from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
 
 testOurs("e2e: after a restart of all agents, history tells what happened before", async (ours) => {
@@ -19,7 +26,7 @@ testOurs("e2e: after a restart of all agents, history tells what happened before
   const historyOf = async (host: string, ...args: string[]) =>
     (await runCommand(ours, ["history", `-rpc-addr=${host}:7373`, ...args])).stdout;
   const tells = (host: string, what: RegExp) =>
-    eventually(`${what}`, 30_000, async () => what.test(await historyOf(host)));
+    eventually(`${what}`, PATIENCE_MS, async () => what.test(await historyOf(host)));
   await withAgents(async (start) => {
     const [first, second, third] = await Promise.all(specs.map(start));
     await tells("127.0.84.1", /web1, web2 and web3 joined the cluster\./);
@@ -75,7 +82,7 @@ testOurs(
       ok(!(await commandAt(ours, other, "history")).includes("unexpectedly"));
       await eventually(
         "the warning",
-        10_000,
+        PATIENCE_MS,
         () => Promise.resolve(other.output.includes("kept in memory only")),
       );
     });

@@ -1,5 +1,5 @@
 /** The HTTP server of the compiled agent: readiness, the token, and requests that pages of other sites cause. */
-import { eventually, withAgents } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, withAgents } from "../../lab/agents.ts";
 import { equal, ok } from "../support/assert.ts";
 import { testOurs } from "../../lab/binaries.ts";
 
@@ -23,9 +23,9 @@ testOurs(
       };
       equal(await readiness(), "503 The agent has not joined its cluster yet.\n");
       const first = await start({ ...shared, name: "first", host: `${NET}.72` });
-      await eventually("it has joined", 20_000, async () => await readiness() === "200 ok\n");
+      await eventually("it has joined", PATIENCE_MS, async () => await readiness() === "200 ok\n");
       await first.kill();
-      await eventually("it is isolated", 30_000, async () => {
+      await eventually("it is isolated", PATIENCE_MS, async () => {
         return await readiness() === "503 The agent is isolated: all other members have failed.\n";
       });
     }),

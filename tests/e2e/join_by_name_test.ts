@@ -1,6 +1,6 @@
 /** Joins by names that a DNS server resolves. */
 import { ok } from "../support/assert.ts";
-import { eventually } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
 import { OURS } from "../../lab/binaries.ts";
 import type { RunningChild } from "../support/running_child.ts";
 import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
@@ -30,7 +30,7 @@ async function withDns(
     printf 'nameserver ${DNS}\n${options}\n' > /etc/resolv.conf
     export HOME=${Deno.env.get("HOME") ?? "/root"}
     exec ${Deno.execPath()} run --quiet --allow-all --config=${ROOT}/deno.json ${server} ${DNS} ${zone}`);
-  ok(await dns.until("ready.", 60_000), dns.stdout);
+  ok(await dns.until("ready."), dns.stdout);
   await run(sandbox, setRecords);
   await Deno.remove(zone);
 }
@@ -45,7 +45,7 @@ function startAgent(sandbox: Sandbox, name: string, address: string, flags = "")
 
 async function membersAt(sandbox: Sandbox, host: string): Promise<string> {
   const list = sandbox.run(`serf members -rpc-addr=${host}:7373`);
-  await list.ended(10_000);
+  await list.ended();
   return list.stdout;
 }
 
@@ -61,13 +61,13 @@ Deno.test({
       const two = start("web2", 7001, "_serf._tcp.test");
       const three = start("web3", 7002, "nothing.test");
       // The DNS server has no records yet. So each attempt fails, and the agents try again.
-      for (const agent of [one, two, three]) ok(await agent.until("retrying in 1s", 30_000), agent.stdout);
+      for (const agent of [one, two, three]) ok(await agent.until("retrying in 1s"), agent.stdout);
       ok(one.stdout.includes("lookup all.test: no such host"), one.stdout);
       ok(two.stdout.includes("lookup _serf._tcp.test: no SRV records"), two.stdout);
 
       // web1 first finds only its own address, so it continues to search for other members.
       await setRecords({ "all.test A": [HOSTS.web1] });
-      ok(await one.until("Synced with 1 initial agents", 30_000), one.stdout);
+      ok(await one.until("Synced with 1 initial agents"), one.stdout);
       await setRecords({
         "_serf._tcp.test SRV": [
           { priority: 20, weight: 1, port: 7946, target: "web1.test" },
@@ -76,7 +76,7 @@ Deno.test({
         "web1.test A": [HOSTS.web1],
         "web3.test A": [HOSTS.web3],
       });
-      await eventually("all agents know each other", 60_000, async () => {
+      await eventually("all agents know each other", PATIENCE_MS, async () => {
         const lists = await Promise.all(Object.values(HOSTS).map((host) => membersAt(sandbox, host)));
         return lists.every((list) => Object.keys(HOSTS).every((name) => list.includes(name)));
       });
@@ -91,18 +91,18 @@ Deno.test({
     withDns(async (sandbox, setRecords) => {
       await setRecords({ "server.test A": [HOSTS.web1] });
       const server = startAgent(sandbox, "server", `${HOSTS.web1}:7946`);
-      ok(await server.until("Log data will now stream in", 30_000), server.stdout);
+      ok(await server.until("Log data will now stream in"), server.stdout);
       const worker = startAgent(sandbox, "worker", `${HOSTS.web2}:7946`, "-retry-join=server.test");
-      ok(await worker.until("EventMemberJoin: server", 30_000), worker.stdout);
+      ok(await worker.until("EventMemberJoin: server"), worker.stdout);
       // The process runs in the sandbox, so a signal to the child process of this test would not reach it.
       sandbox.run(`kill -KILL ${/pid (\d+)\./.exec(server.stdout)![1]}`);
-      ok(await worker.until("No other member is reachable", 30_000), worker.stdout);
+      ok(await worker.until("No other member is reachable"), worker.stdout);
 
       await setRecords({ "server.test A": [HOSTS.web3] });
       startAgent(sandbox, "server", `${HOSTS.web3}:7946`);
       await eventually(
         `the worker lists the server at its new address: ${worker.stdout}`,
-        60_000,
+        PATIENCE_MS,
         async () => {
           return new RegExp(`^server +${HOSTS.web3}:7946 +alive`, "m").test(
             await membersAt(sandbox, HOSTS.web2),
@@ -122,8 +122,8 @@ Deno.test({
         "web2.test A": [HOSTS.web2],
       });
       const two = startAgent(sandbox, "web2", `${HOSTS.web2}:7001`);
-      ok(await two.until("Log data will now stream", 30_000), two.stdout);
+      ok(await two.until("Log data will now stream"), two.stdout);
       const one = startAgent(sandbox, "web1", `${HOSTS.web1}:7946`, "-join=_serf._tcp.test");
-      ok(await one.until("Synced with 1 initial agents", 30_000), one.stdout);
+      ok(await one.until("Synced with 1 initial agents"), one.stdout);
     }, "options edns0 no-aaaa"),
 });

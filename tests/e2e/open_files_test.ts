@@ -1,5 +1,12 @@
 /** Agents with few open files. `ulimit -n` is 1024 by default on most systems. */
-import { eventually, membersOf, runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
+import {
+  eventually,
+  membersOf,
+  PATIENCE_MS,
+  runCommand,
+  type RunningAgent,
+  withAgents,
+} from "../../lab/agents.ts";
 import { deepEqual, equal } from "../support/assert.ts";
 import { isScript, testOurs } from "../../lab/binaries.ts";
 import { close } from "../support/hostile_client.ts";
@@ -74,6 +81,6 @@ testOurs(
       await runCommand(ours, ["event", `-rpc-addr=${agent.rpc}`, "limits"]);
       // `deno run` raises the limit before the program can read the old one.
       const limits = isScript(ours) ? /2000\s+2000/ : /200\s+2000/;
-      await eventually("the handler prints its limits", 10_000, () => limits.test(agent.output));
+      await eventually("the handler prints its limits", PATIENCE_MS, () => limits.test(agent.output));
     }),
 );

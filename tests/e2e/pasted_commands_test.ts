@@ -1,5 +1,5 @@
 /** The commands that `serf doctor` and `serf validate` suggest, pasted into a shell. */
-import { commandAt, eventually, membersOf, runCommand, withAgents } from "../../lab/agents.ts";
+import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { Forger } from "../support/forger.ts";
@@ -35,7 +35,11 @@ testOurs(
         await forger.dead(name, "two");
       }
       forger.close();
-      await eventually("all have failed", 20_000, async () => await statuses() === "failed,failed,failed");
+      await eventually(
+        "all have failed",
+        PATIENCE_MS,
+        async () => await statuses() === "failed,failed,failed",
+      );
 
       const { stdout: doctor } = await runCommand(ours, ["doctor", "-all", `-rpc-addr=${agent.rpc}`]);
       const screens = [await commandAt(ours, agent, "status"), await commandAt(ours, agent, "history")];

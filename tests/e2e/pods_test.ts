@@ -4,13 +4,12 @@
  */
 import { parseAllDocuments } from "yaml";
 import { equal, match, ok } from "../support/assert.ts";
-import { eventually } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
 import { OURS } from "../../lab/binaries.ts";
 import { ROOT } from "../../scripts/root.ts";
 import { BridgedHosts, quoted } from "../support/bridged_hosts.ts";
 import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
 
-const LIMIT_MS = 60_000;
 const DOMAIN = "shop.svc.cluster.local";
 const SECRET: Record<string, string> = { encrypt_key: btoa("k".repeat(32)), rpc_auth: "s3cret" };
 
@@ -71,7 +70,7 @@ async function createCluster(sandbox: Sandbox, network: string) {
     printf 'nameserver ${dnsIp}\nsearch ${DOMAIN}\noptions ndots:5\n' > /etc/resolv.conf
     export HOME=${Deno.env.get("HOME") ?? "/root"}
     exec ${Deno.execPath()} run -qA --config=${ROOT}/deno.json ${ROOT}/tests/support/dns_server.ts ${dnsIp} zone`);
-  ok(await dns.until("ready.", LIMIT_MS), dns.stdout);
+  ok(await dns.until("ready."), dns.stdout);
   return {
     publish,
     start: (name: string, number: number) => startPod(hosts, name, network + number, prefix),
@@ -82,7 +81,7 @@ async function startPod(hosts: BridgedHosts, name: string, ip: string, prefix: s
   const host = await hosts.add(ip + prefix), env = environmentOf(name, ip);
   const address = ip.includes(":") ? `[${ip}]` : ip;
   const agent = hosts.run(`${mountVolumes()}\necho "pid $$."\n${inContainer(CONTAINER.args, env)}`, host);
-  ok(await agent.until("Log data will now stream in", LIMIT_MS), agent.stdout);
+  ok(await agent.until("Log data will now stream in"), agent.stdout);
   /** @returns the status code. */
   const get = ({ path, port }: { path: string; port: string }) => {
     const { containerPort } = CONTAINER.ports.find((one: { name: string }) => one.name === port);
@@ -97,7 +96,7 @@ async function startPod(hosts: BridgedHosts, name: string, ip: string, prefix: s
     get,
     isReady: async () => await get(CONTAINER.readinessProbe.httpGet) === "200",
     comesToList: (line: RegExp) =>
-      eventually(`${name} lists ${line}`, LIMIT_MS, async () => line.test(await members()), 500),
+      eventually(`${name} lists ${line}`, PATIENCE_MS, async () => line.test(await members()), 500),
     terminate: () => hosts.output(`kill -TERM ${/pid (\d+)\./.exec(agent.stdout)![1]}`),
   };
 }
@@ -123,14 +122,14 @@ Deno.test({
     equal(await first.isReady(), false, "its name does not resolve yet");
     equal(await first.get({ path: "/v1/members", port: "http" }), "401");
     await publish(first.ip);
-    await eventually("the lone pod is ready", LIMIT_MS, first.isReady, 500);
+    await eventually("the lone pod is ready", PATIENCE_MS, first.isReady, 500);
     match(first.agent.stdout, /Encrypted: true/);
 
     const second = await start("serf-1", 11);
     await first.comesToList(/^serf-1 +240.10.0.11:7946 +alive +role=pod/m);
     ok(await second.isReady());
     await second.terminate();
-    equal(await second.agent.ended(1_000 * POD.terminationGracePeriodSeconds), 0);
+    equal(await second.agent.ended(), 0);
     await first.comesToList(/^serf-1 .* left/m);
     ok(await first.isReady(), "the last pod stays ready");
 
@@ -149,6 +148,6 @@ Deno.test({
     await publish("2001:db8::10");
     const first = await start("serf-0", 10), second = await start("serf-1", 11);
     await first.comesToList(/^serf-1 +\[2001:db8::11\]:7946 +alive/m);
-    await eventually("the second pod is ready", LIMIT_MS, second.isReady, 500);
+    await eventually("the second pod is ready", PATIENCE_MS, second.isReady, 500);
   },
 });

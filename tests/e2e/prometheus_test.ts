@@ -1,6 +1,6 @@
 /** A real Prometheus (Debian's package) reads an agent's metrics, and computes the values of the Grafana dashboard. */
 import { ROOT } from "../../scripts/root.ts";
-import { eventually, RunningAgent, withAgents } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, RunningAgent, withAgents } from "../../lab/agents.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { existing, OURS } from "../../lab/binaries.ts";
 import { RunningChild } from "../support/running_child.ts";
@@ -51,7 +51,7 @@ Deno.test({
       });
       await Deno.remove(configuration);
       await start({ binary: OURS!, name: "bob", host: BOB, args: [`-join=${ALICE}`, ...BOBS_TAGS] });
-      await eventually("the handler has run", 20_000, async () => {
+      await eventually("the handler has run", PATIENCE_MS, async () => {
         return /^serf_handler_runs_total\{.*\} [1-9]/m.test(await answerOf("/metrics"));
       });
       await answerOf("/v1/findings");
@@ -144,7 +144,7 @@ ${RELABELLING}`,
 
 /** Repeats a query until `fits` accepts its values. @returns the first value. */
 async function query(expression: string, fits: (values: string[]) => boolean): Promise<string | undefined> {
-  return (await eventually(expression, 30_000, async () => {
+  return (await eventually(expression, PATIENCE_MS, async () => {
     const url = `http://${SERVER}/api/v1/query?query=${encodeURIComponent(expression)}`;
     const response = await fetch(url).catch(() => undefined);
     const text = await response?.text();

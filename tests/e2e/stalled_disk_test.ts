@@ -1,16 +1,23 @@
 /** Agents and members of the library whose file system has stalled. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { type CommandResult, eventually, membersOf, runCommand, withAgents } from "../../lab/agents.ts";
+import {
+  type CommandResult,
+  eventually,
+  membersOf,
+  PATIENCE_MS,
+  runCommand,
+  withAgents,
+} from "../../lab/agents.ts";
 import { OURS } from "../../lab/binaries.ts";
 import type { Diagnosis } from "../../lib/health/finding.ts";
 import { FreezableDisk } from "../support/freezable_disk.ts";
 import { MemberProgram, type Runtime, RUNTIMES } from "../support/member_runtimes.ts";
 import { CAN_MOUNT } from "../support/namespaces.ts";
 import { RunningChild } from "../support/running_child.ts";
+import { untilWaitsForDisk } from "../support/threads.ts";
 
 const KEY = btoa("k".repeat(32)), NEW_KEY = btoa("n".repeat(32));
 const HOST = "127.0.93.1", WITNESS = "127.0.93.2";
-const LIMIT_MS = 30_000;
 
 function testOnDisk(name: string, run: (disk: FreezableDisk) => Promise<void>): void {
   Deno.test({
@@ -24,7 +31,7 @@ function testOnDisk(name: string, run: (disk: FreezableDisk) => Promise<void>): 
 }
 
 function serf(host: string, command: string, ...args: string[]): Promise<CommandResult> {
-  return runCommand(OURS!, [command, `-rpc-addr=${host}:7373`, ...args], { timeoutMs: 2 * LIMIT_MS });
+  return runCommand(OURS!, [command, `-rpc-addr=${host}:7373`, ...args], { timeoutMs: 2 * PATIENCE_MS });
 }
 
 /** Runs `body` beside the agent `stalled`, which has all its files and its log on the disk. */
@@ -37,7 +44,7 @@ async function withAgentOn(disk: FreezableDisk, body: (agent: RunningChild) => P
     ...[OURS!, "agent", "-node=stalled", `-bind=${HOST}`, `-rpc-addr=${HOST}:7373`, ...files],
   ], "/");
   try {
-    await eventually("the agent runs", LIMIT_MS, async () => (await serf(HOST, "members")).code === 0);
+    await eventually("the agent runs", PATIENCE_MS, async () => (await serf(HOST, "members")).code === 0);
     await body(agent);
   } finally {
     await agent.kill();
@@ -75,7 +82,7 @@ testOnDisk(
             ..."snapshot history tags keyring".split(" ").map((f) => `${disk.directory}/${f}`),
             "its log",
           ];
-          const finding = await eventually("the doctor names each file", LIMIT_MS, async () => {
+          const finding = await eventually("the doctor names each file", PATIENCE_MS, async () => {
             const finding = await slowDiskFinding();
             return names.every((name) => finding?.text.includes(name)) && finding;
           });
@@ -98,7 +105,7 @@ testOnDisk(
         for (const [file, text] of Object.entries(written)) {
           await eventually(
             `${file} has ${text}`,
-            LIMIT_MS,
+            PATIENCE_MS,
             async () => (await disk.read(file)).includes(text),
           );
         }
@@ -112,11 +119,11 @@ testOnDisk(
     withAgentOn(disk, async (agent) => {
       await disk.frozen(async () => {
         equal((await serf(HOST, "leave")).code, 0);
-        await eventually("the port is closed", LIMIT_MS, () =>
+        await eventually("the port is closed", PATIENCE_MS, () =>
           Deno.connect({ hostname: HOST, port: 7946 }).then((conn) =>
             void conn.close(), () => true));
       });
-      equal(await agent.ended(LIMIT_MS), 0);
+      equal(await agent.ended(), 0);
       match(await disk.read("snapshot"), /^leave$/m);
       match(await disk.read("history"), /"stopped"/);
     }),
@@ -137,17 +144,19 @@ testOnDisk("members of the library with a frozen disk answer, on each runtime", 
       return program.start(name, options, disk.prefix);
     }));
     await disk.frozen(async () => {
-      // Each query is a line of the snapshot. A member writes it within half a second.
-      const endMs = performance.now() + 1_500;
-      do {
-        const { stdout } = await serf(WITNESS, "query", "-timeout=20s", "-format=json", "alive");
+      const allAnswer = async () => {
+        const { stdout } = await serf(WITNESS, "query", "-timeout=1m", "-format=json", "alive");
         deepEqual(Object.keys(JSON.parse(stdout).Responses).sort(), runtimes.toSorted());
-      } while (performance.now() < endMs);
+      };
+      // Each query is a line of the snapshot.
+      await allAnswer();
+      for (const { pid } of children) await untilWaitsForDisk(pid);
+      await allAnswer();
       for (const child of children) child.signal("SIGTERM");
-      for (const child of children) ok(await child.until("closed", LIMIT_MS), child.stderr);
+      for (const child of children) ok(await child.until("closed"), child.stderr);
     });
     for (const child of children) {
-      equal(await child.ended(LIMIT_MS), 0);
+      equal(await child.ended(), 0);
       match(
         child.stderr,
         /^(serf-agent: The last changes of \S+ can be lost: its disk has not answered for 5.0 s\n){1,2}$/,

@@ -1,6 +1,6 @@
 /** Tests an agent after the reader of its output has stopped, as in `serf agent | less`. */
 import { equal, ok } from "../support/assert.ts";
-import { eventually, runCommand, withAgents } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
 import { createPlatform } from "../../lib/platform/deno_platform.ts";
 import { RpcClient } from "../../lib/rpc/rpc_client.ts";
@@ -29,9 +29,9 @@ testOurs(
         stderr: "null",
       }).spawn();
       // If the agent hangs, the timer kills it, and the test fails.
-      const guard = setTimeout(() => child.kill("SIGKILL"), 180_000);
+      const guard = setTimeout(() => child.kill("SIGKILL"), 3 * PATIENCE_MS);
       try {
-        await eventually("it answers", 30_000, async () => {
+        await eventually("it answers", PATIENCE_MS, async () => {
           return (await runCommand(ours, ["members", `-rpc-addr=${RPC}`])).code === 0;
         });
         const client = await RpcClient.connect(createPlatform(), RPC, "");
@@ -46,7 +46,7 @@ testOurs(
           args: ["-profile=local", "-join=127.0.78.1"],
         });
         // A coordinate comes only with the ack of a probe.
-        await eventually("it answers probes", 60_000, async () => {
+        await eventually("it answers probes", PATIENCE_MS, async () => {
           return (await runCommand(ours, ["rtt", `-rpc-addr=${other.rpc}`, "stalled"])).code === 0;
         });
         equal((await client.members()).length, 2);

@@ -1,6 +1,6 @@
 /** The start and the end of the compiled program. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { eventually, runCommand, RunningAgent, withAgents } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand, RunningAgent, withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
 import { RunningChild } from "../support/running_child.ts";
 
@@ -38,7 +38,7 @@ testOurs(
       stderr: "null",
     }).spawn();
     try {
-      await eventually("it is found", 30_000, async () => {
+      await eventually("it is found", PATIENCE_MS, async () => {
         const { code, stdout } = await runCommand(ours, ["members", `-rpc-addr=localhost:${port}`]);
         return code === 0 && stdout.startsWith("named  127.0.71.4:7946  alive");
       });
@@ -124,11 +124,11 @@ testOurs(
 testOurs("e2e: a SIGHUP during the start does not end the agent", async (ours) => {
   const agent = new RunningChild(ours, ["agent", "-bind=127.0.71.13", "-rpc-addr=127.0.71.13:7373"], "/tmp");
   // The first line appears long before the agent runs.
-  ok(await agent.until("Starting Serf agent...", 30_000));
+  ok(await agent.until("Starting Serf agent..."));
   agent.signal("SIGHUP");
-  ok(await agent.until("Reloading configuration...", 30_000), `${agent.stdout}${agent.stderr}`);
+  ok(await agent.until("Reloading configuration..."), `${agent.stdout}${agent.stderr}`);
   agent.signal("SIGTERM");
-  equal(await agent.ended(30_000), 1);
+  equal(await agent.ended(), 1);
 });
 
 testOurs("e2e: agents join over IPv6", (ours) =>
@@ -181,9 +181,9 @@ testOurs(
         `exec ${agent}`,
         "/dev/null",
       ], "/");
-      await terminal.until("EventMemberJoin: x 127.0.71.31", 30_000);
+      await terminal.until("EventMemberJoin: x 127.0.71.31");
       await runCommand(ours, ["leave", "-rpc-addr=127.0.71.31:7373"]);
-      const code = await terminal.ended(30_000), text = terminal.stdout;
+      const code = await terminal.ended(), text = terminal.stdout;
       equal(code, 0, text);
       match(text, /Serf agent running!/);
       equal(/permission|allow\?|\[y\/n/i.test(text), false, text);

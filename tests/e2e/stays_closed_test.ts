@@ -1,5 +1,5 @@
 /** A real agent stays closed when its configuration disappears, and says when its encryption leaves it open. */
-import { commandAt, eventually, runCommand, withAgents } from "../../lab/agents.ts";
+import { commandAt, eventually, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
 import { equal, match } from "../support/assert.ts";
 
@@ -35,7 +35,7 @@ testOurs(
         ) {
           await Deno.remove(gone!);
           Deno.kill(agent.pid, "SIGHUP");
-          await eventually(reason!, 10_000, () => agent.output.includes(reason!));
+          await eventually(reason!, PATIENCE_MS, () => agent.output.includes(reason!));
           equal((await runCommand(ours, ["members", `-rpc-addr=${agent.rpc}`])).code, 1);
           equal((await get(ONE, "/v1/members")).status, 401);
           match(await commandAt(ours, agent, "info", "-rpc-auth=secret"), /user: = true/);
@@ -63,7 +63,7 @@ testOurs(
         Deno.kill(one.pid, "SIGHUP");
         await eventually(
           "encrypted",
-          10_000,
+          PATIENCE_MS,
           async () => / Encrypted\. /.test(await commandAt(ours, one, "status")),
         );
         equal((await doctor()).includes("ncryption"), false);

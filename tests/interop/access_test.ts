@@ -34,7 +34,7 @@ testBoth(
       const outputs = async (token: string) => {
         const runs = COMMANDS.map(([name, ...rest]) => {
           const flags = [`-rpc-addr=${agent.rpc}`, `-rpc-auth=${token}`];
-          return runCommand(theirs, [name!, ...flags, ...rest], { timeoutMs: 10_000 });
+          return runCommand(theirs, [name!, ...flags, ...rest]);
         });
         return await Promise.all(runs);
       };

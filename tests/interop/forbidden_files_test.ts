@@ -80,7 +80,7 @@ testForbidden("forbidden files: both agents report the same error for an unreada
       const whole = `${path}/${file}`;
       await Deno.chmod(whole, 0);
       const args = ["agent", `-bind=${host}`, `-rpc-addr=${host}:7373`, `${flag}=${whole}`];
-      const { code, stdout } = await runCommand(executable, args, { timeoutMs: 10_000 });
+      const { code, stdout } = await runCommand(executable, args);
       equal(code, 1);
       const last = stdout.trim().split("\n").at(-1);
       equal(last, `==> ${error}open FILE: permission denied`.replaceAll("FILE", whole), executable);

@@ -1,6 +1,13 @@
 /** A full disk: the agent reports it, keeps running, and loses no acknowledged data. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { type CommandResult, eventually, membersOf, runCommand, RunningAgent } from "../../lab/agents.ts";
+import {
+  type CommandResult,
+  eventually,
+  membersOf,
+  PATIENCE_MS,
+  runCommand,
+  RunningAgent,
+} from "../../lab/agents.ts";
 import { OURS, THEIRS } from "../../lab/binaries.ts";
 import { EventTap } from "../support/event_tap.ts";
 import { CAN_MOUNT, SmallDisk } from "../support/namespaces.ts";
@@ -46,7 +53,7 @@ class DiskAgent {
     const tap = await EventTap.open(this.agent.rpc, "user");
     try {
       await tap.send(Array.from({ length: count }, () => ({ name: "e", payload: "", coalesce: false })));
-      await eventually("its stream tells of all", 20_000, () => tap.received.length === count);
+      await eventually("its stream tells of all", PATIENCE_MS, () => tap.received.length === count);
       this.eventTime += count;
     } finally {
       tap.close();
@@ -64,15 +71,15 @@ class DiskAgent {
   /** Starts the agent and fills its disk. @returns the agent's log line about the full disk. */
   async complaint(): Promise<string> {
     await this.start();
-    // HashiCorp's agent writes a line only when another line follows.
-    await eventually("it is written", 10_000, async () => {
+    // HashiCorp's agent writes a line only when another line follows. Ours can skip an event that the next one overtakes.
+    await eventually("it is written", PATIENCE_MS, async () => {
       await this.acknowledges(1);
-      return (await this.disk.read("snapshot")).includes("event-clock: 1\n");
+      return /^event-clock: [1-9]\d*\n/m.test(await this.disk.read("snapshot"));
     });
     await this.disk.fillPage("snapshot");
     await this.disk.fill();
     await this.acknowledges(EVENTS);
-    const line = await eventually("it says so", 20_000, () => {
+    const line = await eventually("it says so", PATIENCE_MS, () => {
       return /\[ERR\] serf: Failed to update snapshot: .*\n/.exec(this.agent.output)?.[0];
     });
     await this.isWell({ role: "web" });
@@ -125,7 +132,7 @@ testDisk(
 
     // The agent is killed while the disk is full. The earlier content is intact, and the agent starts.
     await ours.acknowledges(1);
-    await eventually("it is written", 10_000, async () => {
+    await eventually("it is written", PATIENCE_MS, async () => {
       return (await ours.disk.read("snapshot")).includes(`event-clock: ${ours.eventTime - 1}\n`);
     });
     await ours.disk.fill();

@@ -1,6 +1,6 @@
 /** Typical event handlers, run by agents of both programs. */
 import { equal, match } from "../support/assert.ts";
-import { commandAt, eventually, withAgents } from "../../lab/agents.ts";
+import { commandAt, eventually, PATIENCE_MS, withAgents } from "../../lab/agents.ts";
 import { testBoth } from "../../lab/binaries.ts";
 
 const NET = "127.0.104";
@@ -76,12 +76,12 @@ testBoth(
         await join("db", 3, "db");
         const line = (number: number) => `server web${number} ${host(number)}:80\n`;
         const backends = (text: string) =>
-          eventually(`backends: ${text}`, 30_000, async () => (await read("backends")) === text);
+          eventually(`backends: ${text}`, PATIENCE_MS, async () => (await read("backends")) === text);
         await backends(line(1) + line(2));
-        await eventually("the zone", 10_000, async () => (await zone()) === "db,lb,web1,web2");
+        await eventually("the zone", PATIENCE_MS, async () => (await zone()) === "db,lb,web1,web2");
         equal(await read("zone/web2.cluster.test"), `${host(2)}\n`);
         // The query is repeated, because gossip can miss a member.
-        const answers = await eventually("everybody answers", 30_000, async () => {
+        const answers = await eventually("everybody answers", PATIENCE_MS, async () => {
           const text = await commandAt(theirs, lb, "query", "-format=json", "load");
           const { Responses } = JSON.parse(text) as { Responses: Record<string, string> };
           return Object.keys(Responses).sort().join() === "db,lb,web1,web2" && Responses;
@@ -91,7 +91,7 @@ testBoth(
         await backends(line(2));
         await commandAt(theirs, web2, "leave");
         await backends("");
-        await eventually("the zone again", 10_000, async () => (await zone()) === "db,lb");
+        await eventually("the zone again", PATIENCE_MS, async () => (await zone()) === "db,lb");
       });
       await Deno.remove(directory, { recursive: true });
     }

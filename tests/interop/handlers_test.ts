@@ -1,7 +1,18 @@
 /** The input and output of event handlers: agents of both programs run the same scripts in one cluster. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { commandAt, eventually, sleep, withAgents } from "../../lab/agents.ts";
+import {
+  commandAt,
+  eventually,
+  PATIENCE_MS,
+  runCommand,
+  type RunningAgent,
+  withAgents,
+} from "../../lab/agents.ts";
 import { testBoth } from "../../lab/binaries.ts";
+import { untilIdle } from "../support/threads.ts";
+import { createPlatform } from "../../lib/platform/deno_platform.ts";
+import { PING_ALL } from "../../lib/rpc/messages.ts";
+import { RpcClient } from "../../lib/rpc/rpc_client.ts";
 
 const NET = "127.0.104";
 const PATH = "/usr/local/bin:/usr/bin:/bin";
@@ -71,21 +82,26 @@ testBoth(
       const both = [h, o];
       const expect = async (event: string) => {
         for (const agent of both) {
-          await eventually(`${agent.name} receives ${event} of x`, 30_000, async () => {
+          await eventually(`${agent.name} receives ${event} of x`, PATIENCE_MS, async () => {
             const log = about(await callsIn(`${directory}/${agent.name}`, agent.name), "x");
             return log.at(-1)?.event === event;
           });
         }
       };
-      // Without this pause, the joins of these two agents and of the third could be one event.
-      await sleep(4_000);
+      // Otherwise, the joins of these two agents and of the third could be one event.
+      for (const { name } of both) {
+        await eventually(`${name} receives the first joins`, PATIENCE_MS, async () => {
+          const inputs = (await callsIn(`${directory}/${name}`, name)).map(({ input }) => input).join("");
+          return both.every((agent) => inputs.includes(`${agent.name}\t`));
+        });
+      }
       const spec = { binary: theirs, name: "x", host: `${NET}.3` };
       const joining = [`-join=${NET}.1`, "-profile=local"];
       const x = await start({ ...spec, args: [...joining, "-tag=role=a,b=\\t", "-tag=zone=e"] });
       await expect("member-join");
       await commandAt(theirs, x, "tags", "-set", "zone=w\tx", "-delete", "role");
       await expect("member-update");
-      await sleep(1_500);
+
       await commandAt(theirs, x, "leave");
       await x.ended();
       await expect("member-leave");
@@ -103,6 +119,49 @@ testBoth(
     await Deno.remove(directory, { recursive: true });
   },
 );
+
+/** The response of both agents to each query. The last one comes later than any response to the others would. */
+const RESPONSES = {
+  fails: undefined,
+  silent: undefined,
+  large: undefined,
+  killed: undefined,
+  load: "load 1.5\n",
+  both: "out\nerr\nend",
+  input: "PAY LOAD\n",
+};
+
+const QUERY_LINES = [
+  "[ERR] agent: Error invoking script 'echo not sent; exit 3': exit status 3",
+  "[ERR] agent: Error invoking script 'echo partial; kill -9 $$': signal: killed",
+  "[WARN] agent: Failed to respond to query 'query: large': failed to respond to key query: response exceeds limit of 1024 bytes",
+];
+
+/** Sends each query through HashiCorp's agent, with a timeout that outlasts the test. */
+async function checkResponses(h: RunningAgent, o: RunningAgent): Promise<void> {
+  const client = await RpcClient.connect(createPlatform(), h.rpc, "");
+  const got: Record<string, Record<string, string>> = {};
+  const logged = (line: string) =>
+    eventually(`both log ${line}`, PATIENCE_MS, () => [h, o].every(({ output }) => output.includes(line)));
+  try {
+    for (const [name, response] of Object.entries(RESPONSES)) {
+      const responses: Record<string, string> = got[name] = {};
+      if (response !== undefined) { for (const line of QUERY_LINES) await logged(line); }
+      const query = { ...PING_ALL, name, payload: new TextEncoder().encode("pay load"), requestAck: false };
+      await client.query(query, 3_600_000_000_000n, ({ type, from, payload }) => {
+        if (type === "response") responses[from] = new TextDecoder().decode(payload);
+      });
+      if (response === undefined) continue;
+      await eventually(`both respond to ${name}`, PATIENCE_MS, () => Object.keys(responses).length === 2);
+    }
+  } finally {
+    client.close();
+  }
+  await logged("[DEBUG] agent: Event 'query' script output: out\n");
+  for (const [name, text] of Object.entries(RESPONSES)) {
+    deepEqual(got[name], text === undefined ? {} : { h1: text, o1: text }, name);
+  }
+}
 
 testBoth(
   "handlers: for user events and queries, scripts of both agents receive the same input, and their output has the same effect",
@@ -134,7 +193,7 @@ testBoth(
       for (const payload of sent) await commandAt(theirs, h, "event", "-coalesce=false", "deploy", payload);
       const count = async (wanted: number) => {
         for (const { name } of [h, o]) {
-          await eventually(`${name} receives ${wanted}`, 45_000, async () => {
+          await eventually(`${name} receives ${wanted}`, PATIENCE_MS, async () => {
             return (await callsIn(`${directory}/${name}`, name)).length === wanted;
           });
         }
@@ -142,37 +201,11 @@ testBoth(
       await count(sent.length);
       await commandAt(theirs, o, "event", "-coalesce=false", "a b:c", "x");
       await count(sent.length + 1);
-      const names = ["load", "both", "fails", "silent", "input", "large", "killed"];
-      for (const name of names) {
-        // On a busy machine, HashiCorp's command loses responses that arrive just before the end of the query.
-        const text = await commandAt(
-          name === "load" ? ours : theirs,
-          name === "load" ? o : h,
-          "query",
-          "-timeout=2s",
-          "-format=json",
-          name,
-          "pay load",
-        );
-        const { Responses } = JSON.parse(text) as { Responses: Record<string, string> };
-        equal(Responses["o1"], Responses["h1"], `answers to ${name}`);
-        if (name === "load") equal(Responses["o1"], "load 1.5\n");
-        if (name === "both") equal(Responses["o1"], "out\nerr\nend");
-        if (name === "input") equal(Responses["o1"], "PAY LOAD\n");
-        if (["fails", "silent", "large", "killed"].includes(name)) equal(Responses["o1"], undefined);
-      }
-      await count(sent.length + 1 + names.length);
+      await checkResponses(h, o);
+      await count(sent.length + 1 + Object.keys(RESPONSES).length);
       const logs = await Promise.all([h, o].map(({ name }) => callsIn(`${directory}/${name}`, name)));
       const [byTheirs, byOurs] = logs.map(inOrder);
       deepEqual(byOurs, byTheirs);
-      for (
-        const line of [
-          "[ERR] agent: Error invoking script 'echo not sent; exit 3': exit status 3",
-          "[ERR] agent: Error invoking script 'echo partial; kill -9 $$': signal: killed",
-          "[WARN] agent: Failed to respond to query 'query: large': failed to respond to key query: response exceeds limit of 1024 bytes",
-          "[DEBUG] agent: Event 'query' script output: out\n",
-        ]
-      ) for (const agent of [h, o]) ok(agent.output.includes(line), `${agent.name}: ${line}`);
     });
     await Deno.remove(directory, { recursive: true });
   },
@@ -185,7 +218,8 @@ testBoth(
     for (const [index, binary] of [theirs, ours].entries()) {
       const mark = `${directory}/${index}`;
       await withAgents(async (start) => {
-        const script = `member-join=echo started > ${mark}; sleep 6; echo survived > ${mark}`;
+        const waits = `until [ -e ${mark}.go ] || [ ! -e ${mark} ]; do sleep 0.1; done`;
+        const script = `member-join=echo started > ${mark}; ${waits}; echo survived > ${mark}`;
         const agent = await start({
           binary,
           name: "a",
@@ -193,11 +227,16 @@ testBoth(
           args: [`-event-handler=${script}`],
           env: { PATH },
         });
-        await eventually("it runs", 10_000, () => Deno.readTextFile(mark).catch(() => undefined));
+        await eventually("it runs", PATIENCE_MS, () => Deno.readTextFile(mark).catch(() => undefined));
         equal(await agent.signal("SIGINT"), 0);
       });
       equal(await Deno.readTextFile(mark), "started\n");
-      await eventually("it goes on", 15_000, async () => (await Deno.readTextFile(mark)) === "survived\n");
+      await Deno.writeTextFile(`${mark}.go`, "");
+      await eventually(
+        "it goes on",
+        PATIENCE_MS,
+        async () => (await Deno.readTextFile(mark)) === "survived\n",
+      );
     }
     await Deno.remove(directory, { recursive: true });
   },
@@ -224,7 +263,7 @@ testBoth(
         const send = async (...expected: string[]) => {
           await Deno.writeTextFile(log, "");
           await commandAt(theirs, agent, "event", "-coalesce=false", "deploy");
-          await eventually(`${expected} from ${binary}`, 10_000, async () => {
+          await eventually(`${expected} from ${binary}`, PATIENCE_MS, async () => {
             const lines = (await Deno.readTextFile(log)).trim().split("\n").sort();
             return JSON.stringify(lines) === JSON.stringify([...expected].sort());
           });
@@ -234,12 +273,20 @@ testBoth(
         await send("one", "flag");
         await configure(`user=echo two >> ${log}`);
         Deno.kill(agent.pid, "SIGHUP");
-        await eventually("it reloads", 10_000, () => agent.output.includes("Reloading configuration..."));
-        await sleep(500);
+        await eventually(
+          "it reloads",
+          PATIENCE_MS,
+          () => agent.output.includes("Reloading configuration..."),
+        );
+        await untilIdle(agent.pid);
         await send("two", "flag");
         await configure("foo=x", `user=echo three >> ${log}`);
         Deno.kill(agent.pid, "SIGHUP");
-        await eventually("it refuses", 10_000, () => agent.output.includes("==> Failed to reload configs\n"));
+        await eventually(
+          "it refuses",
+          PATIENCE_MS,
+          () => agent.output.includes("==> Failed to reload configs\n"),
+        );
         ok(agent.output.includes("Invalid event script: Event 'foo' invoking 'x'"), agent.output);
         await send("two", "flag");
       });
@@ -248,3 +295,24 @@ testBoth(
     equal(info.get(ours), info.get(theirs));
   },
 );
+
+testBoth("handlers: HashiCorp's agent refuses an object, and skips a *.serf file", async (_, theirs) => {
+  const directory = await Deno.makeTempDir();
+  await Deno.writeTextFile(`${directory}/handlers.serf`, '{"event_handlers": [{"command": "true"}]}');
+  await withAgents(async (start) => {
+    const agent = await start({
+      binary: theirs,
+      name: "a",
+      host: `${NET}.29`,
+      args: [`-config-dir=${directory}`],
+      env: { PATH },
+    });
+    await agent.kill();
+  });
+  await Deno.rename(`${directory}/handlers.serf`, `${directory}/handlers.json`);
+  const args = ["agent", `-bind=${NET}.29`, `-rpc-addr=${NET}.29:7373`, `-config-dir=${directory}`];
+  const { code, stdout } = await runCommand(theirs, args);
+  equal(code, 1);
+  ok(stdout.includes("'event_handlers[0]' expected type 'string'"), stdout);
+  await Deno.remove(directory, { recursive: true });
+});

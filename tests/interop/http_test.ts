@@ -6,8 +6,8 @@ import { createPlatform } from "../../lib/platform/deno_platform.ts";
 import { hashicorpReport } from "../../lib/cli/health/agent_reports.ts";
 import { foreignDiagnosis } from "../../lib/cli/health/foreign_diagnosis.ts";
 import { RpcClient } from "../../lib/rpc/rpc_client.ts";
-import { commandAt, eventually, type RunningAgent, withPeers } from "../../lab/agents.ts";
-import { deepEqual, equal } from "../support/assert.ts";
+import { commandAt, eventually, PATIENCE_MS, type RunningAgent, withPeers } from "../../lab/agents.ts";
+import { deepEqual, equal, ok } from "../support/assert.ts";
 import { testBoth } from "../../lab/binaries.ts";
 import { eventsOf } from "../unit/http/http_client.ts";
 
@@ -16,12 +16,12 @@ const KEY = "-encrypt=AAECAwQFBgcICQoLDA0ODw==";
 
 testBoth("HTTP: the API lists and reaches HashiCorp's agents", (ours, theirs) =>
   withPeers(async (start) => {
-    const args = ["-profile=local", KEY, `-join=${NET}.61`, "-event-handler=query:load=echo fine"];
+    const args = [KEY, `-join=${NET}.61`, "-event-handler=query:load=echo fine"];
     const ann = await start({
       binary: ours,
       name: "ann",
       host: `${NET}.61`,
-      args: ["-profile=local", KEY, `-http-addr=${NET}.61:7380`],
+      args: [KEY, `-http-addr=${NET}.61:7380`],
     });
     await start({ binary: ours, name: "ben", host: `${NET}.62`, args });
     const cat = await start({
@@ -31,21 +31,22 @@ testBoth("HTTP: the API lists and reaches HashiCorp's agents", (ours, theirs) =>
       args: [...args, "-tag=role=db"],
     });
     const url = `http://${NET}.61:7380`;
-    await eventually("all are members", 20_000, async () => (await membersAt(url)).length === 3);
+    await eventually("all are members", PATIENCE_MS, async () => (await membersAt(url)).length === 3);
     equal(await (await fetch(`${url}/readyz`)).text(), "ok\n");
     deepEqual((await jsonAt(`${url}/v1/members/cat`)).tags, { role: "db" });
-    deepEqual((await jsonAt(`${url}/v1/findings`)).findings, []);
+    // Whether it finds something depends on the machine: health_long_test.ts.
+    ok(Array.isArray((await jsonAt(`${url}/v1/findings`)).findings));
 
     const { keys, members } = await jsonAt(`${url}/v1/keys`);
     deepEqual([members, keys.length, keys[0].members, keys[0].isPrimary], [3, 1, 3, true]);
-    await eventually("all coordinates are known", 20_000, async () => {
+    await eventually("all coordinates are known", PATIENCE_MS, async () => {
       return (await jsonAt(`${url}/v1/coordinates`)).coordinates.length === 3;
     });
     await answersAndEvents(url, theirs, cat);
     await overRpc(cat, await membersAt(url));
 
     await cat.kill();
-    await eventually("a failed member is shown", 30_000, async () => {
+    await eventually("a failed member is shown", PATIENCE_MS, async () => {
       return (await jsonAt(`${url}/v1/members?status=failed`)).members[0]?.name === "cat";
     });
     equal(ann.endReport, undefined);
@@ -61,7 +62,7 @@ async function answersAndEvents(url: string, theirs: string, cat: RunningAgent):
       body: JSON.stringify(body),
     });
   const answers = await Array.fromAsync(
-    eventsOf(await post("/v1/queries", { name: "load", timeoutMs: 2_000 })),
+    eventsOf(await post("/v1/queries", { name: "load", timeoutMs: PATIENCE_MS })),
   );
   const responses = answers.filter(({ event }) => event === "response").map(({ data }) => data);
   deepEqual(responses.sort((a, b) => JSON.stringify(a) < JSON.stringify(b) ? -1 : 1), [

@@ -1,11 +1,12 @@
 /** Programs with the library, beside our agents and HashiCorp's. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { checkOlderAgent } from "../support/library_beside_older.ts";
+import { besideOlderAgent, checkCalls } from "../support/library_beside_older.ts";
 import {
   type AgentSpec,
   commandAt,
   eventually,
   membersOf,
+  PATIENCE_MS,
   type RunningAgent,
   withPeers,
 } from "../../lab/agents.ts";
@@ -41,19 +42,19 @@ class Seen {
     });
   }
 
-  async has(text: string, limitMs = 20_000): Promise<void> {
-    await eventually(`"${text}"`, limitMs, () => this.texts.includes(text)).catch((error) => {
+  async has(text: string): Promise<void> {
+    await eventually(`"${text}"`, PATIENCE_MS, () => this.texts.includes(text)).catch((error) => {
       throw new Error(`${error.message}, but\n${this.texts.join("\n")}`);
     });
   }
 }
 
-async function answersTo(cluster: Cluster, name: string): Promise<string[]> {
-  const found: string[] = [];
-  for await (const { from, text } of cluster.query(name, "x", { timeoutMs: 3_000 })) {
-    found.push(`${from}: ${text}`);
-  }
-  return found.sort();
+/** Waits until a query gets exactly these answers. At HashiCorp's agent, each query lasts until its timeout. */
+async function isAnswered(cluster: Cluster, name: string, answers: readonly string[]): Promise<void> {
+  await eventually(`${name} is answered with ${answers}`, PATIENCE_MS, async () => {
+    const found = await Array.fromAsync(cluster.query(name, "x", { timeoutMs: 1_000 }));
+    return `${found.map(({ from, text }) => `${from}: ${text}`).sort()}` === `${answers}`;
+  });
 }
 
 function status(cluster: Cluster, name: string): Promise<string | undefined> {
@@ -85,7 +86,7 @@ for (
         encryptKey,
       });
       try {
-        await eventually("three members", 20_000, async () => (await member.members()).length === 3);
+        await eventually("three members", PATIENCE_MS, async () => (await member.members()).length === 3);
         await checkMember(member, ours, first, second);
       } finally {
         member.close();
@@ -96,21 +97,22 @@ for (
 async function checkMember(member: Member, ours: string, first: RunningAgent, second: RunningAgent) {
   const seen = new Seen(member);
   member.answer("load", ({ text }) => `program ${text}`);
-  deepEqual(await answersTo(member, "load"), ["ours: agent", "program: program x", "theirs: agent"]);
+  await isAnswered(member, "load", ["ours: agent", "program: program x", "theirs: agent"]);
   for (const agent of [first, second]) {
-    ok((await commandAt(ours, agent, "query", "load", "y")).includes("Response from 'program': program y"));
+    const text = await commandAt(ours, agent, "query", "-first", "-timeout=1m", "-node=program", "load", "y");
+    ok(text.includes("Response from 'program': program y"), text);
     await commandAt(ours, agent, "event", "clear", agent.name);
     await seen.has(`user clear ${agent.name}`);
   }
   await member.setTags({ role: "web" });
-  await eventually("the new tag", 20_000, async () => {
+  await eventually("the new tag", PATIENCE_MS, async () => {
     const rows = await membersOf(ours, second.rpc);
     return rows.some(({ name, tags }) => name === "program" && tags["role"] === "web");
   });
   await first.kill();
-  await seen.has("member-failed ours", 40_000);
+  await seen.has("member-failed ours");
   await member.leave();
-  await eventually("the leave", 20_000, async () => {
+  await eventually("the leave", PATIENCE_MS, async () => {
     return (await membersOf(ours, second.rpc)).some(({ name, status }) =>
       name === "program" && status === "left"
     );
@@ -129,31 +131,31 @@ testBoth(
         const client = await Client.connect({ address: agent.rpc, authKey: "secret" });
         const member = await Member.start({ name: "program", bind: `${host}:0`, join: [host] });
         try {
-          await eventually("both members", 20_000, async () => await status(client, "program") === "alive");
+          await eventually("both members", PATIENCE_MS, async () =>
+            await status(client, "program") === "alive");
           const seen = new Seen(client);
           await seen.has("members agent,program");
-          client.answer("load-2", ({ text }) => `client ${text}`);
-          await eventually("the answer", 20_000, async () => {
-            return (await answersTo(member, "load-2")).includes("agent: client x");
-          });
-          deepEqual(await answersTo(client, "load"), ["agent: agent"]);
+          client.answer("load-2", ({ text }) =>
+            `client ${text}`);
+          await isAnswered(member, "load-2", ["agent: client x"]);
+          await isAnswered(client, "load", ["agent: agent"]);
           await client.emit("clear", "1");
           await seen.has("user clear 1");
           await client.setTags({ a: "1", b: "2" });
           await client.setTags({ b: "3" });
-          const tags = (await client.members()).find(({ name }) => name === "agent")?.tags;
+          const tags = (await client.members()).find(({ name }) =>
+            name === "agent"
+          )?.tags;
           deepEqual(tags, { b: "3" });
 
           await agent.kill();
           await start(specOf(binary, "agent", host, args));
-          await eventually("the new list", 20_000, () =>
+          await eventually("the new list", PATIENCE_MS, () =>
             seen.texts.some((text) =>
               text.endsWith("after a gap")
             ));
           await member.join([host]);
-          await eventually("the answer after the restart", 20_000, async () => {
-            return (await answersTo(member, "load-2")).includes("agent: client x");
-          });
+          await isAnswered(member, "load-2", ["agent: client x"]);
           await client.emit("clear", "2");
           await seen.has("user clear 2");
           equal(seen.error, undefined);
@@ -166,6 +168,6 @@ testBoth(
 );
 
 testBoth(
-  "requests, bursts and stats() work beside HashiCorp's agent",
-  (_, theirs) => checkOlderAgent(theirs),
+  "requests and stats() work beside HashiCorp's agent",
+  (_, theirs) => besideOlderAgent(theirs, checkCalls),
 );

@@ -1,10 +1,9 @@
 /**
- * User events in a cluster of three HashiCorp agents and three of ours: coalescing in streams and handlers, and the
+ * User events in a cluster of three HashiCorp agents and three of ours: commands, long events, and the
  * replay of events to agents that join later.
  */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { eventually } from "../../lab/agents.ts";
-import { EventTap } from "../support/event_tap.ts";
+import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
 import {
   type Implementation,
   type MixedCluster,
@@ -14,61 +13,9 @@ import {
   testMixed,
 } from "../support/mixed_cluster.ts";
 import { RunningChild } from "../support/running_child.ts";
+import { linesOf, writesEventsTo } from "./event_files.ts";
 
 const OTHER: Readonly<Record<Implementation, Implementation>> = { ours: "theirs", theirs: "ours" };
-
-/** Writes a line `NAME PAYLOAD` for each user event. */
-function writesEventsTo(file: string): string {
-  return `-event-handler=user=echo "$SERF_USER_EVENT $(cat)" >> ${file}`;
-}
-
-async function linesOf(file: string): Promise<string[]> {
-  return (await Deno.readTextFile(file).catch(() => "")).split("\n").slice(0, -1);
-}
-
-/** The events of one coalescing period, and whether each is delivered. */
-function burst(round: string): { name: string; payload: string; coalesce: boolean; survives: boolean }[] {
-  return [
-    { name: "deploy", payload: `${round}-first`, coalesce: true, survives: false },
-    { name: "deploy", payload: `${round}-second`, coalesce: true, survives: false },
-    { name: "restart", payload: `${round}-alone`, coalesce: true, survives: true },
-    { name: "deploy", payload: `${round}-single`, coalesce: false, survives: true },
-    { name: "alarm", payload: `${round}-one`, coalesce: false, survives: true },
-    { name: "alarm", payload: `${round}-two`, coalesce: false, survives: true },
-    { name: "deploy", payload: `${round}-last`, coalesce: true, survives: true },
-  ];
-}
-
-/**
- * Sends one burst and waits until every agent has received the expected events, each once per stream and handler.
- * @returns received events that should have been coalesced. Agents can receive such events if gossip is late.
- */
-async function sendBurst(
-  taps: ReadonlyMap<string, EventTap>,
-  from: string,
-  directory: string,
-  round: string,
-) {
-  const sent = burst(round);
-  await taps.get(from)!.send(sent);
-  const survivors = sent.filter(({ survives }) => survives).map(({ name, payload }) => `${name} ${payload}`);
-  const tooMuch: string[] = [];
-  for (const [name, tap] of taps) {
-    let streamed: string[] = [], handled: string[] = [];
-    await eventually(`${name} receives ${survivors}`, SPREAD_MS, async () => {
-      const isOfThisRound = (line: string) => line.includes(` ${round}-`);
-      streamed = tap.received.map((record) => `${record.name} ${record.payload}`).filter(isOfThisRound);
-      handled = (await linesOf(`${directory}/${name}`)).filter(isOfThisRound);
-      return survivors.every((line) => streamed.includes(line) && handled.includes(line));
-    }).catch((error: Error) => {
-      throw new Error(`${error.message}; its stream has ${streamed}, its handler ${handled}`);
-    });
-    deepEqual(streamed.toSorted(), handled.toSorted(), `${name}: stream and handler hear the same`);
-    equal(new Set(streamed).size, streamed.length, `${name} receives each once: ${streamed}`);
-    tooMuch.push(...streamed.filter((line) => !survivors.includes(line)).map((line) => `${name}: ${line}`));
-  }
-  return tooMuch;
-}
 
 /** Checks that the commands `event` and `monitor` work with agents of the other program. */
 async function commandsTell(cluster: MixedCluster, from: string, to: string): Promise<void> {
@@ -79,7 +26,7 @@ async function commandsTell(cluster: MixedCluster, from: string, to: string): Pr
     "/tmp",
   );
   try {
-    ok(await monitor.until("Received event: member-join", 20_000), monitor.stderr);
+    ok(await monitor.until("Received event: member-join"), monitor.stderr);
     for (const coalesce of [true, false]) {
       const name = `by-command-${coalesce}`;
       const { stdout } = await cluster.by(program, from, "event", `-coalesce=${coalesce}`, name, from);
@@ -94,24 +41,11 @@ async function commandsTell(cluster: MixedCluster, from: string, to: string): Pr
 }
 
 testMixed(
-  "interop: both programs coalesce user events in the same way, for streams and handlers",
+  "interop: the commands event and monitor of each program work with the agents of the other",
   { network: "127.0.52" },
-  async (cluster, directory) => {
-    await cluster.form(NAMES, (name) => [writesEventsTo(`${directory}/${name}`)]);
-    const taps = new Map<string, EventTap>();
-    try {
-      for (const [name, { rpc }] of cluster.agents) taps.set(name, await EventTap.open(rpc, "user"));
-      for (const from of ["o1", "h1"]) {
-        for (let attempt = 1;; attempt++) {
-          const tooMuch = await sendBurst(taps, from, directory, `${from}-${attempt}`);
-          if (tooMuch.length === 0) break;
-          ok(attempt < 3, `three times something was not coalesced; at last ${tooMuch}`);
-        }
-      }
-      await Promise.all([commandsTell(cluster, "o2", "h2"), commandsTell(cluster, "h3", "o3")]);
-    } finally {
-      for (const tap of taps.values()) tap.close();
-    }
+  async (cluster) => {
+    await cluster.form(["h2", "h3", "o2", "o3"]);
+    await Promise.all([commandsTell(cluster, "o2", "h2"), commandsTell(cluster, "h3", "o3")]);
   },
 );
 
@@ -177,7 +111,7 @@ testMixed(
     }
     const all = ["past-of-ours o1", "past-of-theirs h1", "present o2"];
     for (const name of late) {
-      await eventually(`${name} receives ${all}`, 10_000, async () => {
+      await eventually(`${name} receives ${all}`, PATIENCE_MS, async () => {
         const lines = await linesOf(`${directory}/${name}`);
         return all.every((line) => lines.includes(line));
       });
@@ -209,7 +143,7 @@ testMixed(
       });
     }
     // No push/pull delivers a query.
-    const { stdout } = await cluster.by("ours", "o1", "query", "long", payload);
+    const { stdout } = await cluster.by("ours", "o1", "query", "-timeout=1m", "long", payload);
     for (const name of NAMES) match(stdout, new RegExp(`^Response from '${name}': 5001$`, "m"));
   },
 );

@@ -3,7 +3,7 @@
  * keyring files change, and agents restart with them.
  */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { eventually, membersOf } from "../../lab/agents.ts";
+import { eventually, membersOf, PATIENCE_MS } from "../../lab/agents.ts";
 import {
   ALIVE,
   type Implementation,
@@ -50,7 +50,7 @@ class Keyrings {
   /** Repeats a change until all members have confirmed it, because gossip can miss one. */
   async change(at: string, by: Implementation, flag: string, end: string): Promise<void> {
     let seen = "";
-    await eventually(`keys ${flag} at ${at}`, 60_000, async () => {
+    await eventually(`keys ${flag} at ${at}`, PATIENCE_MS, async () => {
       const result = await this.#cluster.by(by, at, "keys", flag);
       seen = result.stdout;
       return result.code === 0;
@@ -64,7 +64,7 @@ class Keyrings {
   async lists(at: string, by: Implementation, ...keys: string[]): Promise<void> {
     const wanted = keys.map((key) => `${key} [6/6]`).sort().join();
     let seen = "";
-    await eventually(`${at} lists ${wanted}`, 60_000, async () => {
+    await eventually(`${at} lists ${wanted}`, PATIENCE_MS, async () => {
       seen = (await this.#cluster.by(by, at, "keys", "-list")).stdout;
       const rows = seen.slice(seen.indexOf("\n\n")).trim().split("\n");
       return rows.map((row) => row.replace(/ +/, " ")).sort().join() === wanted;
@@ -101,7 +101,7 @@ class Keyrings {
       ok(agent.output.includes("Encrypted: true"), agent.output);
       await eventually(
         `${name} says so`,
-        5_000,
+        PATIENCE_MS,
         () => agent.output.includes("Restored keyring with 1 keys from"),
       );
     }));
@@ -160,7 +160,7 @@ testMixed(
     for (const [at, by] of [["h1", "ours"], ["o1", "theirs"]] as const) {
       let seen = "";
       // A member that gossip has missed does not respond at all.
-      await eventually(`both complain at ${at}`, 60_000, async () => {
+      await eventually(`both complain at ${at}`, PATIENCE_MS, async () => {
         const { code, stdout } = await cluster.by(by, at, "keys", `-install=${SECOND}`);
         equal(code, 1);
         seen = stdout;

@@ -1,6 +1,6 @@
 /** Queries in a cluster of three HashiCorp agents and three of this project: filters, responses and relays. */
 import { equal, ok } from "../support/assert.ts";
-import { eventually } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
 import { type Implementation, type MixedCluster, NAMES, testMixed } from "../support/mixed_cluster.ts";
 import { SlowLink } from "../support/slow_link.ts";
 
@@ -46,14 +46,18 @@ async function asks(
   responses: readonly string[] = acks,
 ): Promise<void> {
   let seen: Answers | undefined;
-  await eventually(`${at} gets acks of ${acks}, answers of ${responses} for ${flags}`, 30_000, async () => {
-    seen = await query(cluster, at, by, ...flags);
-    const unexpected = [...seen.Acks ?? [], ...Object.keys(seen.Responses)].filter((name) =>
-      !acks.includes(name) && !responses.includes(name)
-    );
-    equal(unexpected.join(), "", `not asked by ${flags}`);
-    return same(seen.Acks ?? [], acks) && same(Object.keys(seen.Responses), responses);
-  }).catch((error: Error) => {
+  await eventually(
+    `${at} gets acks of ${acks}, answers of ${responses} for ${flags}`,
+    PATIENCE_MS,
+    async () => {
+      seen = await query(cluster, at, by, ...flags);
+      const unexpected = [...seen.Acks ?? [], ...Object.keys(seen.Responses)].filter((name) =>
+        !acks.includes(name) && !responses.includes(name)
+      );
+      equal(unexpected.join(), "", `not asked by ${flags}`);
+      return same(seen.Acks ?? [], acks) && same(Object.keys(seen.Responses), responses);
+    },
+  ).catch((error: Error) => {
     throw new Error(`${error.message}; it got ${JSON.stringify(seen)}`);
   });
 }
@@ -73,7 +77,7 @@ const CASES: readonly (readonly [flags: string[], acks: readonly string[], respo
 
 async function reaches(cluster: MixedCluster, at: string, by: Implementation): Promise<void> {
   let seen = "";
-  await eventually(`reachability of ${at} by ${by}`, 60_000, async () => {
+  await eventually(`reachability of ${at} by ${by}`, PATIENCE_MS, async () => {
     const { code, stdout } = await cluster.by(by, at, "reachability", "-verbose");
     seen = stdout;
     return code === 0;

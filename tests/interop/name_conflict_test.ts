@@ -3,7 +3,7 @@
  * agent exits. Both agents can be of either program.
  */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { eventually, runCommand, type RunningAgent } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand, type RunningAgent } from "../../lab/agents.ts";
 import {
   ALIVE,
   type Implementation,
@@ -47,7 +47,7 @@ async function losesVote(
   ok(!lines.includes(`member-leave ${name}`) && !lines.includes(`member-failed ${name}`), lines.join());
   // If the new agent contacts the holder of the name, the holder starts a vote too, and wins it.
   if (door !== name) return;
-  await eventually(`${name} knows of the conflict`, 10_000, () => {
+  await eventually(`${name} knows of the conflict`, PATIENCE_MS, () => {
     const lines = holder.output.slice(linesBefore);
     return lines.includes(
       `Node name conflicts with another node at 127.0.58.${host}:7946. Names must be unique!`,
@@ -78,7 +78,8 @@ function checkConflictLog({ output }: RunningAgent, program: Implementation, hol
 
 testMixed(
   "interop: of two agents with the same name, the newer one exits, whichever programs they run",
-  { network: "127.0.58" },
+  // An agent that gets no vote in time exits. With this profile, the members have 8 s.
+  { network: "127.0.58", args: ["-profile=wan"] },
   async (cluster, directory) => {
     await cluster.form(NAMES, (name) => [writesMembersTo(`${directory}/${name}`)]);
     await Promise.all([

@@ -1,14 +1,12 @@
 /** `serf monitor` of both programs with one agent: the same lines, events and exit codes. */
 import { equal, ok } from "../support/assert.ts";
-import { eventually, runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
 import { testBoth } from "../../lab/binaries.ts";
 import { RunningChild } from "../support/running_child.ts";
 
-const LIMIT_MS = 20_000;
-
 /** Waits for the end of a monitor. @returns its log lines and events, sorted, because HashiCorp's order is random. */
 async function resultOf(monitor: RunningChild): Promise<string> {
-  const code = await monitor.ended(LIMIT_MS), { stdout, stderr } = monitor;
+  const code = await monitor.ended(), { stdout, stderr } = monitor;
   const events = Array.from(stdout.matchAll(/^Event Info:\n((?:\t.*\n)*)/gm), (match) => {
     return "Event Info:\n" + match[1]!.split("\n").sort().join("\n");
   });
@@ -18,7 +16,7 @@ async function resultOf(monitor: RunningChild): Promise<string> {
 
 /** Waits until all monitors have printed `text`. */
 async function allShow(monitors: readonly RunningChild[], text: string): Promise<void> {
-  for (const monitor of monitors) ok(await monitor.until(text, LIMIT_MS), monitor.stdout + monitor.stderr);
+  for (const monitor of monitors) ok(await monitor.until(text), monitor.stdout + monitor.stderr);
 }
 
 /** Removes the lines about connections of the test's own commands. */
@@ -36,7 +34,7 @@ testBoth(
       const other = await begin("b", "127.0.30.17", "-tag=x=1");
       await eventually(
         "the agent has reported its own join",
-        10_000,
+        PATIENCE_MS,
         () => agent.output.includes("event: member-join"),
       );
       // A monitor subscribes to the events, and then to the log, which begins with earlier lines such as this warning.
@@ -70,7 +68,7 @@ async function makeEvents(theirs: string, agent: RunningAgent, other: RunningAge
     equal(code, 0, stdout);
   };
   const reported = (text: string) =>
-    eventually(`the agent has reported ${text}`, 20_000, () => agent.output.includes(text));
+    eventually(`the agent has reported ${text}`, PATIENCE_MS, () => agent.output.includes(text));
   await run("join", other.spec.host);
   await run("event", "deploy", "a\x01\u00e9");
   await run("event", "-coalesce=false", "empty", "");
@@ -79,7 +77,7 @@ async function makeEvents(theirs: string, agent: RunningAgent, other: RunningAge
   // A join and an update of the same member within a second would be one event.
   await eventually(
     "the other member is reported",
-    10_000,
+    PATIENCE_MS,
     () => agent.output.split("event: member-join").length > 2,
   );
   await run("tags", "-set", "k=v");

@@ -10,7 +10,7 @@ import { compareConversations } from "./parity/rpc_comparison.ts";
 
 testBoth(
   "parity: both agents send the same replies in every RPC conversation",
-  (ours, theirs) => compareConversations({ ours, theirs, differences: HASHICORP }, ON_PURPOSE),
+  (ours, theirs) => compareConversations({ ours, theirs, differences: HASHICORP }, CONVERSATIONS, ON_PURPOSE),
 );
 
 Deno.test("parity: at least 60 RPC conversations are compared", () => {

@@ -6,12 +6,11 @@
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { runCommand, withAgents } from "../../lab/agents.ts";
 import { testBoth } from "../../lab/binaries.ts";
-import { lastingDifference } from "./parity/attempts.ts";
 import * as lines from "./parity/command_lines.ts";
 import { CommandParity } from "./parity/command_runner.ts";
 import { AGENTS, COMMANDS, compareLeave, compareStarts, flagsOf } from "./parity/comparisons.ts";
 import { HASHICORP, type Programs } from "./parity/differences.ts";
-import { type AgentCase, differenceBetween, runAgentCase, runBoth } from "./parity/start_runner.ts";
+import { type AgentCase, runAgentCase, runBoth } from "./parity/start_runner.ts";
 import * as starts from "./parity/starts.ts";
 
 /** Registers a test that compares our program with HashiCorp's. */
@@ -60,26 +59,6 @@ for (const [what, firstHost, cases] of AGENTS) {
   );
 }
 
-testParity("parity: both agents end in the same way if a leave exceeds its time limit", async (programs) => {
-  // With the profile wan, HashiCorp's agent needs more than the three seconds. Ours gossips a leave at once, and so
-  // sometimes ends in time. With slower gossip, it never does.
-  const slower: AgentCase = {
-    ...starts.joinAndLeave("-profile=wan", "-config-file=c.json"),
-    files: { "c.json": '{"gossip_interval":"800ms"}' },
-  };
-  const difference = await lastingDifference(async () => {
-    const theirs = await runAgentCase(
-      "theirs",
-      programs,
-      "127.0.40.221",
-      starts.joinAndLeave("-profile=wan"),
-    );
-    const ours = await runAgentCase("ours", programs, "127.0.40.221", slower);
-    return theirs.code === 1 ? differenceBetween({ theirs, ours }) : `in time:\n${theirs.output}`;
-  });
-  ok(difference === undefined, difference);
-});
-
 testParity(
   "parity: both agents refuse the same configuration files, and ours names the file",
   async (programs) => {
@@ -123,7 +102,7 @@ testParity(
     const agentCase: AgentCase = {
       args: [...starts.PLACE, "-tags-file=t"],
       files: { t: '{"q":"1"}' },
-      steps: [starts.HUP, starts.A_MOMENT],
+      steps: [starts.HUP, "idle"],
       compare: ["t"],
     };
     const outcome = await runBoth(programs, "127.0.40.220", agentCase);

@@ -4,6 +4,7 @@
  */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { programOf, testMixed } from "../support/mixed_cluster.ts";
+import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
 
 const NAMES = ["h1", "h2", "o1", "o2"];
 const EACH = NAMES.map((name) => `-node=${name}`);
@@ -40,17 +41,23 @@ testMixed(
   async (cluster) => {
     const handler = `-event-handler=query:long=head -c ${LONG_BYTES} /dev/zero | tr '\\0' x`;
     await cluster.form(NAMES, (name) => name.startsWith("o") ? [handler] : []);
-    const ask = async (at: string, name: string) => {
-      const args = ["-format=json", "-timeout=2s", "-node=o1", "-node=o2", name];
-      // On a busy machine, HashiCorp's command can lose the last response of a query that ends early.
-      const { stdout } = await cluster.by(programOf(at), at, "query", ...args);
-      const { Acks, Responses } = JSON.parse(stdout) as { Acks: string[]; Responses: Record<string, string> };
-      deepEqual(Acks.sort(), ["o1", "o2"]);
-      return Responses;
-    };
+    const ask = (at: string, name: string) =>
+      eventually(`both acknowledge ${name}`, PATIENCE_MS, async () => {
+        // At HashiCorp's agent, a query lasts until its timeout. At ours, it ends with the last response.
+        const args = ["-format=json", `-timeout=${at === "h1" ? "2s" : "1m"}`, "-node=o1", "-node=o2", name];
+        // On a busy machine, HashiCorp's command can lose the last response of a query that ends early.
+        const { stdout } = await cluster.by(programOf(at), at, "query", ...args);
+        const { Acks, Responses } = JSON.parse(stdout) as {
+          Acks: string[] | null;
+          Responses: Record<string, string>;
+        };
+        return `${Acks?.sort()}` === "o1,o2" && Responses;
+      });
     deepEqual(await ask("h1", "unknown"), {});
-    deepEqual(await ask("h1", "long"), {});
-    match(cluster.agent("o1").output, /response exceeds limit of 1024 bytes/);
+    await eventually("o1 refuses its response", PATIENCE_MS, async () => {
+      deepEqual(await ask("h1", "long"), {});
+      return cluster.agent("o1").output.includes("response exceeds limit of 1024 bytes");
+    });
     const long = "x".repeat(LONG_BYTES);
     deepEqual(await ask("o1", "long"), { o1: long, o2: long });
   },

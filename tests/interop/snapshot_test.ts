@@ -1,6 +1,14 @@
 /** Snapshots are interchangeable: each program continues with the snapshot of the other. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { eventually, membersOf, runCommand, type RunningAgent, sleep, withAgents } from "../../lab/agents.ts";
+import {
+  commandAt,
+  eventually,
+  membersOf,
+  PATIENCE_MS,
+  runCommand,
+  type RunningAgent,
+  withAgents,
+} from "../../lab/agents.ts";
 import { testBoth } from "../../lab/binaries.ts";
 
 const REJOINED = "Re-joined to previously known node: ";
@@ -42,24 +50,25 @@ async function inherits(first: string, second: string, stays: string, block: num
       ok(before.output.includes("Snapshot: true"), before.output);
       let count = 0;
       // HashiCorp's agent writes a line only when another line follows.
-      await eventually("the snapshot is written", 10_000, async () => {
+      await eventually("the snapshot is written", PATIENCE_MS, async () => {
         await runCommand(stays, ["event", `-rpc-addr=${peer.rpc}`, "-coalesce=false", `deploy-${++count}`]);
-        await sleep(300);
         const lines = linesOf(path);
-        return lines.includes(`alive: the peer ${host(1)}:7946`) && lines.includes("event-clock: 3");
-      });
+        // Ours can skip the line of an event that the next one overtakes.
+        const hasThree = lines.some((line) => Number(/^event-clock: (\d+)$/.exec(line)?.[1]) >= 3);
+        return hasThree && lines.includes(`alive: the peer ${host(1)}:7946`);
+      }, 300);
       await before.kill();
 
       const after = await start({ binary: second, name: "x", host: host(2), args: [`-snapshot=${path}`] });
-      await eventually("it rejoins by itself", 10_000, () => after.output.includes(REJOINED));
+      await eventually("it rejoins by itself", PATIENCE_MS, () => after.output.includes(REJOINED));
       ok(after.output.includes(`${REJOINED}the peer: ${host(1)}:7946`), after.output);
-      await eventually("both are alive for both", 10_000, async () => {
+      await eventually("both are alive for both", PATIENCE_MS, async () => {
         const seen = [await aliveAt(stays, peer), await aliveAt(stays, after)];
         return seen.every((names) => names.join() === "the peer,x");
       });
       // If the agent received old events again, they would come before this new event.
       await runCommand(stays, ["event", `-rpc-addr=${peer.rpc}`, "-coalesce=false", "deploy-now"]);
-      await eventually("it receives new events", 45_000, () =>
+      await eventually("it receives new events", PATIENCE_MS, () =>
         after.output.includes("user-event: deploy-now\n"));
       for (const old of [1, 2, 3]) {
         ok(!after.output.includes(`user-event: deploy-${old}\n`), after.output);
@@ -87,28 +96,36 @@ testBoth(
           const peer = await start({ binary: theirs, name: "peer", host: host(1) });
           const args = [snapshot, `-join=${host(1)}`];
           const before = await start({ binary: first!, name: "x", host: host(2), args });
-          equal(await before.signal("SIGINT"), 0);
+          await commandAt(theirs, before, "leave");
+          equal(await before.ended(), 0);
           const lines = linesOf(path);
           const leave = lines.indexOf("leave");
           ok(leave >= 0, lines.join("\n"));
           ok(lines.slice(leave + 1).every((line) => line.startsWith("clock: ")), lines.join("\n"));
 
           const away = await start({ binary: second!, name: "x", host: host(2), args: [snapshot] });
-          await sleep(1500);
+          // An agent begins to rejoin at its start, and reports its own join a second later.
+          await eventually("it has started", PATIENCE_MS, () =>
+            away.output.includes("Received event: member-join"));
           ok(!away.output.includes("Attempting re-join"), away.output);
           deepEqual(await aliveAt(theirs, away), ["x"]);
           await away.kill();
 
-          Deno.writeTextFileSync(path, lines.map((line) => `${line}\n`).join(""));
+          Deno.writeTextFileSync(
+            path,
+            lines.map((line) =>
+              `${line}\n`
+            ).join(""),
+          );
           const back = await start({
             binary: second!,
             name: "x",
             host: host(2),
             args: [snapshot, "-rejoin"],
           });
-          await eventually("it rejoins", 10_000, () => back.output.includes(REJOINED));
+          await eventually("it rejoins", PATIENCE_MS, () => back.output.includes(REJOINED));
           ok(back.output.includes("Ignoring previous leave in snapshot"), back.output);
-          await eventually("both are alive again", 10_000, async () => {
+          await eventually("both are alive again", PATIENCE_MS, async () => {
             return (await aliveAt(theirs, peer)).join() === "peer,x";
           });
         })
@@ -128,7 +145,7 @@ testBoth("snapshot interop: both agents log the same lines about a corrupt file"
         Deno.writeTextFileSync(path, broken);
         const host = `127.0.103.5${index}`;
         const agent = await start({ binary, name: "x", host, args: [`-snapshot=${path}`] });
-        await eventually("it logs", 10_000, () => agent.output.includes("EventMemberJoin"));
+        await eventually("it logs", PATIENCE_MS, () => agent.output.includes("EventMemberJoin"));
         complaints.push(
           agent.output.split("\n").filter((line) => line.includes("[WARN] serf: ")).map((line) =>
             line.slice(line.indexOf("["))
@@ -154,7 +171,7 @@ testBoth("snapshot interop: both agents write the same lines for the same events
           await call("event", "-coalesce=false", name);
           // Our agent writes this line after the file of positions. HashiCorp's keeps it in a buffer.
           const isWritten = () => Deno.readTextFileSync(path).includes(`event-clock: ${index + 1}\n`);
-          if (binary === ours) await eventually("the event is saved", 30_000, isWritten);
+          if (binary === ours) await eventually("the event is saved", PATIENCE_MS, isWritten);
         }
         await call("query", "-timeout=100ms", "q");
         await call("reachability");
@@ -211,8 +228,8 @@ testBoth(
           const args = [...spec.args, ...agents.slice(0, 1).map(({ spec }) => `-join=${spec.host}`)];
           agents.push(await start({ ...spec, args }));
         }
-        await eventually("the cluster forms", 20_000, () => allAlive(agents));
-        await eventually("all snapshots know all", 10_000, async () => {
+        await eventually("the cluster forms", PATIENCE_MS, () => allAlive(agents));
+        await eventually("all snapshots know all", PATIENCE_MS, async () => {
           await runCommand(theirs, ["event", `-rpc-addr=${agents[0]!.rpc}`, "tick"]);
           return specs.every((_, i) => aliveLines(`${directory}/${i}`) >= 4);
         });
@@ -222,7 +239,7 @@ testBoth(
         for (const spec of [...specs].reverse()) {
           agents.push(await start(spec));
         }
-        await eventually("the cluster is whole again", 60_000, () => allAlive(agents));
+        await eventually("the cluster is whole again", PATIENCE_MS, () => allAlive(agents));
       });
     } finally {
       await Deno.remove(directory, { recursive: true });

@@ -1,9 +1,14 @@
 /** Agents of another cluster get the addresses of a member that failed and of one that left. Nobody has a key. */
 import { deepEqual, ok } from "../support/assert.ts";
-import { commandAt, eventually, membersOf, type RunningAgent, withPeers } from "../../lab/agents.ts";
+import {
+  commandAt,
+  eventually,
+  membersOf,
+  PATIENCE_MS,
+  type RunningAgent,
+  withPeers,
+} from "../../lab/agents.ts";
 import { testBoth } from "../../lab/binaries.ts";
-
-const LIMIT_MS = 60_000;
 
 /** @param block the digit after `127.0.161.` in the addresses of this test. */
 async function staysApart(ours: string, strangers: string, block: number): Promise<void> {
@@ -11,7 +16,7 @@ async function staysApart(ours: string, strangers: string, block: number): Promi
   const listOf = async ({ rpc }: RunningAgent) =>
     (await membersOf(ours, rpc)).map(({ name, status }) => `${name} ${status}`);
   const logs = (agent: RunningAgent, text: string) =>
-    eventually(`${agent.name} logs "${text}"`, LIMIT_MS, () => agent.output.includes(text));
+    eventually(`${agent.name} logs "${text}"`, PATIENCE_MS, () => agent.output.includes(text));
   const directory = await Deno.makeTempDir({ prefix: "serf-strangers-" });
   const config = `${directory}/config.json`, snapshot = `${directory}/snapshot`;
   await Deno.writeTextFile(config, '{"reconnect_interval": "500ms", "retry_interval": "1s"}');
@@ -22,11 +27,11 @@ async function staysApart(ours: string, strangers: string, block: number): Promi
     ]);
     const args = [`-config-file=${config}`, `-join=${host(1)}`, `-join=${host(2)}`];
     const worker = await start({ binary: ours, name: "worker", host: host(3), args });
-    await eventually("all have met", LIMIT_MS, async () => (await listOf(crashes)).length === 3);
+    await eventually("all have met", PATIENCE_MS, async () => (await listOf(crashes)).length === 3);
     await leaves.signal("SIGINT");
     await crashes.kill();
     const gone = ["crashes failed", "leaves left", "worker alive"];
-    await eventually("both are gone", LIMIT_MS, async () => `${await listOf(worker)}` === `${gone}`);
+    await eventually("both are gone", PATIENCE_MS, async () => `${await listOf(worker)}` === `${gone}`);
 
     const one = await start({ binary: strangers, name: "one", host: host(1) });
     const two = await start({ binary: strangers, name: "two", host: host(2), args: [`-join=${host(1)}`] });
@@ -45,7 +50,7 @@ async function staysApart(ours: string, strangers: string, block: number): Promi
     // One ping comes from `returns`, and the worker repeats its own.
     await eventually(
       "the worker has asked",
-      LIMIT_MS,
+      PATIENCE_MS,
       () => two.output.split("unexpected node leaves").length > 2,
     );
     await logs(returns, "Failed to re-join any previously known node");
@@ -58,7 +63,7 @@ async function staysApart(ours: string, strangers: string, block: number): Promi
 
     await Promise.all([one.kill(), two.kill()]);
     await start({ binary: ours, name: "leaves", host: host(2) });
-    await eventually("it is found", LIMIT_MS, async () => (await listOf(worker)).includes("leaves alive"));
+    await eventually("it is found", PATIENCE_MS, async () => (await listOf(worker)).includes("leaves alive"));
   }).finally(() => Deno.remove(directory, { recursive: true }));
 }
 

@@ -1,6 +1,6 @@
 /** The ways of installation that need no executable: with npm, and with `deno install`. */
 import { equal, match, ok } from "../support/assert.ts";
-import { eventually, runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
 import { ROOT } from "../../scripts/root.ts";
 import { documentedInstall, ENV, inFolder, shell } from "../support/installation.ts";
 
@@ -15,7 +15,7 @@ function hasDebugger(): boolean {
  */
 async function dumpMetrics(agent: RunningAgent): Promise<void> {
   let signals = 0;
-  await eventually("the agent prints its metrics", 60_000, () => {
+  await eventually("the agent prints its metrics", PATIENCE_MS, () => {
     Deno.kill(agent.pid, "SIGUSR1");
     return ++signals > 3 && agent.output.includes("serf-agent.serf.member.join");
   }, 500);
@@ -102,7 +102,7 @@ Deno.test("'deno install' installs main.ts from a URL, and no debugger stays ope
     await shell(root, `${install} --name=serf --unstable-net 'file://${ROOT}/main.ts'`);
     await agentWorks(`${root}/bin/serf`, "127.20.71.2", async (agent) => {
       await dumpMetrics(agent);
-      await eventually("the debugger is closed", 10_000, () => !hasDebugger());
+      await eventually("the debugger is closed", PATIENCE_MS, () => !hasDebugger());
     });
     await shell(root, `${install} --name=without 'file://${ROOT}/main.ts'`);
     const { stdout, stderr } = await runCommand(`${root}/bin/without`, ["agent", "-bind=127.20.71.3"], {

@@ -1,6 +1,7 @@
 /**
  * Uses each call of the installed library, with members or with clients. It must end by itself, and print no warning.
  * Arguments: `Member` or `Client`, the beginning of the addresses, and the process ID of the agent on the host 1.
+ * With the further argument `bursts`, it sends bursts of calls instead.
  */
 import { deepStrictEqual as deepEqual, match, ok, rejects, strictEqual as equal } from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -10,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { Client, Member, SerfError } from "serf-agent";
 
-const [kind, network, agentPid] = process.argv.slice(2);
+const [kind, network, agentPid, part] = process.argv.slice(2);
 const isMember = kind === "Member";
 /** A loaded machine must not turn an answer into a timeout. */
 const PATIENT = { timeoutMs: 60_000 };
@@ -177,8 +178,8 @@ for (const each of [a, b]) {
   each.answer("echo", ({ from, text }) => `${from}${text}`);
   await until(async () => (await each.stats()).members.alive === 2);
 }
-const tests = [testRequests, testBursts, testDecline, testMessages, testSignals, testStats];
-for (const test of [...tests, testOlderAgent, testLastMessage, testPause, testDispose]) {
+const calls = [testRequests, testDecline, testMessages, testSignals, testStats, testOlderAgent];
+for (const test of part === "bursts" ? [testBursts] : [...calls, testLastMessage, testPause, testDispose]) {
   console.log(test.name);
   await test(a, b);
 }

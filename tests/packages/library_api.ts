@@ -1,12 +1,14 @@
 /** Runs library_api.js in a project with the installed package: with members and with clients, on Node.js and on Deno. */
 import { THEIRS } from "../../lab/binaries.ts";
+import { PATIENCE_MS } from "../../lab/waiting.ts";
 import { ROOT } from "../../scripts/root.ts";
 import { deepEqual, ok } from "../support/assert.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { RunningChild } from "../support/running_child.ts";
 import { copyPrograms, run } from "./project.ts";
 
-const LIMIT_MS = 120_000;
+/** The deadline of a whole program. */
+const LIMIT_MS = 5 * PATIENCE_MS;
 /** The agents of the clients, on the hosts 1 to 4. HashiCorp's agent is alone on the host 5, also for members. */
 const AGENTS = [
   { node_name: "a", user_event_size_limit: 9216 },
@@ -54,12 +56,13 @@ async function runProgram(
   runtime: readonly string[],
   kind: string,
   network: string,
+  part: string,
 ): Promise<void> {
   const agents = kind === "Client" ? startAgents(folder, network) : [];
   agents.push(startOlderAgent(folder, `${network}.5`));
   try {
     for (const agent of agents) ok(await agent.until("Log data will now stream in", LIMIT_MS), agent.stderr);
-    const args = [...runtime.slice(1), "library_api.js", kind, network, `${agents[0]!.pid}`];
+    const args = [...runtime.slice(1), "library_api.js", kind, network, `${agents[0]!.pid}`, part];
     const program = new RunningChild(runtime[0]!, args, folder), code = await program.ended(LIMIT_MS);
     deepEqual([code, program.stderr], [0, ""], `${kind}, ${runtime[0]}:\n${program.stdout}${program.stderr}`);
   } finally {
@@ -68,7 +71,7 @@ async function runProgram(
 }
 
 /** The TypeScript blocks of the page have the right types, and run as one program. */
-async function testExamples(folder: string): Promise<void> {
+export async function testExamples(folder: string): Promise<void> {
   const blocks = codeBlocks(await readDocument("docs/library.md")).filter(({ language }) =>
     language === "ts"
   );
@@ -88,12 +91,14 @@ async function testExamples(folder: string): Promise<void> {
 }
 
 /** Most of the time is waiting, so all runs share it. */
-export async function testApi(folder: string): Promise<void> {
+export async function testApi(folder: string, part: "calls" | "bursts"): Promise<void> {
   await copyPrograms(folder, "library_api.js");
   const runs = [["node"], [Deno.execPath(), "run", "--allow-all"]].flatMap((runtime, index) =>
-    ["Member", "Client"].map((kind, i) => runProgram(folder, runtime, kind, `127.20.${76 + 2 * index + i}`))
+    ["Member", "Client"].map((kind, i) =>
+      runProgram(folder, runtime, kind, `127.20.${76 + 2 * index + i}`, part)
+    )
   );
-  for (const result of await Promise.allSettled([...runs, testExamples(folder)])) {
+  for (const result of await Promise.allSettled(runs)) {
     if (result.status === "rejected") throw result.reason;
   }
 }

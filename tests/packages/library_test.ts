@@ -4,10 +4,10 @@
  */
 import { equal, ok } from "../support/assert.ts";
 import { RunningChild } from "../support/running_child.ts";
-import { eventually, membersOf, runCommand, withPeers } from "../../lab/agents.ts";
+import { eventually, membersOf, PATIENCE_MS, runCommand, withPeers } from "../../lab/agents.ts";
 import { THEIRS } from "../../lab/binaries.ts";
 import { ROOT } from "../../scripts/root.ts";
-import { testApi } from "./library_api.ts";
+import { testApi, testExamples } from "./library_api.ts";
 import * as loaders from "./loaders.ts";
 import { inProject, installArchive, run } from "./project.ts";
 import { testNewTypeScript, testOldTypeScript, writeTypedPrograms } from "./typed_programs.ts";
@@ -16,7 +16,6 @@ import { testNewTypeScript, testOldTypeScript, writeTypedPrograms } from "./type
 const PROGRAMS = ["cache.js", "divide.js", "worker.js", "partition.js", "proxy.js"];
 /** What the programs import. With Node's types, Deno can check them. */
 const PACKAGES = ["hono@5.0.3", "@hono/node-server@2.1.13", "@types/node@20"];
-const LIMIT_MS = 30_000;
 /** A release of the oldest Deno that the library supports. Its modules for Node.js are less complete. */
 const OLD_DENO = "deno@2.4.2";
 /** The limit for the library's code, with RE2. An import of the whole agent would exceed it. */
@@ -74,13 +73,13 @@ async function testCacheAndProxy(project: Project): Promise<void> {
     const agent = await startAgent({ binary: THEIRS!, name: "theirs", host: `${network}.1` });
     await withPrograms(project, async (start) => {
       const instances = [2, 3, 4].map((host) => start("cache.js", host, agent.spec.host));
-      await eventually("HashiCorp's agent sees all", LIMIT_MS, async () => {
+      await eventually("HashiCorp's agent sees all", PATIENCE_MS, async () => {
         const members = await membersOf(THEIRS!, agent.rpc);
         return members.filter(({ status }) => status === "alive").length === 4;
       });
       // The members load RE2 for this filter.
       const query = ["query", `-rpc-addr=${agent.rpc}`, "-tag", "http=80[0-9]+", "x"];
-      await eventually("all members answer a query", LIMIT_MS, async () => {
+      await eventually("all members answer a query", PATIENCE_MS, async () => {
         return (await runCommand(THEIRS!, query)).stdout.includes("Total Acks: 3");
       });
       const hosts = [2, 3, 4].map((host) => `${network}.${host}`);
@@ -95,19 +94,19 @@ async function testCacheAndProxy(project: Project): Promise<void> {
 
 async function testCache(hosts: readonly string[]): Promise<void> {
   const askAll = () => Promise.all(hosts.map((host) => ask(host)));
-  const cached = await eventually("all answer from their caches", LIMIT_MS, async () => {
+  const cached = await eventually("all answer from their caches", PATIENCE_MS, async () => {
     const texts = await askAll(), again = await askAll();
     return texts.every((text, index) => text !== undefined && text === again[index]) && texts;
   });
   equal(await ask(hosts[1]!, "DELETE"), "cleared");
-  await eventually("all caches are cleared", LIMIT_MS, async () => {
+  await eventually("all caches are cleared", PATIENCE_MS, async () => {
     return (await askAll()).every((text, index) => text !== undefined && text !== cached[index]);
   });
 }
 
 /** Waits until the proxy sends its requests to all of `hosts` in turn, and to no other. */
 async function testProxy(proxy: string, hosts: readonly string[]): Promise<void> {
-  await eventually(`the proxy uses ${hosts}`, LIMIT_MS, async () => {
+  await eventually(`the proxy uses ${hosts}`, PATIENCE_MS, async () => {
     const texts = await Promise.all(hosts.map(() => ask(proxy)));
     return texts.map((text) => text?.split(" ")[0]).sort().join() === hosts.join();
   });
@@ -122,9 +121,9 @@ async function testKeys(project: Project): Promise<void> {
       const keys = lines.flatMap((line) => line.split(" ").slice(1)).sort();
       return keys.join() === "billing,mail,search";
     };
-    await eventually("all have keys of their own", LIMIT_MS, areDivided(workers));
+    await eventually("all have keys of their own", PATIENCE_MS, areDivided(workers));
     await workers.pop()!.kill();
-    await eventually("the others have all keys", LIMIT_MS, areDivided(workers));
+    await eventually("the others have all keys", PATIENCE_MS, areDivided(workers));
   });
 }
 
@@ -164,7 +163,10 @@ Deno.test({
       await run(folder, "node", "partition.js");
       await testCacheAndProxy(project);
       await testKeys(project);
-      await t.step("all calls work, with members and clients, on Node.js and Deno", () => testApi(folder));
+      await t.step("all calls work, with members and clients, on Node.js and Deno", () =>
+        testApi(folder, "calls"));
+      await t.step("the examples in TypeScript work", () =>
+        testExamples(folder));
     }),
 });
 

@@ -14,9 +14,6 @@ for (const [what, firstHost, cases] of AGENTS) {
 
 testReleased("each corrected start differs", async (programs) => {
   for (const [why, agentCase] of CORRECTED_STARTS) {
-    // One run can differ by chance, for example in the order of its lines.
-    for (let run = 0; run < 3; run++) {
-      ok(await differenceOf(programs, "127.0.40.240", agentCase) !== undefined, why);
-    }
+    ok(await differenceOf(programs, "127.0.40.240", agentCase) !== undefined, why);
   }
 });

@@ -1,6 +1,6 @@
 /** The program opens the files that the released versions have written, and reads its configuration. */
 import { deepEqual, ok } from "../support/assert.ts";
-import { commandAt, eventually, membersOf, runCommand, withAgents } from "../../lab/agents.ts";
+import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
 import { releasedSources, RELEASES } from "../../scripts/released.ts";
 import { KEY, OTHER_KEY } from "../interop/parity/command_lines.ts";
 import type { Programs } from "../interop/parity/differences.ts";
@@ -23,20 +23,20 @@ function upgradeAndReturn({ ours, theirs }: Programs): Promise<void> {
       binary: theirs,
       name: "a",
       host: "127.0.50.21",
-      args: ["-profile=local", `-encrypt=${KEY}`],
+      args: [`-encrypt=${KEY}`],
     });
     const begin = (binary: string, ...more: string[]) => {
       const files = ["snapshot", "keyring-file", "tags-file"].map((flag) =>
         `-${flag}=${directory}/${flag.replace("-file", "")}`
       );
-      const args = ["-profile=local", ...files, ...more];
+      const args = [...files, ...more];
       return start({ binary, name: "b", host: "127.0.50.22", args });
     };
     let agent = await begin(theirs, "-join=127.0.50.21");
     await commandAt(theirs, agent, "event", "deploy");
     await commandAt(theirs, agent, "tags", "-set", "role=web \u00e9");
     await commandAt(theirs, agent, "keys", `-install=${OTHER_KEY}`);
-    await eventually("the snapshot has the member and the event", 10_000, async () => {
+    await eventually("the snapshot has the member and the event", PATIENCE_MS, async () => {
       const snapshot = await read("snapshot");
       return snapshot.includes("alive: a ") && /event-clock: [1-9]/.test(snapshot);
     });
@@ -44,7 +44,7 @@ function upgradeAndReturn({ ours, theirs }: Programs): Promise<void> {
     for (const program of [ours, theirs]) {
       await agent.kill();
       agent = await begin(program);
-      await eventually("the agent has joined the member in the snapshot", 10_000, async () => {
+      await eventually("the agent has joined the member in the snapshot", PATIENCE_MS, async () => {
         const members = await membersOf(theirs, agent.rpc);
         return members.map(({ name, status }) => `${name} ${status}`).join() === "a alive,b alive" &&
           members[1]!.tags["role"] === "web \u00e9";

@@ -1,5 +1,5 @@
 /** The program opens the history file that the released version has written, and the other way round. */
-import { commandAt, eventually, type RunningAgent, withAgents } from "../../lab/agents.ts";
+import { commandAt, eventually, PATIENCE_MS, type RunningAgent, withAgents } from "../../lab/agents.ts";
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { lostFields } from "./fields.ts";
 import { testReleased, UNMARKED_COMMIT } from "./released.ts";
@@ -37,7 +37,7 @@ for (const commit of [UNMARKED_COMMIT, RELEASED_COMMIT]) {
           const name = `crashes${index}`, host = `127.0.50.${32 + index}`;
           await (await start({ binary: theirs, name, host, args: ["-profile=local", "-join=127.0.50.31"] }))
             .kill();
-          const { reason, ...failure } = await eventually(`${name} has failed`, 30_000, async () => {
+          const { reason, ...failure } = await eventually(`${name} has failed`, PATIENCE_MS, async () => {
             return (await incidentsOf(theirs, agent)).find(({ kind, about }) =>
               kind === "failed" && about === name
             );

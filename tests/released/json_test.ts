@@ -19,7 +19,7 @@ const COMMANDS = [
   ["history"],
   ["members"],
   ["info"],
-  ["query", "-timeout=5s", "load"],
+  ["query", "-timeout=1m", "load"],
 ];
 
 testReleased(

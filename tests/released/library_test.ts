@@ -2,7 +2,7 @@
 import { releasedSources } from "../../scripts/released.ts";
 import { ROOT } from "../../scripts/root.ts";
 import { deepEqual, ok } from "../support/assert.ts";
-import { checkOlderAgent } from "../support/library_beside_older.ts";
+import { besideOlderAgent, checkCalls } from "../support/library_beside_older.ts";
 import { librarySurface } from "./library_surface.ts";
 import { testReleased, UNMARKED_COMMIT } from "./released.ts";
 
@@ -52,7 +52,7 @@ testReleased("the library has the same exports, properties, parameters and resul
 });
 
 testReleased(
-  "requests, bursts and stats() work beside an agent of 1.1.0",
-  ({ theirs }) => checkOlderAgent(theirs),
+  "requests and stats() work beside an agent of 1.1.0",
+  ({ theirs }) => besideOlderAgent(theirs, checkCalls),
   UNMARKED_COMMIT,
 );

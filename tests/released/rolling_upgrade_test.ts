@@ -1,5 +1,5 @@
 /** Hosts change between the released version and this one, with their files, while events flow. */
-import { eventually } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
 import { deepEqual, equal } from "../support/assert.ts";
 import { EventTap } from "../support/event_tap.ts";
 import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";
@@ -54,7 +54,7 @@ testReleased(
       await fresh.boot(theirs);
       await fresh.agent.signal("SIGTERM");
       await fresh.boot(ours);
-      await eventually("the rejoin", 60_000, () => fresh.agent.output.includes("EventMemberJoin: web"));
+      await eventually("the rejoin", PATIENCE_MS, () => fresh.agent.output.includes("EventMemberJoin: web"));
       await seed.run("join", "-replay", fresh.address);
       await seed.run("event", "deploy", "v2");
       equal(await fresh.reaches("v2"), "v2");

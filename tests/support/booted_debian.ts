@@ -3,7 +3,7 @@
  * system. All changes are in memory, and are lost when the system ends. The system needs root and `systemd-nspawn`
  * (Debian's package `systemd-container`).
  */
-import { eventually, runCommand } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
 import { ok } from "./assert.ts";
 import { RunningChild } from "./running_child.ts";
 
@@ -39,7 +39,7 @@ export class BootedDebian {
     const args = [...options, `--directory=${root}`, `--bind-ro=${shared}:/shared`];
     const container = new RunningChild("/usr/bin/systemd-nspawn", args, "/");
     try {
-      const debian = await eventually("the system has started", 60_000, async () => {
+      const debian = await eventually("the system has started", PATIENCE_MS, async () => {
         // systemd-nspawn first starts a helper process, which cannot see /shared. The helper process ends before
         // systemd starts. So if the child process can see /shared, it is systemd.
         const { stdout } = await runCommand("/usr/bin/pgrep", ["-P", String(container.pid)]);
@@ -71,7 +71,11 @@ export class BootedDebian {
       "-c",
       `exec 2>&1; ${command}`,
     ];
-    return await runCommand("/usr/bin/nsenter", args, { cwd: "/", env: { PATH }, timeoutMs: 120_000 });
+    return await runCommand("/usr/bin/nsenter", args, {
+      cwd: "/",
+      env: { PATH },
+      timeoutMs: 5 * PATIENCE_MS,
+    });
   }
 
   /** Runs a shell command in the Debian system. The command must succeed. @returns its output. */
@@ -79,6 +83,16 @@ export class BootedDebian {
     const { code, stdout } = await this.try(command);
     ok(code === 0, `${command}: exit code ${code}\n${stdout}`);
     return stdout;
+  }
+
+  /** Repeats a shell command until it succeeds. */
+  async untilSucceeds(command: string): Promise<void> {
+    await eventually(command, PATIENCE_MS, async () => (await this.try(command)).code === 0);
+  }
+
+  /** Waits until the service `serf` has this state, such as `inactive` or `failed`. */
+  async untilService(state: string): Promise<void> {
+    await this.untilSucceeds(`systemctl is-active serf | grep -x ${state}`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

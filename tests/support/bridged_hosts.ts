@@ -3,8 +3,6 @@ import { equal } from "./assert.ts";
 import type { RunningChild } from "./running_child.ts";
 import type { Sandbox } from "./sandbox.ts";
 
-const LIMIT_MS = 30_000;
-
 export class BridgedHosts {
   readonly #sandbox: Sandbox;
   #count = 0;
@@ -44,7 +42,7 @@ export class BridgedHosts {
   /** Like {@linkcode run}, for commands that must succeed. @returns what they have printed. */
   async output(commands: string, host?: string): Promise<string> {
     const child = this.run(commands, host);
-    equal(await child.ended(LIMIT_MS), 0, `${commands}\n${child.stdout}`);
+    equal(await child.ended(), 0, `${commands}\n${child.stdout}`);
     return child.stdout;
   }
 }

@@ -1,12 +1,16 @@
 /** A member beside an agent that knows no requests, and a client of that agent. */
-import { eventually, withPeers } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, withPeers } from "../../lab/agents.ts";
 import { Client, Member } from "../../mod.ts";
 import { deepEqual, equal, rejects } from "./assert.ts";
 
 const HOST = "127.0.63.1";
-const PATIENT = { timeoutMs: 30_000 }, BRIEF = { timeoutMs: 500 };
+const PATIENT = { timeoutMs: PATIENCE_MS }, BRIEF = { timeoutMs: 500 };
 
-export function checkOlderAgent(binary: string): Promise<void> {
+/** Runs `check` with a member and a client, which both answer the query `echo`. */
+export function besideOlderAgent(
+  binary: string,
+  check: (member: Member, client: Client) => Promise<void>,
+): Promise<void> {
   return withPeers(async (start) => {
     const agent = await start({
       binary,
@@ -21,16 +25,16 @@ export function checkOlderAgent(binary: string): Promise<void> {
       for (const each of [member, client]) {
         each.answer("echo", ({ from, text }) => `${from} ${text}`);
         each.answer("nothing", () => undefined);
-        await eventually("both members", 20_000, async () => (await each.stats()).members.alive === 2);
+        await eventually("both members", PATIENCE_MS, async () => (await each.stats()).members.alive === 2);
       }
-      await checkCalls(member, client);
+      await check(member, client);
     } finally {
       member.close();
     }
   });
 }
 
-async function checkCalls(member: Member, client: Client): Promise<void> {
+export async function checkCalls(member: Member, client: Client): Promise<void> {
   equal((await member.request("older", "echo", "x", PATIENT)).text, "undefined x");
   equal((await client.request("program", "echo", "x", PATIENT)).text, "older x");
   const failures = [
@@ -45,6 +49,10 @@ async function checkCalls(member: Member, client: Client): Promise<void> {
   await rejects(member.request("older", "echo", new Uint8Array(2_000)), { code: "SERF_TOO_LARGE" });
   await rejects(client.request("program", "echo", new Uint8Array(2_000)), { code: "SERF_TOO_LARGE" });
   await rejects(client.emit("long", new Uint8Array(2_000)), { code: "SERF_TOO_LARGE" });
+}
+
+/** Gossip carries these queries, and an overloaded machine loses some. So only the full tier sends them. */
+export async function checkBurst(member: Member): Promise<void> {
   const burst = Array.from({ length: 600 }, () => Array.fromAsync(member.query("echo", "", PATIENT)));
   deepEqual(new Set((await Promise.all(burst)).map(({ length }) => length)), new Set([2]));
 }

@@ -53,7 +53,7 @@ export class MemberProgram {
       ...program,
     ], "/");
     this.#children.push(child);
-    ok(await child.until("started", 60_000), child.stderr);
+    ok(await child.until("started"), child.stderr);
     return child;
   }
 

@@ -30,7 +30,7 @@ export class MountNamespace {
   static async create(preparation: string): Promise<MountNamespace> {
     const script = `PATH=/usr/sbin:/usr/bin:/sbin:/bin; ${preparation} && echo "pid $$." && exec sleep 3600`;
     const holder = new RunningChild(UNSHARE, ["-m", "/bin/sh", "-c", script], "/tmp");
-    if (!await holder.until(".\n", 10_000)) throw new Error(`no mounts: ${holder.stderr}`);
+    if (!await holder.until(".\n")) throw new Error(`no mounts: ${holder.stderr}`);
     return new MountNamespace(holder, Number(/pid (\d+)\./.exec(holder.stdout)![1]));
   }
 

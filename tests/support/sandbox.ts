@@ -65,7 +65,7 @@ export class Sandbox {
       exec sleep 3600`;
     const args = [...NAMESPACES, "--fork", "--kill-child", "/bin/sh", "-c", script];
     const holder = new RunningChild(UNSHARE, args, directory);
-    if (!await holder.until(".\n", 20_000)) throw new Error(`no sandbox: ${holder.stderr}`);
+    if (!await holder.until(".\n")) throw new Error(`no sandbox: ${holder.stderr}`);
     return new Sandbox(holder, /pid (\d+)\./.exec(holder.stdout)![1]!, directory);
   }
 
@@ -80,7 +80,7 @@ export class Sandbox {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#holder.kill();
-    await Promise.all(this.#children.map((child) => child.ended(10_000)));
+    await Promise.all(this.#children.map((child) => child.ended()));
     await Deno.remove(this.#directory, { recursive: true });
   }
 }

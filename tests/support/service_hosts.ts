@@ -1,5 +1,12 @@
 /** Hosts with the configuration of docs/service.md, and a handler that appends the payloads of `deploy` to a file. */
-import { type AgentSpec, commandAt, eventually, type RunningAgent, withAgents } from "../../lab/agents.ts";
+import {
+  type AgentSpec,
+  commandAt,
+  eventually,
+  PATIENCE_MS,
+  type RunningAgent,
+  withAgents,
+} from "../../lab/agents.ts";
 import { codeBlocks, readDocument } from "./documents.ts";
 
 type Start = (spec: AgentSpec) => Promise<RunningAgent>;
@@ -31,7 +38,7 @@ export class ServiceHost {
     const args = [`-config-file=${directory}/serf.json`];
     this.agent = await this.#start({ binary, name, host, args, env: { PATH: "/usr/bin:/bin" } });
     if (host !== seed && config.retry_join.length > 0) {
-      await eventually(`${name} has joined`, 60_000, () => this.agent.output.includes("Join completed"));
+      await eventually(`${name} has joined`, PATIENCE_MS, () => this.agent.output.includes("Join completed"));
     }
   }
 
@@ -49,7 +56,7 @@ export class ServiceHost {
   async reaches(payload: string): Promise<string> {
     await eventually(
       `${this.name} runs ${payload}`,
-      60_000,
+      PATIENCE_MS,
       async () => (await this.ran()).split(" ").includes(payload),
     );
     return await this.ran();

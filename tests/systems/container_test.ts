@@ -3,7 +3,7 @@
  * engine. No image is downloaded: the system of `scripts/debian_root.sh` takes the place of Debian's image.
  */
 import { equal, match, ok } from "../support/assert.ts";
-import { type CommandResult, eventually, runCommand } from "../../lab/agents.ts";
+import { type CommandResult, eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
 import { existing, OURS } from "../../lab/binaries.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
 import { RunningChild } from "../support/running_child.ts";
@@ -22,7 +22,7 @@ const PROXIES = Object.fromEntries(
 const CONFIG = {
   node_name: "container",
   event_handlers: [
-    "user:orphan=sleep 1 & echo $! >/tmp/orphan",
+    "user:orphan=sleep 600 & echo $! >/tmp/orphan",
     "user:slow=touch /etc/serf/started; sleep 3; touch /etc/serf/done",
   ],
 };
@@ -42,14 +42,23 @@ Deno.test({
         match(await container.run("serf members"), /^container +10\.0\.0\.1:7946 +alive/);
         await container.run("serf event -coalesce=false orphan");
         const orphan = "/proc/$(cat /tmp/orphan)";
-        await eventually("the orphan runs", 5000, () => container.succeeds(`test -d ${orphan}`));
+        await eventually(
+          "the orphan runs",
+          PATIENCE_MS,
+          () => container.succeeds(`test -s /tmp/orphan && test -d ${orphan}`),
+        );
+        await container.run("kill $(cat /tmp/orphan)");
         // A zombie would stay in /proc.
-        await eventually("it is gone", 5000, () => container.succeeds(`test ! -e ${orphan}`));
+        await eventually("it is gone", PATIENCE_MS, () => container.succeeds(`test ! -e ${orphan}`));
       });
       await test.step("it leaves the cluster, and ends after its running handlers", async () => {
         await using container = await Container.start(image, configuration);
         await container.run("serf event -coalesce=false slow");
-        await eventually("the handler runs", 5000, () => container.succeeds("test -e /etc/serf/started"));
+        await eventually(
+          "the handler runs",
+          PATIENCE_MS,
+          () => container.succeeds("test -e /etc/serf/started"),
+        );
         const output = await container.stop();
         match(output, /requesting graceful leave/);
         ok(existing(`${configuration}/done`), `the handler was ended:\n${output}`);
@@ -76,7 +85,7 @@ interface Image {
 async function build(folder: string): Promise<Image> {
   const buildah = async (...args: string[]) => {
     const storage = ["--storage-driver=vfs", `--root=${folder}/images`, `--runroot=${folder}/run`];
-    const options = { cwd: folder, env: { PATH, HOME: folder, ...PROXIES }, timeoutMs: 120_000 };
+    const options = { cwd: folder, env: { PATH, HOME: folder, ...PROXIES }, timeoutMs: 10 * PATIENCE_MS };
     return succeeded(await runCommand("/usr/bin/buildah", [...storage, ...args], options)).trim();
   };
   const base = await buildah("from", "scratch");
@@ -129,14 +138,14 @@ class Container {
 
   async #setUp(): Promise<void> {
     // A helper process of systemd-nspawn comes first. It does not see the mounted configuration.
-    await eventually("the container has started", 10_000, async () => {
+    await eventually("the container has started", PATIENCE_MS, async () => {
       const { stdout } = await runCommand("/usr/bin/pgrep", ["-P", String(this.#child.pid)]);
       this.#first = stdout.split("\n")[0]!;
       return this.#first !== "" && await this.succeeds("test -e /etc/serf/serf.json");
     });
     const address = ["-t", this.#first, "-n", "ip", "address", "add", "10.0.0.1/8", "dev", "lo"];
     succeeded(await runCommand("/usr/bin/nsenter", address, { env: { PATH } }));
-    await eventually("the agent answers", 10_000, () => this.succeeds("serf members"));
+    await eventually("the agent answers", PATIENCE_MS, () => this.succeeds("serf members"));
   }
 
   get #output(): string {
@@ -157,10 +166,10 @@ class Container {
     return succeeded(await this.#try(command));
   }
 
-  /** Ends the container as `docker stop` does: its first process gets a signal, and has 10 s. @returns its output. */
+  /** Ends the container as `docker stop` does: its first process gets a signal. @returns its output. */
   async stop(): Promise<string> {
     Deno.kill(Number(this.#first), this.#stopSignal);
-    await this.#child.ended(10_000);
+    await this.#child.ended();
     return this.#output;
   }
 

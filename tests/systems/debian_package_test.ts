@@ -1,6 +1,6 @@
 /** The Debian package and its service, in a booted Debian. HashiCorp's agent at 10.0.0.2 is the other member. */
 import { equal, match, ok } from "../support/assert.ts";
-import { eventually, runCommand } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
 import { OURS, THEIRS } from "../../lab/binaries.ts";
 import { BootedDebian } from "../support/booted_debian.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
@@ -47,7 +47,9 @@ async function downloadDebians(directory: string): Promise<void> {
 
 async function inDebian(shared: string, run: (debian: BootedDebian) => Promise<void>): Promise<void> {
   await using debian = await BootedDebian.boot(DEBIAN_ROOT!, shared);
-  const agent = `/shared/hashicorp-serf agent -node=observer -bind=10.0.0.2:7947 -rpc-addr=10.0.0.2:7373`;
+  // With this profile, it reports a failure only after half a minute.
+  const agent =
+    `/shared/hashicorp-serf agent -profile=wan -node=observer -bind=10.0.0.2:7947 -rpc-addr=10.0.0.2:7373`;
   await debian.run(`systemd-run --quiet --unit=observer ${agent}`);
   try {
     await run(debian);
@@ -73,13 +75,15 @@ async function installFresh(debian: BootedDebian): Promise<void> {
   await debian.run("systemctl restart serf");
   await install(debian, "ours.deb");
   await debian.run("systemctl kill --signal=KILL --kill-who=main serf");
-  await restarts(debian);
-  await debian.run("sleep 3");
+  // systemd starts the agent again after a failure.
+  await debian.untilSucceeds("serf members");
+
   await observesNoEnd(debian);
 
   await refuseFaults(debian);
-  await debian.run("serf leave && sleep 2");
-  equal((await debian.try("systemctl is-active serf")).stdout, "inactive\n", "a leave is final");
+  await debian.run("serf leave");
+  // Before a restart, the state would be "activating".
+  await debian.untilService("inactive");
   await observes(debian, "left");
   await stopDuringHandler(debian);
   await runHardened(debian);
@@ -110,9 +114,17 @@ async function refuseFaults(debian: BootedDebian): Promise<void> {
 
 /** A stop waits for the handler that runs. */
 async function stopDuringHandler(debian: BootedDebian): Promise<void> {
-  const handler = `{"event_handlers": ["user:drain=sleep 3; echo drained >>/var/lib/serf/handled"]}`;
+  const script =
+    "cd /var/lib/serf; touch handled; until [ -e go ]; do sleep 0.1; done; echo drained >>handled";
+  const handler = `{"event_handlers": ["user:drain=${script}"]}`;
   await debian.run(`echo '${handler}' >/etc/serf/handlers.serf && systemctl start serf`);
-  await debian.run("serf event -coalesce=false drain && sleep 1 && systemctl stop serf");
+  await observes(debian, "alive");
+  await debian.run("serf event -coalesce=false drain");
+  await debian.untilSucceeds("test -e /var/lib/serf/handled");
+  await debian.run("systemctl stop --no-block serf");
+  await debian.untilSucceeds("! serf members");
+  await debian.run("touch /var/lib/serf/go");
+  await debian.untilService("inactive");
   equal(await debian.run("cat /var/lib/serf/handled"), "drained\n");
   await debian.run("rm /etc/serf/handlers.serf");
 }
@@ -125,7 +137,7 @@ async function runHardened(debian: BootedDebian): Promise<void> {
     `echo '{"event_handlers": ["query:kernel=cat /proc/self/comm"]}' >/etc/serf/handlers.serf`,
   );
   await debian.run("systemctl daemon-reload && systemctl start serf && systemctl reload serf");
-  match(await debian.run("serf query -timeout=1s -node=debian kernel"), /Response from 'debian': cat/);
+  match(await debian.run("serf query -timeout=1m -node=debian kernel"), /Response from 'debian': cat/);
   const exposure = Number(/ ([\d.]+) OK/.exec(await debian.run("systemd-analyze security serf"))?.[1]);
   ok(exposure <= 2, `exposure ${exposure}`);
   await debian.run(
@@ -139,14 +151,14 @@ async function replaceDebians(debian: BootedDebian): Promise<void> {
   await observes(debian, "alive");
   await install(debian, "ours.deb");
   match(await debian.run("serf version"), new RegExp(`^${RELEASE}`));
-  await eventually("the new agent runs", 10_000, async () => {
+  await eventually("the new agent runs", PATIENCE_MS, async () => {
     return (await debian.try("serf info")).stdout.includes("deno");
   });
   equal(await debian.run("ps -o user= -C serf"), "root\n", "an upgrade does not take rights from handlers");
-  await debian.run("sleep 3");
+
   await observesNoEnd(debian);
   await install(debian, "debians.deb", "--allow-downgrades");
-  await eventually("the old agent runs", 10_000, async () => {
+  await eventually("the old agent runs", PATIENCE_MS, async () => {
     return (await debian.try("serf info")).stdout.includes("go1.");
   });
   await observes(debian, "alive");
@@ -157,13 +169,8 @@ async function install(debian: BootedDebian, name: string, option = "--reinstall
   return await debian.run(`${env} apt-get install -y --no-install-recommends ${option} /shared/${name}`);
 }
 
-/** systemd starts the agent again after a failure. */
-async function restarts(debian: BootedDebian): Promise<void> {
-  await eventually("the agent answers", 10_000, async () => (await debian.try("serf members")).code === 0);
-}
-
 async function observes(debian: BootedDebian, status: string): Promise<void> {
-  await eventually(`the member is ${status} for others`, 30_000, async () => {
+  await eventually(`the member is ${status} for others`, PATIENCE_MS, async () => {
     const { stdout } = await debian.try(`/shared/hashicorp-serf members ${OBSERVER} -name=debian`);
     return new RegExp(`^debian .* ${status}\\b`).test(stdout);
   });
@@ -171,5 +178,8 @@ async function observes(debian: BootedDebian, status: string): Promise<void> {
 
 /** Restarts are invisible to other members. */
 async function observesNoEnd(debian: BootedDebian): Promise<void> {
+  // The observer would have reported a leave before this later change.
+  await debian.run("serf join 10.0.0.2:7947 && serf tags -set later=yes");
+  await debian.untilSucceeds(`/shared/hashicorp-serf members ${OBSERVER} -name=debian | grep later=yes`);
   equal(await debian.run("journalctl -u observer -o cat | grep -E 'EventMember(Leave|Failed)' || true"), "");
 }

@@ -1,5 +1,5 @@
 /** The examples of docs/discovery.md for systemd, in a booted Debian. The service has all restrictions of its drop-in. */
-import { eventually } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
 import { OURS } from "../../lab/binaries.ts";
 import { ROOT } from "../../scripts/root.ts";
 import { equal, match } from "../support/assert.ts";
@@ -84,7 +84,7 @@ async function configure(debian: BootedDebian, dnsAddr: string): Promise<void> {
 }
 
 async function untilResolved(debian: BootedDebian, name: string, address: string): Promise<void> {
-  await eventually(`${name} is ${address}`, 30_000, async () => {
+  await eventually(`${name} is ${address}`, PATIENCE_MS, async () => {
     return (await debian.try(`getent hosts ${name}`)).stdout.startsWith(`${address} `);
   }, 300);
 }

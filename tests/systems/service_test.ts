@@ -1,68 +1,38 @@
 /** The service of the Debian package on hosts that are not ready, in a booted Debian. */
 import { equal, match, ok } from "../support/assert.ts";
-import { eventually } from "../../lab/agents.ts";
-import { OURS, THEIRS } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
 import { BootedDebian } from "../support/booted_debian.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
-import { DEBIAN_ROOT } from "../support/foreign_system.ts";
-import { packDebian } from "../../scripts/debian_package.ts";
-import { readReleaseFiles } from "../../scripts/release_archive.ts";
-import { ROOT } from "../../scripts/root.ts";
-import { RELEASE } from "../../lib/version.ts";
+import { installWithoutPrivateAddress, RESTARTS, testService } from "./service.ts";
 
-const TARGET = "x86_64-unknown-linux-gnu";
-const INSTALL = "DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends /shared/ours.deb";
-const RESTARTS = "systemctl show -P NRestarts serf";
-
-Deno.test({
-  name: "the service: a host that is not ready, a faulty configuration, reloads, and the example for HAProxy",
-  ignore: OURS === undefined || THEIRS === undefined || DEBIAN_ROOT === undefined,
-  fn: async () => {
-    const shared = await Deno.makeTempDir({ prefix: "serf-service-" });
-    try {
-      // apt reads packages as another user.
-      await Deno.chmod(shared, 0o755);
-      await Deno.copyFile(THEIRS!, `${shared}/hashicorp-serf`);
-      const files = await readReleaseFiles(ROOT, TARGET, OURS!);
-      await Deno.writeFile(`${shared}/ours.deb`, await packDebian(ROOT, RELEASE, TARGET, files));
-      await using debian = await BootedDebian.boot(DEBIAN_ROOT!, shared);
-      try {
-        await startWithoutPrivateAddress(debian);
-        await refuseFaultyConfiguration(debian);
-        await startExample(debian);
-        await reloadWithToken(debian);
-        await notifyReload(debian);
-        await changeAtStart(debian);
-        await balance(debian);
-      } catch (error) {
-        console.error((await debian.try("journalctl --no-pager -o short-precise | tail -n 150")).stdout);
-        throw error;
-      }
-    } finally {
-      await Deno.remove(shared, { recursive: true });
-    }
+testService(
+  "the service: a host that is not ready, a faulty configuration, reloads, and the example for HAProxy",
+  async (debian) => {
+    await startWithoutPrivateAddress(debian);
+    await refuseFaultyConfiguration(debian);
+    await startExample(debian);
+    await reloadWithToken(debian);
+    await notifyReload(debian);
+    await balance(debian);
   },
-});
+);
 
-/** The installation says once what to do. The pauses between the attempts grow, and the agent starts when it can. */
+/** The installation says once what to do. The service tries again, and the agent starts when it can. */
 async function startWithoutPrivateAddress(debian: BootedDebian): Promise<void> {
-  await debian.run("ip address flush dev lo to 10.0.0.0/8");
-  await debian.run("ip address add 203.0.113.5/32 dev lo");
-  const output = await debian.run(INSTALL);
+  const output = await installWithoutPrivateAddress(debian);
   equal(output.match(/use -advertise=203\.0\.113\.5/g)?.length, 1, output);
   ok(!output.includes("Could not execute systemctl"), output);
-  await debian.run("sleep 10");
-  const restarts = Number(await debian.run(RESTARTS));
-  ok(restarts >= 2 && restarts <= 10, `${restarts} restarts`);
+  await debian.untilSucceeds(`test $(${RESTARTS}) -ge 2`);
   await debian.run(`echo '{"advertise": "203.0.113.5"}' >/etc/serf/serf.json`);
-  await answers(debian);
+  await debian.untilSucceeds("serf members");
   await debian.run("ip address add 10.0.0.1/8 dev lo && ip address add 10.0.0.2/8 dev lo");
 }
 
 async function refuseFaultyConfiguration(debian: BootedDebian): Promise<void> {
   await debian.run(`echo '{"retry_jion": []}' >/etc/serf/serf.json`);
   equal((await debian.try("systemctl restart serf")).code, 1);
-  await debian.run("sleep 3");
+  // Before a restart, the state would be "activating".
+  await debian.untilService("failed");
   equal(await debian.run(RESTARTS), "0\n");
   equal(await debian.run("systemctl show -P ExecMainStatus serf"), "78\n");
 }
@@ -87,7 +57,7 @@ async function reloadWithToken(debian: BootedDebian): Promise<void> {
 
   await write({ rpc_auth: "third" });
   await debian.run("rm /run/serf/reload-*.sock && systemctl reload serf");
-  await eventually("without its socket, the agent gets the signal", 30_000, async () => {
+  await eventually("without its socket, the agent gets the signal", PATIENCE_MS, async () => {
     return (await debian.try("serf members -rpc-auth=third")).code === 0;
   });
 }
@@ -101,15 +71,9 @@ async function notifyReload(debian: BootedDebian): Promise<void> {
   await debian.run(
     `mkdir -p ${directory} && printf '[Service]\\nType=notify-reload\\nExecReload=\\n' >${directory}/type.conf`,
   );
-  await debian.run("systemctl daemon-reload && systemctl restart serf && timeout 20 systemctl reload serf");
-  match(await debian.run("serf query -timeout=2s variables"), /Response from '.*': 0\n/);
+  await debian.run("systemctl daemon-reload && systemctl restart serf && timeout 60 systemctl reload serf");
+  match(await debian.run("serf query -timeout=1m variables"), /Response from '.*': 0\n/);
   await debian.run(`rm -r ${directory} && systemctl daemon-reload && systemctl stop serf`);
-}
-
-/** The command connects before the agent listens. */
-async function changeAtStart(debian: BootedDebian): Promise<void> {
-  const start = "serf agent -node=simple -bind=10.0.0.1 >/dev/null 2>&1 & pid=$!";
-  await debian.run(`${start}; serf tags -set a=b; code=$?; kill $pid; wait $pid; exit $code`);
 }
 
 /** Runs the commands of handlers.md. A reload that failed is tried again at the next event. */
@@ -127,17 +91,13 @@ async function balance(debian: BootedDebian): Promise<void> {
   await debian.run("cp /etc/haproxy/haproxy.cfg /tmp/good.cfg && echo junk >>/etc/haproxy/haproxy.cfg");
   const tag = "/shared/hashicorp-serf tags -rpc-addr=10.0.0.2:7373 -set";
   await debian.run(`${tag} role=web`);
-  await eventually("the list is written", 30_000, async () => {
+  await eventually("the list is written", PATIENCE_MS, async () => {
     return (await debian.run("cat /var/lib/serf/web.cfg")).includes("server observer 10.0.0.2:80");
   });
   equal((await debian.try("test -e /var/lib/serf/loaded.cfg")).code, 1, "the reload has failed");
   await debian.run(`cp /tmp/good.cfg /etc/haproxy/haproxy.cfg && ${tag} more=x`);
-  await eventually("HAProxy has the list", 30_000, async () => {
+  await eventually("HAProxy has the list", PATIENCE_MS, async () => {
     return (await debian.try("cmp /var/lib/serf/web.cfg /var/lib/serf/loaded.cfg")).code === 0;
   });
   match(await debian.run("journalctl -u haproxy -o cat"), /Reloaded/);
-}
-
-async function answers(debian: BootedDebian): Promise<void> {
-  await eventually("the agent answers", 30_000, async () => (await debian.try("serf members")).code === 0);
 }

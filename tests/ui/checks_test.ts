@@ -1,8 +1,50 @@
-/** Tests in Chromium that the page learns of a failing check soon, and not only at its regular request. */
+/** Tests in Chromium, in virtual time, when the page asks for new findings. */
+import type { Locator, Page } from "playwright-core";
 import { equal } from "../support/assert.ts";
 import { HAS_BROWSER, withBrowser, withPage } from "../../lab/dashboard/browser.ts";
 import { diagnoseWithoutLinks } from "../../lib/health/diagnose.ts";
 import { withExamplePage } from "../../scripts/example_page.ts";
+import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
+
+/** Advances the time of the page in small steps, because it draws and applies events only after a timer. */
+async function runUntilShown(page: Page, part: Locator): Promise<void> {
+  await eventually(`the page shows ${part}`, PATIENCE_MS, async () => {
+    await page.clock.runFor(20);
+    return await part.count() > 0;
+  }, 20);
+}
+
+/** Loads the page with a clock that stands still. */
+async function loadInVirtualTime(page: Page, nowMs: number): Promise<void> {
+  await page.clock.install({ time: nowMs - 3_600_000 });
+  await page.clock.pauseAt(nowMs);
+  await page.reload();
+  for (const part of [".findings .finding", ".timeline li"]) await runUntilShown(page, page.locator(part));
+}
+
+Deno.test({
+  name: "dashboard: a problem that has ended without an event is gone from the page after a minute",
+  ignore: !HAS_BROWSER,
+  fn: () =>
+    withExamplePage(
+      12,
+      ({ url, source }) =>
+        withBrowser((browser) =>
+          withPage(browser, url, {}, async (page) => {
+            const { report: { writtenAtMs: atMs }, diagnosis } = source.example;
+            await loadInVirtualTime(page, atMs);
+            Object.assign(diagnosis, { findings: [] });
+            // The page would connect again after 35 s of silence.
+            for (const name of ["first", "second"]) {
+              source.emit({ event: "user", atMs, name, payload: "", lTime: 1 });
+              await runUntilShown(page, page.locator(".timeline li").getByText(name));
+              await page.clock.runFor(30_300);
+            }
+            await page.getByText("No problems found").waitFor();
+          })
+        ),
+    ),
+});
 
 Deno.test({
   name: "dashboard: when a member loses a tag, the page shows which check fails, since when, and why",
@@ -14,9 +56,7 @@ Deno.test({
         withBrowser((browser) =>
           withPage(browser, url, {}, async (page) => {
             const { report, diagnosis } = source.example;
-            await page.clock.install();
-            await page.reload();
-            await page.locator(".findings .finding").first().waitFor();
+            await loadInVirtualTime(page, report.writtenAtMs);
             const serviceChecks = [{
               ...{ name: "web", kind: "http", tags: { web: "8080" }, status: "failing" } as const,
               ...{
@@ -29,13 +69,12 @@ Deno.test({
             }];
             const findings = diagnoseWithoutLinks({ ...report, serviceChecks });
             Object.assign(diagnosis, { findings: findings.filter(({ code }) => code === "check-failing") });
-            const { name, address } = report.members[0]!, entries = page.locator(".timeline li");
-            await entries.first().waitFor();
+            const { name, address } = report.members[0]!, atMs = report.writtenAtMs;
             const text = page.getByText(/The check web has failed on .* for 4 min: HTTP status 503\./);
-            source.emit({ event: "member-update", atMs: Date.now(), members: [{ name, address, tags: {} }] });
-            await entries.getByText(/changed/).first().waitFor();
+            source.emit({ event: "member-update", atMs, members: [{ name, address, tags: {} }] });
+            await runUntilShown(page, page.locator(".timeline li").getByText(/changed/));
             equal(await text.count(), 0);
-            await page.clock.fastForward(10_000);
+            await page.clock.runFor(10_000);
             await text.waitFor();
           })
         ),

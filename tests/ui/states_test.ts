@@ -1,12 +1,12 @@
 /** Tests in Chromium what the page shows after Back, a reload, and the loss of the agent. */
 import type { Page } from "playwright-core";
 import { equal, ok } from "../support/assert.ts";
-import { eventually } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
 import { HAS_BROWSER, withBrowser, withPage } from "../../lab/dashboard/browser.ts";
 import { type ExamplePage, withExamplePage } from "../../scripts/example_page.ts";
 
-/** More than the time in which changes share an entry in the browser's history. */
-const APART_MS = 600;
+/** The time after which a change gets its own entry in the browser's history. */
+const APART_MS = 500;
 
 Deno.test({
   name: "dashboard: its address says what it shows, and it says how old its data is",
@@ -102,16 +102,20 @@ async function followAddress(page: Page): Promise<void> {
   // A member with a problem comes first, and has its icon.
   await page.locator(".row .icon.is-warning").first().waitFor();
   equal(await page.locator("[aria-rowindex='2'] .name").innerText(), "worker-nyc-05");
+  // The page's timers run, but its time changes only here. So the typed letters belong together at any speed.
+  const nowMs = await page.evaluate<number>("Date.now()");
+  await page.clock.setFixedTime(nowMs);
   await page.getByRole("gridcell", { name: "worker-nyc-05", exact: true }).click();
-  await page.waitForTimeout(APART_MS);
+  await panel.waitFor();
+  await page.clock.setFixedTime(nowMs + APART_MS);
   await search.pressSequentially("nyc");
   const hash = "#member=worker-nyc-05&status=alive&search=nyc";
-  await eventually(hash, 10_000, () => new URL(page.url()).hash === hash);
+  await eventually(hash, PATIENCE_MS, () => new URL(page.url()).hash === hash);
   await page.reload();
   await panel.waitFor();
   equal(await search.inputValue(), "nyc");
   await page.goBack();
-  await eventually("no search", 10_000, async () => await search.inputValue() === "");
+  await eventually("no search", PATIENCE_MS, async () => await search.inputValue() === "");
   await panel.waitFor();
   await page.goBack();
   await panel.waitFor({ state: "detached" });

@@ -240,8 +240,7 @@ export const FAILED_LINES: readonly CommandLine[] = to(HOSTS.a, [
   ["members", "-status=failed"],
   ["members", "-status=failed", "-detailed"],
   ["members", "-name=c", "-format=json"],
-  ["reachability"],
-  { args: ["reachability", "-verbose"], unordered: true },
+
   ["force-leave", "c"],
   ["members", "-status=left"],
   ["members", "-status=left", "-format=json"],
@@ -252,7 +251,7 @@ export const FAILED_LINES: readonly CommandLine[] = to(HOSTS.a, [
   { args: ["members", "-status=left|failed"], unordered: true },
 ]);
 
-/** Events, queries and keys in a cluster without encryption. `a` responds to the query `load`. */
+/** Events, keys, and queries that are refused, in a cluster without encryption. `a` responds to the query `load`. */
 export const QUESTION_LINES: readonly CommandLine[] = to(HOSTS.a, [
   ["event", "deploy", "abc"],
   ["event", "-coalesce=false", "deploy", "-"],
@@ -261,10 +260,28 @@ export const QUESTION_LINES: readonly CommandLine[] = to(HOSTS.a, [
   ["event", 'n"\u00e9', "\u{1f600}"],
   ["event", "large", "x".repeat(600)],
   ["event", "large", "x".repeat(500)],
+
+  ["query", "_serf_ping", "x"],
+
+  ["query", "_serf_x"],
+  ["query", "large", "x".repeat(1100)],
+  ["query", "-format=xml", "x"],
+  ["query", "-rpc-auth=x", "x"],
+
+  { args: ["keys", "-list"], unordered: true },
+  { args: ["keys", "-install=AAECAwQFBgcICQoLDA0ODw=="], unordered: true },
+  { args: ["keys", "-use=zork"], unordered: true },
+  { args: ["keys", "-remove=AAEC"], unordered: true },
+  ["keys", "-install=!"],
+]);
+
+/** Queries in the same cluster. They print what arrives before their timeout, so only the full tier compares them. */
+export const TIMED_LINES: readonly CommandLine[] = to(HOSTS.a, [
   { args: ["query", SHORT, "load"], unordered: true },
   { args: ["query", SHORT, "load", "payload"], unordered: true },
   { args: ["query", SHORT, "-relay-factor=1", "load"], unordered: true },
   ["query", SHORT, "-no-ack", "load"],
+  ["query", "-timeout=0", "-format=json", "-node=zork", "load"],
   ["query", SHORT, "-no-ack", "-format=json", "load"],
   ["query", SHORT, "-format=json", "-node=a", "load"],
   ["query", SHORT, "-format=json", "-node=zork", "load"],
@@ -277,21 +294,16 @@ export const QUESTION_LINES: readonly CommandLine[] = to(HOSTS.a, [
   ["query", "-timeout=-1s", "load"],
   { args: ["query", "_serf_ping"], unordered: true },
   { args: ["query", SHORT, "_serf_ping", ""], unordered: true },
-  ["query", "_serf_ping", "x"],
   { args: ["query", SHORT, "load", ""], unordered: true },
-  ["query", "-timeout=0", "-format=json", "-node=zork", "load"],
   ["query", "-timeout=1ns", "-no-ack", "load"],
-  ["query", "_serf_x"],
-  ["query", "large", "x".repeat(1100)],
-  ["query", "-format=xml", "x"],
-  ["query", "-rpc-auth=x", "x"],
   ["reachability"],
   { args: ["reachability", "-verbose", "ignored"], unordered: true },
-  { args: ["keys", "-list"], unordered: true },
-  { args: ["keys", "-install=AAECAwQFBgcICQoLDA0ODw=="], unordered: true },
-  { args: ["keys", "-use=zork"], unordered: true },
-  { args: ["keys", "-remove=AAEC"], unordered: true },
-  ["keys", "-install=!"],
+]);
+
+/** The same, after `c` was killed. */
+export const TIMED_FAILED_LINES: readonly CommandLine[] = to(HOSTS.a, [
+  ["reachability"],
+  { args: ["reachability", "-verbose"], unordered: true },
 ]);
 
 /** The key of the encrypted agent, and a second key. */

@@ -1,6 +1,5 @@
 /** Runs each command line with both programs in both clusters, and compares the output. */
 import { type CommandResult, runCommand } from "../../../lab/agents.ts";
-import { lastingDifference } from "./attempts.ts";
 import { type Programs, undone } from "./differences.ts";
 
 /** One command line and its options. */
@@ -12,7 +11,6 @@ export interface CommandLine {
   readonly unordered?: boolean;
 }
 
-const LIMIT_MS = 20_000;
 /** The networks of the two clusters. The command lines are written with the addresses of the other program's cluster. */
 const THEIR_NET = "127.0.30.", OUR_NET = "127.0.31.";
 
@@ -50,7 +48,7 @@ export class CommandParity {
   async compare(lines: readonly CommandLine[]): Promise<void> {
     for (const line of lines) {
       this.#compared++;
-      const difference = await lastingDifference(() => this.#differenceOf(line));
+      const difference = await this.#differenceOf(line);
       if (difference !== undefined) this.#failures.push(difference);
     }
   }
@@ -88,7 +86,7 @@ export class CommandParity {
   ): Promise<string[]> {
     const shown = [];
     for (const program of [this.programs.theirs, this.programs.ours]) {
-      const result = await runCommand(program, where.args, { env: where.env, timeoutMs: LIMIT_MS });
+      const result = await runCommand(program, where.args, { env: where.env });
       shown.push(await this.#comparable(result, line));
     }
     return shown;

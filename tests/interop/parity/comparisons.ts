@@ -1,8 +1,7 @@
 /** Compares our program with another one, which is HashiCorp's or the released version of ours. */
 import { deepEqual, ok } from "../../support/assert.ts";
-import { runCommand } from "../../../lab/agents.ts";
-import { lastingDifference } from "./attempts.ts";
-import { isFailed, rttIsKnown, withClusters } from "./clusters.ts";
+import { runCommand, type RunningAgent } from "../../../lab/agents.ts";
+import { type Begin, lists, PATIENT_PROFILE, rttIsKnown, withClusters } from "./clusters.ts";
 import * as lines from "./command_lines.ts";
 import { type CommandLine, CommandParity } from "./command_runner.ts";
 import type { Programs } from "./differences.ts";
@@ -24,7 +23,7 @@ export const COMMANDS: readonly (readonly [what: string, lineCount: number, comp
     compareMembership,
   ],
   [
-    "event, query, reachability and keys in a cluster",
+    "event, keys and refused queries in a cluster",
     lines.QUESTION_LINES.length + lines.KEY_LINES.length,
     compareQuestions,
   ],
@@ -58,25 +57,55 @@ function compareMembership(programs: Programs): Promise<void> {
   return withClusters(programs, async (begin) => {
     const a = await begin("a", lines.HOSTS.a, "-tag=role=web", "-tag=old=1");
     await begin(lines.ODD_NAME, lines.HOSTS.b, "-tag=role=db", `-join=${lines.HOSTS.a}`);
+    await Promise.all(a.map((agent) => lists(theirs, agent, lines.ODD_NAME, "alive")));
     await Promise.all(a.map((agent) => rttIsKnown(theirs, agent)));
     const parity = new CommandParity(programs);
     await parity.compare(lines.CLUSTER_LINES);
-    const c = await begin("c", lines.HOSTS.c, `-join=${lines.HOSTS.a}`);
-    await Promise.all(c.map((agent) => agent.kill()));
-    await Promise.all(a.map((agent) => isFailed(theirs, agent, "c")));
+    await addFailedMember(theirs, begin, a);
     await parity.compare(lines.FAILED_LINES);
     parity.finish();
   });
 }
 
+/** Starts and kills the member `c`. @param a the agents that must notice both. */
+async function addFailedMember(theirs: string, begin: Begin, a: readonly RunningAgent[]): Promise<void> {
+  const c = await begin("c", lines.HOSTS.c, `-join=${lines.HOSTS.a}`);
+  await Promise.all(a.map((agent) => lists(theirs, agent, "c", "alive")));
+  await Promise.all(c.map((agent) => agent.kill()));
+  await Promise.all(a.map((agent) => lists(theirs, agent, "c", "failed")));
+}
+
+/** Starts two members, of which the first responds to the query `load`. @returns the agents of the first. */
+async function beginResponder(theirs: string, begin: Begin, ...args: string[]): Promise<RunningAgent[]> {
+  const a = await begin(
+    "a",
+    lines.HOSTS.a,
+    "-tag=role=web",
+    "-event-handler=query:load=echo up; echo",
+    ...args,
+  );
+  await begin(lines.ODD_NAME, lines.HOSTS.b, "-tag=role=db", `-join=${lines.HOSTS.a}`, ...args);
+  await Promise.all(a.map((agent) => lists(theirs, agent, lines.ODD_NAME, "alive")));
+  return a;
+}
+
 function compareQuestions(programs: Programs): Promise<void> {
   return withClusters(programs, async (begin) => {
-    const handler = "-event-handler=query:load=echo up; echo";
-    await begin("a", lines.HOSTS.a, "-tag=role=web", handler);
-    await begin(lines.ODD_NAME, lines.HOSTS.b, "-tag=role=db", `-join=${lines.HOSTS.a}`);
-    await begin("k", lines.HOSTS.keyed, `-encrypt=${lines.KEY}`);
+    await beginResponder(programs.theirs, begin, PATIENT_PROFILE);
+    await begin("k", lines.HOSTS.keyed, `-encrypt=${lines.KEY}`, PATIENT_PROFILE);
     const parity = new CommandParity(programs);
     await parity.compare([...lines.QUESTION_LINES, ...lines.KEY_LINES]);
+    parity.finish();
+  });
+}
+
+/** Compares the queries that print what arrives before their timeout. Only for the full tier. */
+export function compareTimedQueries(programs: Programs): Promise<void> {
+  return withClusters(programs, async (begin) => {
+    const a = await beginResponder(programs.theirs, begin), parity = new CommandParity(programs);
+    await parity.compare(lines.TIMED_LINES);
+    await addFailedMember(programs.theirs, begin, a);
+    await parity.compare(lines.TIMED_FAILED_LINES);
     parity.finish();
   });
 }
@@ -119,7 +148,7 @@ export async function compareStarts(
   const work = async () => {
     for (let index = next++; index < cases.length; index = next++) {
       const host = `127.0.40.${firstHost + index}`;
-      const difference = await lastingDifference(() => differenceOf(programs, host, cases[index]!));
+      const difference = await differenceOf(programs, host, cases[index]!);
       if (difference !== undefined) differences.push(difference);
     }
   };

@@ -1,6 +1,7 @@
 /** Plays an RPC conversation with a running agent, and records the agent's replies. */
 import { decode, encode } from "@msgpack/msgpack";
 import { FrameDecoder } from "../../../lib/rpc/frame_decoder.ts";
+import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
 
 /** One step of the client. */
 export type Step =
@@ -9,7 +10,9 @@ export type Step =
   /** Sends these bytes. */
   | { readonly bytes: Uint8Array }
   /** Waits until the recorded replies contain this text this many times. */
-  | { readonly until: string; readonly times?: number };
+  | { readonly until: string; readonly times?: number }
+  /** Waits until the agent closes the connection. */
+  | "closed";
 
 /** All steps of the client. */
 export interface Conversation {
@@ -23,41 +26,36 @@ export interface Conversation {
 
 /**
  * The agent's replies by sequence number. Each text has a header and its body. `(closed)` means that the agent closed
- * the connection, `(silence)` that an expected reply did not come.
+ * the connection.
  */
 export type Transcript = readonly string[];
 
 /** An ack or a response to a query. */
 const REPLY = /"Type":"(?:ack|response)"\}$/;
-const LIMIT_MS = 6_000;
-/** The recording ends after a pause of this length, by default. */
-export const QUIET_MS = 80;
+/** The sequence number of the request that ends each conversation. An agent answers requests in their order. */
+const LAST_SEQ = 424_242;
 /** The maximum size of a reply in bytes. */
 const VALUE_BYTES_MAX = 1 << 20;
 
 /** @param address `host:port`. */
-export async function play(
-  address: string,
-  conversation: Conversation,
-  quietMs: number = QUIET_MS,
-): Promise<Transcript> {
+export async function play(address: string, { name, steps, logLines }: Conversation): Promise<Transcript> {
   const [hostname, port] = address.split(":");
   const line = new Connection(await Deno.connect({ hostname: hostname!, port: Number(port) }));
-  let seq = 0, isHeard = true;
-  for (const step of conversation.steps) {
-    if (!isHeard) break;
-    if ("bytes" in step) await line.send(step.bytes);
-    else if ("until" in step) isHeard = await line.until(step.until, step.times ?? 1);
-    else {
-      const [command, body] = step;
-      const number = ++seq;
-      await line.send(encode({ Command: command, Seq: number }));
-      if (body !== undefined) await line.send(encode(body));
-      isHeard = await line.until(`"Seq":${number}}`, 1);
+  try {
+    let seq = 0;
+    for (const step of steps) {
+      if (step === "closed") await line.closed();
+      else if ("bytes" in step) await line.send(step.bytes);
+      else if ("until" in step) await line.receive(step.until, step.times ?? 1);
+      else await line.ask(++seq, ...step);
     }
+    await line.ask(LAST_SEQ, "members");
+  } catch (cause) {
+    throw new Error(`${name}, at ${address}:\n${line.transcript(logLines).join("\n")}`, { cause });
+  } finally {
+    await line.close();
   }
-  const transcript = await line.finish(conversation.logLines, quietMs);
-  return isHeard ? transcript : [...transcript, "(silence)"];
+  return line.transcript(logLines);
 }
 
 /** A connection and its received data. */
@@ -67,7 +65,6 @@ class Connection {
   readonly #values: string[] = [];
   readonly #reading: Promise<void>;
   #hasEnded = false;
-  #onNews = () => {};
 
   constructor(connection: Deno.TcpConn) {
     this.#connection = connection;
@@ -81,36 +78,34 @@ class Connection {
     }
   }
 
-  /** @returns false after a timeout. */
-  async until(text: string, times: number): Promise<boolean> {
-    const end = performance.now() + LIMIT_MS;
-    while (!this.#hasEnded && this.#values.filter((value) => value.includes(text)).length < times) {
-      if (performance.now() > end) return false;
-      await this.#news(100);
-    }
-    return true;
+  /** Sends a request, and waits for its reply or the end of the connection. */
+  async ask(seq: number, command: string, body?: unknown): Promise<void> {
+    await this.send(encode({ Command: command, Seq: seq }));
+    if (body !== undefined) await this.send(encode(body));
+    await this.receive(`"Seq":${seq}}`, 1);
   }
 
-  /** Reads until the agent pauses, and closes the connection. */
-  async finish(logLines: RegExp | undefined, quietMs: number): Promise<Transcript> {
-    for (let before = -1; before !== this.#values.length && !this.#hasEnded;) {
-      before = this.#values.length;
-      await this.#news(quietMs);
-    }
-    const hungUp = this.#hasEnded;
+  /** Also returns at the end of the connection. */
+  async receive(text: string, times: number): Promise<void> {
+    const isThere = () =>
+      this.#hasEnded || this.#values.filter((value) => value.includes(text)).length >= times;
+    await eventually(`${times} times ${text}`, PATIENCE_MS, isThere, 1);
+  }
+
+  async closed(): Promise<void> {
+    await eventually("the agent closes the connection", PATIENCE_MS, () => this.#hasEnded, 1);
+  }
+
+  /** All that came before the reply to the last request. Without that reply, the agent has closed the connection. */
+  transcript(logLines: RegExp | undefined): Transcript {
+    const records = recordsOf(this.#values),
+      end = records.findIndex((record) => record.includes(`"Seq":${LAST_SEQ}}`));
+    return end < 0 ? [...inOrder(records, logLines), "(closed)"] : inOrder(records.slice(0, end), logLines);
+  }
+
+  async close(): Promise<void> {
     this.#connection.close();
     await this.#reading;
-    return [...inOrder(recordsOf(this.#values), logLines), ...(hungUp ? ["(closed)"] : [])];
-  }
-
-  #news(limitMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = setTimeout(resolve, limitMs);
-      this.#onNews = () => {
-        clearTimeout(timer);
-        resolve();
-      };
-    });
   }
 
   async #read(): Promise<void> {
@@ -123,10 +118,8 @@ class Connection {
         const { bytes, start, end } = this.#decoder;
         this.#values.push(text(decode(bytes.subarray(start, end), { useBigInt64: true })));
       }
-      this.#onNews();
     }
     this.#hasEnded = true;
-    this.#onNews();
   }
 }
 

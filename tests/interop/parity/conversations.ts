@@ -1,4 +1,5 @@
 /** The RPC conversations for both agents: those of the golden file, and those that need a running agent. */
+import { encode } from "@msgpack/msgpack";
 import golden from "../../golden/rpc_conversations.json" with { type: "json" };
 import type { Conversation, Step } from "./conversation_player.ts";
 
@@ -56,7 +57,7 @@ const BODIES: readonly Conversation[] = [
   open("event with unknown fields", ["event", { Name: "e", More: { deep: [1, { x: null }] } }], ["members"]),
   open("event beyond the limit", ["event", { Name: "e", Payload: new Uint8Array(600) }], ["members"]),
   open("event beyond the limit once encoded", ["event", { Name: "e", Payload: new Uint8Array(505) }]),
-  open("query with nil", ["query", null], DONE),
+
   open("query with a text for the nodes", ["query", { Name: "q", FilterNodes: "x" }]),
   open("query with a text for the timeout", ["query", { Name: "q", Timeout: "1s" }]),
   open("query with a negative relay factor", ["query", { Name: "q", RelayFactor: -1 }]),
@@ -65,7 +66,10 @@ const BODIES: readonly Conversation[] = [
   open("join with a number", ["join", { Existing: [1] }]),
   open("force-leave with nil", ["force-leave", null]),
   open("force-leave with a list", ["force-leave", { Node: ["x"] }]),
-  open("tags with a list", ["tags", { Tags: ["a"] }]),
+  // No step waits for the reply, because HashiCorp's agent sends none.
+  open("tags with a list", { bytes: encode({ Command: "tags", Seq: 2 }) }, {
+    bytes: encode({ Tags: ["a"] }),
+  }),
   open("tags with a number for a value", ["tags", { Tags: { a: 1 } }]),
   open("tags with a text to delete", ["tags", { DeleteTags: "a" }]),
   open("members-filtered with a text for the tags", ["members-filtered", { Tags: "role" }]),
@@ -134,6 +138,8 @@ function keyed(name: string, ...steps: Step[]): Conversation {
 
 const EVENT: Step = ["event", { Name: "deploy", Payload: bytes(1, 2) }];
 
+const NO_LINE = /^$/;
+
 const STREAMS: readonly Conversation[] = [
   open("stream of user events", ["stream", { Type: "user" }], EVENT, ["event", { Name: "" }], {
     until: '"Event":"user"',
@@ -142,34 +148,7 @@ const STREAMS: readonly Conversation[] = [
   open("stream of one user event", ["stream", { Type: "user:deploy" }], ["event", { Name: "other" }], EVENT, {
     until: '"Event":"user"',
   }),
-  open(
-    "stream of coalesced user events: the last counts",
-    ["stream", { Type: "user" }],
-    ["event", {
-      Name: "c",
-      Payload: bytes(1),
-      Coalesce: true,
-    }],
-    ["event", { Name: "c", Payload: bytes(2), Coalesce: true }],
-    { until: '"Event":"user"' },
-  ),
-  open(
-    "stream of an update",
-    ["stream", { Type: "member-update" }],
-    ["tags", { Tags: { s: "1" } }],
-    {
-      until: "member-update",
-    },
-    ["stop", { Stop: 2 }],
-    ["tags", { DeleteTags: ["s"] }],
-  ),
-  open("stream of queries", ["stream", { Type: "query" }], query("q", { Payload: bytes(3) }), {
-    until: '"Event":"query"',
-  }, DONE),
-  open("stream of one query", ["stream", { Type: "query:load" }], query("other"), query("load"), {
-    until: '"Type":"done"',
-    times: 2,
-  }),
+
   open("two streams", ["stream", { Type: "user" }], ["stream", { Type: "*" }], EVENT, {
     until: '"Event":"user"',
     times: 2,
@@ -187,15 +166,18 @@ const STREAMS: readonly Conversation[] = [
   open("Serf's own queries are not streamed", ["stream", { Type: "query,user" }], ["list-keys"], EVENT, {
     until: '"Event":"user"',
   }),
-  open("stop of a query does nothing", query("q"), ["stop", { Stop: 2 }], DONE),
-  logged("monitor", ["monitor", { LogLevel: "info" }], ["force-leave", { Node: "moni" }], { until: "moni" }),
-  logged("monitor of warnings", ["monitor", { LogLevel: "Warn" }], ["event", {
+
+  logged("monitor", /node: moni/, ["monitor", { LogLevel: "info" }], ["force-leave", { Node: "moni" }], {
+    until: "moni",
+  }),
+  logged("monitor of warnings", /failed to send user event/i, ["monitor", { LogLevel: "Warn" }], ["event", {
     Name: "e",
     Payload: new Uint8Array(600),
-  }], ["members"]),
-  logged("second monitor", ["monitor", { LogLevel: "ERR" }], ["monitor", { LogLevel: "INFO" }]),
+  }], { until: "ailed to send user event" }),
+  logged("second monitor", NO_LINE, ["monitor", { LogLevel: "ERR" }], ["monitor", { LogLevel: "INFO" }]),
   logged(
     "monitor, stop, monitor",
+    /node: unheard/,
     ["monitor", { LogLevel: "info" }],
     ["stop", { Stop: 2 }],
     ["force-leave", {
@@ -204,18 +186,36 @@ const STREAMS: readonly Conversation[] = [
     ["monitor", { LogLevel: "info" }],
     { until: "unheard" },
   ),
-  logged("monitor of ERROR", ["monitor", { LogLevel: "ERROR" }], ["monitor", { LogLevel: "trace" }]),
+  logged("monitor of ERROR", NO_LINE, ["monitor", { LogLevel: "ERROR" }], ["monitor", { LogLevel: "trace" }]),
 ];
 
 /** The log also has lines of earlier conversations, so only lines about one subject count. */
-function logged(name: string, ...steps: Step[]): Conversation {
-  return {
-    ...open(name, ...steps),
-    logLines: /Force leaving node: (moni|unheard)|Failed to send user event/i,
-  };
+function logged(name: string, logLines: RegExp, ...steps: Step[]): Conversation {
+  return { ...open(name, ...steps), logLines };
 }
 
-const QUERIES: readonly Conversation[] = [
+/** Conversations whose replies depend on what happens before a timeout. Only the full tier compares them. */
+export const TIMED_CONVERSATIONS: readonly Conversation[] = [
+  open(
+    "stream of coalesced user events: the last counts",
+    ["stream", { Type: "user" }],
+    ["event", {
+      Name: "c",
+      Payload: bytes(1),
+      Coalesce: true,
+    }],
+    ["event", { Name: "c", Payload: bytes(2), Coalesce: true }],
+    { until: '"Event":"user"' },
+  ),
+  open("query with nil", ["query", null], DONE),
+  open("stream of queries", ["stream", { Type: "query" }], query("q", { Payload: bytes(3) }), {
+    until: '"Event":"query"',
+  }, DONE),
+  open("stream of one query", ["stream", { Type: "query:load" }], query("other"), query("load"), {
+    until: '"Type":"done"',
+    times: 2,
+  }),
+  open("stop of a query does nothing", query("q"), ["stop", { Stop: 2 }], DONE),
   open("query", query("load"), DONE),
   open("query without acks", query("load", { RequestAck: false }), DONE),
   open("query without responses", query("nothing"), DONE),
@@ -227,7 +227,7 @@ const QUERIES: readonly Conversation[] = [
   open("query with a timeout in the past", query("load", { Timeout: -1 }), DONE),
   open("query beyond the limit", query("q", { Payload: new Uint8Array(1100) }), ["members"]),
   open("query of a ping", query("_serf_ping"), DONE),
-  open("query of a ping with an empty payload", query("_serf_ping", { Payload: bytes() }), { until: "Seq" }),
+  open("query of a ping with an empty payload", query("_serf_ping", { Payload: bytes() }), DONE),
   open("query of a ping with a payload", query("_serf_ping", { Payload: bytes(1) }), ["members"]),
   open("query with a name of Serf's", query("_serf_conflict"), ["members"]),
   open("two queries at once", query("load"), query("nothing"), { until: '"Type":"done"', times: 2 }),
@@ -304,15 +304,27 @@ const AUTH: readonly Conversation[] = [
     "members",
   ]),
   open("auth where no key is set", ["auth", { AuthKey: "" }], ["auth", { AuthKey: "x" }], ["members"]),
-  locked("leave, the last of all", ["auth", { AuthKey: TOKEN }], ["leave"]),
+  locked("leave, the last of all", ["auth", { AuthKey: TOKEN }], ["leave"], "closed"),
 ];
 
-/** All conversations, in this order, because the last one ends its agent. */
+/**
+ * The other conversations. Events that are coalesced come seconds later, so each stream ends before a conversation causes
+ * such an event of its type. The last conversation ends its agent.
+ */
 export const CONVERSATIONS: readonly Conversation[] = [
+  ...STREAMS,
   ...GOLDEN,
+  open(
+    "stream of an update",
+    ["stream", { Type: "member-update" }],
+    ["tags", { Tags: { s: "1" } }],
+    {
+      until: "member-update",
+    },
+    ["stop", { Stop: 2 }],
+    ["tags", { DeleteTags: ["s"] }],
+  ),
   ...BODIES,
   ...VERBS,
-  ...STREAMS,
-  ...QUERIES,
   ...AUTH,
 ];

@@ -1,10 +1,16 @@
 /** Plays the same RPC conversations with agents of both programs, and compares the replies. */
 import { ok } from "../../support/assert.ts";
-import { type AgentSpec, type RunningAgent, withPeers } from "../../../lab/agents.ts";
-import { lastingDifference } from "./attempts.ts";
-import { type Conversation, play, QUIET_MS } from "./conversation_player.ts";
-import { CONVERSATIONS, KEY, TOKEN } from "./conversations.ts";
+import {
+  type AgentSpec,
+  eventually,
+  PATIENCE_MS,
+  type RunningAgent,
+  withPeers,
+} from "../../../lab/agents.ts";
+import { type Conversation, play } from "./conversation_player.ts";
+import { KEY, TOKEN } from "./conversations.ts";
 import { type Programs, undone } from "./differences.ts";
+import { PATIENT_PROFILE } from "./clusters.ts";
 
 /** The agents' addresses. Those of HashiCorp's agents are also in the golden file. */
 const LAST_BYTES = { open: 4, locked: 5, keyed: 6 } as const;
@@ -14,27 +20,21 @@ const PORT = 46305;
 /** @param onPurpose the names of the conversations that must differ, and the reasons. */
 export function compareConversations(
   programs: Programs,
+  conversations: readonly Conversation[],
   onPurpose: Readonly<Record<string, string>>,
 ): Promise<void> {
   const { ours, theirs } = programs;
   return withPeers(async (start) => {
     await Promise.all([begin(start, theirs, THEIR_NET), begin(start, ours, OUR_NET)]);
     const failures: string[] = [];
-    for (const conversation of CONVERSATIONS) {
-      if (conversation.name in onPurpose) {
-        const difference = await differenceOf(programs, conversation, QUIET_MS);
-        if (difference === undefined) failures.push(`${conversation.name} differs no more`);
-        continue;
-      }
-      // Each attempt waits longer for late replies.
-      const difference = await lastingDifference((n) =>
-        differenceOf(programs, conversation, QUIET_MS * 5 ** n)
-      );
-      if (difference !== undefined) failures.push(difference);
+    for (const conversation of conversations) {
+      const difference = await differenceOf(programs, conversation);
+      if (conversation.name in onPurpose === (difference !== undefined)) continue;
+      failures.push(difference ?? `${conversation.name} differs no more`);
     }
     ok(
       failures.length === 0,
-      `${failures.length} of ${CONVERSATIONS.length}:\n${failures.join("\n=====\n")}`,
+      `${failures.length} of ${conversations.length}:\n${failures.join("\n=====\n")}`,
     );
   });
 }
@@ -51,11 +51,11 @@ async function begin(
     locked: [`-config-file=${config}`],
     keyed: [`-encrypt=${KEY}`],
   };
-  await Promise.all(
+  const agents = await Promise.all(
     Object.entries(LAST_BYTES).map(([agent, lastByte]) => {
       const host = `${net}.${lastByte}`;
       const args = [
-        "-profile=local",
+        PATIENT_PROFILE,
         "-tag=role=web",
         `-bind=${host}:${PORT}`,
         ...extra[agent as keyof typeof extra],
@@ -64,15 +64,18 @@ async function begin(
     }),
   );
   await Deno.remove(config);
+  // A stream that began earlier would get this event.
+  await eventually("the agents have reported their own joins", PATIENCE_MS, () => {
+    return agents.every(({ output }) => output.includes("Received event: member-join"));
+  });
 }
 
 async function differenceOf(
   { differences }: Programs,
   conversation: Conversation,
-  quietMs: number,
 ): Promise<string | undefined> {
   const [theirs, ours] = await Promise.all([THEIR_NET, OUR_NET].map(async (net) => {
-    const transcript = await play(`${net}.${LAST_BYTES[conversation.agent]}:7373`, conversation, quietMs);
+    const transcript = await play(`${net}.${LAST_BYTES[conversation.agent]}:7373`, conversation);
     return transcript.map((record) => undone(record, differences.records)).filter((record) => record !== "")
       .join("\n");
   }));

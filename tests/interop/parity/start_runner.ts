@@ -1,12 +1,14 @@
 /** Runs `serf agent` with both programs, and compares the output, the exit codes and the files. */
-import { sleep } from "../../../lab/agents.ts";
 import { RunningChild } from "../../support/running_child.ts";
 import { type Programs, undone } from "./differences.ts";
+import { untilIdle } from "../../support/threads.ts";
 
 /** One step after the start of an agent. */
 export type Step =
   | { readonly signal: Deno.Signal }
-  | { readonly waitMs: number }
+  /** Waits until the agent has done what the steps before have caused. */
+  | "idle"
+  | { readonly run: () => Promise<void> }
   /** Waits until the output has this text. */
   | { readonly until: string }
   | { readonly write: string; readonly text: string }
@@ -37,9 +39,6 @@ type Outcomes = Readonly<Record<"theirs" | "ours", AgentOutcome>>;
 
 const READY_TEXT = "Log data will now stream in";
 const END_TEXT = "agent: shutdown complete";
-/** The agent handles signals shortly after its log begins. */
-const READY_MS = 300;
-const LIMIT_MS = 20_000;
 
 /** Runs the same agent twice, the other program's first. */
 export async function runBoth(
@@ -90,7 +89,7 @@ export async function runAgentCase(
     if (agentCase.peer) {
       const args = ["agent", "-node=peer", `-bind=${peerHost}:7946`, `-rpc-addr=${peerHost}:7373`];
       peer = new RunningChild(theirs, args, directory);
-      await peer.until(READY_TEXT, LIMIT_MS);
+      await peer.until(READY_TEXT);
     }
     const child = new RunningChild(programs[whose], ["agent", ...agentCase.args.map(fill)], directory);
     const code = await lead(
@@ -115,13 +114,14 @@ async function lead(
   steps: readonly Step[],
   act: (step: Step) => Promise<void>,
 ): Promise<number> {
-  const isRunning = await child.until(READY_TEXT, LIMIT_MS);
+  const isRunning = await child.until(READY_TEXT);
   if (isRunning) {
-    await sleep(READY_MS);
+    // HashiCorp's agent begins to handle signals after its log has begun.
+    await untilIdle(child.pid);
     for (const step of steps) await act(step);
     if (!child.stdout.includes(END_TEXT)) child.signal("SIGTERM");
   }
-  return await child.ended(LIMIT_MS);
+  return await child.ended();
 }
 
 async function act(
@@ -132,15 +132,16 @@ async function act(
   host: string,
   fill: (text: string) => string,
 ): Promise<void> {
-  if ("signal" in step) child.signal(step.signal);
-  else if ("waitMs" in step) await sleep(step.waitMs);
-  else if ("until" in step) await child.until(step.until, LIMIT_MS);
+  if (step === "idle") await untilIdle(child.pid);
+  else if ("run" in step) await step.run();
+  else if ("signal" in step) child.signal(step.signal);
+  else if ("until" in step) await child.until(step.until);
   else if ("write" in step) await writePrivately(`${directory}/${step.write}`, fill(step.text));
   else if ("remove" in step) await Deno.remove(`${directory}/${step.remove}`);
   else {
     const [command, ...args] = step.cli.map(fill);
     const cli = new RunningChild(theirs, [command!, `-rpc-addr=${host}:7373`, ...args], directory);
-    await cli.ended(LIMIT_MS);
+    await cli.ended();
   }
 }
 

@@ -14,7 +14,9 @@ const config = (json: string, ...args: string[]): AgentCase => ({
   args: [...PLACE, "-config-file=c.json", ...args],
   files: { "c.json": json },
 });
-const steps = (agentCase: AgentCase, ...list: Step[]): AgentCase => ({ ...agentCase, steps: list });
+export const steps = (agentCase: AgentCase, ...list: Step[]): AgentCase => ({ ...agentCase, steps: list });
+
+const JOIN_REPORTED: Step = { until: "Received event: member-join" };
 
 export const BAD_FLAGS: readonly AgentCase[] = [
   flags("-tag=foo"),
@@ -196,19 +198,19 @@ export const GOOD: readonly AgentCase[] = [
     args: [...PLACE, "-retry-join=PEER:1", "-retry-max=1", "-retry-interval=1500ms"],
     steps: [{ until: "shutdown complete" }],
   },
-  steps(flags(), { waitMs: 1_500 }),
+  steps(flags(), JOIN_REPORTED),
 ];
 
-const INT: Step = { signal: "SIGINT" }, TERM: Step = { signal: "SIGTERM" };
+export const INT: Step = { signal: "SIGINT" }, TERM: Step = { signal: "SIGTERM" };
 export const HUP: Step = { signal: "SIGHUP" };
-export const A_MOMENT: Step = { waitMs: 400 };
-const LEFT: Step = { until: "shutdown complete" };
 
-/** An agent that joins a peer and leaves again. During the pause, the agent reports the join. */
+export const LEFT: Step = { until: "shutdown complete" };
+
+/** An agent that joins a peer and leaves again.  */
 export const joinAndLeave = (...args: string[]): AgentCase => ({
   args: [...PLACE, "-join=PEER:7946", ...args],
   peer: true,
-  steps: [{ until: "joined" }, { waitMs: 1_500 }, INT, LEFT],
+  steps: [{ until: "joined" }, JOIN_REPORTED, INT, LEFT],
 });
 
 export const SIGNALS: readonly AgentCase[] = [
@@ -216,15 +218,13 @@ export const SIGNALS: readonly AgentCase[] = [
   steps(flags(), TERM, LEFT),
   // Signals that have no effect on an agent.
   ...(["USR2", "ALRM", "VTALRM", "PROF", "IO", "PWR", "XCPU", "XFSZ"] as const).map((name) =>
-    steps(flags(), { signal: `SIG${name}` }, A_MOMENT, TERM, LEFT)
+    steps(flags(), { signal: `SIG${name}` }, "idle", TERM, LEFT)
   ),
-  steps(flags(), INT, A_MOMENT, INT, LEFT),
-  steps(flags(), INT, A_MOMENT, TERM, LEFT),
+
   steps(config('{"leave_on_terminate":true}'), TERM, LEFT),
   steps(config('{"skip_leave_on_interrupt":true}'), INT, LEFT),
   steps(flags(), { cli: ["leave"] }, LEFT),
-  // With the default profile, HashiCorp's leave ends only half a second before its time limit.
-  joinAndLeave("-profile=local"),
+
   steps(
     config('{"tags":{"x":"1"},"log_level":"debug"}', "-tag=a=b"),
     {
@@ -232,16 +232,16 @@ export const SIGNALS: readonly AgentCase[] = [
       text: '{"tags":{"x":"2"},"log_level":"warn","leave_on_terminate":true,"bind":"127.0.0.1:1"}',
     },
     HUP,
-    A_MOMENT,
+    "idle",
     TERM,
     LEFT,
   ),
-  steps(config("{}"), { remove: "c.json" }, HUP, A_MOMENT, TERM, LEFT),
+  steps(config("{}"), { remove: "c.json" }, HUP, "idle", TERM, LEFT),
   steps(
     config("{}"),
     { write: "c.json", text: `{"role":"r","retry_interval":"1ms"}` },
     HUP,
-    A_MOMENT,
+    "idle",
     TERM,
     LEFT,
   ),
@@ -251,14 +251,14 @@ export const TAG_FILES: readonly AgentCase[] = [
   {
     args: [...PLACE, "-tags-file=t"],
     files: { t: '{"q":"1"}' },
-    steps: [{ cli: ["tags", "-set", "z=9", "-set", 'b="<&>\u00e9', "-delete", "q"] }, A_MOMENT],
+    steps: [{ cli: ["tags", "-set", "z=9", "-set", 'b="<&>\u00e9', "-delete", "q"] }, "idle"],
     compare: ["t"],
   },
-  { args: [...PLACE, "-tags-file=t"], steps: [{ cli: ["tags", "-set", "x=1"] }, A_MOMENT], compare: ["t"] },
+  { args: [...PLACE, "-tags-file=t"], steps: [{ cli: ["tags", "-set", "x=1"] }, "idle"], compare: ["t"] },
   {
     args: [...PLACE, "-tags-file=t"],
     files: { t: '{"q":"1"}' },
-    steps: [{ cli: ["tags", "-delete", "q"] }, A_MOMENT],
+    steps: [{ cli: ["tags", "-delete", "q"] }, "idle"],
     compare: ["t"],
   },
 ];

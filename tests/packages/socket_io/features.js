@@ -10,7 +10,7 @@ import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
 import { createAdapter } from "./adapter.js";
 
-const LIMIT_MS = 30_000;
+const LIMIT_MS = 60_000;
 const HOST = "127.20.77.9";
 const errors = [], clients = [];
 

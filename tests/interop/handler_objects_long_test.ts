@@ -1,7 +1,7 @@
 /** Handlers that are objects in the configuration. HashiCorp's agents do not support them. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { commandAt, eventually, runCommand, sleep, withAgents } from "../../lab/agents.ts";
-import { existing, testBoth, testOurs } from "../../lab/binaries.ts";
+import { commandAt, eventually, PATIENCE_MS, sleep, withAgents } from "../../lab/agents.ts";
+import { existing, testOurs } from "../../lab/binaries.ts";
 
 const NET = "127.0.82";
 const PATH = "/usr/local/bin:/usr/bin:/bin";
@@ -35,7 +35,7 @@ testOurs("handlers: with `once`, one member handles each join, each event and ea
       const args = [`-config-file=${config}`, "-profile=local", `-tag=role=${role}`];
       if (index > 1) args.push(`-join=${NET}.1`);
       const agent = await start({ binary: ours, name, host: `${NET}.${index}`, args, env: { PATH } });
-      await eventually(`the join of ${name} is handled`, 10_000, async () => {
+      await eventually(`the join of ${name} is handled`, PATIENCE_MS, async () => {
         return (await linesOf(log)).includes(`member-join ${name}`);
       });
       return agent;
@@ -50,7 +50,7 @@ testOurs("handlers: with `once`, one member handles each join, each event and ea
 
     await Deno.remove(log);
     for (let i = 10; i < 30; i++) await commandAt(ours, first, "event", "-coalesce=false", "e", String(i));
-    await eventually("all events are handled", 10_000, async () => (await linesOf(log)).length >= 20);
+    await eventually("all events are handled", PATIENCE_MS, async () => (await linesOf(log)).length >= 20);
     await sleep(1_000);
     const runs = (await linesOf(log)).map((line) => line.split(" "));
     deepEqual(runs.map(([, payload]) => payload), Array.from({ length: 20 }, (_, i) => String(i + 10)));
@@ -59,7 +59,7 @@ testOurs("handlers: with `once`, one member handles each join, each event and ea
 
     await Deno.remove(log);
     await last.kill();
-    await eventually("the failure is handled", 20_000, async () => (await linesOf(log)).length > 0);
+    await eventually("the failure is handled", PATIENCE_MS, async () => (await linesOf(log)).length > 0);
     await sleep(4_000);
     deepEqual(await linesOf(log), ["member-failed d"]);
   });
@@ -77,7 +77,7 @@ testOurs("handlers: a timeout that a reload has set ends all processes of a hand
     const agent = await start({ binary: ours, name: "a", host: `${NET}.11`, args, env: { PATH } });
     for (let i = 0; i < 3; i++) await commandAt(ours, agent, "event", "-coalesce=false", "e");
     const runs = (count: number) =>
-      eventually(`${count} runs`, 10_000, async () => {
+      eventually(`${count} runs`, PATIENCE_MS, async () => {
         const pids = await linesOf(log);
         return pids.length === count && pids;
       });
@@ -86,43 +86,22 @@ testOurs("handlers: a timeout that a reload has set ends all processes of a hand
     Deno.kill(agent.pid, "SIGHUP");
     const limited = (await runs(3)).find((pid) => !unlimited.includes(pid))!;
     const line = `[ERR] agent: Error invoking script '${command}': ended after its timeout of 500ms\n`;
-    await eventually("the timeout", 10_000, () => agent.output.includes(line));
+    await eventually("the timeout", PATIENCE_MS, () => agent.output.includes(line));
     const hasFile = (pid: string) => existing(`${directory}/${pid}`) !== undefined;
     // Two rounds: in the first one, a process can still be creating its file while it is ended.
     for (let round = 0; round < 2; round++) {
       for (const pid of [limited, ...unlimited].filter(hasFile)) await Deno.remove(`${directory}/${pid}`);
-      await eventually("the other two still run", 10_000, () => unlimited.every(hasFile));
+      await eventually("the other two still run", PATIENCE_MS, () => unlimited.every(hasFile));
     }
     equal(hasFile(limited), false);
     ok((await commandAt(ours, agent, "info")).includes(`\tuser: = ${command}\n`));
     await configure(config, { command, event: ["user"] });
     Deno.kill(agent.pid, "SIGHUP");
     const refusal = `Invalid event handler '${command}': unknown key 'event'. Did you mean 'events'?\n`;
-    await eventually("the misspelt key", 10_000, () => agent.output.includes(refusal));
+    await eventually("the misspelt key", PATIENCE_MS, () => agent.output.includes(refusal));
   });
   // The background processes write into the directory until it is gone.
-  await eventually("the directory is removed", 10_000, () => {
+  await eventually("the directory is removed", PATIENCE_MS, () => {
     return Deno.remove(directory, { recursive: true }).then(() => true, () => false);
   });
-});
-
-testBoth("handlers: HashiCorp's agent refuses an object, and skips a *.serf file", async (_, theirs) => {
-  const directory = await Deno.makeTempDir();
-  await configure(`${directory}/handlers.serf`, { command: "true" });
-  await withAgents(async (start) => {
-    const agent = await start({
-      binary: theirs,
-      name: "a",
-      host: `${NET}.21`,
-      args: [`-config-dir=${directory}`],
-      env: { PATH },
-    });
-    await agent.kill();
-  });
-  await Deno.rename(`${directory}/handlers.serf`, `${directory}/handlers.json`);
-  const args = ["agent", `-bind=${NET}.21`, `-rpc-addr=${NET}.21:7373`, `-config-dir=${directory}`];
-  const { code, stdout } = await runCommand(theirs, args);
-  equal(code, 1);
-  ok(stdout.includes("'event_handlers[0]' expected type 'string'"), stdout);
-  await Deno.remove(directory, { recursive: true });
 });

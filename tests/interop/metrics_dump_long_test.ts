@@ -1,12 +1,11 @@
 /** SIGUSR1: both agents print the metrics of the complete intervals to standard error, in the same format. */
 import { deepEqual, ok } from "../support/assert.ts";
-import { eventually, sleep } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, sleep } from "../../lab/agents.ts";
 import { isScript, testBoth } from "../../lab/binaries.ts";
 import { RunningChild } from "../support/running_child.ts";
 
 /** A little longer than the agents' interval of ten seconds. */
 const INTERVAL_MS = 10_500;
-const LIMIT_MS = 20_000;
 /** Metrics of the Go runtime. */
 const OF_GO = /runtime\.(free_count|malloc_count|heap_objects|total_gc_pause_ns|total_gc_runs|gc_pause_ns)'/;
 /** Metrics that depend on timing, so that one of the agents can lack them in these intervals. */
@@ -38,14 +37,14 @@ testBoth("metrics: both agents print the same names at SIGUSR1, in the same form
     agents[1]!.signal(isScript(ours) ? "SIGUSR2" : "SIGUSR1");
   };
   try {
-    for (const agent of agents) await agent.until("Log data will now stream in", LIMIT_MS);
+    for (const agent of agents) await agent.until("Log data will now stream in");
     signalBoth(); // The agents handle this signal from their start.
     await sleep(INTERVAL_MS);
     deepEqual(agents.map(({ stderr }) => stderr), ["", ""], "no interval was over");
     signalBoth();
     // Nothing marks the end of the output, so it counts as complete when it has not grown for a second.
     let before = "";
-    await eventually("both have printed their metrics", LIMIT_MS, () => {
+    await eventually("both have printed their metrics", PATIENCE_MS, () => {
       const outputs = agents.map(({ stderr }) => stderr), hasGrown = outputs.join() !== before;
       before = outputs.join();
       return !hasGrown && !outputs.includes("");

@@ -4,6 +4,7 @@ import {
   type AgentSpec,
   eventually,
   membersOf,
+  PATIENCE_MS,
   runCommand,
   type RunningAgent,
   withAgents,
@@ -63,7 +64,7 @@ class Cluster {
 
   /** Waits until all agents list all of these members as alive. */
   async isComplete(names: readonly string[] = this.agents.map(({ name }) => name)): Promise<void> {
-    await eventually(`all agents list ${names}`, 60_000, async () => {
+    await eventually(`all agents list ${names}`, PATIENCE_MS, async () => {
       const lists = await Promise.all(this.agents.map(({ rpc }) => membersOf(this.#ours, rpc)));
       return lists.every((rows) =>
         names.every((name) => rows.some((row) => row.name === name && row.status === "alive"))

@@ -10,6 +10,7 @@ import { SlowLink } from "../support/slow_link.ts";
 import { distanceSeconds } from "../../lib/coordinate/coordinate.ts";
 import { createPlatform } from "../../lib/platform/deno_platform.ts";
 import { RpcClient } from "../../lib/rpc/rpc_client.ts";
+import { withAttempts } from "../support/attempts.ts";
 
 const ONE_WAY_MS = 10;
 const NAMES = ["h1", "h2", "o1", "o2"];
@@ -99,14 +100,9 @@ testMixed(
   { network: "127.0.59" },
   async (cluster) => {
     await using _priority = await makeUrgent(Deno.pid);
-    for (let attempt = 1;; attempt++) {
-      const found = await settles(cluster, SETTLE_MS).catch((error: Error) => {
-        if (attempt === ATTEMPTS) throw error;
-        console.error(`${error.message}; once more`);
-      });
-      if (found === undefined) continue;
-      ok(referenceOf(found) < 10 * ONE_WAY_MS);
-      return;
-    }
+    await withAttempts(
+      async () => ok(referenceOf(await settles(cluster, SETTLE_MS)) < 10 * ONE_WAY_MS),
+      ATTEMPTS,
+    );
   },
 );

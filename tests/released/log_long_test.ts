@@ -1,6 +1,6 @@
 /** The agent's log has the same lines about members, joins, events and handlers as that of the released version. */
 import { deepEqual, ok } from "../support/assert.ts";
-import { commandAt, eventually, withAgents } from "../../lab/agents.ts";
+import { commandAt, eventually, PATIENCE_MS, withAgents } from "../../lab/agents.ts";
 import { undone } from "../interop/parity/differences.ts";
 import { testReleased } from "./released.ts";
 
@@ -46,9 +46,9 @@ testReleased("the log has the same lines", async ({ ours, theirs, differences })
         ),
       );
       const logged = (text: string) =>
-        eventually(`the log has: ${text}`, 30_000, () => a.output.includes(text));
+        eventually(`the log has: ${text}`, PATIENCE_MS, () => a.output.includes(text));
       // Changes of a member within a second become one event, so the joins must be reported before the update.
-      await eventually("the joins are reported", 30_000, () => {
+      await eventually("the joins are reported", PATIENCE_MS, () => {
         return a.output.lastIndexOf("Received event: member-join") > a.output.lastIndexOf("EventMemberJoin:");
       });
       for (const event of ["bad", "good", "slow"]) await commandAt(theirs, a, "event", event);

@@ -1,15 +1,16 @@
 /** `serf status` and `serf doctor` with agents of both programs. */
-import { equal, match, ok } from "../support/assert.ts";
-import { eventually } from "../../lab/agents.ts";
+import { deepEqual, equal, match, ok } from "../support/assert.ts";
+import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
 import { testMixed } from "../support/mixed_cluster.ts";
 
 const MEMBERS = ["o1", "o2", "h1", "h2"];
+const HTTP = "127.0.71.11:7380";
 
 testMixed(
   "interop: status and doctor work with agents of both programs",
   { network: "127.0.71" },
   async (cluster) => {
-    await cluster.form(MEMBERS);
+    await cluster.form(MEMBERS, (name) => name === "o1" ? [`-http-addr=${HTTP}`] : []);
     // On a busy machine, the answer to one of its own probes can be late.
     const warnings = () =>
       cluster.agent("h1").output.match(/^.*\[(WARN|ERR)\] (?!.*(fallback ping|able to connect)).*$/gm) ?? [];
@@ -32,10 +33,11 @@ testMixed(
       );
       equal(doctor.code, 0);
     }
+    deepEqual((await (await fetch(`http://${HTTP}/v1/findings`)).json()).findings, []);
     equal(warnings().length, earlier, "HashiCorp's agents log nothing about the doctor");
 
     await cluster.kill("o2");
-    await eventually("h1 reports the failure", 60_000, async () => {
+    await eventually("h1 reports the failure", PATIENCE_MS, async () => {
       return (await cluster.by("ours", "h1", "status")).stdout.includes("1 failed");
     });
     for (const [name, code] of [["o1", "process-ended"], ["h1", "member-failed"]] as const) {

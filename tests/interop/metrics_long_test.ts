@@ -1,6 +1,13 @@
 /** The agents of both programs send the same metrics to statsd and statsite. */
 import { deepEqual, ok } from "../support/assert.ts";
-import { eventually, membersOf, runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
+import {
+  eventually,
+  membersOf,
+  PATIENCE_MS,
+  runCommand,
+  type RunningAgent,
+  withAgents,
+} from "../../lab/agents.ts";
 import { testBoth } from "../../lab/binaries.ts";
 
 const NET = "127.0.107";
@@ -131,7 +138,7 @@ class Watched {
 
   async see(status: string): Promise<void> {
     for (const agent of this.agents) {
-      await eventually(`${agent.name} sees it ${status}`, 60_000, async () => {
+      await eventually(`${agent.name} sees it ${status}`, PATIENCE_MS, async () => {
         return (await membersOf(this.theirs, agent.rpc)).find(({ name }) => name === "third")?.status ===
           status;
       });
@@ -174,7 +181,7 @@ testBoth("metrics: both agents send the same names to statsd and statsite", asyn
         [...fromTheirs.statsd].filter((name) =>
           !fromOurs.statsd.has(name) && !OF_GO.test(name) && !TIMING_DEPENDENT.test(name)
         );
-      await eventually("all metrics were sent", 60_000, () => {
+      await eventually("all metrics were sent", PATIENCE_MS, () => {
         // These metrics come last, because the queues are measured every 30 s.
         return fromTheirs.statsd.has("serf-agent.serf.queue.Query|ms") && missing().length === 0;
       }).catch((error: Error) => {
@@ -186,7 +193,7 @@ testBoth("metrics: both agents send the same names to statsd and statsite", asyn
       deepEqual(own, [], "ours alone");
       for (const name of fromTheirs.statsd) ok(name.startsWith("serf-agent."), name);
       for (const listener of [fromTheirs, fromOurs]) {
-        await eventually("statsite receives the same", 10_000, () => {
+        await eventually("statsite receives the same", PATIENCE_MS, () => {
           return [...listener.statsd].sort().join() === [...listener.statsite].sort().join();
         });
       }

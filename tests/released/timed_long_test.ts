@@ -1,0 +1,7 @@
+/** The comparisons with the released version whose results depend on time. */
+import { TIMED } from "../interop/parity/timed_comparisons.ts";
+import { testReleased } from "./released.ts";
+
+for (const [what, compare] of TIMED) {
+  testReleased(`both programs do the same in time: ${what}`, (programs) => compare(programs, {}));
+}

@@ -1,0 +1,47 @@
+/** A booted Debian in which a test can install the Debian package. */
+import { OURS, THEIRS } from "../../lab/binaries.ts";
+import { BootedDebian } from "../support/booted_debian.ts";
+import { DEBIAN_ROOT } from "../support/foreign_system.ts";
+import { packDebian } from "../../scripts/debian_package.ts";
+import { readReleaseFiles } from "../../scripts/release_archive.ts";
+import { ROOT } from "../../scripts/root.ts";
+import { RELEASE } from "../../lib/version.ts";
+
+const TARGET = "x86_64-unknown-linux-gnu";
+const INSTALL = "DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends /shared/ours.deb";
+/** Prints how often systemd has started the agent again. */
+export const RESTARTS = "systemctl show -P NRestarts serf";
+
+/** Registers a test. The system has our package and HashiCorp's executable in `/shared`. */
+export function testService(name: string, run: (debian: BootedDebian) => Promise<void>): void {
+  Deno.test({
+    name,
+    ignore: OURS === undefined || THEIRS === undefined || DEBIAN_ROOT === undefined,
+    fn: async () => {
+      const shared = await Deno.makeTempDir({ prefix: "serf-service-" });
+      try {
+        // apt reads packages as another user.
+        await Deno.chmod(shared, 0o755);
+        await Deno.copyFile(THEIRS!, `${shared}/hashicorp-serf`);
+        const files = await readReleaseFiles(ROOT, TARGET, OURS!);
+        await Deno.writeFile(`${shared}/ours.deb`, await packDebian(ROOT, RELEASE, TARGET, files));
+        await using debian = await BootedDebian.boot(DEBIAN_ROOT!, shared);
+        try {
+          await run(debian);
+        } catch (error) {
+          console.error((await debian.try("journalctl --no-pager -o short-precise | tail -n 150")).stdout);
+          throw error;
+        }
+      } finally {
+        await Deno.remove(shared, { recursive: true });
+      }
+    },
+  });
+}
+
+/** Installs the package on a host that has only a public address. @returns the output of apt. */
+export async function installWithoutPrivateAddress(debian: BootedDebian): Promise<string> {
+  await debian.run("ip address flush dev lo to 10.0.0.0/8");
+  await debian.run("ip address add 203.0.113.5/32 dev lo");
+  return await debian.run(INSTALL);
+}
