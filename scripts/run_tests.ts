@@ -3,14 +3,16 @@
  * process and its own network namespace, in which every address and port is free. Without the right to create
  * namespaces, the files run one after the other.
  *
- *     deno run -A scripts/run_tests.ts [--full] [--jobs N] FOLDER|FILE...
+ *     deno run -A scripts/run_tests.ts [--full] [--jobs N] [--filter TEXT] FOLDER|FILE...
  *
  * `--full` adds the files `*_long_test.ts` of the folders. `--jobs` is the number of files at a time. With `--jobs 1`,
  * the default, the tests use this machine's network. Files start in the order of the arguments, so name a long one before
- * its folder. No file runs twice, also not after a failure. The output of failed files comes last.
+ * its folder. No file runs twice, also not after a failure. The output of failed files comes last, and then a
+ * command for each failed test that repeats it. `--filter` runs only the tests whose names contain the text.
  */
 import { parseArgs } from "node:util";
-import { sleep } from "../lab/agents.ts";
+import { sleep } from "../lab/waiting.ts";
+import { repeatFile } from "./repeat.ts";
 
 /** Starts the loopback interface, with a private address for agents that choose their own. Then runs the arguments. */
 const SET_UP =
@@ -44,10 +46,21 @@ function canIsolate(): boolean {
   }
 }
 
-async function runFile(file: string, prefix: readonly string[]): Promise<FileResult> {
+async function runFile(
+  file: string,
+  prefix: readonly string[],
+  filter: string | undefined,
+): Promise<FileResult> {
   const startMs = performance.now();
   // `deno task check` checks the types once for all files. `--quiet` would hide the agents' logs that a failed test prints.
-  const test = [Deno.execPath(), "test", "--no-check", "--allow-all", file];
+  const test = [
+    Deno.execPath(),
+    "test",
+    "--no-check",
+    "--allow-all",
+    ...filter === undefined ? [] : [`--filter=${filter}`],
+    file,
+  ];
   // A pipe would stay open as long as any agent that a failed test has left behind.
   const log = await Deno.makeTempFile({ prefix: "serf-test-output-" });
   const args = ["-c", 'exec "$@" >"$0" 2>&1', log, ...prefix, ...test];
@@ -65,12 +78,12 @@ function print({ file, hasPassed, seconds, output }: FileResult): void {
 }
 
 /** Runs `jobs` files at a time, and prints those that pass. @returns the others. */
-async function runAll(files: readonly string[], jobs: number): Promise<FileResult[]> {
+async function runAll(files: readonly string[], jobs: number, filter?: string): Promise<FileResult[]> {
   const waiting = files.values(), failed: FileResult[] = [];
   await Promise.all(Array.from({ length: Math.min(jobs, files.length) }, async (_, job) => {
     await sleep(job * START_GAP_MS);
     for (const file of waiting) {
-      const result = await runFile(file, jobs > 1 ? ISOLATED : []);
+      const result = await runFile(file, jobs > 1 ? ISOLATED : [], filter);
       if (result.hasPassed) print(result);
       else {
         failed.push(result);
@@ -83,13 +96,20 @@ async function runAll(files: readonly string[], jobs: number): Promise<FileResul
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { full: { type: "boolean", default: false }, jobs: { type: "string", default: "1" } },
+  options: {
+    full: { type: "boolean", default: false },
+    jobs: { type: "string", default: "1" },
+    filter: { type: "string" },
+  },
 });
 const files = [...new Set(positionals.flatMap((path) => testFiles(path, values.full)))];
 const jobs = Number(values.jobs);
 if (files.length === 0) throw new RangeError("name a folder or a file with tests");
 if (!Number.isInteger(jobs) || jobs < 1) throw new RangeError(`--jobs: ${values.jobs} is no number of files`);
-const failed = await runAll(files, canIsolate() ? jobs : 1);
+const failed = await runAll(files, canIsolate() ? jobs : 1, values.filter);
 failed.forEach(print);
+for (const command of failed.flatMap(({ file, output }) => repeatFile(file, jobs, output))) {
+  console.log(`repeat: ${command}`);
+}
 console.log(`${files.length} files; failed: ${failed.map(({ file }) => file).join(" ") || "none"}`);
 Deno.exitCode = failed.length > 0 ? 1 : 0;
