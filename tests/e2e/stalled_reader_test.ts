@@ -8,6 +8,8 @@ import { RpcClient } from "../../lib/rpc/rpc_client.ts";
 const RPC = "127.0.78.1:7373";
 /** Each event causes a log line of more than 400 bytes. The pipe and the agent's queue are too small for all lines. */
 const EVENTS = 8_000;
+/** So many are sent at once, because a busy machine delays each round trip. */
+const BATCH = 100;
 
 testOurs(
   "e2e: an agent continues while nobody reads its log, and later reports the dropped lines",
@@ -35,9 +37,10 @@ testOurs(
           return (await runCommand(ours, ["members", `-rpc-addr=${RPC}`])).code === 0;
         });
         const client = await RpcClient.connect(createPlatform(), RPC, "");
-        for (let i = 0; i < EVENTS; i++) {
-          const name = `${i}-${"x".repeat(400)}`;
-          await client.event({ name, payload: new Uint8Array(0), coalesce: false });
+        const send = (i: number) =>
+          client.event({ name: `${i}-${"x".repeat(400)}`, payload: new Uint8Array(0), coalesce: false });
+        for (let first = 0; first < EVENTS; first += BATCH) {
+          await Promise.all(Array.from({ length: BATCH }, (_, i) => send(first + i)));
         }
         const other = await start({
           binary: ours,

@@ -1,24 +1,22 @@
 /** The comparisons with HashiCorp's program whose results depend on time. */
 import { equal } from "../support/assert.ts";
-import { testBoth } from "../../lab/binaries.ts";
-import { HASHICORP } from "./parity/differences.ts";
 import { type AgentCase, differenceBetween, runAgentCase } from "./parity/start_runner.ts";
 import * as starts from "./parity/starts.ts";
 import { withAttempts } from "../support/attempts.ts";
 import { TIMED } from "./parity/timed_comparisons.ts";
 import { ON_PURPOSE } from "./parity/conversations.ts";
+import { testParity } from "./parity/register.ts";
 
 for (const [what, compare] of TIMED) {
-  testBoth(
+  testParity(
     `parity: both programs do the same in time: ${what}`,
-    (ours, theirs) => compare({ ours, theirs, differences: HASHICORP }, ON_PURPOSE),
+    (programs) => compare(programs, ON_PURPOSE),
   );
 }
 
-testBoth(
+testParity(
   "parity: both agents end in the same way if a leave exceeds its time limit",
-  async (ours, theirs) => {
-    const programs = { ours, theirs, differences: HASHICORP };
+  async (programs) => {
     // With the profile wan, HashiCorp's agent needs more than the three seconds. Ours gossips a leave at once, and so
     // sometimes ends in time. With slower gossip, it never does.
     const slower: AgentCase = {

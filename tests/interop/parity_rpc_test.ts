@@ -3,14 +3,13 @@
  * parity/differences.ts and parity/conversations.ts.
  */
 import { ok } from "../support/assert.ts";
-import { testBoth } from "../../lab/binaries.ts";
 import { CONVERSATIONS, ON_PURPOSE } from "./parity/conversations.ts";
-import { HASHICORP } from "./parity/differences.ts";
 import { compareConversations } from "./parity/rpc_comparison.ts";
+import { testParity } from "./parity/register.ts";
 
-testBoth(
+testParity(
   "parity: both agents send the same replies in every RPC conversation",
-  (ours, theirs) => compareConversations({ ours, theirs, differences: HASHICORP }, CONVERSATIONS, ON_PURPOSE),
+  (programs) => compareConversations(programs, CONVERSATIONS, ON_PURPOSE),
 );
 
 Deno.test("parity: at least 60 RPC conversations are compared", () => {

@@ -1,7 +1,7 @@
-/** Every command line of the comparison with HashiCorp's program prints the same as in the released version. */
+/** Commands that reach no agent print the same as in the released version. commands_long_test.ts has the others. */
 import { deepEqual } from "../support/assert.ts";
 import { runCommand } from "../../lab/agents.ts";
-import { COMMANDS, compareLeave, flagsOf } from "../interop/parity/comparisons.ts";
+import { COMMANDS_ALONE, flagsOf } from "../interop/parity/comparisons.ts";
 import { testReleased } from "./released.ts";
 
 testReleased("every command and flag still exists", async ({ ours, theirs }) => {
@@ -19,6 +19,4 @@ testReleased("every command and flag still exists", async ({ ours, theirs }) => 
   deepEqual(missing, []);
 });
 
-for (const [what, , compare] of COMMANDS) testReleased(`commands print the same: ${what}`, compare);
-
-testReleased("the command leave of each program ends the agents of both programs", compareLeave);
+for (const [what, , compare] of COMMANDS_ALONE) testReleased(`commands print the same: ${what}`, compare);

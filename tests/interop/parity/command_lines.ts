@@ -245,7 +245,7 @@ export const FAILED_LINES: readonly CommandLine[] = to(HOSTS.a, [
   ["members", "-status=left"],
   ["members", "-status=left", "-format=json"],
   ["force-leave", "c", "ignored"],
-  ["force-leave", "-prune", "c"],
+  { args: ["force-leave", "-prune", "c"], once: true },
   ["members", "-name=c"],
   ["members", "-name=c", "-format=json"],
   { args: ["members", "-status=left|failed"], unordered: true },

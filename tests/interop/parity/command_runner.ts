@@ -9,6 +9,8 @@ export interface CommandLine {
   readonly env?: Record<string, string>;
   /** True if HashiCorp's output has a random order. The outputs are then sorted before the comparison. */
   readonly unordered?: boolean;
+  /** True if a second run in one cluster would print something else. Each program then runs only in its own cluster. */
+  readonly once?: boolean;
 }
 
 /** The networks of the two clusters. The command lines are written with the addresses of the other program's cluster. */
@@ -25,7 +27,8 @@ export class CommandParity {
   readonly #failures: string[] = [];
   #compared = 0;
 
-  constructor(readonly programs: Programs) {}
+  /** @param hasClusters false if no agent runs. Then each line runs only once with each program. */
+  constructor(readonly programs: Programs, readonly hasClusters = true) {}
 
   /** The number of compared lines. */
   get compared(): number {
@@ -63,33 +66,35 @@ export class CommandParity {
 
   /** The other program in its own cluster is the reference for the three other combinations. */
   async #differenceOf(line: CommandLine): Promise<string | undefined> {
-    const places = [{ args: line.args, env: line.env ?? {} }];
-    if (line.env !== undefined) {
-      places.push({ args: line.args.map(toOurAddresses), env: mapped(line.env, toOurAddresses) });
-    }
-    const all = await Promise.all(places.map((place) => this.#byBoth(place, line)));
-    const [right, ...others] = all.flat();
-    const names = [
-      "our program, their agents",
-      "their program, our agents",
-      "our program, our agents",
-    ];
-    const different = others.flatMap((shown, i) => shown === right ? [] : [`--- ${names[i]}\n${shown}`]);
+    const { ours, theirs } = this.programs;
+    const inOurs = {
+      ...line,
+      args: line.args.map(toOurAddresses),
+      env: mapped(line.env ?? {}, toOurAddresses),
+    };
+    const [atTheirs, atOurs] = await Promise.all([
+      this.#outputs(line, line.once ? [theirs] : [theirs, ours]),
+      this.#outputs(inOurs, !this.hasClusters ? [] : line.once ? [ours] : [theirs, ours]),
+    ]);
+    const right = atTheirs.get(theirs);
+    const different = ([["their", atTheirs], ["our", atOurs]] as const).flatMap(([whose, outputs]) =>
+      [...outputs].filter(([, shown]) => shown !== right).map(([program, shown]) =>
+        `--- ${program}, ${whose} agents\n${shown}`
+      )
+    );
     if (different.length === 0) return undefined;
     const words = line.args.map((arg) => JSON.stringify(arg)).join(" ");
-    return [`serf ${words}`, `--- their program, their agents\n${right}`, ...different].join("\n");
+    return [`serf ${words}`, `--- ${theirs}, their agents\n${right}`, ...different].join("\n");
   }
 
-  async #byBoth(
-    where: { args: readonly string[]; env: Record<string, string> },
-    line: CommandLine,
-  ): Promise<string[]> {
-    const shown = [];
-    for (const program of [this.programs.theirs, this.programs.ours]) {
-      const result = await runCommand(program, where.args, { env: where.env });
-      shown.push(await this.#comparable(result, line));
+  /** Runs a line with one program after the other. */
+  async #outputs(line: CommandLine, programs: readonly string[]): Promise<Map<string, string>> {
+    const outputs = new Map<string, string>();
+    for (const program of programs) {
+      const result = await runCommand(program, line.args, { env: line.env ?? {} });
+      outputs.set(program, await this.#comparable(result, line));
     }
-    return shown;
+    return outputs;
   }
 
   /** The output and the exit code of a command, as one text. */

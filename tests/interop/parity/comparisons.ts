@@ -11,12 +11,17 @@ import * as starts from "./starts.ts";
 /** Fails if there are differences. */
 type Compare = (programs: Programs) => Promise<void>;
 
-/** The comparisons of commands, and the number of command lines in each. */
-export const COMMANDS: readonly (readonly [what: string, lineCount: number, compare: Compare])[] = [
+/** What is compared, and the number of command lines. */
+type Comparison = readonly [what: string, lineCount: number, compare: Compare];
+
+export const COMMANDS_ALONE: readonly Comparison[] = [
   alone("usage, help texts and commands that need no agent", lines.DISPATCHER_LINES),
   alone("invalid flags", lines.FLAG_LINES),
   alone("arguments of all commands, without an agent", lines.ARGUMENT_LINES),
   alone("RPC addresses without an agent", lines.ADDRESS_LINES),
+];
+
+export const COMMANDS_IN_CLUSTERS: readonly Comparison[] = [
   [
     "members, info, rtt, join, force-leave, tags and monitor in a cluster",
     lines.CLUSTER_LINES.length + lines.FAILED_LINES.length,
@@ -42,9 +47,9 @@ export const AGENTS: readonly (readonly [what: string, firstHost: number, cases:
 /** The number of agents that run at the same time. */
 const PARALLEL = 3;
 
-function alone(what: string, list: readonly CommandLine[]): (typeof COMMANDS)[number] {
+function alone(what: string, list: readonly CommandLine[]): Comparison {
   return [what, list.length, async (programs) => {
-    const parity = new CommandParity(programs);
+    const parity = new CommandParity(programs, false);
     // These lines do not depend on each other.
     const half = Math.ceil(list.length / 2);
     await Promise.all([list.slice(0, half), list.slice(half)].map((lines) => parity.compare(lines)));

@@ -66,10 +66,11 @@ const BODIES: readonly Conversation[] = [
   open("join with a number", ["join", { Existing: [1] }]),
   open("force-leave with nil", ["force-leave", null]),
   open("force-leave with a list", ["force-leave", { Node: ["x"] }]),
-  // No step waits for the reply, because HashiCorp's agent sends none.
-  open("tags with a list", { bytes: encode({ Command: "tags", Seq: 2 }) }, {
-    bytes: encode({ Tags: ["a"] }),
-  }),
+  // HashiCorp's agent takes the text after the body for the value of the tag, and replies only then.
+  open(
+    "tags with a list",
+    ...[{ Command: "tags", Seq: 2 }, { Tags: ["role"] }, "web"].map((value) => ({ bytes: encode(value) })),
+  ),
   open("tags with a number for a value", ["tags", { Tags: { a: 1 } }]),
   open("tags with a text to delete", ["tags", { DeleteTags: "a" }]),
   open("members-filtered with a text for the tags", ["members-filtered", { Tags: "role" }]),
