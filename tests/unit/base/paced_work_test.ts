@@ -2,7 +2,7 @@ import { deepEqual } from "../../support/assert.ts";
 import { PacedWork } from "../../../lib/base/paced_work.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 
-Deno.test("PacedWork pauses after 5 ms of work, and not between short tasks", async () => {
+Deno.test("PacedWork pauses after 5 ms of work, and not between short tasks", () => {
   for (const [taskMs, tasksBeforePause] of [[0, 20], [2, 3], [100, 1]] as const) {
     const clock = new SimClock();
     let nowMs = 0, tasks = 0;
