@@ -1,6 +1,6 @@
 /** Tests an agent after the reader of its output has stopped, as in `serf agent | less`. */
 import { equal, ok } from "../support/assert.ts";
-import { eventually, runCommand, withAgents } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
 import { createPlatform } from "../../lib/platform/deno_platform.ts";
 import { RpcClient } from "../../lib/rpc/rpc_client.ts";
@@ -8,6 +8,8 @@ import { RpcClient } from "../../lib/rpc/rpc_client.ts";
 const RPC = "127.0.78.1:7373";
 /** Each event causes a log line of more than 400 bytes. The pipe and the agent's queue are too small for all lines. */
 const EVENTS = 8_000;
+/** So many are sent at once, because a busy machine delays each round trip. */
+const BATCH = 100;
 
 testOurs(
   "e2e: an agent continues while nobody reads its log, and later reports the dropped lines",
@@ -29,15 +31,16 @@ testOurs(
         stderr: "null",
       }).spawn();
       // If the agent hangs, the timer kills it, and the test fails.
-      const guard = setTimeout(() => child.kill("SIGKILL"), 180_000);
+      const guard = setTimeout(() => child.kill("SIGKILL"), 3 * PATIENCE_MS);
       try {
-        await eventually("it answers", 30_000, async () => {
+        await eventually("it answers", PATIENCE_MS, async () => {
           return (await runCommand(ours, ["members", `-rpc-addr=${RPC}`])).code === 0;
         });
         const client = await RpcClient.connect(createPlatform(), RPC, "");
-        for (let i = 0; i < EVENTS; i++) {
-          const name = `${i}-${"x".repeat(400)}`;
-          await client.event({ name, payload: new Uint8Array(0), coalesce: false });
+        const send = (i: number) =>
+          client.event({ name: `${i}-${"x".repeat(400)}`, payload: new Uint8Array(0), coalesce: false });
+        for (let first = 0; first < EVENTS; first += BATCH) {
+          await Promise.all(Array.from({ length: BATCH }, (_, i) => send(first + i)));
         }
         const other = await start({
           binary: ours,
@@ -46,7 +49,7 @@ testOurs(
           args: ["-profile=local", "-join=127.0.78.1"],
         });
         // A coordinate comes only with the ack of a probe.
-        await eventually("it answers probes", 60_000, async () => {
+        await eventually("it answers probes", PATIENCE_MS, async () => {
           return (await runCommand(ours, ["rtt", `-rpc-addr=${other.rpc}`, "stalled"])).code === 0;
         });
         equal((await client.members()).length, 2);
