@@ -36,6 +36,8 @@ export class Host {
   /** False if the last process has ended without writing its files, or if they were damaged since. */
   isSaved = true;
   readonly #ledger: Ledger;
+  /** The Lamport time of its files at the last start. */
+  #earlierTime = 0n;
   #isRebuilt = false;
   #isPositionsCut = false;
 
@@ -58,11 +60,18 @@ export class Host {
 
   /** Begins the next process. */
   begin(nowMs: number): Life {
+    this.#earlierTime = 0n;
     this.life = new Life(this.#isRebuilt ? new Membership(this.name) : this.#continue(nowMs), this.isOlder);
     this.life.member.isUnsure ||= this.wasSkewed;
     this.#isRebuilt = this.#isPositionsCut = false;
     this.isSaved = true;
     return this.life;
+  }
+
+  /** Begins the membership. Only an exact age tells an event of this moment from one that has run before. */
+  onJoined(nowMs: number): void {
+    this.life.member.joinedMs = nowMs;
+    this.life.member.undated.push({ atMs: nowMs + RELAYED_MS, lTime: this.#earlierTime });
   }
 
   #continue(nowMs: number): Membership {
@@ -73,7 +82,11 @@ export class Host {
     const hasPositions = lines.length > 0 && BigInt(lines.at(-1)!.clock) >= eventClock;
     // A file that lacks whole lines at its end is like one from an older image.
     const isStale = this.#isPositionsCut || this.life.isOlder;
-    if (hasPositions && isStale) ledger.onUnsaved(this.life, () => true);
+    if (hasPositions && isStale) {
+      ledger.onUnsaved(this.life, () => true);
+      member.old.clear();
+    }
+    this.#earlierTime = hasPositions ? BigInt(lines.at(-1)!.clock) : eventClock;
     if (hasPositions) this.#findUndated(lines, nowMs);
     else this.#losePositions(eventClock, nowMs);
     const isMember = hasPositions ? lines.some(({ joined }) => joined !== undefined) : eventClock > 0n;

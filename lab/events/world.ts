@@ -239,7 +239,7 @@ export class EventWorld {
   #noticeJoin(node: Node): void {
     const { member } = this.host(node).life;
     if (member.joinedMs < Infinity || !node.running || node.memberlist.isNew) return;
-    member.joinedMs = this.nowMs;
+    this.host(node).onJoined(this.nowMs);
   }
 
   /** Older members do not keep the number of the cluster. If it gets a second one, events.md promises as for a merge. */

@@ -40,12 +40,12 @@ export const COMMANDS: readonly CommandEntry[] = [
   entry("reachability", "Test network reachability", () => import("./commands/reachability.ts")),
   entry("reload", "Makes the agent read its configuration again", () => import("./commands/reload.ts")),
   entry("rtt", "Estimates network round trip time between nodes", () => import("./commands/rtt.ts")),
-  entry("sim", "Simulates a cluster in memory", () => import("./commands/sim.ts")),
   entry(
     "services",
     "Lists the services, and how many copies of each pass",
     () => import("./commands/services.ts"),
   ),
+  entry("sim", "Simulates a cluster in memory", () => import("./commands/sim.ts")),
   entry("status", "Shows the state of the cluster, problems first", () => import("./commands/status.ts")),
   entry("tags", "Modify tags of a running Serf agent", () => import("./commands/tags.ts")),
   entry("ui", "Shows the cluster in a browser", () => import("./commands/ui.ts")),

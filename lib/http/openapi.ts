@@ -37,7 +37,7 @@ export function openApiDocument(routes: readonly Route[]): unknown {
 }
 
 function operation(route: Route): unknown {
-  const { summary, path, parameters = {}, required = [], body, isPublic } = route;
+  const { summary, path, parameters = {}, body, isPublic } = route;
   return {
     operationId: operationId(route),
     summary,
@@ -47,7 +47,7 @@ function operation(route: Route): unknown {
       return {
         name,
         in: isInPath ? "path" : "query",
-        required: isInPath || required.includes(name),
+        required: isInPath,
         description,
         schema: TEXT,
       };

@@ -64,8 +64,6 @@ export interface Route {
   readonly command?: string;
   /** The parameters in the path and after the `?`, with their meaning. */
   readonly parameters?: Readonly<Record<string, string>>;
-  /** The parameters after the `?` that cannot be left out. */
-  readonly required?: readonly string[];
   readonly body?: Schema;
   /** Additional status codes of this route, with their meaning. */
   readonly statuses?: Readonly<Record<number, string>>;

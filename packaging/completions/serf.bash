@@ -102,6 +102,9 @@ _serf_value() {
     "reload -rpc-auth") : ;;
     "rtt -rpc-addr") : ;;
     "rtt -rpc-auth") : ;;
+    "services -format") _serf_words "text json" "$3" ;;
+    "services -rpc-addr") : ;;
+    "services -rpc-auth") : ;;
     "sim -nodes") : ;;
     "sim -profile") _serf_words "lan wan local" "$3" ;;
     "sim -loss") : ;;
@@ -148,7 +151,7 @@ _serf() {
     fi
   done
   if [[ -z $command ]]; then
-    _serf_words "agent doctor drain event force-leave handlers history info join keygen keys leave members monitor query reachability reload rtt sim status tags ui validate version --help --version" "$current"
+    _serf_words "agent doctor drain event force-leave handlers history info join keygen keys leave members monitor query reachability reload rtt services sim status tags ui validate version --help --version" "$current"
     return
   fi
   if [[ $previous == --* ]]; then previous=${previous#-}; fi
@@ -176,6 +179,7 @@ _serf() {
       reachability) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}verbose" "$current" ;;
       reload) _serf_words "${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       rtt) _serf_words "${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      services) _serf_words "${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       sim) _serf_words "${dash}nodes ${dash}profile ${dash}loss ${dash}latency ${dash}duplicate ${dash}reorder ${dash}partition ${dash}slow ${dash}kill ${dash}churn ${dash}event ${dash}duration ${dash}seed ${dash}format" "$current" ;;
       status) _serf_words "${dash}format ${dash}watch ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       tags) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}set ${dash}delete" "$current" ;;

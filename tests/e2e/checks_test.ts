@@ -10,6 +10,8 @@ import {
   withAgents,
 } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
+import type { ServiceCheck } from "../../lib/health/service_checks.ts";
+import { RunningChild } from "../support/running_child.ts";
 
 /** Waits until the agent lists exactly these tags of the member `web1`. */
 function hasTags(ours: string, agent: RunningAgent, names: string): Promise<boolean> {
@@ -97,6 +99,68 @@ testOurs(
       for (const [name, [, reason]] of Object.entries(bad)) match(reasons.get(name)!, reason, name);
       await hasTags(ours, agent, Object.keys(good).sort().join(" "));
     });
+    await Deno.remove(directory, { recursive: true });
+  },
+);
+
+/** Python's server ends a connection without TLS's close_notify. It answers 200 only with the right name and headers. */
+const PYTHON_SERVER = `
+import http.server, ssl
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        sent = [self.request.asked, self.headers.get_all("Host"), self.headers["X-Token"]]
+        self.send_response(200 if sent == ["localhost", ["shop"], "a secret"] else 403)
+        self.end_headers()
+    def log_message(*_): pass
+context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+context.load_cert_chain("cert", "key")
+context.sni_callback = lambda socket, name, _: setattr(socket, "asked", name)
+server = http.server.HTTPServer(("127.0.39.4", 8443), Handler)
+server.socket = context.wrap_socket(server.socket, server_side=True)
+print("ready", flush=True)
+server.serve_forever()`;
+
+testOurs(
+  "e2e: an HTTPS check sends a name and headers, trusts a file, and accepts an abrupt end",
+  async (ours) => {
+    const directory = await Deno.makeTempDir();
+    await certify(directory);
+    const server = new RunningChild("python3", ["-c", PYTHON_SERVER], directory);
+    const headers = { "host": "shop", "X-Token": "a secret" };
+    const good = { headers, tls_server_name: "localhost", tls_ca_file: `${directory}/ca.pem` };
+    const checks = Object.entries({
+      good,
+      ...Object.fromEntries(Object.keys(good).map((key) => [key, { ...good, [key]: null }])),
+    })
+      .map(([name, keys]) => ({
+        tags: { [name]: "" },
+        http: "https://127.0.39.4:8443/",
+        timeout: "1m",
+        ...keys,
+      }))
+      .map((check, index) => ({ ...check, interval: index === 0 ? "100ms" : "1h" }));
+    await Deno.writeTextFile(`${directory}/a.json`, JSON.stringify({ checks }));
+    await withAgents(async (start) => {
+      await server.until("ready");
+      const agent = await start({
+        binary: ours,
+        name: "web1",
+        host: "127.0.39.4",
+        args: [`-config-file=${directory}/a.json`],
+      });
+      const [first, ...others] = await eventually("20 runs", PATIENCE_MS, async () => {
+        const { serviceChecks } = JSON.parse(await commandAt(ours, agent, "status", "-format=json"));
+        return serviceChecks[0].runs >= 20 && serviceChecks.every(({ runs }: ServiceCheck) => runs > 0) &&
+          serviceChecks as ServiceCheck[];
+      }, 500);
+      equal(first!.failures, 0, agent.output);
+      match(
+        others.map(({ reason }: ServiceCheck) => reason).join("\n"),
+        /^HTTP status 403\nTLS: .*certificate.*\nTLS: .*certificate.*$/,
+      );
+      match(agent.output, /every user of this host can read the secrets/);
+      equal(agent.output.includes("a secret"), false);
+    }).finally(() => server.kill());
     await Deno.remove(directory, { recursive: true });
   },
 );

@@ -40,7 +40,11 @@ Deno.test({
         JSON.stringify({
           rpc_auth: TOKEN,
           http_addr: `${ALICE}:7380`,
-          checks: [{ tags: { db: "" }, tcp: `${ALICE}:9` }],
+          checks: [9, 7380].map((port) => ({
+            tags: { db: `${port}` },
+            tcp: `${ALICE}:${port}`,
+            interval: "1s",
+          })),
         }),
       );
       const alice = await start({
@@ -70,6 +74,9 @@ Deno.test({
         // Bob has no HTTP server.
         const bob = `job="members", node="bob", instance="${BOB}:7380", tag_the_role="web", tag_job="other"`;
         await query(`up{${bob}}`, ([value]) => value === "0");
+        for (const [port, up] of [[9, "0"], [7380, "1"]]) {
+          await query(`up{job="db", node="alice", instance="${ALICE}:${port}"}`, ([value]) => value === up);
+        }
         for (const expression of EXPRESSIONS) await query(expression, () => true);
         await query("histogram_quantile(0.5, rate(serf_round_trip_seconds_bucket[20s]))", ([value]) => {
           return Number(value) > 0 && Number(value) < 1;
@@ -115,16 +122,20 @@ async function withPrometheus(agent: RunningAgent, use: () => Promise<void>): Pr
       credentials: ${TOKEN}
     static_configs:
       - targets: ["${agent.spec.host}:7380"]
-  - job_name: members
+${
+      [["members", "port=7380"], ["db", "service=db"]].map(([job, parameter]) =>
+        `  - job_name: ${job}
     scrape_interval: 1s
     authorization:
       credentials: ${TOKEN}
     http_sd_configs:
-      - url: http://${agent.spec.host}:7380/v1/targets?port=7380
+      - url: http://${agent.spec.host}:7380/v1/targets?${parameter}
         authorization:
           type: Bearer
           credentials: ${TOKEN}
-${RELABELLING}`,
+${RELABELLING}`
+      ).join("")
+    }`,
   );
   const options = [
     "--config.file=prometheus.yml",

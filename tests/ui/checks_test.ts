@@ -1,8 +1,9 @@
 /** Tests in Chromium, in virtual time, when the page asks for new findings. */
 import type { Locator, Page } from "playwright-core";
-import { equal } from "../support/assert.ts";
+import { deepEqual, equal } from "../support/assert.ts";
 import { HAS_BROWSER, withBrowser, withPage } from "../../lab/dashboard/browser.ts";
 import { diagnoseWithoutLinks } from "../../lib/health/diagnose.ts";
+import { withServices } from "../../lab/dashboard/example_cluster.ts";
 import { withExamplePage } from "../../scripts/example_page.ts";
 import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
 
@@ -79,4 +80,29 @@ Deno.test({
           })
         ),
     ),
+});
+
+Deno.test({
+  name:
+    "dashboard: the services are counted, and a click shows their members with the copies that do not pass",
+  ignore: !HAS_BROWSER,
+  fn: () =>
+    withExamplePage(12, ({ url, source }) => {
+      Object.assign(source.example, { report: withServices(source.example.report, 3) });
+      return withBrowser((browser) =>
+        withPage(browser, url, {}, async (page) => {
+          const services = page.locator(".services button");
+          await services.first().waitFor();
+          deepEqual((await services.allTextContents()).map((text) => text.trim()), [
+            "db 0 of 5",
+            "api 4 of 6",
+            "web 4 of 5",
+          ]);
+          await services.nth(1).click();
+          await page.locator('.table[aria-rowcount="7"]').waitFor();
+          const drained = page.locator(".row", { hasText: "api drained" });
+          equal((await drained.locator(".status").textContent())!.trim(), "Drained");
+        })
+      );
+    }),
 });

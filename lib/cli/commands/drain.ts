@@ -26,11 +26,13 @@ export default defineCommand({
     ),
   ],
 }, (context) => {
-  const targets = context.flags.rest, misplaced = targets.find((target) => target.startsWith("-"));
-  // `serf drain web -off` must not begin a drain.
+  const targets = context.flags.rest,
+    misplaced = targets.find((target) => target.startsWith("-") || target === "off");
+  // `serf drain web -off` and `serf drain off` must not begin a drain.
   if (misplaced !== undefined) {
-    throw new CommandFailure(`Write ${printableLine(misplaced.split("=")[0]!)} before the services`);
+    throw new CommandFailure("Write the options before the services. To end a drain, write -off");
   }
+
   return withClient(context, async (client) => {
     const { ui } = context.platform, isOn = context.flags.get("off") !== true;
     const prefix = isOn ? "Error draining" : "Error ending the drain";

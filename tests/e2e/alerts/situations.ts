@@ -110,6 +110,15 @@ export const FAULTS: readonly Situation[] = [
     },
   },
   {
+    name: "no host is the primary, although each check may fail",
+    alerts: ["SerfServiceDown"],
+    async play(cluster) {
+      await cluster.start({ checks: [{ ...CHECKED.checks[0], may_fail: true }] });
+      for (const host of cluster.hosts) host.serviceFails = true;
+      await cluster.run(9 * MINUTE);
+    },
+  },
+  {
     name: "a service fails for 20 s of each minute",
     isVariant: true,
     alerts: ["SerfCheckFails c"],

@@ -14,6 +14,7 @@ const EXPECTED: Readonly<Record<Role, readonly string[]>> = {
     "members-filtered",
     "monitor",
     "report",
+    "services",
     "stats",
     "stop",
     "stream",
@@ -21,6 +22,7 @@ const EXPECTED: Readonly<Record<Role, readonly string[]>> = {
   write: ["event", "query", "respond"],
   admin: [
     "drain",
+    "drain-services",
     "force-leave",
     "install-key",
     "join",

@@ -541,11 +541,11 @@ Deno.test("keygen prints 32 random bytes, different each time, and ignores its a
   ok(first !== second && second.length === first.length);
 });
 
-Deno.test("serf drain refuses arguments, because 'serf drain off' and 'serf drain web2' would drain this agent", async () => {
-  for (const word of ["off", "web2"]) {
-    const { code, out } = await run(answering("drain", { error: "reached" }), "drain", word);
+Deno.test("serf drain refuses 'serf drain off' and 'serf drain web -off', which would begin a drain", async () => {
+  for (const words of [["off"], ["web", "-off"]]) {
+    const { code, out } = await run(answering("drain", { error: "reached" }), "drain", ...words);
     equal(code, 1);
-    match(out, /takes no arguments\. To end a drain, write -off/);
+    match(out, /before the services\. To end a drain, write -off/);
   }
 });
 

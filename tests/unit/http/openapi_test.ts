@@ -25,10 +25,10 @@ Deno.test("every JSON answer matches its schema in the OpenAPI document", async 
     const routes = ROUTES.filter(({ method, schema }) =>
       method === "GET" && (schema?.properties ?? schema?.items) !== undefined
     );
-    equal(routes.length, 8);
-    for (const { path, schema, required = [] } of routes) {
-      const query = required.map((name) => `${name}=1`).join("&");
-      const answer = await (await fetch(`${url}${path.replace("{name}", "a")}?${query}`)).json();
+    equal(routes.length, 10);
+    for (const { path, schema } of routes) {
+      const query = path === "/v1/targets" ? "port=1" : "", name = path.includes("services") ? "role" : "a";
+      const answer = await (await fetch(`${url}${path.replace("{name}", name)}?${query}`)).json();
       equal(faultOf(schema!, answer, path), undefined);
     }
   });

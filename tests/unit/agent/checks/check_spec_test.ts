@@ -64,7 +64,7 @@ Deno.test("serf validate adds up the tags of all checks, and names a clash", asy
   match(await validate({ tags: WEB.tags, checks: [WEB] }), clash);
   match(await validate({ tags_file: "/t", checks: [WEB] }, { "/t": '{"web": "1"}' }), clash);
   match(
-    await validate({ checks: [WEB, { ...WEB, tags: { web: "1" } }] }),
+    await validate({ checks: [WEB, { ...WEB, tags: { web: "yes" } }] }),
     /the tag 'web' with different values/,
   );
   match(

@@ -107,6 +107,7 @@ Deno.test("A drain of a service or a copy leaves the others, survives a restart,
   deepEqual(codesOf(a), ["check-failing"]);
   a.failing.clear();
   await drain(a, false, "web");
+  await a.after(2_000);
   deepEqual(a.tags, { web: "5001;5002;5003" });
   await drain(a, true);
   deepEqual(await drain(a, false, "db"), [

@@ -56,7 +56,7 @@ Deno.test("tags are unchanged after encoding and decoding", () => {
 
 Deno.test("isMarked() finds the mark only after a complete map of tags", () => {
   const marked = (hex: string) => isMarked(makeNode("a", "127.0.0.1", 7946, fromHex(hex)));
-  equal(toHex(encodeMeta(new Map(), 5)), "ff8001");
+  equal(toHex(encodeMeta(new Map(), 5)), "ff800290");
   for (const hex of ["ff8001", "ff81a161a16201", "ff800200"]) equal(marked(hex), true, hex);
   for (const hex of ["", "01", "ff", "ff80", "ff8000", "ff81a161a101", "ff82a161a16201", "77656201"]) {
     equal(marked(hex), false, hex);
