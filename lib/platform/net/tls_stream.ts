@@ -50,7 +50,8 @@ export async function startTls(connection: StreamConnection, options: TlsOptions
   });
   // Unlike the socket's own iterator, this one gives out the bytes that have arrived before an error. Many servers close
   // without TLS's close_notify, which is an error in Deno 2.4.
-  const chunks = on(socket, "data", { close: ["end", "close"] });
+  const chunks = on(socket, "data");
+  for (const event of ["end", "close"]) socket.on(event, () => socket.emit("data", null));
   return {
     read: () => chunks.next().then(({ value }) => value?.[0] ?? null, fail),
     write: (bytes) => void socket.write(bytes),
