@@ -25,4 +25,5 @@ export { SerfError } from "./lib/library/errors.ts";
 export type { SerfErrorCode } from "./lib/library/errors.ts";
 export { Member } from "./lib/library/member.ts";
 export type { Log, MemberOptions } from "./lib/library/member_options.ts";
+export type { RetainedEvent, RetainingCluster } from "./lib/library/retained.ts";
 export type { Alone, Stats } from "./lib/library/stats.ts";

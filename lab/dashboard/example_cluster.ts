@@ -193,6 +193,7 @@ export class ExampleSource implements ClusterSource {
     this.#watchers.set(onEvent, onEnd);
     return Promise.resolve(() => void this.#watchers.delete(onEvent));
   };
+  retained = { list: () => [], send: () => Promise.resolve(), delete: () => Promise.resolve(false) };
   sendEvent = () => Promise.resolve();
   sendQuery = () => Promise.resolve(() => {});
 }

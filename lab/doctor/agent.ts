@@ -60,6 +60,7 @@ export class SimAgent {
         timeoutMs: 0,
         parallel: 1,
         once: false,
+        retained: false,
       }],
       serf,
       { clock: process, runScript: (_, options) => this.#runScript(options) },

@@ -16,12 +16,22 @@ const READING: ReadonlySet<string> = new Set([
   "stop",
   "report",
   "services",
+  "retained",
+  // It acts only on a roll-out that the same client has planned.
+  "rollout-progress",
   "diagnose",
   "history",
 ]);
 
-/** Commands that send an event or a query, or respond to a query. */
-const WRITING: ReadonlySet<string> = new Set(["event", "query", "respond"]);
+/** Commands that send an event, a roll-out or a query, change retained values, or respond to a query. */
+const WRITING: ReadonlySet<string> = new Set([
+  "event",
+  "query",
+  "respond",
+  "rollout",
+  "retain",
+  "retained-delete",
+]);
 
 /**
  * The lowest role that allows a command. Unknown commands need `admin`. `list-keys` also needs `admin`, because its

@@ -34,6 +34,7 @@ import { answerListQuestion } from "./join/shared_search.ts";
 import { joinFaultText } from "./join_fault.ts";
 import { Losses } from "./losses.ts";
 import { countTraffic, Reporter } from "./report/reporter.ts";
+import { Deployments } from "./rollout/deployments.ts";
 import { finished, waitAtMost } from "./timing.ts";
 import { Turns } from "./turns.ts";
 
@@ -66,6 +67,8 @@ export class Agent {
   /** Runs the configured scripts when events arrive. */
   readonly handlers: EventHandlers;
   readonly losses: Losses;
+  /** Roll-outs and retained values. */
+  readonly deployments: Deployments;
   /** Changes and lists the encryption keys of the whole cluster. */
   readonly keys: AgentKeys;
   /** The tags of this agent, with its checks and its drain. */
@@ -131,7 +134,7 @@ export class Agent {
     platform: Platform,
     logger: AgentLogger,
     metrics: AgentMetrics,
-    { serf, transport, tags }: StartedSerf,
+    { serf, transport, tags, retainedStorage: storage }: StartedSerf,
     outlet: EventOutlet,
     observed: MemberHistory,
     history: AgentHistory,
@@ -155,6 +158,7 @@ export class Agent {
       snapshotPath: config.snapshotPath,
       slowWrites: () => disk.slowWrites(platform.ui.waitingMs),
       serviceChecks: () => tags.checks?.report(),
+      failedRuns: () => this.deployments.failures,
       losses: () => this.losses.recent(),
       past: history,
     });
@@ -164,6 +168,16 @@ export class Agent {
     serf.events.onSkipped = (cause) => history.onEventsSkipped(cause);
     this.handlers.onFailure = (command, failure) => history.onHandlerFailure(command, failure);
     tags.start(serf, (change, name, reason) => history.onCheck(change, name, reason));
+    const record = (name: string, summary: string) => history.onRollout(name, summary);
+    this.deployments = new Deployments({
+      serf,
+      handlers: this.handlers,
+      tags,
+      platform,
+      logger,
+      storage,
+      record,
+    });
     this.finished = promise;
     this.#platform = platform;
     this.transport = transport;
@@ -172,6 +186,7 @@ export class Agent {
     outlet.subscribe((event) => {
       this.reporter.onEvent(event);
       this.handlers.onEvent(event);
+      this.deployments.onEvent(event);
     });
     this.#stats = new AgentStatsReport(serf, this.handlers, platform.runtime, () => this.#activities());
     this.#reportTurns = new Turns(platform.clock);
@@ -365,6 +380,7 @@ export class Agent {
     // Serf closes the file in which the handlers save their events.
     this.handlers.close();
     this.tags.stop();
+    this.deployments.stop();
     this.serf.shutdown();
     this.transport.close();
     this.#outlet.close((event) => this.handlers.onEvent(event));

@@ -36,6 +36,7 @@ export interface StartedSerf {
   readonly transport: GossipTransport;
   /** Its checks do not run yet. */
   readonly tags: AgentTags;
+  readonly retainedStorage: Storage | undefined;
 }
 
 /**
@@ -62,7 +63,7 @@ export async function startSerf(
   logger.log(LogLevel.info, "agent: Serf agent starting");
   return await orExplainAsync("Failed to start the Serf agent: Error creating Serf", async () => {
     const options = serfOptions(config, own);
-    const { storage, eventStorage, isUsable } = await withEventFile(
+    const { storage, eventStorage, retainedStorage, isUsable } = await withEventFile(
       await openSnapshot(config, disk),
       disk,
       logger,
@@ -82,12 +83,12 @@ export async function startSerf(
       const first = { ...options, tags: tags.all, copies: tags.copies };
       return {
         tags,
+        retainedStorage,
         ...await bindAndStart(config, first, keyring, files, platform, logger, metrics, listener),
       };
     } catch (error) {
       tags.stop();
-      storage?.close();
-      eventStorage?.close();
+      for (const each of [storage, eventStorage, retainedStorage]) each?.close();
       throw error;
     }
   });
@@ -212,7 +213,7 @@ async function bindAndStart(
   logger: Logger,
   metrics: MetricsSink,
   { onEvent, ...callbacks }: SerfListener,
-): Promise<Omit<StartedSerf, "tags">> {
+): Promise<Pick<StartedSerf, "serf" | "transport">> {
   const transport = await bind(config, options.memberlist.tcpTimeoutMs, platform, logger);
   try {
     if (config.bind.port === 0) {

@@ -1,9 +1,16 @@
-/** Opens the file beside the snapshot that has the positions of user events. */
+/** Opens the files beside the snapshot that have the positions of user events, and the retained values. */
 import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import { isUsableSnapshot } from "../serf/snapshot/snapshot.ts";
 import type { DiskWatch } from "./disk_watch.ts";
+
+export interface SnapshotFiles {
+  readonly storage: Storage | undefined;
+  readonly eventStorage: Storage | undefined;
+  readonly retainedStorage: Storage | undefined;
+  readonly isUsable: boolean;
+}
 
 /**
  * Creates nothing beside a file that is not a snapshot, because its path is a mistake.
@@ -13,31 +20,34 @@ export async function withEventFile(
   snapshot: Storage | undefined,
   disk: DiskWatch,
   logger: Logger,
-): Promise<{ storage: Storage | undefined; eventStorage: Storage | undefined; isUsable: boolean }> {
-  if (snapshot === undefined) return { storage: undefined, eventStorage: undefined, isUsable: false };
-  const unread = [snapshot.read()];
-  const isUsable = isUsableSnapshot(snapshot, unread[0]!);
+): Promise<SnapshotFiles> {
+  const unread = snapshot === undefined ? [] : [snapshot.read()];
+  const isUsable = snapshot !== undefined && isUsableSnapshot(snapshot, unread[0]!);
+  const open = (suffix: string, loss: string) =>
+    isUsable ? openBeside(snapshot.path + suffix, loss, disk, logger) : undefined;
   return {
-    storage: { ...snapshot, read: () => unread.pop() ?? NO_BYTES },
-    eventStorage: isUsable ? await openEventFile(snapshot, disk, logger) : undefined,
+    storage: snapshot && { ...snapshot, read: () => unread.pop() ?? NO_BYTES },
+    eventStorage: await open(".events", "The positions of user events"),
+    retainedStorage: await open(".retained", "Retained values"),
     isUsable,
   };
 }
 
 /** A failure does not prevent the start, because earlier versions need only the snapshot itself. */
-async function openEventFile(
-  snapshot: Storage,
+async function openBeside(
+  path: string,
+  loss: string,
   disk: DiskWatch,
   logger: Logger,
 ): Promise<Storage | undefined> {
   try {
-    // The file can have the payloads of events that wait for a handler.
-    return await disk.open(`${snapshot.path}.events`, { mode: 0o600 });
+    // The files have the payloads of events.
+    return await disk.open(path, { mode: 0o600 });
   } catch (error) {
     const advice = "A restart can lose user events. Make the directory of the snapshot writable";
     logger.log(
       LogLevel.warn,
-      `serf: The positions of user events are not saved: ${errorText(error)}. ${advice}`,
+      `serf: ${loss} are not saved: ${errorText(error)}. ${advice}`,
     );
     return undefined;
   }

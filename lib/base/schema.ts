@@ -68,10 +68,8 @@ export function objectOf<P extends Properties, Optional extends keyof P & string
   return { type: "object", properties, required, additionalProperties: false };
 }
 
-/** The maximum number of elements in a repaired list, and of entries in a repaired object with arbitrary keys. */
-const ENTRIES_MAX = 128;
-/** The maximum length of a repaired text, in characters. Longer texts would fill a terminal. */
-const TEXT_LENGTH_MAX = 2_000;
+/** The maximum number of elements in a repaired list or object, and the length of a text that does not fill a terminal. */
+const REPAIR_LIMITS = { entries: 128, textLength: 2_000 };
 
 /**
  * Repairs a value from another version of the program, or from an attacker. Missing fields, values of a wrong type and
@@ -79,25 +77,27 @@ const TEXT_LENGTH_MAX = 2_000;
  * check {@linkcode Schema.enum}. Never throws.
  * @param value any JSON. `{}` for an object of defaults.
  */
-export function repair<T>(schema: Schema<T>, value: unknown): T;
-export function repair(schema: Schema, value: unknown): unknown {
+export function repair<T>(schema: Schema<T>, value: unknown, limits?: typeof REPAIR_LIMITS): T;
+export function repair(schema: Schema, value: unknown, limits = REPAIR_LIMITS): unknown {
   const { type, items, properties, required, additionalProperties } = schema;
   if (type === "array") {
-    return Array.isArray(value) ? value.slice(0, ENTRIES_MAX).map((item) => repair(items!, item)) : [];
+    return Array.isArray(value)
+      ? value.slice(0, limits.entries).map((item) => repair(items!, item, limits))
+      : [];
   }
   if (type !== "object") {
     const none = type === "number" ? 0 : type === "boolean" ? false : schema.enum?.at(-1) ?? "";
-    if (typeof value === "string" && type === "string") return value.slice(0, TEXT_LENGTH_MAX);
+    if (typeof value === "string" && type === "string") return value.slice(0, limits.textLength);
     // `JSON.parse()` reads 1e999 as Infinity.
     return typeof value === typeof none && value !== Infinity && value !== -Infinity ? value : none;
   }
   const source = typeof value === "object" && value !== null ? value as Record<string, unknown> : {};
   const fields = properties === undefined
-    ? Object.keys(source).filter(({ length }) => length <= TEXT_LENGTH_MAX).slice(0, ENTRIES_MAX).map((key) =>
-      [key, additionalProperties as Schema] as const
-    )
+    ? Object.keys(source).filter(({ length }) => length <= limits.textLength).slice(0, limits.entries).map((
+      key,
+    ) => [key, additionalProperties as Schema] as const)
     : Object.entries(properties).filter(([key]) => Object.hasOwn(source, key) || required!.includes(key));
-  return Object.fromEntries(fields.map(([key, field]) => [key, repair(field, source[key])]));
+  return Object.fromEntries(fields.map(([key, field]) => [key, repair(field, source[key], limits)]));
 }
 
 /**

@@ -39,6 +39,8 @@ export const COMMANDS: readonly CommandEntry[] = [
   entry("query", "Send a query to the Serf cluster", () => import("./commands/query.ts")),
   entry("reachability", "Test network reachability", () => import("./commands/reachability.ts")),
   entry("reload", "Makes the agent read its configuration again", () => import("./commands/reload.ts")),
+  entry("retained", "Lists or deletes the retained events", () => import("./commands/retained.ts")),
+  entry("rollout", "Runs an event on one host after the other", () => import("./commands/rollout.ts")),
   entry("rtt", "Estimates network round trip time between nodes", () => import("./commands/rtt.ts")),
   entry(
     "services",

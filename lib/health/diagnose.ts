@@ -15,6 +15,7 @@ import { limitedUdp } from "./checks/udp_limit.ts";
 import { droppedPackets } from "./checks/packet_size.ts";
 import { openEncryption } from "./checks/open_encryption.ts";
 import { mergedClusters } from "./checks/merged_clusters.ts";
+import { failedRuns } from "./checks/failed_runs.ts";
 import { restarts } from "./checks/restarts.ts";
 import { drains, failingChecks, servicesDown } from "./checks/services.ts";
 import { slowDisks } from "./checks/slow_disks.ts";
@@ -58,6 +59,7 @@ const OTHER_CHECKS: readonly Check[] = [
   slowDisks,
   failingChecks,
   servicesDown,
+  failedRuns,
   handlers,
   lostEvents,
   queues,

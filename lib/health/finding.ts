@@ -50,6 +50,7 @@ export const FINDING_CODES = [
   "queue-long",
   "reload-failed",
   "route-missing",
+  "retained-failed",
   "runs-dropped",
   "service-down",
   "snapshot-failed",

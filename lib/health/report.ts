@@ -3,6 +3,7 @@
  * JSON. Other agents receive a shortened report.
  */
 import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
+import { FAILED_RUN } from "./deployments.ts";
 import { LOSS } from "./loss_report.ts";
 import { DRAIN, SERVICE_CHECK, SERVICE_COPY } from "./service_checks.ts";
 import { SLOW_WRITE } from "./slow_write.ts";
@@ -175,6 +176,10 @@ export const REPORT = objectOf({
   ),
   /** The event handlers that have run at least once. */
   handlers: listOf(HANDLER),
+  failedRuns: described(
+    listOf(FAILED_RUN),
+    "The retained events that have failed at their last run. Missing for none.",
+  ),
   /** Undefined if the agent never had any. A report for another agent has only those that fail. */
   serviceChecks: described(listOf(SERVICE_CHECK), "The checks of the option 'checks'."),
   drainedAtMs: described(
@@ -212,6 +217,7 @@ export const REPORT = objectOf({
   "serviceChecks",
   "drainedAtMs",
   "drains",
+  "failedRuns",
   "snapshot",
   "slowWrites",
   "storms",

@@ -30,6 +30,7 @@ export type HttpBackend = Pick<
   RpcBackend,
   | "report"
   | "services"
+  | "deployments"
   | "diagnose"
   | "findHistory"
   | "members"
@@ -57,6 +58,10 @@ export class AgentSource implements ClusterSource {
     this.#isJoining = isJoining;
     this.#expressions = new FilterCheck(clock);
     this.#turns = new Turns(clock);
+  }
+
+  get retained(): ClusterSource["retained"] {
+    return this.#agent.deployments.retained;
   }
 
   report(): Promise<AgentReport> {

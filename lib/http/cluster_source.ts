@@ -6,6 +6,7 @@
  */
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
+import type { RetainedValue } from "../health/deployments.ts";
 import type { Diagnosis } from "../health/finding.ts";
 import type { ClusterHistory } from "../health/history/schema.ts";
 import type { AgentReport } from "../health/report.ts";
@@ -104,6 +105,12 @@ export interface ClusterSource {
    */
   watch(onEvent: (event: SourceEvent) => void, onEnd: () => void): Promise<() => void>;
   sendEvent(event: NewEvent): Promise<void>;
+  readonly retained: {
+    list(): readonly RetainedValue[] | Promise<readonly RetainedValue[]>;
+    send(name: string, payload: Uint8Array): Promise<void>;
+    /** @returns false if there is no such value. */
+    delete(name: string): Promise<boolean>;
+  };
   /**
    * Sends a query, and calls `onResult` for each result.
    * @returns a function that cancels the query. `onResult` is then not called any more, not even with `done`. Over RPC,

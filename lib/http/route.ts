@@ -48,7 +48,7 @@ export interface ApiCall {
 
 /** A route of the HTTP API. The OpenAPI document is also made from these fields. */
 export interface Route {
-  readonly method: "GET" | "POST";
+  readonly method: "GET" | "POST" | "DELETE";
   /** Such as `/v1/members/{name}`. */
   readonly path: string;
   readonly summary: string;

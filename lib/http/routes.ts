@@ -1,6 +1,4 @@
-import { TransportError } from "../base/errors.ts";
-import { errorText } from "../base/error_text.ts";
-import { decodeGoBase64, encodeBase64 } from "../base/go_base64.ts";
+import { encodeBase64 } from "../base/go_base64.ts";
 import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import { DIAGNOSIS } from "../health/finding.ts";
 import { CLUSTER_HISTORY } from "../health/history/schema.ts";
@@ -10,6 +8,8 @@ import { COORDINATE, KEYS } from "./cluster_source.ts";
 import { HttpError } from "./http_error.ts";
 import { openApiDocument } from "./openapi.ts";
 import { tagFilter } from "./parameters.ts";
+import { BASE64, decodePayload, orRefuse } from "./payloads.ts";
+import { RETAINED_ROUTES } from "./retained_routes.ts";
 import { EVENTS_TYPE, jsonResponse, type Route, TEXT_TYPE, textResponse } from "./route.ts";
 import { encodeEvent } from "./server_sent_events.ts";
 import { TARGETS, targetsOf } from "./targets.ts";
@@ -17,7 +17,6 @@ import { TARGETS, targetsOf } from "./targets.ts";
 /** The content type that Prometheus expects. */
 const METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
-const BASE64 = described(TEXT, "In base64.");
 const QUERY_TIMEOUT = described(
   { ...NUMBER, minimum: 0, maximum: 600_000 },
   "Milliseconds. 0 means the agent's default, which depends on the size of the cluster.",
@@ -232,6 +231,7 @@ export const ROUTES: readonly Route[] = [
       return stream.response;
     },
   },
+  ...RETAINED_ROUTES,
   {
     method: "GET",
     path: "/v1/openapi.json",
@@ -249,24 +249,6 @@ export const ROUTES: readonly Route[] = [
     answer: async ({ context }) => pageResponse(await context.page()),
   },
 ];
-
-/** Decodes the payload of an event or a query. @throws {HttpError} 400 if the payload is not base64. */
-function decodePayload(payload = ""): Uint8Array {
-  try {
-    return decodeGoBase64(payload);
-  } catch (error) {
-    throw new HttpError(400, `'payload' is not valid base64: ${errorText(error)}.`);
-  }
-}
-
-/** Answers with status 400 if the agent refuses an event or a query, for example because of a large payload. */
-function orRefuse<T>(sent: Promise<T>): Promise<T> {
-  return sent.catch((error) => {
-    // `serf ui` cannot connect to the agent.
-    if (error instanceof TransportError) throw error;
-    throw new HttpError(400, errorText(error));
-  });
-}
 
 function memberFilter(query: URLSearchParams): (member: MemberReport) => boolean {
   const status = query.get("status"), name = query.get("name");

@@ -57,11 +57,26 @@ export class RpcSource implements ClusterSource {
     return this.#ask((client) => client.report(), this.#foreign.report);
   }
 
-  /** An agent that reports no copies does not have the command. */
   async services(name: string): Promise<Services> {
     const { members } = await this.report();
-    const hasCommand = name !== "" && members.some(({ copies }) => copies !== undefined);
-    return hasCommand ? await (await this.#client()).services(name) : servicesOf(members, name);
+    return name !== "" && hasCopies(members)
+      ? await (await this.#client()).services(name)
+      : servicesOf(members, name);
+  }
+
+  readonly retained: ClusterSource["retained"] = {
+    list: async () => (await this.#newerClient()).retained(),
+    send: async (name, payload) => (await this.#newerClient()).retain(name, payload),
+    delete: async (name) => (await this.#newerClient()).deleteRetained(name),
+  };
+
+  /** An older agent would close the connection at an unknown command. */
+  async #newerClient(): Promise<RpcClient> {
+    if (hasCopies((await this.report()).members)) return await this.#client();
+    throw new HttpError(
+      501,
+      "This agent is older than 1.3.0. Ask one that runs a newer version of this program.",
+    );
   }
 
   async readiness(): Promise<string> {
@@ -191,4 +206,9 @@ function clusterEvent(record: EventRecord, atMs: number): SourceEvent {
     tags: Object.fromEntries((member.get("Tags") ?? []) as ReadonlyMap<string, string>),
   }));
   return { atMs, event: type as "member-join", members };
+}
+
+/** Only the reports of agents since version 1.3.0 have copies. */
+function hasCopies(members: AgentReport["members"]): boolean {
+  return members.some(({ copies }) => copies !== undefined);
 }

@@ -32,6 +32,7 @@ import type { Log } from "./member_options.ts";
 import { checkOptions, toTags } from "./option_checks.ts";
 import { checkName, keptPayload } from "./payload.ts";
 import { checkQueryName } from "./query_options.ts";
+import { type RetainedEvent, retainedEvent, type RetainingCluster } from "./retained.ts";
 import { abortable, closeLater, signalOf } from "./signals.ts";
 import type { Stats } from "./stats.ts";
 import { type Hints, isAlone, statsOf } from "./stats_report.ts";
@@ -77,7 +78,7 @@ export let connectClient: (options: ClientOptions, platform: LibraryPlatform) =>
  * client.close();
  * ```
  */
-export class Client implements ExtendedCluster {
+export class Client implements ExtendedCluster, RetainingCluster {
   static {
     // Only this class can call its constructor.
     connectClient = async (options, platform) => {
@@ -159,6 +160,24 @@ export class Client implements ExtendedCluster {
     const event = { name, payload: keptPayload(payload), coalesce: false };
     const advice = `The option "user_event_size_limit" of the agent allows up to ${USER_EVENT_BYTES_LIMIT}`;
     await this.#call(options, (client) => client.event(event).then(() => this.#messagesSent++), advice);
+  }
+
+  /** See {@linkcode RetainingCluster.retain}. */
+  async retain(name: string, payload?: string | Uint8Array, options?: CallOptions): Promise<void> {
+    checkName(name);
+    const bytes = keptPayload(payload);
+    await this.#call(options, (client) => client.retain(name, bytes));
+  }
+
+  /** See {@linkcode RetainingCluster.retained}. */
+  retained(options?: CallOptions): Promise<readonly RetainedEvent[]> {
+    return this.#call(options, async (client) => (await client.retained()).map(retainedEvent));
+  }
+
+  /** See {@linkcode RetainingCluster.deleteRetained}. */
+  async deleteRetained(name: string, options?: CallOptions): Promise<boolean> {
+    checkName(name);
+    return await this.#call(options, (client) => client.deleteRetained(name));
   }
 
   query(

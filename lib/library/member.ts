@@ -1,6 +1,8 @@
 /** A member of a cluster in the user's program. */
 import type { DiskWatch } from "../agent/disk_watch.ts";
 import { sourceOf } from "../agent/events/event_source.ts";
+import { PeerCalls } from "../agent/peer_calls.ts";
+import { RetainedValues } from "../agent/retained/retained_values.ts";
 import { FilterCheck } from "../agent/regex/filter_check.ts";
 import { isLiteral } from "../agent/regex/re2_engine.ts";
 import { finished, sleep } from "../agent/timing.ts";
@@ -38,6 +40,7 @@ import { toAddresses, toTags } from "./option_checks.ts";
 import { type OpenedMember, openMember } from "./member_start.ts";
 import { PauseWatch } from "./pause_watch.ts";
 import { checkName, optionalPayload } from "./payload.ts";
+import { type RetainedEvent, retainedEvent, type RetainingCluster } from "./retained.ts";
 import { abortable, closeLater, onAbort, signalOf } from "./signals.ts";
 import type { Stats } from "./stats.ts";
 import { statsOf } from "./stats_report.ts";
@@ -67,7 +70,7 @@ export let startMember: (options: MemberOptions, platform: LibraryPlatform) => P
  * await member.leave();
  * ```
  */
-export class Member implements ExtendedCluster {
+export class Member implements ExtendedCluster, RetainingCluster {
   static {
     // Only this class can call its constructor.
     startMember = async (options, platform) => {
@@ -127,6 +130,7 @@ export class Member implements ExtendedCluster {
   readonly #calls: Calls;
   readonly #pauses: PauseWatch;
   readonly #joins: MemberJoins;
+  readonly #retained: RetainedValues;
   readonly #expressions: FilterCheck;
   readonly #isTimeVirtual: boolean;
   #resolveClosed!: (reason: Error | undefined) => void;
@@ -138,7 +142,7 @@ export class Member implements ExtendedCluster {
   #end: SerfError | undefined = undefined;
 
   private constructor(
-    { serf, transport, disk, options }: OpenedMember,
+    { serf, transport, disk, options, retainedStorage }: OpenedMember,
     join: JoinOptions,
     platform: LibraryPlatform,
     logger: Logger,
@@ -170,6 +174,13 @@ export class Member implements ExtendedCluster {
       },
     );
     this.#expressions = new FilterCheck(platform.clock);
+    this.#retained = new RetainedValues(
+      serf,
+      new PeerCalls(serf, platform.clock),
+      platform,
+      logger,
+      retainedStorage,
+    );
     this.#joins = new MemberJoins(serf, join, platform, logger);
   }
 
@@ -197,6 +208,27 @@ export class Member implements ExtendedCluster {
       }
       this.#messagesSent++;
     }, `The option "messageBytesMax" allows up to ${USER_EVENT_BYTES_LIMIT}`);
+  }
+
+  /** See {@linkcode RetainingCluster.retain}. */
+  retain(name: string, payload?: string | Uint8Array, options?: CallOptions): Promise<void> {
+    return this.#call(options, async () => {
+      checkName(name);
+      await this.#retained.send(name, optionalPayload(payload));
+    });
+  }
+
+  /** See {@linkcode RetainingCluster.retained}. */
+  retained(options?: CallOptions): Promise<readonly RetainedEvent[]> {
+    return this.#call(options, () => Promise.resolve(this.#retained.list().map(retainedEvent)));
+  }
+
+  /** See {@linkcode RetainingCluster.deleteRetained}. */
+  deleteRetained(name: string, options?: CallOptions): Promise<boolean> {
+    return this.#call(options, async () => {
+      checkName(name);
+      return await this.#retained.delete(name);
+    });
   }
 
   query(
@@ -313,6 +345,7 @@ export class Member implements ExtendedCluster {
   #shutDown(reason: Error | undefined): void {
     this.#unread?.set(this.#streams.hasUnread);
     this.#calls.close(this.#end!);
+    this.#retained.close();
     this.#serf.shutdown();
     this.#transport.close();
     this.#streams.end(reason);

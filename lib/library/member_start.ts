@@ -13,7 +13,7 @@ import { Re2Matcher } from "../agent/regex/re2_matcher.ts";
 import type { Address } from "../base/address.ts";
 import { parseIp } from "../base/address.ts";
 import { errorText } from "../base/error_text.ts";
-import { type Logger, LogLevel } from "../base/ports.ts";
+import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import { isForwardable, isPrivate } from "../base/special_addresses.ts";
 import type { GossipTransport } from "../platform/platform.ts";
 import type { SerfEvent } from "../serf/events.ts";
@@ -29,6 +29,7 @@ export interface OpenedMember {
   readonly transport: GossipTransport;
   readonly disk: DiskWatch;
   readonly options: SerfOptions;
+  readonly retainedStorage: Storage | undefined;
   /** Resolves when Serf has joined a member in its snapshot, or has none left to try. */
   readonly rejoined: Promise<void>;
 }
@@ -53,7 +54,7 @@ export async function openMember(
   const snapshot = options.snapshot === undefined
     ? undefined
     : await explained("snapshot", () => disk.open(options.snapshot!));
-  const { storage, eventStorage } = await withEventFile(snapshot, disk, logger);
+  const { storage, eventStorage, retainedStorage } = await withEventFile(snapshot, disk, logger);
   let transport: GossipTransport | undefined;
   try {
     const { tcpTimeoutMs } = serfOptions.memberlist;
@@ -80,11 +81,10 @@ export async function openMember(
     serf.start(onRejoined);
     transport.start(serf.memberlist);
     if (keyring !== undefined) supportAes192Soon(keyring, logger);
-    return { serf, transport, disk, options: serfOptions, rejoined };
+    return { serf, transport, disk, options: serfOptions, rejoined, retainedStorage };
   } catch (error) {
     transport?.close();
-    storage?.close();
-    eventStorage?.close();
+    for (const each of [storage, eventStorage, retainedStorage]) each?.close();
     throw error;
   }
 }

@@ -108,6 +108,8 @@ export interface Bodies {
   readonly reply?: Codec<unknown>;
 }
 
+const RESULT = single("Result", text);
+
 /** All RPC commands. The roles that allow each command are in roles.ts. */
 export const RPC_COMMANDS = {
   "handshake": { request: single("Version", version) },
@@ -202,6 +204,27 @@ export const RPC_COMMANDS = {
   },
   /** The name of a service, or "" for all. The reply has Services in JSON. */
   "services": { request: single("Name", text), reply: single("Services", text) },
+  /** Plans a roll-out. This reply and those of the next four commands have JSON: here a RolloutPlan. */
+  "rollout": {
+    request: record({
+      name: ["Name", text],
+      payload: ["Payload", payload],
+      filterNodes: ["FilterNodes", list(text)],
+      filterTags: ["FilterTags", map(text)],
+      batch: ["Batch", text],
+      maxFailures: ["MaxFailures", text],
+      checkMs: ["CheckTimeout", int],
+      retain: ["Retain", flag],
+    }),
+    reply: RESULT,
+  },
+  /** Starts, follows or stops the roll-out that this client has planned. The reply is a RolloutProgress. */
+  "rollout-progress": { request: record({ known: ["Known", int], stop: ["Stop", flag] }), reply: RESULT },
+  "retained": { reply: RESULT },
+  /** A command of its own, because an older agent would ignore a further field of `event`. */
+  "retain": { request: record({ name: ["Name", text], payload: ["Payload", payload] }), reply: RESULT },
+  /** The reply is false if there is no such value. */
+  "retained-delete": { request: single("Name", text), reply: RESULT },
   /** An AgentReport in JSON. HashiCorp's agents do not have this command. */
   "report": { reply: single("Report", text) },
   /**

@@ -35,7 +35,7 @@ export const REPORT_HANDLERS = {
     ),
 } satisfies Partial<Handlers>;
 
-async function replyWithJson(
+export async function replyWithJson(
   session: RpcSession,
   seq: Seq,
   reply: Codec<string>,

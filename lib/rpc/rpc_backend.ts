@@ -8,6 +8,8 @@ import type { Coordinate } from "../coordinate/coordinate.ts";
 import type { MetricsSink } from "../base/metrics.ts";
 import type { Logger, LogLevel } from "../base/ports.ts";
 import type { Diagnosis } from "../health/finding.ts";
+import type { RetainedValues } from "../agent/retained/retained_values.ts";
+import type { Deployments } from "../agent/rollout/deployments.ts";
 import type { Services } from "../health/services.ts";
 import type { AgentReport } from "../health/report.ts";
 import type { SerfEvent } from "../serf/events.ts";
@@ -60,6 +62,9 @@ export interface RpcBackend {
   setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void>;
   /** `drain` takes services out, all without a target, or gives them back. It returns what the user should know. */
   readonly tags: { drain(isOn: boolean, targets: readonly string[]): Promise<readonly string[]> };
+  readonly deployments: Pick<Deployments, "plan"> & {
+    readonly retained: Pick<RetainedValues, "list" | "send" | "delete">;
+  };
   /** Reads the configuration files again. Resolves also if the agent refuses them. */
   reload(): Promise<ReloadResult>;
   /** Returns the statistics by section. Returns the same object for a section until one of its values changes. */

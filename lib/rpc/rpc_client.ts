@@ -5,18 +5,20 @@
  * login has a timeout, because the cluster can need a long time for other requests.
  */
 import { WireError } from "../base/errors.ts";
-import { parsePort, splitHostPort, unixPath } from "../base/host_port.ts";
+import { unixPath } from "../base/host_port.ts";
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { Coordinate } from "../coordinate/coordinate.ts";
 import type { Diagnosis } from "../health/finding.ts";
 import type { ClusterHistory } from "../health/history/schema.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
+import type { RetainedValue, RolloutPlan, RolloutProgress } from "../health/deployments.ts";
 import type { Services } from "../health/services.ts";
 import type { AgentReport } from "../health/report.ts";
 import type { Platform, StreamConnection } from "../platform/platform.ts";
 import { MsgpackReader } from "../wire/msgpack_reader.ts";
 import { MsgpackWriter } from "../wire/msgpack_writer.ts";
+import { CONNECT_TIMEOUT_MS, dial } from "./dial.ts";
 import { FrameDecoder } from "./frame_decoder.ts";
 import { decodeResponseHeader, encodeRequestHeader, type ResponseHeader, type Seq } from "./headers.ts";
 import {
@@ -38,11 +40,6 @@ import {
 import { isBodiless, RpcError, RpcErrorText } from "./rpc_error.ts";
 import { decodeValueMap, type RpcValue } from "./rpc_value.ts";
 
-/**
- * The maximum time to open a TCP connection. It does not include the time to resolve the host name. The login has a
- * separate limit of the same length.
- */
-const CONNECT_TIMEOUT_MS = 10_000;
 /** The maximum size of one reply, in bytes. It is enough for a list of three million members. */
 const REPLY_BYTES_MAX = 1 << 29;
 
@@ -173,6 +170,30 @@ export class RpcClient {
     return targets.length === 0
       ? this.#call("drain", !isOn)
       : this.#call("drain-services", { isOff: !isOn, targets });
+  }
+
+  /** Asks the members, and starts nothing. */
+  async planRollout(request: RequestOf<"rollout">): Promise<RolloutPlan> {
+    return JSON.parse(await this.#call("rollout", request));
+  }
+
+  /** The first call starts the planned roll-out. @param known the number of results that the caller has. */
+  async rolloutProgress(known: number, stop: boolean): Promise<RolloutProgress> {
+    return JSON.parse(await this.#call("rollout-progress", { known, stop }));
+  }
+
+  async retained(): Promise<RetainedValue[]> {
+    return JSON.parse(await this.#call("retained", undefined)).values;
+  }
+
+  /** Sends a coalescing event, and retains it. */
+  async retain(name: string, payload: Uint8Array | null): Promise<void> {
+    await this.#call("retain", { name, payload });
+  }
+
+  /** @returns false if there is no such value. */
+  async deleteRetained(name: string): Promise<boolean> {
+    return JSON.parse(await this.#call("retained-delete", name));
   }
 
   /** @param name of one service; "" for all. */
@@ -423,26 +444,4 @@ async function keyResult(answered: Promise<KeyReply>): Promise<KeyRequestResult>
 
 function clientClosed(): RpcError {
   return new RpcError(CLIENT_CLOSED);
-}
-
-function dial(
-  platform: Pick<Platform, "dialStream" | "dialUnix">,
-  address: string,
-  canceled: AbortSignal | undefined,
-): Promise<StreamConnection> {
-  const path = unixPath(address);
-  if (path !== undefined) return platform.dialUnix(path);
-  const { host, port } = parseDialAddress(address);
-  return platform.dialStream(host, port, CONNECT_TIMEOUT_MS, canceled);
-}
-
-/** Parses the address of an agent. @throws {RpcError} with Go's text, such as `dial tcp: missing address`. */
-function parseDialAddress(address: string): { host: string; port: number } {
-  if (address === "") throw new RpcError("dial tcp: missing address");
-  try {
-    const { host, port } = splitHostPort(address);
-    return { host, port: parsePort(port) };
-  } catch (error) {
-    throw new RpcError(`dial tcp: ${(error as Error).message}`, { cause: error });
-  }
 }

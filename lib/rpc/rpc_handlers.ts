@@ -11,6 +11,7 @@ import { sleep } from "../agent/timing.ts";
 import { loadRe2 } from "../agent/regex/re2_engine.ts";
 import { runToEnd } from "../base/sliced_work.ts";
 import type { ListedMember } from "../serf/members/member.ts";
+import { DEPLOY_HANDLERS } from "./deploy_handlers.ts";
 import { EventStream } from "./event_stream.ts";
 import type { Seq } from "./headers.ts";
 import { LogStream } from "./log_stream.ts";
@@ -35,6 +36,7 @@ const NO_HANDLERS = {};
 const HANDLERS: Handlers = {
   ...QUERY_HANDLERS,
   ...REPORT_HANDLERS,
+  ...DEPLOY_HANDLERS,
 
   handshake(session, seq, version) {
     if (version !== RPC_VERSION) session.reply(seq, RpcErrorText.unsupportedVersion);

@@ -31,6 +31,7 @@ import type { MsgpackWriter } from "../wire/msgpack_writer.ts";
 import type { BudgetedClient, ClientAccount } from "./client_budget.ts";
 import type { EvictableClient } from "./client_eviction.ts";
 import { EventReplies } from "./event_replies.ts";
+import type { Rollout } from "../agent/rollout/rollout.ts";
 import type { EventStream } from "./event_stream.ts";
 import { FrameDecoder } from "./frame_decoder.ts";
 import type { LogStream } from "./log_stream.ts";
@@ -76,6 +77,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
    * The client's event streams. The key is the number of the request. At most STREAMS_MAX entries (rpc_handlers.ts).
    */
   readonly streams = new Map<Seq, EventStream>();
+  /** The last roll-out that this client has planned. It stops when the client is gone. */
+  rollout: Rollout | undefined = undefined;
   monitor: LogStream | undefined;
   /** The client's unfinished queries. At most QUERIES_MAX entries (query_handlers.ts). */
   readonly queries = new Set<QueryStream>();
@@ -150,7 +153,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   get isBusy(): boolean {
-    return this.streams.size > 0 || this.monitor !== undefined || this.queries.size > 0 ||
+    return this.streams.size > 0 || this.rollout !== undefined || this.monitor !== undefined ||
+      this.queries.size > 0 ||
       this.#pending !== undefined || this.eventReplies.idle !== undefined || this.outbox.heldBytes > 0;
   }
 
@@ -179,6 +183,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
     if (this.#state === "closed") return;
     this.#state = "closed";
     this.stopMonitor();
+    this.rollout?.stop();
     for (const stream of this.streams.values()) this.context.events.remove(stream);
     this.streams.clear();
     for (const query of this.queries) query.stop();

@@ -11,7 +11,8 @@ import type { Keyring } from "../memberlist/network/keyring.ts";
 import { type LocalEndpoint, Memberlist } from "../memberlist/memberlist.ts";
 import { createEngine, type OwnedEngine, type SerfState } from "./engine.ts";
 import type { EventReports } from "./event_log/event_log.ts";
-import type { SerfEvent } from "./events.ts";
+import type { SerfEvent, UserEvent } from "./events.ts";
+import type { Extension } from "./extension.ts";
 import type { OwnJoin } from "./gossip/push_pull_state.ts";
 import { forceLeave } from "./intents/force_leaver.ts";
 import type { KeyManager } from "./keys/key_manager.ts";
@@ -25,7 +26,7 @@ import { Recovery } from "./snapshot/recovery.ts";
 import type { SnapshotFault } from "./snapshot/snapshot.ts";
 import { createSerfParts, type SerfParts } from "./serf_parts.ts";
 import type { SerfPorts } from "./serf_ports.ts";
-import { SerfStats } from "./stats.ts";
+import { figuresOf, SerfStats } from "./stats.ts";
 import type { ServiceCopy } from "../base/service_copy.ts";
 import { encodeMeta } from "./members/tags.ts";
 
@@ -286,9 +287,23 @@ export class Serf {
    * @throws {SizeLimitError} `... exceeds configured limit of N bytes ...`.
    * @throws {StateError} after shutdown.
    */
-  userEvent(name: string, payload: Uint8Array | null, coalesce: boolean, done?: () => void): void {
+  userEvent(
+    name: string,
+    payload: Uint8Array | null,
+    coalesce: boolean,
+    done?: () => void,
+  ): Pick<UserEvent, "lTime" | "id"> {
     if (this.state === "shutdown") throw new StateError("User events can't be sent after Shutdown");
-    this.#parts.eventLog.sender.send(name, payload, coalesce, done);
+    return this.#parts.eventLog.sender.send(name, payload, coalesce, done);
+  }
+
+  /** @throws {SizeLimitError} if {@linkcode userEvent} would. */
+  checkEventSize(name: string, payload: Uint8Array | null): void {
+    this.#parts.eventLog.sender.create(name, payload, true);
+  }
+
+  get extension(): Extension {
+    return this.#parts.extension;
   }
 
   /** Gives the user events that only this node may have to others. Takes at most 2 s. A leave includes this. */
@@ -374,21 +389,7 @@ export class Serf {
    * as before if no value has changed.
    */
   stats(): Readonly<Record<string, string>> {
-    const { table, broadcasts, coordinates, memberClock, eventClock, queryClock, keyring } = this.#engine;
-    return this.#stats.of({
-      coordinate_resets: coordinates.resets,
-      encrypted: keyring !== undefined,
-      event_queue: broadcasts.depth("event"),
-      event_time: eventClock.time,
-      failed: table.failed.length,
-      health_score: this.memberlist.healthScore,
-      intent_queue: broadcasts.depth("intent"),
-      left: table.left.length,
-      member_time: memberClock.time,
-      members: table.size,
-      query_queue: broadcasts.depth("query"),
-      query_time: queryClock.time,
-    });
+    return this.#stats.of(figuresOf(this.#engine, this.memberlist.healthScore));
   }
 
   /** The first unused Lamport times: for join and leave messages, for user events and for queries. */

@@ -1,6 +1,8 @@
 /** Creates the objects of the Serf layer of one node, and connects them. */
 import type { SerfEngine } from "./engine.ts";
 import { EventLog } from "./event_log/event_log.ts";
+import { SUMMARY_BYTES } from "./event_log/log_messages.ts";
+import { Extension } from "./extension.ts";
 import { Intents } from "./intents/intents.ts";
 import { KeyManager } from "./keys/key_manager.ts";
 import { Leaver } from "./intents/leaver.ts";
@@ -21,10 +23,11 @@ export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
   const doubts = new MemberDoubts(engine);
   const nodeEvents = new NodeEvents(engine);
   const intents = new Intents(engine, nodeEvents, doubts);
-  const eventLog = engine.coordinates.trailer = new EventLog(engine);
+  const eventLog = new EventLog(engine);
+  const extension = engine.coordinates.trailer = new Extension(engine, eventLog, SUMMARY_BYTES);
   const states = new StateExchange(engine, intents, eventLog);
   const responder = new QueryResponder(engine);
-  const router = new MessageRouter(engine, intents, responder, eventLog);
+  const router = new MessageRouter(engine, intents, responder, eventLog, extension);
   const querySender = new QuerySender(engine, router);
   const keys = new KeyManager(engine, querySender);
   const conflicts = new NameConflicts(engine, querySender, onVoteLost);
@@ -41,6 +44,7 @@ export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
     intents,
     states,
     eventLog,
+    extension,
     responder,
     router,
     querySender,

@@ -1,4 +1,5 @@
 /** The `serf` section of an agent's statistics. See interfaces.md 1.7. */
+import type { SerfEngine } from "./engine.ts";
 
 /** Caches the statistics, because monitoring clients request them often, and they rarely change. */
 export class SerfStats {
@@ -14,4 +15,22 @@ export class SerfStats {
     }
     return this.#section;
   }
+}
+
+export function figuresOf(engine: SerfEngine, healthScore: number): Parameters<SerfStats["of"]>[0] {
+  const { table, broadcasts, coordinates, memberClock, eventClock, queryClock, keyring } = engine;
+  return {
+    coordinate_resets: coordinates.resets,
+    encrypted: keyring !== undefined,
+    event_queue: broadcasts.depth("event"),
+    event_time: eventClock.time,
+    failed: table.failed.length,
+    health_score: healthScore,
+    intent_queue: broadcasts.depth("intent"),
+    left: table.left.length,
+    member_time: memberClock.time,
+    members: table.size,
+    query_queue: broadcasts.depth("query"),
+    query_time: queryClock.time,
+  };
 }

@@ -100,6 +100,19 @@ _serf_value() {
     "reachability -rpc-auth") : ;;
     "reload -rpc-addr") : ;;
     "reload -rpc-auth") : ;;
+    "retained -delete") : ;;
+    "retained -format") _serf_words "text json" "$3" ;;
+    "retained -rpc-addr") : ;;
+    "retained -rpc-auth") : ;;
+    "rollout -batch") : ;;
+    "rollout -max-failures") : ;;
+    "rollout -check-timeout") : ;;
+    "rollout -node") : ;;
+    "rollout -tag") : ;;
+    "rollout -payload-file") _serf_paths -f "$3" ;;
+    "rollout -format") _serf_words "text json" "$3" ;;
+    "rollout -rpc-addr") : ;;
+    "rollout -rpc-auth") : ;;
     "rtt -rpc-addr") : ;;
     "rtt -rpc-auth") : ;;
     "services -format") _serf_words "text json" "$3" ;;
@@ -151,7 +164,7 @@ _serf() {
     fi
   done
   if [[ -z $command ]]; then
-    _serf_words "agent doctor drain event force-leave handlers history info join keygen keys leave members monitor query reachability reload rtt services sim status tags ui validate version --help --version" "$current"
+    _serf_words "agent doctor drain event force-leave handlers history info join keygen keys leave members monitor query reachability reload retained rollout rtt services sim status tags ui validate version --help --version" "$current"
     return
   fi
   if [[ $previous == --* ]]; then previous=${previous#-}; fi
@@ -165,7 +178,7 @@ _serf() {
       agent) _serf_words "${dash}config-file ${dash}config-dir ${dash}node ${dash}tag ${dash}tags-file ${dash}role ${dash}bind ${dash}iface ${dash}advertise ${dash}rpc-addr ${dash}http-addr ${dash}profile ${dash}protocol ${dash}disable-compression ${dash}encrypt ${dash}keyring-file ${dash}join ${dash}replay ${dash}retry-join ${dash}retry-interval ${dash}retry-max ${dash}discover ${dash}mdns-iface ${dash}mdns-disable-ipv4 ${dash}mdns-disable-ipv6 ${dash}broadcast-timeout ${dash}snapshot ${dash}history ${dash}rejoin ${dash}event-handler ${dash}dns-addr ${dash}log-level ${dash}syslog" "$current" ;;
       doctor) _serf_words "${dash}all ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       drain) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}off" "$current" ;;
-      event) _serf_words "${dash}coalesce ${dash}payload-file ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      event) _serf_words "${dash}coalesce ${dash}retain ${dash}payload-file ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       force-leave) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}prune" "$current" ;;
       handlers) _serf_words "${dash}run ${dash}config-file ${dash}config-dir ${dash}node ${dash}tag ${dash}tags-file ${dash}role ${dash}event-handler" "$current" ;;
       history) _serf_words "${dash}since ${dash}until ${dash}member ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
@@ -178,6 +191,8 @@ _serf() {
       query) _serf_words "${dash}format ${dash}node ${dash}tag ${dash}timeout ${dash}first ${dash}min ${dash}all ${dash}no-ack ${dash}relay-factor ${dash}payload-file ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       reachability) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}verbose" "$current" ;;
       reload) _serf_words "${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      retained) _serf_words "${dash}delete ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      rollout) _serf_words "${dash}batch ${dash}max-failures ${dash}check-timeout ${dash}retain ${dash}dry-run ${dash}node ${dash}tag ${dash}payload-file ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       rtt) _serf_words "${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       services) _serf_words "${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       sim) _serf_words "${dash}nodes ${dash}profile ${dash}loss ${dash}latency ${dash}duplicate ${dash}reorder ${dash}partition ${dash}slow ${dash}kill ${dash}churn ${dash}event ${dash}duration ${dash}seed ${dash}format" "$current" ;;

@@ -1,4 +1,4 @@
-/** The drains that operators have begun on an agent. */
+/** The drains of an agent: those that operators have begun, and the holds of roll-outs, which a restart ends. */
 import type { Clock } from "../../base/ports.ts";
 import { wallMsAt } from "../../base/wall_time.ts";
 import type { ChecksReport } from "./check_file.ts";
@@ -13,6 +13,8 @@ export function covers(target: string, service: string, value: string): boolean 
 }
 
 export class Drains {
+  /** The targets of each hold. */
+  readonly holds = new Set<readonly string[]>();
   readonly #clock: Clock;
   /** When each drain began, by the monotonic clock. Only services and copies that were configured then can be targets. */
   readonly #sinceMs = new Map<string, number>();
@@ -30,6 +32,11 @@ export class Drains {
     return [...this.#sinceMs.keys()];
   }
 
+  isHeld(service: string, value: string): boolean {
+    return this.holds.values().some((targets) => targets.some((target) => covers(target, service, value)));
+  }
+
+  /** True if an operator has drained this copy. */
   covers(service: string, value: string): boolean {
     return this.#sinceMs.keys().some((target) => covers(target, service, value));
   }

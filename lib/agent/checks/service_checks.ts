@@ -27,6 +27,22 @@ export interface ChecksOwner {
   record(change: CheckChange, name: string, reason: string): void;
 }
 
+export interface Hold {
+  readonly hasCopies: boolean;
+  /** The tags that the services have when they pass. */
+  readonly tags: Tags;
+  /** Like the result of `release`, it resolves when the change is sent. */
+  readonly sent: Promise<void>;
+  release(): Promise<void>;
+}
+
+export interface NewResult {
+  readonly name: string;
+  /** "" if the check has passed. */
+  readonly failure: string;
+  readonly threshold: number;
+}
+
 interface Check {
   readonly spec: CheckSpec;
   readonly state: CheckState;
@@ -83,7 +99,7 @@ export class ServiceChecks {
   get copies(): ServiceCopy[] {
     return copiesOf(this.specs, (index, service, value) => {
       const { spec, state: { status } } = this.#checks[index]!, before = this.#atReload.get(service);
-      if (this.#drains.covers(service, value)) return "drained";
+      if (this.#drains.covers(service, value) || this.#drains.isHeld(service, value)) return "drained";
       if (status !== "unknown") return status === "failing" && spec.mayFail ? "standby" : status;
       return before === value || portsOf(before ?? "").includes(Number(value)) ? "passing" : "unknown";
     });
@@ -180,15 +196,73 @@ export class ServiceChecks {
     ];
   }
 
+  has(service: string): boolean {
+    return this.#guarding([service]).length > 0;
+  }
+
+  /** True if a check of these services fails, and is not excused. */
+  isFailing(targets: readonly string[]): boolean {
+    return this.#guarding(targets).some(({ spec, state }) =>
+      state.status === "failing" && !this.#isExcused(spec)
+    );
+  }
+
+  /** Takes services out until `release` is called. Other holds and the drains of operators are not affected. */
+  hold(services: readonly string[]): Hold {
+    const targets = [...services], publish = () => this.#owner.publish().catch(() => {});
+    const checks = this.#guarding(targets);
+    this.#drains.holds.add(targets);
+    const release = () => {
+      this.#drains.holds.delete(targets);
+      for (const { spec, state } of this.#guarding(targets)) {
+        if (this.#isRunning && state.status === "failing" && !this.#isExcused(spec) && !this.#isHeld(spec)) {
+          this.#owner.record("check-failed", spec.name, state.reason);
+        }
+      }
+      return publish();
+    };
+    return {
+      hasCopies: checks.length > 0,
+      tags: allTagsOf(checks.map(({ spec }) => spec)),
+      sent: publish(),
+      release,
+    };
+  }
+
+  /** Runs the checks of these services at once, and lets their results count. @returns those that are not excused. */
+  async runAnew(targets: readonly string[]): Promise<NewResult[]> {
+    const results = await Promise.all(
+      this.#guarding(targets).map(async ({ spec, state, runner }) => {
+        const { runs } = state;
+        state.reset();
+        if (this.#isRunning) await runner.runNow();
+        const failure = state.runs === runs
+          ? "a reload or the end of the agent has stopped it"
+          : state.reason;
+        return this.#isExcused(spec) ? [] : [{ name: spec.name, failure, threshold: spec.threshold }];
+      }),
+    );
+    return results.flat();
+  }
+
   report(): ChecksReport {
     const { clock } = this.#owner.platform;
-    const serviceChecks = this.#checks.map(({ spec: { name, kind, tags, mayFail }, state }): ServiceCheck => {
+    const serviceChecks = this.#checks.map(({ spec, state }): ServiceCheck => {
+      const { name, kind, tags } = spec;
       const { status, reason, delayMs, runs, failures } = state, sinceMs = wallMsAt(clock, state.sinceMs);
-      const isExcused = mayFail || [...tags].some((tag) => this.#drains.covers(...tag));
+      const isExcused = this.#isExcused(spec) || this.#isHeld(spec);
       const facts = { status, sinceMs, reason, delayMs, runs, failures, ...isExcused && { isExcused } };
       return { name, kind, tags: Object.fromEntries(tags), ...facts };
     });
     return { serviceChecks, ...this.#drains.report() };
+  }
+
+  #isExcused({ mayFail, tags }: CheckSpec): boolean {
+    return mayFail || [...tags].some((tag) => this.#drains.covers(...tag));
+  }
+
+  #isHeld({ tags }: CheckSpec): boolean {
+    return [...tags].some((tag) => this.#drains.isHeld(...tag));
   }
 
   /** The checks of the copies that a target of each list includes. */
@@ -213,12 +287,7 @@ export class ServiceChecks {
   async #end(targets: readonly string[]): Promise<void> {
     const again: string[] = [];
     this.#endings.add(again);
-    await Promise.all(
-      this.#guarding(targets).map(({ state, runner }) => {
-        state.reset();
-        return runner.runNow();
-      }),
-    );
+    await this.runAnew(targets);
     this.#endings.delete(again);
     if (!this.#isRunning) throw new Error("The agent is shutting down, and stays drained");
     if (targets.some((target) => again.includes(target))) {
@@ -242,17 +311,19 @@ export class ServiceChecks {
   }
 
   #onChange(
-    { name, mayFail }: CheckSpec,
+    spec: CheckSpec,
     { status, reason, delayMs }: CheckState,
     before: CheckState["status"],
   ): void {
+    // A service is expected to be down for a moment in a roll-out.
+    const { name, mayFail } = spec, record = this.#isHeld(spec) ? () => {} : this.#owner.record;
     if (status === "failing") {
       const flaps = delayMs === 0 ? "" : `. ${flapText(delayMs)}`;
       this.#log(mayFail ? LogLevel.info : LogLevel.warn, `The check '${name}' fails: ${reason}${flaps}`);
-      if (!mayFail || before === "passing") this.#owner.record("check-failed", name, reason);
+      if (!mayFail || before === "passing") record("check-failed", name, reason);
     } else {
       this.#log(LogLevel.info, `The check '${name}' passes`);
-      if (before === "failing") this.#owner.record("check-passed", name, "");
+      if (before === "failing") record("check-passed", name, "");
     }
     // If the gossip is late, the next push/pull carries the tags. After a leave, nobody needs them.
     this.#owner.publish().catch(() => {});

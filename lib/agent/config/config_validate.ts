@@ -81,6 +81,11 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
     if (slip !== undefined) notice(`Warning: ${slip}`);
   }
   checkSnapshotPath(settings, platform, notice);
+  if (settings.snapshotPath === "" && eventHandlers.some(({ retained }) => retained)) {
+    throw new ConfigError(
+      "A handler with 'retained' needs 'snapshot_path', or each restart would run it again",
+    );
+  }
   if (settings.rejoinAfterLeave && settings.snapshotPath === "") {
     notice("Warning: 'RejoinAfterLeave' enabled without snapshot file");
   }

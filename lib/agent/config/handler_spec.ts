@@ -9,7 +9,15 @@ import {
 } from "../events/event_filter.ts";
 import type { EventHandler } from "../events/event_handler.ts";
 import { ConfigError } from "./config_error.ts";
-import { booleanOf, check, countOf, type ObjectKeys, readObject, unknownText } from "./object_keys.ts";
+import {
+  booleanOf,
+  check,
+  countOf,
+  durationOf as boundedDurationOf,
+  type ObjectKeys,
+  readObject,
+  unknownText,
+} from "./object_keys.ts";
 
 /**
  * An event handler in the configuration: `[FILTERS=]SCRIPT`, or an object with the keys of {@linkcode HANDLER_KEYS}.
@@ -72,6 +80,28 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
       "these members need this handler. If members fail at that time, it can run twice or not at all.",
     read: (value) => ({ once: booleanOf(value) }),
   },
+  retained: {
+    type: "boolean",
+    about:
+      "If true, the command also runs once for a retained event that this host has missed. It needs 'snapshot_path'.",
+    read: (value) => ({ retained: booleanOf(value) }),
+  },
+  drain: {
+    type: "duration",
+    about:
+      "In a roll-out, and when the host catches up, its services are drained for this time before the command runs, " +
+      "and until their checks pass again. From 0s to 1h. Without this key, nothing is drained.",
+    read: (value) => ({ drainMs: boundedDurationOf(value, "0s", "1h") }),
+  },
+  services: {
+    type: "array of strings",
+    about: "The services that are drained then, and that must pass their checks. The default is all.",
+    read(value) {
+      const isValid = Array.isArray(value) && value.every((name) => typeof name === "string" && name !== "");
+      check(isValid, 'an array of tags of checks, such as ["web"]');
+      return { services: value };
+    },
+  },
 };
 
 /** The defaults of an event handler's keys. */
@@ -82,6 +112,7 @@ const DEFAULTS: EventHandler = {
   timeoutMs: 0,
   parallel: 1,
   once: false,
+  retained: false,
 };
 
 /**
@@ -143,6 +174,9 @@ function parseObject(spec: JsonObject): EventHandler {
   const prefix = `Invalid event handler${typeof command === "string" ? ` '${command}'` : ""}`;
   const handler = readObject(spec, HANDLER_KEYS, DEFAULTS, prefix);
   if (handler.script === "") throw new ConfigError(`${prefix}: 'command' is missing`);
+  if (handler.once && handler.retained) {
+    throw new ConfigError(`${prefix}: 'once' does not go with 'retained', which is for each host`);
+  }
   return handler;
 }
 

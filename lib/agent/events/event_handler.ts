@@ -15,6 +15,17 @@ export interface EventHandler {
   readonly parallel: number;
   /** True if only one of the members with the handler's tags runs the script for an event (chosen_member.ts). */
   readonly once: boolean;
+  /** True if the script also runs for a retained event that this host has missed. */
+  readonly retained: boolean;
+  /** In a roll-out or a catch-up: how long the services are drained before the script starts. Missing for no drain. */
+  readonly drainMs?: number;
+  /** The services that are drained and checked then. Missing for all. */
+  readonly services?: readonly string[];
+}
+
+/** True if the handler has the filter `user:NAME`. */
+export function namesEvent({ filters }: EventHandler, name: string): boolean {
+  return name !== "" && filters.some((filter) => filter.kind === "user" && filter.name === name);
 }
 
 /**

@@ -7,7 +7,8 @@ import type { EventReports } from "../../serf/event_log/event_log.ts";
 import type { SerfEvent, UserEvent } from "../../serf/events.ts";
 import { type Candidates, localShare } from "./chosen_member.ts";
 import { type DroppedRun, DroppedRuns } from "./dropped_runs.ts";
-import { SavedEvents } from "./saved_events.ts";
+import { explainFailure, lastLinesOf } from "./last_line.ts";
+import { SavedEvents, type SavedNotes } from "./saved_events.ts";
 import { hashScript, type SavedEvent } from "./saved_records.ts";
 import { commandOf, nameScripts } from "./script_names.ts";
 import { ScriptQueue, type ScriptRun } from "./script_queue.ts";
@@ -25,8 +26,28 @@ const WAITING_BYTES_MAX = 16 * 1024 * 1024;
 const RUN_LINES_BURST = 1_000;
 const RUN_LINES_PER_SECOND = 10;
 
+const DROP_TEXTS: Readonly<Record<DroppedRun["cause"], string>> = {
+  removed: "a reload has removed the handler",
+  ended: "the agent is ending",
+  full: "too many events wait for the handler",
+  discarded: "its file was discarded",
+};
+
+/** The number of lines of output that a watcher can get. */
+const LINES_MAX = 10;
+
 /** What handlers use of the log of user events. */
 export type HandledLog = Pick<EventReports, "journal" | "senderOf">;
+
+/** Chooses which of the matching handlers run for a user event. */
+export interface RunGate {
+  /** @param isRestored true for a run that was admitted before a restart. */
+  admit(
+    event: UserEvent,
+    handlers: readonly EventHandler[],
+    isRestored: boolean,
+  ): Pick<ScriptRun, "handler" | "watcher">[];
+}
 
 const NO_EVENT_LOG: HandledLog = { journal: undefined, senderOf: () => "" };
 
@@ -36,6 +57,9 @@ const NO_EVENT_LOG: HandledLog = { journal: undefined, senderOf: () => "" };
  */
 export class EventHandlers {
   readonly dropped: DroppedRuns;
+  gate: RunGate = { admit: (_, handlers) => handlers.map((handler) => ({ handler })) };
+  /** Called after {@linkcode replace}. */
+  onReplaced: () => void = () => {};
   readonly #cluster: Candidates;
   readonly #eventLog: HandledLog;
   readonly #platform: ScriptPlatform;
@@ -80,6 +104,24 @@ export class EventHandlers {
   /** Called when a handler has failed. @param command the name of its command without arguments. */
   onFailure: (command: string, failure: string) => void = () => {};
 
+  get configured(): readonly EventHandler[] {
+    return this.#handlers;
+  }
+
+  /** Undefined without a snapshot. */
+  get notes(): SavedNotes | undefined {
+    return this.#saved?.notes;
+  }
+
+  /** The handlers that would run here for a user event with this name, each once. */
+  matching(name: string): EventHandler[] {
+    const handlers = handlersFor(
+      { type: "user", name, lTime: 0n, payload: null, coalesce: true },
+      this.#handlers,
+    );
+    return [...new Set(handlers)].filter(({ tags }) => hasTags(this.#cluster.localMember(), tags));
+  }
+
   /**
    * Queues the runs that waited at the end of the earlier run. Call this method once, before the first event. They start
    * at {@linkcode resume}.
@@ -97,7 +139,7 @@ export class EventHandlers {
       const handler = handlers.find(({ tags }) => hasTags(self, tags)) ?? handlers[0];
       if (handler !== undefined) {
         this.#queueOf(handler.script).isPaused = true;
-        this.#enqueue({ handler, event, saved });
+        this.#enqueue({ ...this.gate.admit(event, [handler], true)[0]!, event, saved });
         continue;
       }
       this.#saved?.remove(saved);
@@ -135,16 +177,34 @@ export class EventHandlers {
   /** Runs each script once for each of its filters that matches the event. Does not wait for the scripts. */
   onEvent(event: SerfEvent): void {
     if (this.#isStopped || this.#isClosed && event.type !== "user") return;
-    for (const handler of handlersFor(event, this.#handlers)) {
-      if (!hasTags(this.#cluster.localMember(), handler.tags)) continue;
-      const share = handler.once ? localShare(event, handler.tags, this.#cluster) : event;
+    const matching = handlersFor(event, this.#handlers).filter(({ tags }) =>
+      hasTags(this.#cluster.localMember(), tags)
+    );
+    const runs = event.type === "user"
+      ? this.gate.admit(event, matching, false)
+      : matching.map((handler) => ({ handler }));
+    for (const run of runs) {
+      const { once, tags, script } = run.handler,
+        share = once ? localShare(event, tags, this.#cluster) : event;
       if (share === undefined) continue;
       if (share.type === "query") share.claim();
       const saved = share.type === "user"
-        ? this.#saved?.add(share, this.#senderOf(share), handler.script)
+        ? this.#saved?.add(share, this.#senderOf(share), script)
         : undefined;
-      this.#enqueue({ handler, event: share, saved });
+      this.#enqueue({ ...run, event: share, saved });
     }
+  }
+
+  /** Queues a run that does not outlast this process. */
+  add(run: ScriptRun): void {
+    const handler = this.#handlers.find((handler) => haveSameFilters(handler, run.handler));
+    if (this.#isClosed || handler === undefined) this.#drop(run, this.#isClosed ? "ended" : "removed");
+    else this.#enqueue({ ...run, handler });
+  }
+
+  /** Asks the watchers of the waiting runs again. */
+  startAll(): void {
+    for (const queue of this.#queues.values()) this.#startWaiting(queue);
   }
 
   /**
@@ -167,6 +227,7 @@ export class EventHandlers {
     }
     this.dropped.tell();
     for (const script of this.#histories.keys()) if (isRemoved(script)) this.#histories.delete(script);
+    this.onReplaced();
   }
 
   /** Returns the names of all configured scripts, as {@linkcode reports} has them. */
@@ -251,7 +312,8 @@ export class EventHandlers {
     }
   }
 
-  #drop({ handler, event, saved }: ScriptRun, cause: DroppedRun["cause"]): void {
+  #drop({ handler, event, saved, watcher }: ScriptRun, cause: DroppedRun["cause"]): void {
+    watcher?.onEnd({ failure: DROP_TEXTS[cause], lines: () => [] });
     releaseQuery(event);
     if (saved !== undefined) this.#saved?.remove(saved);
     this.dropped.add(commandOf(handler.script), saved?.sender || this.#senderOf(event), cause);
@@ -272,11 +334,18 @@ export class EventHandlers {
   /** Starts the script for waiting events, oldest first, until `parallel` processes of the script are running. */
   #startWaiting(queue: ScriptQueue): void {
     while (!this.#isClosed && queue.canStart) {
+      const turn = queue.waiting[0]!.watcher?.turn() ?? "start";
+      if (turn === "wait") return;
       const run = queue.take(), start = { run, undo: () => {} };
-      if (run.saved === undefined) this.#launch(run, queue);
+      if (turn === "skip") {
+        if (run.saved !== undefined) this.#saved?.remove(run.saved);
+        continue;
+      }
+      run.watcher?.onStart();
+      if (this.#saved === undefined || run.event.type !== "user") this.#launch(run, queue);
       else {
         queue.starting.push(start);
-        start.undo = this.#saved!.begin(run.saved, () => {
+        start.undo = this.#saved.begin(run.saved, commandOf(run.handler.script), () => {
           // The disk can refuse a later write before it answers an earlier one. The runs keep their order.
           const ready = queue.starting.splice(0, queue.starting.indexOf(start) + 1);
           for (const each of ready) this.#launch(each.run, queue);
@@ -290,16 +359,17 @@ export class EventHandlers {
     this.#runs.add(ended);
   }
 
-  async #run({ handler, event }: ScriptRun, queue: ScriptQueue): Promise<void> {
+  async #run({ handler, event, watcher, tags }: ScriptRun, queue: ScriptQueue): Promise<void> {
     const { script } = handler;
     const history = this.#histories.get(script) ?? new ScriptHistory(this.#platform.clock);
     this.#histories.set(script, history);
     const start = history.onStart();
     queue.running++;
-    const { failure, lastLine, answered } = await runScriptFor(
+    const self = this.#cluster.localMember();
+    const { failure, lastLine, output, answered } = await runScriptFor(
       event,
       handler,
-      this.#cluster.localMember(),
+      tags === undefined ? self : { name: self.name, tags: new Map([...self.tags, ...tags]) },
       this.#platform,
       this.#runLines,
       () => this.#isStopped,
@@ -308,6 +378,10 @@ export class EventHandlers {
     queue.running--;
     this.#metrics.sample(`agent.invoke.${script}`, history.onEnd(start, failure, lastLine));
     if (failure !== "") this.onFailure(commandOf(script), failure);
+    watcher?.onEnd({
+      failure: failure && explainFailure(failure, output.bytes(), script),
+      lines: () => lastLinesOf(output.bytes(), script, LINES_MAX),
+    });
     this.#startWaiting(queue);
     if (queue.isIdle) this.#queues.delete(script);
   }

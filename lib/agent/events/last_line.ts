@@ -7,20 +7,25 @@ const LENGTH_MAX = 200;
 const SECRET_LENGTH_MIN = 4;
 
 /**
- * Returns the last line with text. Other members can read it, so the arguments of the script are replaced by `...`.
+ * Returns the last lines with text. Other members can read them, so the arguments of the script are replaced by `...`.
  * @param script the command line of the script.
  */
-export function lastLineOf(output: Uint8Array, script: string): string {
+export function lastLinesOf(output: Uint8Array, script: string, count: number): string[] {
   const lines = decodeText(output, 0, output.length).split(/[\r\n]+/).map((line) =>
     line.replace(/\p{Cc}+/gu, " ").trim()
   );
-  let line = lines.findLast((one) => one !== "") ?? "";
   const words = script.trim().split(/[\s'"=;|&]+/).slice(1);
   // A script can print the password of `user:password@host` alone.
   const secrets = words.flatMap((word) => [word, ...word.split(/[:@]/)])
     .filter(({ length }) => length >= SECRET_LENGTH_MIN).sort((a, b) => b.length - a.length);
-  for (const secret of secrets) line = line.replaceAll(secret, "...");
-  return line.length > LENGTH_MAX ? `${line.slice(0, LENGTH_MAX)}...` : line;
+  return lines.filter((line) => line !== "").slice(-count).map((line) => {
+    for (const secret of secrets) line = line.replaceAll(secret, "...");
+    return line.length > LENGTH_MAX ? `${line.slice(0, LENGTH_MAX)}...` : line;
+  });
+}
+
+export function lastLineOf(output: Uint8Array, script: string): string {
+  return lastLinesOf(output, script, 1)[0] ?? "";
 }
 
 /**

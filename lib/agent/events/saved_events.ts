@@ -4,7 +4,15 @@ import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { EventJournal } from "../../serf/event_log/position_file.ts";
 import type { UserEvent } from "../../serf/events.ts";
-import { decodeRecords, encodeDone, encodeWaiting, hashScript, type SavedEvent } from "./saved_records.ts";
+import {
+  decodeNotes,
+  decodeRecords,
+  encodeDone,
+  encodeNote,
+  encodeWaiting,
+  hashScript,
+  type SavedEvent,
+} from "./saved_records.ts";
 import { commandOf } from "./script_names.ts";
 
 /** The maximum time for which a run waits until its start is on the disk. */
@@ -13,7 +21,16 @@ const START_MS = 5_000;
 const LINES_BURST = 3;
 const LINES_PER_SECOND = 0.1;
 
+/** JSON objects that are saved together with the waiting events. */
+export interface SavedNotes {
+  readonly restored: readonly unknown[];
+  /** Returns the notes that replace all earlier ones. */
+  current: () => readonly unknown[];
+  append(note: unknown): void;
+}
+
 export class SavedEvents {
+  readonly notes: SavedNotes;
   readonly #journal: EventJournal;
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -29,7 +46,10 @@ export class SavedEvents {
     this.#logger = new LogLimiter(clock, logger, LINES_BURST, LINES_PER_SECOND);
     this.#waiting = new Set(waiting);
     this.#lastKey = waiting.at(-1)?.key ?? 0;
-    journal.records = () => Array.from(this.#waiting, encodeWaiting);
+    const restored = decodeNotes(journal.restored);
+    this.notes = { restored, current: () => restored, append: (note) => journal.append(encodeNote(note)) };
+    journal.records =
+      () => [...Array.from(this.#waiting, encodeWaiting), ...this.notes.current().map(encodeNote)];
     if (malformed === 0) return;
     logger.log(
       LogLevel.warn,
@@ -62,29 +82,30 @@ export class SavedEvents {
 
   /**
    * Removes an event because its run begins. The run may be the one that reboots the host, so it must not be repeated.
+   * @param saved undefined for a run that has only a note to save.
    * @param start called when the removal is on the disk, has failed, or has taken too long.
    * @returns a function that lets the event wait again, for use before `start` is called.
    */
-  begin(saved: SavedEvent, start: () => void): () => void {
+  begin(saved: SavedEvent | undefined, command: string, start: () => void): () => void {
     let isOver = false;
     const end = (fault?: string) => {
       if (isOver) return;
       isOver = true;
       this.#clock.disarm(timer);
       if (fault !== undefined) {
-        const text = `'${saved.script.command}' starts, but its start is not saved: ${fault}`;
+        const text = `'${command}' starts, but its start is not saved: ${fault}`;
         this.#logger.log(LogLevel.warn, `agent: ${text}. A restart can repeat this run`);
       }
       start();
     };
     const timer = new Timer(() => end(`the disk has not answered for ${START_MS / 1_000}s`));
     this.#clock.arm(timer, START_MS);
-    this.remove(saved);
+    if (saved !== undefined) this.remove(saved);
     this.#journal.sync((error) => end(error?.message));
     return () => {
       isOver = true;
       this.#clock.disarm(timer);
-      this.#keep(saved);
+      if (saved !== undefined) this.#keep(saved);
     };
   }
 

@@ -49,6 +49,15 @@ export function encodeDone({ key }: SavedEvent): unknown {
   return { done: key };
 }
 
+/** A record that belongs to no event. With the key 0, which no event has, version 1.2.0 passes over it. */
+export function encodeNote(note: unknown): unknown {
+  return { done: 0, note };
+}
+
+export function decodeNotes(records: readonly unknown[]): unknown[] {
+  return records.flatMap((record) => Object(record).note ?? []);
+}
+
 /** Returns the events that still wait after all records, oldest first, and the number of malformed records. */
 export function decodeRecords(records: readonly unknown[]): { waiting: SavedEvent[]; malformed: number } {
   const waiting = new Map<number, SavedEvent>();

@@ -9,6 +9,23 @@ const MEMBER_BYTES = 256;
 /** The most that UTF-8 needs for one UTF-16 unit. */
 const CHAR_BYTES = 3;
 
+export interface RunEnd {
+  /** With the last line of the output, such as `exit status 3: no room`; "" for success. */
+  readonly failure: string;
+  /** The last lines of the output. */
+  lines(): string[];
+}
+
+/** Follows one run. */
+export interface RunWatcher {
+  /** Asked when the run is the next one. After `wait`, the whole queue waits for `EventHandlers.startAll`. */
+  turn(): "start" | "wait" | "skip";
+  /** Called before the start. What it saves as a note is on the disk before the script runs. */
+  onStart(): void;
+  /** Also called if the run is dropped. */
+  onEnd(end: RunEnd): void;
+}
+
 /** An event, and the handler that runs for it. */
 export interface ScriptRun {
   /** Not readonly, because a reload can replace the handler. */
@@ -16,6 +33,9 @@ export interface ScriptRun {
   readonly event: SerfEvent;
   /** Only user events are saved, and only with a snapshot. */
   readonly saved?: SavedEvent | undefined;
+  readonly watcher?: RunWatcher | undefined;
+  /** Tags that the script gets in addition to the present ones. */
+  readonly tags?: ReadonlyMap<string, string>;
 }
 
 export class ScriptQueue {

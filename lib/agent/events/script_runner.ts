@@ -32,6 +32,8 @@ export interface ScriptOutcome {
   readonly failure: string;
   /** The last line that the script printed before it failed; "" if it printed nothing, or has succeeded. */
   readonly lastLine: string;
+  /** The end of what it has printed so far, also on standard error. */
+  readonly output: OutputTail;
   /**
    * Resolves when the output was logged and, for a query, sent. If background processes of the script still write, this
    * is later than the end of the script.
@@ -97,7 +99,7 @@ export async function runScriptFor(
   } catch (error) {
     fail(errorText(error));
     explainSilence(event, errorText(error));
-    return { failure: errorText(error), lastLine: "", answered: Promise.resolve() };
+    return { failure: errorText(error), lastLine: "", output, answered: Promise.resolve() };
   } finally {
     platform.clock.disarm(slow);
     platform.clock.disarm(timeout);
@@ -115,11 +117,12 @@ export async function runScriptFor(
   if (outputEnd === undefined || failure !== "") {
     finish();
     const lastLine = failure === "" ? "" : lastLineOf(output.bytes(), script);
-    return { failure, lastLine, answered: Promise.resolve() };
+    return { failure, lastLine, output, answered: Promise.resolve() };
   }
   return {
     failure,
     lastLine: "",
+    output,
     answered: untilComplete(outputEnd, output, event, platform.clock).then(finish),
   };
 }

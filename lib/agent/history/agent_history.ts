@@ -148,6 +148,11 @@ export class AgentHistory {
     this.#journal.add("events-skipped", "", cause);
   }
 
+  /** A roll-out that this agent has led is over. */
+  onRollout(name: string, summary: string): void {
+    this.#journal.add("rollout", name, summary);
+  }
+
   /** The agent has refused a new configuration, and keeps its old one. */
   onReloadFailure(reason: string): void {
     this.#tally.count("reload-failed", "", reason);

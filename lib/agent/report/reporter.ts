@@ -4,6 +4,7 @@ import { JoinError, type JoinFailure } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Clock } from "../../base/ports.ts";
 import { wallMsAt } from "../../base/wall_time.ts";
+import type { FailedRun } from "../../health/deployments.ts";
 import type { LossReport } from "../../health/loss_report.ts";
 import type { MemberHistory } from "../../health/member_history.ts";
 import { reasonText } from "../../health/reason_text.ts";
@@ -41,6 +42,7 @@ export interface ReportSources {
   readonly snapshotPath: string;
   readonly slowWrites?: () => SlowWrite[];
   readonly serviceChecks?: () => Pick<AgentReport, "serviceChecks" | "drainedAtMs" | "drains"> | undefined;
+  readonly failedRuns?: () => FailedRun[];
   readonly losses?: () => LossReport[];
   /** What the agent remembers of its earlier runs. */
   readonly past?: { readonly restartedAtMs: number[] };
@@ -162,6 +164,7 @@ export class Reporter {
     const { clock, serf, history, handlers, snapshotPath, past } = this.#sources;
     const { memberlist, snapshotFault } = serf, { keyring } = memberlist;
     const slowWrites = this.#sources.slowWrites?.() ?? [], losses = this.#sources.losses?.() ?? [];
+    const failedRuns = this.#sources.failedRuns?.() ?? [];
     const storms = [history.events, history.queries].flatMap((traffic) =>
       traffic.storm((log) => serf.events.senderOf(log)) ?? []
     );
@@ -193,6 +196,7 @@ export class Reporter {
       ...(storms.length > 0 && { storms }),
       ...(losses.length > 0 && { losses }),
       handlers: handlers.reports(),
+      ...(failedRuns.length > 0 && { failedRuns }),
       ...this.#sources.serviceChecks?.(),
       ...(snapshotPath !== "" && {
         snapshot: {

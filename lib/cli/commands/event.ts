@@ -1,6 +1,7 @@
-import { defineCommand, orFail } from "../command.ts";
+import { CommandFailure, defineCommand, orFail } from "../command.ts";
 import { flag } from "../flags.ts";
 import { nameAndPayload, PAYLOAD_FLAG } from "../name_and_payload.ts";
+import { orFailIfOlder } from "../newer_command.ts";
 import { printable } from "../output.ts";
 import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
 
@@ -19,15 +20,26 @@ export default defineCommand({
       "=true/false",
       "If several events with the same name are sent within a few seconds, handlers receive only the last one. The default is true.",
     ),
+    flag(
+      "retain",
+      "bool",
+      "",
+      "The cluster also keeps the event, for hosts that are new or miss it. 'serf retained' lists these events.",
+    ),
     PAYLOAD_FLAG,
     ...RPC_FLAGS,
   ],
 }, async (context) => {
   const { flags, platform: { ui } } = context;
   const { name, payload } = await nameAndPayload(context, "event");
-  const coalesce = flags.bool("coalesce") ?? true;
+  const coalesce = flags.bool("coalesce") ?? true, retains = flags.bool("retain") ?? false;
+  if (retains && !coalesce) {
+    throw new CommandFailure("A retained event always coalesces. Leave out -coalesce=false");
+  }
   return await withClient(context, async (client) => {
-    await orFail("Error sending event", client.event({ name, payload, coalesce }));
+    if (retains) await orFailIfOlder("Error sending event", client.retain(name, payload));
+    else await orFail("Error sending event", client.event({ name, payload, coalesce }));
     ui.out(printable`Event '${name}' dispatched! Coalescing enabled: ${coalesce}\n`);
+    if (retains) ui.out("It is retained\n");
   }, connectToStartingAgent);
 });

@@ -58,6 +58,12 @@ function aboutCheck(check: object): string[] {
 /** With `once`, the tags choose a healthy member, which is what they are for. */
 function aboutHandler(handler: object, specs: readonly CheckSpec[]): string[] {
   const checked = Object.keys(tagsIn(handler)).find((key) => specs.some(({ tags }) => tags.has(key)));
+  const unknown = [valueIn(handler, "services") ?? []].flat().find((name) =>
+    !specs.some(({ tags }) => tags.has(`${name}`))
+  );
+  if (unknown !== undefined) {
+    return [`no check has the tag '${unknown}', so each roll-out with this handler fails`];
+  }
   return checked === undefined || valueIn(handler, "once") === true ? [] : [
     `the tag '${checked}' belongs to a check, so the handler does not run while that check fails or is drained. Choose a tag that always exists, such as 'role'`,
   ];

@@ -14,6 +14,7 @@ const OWN_KINDS = [
   "solved",
   "reload-failed",
   "events-skipped",
+  "rollout",
   ...LOSS_KINDS,
   ...CHECK_CHANGES,
 ] as const;

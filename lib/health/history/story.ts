@@ -1,5 +1,5 @@
 /** Tells a history in sentences. Each module in `sentences` tells one kind of incident. */
-import type { ClusterHistory } from "./schema.ts";
+import type { ClusterHistory, Incident } from "./schema.ts";
 import { tellChanges } from "./sentences/changes.ts";
 import { tellChecks } from "./sentences/checks.ts";
 import { tellEvents } from "./sentences/events.ts";
@@ -7,7 +7,7 @@ import { tellFailures } from "./sentences/failures.ts";
 import { tellProblems } from "./sentences/problems.ts";
 import { tellRepeats } from "./sentences/repeats.ts";
 import { tellRestarts } from "./sentences/restarts.ts";
-import type { Sentence, TimeText } from "./sentences/sentence.ts";
+import { type Sentence, sentenceOf, subjectOf, type TimeText } from "./sentences/sentence.ts";
 import { tellSplits } from "./sentences/splits.ts";
 
 /** @returns the sentences in the order of their times. Incidents of a kind that only a later version knows have none. */
@@ -25,9 +25,19 @@ export function tellHistory(history: ClusterHistory, timeText: TimeText): Senten
     ...tellChanges(failures.untold, timeText).map(withReason),
     ...tellRepeats(real, timeText),
     ...tellChecks(real, timeText),
+    ...real.filter(({ kind }) => kind === "rollout").map(tellRollout),
     ...tellProblems(real, splits, timeText),
     ...tellEvents(real, timeText),
   ].sort((a, b) => a.atMs - b.atMs || placeOf(a) - placeOf(b));
+}
+
+function tellRollout(incident: Incident): Sentence {
+  const { about, detail } = incident;
+  return sentenceOf(
+    [incident],
+    `${subjectOf(incident)} rolled out \`${about}\`. ${detail}.`,
+    !detail.startsWith("Done"),
+  );
 }
 
 /** Adds the reason to a sentence about a single failure or leave. Several can have different reasons. */

@@ -16,6 +16,7 @@ import { once } from "../../base/once.ts";
 import { LogLevel } from "../../base/ports.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { SerfEvent } from "../events.ts";
+import type { EventNumber } from "../events/event_messages.ts";
 import type { LogState, PushPullState } from "../gossip/push_pull_messages.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import type { Recovery } from "../snapshot/recovery.ts";
@@ -24,6 +25,7 @@ import { EventIntake } from "./event_intake.ts";
 import { EventSender } from "./event_sender.ts";
 import type { JoinKind } from "./floor.ts";
 import type { EventGap, MissedEvents } from "./gap_reports.ts";
+import { createLogId } from "./log_id.ts";
 import { decodeLogMessage, encodeSummary, type LogMessage, readSummary } from "./log_messages.ts";
 import { createLogParts, type LogParts } from "./log_parts.ts";
 import { type EventJournal, PositionFile } from "./position_file.ts";
@@ -37,6 +39,8 @@ export type EventReports = Pick<
   | "assumeMembership"
   | "hasMembership"
   | "cluster"
+  | "nextPlace"
+  | "onStamp"
   | "missed"
   | "senderOf"
   | "sizes"
@@ -124,6 +128,19 @@ export class EventLog {
   /** The number of the cluster; 0 if it is unknown. */
   get cluster(): number {
     return this.#parts.floor.cluster;
+  }
+
+  /** A place in the order of the coalescing events with this name, after all that this node has heard of. */
+  nextPlace(name: string): EventNumber {
+    const { clock, localName, random } = this.#engine,
+      stamp = this.#parts.newest.nextStamp(name, clock.wallMs());
+    this.onStamp(name, stamp);
+    return { stamp, log: createLogId(localName, random), number: 0 };
+  }
+
+  /** Makes the next coalescing event of this node with this name newer than the stamp. */
+  onStamp(name: string, stamp: number): void {
+    this.#parts.newest.onHeard(name, stamp);
   }
 
   /** Handles an event that Serf delivers. */

@@ -45,11 +45,17 @@ export class EventSender {
    * @param done called once, after the first send to another member.
    * @throws {SizeLimitError} when the event is too long. Such an event is not sent.
    */
-  send(name: string, payload: Uint8Array | null, coalesce: boolean, done: () => void = () => {}): void {
-    const event = this.#create(name, payload, coalesce);
+  send(
+    name: string,
+    payload: Uint8Array | null,
+    coalesce: boolean,
+    done: () => void = () => {},
+  ): UserEventMessage {
+    const event = this.create(name, payload, coalesce);
     if (this.#intake.isCurrent) this.#sendNumbered(event, done);
     else this.#sendPlain(event, done);
     this.#parts.delivery.run();
+    return event;
   }
 
   /**
@@ -81,8 +87,8 @@ export class EventSender {
     for (const limit of this.#handOvers) limit.onTimer();
   }
 
-  /** Creates an event without a number, and leaves its encoding in the writer. */
-  #create(name: string, payload: Uint8Array | null, coalesce: boolean): UserEventMessage {
+  /** Creates an event without a number, and leaves its encoding in the writer. @throws like {@linkcode send}. */
+  create(name: string, payload: Uint8Array | null, coalesce: boolean): UserEventMessage {
     const { eventClock, eventBuffer, options: { userEventBytesMax: bytesMax } } = this.#engine;
     // Check the size before encoding, so that a very long event takes no time. The encoding adds about 30 bytes, so the
     // encoded event is checked too.

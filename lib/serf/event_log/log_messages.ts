@@ -157,7 +157,8 @@ export interface Summary {
   readonly listedDigest?: number;
 }
 
-const SUMMARY_BYTES = 11;
+/** The length of the summary in an ack. */
+export const SUMMARY_BYTES = 11;
 const wholeSummary = new Uint8Array(SUMMARY_BYTES + 4);
 const shortSummary = wholeSummary.subarray(0, SUMMARY_BYTES);
 

@@ -57,7 +57,7 @@ function keyOf(name: string): string {
   return name.length <= KEY_LENGTH_MAX ? name : `${hashText(name)} ${name.length} ${name.slice(-32)}`;
 }
 
-function isNewer(a: EventNumber, b: EventNumber): boolean {
+export function isNewer(a: EventNumber, b: EventNumber): boolean {
   if (a.stamp !== b.stamp) return isLater(a.stamp, b.stamp);
   return a.log === b.log ? a.number > b.number : a.log > b.log;
 }

@@ -5,6 +5,7 @@ import { LogLimiter } from "../../base/log_limiter.ts";
 import type { Metric } from "../../base/metrics.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
+import type { Extension } from "../extension.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { EventLog } from "../event_log/event_log.ts";
 import { decodeUserEvent } from "../events/event_messages.ts";
@@ -50,18 +51,26 @@ export class MessageRouter {
   readonly #intents: Intents;
   readonly #responder: QueryResponder;
   readonly #events: EventLog;
+  readonly #extension: Extension;
   readonly #limiter: LogLimiter;
   readonly #details: LogLimiter;
   readonly #receivedBytes: Metric;
   #malformed = 0;
   #unknown = 0;
 
-  constructor(engine: SerfEngine, intents: Intents, responder: QueryResponder, events: EventLog) {
+  constructor(
+    engine: SerfEngine,
+    intents: Intents,
+    responder: QueryResponder,
+    events: EventLog,
+    extension: Extension,
+  ) {
     const { clock, logger, metrics } = engine;
     this.#engine = engine;
     this.#intents = intents;
     this.#responder = responder;
     this.#events = events;
+    this.#extension = extension;
     this.#receivedBytes = metrics.named("sample", "serf.msgs.received");
     this.#limiter = new LogLimiter(clock, logger, LOG_BURST, LOG_PER_SECOND);
     this.#details = new LogLimiter(clock, logger, DETAILS_BURST, DETAILS_PER_SECOND);
@@ -101,6 +110,7 @@ export class MessageRouter {
     try {
       const isLog = message[0] === SerfMessageType.eventLog && this.#events.intake.isCurrent;
       if (isLog) return this.#events.onMessage(message, isRequest);
+      if (isRequest && message[0] === SerfMessageType.extension) return this.#extension.answer(message);
       this.#dispatch(message);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;

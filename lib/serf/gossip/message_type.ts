@@ -17,5 +17,7 @@ export const SerfMessageType = {
   relay: 9,
   /** Only current members know this type. */
   eventLog: 10,
+  /** Only on streams, and only for members of version 1.3.0 and later. */
+  extension: 11,
 } as const;
 export type SerfMessageType = typeof SerfMessageType[keyof typeof SerfMessageType];

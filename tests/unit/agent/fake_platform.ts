@@ -172,8 +172,8 @@ export class FakePlatform implements Platform {
   isTimeVirtual = true;
   readonly network: SimNetwork;
   readonly simClock: SimClock;
-  readonly clock: Clock;
-  readonly random: Random = new SeededRandom(1, "platform");
+  clock: Clock;
+  random: Random = new SeededRandom(1, "platform");
   readonly files: FakeFiles;
   readonly runtime: RuntimeInfo = { os: "linux", arch: "amd64", cpuCount: 2, pid: 77, version: "deno 0.0.0" };
   /** Everything that was written to standard output. */

@@ -49,6 +49,14 @@ export function fakeReport(overrides: Partial<AgentReport> = {}): AgentReport {
   };
 }
 
+export class FakeRetained {
+  readonly #payloads = new Map<string, string>();
+  list = () => Array.from(this.#payloads, ([name, payload]) => ({ name, payload, from: "a", atMs: 1 }));
+  send = (name: string, payload: Uint8Array | null) =>
+    Promise.resolve(void this.#payloads.set(name, btoa(String.fromCharCode(...payload ?? []))));
+  delete = (name: string) => Promise.resolve(this.#payloads.delete(name));
+}
+
 export class FakeSource implements ClusterSource {
   current = fakeReport();
   reason = "";
@@ -67,6 +75,8 @@ export class FakeSource implements ClusterSource {
   services(name: string) {
     return Promise.resolve(servicesOf(this.current.members, name));
   }
+
+  readonly retained = new FakeRetained();
 
   emit(event: SourceEvent): void {
     for (const { onEvent } of this.#watchers) onEvent(event);

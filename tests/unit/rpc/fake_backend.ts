@@ -18,6 +18,7 @@ import { type ListedMember, MemberStatus } from "../../../lib/serf/members/membe
 import type { QuerySink, RunningQuery } from "../../../lib/serf/queries/query_collector.ts";
 import type { QueryParams } from "../../../lib/serf/queries/query_sender.ts";
 import { fakeReport } from "../health/fake_reports.ts";
+import { FakeRetained } from "../http/fake_source.ts";
 
 /** The time of all log lines: 2026/11/23 03:44:02. */
 const WALL_MS = new Date(2026, 10, 23, 3, 44, 2).getTime();
@@ -136,6 +137,11 @@ export class FakeBackend implements RpcBackend {
   stats() {
     return this.statistics;
   }
+  readonly deployments = {
+    plan: () => Promise.reject(new Error("no members")),
+    retained: new FakeRetained(),
+  };
+
   services() {
     return Promise.resolve({ services: [], unreported: [] });
   }

@@ -1,0 +1,65 @@
+/** The newest entry of each name. Members that have merged the same entries have the same table. */
+import { isNewer } from "../../serf/event_log/newest_events.ts";
+import { type Entry, keyOf } from "./entry.ts";
+
+export const VALUES_MAX = 256;
+const DELETIONS_MAX = 1_024;
+
+export class RetainedTable {
+  /** A hash of all entries, with 32 bits. */
+  digest = 0;
+  readonly #entries = new Map<string, Entry>();
+
+  /** With the deletions. */
+  get entries(): Entry[] {
+    return [...this.#entries.values()];
+  }
+
+  get values(): Entry[] {
+    return this.entries.filter(({ isDeleted }) => !isDeleted);
+  }
+
+  get(name: string): Entry | undefined {
+    return this.#entries.get(name);
+  }
+
+  valueOf(name: string): Entry | undefined {
+    const entry = this.#entries.get(name);
+    return entry?.isDeleted ? undefined : entry;
+  }
+
+  /** Takes the entries that are newer. Above a limit, the oldest ones are dropped. @param entries valid ones. */
+  merge(entries: readonly Entry[]): { taken: Entry[]; dropped: Entry[] } {
+    const newer = entries.filter((entry) => {
+      const known = this.#entries.get(entry.name);
+      if (known !== undefined && !isNewer(entry.place, known.place)) return false;
+      if (known !== undefined) this.#remove(known);
+      this.#entries.set(entry.name, entry);
+      this.#toggle(entry);
+      return true;
+    });
+    const dropped = newer.length === 0
+      ? []
+      : [...this.#trim(false, VALUES_MAX), ...this.#trim(true, DELETIONS_MAX)];
+    return { taken: newer.filter((entry) => this.#entries.get(entry.name) === entry), dropped };
+  }
+
+  #trim(isDeleted: boolean, countMax: number): Entry[] {
+    const same = this.entries.filter((entry) => entry.isDeleted === isDeleted);
+    if (same.length <= countMax) return [];
+    const oldest = same.sort((a, b) => b.place.stamp - a.place.stamp || (a.name < b.name ? -1 : 1)).slice(
+      countMax,
+    );
+    for (const entry of oldest) this.#remove(entry);
+    return oldest;
+  }
+
+  #remove(entry: Entry): void {
+    this.#entries.delete(entry.name);
+    this.#toggle(entry);
+  }
+
+  #toggle({ place }: Entry): void {
+    this.digest = (this.digest ^ keyOf(place) % 2 ** 32) >>> 0;
+  }
+}

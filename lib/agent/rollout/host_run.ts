@@ -1,0 +1,143 @@
+/** One roll-out or catch-up on this host: drain, run the handlers, wait for the checks, and end the drain. */
+import { formatGoDuration } from "../../base/go_duration.ts";
+import type { Clock } from "../../base/ports.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
+import type { UserEvent } from "../../serf/events.ts";
+import type { AgentTags } from "../agent_tags.ts";
+import type { NewResult } from "../checks/service_checks.ts";
+import type { EventHandler } from "../events/event_handler.ts";
+import type { EventHandlers } from "../events/event_handlers.ts";
+import type { RunEnd } from "../events/script_queue.ts";
+import { sleep, waitAtMost } from "../timing.ts";
+import type { RunState } from "./rollout_calls.ts";
+import type { Claim, RunRecords } from "./run_records.ts";
+
+/** The default time that checks have to pass after the handlers. */
+export const CHECK_MS = 60_000;
+/** The pause between two runs of the checks. */
+const CHECK_PAUSE_MS = 1_000;
+const OUTPUT_LINES_MAX = 10;
+/** The target of a drain that stands for all services. */
+const ALL = "";
+
+export interface HostParts {
+  readonly clock: Clock;
+  readonly handlers: EventHandlers;
+  readonly tags: Pick<AgentTags, "checks">;
+  readonly records: RunRecords;
+}
+
+export interface RunOptions {
+  readonly checkMs: number;
+  /** True if the services have not been in DNS since the start of the agent, so that no request runs. */
+  readonly isUnused?: boolean;
+}
+
+/** The services that these handlers name. */
+export function servicesOf(handlers: readonly EventHandler[]): string[] {
+  return [...new Set(handlers.flatMap(({ services }) => services ?? [ALL]))];
+}
+
+export function drainedBy(handlers: readonly EventHandler[]): string[] {
+  return servicesOf(handlers.filter(({ drainMs }) => drainMs !== undefined));
+}
+
+export class HostRun {
+  state: RunState = { step: "draining", failure: "", output: [] };
+  /** Never rejects. */
+  readonly ended: Promise<void>;
+  readonly #parts: HostParts;
+  readonly #claim: Claim;
+
+  /** Starts at once. @param claim must be new. */
+  constructor(
+    parts: HostParts,
+    claim: Claim,
+    event: UserEvent,
+    handlers: readonly EventHandler[],
+    options: RunOptions,
+  ) {
+    this.#parts = parts;
+    this.#claim = claim;
+    this.ended = this.#run(event, handlers, options).then((failure) => {
+      parts.records.onEnd(claim, failure);
+      this.state = { ...this.state, step: failure === "" ? "ok" : "failed", failure };
+    });
+  }
+
+  get isOver(): boolean {
+    return this.state.step === "ok" || this.state.step === "failed";
+  }
+
+  /** @returns why it has failed, or "". */
+  async #run(
+    event: UserEvent,
+    handlers: readonly EventHandler[],
+    { checkMs, isUnused }: RunOptions,
+  ): Promise<string> {
+    const { clock, records, tags: { checks } } = this.#parts,
+      services = servicesOf(handlers),
+      drained = drainedBy(handlers);
+    records.claim(this.#claim);
+    const unknown = services.find((service) => service !== ALL && !checks?.has(service));
+    if (unknown !== undefined) {
+      records.onStart(this.#claim);
+      return `the handler names the service '${unknown}', but no check has this tag`;
+    }
+    const hold = checks?.hold(drained);
+    try {
+      if (hold?.hasCopies && !isUnused) {
+        await hold.sent;
+        await sleep(clock, Math.max(...handlers.map(({ drainMs = 0 }) => drainMs)));
+      }
+      const failure = await this.#runHandlers(event, handlers, hold?.tags ?? new Map());
+      this.state = { ...this.state, step: "checking" };
+      if (failure === "") return await this.#verify(services, checkMs);
+      // The service may be down now. Its last result must not bring it back.
+      await waitAtMost(clock, Promise.resolve(checks?.runAnew(drained)), checkMs);
+      return failure;
+    } finally {
+      await hold?.release();
+    }
+  }
+
+  async #runHandlers(
+    event: UserEvent,
+    handlers: readonly EventHandler[],
+    tags: ReadonlyMap<string, string>,
+  ): Promise<string> {
+    const { records } = this.#parts, claim = this.#claim;
+    if (isNewer(records.last(claim.name) ?? claim.place, claim.place)) {
+      return "a newer event with this name has arrived";
+    }
+    this.state = { ...this.state, step: "running" };
+    const ends = await Promise.all(handlers.map((handler) =>
+      new Promise<RunEnd>((onEnd) => {
+        const watcher = { turn: () => "start" as const, onStart: () => records.onStart(claim), onEnd };
+        this.#parts.handlers.add({ handler, event, watcher, tags });
+      })
+    ));
+    // The output of a failure comes last, where the user sees it.
+    const sorted = ends.toSorted((a, b) => Number(a.failure !== "") - Number(b.failure !== ""));
+    this.state = { ...this.state, output: sorted.flatMap(({ lines }) => lines()).slice(-OUTPUT_LINES_MAX) };
+    return sorted.at(-1)!.failure;
+  }
+
+  /** Each check must pass in new runs, as often in a row as its threshold says. */
+  async #verify(services: readonly string[], limitMs: number): Promise<string> {
+    const { clock, tags } = this.#parts, endMs = clock.nowMs() + limitMs;
+    let fault = "a check has no result", passes = 0;
+    do {
+      let results: NewResult[] | undefined;
+      const run = Promise.resolve(tags.checks?.runAnew(services) ?? []).then((all) => results = all);
+      await waitAtMost(clock, run, Math.max(CHECK_PAUSE_MS, endMs - clock.nowMs()));
+      if (results === undefined) break;
+      const failed = results.find(({ failure }) => failure !== "");
+      passes = failed === undefined ? passes + 1 : 0;
+      if (results.every(({ threshold }) => passes >= threshold)) return "";
+      if (failed !== undefined) fault = `the check '${failed.name}' fails: ${failed.failure}`;
+      await sleep(clock, CHECK_PAUSE_MS);
+    } while (passes > 0 || clock.nowMs() < endMs);
+    return `after ${formatGoDuration(limitMs)}, ${fault}`;
+  }
+}

@@ -1,0 +1,67 @@
+import { decodeGoBase64 } from "../../base/go_base64.ts";
+import { printableLine } from "../../base/printable.ts";
+import type { RetainedValue } from "../../health/deployments.ts";
+import { durationText } from "../../health/text.ts";
+import { decodeText } from "../../wire/text.ts";
+import { CommandFailure, defineCommand } from "../command.ts";
+import { flag } from "../flags.ts";
+import { orFailIfOlder } from "../newer_command.ts";
+import { columnize, goJson, nameCell, printable, readFormat } from "../output.ts";
+import { fit } from "../paint.ts";
+import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
+
+/** The list shows this much of a payload. */
+const PAYLOAD_WIDTH = 48;
+
+export default defineCommand({
+  name: "retained",
+  args: "[options] [name]",
+  about: [
+    "Lists the values that 'serf event -retain' and 'serf rollout -retain' have left in the cluster. With a name, it " +
+    "prints only the whole payload of that value.",
+  ],
+  flags: [
+    flag("delete", "text", "=NAME", "Delete this value in the whole cluster. No handler runs."),
+    FORMAT_FLAG,
+    ...RPC_FLAGS,
+  ],
+}, (context) => {
+  const { flags, platform: { ui, clock } } = context, format = readFormat(flags);
+  const [name, ...more] = flags.rest, deleted = flags.text("delete");
+  if (more.length > 0 || name !== undefined && deleted !== undefined) {
+    throw new CommandFailure("Name at most one value, after the options");
+  }
+  const missing = (name: string) =>
+    new CommandFailure(printable`No value is retained for '${name}'. 'serf retained' lists all`);
+  return withClient(context, async (client) => {
+    if (deleted !== undefined) {
+      if (!await orFailIfOlder("Error deleting the value", client.deleteRetained(deleted))) {
+        throw missing(deleted);
+      }
+      return ui.out(printable`Deleted the retained value '${deleted}'\n`);
+    }
+    const all = await orFailIfOlder("Error querying agent", client.retained());
+    const values = all.filter((value) => name === undefined || value.name === name);
+    if (name !== undefined && values.length === 0) throw missing(name);
+    if (format === "json") ui.out(`${goJson({ values })}\n`);
+    else if (values.length === 0) ui.err("No value is retained\n");
+    else if (name === undefined) {
+      ui.out(`${columnize(values.map((value) => rowOf(value, clock.wallMs())))}\n`);
+    } else {ui.out(`${
+        textOf(values[0]!).replace(/\n$/, "").split("\n").map((line) =>
+          ui.isTerminal ? printableLine(line) : line
+        ).join("\n")
+      }\n`);}
+  });
+});
+
+function rowOf(value: RetainedValue, nowMs: number): string {
+  const age = durationText(Math.max(1_000, nowMs - value.atMs)).replace(/\.\d/, "");
+  return [value.name, fit(textOf(value), PAYLOAD_WIDTH, true), `from ${value.from}, ${age} ago`].map(nameCell)
+    .join("|");
+}
+
+function textOf({ payload }: RetainedValue): string {
+  const bytes = decodeGoBase64(payload);
+  return decodeText(bytes, 0, bytes.length);
+}

@@ -1,0 +1,63 @@
+/** Formats the plan, the progress and the results of a roll-out. */
+import { printableLine } from "../base/printable.ts";
+import {
+  absentTexts,
+  type HostResult,
+  type RolloutPlan,
+  type RolloutProgress,
+} from "../health/deployments.ts";
+import { listNames } from "../health/text.ts";
+import type { Paint } from "./paint.ts";
+
+const STATUS_TEXT = { ok: "ok     ", failed: "FAILED ", unknown: "UNKNOWN" } as const;
+const NAME_WIDTH_MAX = 40;
+
+export function planLines({ targets, failing, batch, ...plan }: RolloutPlan): string[] {
+  const hosts = targets.length === 1 ? "1 host" : `${targets.length} hosts`;
+  return [
+    ...targets.map((name) => failing.includes(name) ? `${name}  (a check fails already)` : name),
+    [
+      `Plan: ${hosts}, ${Math.min(batch, targets.length)} at a time`,
+      ...absentTexts({ targets, failing, batch, ...plan }),
+    ].join(". "),
+  ].map((line) => printableLine(line));
+}
+
+export function onceText({ withOnce }: RolloutPlan): string {
+  return printableLine(
+    `A handler with 'once' does not run in a roll-out: ${listNames(withOnce)}. Send an event for it`,
+  );
+}
+
+/** One line for the host. After a failure, the earlier lines of its output follow. */
+export function resultLines(
+  { member, status, durationMs, failure, output }: HostResult,
+  { targets }: RolloutPlan,
+  paint: Paint,
+): string[] {
+  const width = Math.min(
+    NAME_WIDTH_MAX,
+    targets.reduce((width, name) => Math.max(width, printableLine(name).length), 0),
+  );
+  const last = output.at(-1) ?? "", text = status === "ok" ? last : failure;
+  const head = [
+    printableLine(member).padEnd(width),
+    paint(status === "ok" ? "green" : "red", STATUS_TEXT[status]) + secondsText(durationMs).padStart(6),
+    printableLine(text),
+  ];
+  const isTold = status === "ok" || output.length === 1 && failure.endsWith(last);
+  return [
+    head.join("  ").trimEnd(),
+    ...isTold ? [] : output.map((line) => paint("dim", `    ${printableLine(line)}`)),
+  ];
+}
+
+/** Such as `2 of 7 done. web3 draining 2 s, web4 running 14 s`. */
+export function progressText(done: number, { targets }: RolloutPlan, { running }: RolloutProgress): string {
+  const hosts = running.map(({ member, step, durationMs }) => `${member} ${step} ${secondsText(durationMs)}`);
+  return `${done} of ${targets.length} done. ${hosts.join(", ")}`;
+}
+
+function secondsText(ms: number): string {
+  return `${Math.round(ms / 1_000)} s`;
+}

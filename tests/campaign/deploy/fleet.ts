@@ -1,0 +1,211 @@
+/** Whole agents on a simulated network. Each host has a service with a check, and a handler that deploys it. */
+import { Agent } from "../../../lib/agent/agent.ts";
+import type { CommandLine } from "../../../lib/agent/config/agent_config.ts";
+import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
+import { AgentLogger } from "../../../lib/agent/log/agent_logger.ts";
+import type { Rollout, RolloutRequest } from "../../../lib/agent/rollout/rollout.ts";
+import { LogLevel } from "../../../lib/base/ports.ts";
+import { SeededRandom } from "../../../lib/base/seeded_random.ts";
+import { Timer } from "../../../lib/base/timer_heap.ts";
+import type { ScriptOptions, ScriptResult } from "../../../lib/platform/platform.ts";
+import { SimClock } from "../../../lib/sim/sim_clock.ts";
+import { SimNetwork } from "../../../lib/sim/sim_network.ts";
+import { SimDisk } from "../../../lib/sim/sim_storage.ts";
+import { nextTurn } from "../../../lab/waiting.ts";
+import { FakePlatform, pass } from "../../unit/agent/fake_platform.ts";
+
+// An agent loads these modules on demand. The first `import()` of a module takes real time, and time is virtual here.
+await import("../../../lib/agent/checks/service_checks.ts");
+await import("../../../lib/agent/history/cluster_history.ts");
+await import("../../../lib/agent/rollout/rollout.ts");
+
+export const CHECK = { tags: { web: "8080" }, command: "check", interval: "2s" };
+export const HANDLER = { command: "deploy", events: ["user:deploy"], drain: "2s", retained: true };
+
+/** What a run of the handler does. After `breaks`, it exits with 0, and its service is down. */
+export interface Behaviour {
+  readonly ms: number;
+  readonly outcome: "works" | "fails" | "breaks";
+}
+
+export interface Run extends Behaviour {
+  readonly payload: string;
+  readonly atMs: number;
+  readonly wasInDns: boolean;
+  readonly env: Readonly<Record<string, string>>;
+}
+
+export class FleetHost extends FakePlatform {
+  /** The runs of the handler since the host was built. */
+  runs: Run[] = [];
+  /** The commands of other handlers that have run, with their payloads. */
+  readonly others: string[] = [];
+  /** When a check has found the service working. */
+  passedMs: number[] = [];
+  behave: (payload: string) => Behaviour = () => ({ ms: 1_000, outcome: "works" });
+  skewMs = 0;
+  readonly log: string[] = [];
+  config: CommandLine = {
+    checks: [CHECK],
+    eventHandlers: [HANDLER],
+    snapshotPath: "/s",
+    rejoinAfterLeave: true,
+  };
+  agent!: Agent;
+
+  constructor(readonly name: string, readonly ip: string, network: SimNetwork, seed: number) {
+    super({ network });
+    const { simClock: clock } = this;
+    this.random = new SeededRandom(seed, name);
+    this.clock = {
+      nowMs: () => clock.nowMs(),
+      wallMs: () => clock.wallMs() + this.skewMs,
+      arm: (timer, delayMs) => clock.arm(timer, delayMs),
+      disarm: (timer) => clock.disarm(timer),
+    };
+  }
+
+  get isRunning(): boolean {
+    return this.agent?.serf.state === "alive";
+  }
+
+  get payloads(): string[] {
+    return this.runs.map(({ payload }) => payload);
+  }
+
+  get isInDns(): boolean {
+    return this.agent.serf.localMember().tags.has("web");
+  }
+
+  override runScript(text: string, { input, env, onOutput }: ScriptOptions): Promise<ScriptResult> {
+    const nowMs = this.clock.nowMs(),
+      last = this.runs.at(-1),
+      payload = new TextDecoder().decode(input).trim();
+    const result = (isOk: boolean) => ({
+      failure: isOk ? undefined : "exit status 3",
+      inputFailure: undefined,
+    });
+    if (text === "check") {
+      const works = last === undefined || last.outcome !== "breaks" && nowMs >= last.atMs + last.ms;
+      if (works) this.passedMs.push(nowMs);
+      return Promise.resolve(result(works));
+    }
+    if (!text.startsWith("deploy")) {
+      return Promise.resolve(result(this.others.push(`${text} ${payload}`) > 0));
+    }
+    const run = { ...this.behave(payload), payload, env, atMs: nowMs, wasInDns: this.isInDns };
+    this.runs.push(run);
+    onOutput(
+      new TextEncoder().encode(
+        `fetching\n${run.outcome === "fails" ? "no room for" : "installed"} ${payload}\n`,
+      ),
+    );
+    return new Promise((resolve) =>
+      this.clock.arm(new Timer(() => resolve(result(run.outcome !== "fails"))), run.ms)
+    );
+  }
+
+  /** Starts the agent, which tries to join `via` until it succeeds. */
+  async start(via?: FleetHost): Promise<void> {
+    const settings = readSettings({ nodeName: this.name, bind: this.ip, ...this.config }, this, () => {});
+    const logger = new AgentLogger(this.clock, LogLevel.info, (line) => this.log.push(line));
+    logger.openGate();
+    const agent = this.agent = await Agent.create(
+      await resolveConfig(settings, this, () => {}),
+      this,
+      logger,
+    );
+    agent.handlers.resume();
+    const join = () => {
+      if (via === undefined || agent.serf.state !== "alive") return;
+      agent.tryJoin([via.ip], false).catch(() => this.clock.arm(new Timer(join), 2_000));
+    };
+    join();
+  }
+
+  /** The agent writes nothing more, and what it has not synced can be lost. */
+  cutPower(): void {
+    for (const [path, disk] of this.disks) {
+      const copy = new SimDisk();
+      disk.cutPower(this.random);
+      copy.replace(disk.content.slice());
+      this.disks.set(path, copy);
+    }
+    this.agent.shutdown();
+  }
+
+  rebuild(): void {
+    this.agent.shutdown();
+    this.disks.clear();
+    this.runs = [];
+  }
+}
+
+export class Fleet {
+  readonly network: SimNetwork;
+  readonly hosts: FleetHost[];
+
+  constructor(size: number, readonly seed = 1) {
+    this.network = new SimNetwork(new SimClock(), seed);
+    this.hosts = Array.from(
+      { length: size },
+      (_, i) => new FleetHost(`h${i}`, `10.1.${i >> 8}.${i & 255}`, this.network, seed),
+    );
+  }
+
+  /** Starts the first `count` hosts, and waits until they are ready. */
+  async start(count = this.hosts.length): Promise<this> {
+    for (const host of this.hosts.slice(0, count)) {
+      await host.start(host === this.hosts[0] ? undefined : this.hosts[0]);
+      await this.pass(50);
+    }
+    await this.pass(15_000);
+    return this;
+  }
+
+  pass(ms: number): Promise<void> {
+    return pass(this.hosts[0]!, ms);
+  }
+
+  /** Lets the time pass until `work` has ended. */
+  async until<T>(work: Promise<T>): Promise<T> {
+    let isOver = false;
+    work.finally(() => isOver = true).catch(() => {});
+    await nextTurn();
+    for (let ms = 0; !isOver; ms += 50) {
+      if (ms > 600_000) throw new Error("the work has not ended");
+      await this.pass(50);
+    }
+    return await work;
+  }
+
+  plan({ agent }: FleetHost, payload: string, options: Partial<RolloutRequest> = {}): Promise<Rollout> {
+    const defaults = {
+      filterNodes: [],
+      filterTags: new Map(),
+      batch: "1",
+      maxFailures: "0",
+      checkMs: 10_000,
+      retain: false,
+    };
+    return this.until(
+      agent.deployments.plan({ ...defaults, name: "deploy", payload: bytesOf(payload), ...options }),
+    );
+  }
+
+  async finish(rollout: Rollout): Promise<string[]> {
+    rollout.start();
+    while (rollout.progress(Infinity).end === undefined) await this.pass(200);
+    return rollout.progress(0).results.map(({ member, status, failure }) =>
+      `${member} ${status} ${failure}`.trim()
+    );
+  }
+
+  retain({ agent }: FleetHost, payload: string, name = "deploy"): Promise<void> {
+    return this.until(agent.deployments.retained.send(name, bytesOf(payload)));
+  }
+}
+
+export function bytesOf(text: string): Uint8Array {
+  return new TextEncoder().encode(text);
+}
