@@ -63,6 +63,7 @@ export class Host {
     this.#earlierTime = 0n;
     this.life = new Life(this.#isRebuilt ? new Membership(this.name) : this.#continue(nowMs), this.isOlder);
     this.life.member.isUnsure ||= this.wasSkewed;
+    this.life.hasTrueDates = !this.wasSkewed;
     this.#isRebuilt = this.#isPositionsCut = false;
     this.isSaved = true;
     return this.life;

@@ -158,7 +158,7 @@ export class Ledger {
       // No report is promised if the sender has ended before another member had the event.
       const isKnown = (sent: Sent) =>
         holders.some((holder) =>
-          holder.member.known.has(sent) &&
+          holder.member.known.has(sent) && (holder.hasTrueDates || holder.held.has(sent)) &&
           (holder === sent.sender || holder.member.name !== sent.sender.member.name)
         );
       const known = missing.filter((sent) => isWithin(sent, KNOWN_MS) && sent.copies === 1 && isKnown(sent));

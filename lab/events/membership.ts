@@ -36,6 +36,8 @@ export class Life {
   readonly missed = new Map<Sent, number>();
   /** The number of events that it has reported as missed, less those that it has taken back. */
   open = 0;
+  /** False if a wrong clock has dated the events in its file. */
+  hasTrueDates = true;
 
   constructor(readonly member: Membership, readonly isOlder: boolean) {}
 }

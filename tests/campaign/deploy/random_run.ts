@@ -177,7 +177,7 @@ class DeployRun {
       runs.filter((run) => run.payload === payload).map((run) => ({ host, ...run }))
     );
     const { results, end } = rollout.progress(0),
-      paced = runs.filter(({ atMs }) => !end!.isRetained || atMs < endMs - 500);
+      paced = runs.filter(({ atMs }) => !end!.isRetained || atMs <= endMs);
     const atWork = paced.map(({ atMs }) =>
       paced.filter((other) => other.atMs <= atMs && atMs < other.atMs + other.ms).length
     );
