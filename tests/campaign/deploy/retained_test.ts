@@ -1,0 +1,154 @@
+/** Retained events among whole agents, in virtual time. See docs/deploy.md. */
+import { diagnoseWithoutLinks } from "../../../lib/health/diagnose.ts";
+import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
+import { bytesOf, Fleet, type FleetHost, HANDLER } from "./fleet.ts";
+
+async function startFleet(started = 3): Promise<[Fleet, FleetHost, FleetHost, FleetHost]> {
+  const fleet = await new Fleet(3).start(started);
+  return [fleet, ...fleet.hosts as [FleetHost, FleetHost, FleetHost]];
+}
+
+const valuesOf = ({ agent }: FleetHost) =>
+  agent.deployments.retained.list().map(({ name, payload }) => `${name}=${atob(payload)}`);
+const send = ({ agent }: FleetHost, name: string, payload = "") =>
+  agent.deployments.retained.send(name, bytesOf(payload));
+
+Deno.test("A retained event is a plain event for running hosts, and a new host is in DNS only after it has caught up", async () => {
+  const [fleet, a, b, c] = await startFleet(2);
+  for (const payload of ["v1", "v2", "v2"]) await fleet.retain(a, payload).then(() => fleet.pass(10_000));
+  await fleet.retain(a, "now", "reboot");
+  deepEqual([b.payloads, b.runs.every(({ wasInDns }) => wasInDns)], [["v1", "v2", "v2"], true]);
+  await fleet.pass(10_000);
+  c.config = { ...c.config, eventHandlers: [HANDLER, { command: "reboot", events: ["user"] }] };
+  await c.start(a);
+  while (!c.isInDns) await fleet.pass(50);
+  deepEqual([c.payloads, c.others], [["v2"], []]);
+  ok(c.clock.nowMs() >= c.runs[0]!.atMs + c.runs[0]!.ms);
+});
+
+Deno.test("No restart, reboot, reload or edit runs a value again, and it survives a restart of all", async () => {
+  const [fleet, a, b, c] = await startFleet();
+  await fleet.finish(await fleet.plan(a, "v1", { retain: true }));
+  await fleet.pass(1_000);
+  await fleet.until(b.agent.leave());
+  b.config = { ...b.config, rejoinAfterLeave: false };
+  c.config = { ...c.config, eventHandlers: [{ ...HANDLER, command: "deploy --new" }] };
+  for (const host of fleet.hosts) host.cutPower();
+  await fleet.start();
+  a.agent.handlers.replace(c.agent.handlers.configured);
+  await fleet.pass(30_000);
+  for (const host of fleet.hosts) deepEqual([host.payloads, valuesOf(host)], [["v1"], ["deploy=v1"]]);
+});
+
+Deno.test("A host that has missed two values runs only the last, and none goes back after a stopped roll-out", async () => {
+  const [fleet, a, b, c] = await startFleet();
+  c.agent.shutdown();
+  await fleet.retain(a, "v1").then(() => fleet.pass(5_000));
+  await fleet.retain(b, "v2").then(() => fleet.pass(5_000));
+  // The log of events now has only the older one.
+  for (const host of [a, b]) host.agent.shutdown();
+  await fleet.start(2);
+  await c.start(a);
+  await fleet.pass(30_000);
+  b.behave = () => ({ ms: 10, outcome: "fails" });
+  await fleet.finish(await fleet.plan(c, "v3", { retain: true }));
+  a.agent.shutdown();
+  await a.start(c);
+  await fleet.pass(30_000);
+  deepEqual([a.payloads, c.payloads, valuesOf(c)], [["v1", "v2", "v3"], ["v2"], ["deploy=v2"]]);
+});
+
+Deno.test("A host catches up when it gets the handler or its tag, and the doctor names a failure until a new run", async () => {
+  const [fleet, a, b] = await startFleet(1);
+  b.config = { ...b.config, eventHandlers: [{ ...HANDLER, tags: { role: "web" } }] };
+  b.behave = () => ({ ms: 10, outcome: "fails" });
+  await b.start(a);
+  await fleet.pass(2_000).then(() => fleet.retain(a, "v1")).then(() => fleet.pass(20_000));
+  await fleet.until(b.agent.setTags(new Map([["role", "web"]]), []));
+  await fleet.pass(20_000);
+  b.agent.shutdown();
+  b.config = { ...b.config, tags: new Map([["role", "web"]]) };
+  await b.start(a);
+  await fleet.pass(20_000);
+  const findings = () =>
+    diagnoseWithoutLinks(b.agent.reporter.report()).filter(({ code }) => code === "retained-failed");
+  deepEqual(b.payloads, ["v1"]);
+  match(findings()[0]!.text, /`deploy` has failed on h1.*: exit status 3: no room for v1\.$/);
+  b.behave = () => ({ ms: 10, outcome: "works" });
+  await fleet.finish(await fleet.plan(a, "v1", { filterNodes: ["h1"] }));
+  deepEqual(findings(), []);
+});
+
+Deno.test("A deleted value does not come back with a host, and a wrong clock does not prevent the deletion", async () => {
+  const [fleet, a, b, c] = await startFleet();
+  c.skewMs = 3e11;
+  await fleet.retain(c, "hello", "motd").then(() => fleet.pass(1_000));
+  c.agent.shutdown();
+  const remove = () => fleet.until(a.agent.deployments.retained.delete("motd"));
+  deepEqual([await remove(), await remove()], [true, false]);
+  await fleet.pass(1_000);
+  for (const host of [a, b]) host.cutPower();
+  await fleet.start();
+  deepEqual(fleet.hosts.flatMap(valuesOf), []);
+  await fleet.retain(b, "again", "motd").then(() => fleet.pass(1_000));
+  deepEqual(valuesOf(c), ["motd=again"]);
+});
+
+Deno.test("Names and payloads have limits, and of two full tables the newest values stay", async () => {
+  const fleet = new Fleet(2), [a, b] = fleet.hosts as [FleetHost, FleetHost];
+  for (const host of fleet.hosts) {
+    host.config = { snapshotPath: "/s", userEventSizeLimit: 9_216 };
+    await host.start();
+  }
+  await rejects(send(a, "x".repeat(257)), /name exceeds the limit of 256 bytes/);
+  await rejects(send(a, "x", "x".repeat(9_216)), /exceeds configured limit/);
+  for (let i = 0; i < 512; i++) {
+    await fleet.until(send(i % 2 === 0 ? a : b, `name ${i}`, "x".repeat(9_000))).then(() => fleet.pass(50));
+  }
+  await rejects(send(a, "one more"), /has 256 retained values, which is the limit/);
+  await fleet.until(a.agent.join([b.ip], false));
+  await fleet.pass(20_000);
+  const numbers = Array.from({ length: 256 }, (_, i) => `name ${256 + i}`);
+  for (const { agent, log } of fleet.hosts) {
+    deepEqual(agent.deployments.retained.list().map(({ name }) => name), numbers);
+    ok(log.some((line) => /Dropped the retained value 'name \d+'/.test(line)));
+  }
+});
+
+Deno.test("A damaged file loses only its damaged values, and the key 'retained' needs a snapshot", async () => {
+  const [fleet, a, b] = await startFleet(1);
+  for (const name of ["one", "two", "three"]) await fleet.retain(a, "x", name);
+  a.agent.shutdown();
+  const disk = a.disks.get("/s.retained")!;
+  disk.replace(bytesOf(new TextDecoder().decode(disk.content).replace('"one"', "1").slice(0, -9)));
+  await a.start();
+  deepEqual(valuesOf(a), ["two=x"]);
+  equal(a.log.filter((line) => line.includes("/s.retained is damaged")).length, 1);
+  b.config = { eventHandlers: [HANDLER] };
+  await rejects(b.start(), /'retained' needs 'snapshot_path'/);
+});
+
+Deno.test("Malformed requests and entries of another member change nothing", async () => {
+  const [fleet, a, b] = await startFleet(2), { serf } = a.agent, place = { stamp: 5, log: 1, number: 0 };
+  const good = { name: "deploy", payload: "eA==", lTime: "1", place, from: "h0", atMs: 1, isDeleted: false };
+  const changes = [{ payload: "?" }, { lTime: "x" }, { name: "x".repeat(300) }, {
+    place: { ...place, stamp: -1 },
+  }, { place: { ...place, log: 0.5 } }];
+  const requests = [
+    ...changes.map((change) => ({
+      to: "h1",
+      kind: "retained-push",
+      request: { entries: [{ ...good, ...change }] },
+    })),
+    ...["rollout-start", "rollout-plan", "rollout-status", "retained-pull", "__proto__"].flatMap((kind) =>
+      [null, good, []].map((request) => ({ to: "h1", kind, request }))
+    ),
+    { to: "h2", kind: "retained-push", request: { entries: [good] } },
+    null,
+  ];
+  for (const text of [...requests.map((request) => JSON.stringify(request)), "{"]) {
+    serf.extension.ask(serf.member("h1")!, bytesOf(text), () => {});
+  }
+  await fleet.pass(20_000);
+  deepEqual([valuesOf(b), b.runs, b.log.filter((line) => /\[ERR/.test(line))], [[], [], []]);
+});

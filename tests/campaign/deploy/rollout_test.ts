@@ -1,0 +1,155 @@
+/** Roll-outs among whole agents, in virtual time. See docs/deploy.md. */
+import { rolloutSummary } from "../../../lib/health/deployments.ts";
+import { diagnoseWithoutLinks } from "../../../lib/health/diagnose.ts";
+import { tellHistory } from "../../../lib/health/history/story.ts";
+import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
+import { bytesOf, CHECK, Fleet, type FleetHost, HANDLER } from "./fleet.ts";
+
+type Four = [FleetHost, FleetHost, FleetHost, FleetHost];
+
+/** `h0` leads the roll-outs, and has no handler. */
+async function startFleet(change: (hosts: Four) => void = () => {}): Promise<[Fleet, ...Four]> {
+  const fleet = new Fleet(4), hosts = fleet.hosts as Four;
+  hosts[0].config = {};
+  change(hosts);
+  return [await fleet.start(), ...hosts];
+}
+
+const handled = (host: FleetHost, ...eventHandlers: object[]) =>
+  Object.assign(host.config, { eventHandlers });
+
+Deno.test("A roll-out drains each host, runs its handler as usual, and raises no alarm", async () => {
+  const [fleet, leader, ...hosts] = await startFleet(([, h1]) =>
+    handled(h1, HANDLER, { command: "logger" }, { command: "migrate", once: true })
+  );
+  const rollout = await fleet.plan(leader, "v1");
+  deepEqual([rollout.plan.targets, rollout.plan.withOnce, hosts[0]!.runs], [["h1", "h2", "h3"], ["h1"], []]);
+  rollout.start();
+  await fleet.pass(2_500);
+  deepEqual([hosts.map(({ isInDns }) => isInDns), diagnoseWithoutLinks(hosts[0]!.agent.reporter.report())], [[
+    false,
+    true,
+    true,
+  ], []]);
+  deepEqual(await fleet.finish(rollout), ["h1 ok", "h2 ok", "h3 ok"]);
+  const [{ env, wasInDns }] = hosts[0]!.runs as [FleetHost["runs"][0]];
+  deepEqual([env["SERF_EVENT"], env["SERF_USER_EVENT"], env["SERF_TAG_WEB"], wasInDns], [
+    "user",
+    "deploy",
+    "8080",
+    false,
+  ]);
+  deepEqual(hosts[0]!.others.filter((run) => run.endsWith("v1")), ["logger v1"]);
+  deepEqual(rollout.progress(2).results[0]!.output, ["fetching", "installed v1"]);
+  ok(hosts.every(({ isInDns }) => isInDns));
+  const history = await fleet.until(
+    hosts[2]!.agent.findHistory({ beginAgeMs: 3_600_000, endAgeMs: 0, member: "" }),
+  );
+  const told = tellHistory(history, () => "TIME").map(({ text }) => text).filter((text) =>
+    /roll|drain|check/.test(text)
+  );
+  deepEqual(told, ["h0 rolled out `deploy`. Done: 3 ok."]);
+});
+
+Deno.test("A failure stops a roll-out, also with exit code 0, and hosts that fail already go first", async () => {
+  const [fleet, leader, h1, h2, h3] = await startFleet();
+  h2.behave = (payload) => ({ ms: 500, outcome: payload === "v1" ? "breaks" : "fails" });
+  const first = await fleet.plan(leader, "v1", { retain: true });
+  deepEqual(await fleet.finish(first), [
+    "h1 ok",
+    "h2 failed after 10s, the check 'web' fails: exit status 3",
+  ]);
+  equal(rolloutSummary(first.plan, first.progress(0).results), "Stopped: 1 ok, 1 failed, 1 not started");
+  deepEqual([
+    h3.runs,
+    leader.agent.deployments.retained.list(),
+    h2.agent.serf.localMember().copies![0]!.state,
+  ], [[], [], "failing"]);
+  const second = await fleet.plan(leader, "v2", { maxFailures: "1" });
+  deepEqual(await fleet.finish(second), ["h2 failed exit status 3: no room for v2", "h1 ok", "h3 ok"]);
+  deepEqual([h1.payloads, h2.isInDns], [["v1", "v2"], true]);
+});
+
+Deno.test("Only the named services are drained and checked, and the drain of an operator stays", async () => {
+  const standby = { tags: { primary: "" }, command: "check", may_fail: true },
+    other = { tags: { cache: "" }, command: "true" };
+  const [fleet, leader, h1, h2, h3] = await startFleet(([, h1, h2, h3]) => {
+    Object.assign(handled(h1, { ...HANDLER, services: ["web"] }), { checks: [CHECK, other] });
+    h2.config = { ...h2.config, checks: [CHECK, standby] };
+    handled(h3, { ...HANDLER, services: ["wbe"] });
+  });
+  h2.behave = () => ({ ms: 500, outcome: "breaks" });
+  await fleet.until(h2.agent.tags.drain(true, ["web"]));
+  const rollout = await fleet.plan(leader, "v1", { batch: "100%" });
+  rollout.start();
+  await fleet.pass(1_000);
+  deepEqual([...h1.agent.serf.localMember().tags.keys()], ["cache"]);
+  deepEqual((await fleet.finish(rollout)).sort(), [
+    "h1 ok",
+    "h2 ok",
+    "h3 failed the handler names the service 'wbe', but no check has this tag",
+  ]);
+  deepEqual([h1.isInDns, h2.agent.reporter.report().drains?.length, h3.runs], [true, 1, []]);
+});
+
+Deno.test("A host that restarts or fails during a run of an hour is unknown soon, and keeps its place", async () => {
+  const [fleet, leader, h1, h2, h3] = await startFleet();
+  for (const host of [h1, h2]) host.behave = () => ({ ms: 3_600_000, outcome: "works" });
+  const rollout = await fleet.plan(leader, "v1", { batch: "2", maxFailures: "100%" });
+  rollout.start();
+  await fleet.pass(120_000);
+  deepEqual(rollout.progress(0).running.map(({ step }) => step), ["running", "running"]);
+  h1.cutPower();
+  h2.agent.shutdown();
+  await h2.start(leader);
+  await fleet.pass(20_000);
+  ok(rollout.progress(0).end);
+  deepEqual(await fleet.finish(rollout), [
+    "h2 unknown its agent has restarted",
+    "h1 unknown its agent no longer answers",
+  ]);
+  deepEqual([h2.payloads, h3.runs, h2.agent.serf.localMember().copies![0]!.state], [["v1"], [], "failing"]);
+});
+
+Deno.test("A stopped roll-out finishes the running host, and retains nothing", async () => {
+  const [fleet, leader, , , h3] = await startFleet();
+  const rollout = await fleet.plan(leader, "v1", { batch: "3", retain: true });
+  rollout.start();
+  await fleet.pass(1_000);
+  rollout.stop();
+  deepEqual([(await fleet.finish(rollout)).length, rollout.progress(0).end!.isRetained, h3.isInDns], [
+    3,
+    false,
+    true,
+  ]);
+});
+
+Deno.test("A host refuses a roll-out that is older than an event that it has run", async () => {
+  const [fleet, leader, h1, h2] = await startFleet();
+  const rollout = await fleet.plan(leader, "v1");
+  rollout.start();
+  await fleet.pass(2_500);
+  leader.agent.userEvent("deploy", bytesOf("v2"), true);
+  deepEqual(await fleet.finish(rollout), ["h1 ok", "h2 failed it has had a newer event with this name"]);
+  deepEqual([h1.payloads, h2.payloads, h2.runs[0]!.wasInDns], [["v1", "v2"], ["v2"], true]);
+});
+
+Deno.test("The plan selects like a query, and names the members that cannot take part", async () => {
+  const [fleet, leader, h1, h2, h3] = await startFleet(([, h1, , h3]) => {
+    h1.config = { ...h1.config, tags: new Map([["zone", "east-1"]]) };
+    h3.config = { ...h3.config, protocol: 2 };
+  });
+  deepEqual((await fleet.plan(leader, "", { filterTags: new Map([["zone", "^e.st"]]) })).plan.targets, [
+    "h1",
+  ]);
+  await rejects(fleet.plan(leader, "", { filterNodes: ["h9"] }), /no member 'h9'/);
+  await rejects(fleet.plan(leader, "", { filterNodes: ["h1"], retain: true }), /cannot select members/);
+  await rejects(fleet.plan(leader, "x".repeat(600)), /exceeds configured limit/);
+  for (const batch of ["0", "0%", "two", "101%"]) await rejects(fleet.plan(leader, "", { batch }), /batch/);
+  h1.agent.shutdown();
+  await fleet.pass(30_000);
+  fleet.network.faults.cut("*", `${h2.ip}:7946`, 2);
+  const { plan } = await fleet.plan(leader, "");
+  match(rolloutSummary(plan, []), /Down: h1\. No answer: h2\. Too old: h3$/);
+  equal(h3.runs.length + plan.targets.length, 0);
+});

@@ -1,0 +1,38 @@
+/** A roll-out to many whole agents, in virtual time. With `DEPLOY_MEMBERS=1000`, it takes six minutes. */
+import { deepEqual, ok } from "../../support/assert.ts";
+import { Fleet } from "./fleet.ts";
+
+/** @returns the time of a roll-out with ten hosts at a time, and the bytes of its requests and their replies. */
+async function measure(size: number): Promise<{ seconds: number; bytes: number }> {
+  const fleet = new Fleet(size), leader = fleet.hosts[0]!;
+  for (const host of fleet.hosts) {
+    host.config = { eventHandlers: [{ command: "deploy", events: ["user:deploy"] }] };
+  }
+  await fleet.start();
+  while (leader.agent.serf.memberlist.aliveCount < size) await fleet.pass(1_000);
+  const { extension } = leader.agent.serf,
+    ask = extension.ask.bind(extension),
+    beganMs = leader.clock.nowMs();
+  let bytes = 0;
+  extension.ask = (member, request, done) =>
+    ask(member, request, (reply) => (bytes += request.length + (reply?.length ?? 0), done(reply)));
+  const results = await fleet.finish(await fleet.plan(leader, "v1", { batch: "10", retain: true }));
+  const seconds = (leader.clock.nowMs() - beganMs) / 1_000;
+  await fleet.pass(20_000);
+  deepEqual([results.length, results.filter((result) => !result.endsWith(" ok"))], [size, []]);
+  ok(
+    fleet.hosts.every(({ payloads, agent }) =>
+      `${payloads}` === "v1" && agent.deployments.retained.list().length === 1
+    ),
+  );
+  for (const { agent } of fleet.hosts) agent.shutdown();
+  console.log(`${size} members: ${seconds} s, ${bytes} bytes`);
+  return { seconds, bytes };
+}
+
+Deno.test("the time and the traffic of a roll-out grow linearly", async () => {
+  const size = Number(Deno.env.get("DEPLOY_MEMBERS") ?? 300),
+    small = await measure(size / 10),
+    large = await measure(size);
+  ok(large.seconds < 11 * small.seconds && large.bytes < 11 * small.bytes);
+});
