@@ -122,7 +122,7 @@ async function stopDuringHandler(debian: BootedDebian): Promise<void> {
   await debian.run("serf event -coalesce=false drain");
   await debian.untilSucceeds("test -e /var/lib/serf/handled");
   await debian.run("systemctl stop --no-block serf");
-  await debian.untilSucceeds("! serf members");
+  await debian.untilSucceeds("journalctl -u serf -o cat | grep 'Waiting for 1 event handler'");
   await debian.run("touch /var/lib/serf/go");
   await debian.untilService("inactive");
   equal(await debian.run("cat /var/lib/serf/handled"), "drained\n");
