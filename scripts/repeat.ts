@@ -5,8 +5,8 @@
  */
 import { isScript, OURS } from "../lab/binaries.ts";
 
-/** The variables that decide what a test does. */
-const VARIABLES = ["TEST_SEED", "FUZZ_CASES", "DEBIAN_ROOT", "KUBERNETES_BIN"];
+/** The variables that decide what a test does, and those that only the tests of `tests/systems` need. */
+const SEEDS = ["TEST_SEED", "FUZZ_CASES"], SYSTEMS = ["DEBIAN_ROOT", "KUBERNETES_BIN"];
 
 /** With `--parallel`, the line of a test begins with its file. The line of a step is indented, or has a further part. */
 const FAILED_IN_PARALLEL = /^\.\/(\S+) => ((?:(?! \.\.\. ).)+) \.\.\. FAILED/gm;
@@ -17,16 +17,16 @@ function quoted(word: string): string {
   return `'${word.replaceAll("'", "'\\''")}'`;
 }
 
-function variables(): string {
-  return VARIABLES.filter((name) => Deno.env.has(name)).map((name) =>
-    `${name}=${quoted(Deno.env.get(name)!)} `
-  ).join("");
+function variables(file: string): string {
+  const names = file.startsWith("tests/systems/") ? [...SEEDS, ...SYSTEMS] : SEEDS;
+  return names.filter((name) => Deno.env.has(name)).map((name) => `${name}=${quoted(Deno.env.get(name)!)} `)
+    .join("");
 }
 
 /** @param output of `deno test --parallel`. */
 export function repeatParallel(output: string): string[] {
   return Array.from(output.matchAll(FAILED_IN_PARALLEL), ([, file, name]) => {
-    return `${variables()}deno test -A --filter ${quoted(name!)} ${file}`;
+    return `${variables(file!)}deno test -A --filter ${quoted(name!)} ${file}`;
   });
 }
 
@@ -36,7 +36,9 @@ export function repeatFile(file: string, jobs: number, output: string): string[]
     ? "--run-with-deno --output dist/with-deno"
     : "--output dist";
   const binary = `SERF_BINARY=$PWD/${build.split(" ").at(-1)}/serf`;
-  const command = `deno task build ${build} && ${variables()}${binary} deno task test:files --jobs ${jobs}`;
+  const command = `deno task build ${build} && ${
+    variables(file)
+  }${binary} deno task test:files --jobs ${jobs}`;
   const failures = output.split(/^ FAILURES $/m)[1] ?? "";
   const names = new Set(Array.from(failures.matchAll(FAILURE), ([, name]) => name!));
   // A file can also fail outside its tests, or hang.
