@@ -100,6 +100,22 @@ export function withActivity(list: readonly Activity[], next: Activity): readonl
   return [{ ...last, names, count: last.count + next.count }, ...list.slice(1)];
 }
 
+/**
+ * Adds an event that the page has just received, unless a history has told of this change already. An agent notes a change
+ * in its history a second before it sends the event.
+ */
+export function withReceived(list: readonly Activity[], next: Activity): readonly Activity[] {
+  const isChange = ({ kind }: Activity) =>
+    kind === "join" || kind === "fail" || kind === "leave" || kind === "reap";
+  const isTold = (name: string) => {
+    const last = list.find((each) => isChange(each) && each.names.includes(name));
+    return last?.kind === next.kind && Math.abs(next.atMs - last.atMs) < MERGE_MS;
+  };
+  return isChange(next) && next.count === next.names.length && next.names.every(isTold)
+    ? list
+    : withActivity(list, next);
+}
+
 export function isMessage({ kind }: Activity): boolean {
   return kind === "event" || kind === "query";
 }

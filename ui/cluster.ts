@@ -7,7 +7,7 @@ import type { Diagnosis, Finding } from "../lib/health/finding.ts";
 import type { ClusterHistory } from "../lib/health/history/schema.ts";
 import { type AgentReport, MEMBER, type MemberReport } from "../lib/health/report.ts";
 import type { MemberCoordinate, SourceEvent } from "../lib/http/cluster_source.ts";
-import { type Activity, activityOf, rememberedActivities, withActivity } from "./activity.ts";
+import { type Activity, activityOf, rememberedActivities, withReceived } from "./activity.ts";
 import { withHistory } from "./told_history.ts";
 import { eventStream, get, hasToken, RequestError, setToken } from "./api.ts";
 
@@ -239,7 +239,7 @@ export class ClusterFeed {
     const members = new Map(this.state.members);
     let activities = this.state.activities;
     for (const event of this.#events) {
-      activities = withActivity(activities, activityOf(event, ++this.#activityId));
+      activities = withReceived(activities, activityOf(event, ++this.#activityId));
       if (!("members" in event)) continue;
       // On a member of version 1.2.0, a check that begins to fail or to pass, and a drain, show only as tags that go or come.
       const hasOtherKeys = event.members.some(({ name, tags }) =>

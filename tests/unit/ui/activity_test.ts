@@ -5,6 +5,7 @@ import {
   activityOf,
   rememberedActivities,
   withActivity,
+  withReceived,
 } from "../../../ui/activity.ts";
 import { historyOf } from "../../../ui/history.ts";
 import { exampleCluster } from "../../../lab/dashboard/example_cluster.ts";
@@ -76,4 +77,14 @@ Deno.test("historyOf() has the member's suspicions, failures and changes, each o
     "Did not answer over UDP",
     "Did not answer over TCP: connect: connection refused",
   ]);
+});
+
+Deno.test("an event adds no second entry for a change that a history has just told, but for the next change", () => {
+  const told = listOf(changeOf("member-failed", 1_000, "a"), messageOf("deploy", 1_500));
+  const receive = (list: readonly Activity[], event: SourceEvent) => withReceived(list, activityOf(event, 9));
+  const kinds = (list: readonly Activity[]) => list.map(({ kind }) => kind).join();
+  const again = changeOf("member-failed", 2_000, "a");
+  equal(kinds(receive(told, again)), "event,fail");
+  equal(kinds(receive(told, changeOf("member-failed", 2_000, "a", "b"))), "fail,event,fail");
+  equal(kinds(receive(receive(told, changeOf("member-join", 1_800, "a")), again)), "fail,join,event,fail");
 });
