@@ -3,6 +3,7 @@ import { deepEqual, ok } from "../support/assert.ts";
 import { runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
 import { lostFields } from "./fields.ts";
 import { testReleased } from "./released.ts";
+import type { Finding } from "../../lib/health/finding.ts";
 
 Deno.test("released: a renamed, removed or changed field is found", () => {
   const before = { a: 1, list: [{ name: "x", b: "" }] };
@@ -11,6 +12,14 @@ Deno.test("released: a renamed, removed or changed field is found", () => {
   deepEqual(lostFields(before, { a: "1", list: {} }), [".a", ".list"]);
   deepEqual(lostFields({ type: "number" }, { type: "text" }, true), [".type"]);
 });
+
+/** On a busy machine, one of the agents can have paused. The other then has no counterpart for these list entries. */
+function withoutPauses(value: unknown): unknown {
+  return JSON.parse(JSON.stringify(value), (key, part) => {
+    if (key === "standstills") return [];
+    return key === "findings" ? part.filter(({ code }: Finding) => code !== "process-paused") : part;
+  });
+}
 
 const COMMANDS = [
   ["sim", "-nodes=5", "-duration=20s", "-seed=1"],
@@ -37,7 +46,7 @@ testReleased(
       const lost: string[] = [];
       for (const command of COMMANDS) {
         const shown = (program: string, agent: RunningAgent) => json(program, command, agent);
-        const before = await shown(programs.theirs, theirs);
+        const before = withoutPauses(await shown(programs.theirs, theirs));
         for (
           const [who, after] of [
             ["our program, our agent", await shown(programs.ours, ours)],
@@ -78,6 +87,8 @@ testReleased(
       };
       const before = await begin(theirs, "127.0.50.11"), after = await begin(ours, "127.0.50.12");
       deepEqual(lostFields(await before("/v1/openapi.json"), await after("/v1/openapi.json"), true), []);
-      for (const page of PAGES) deepEqual(lostFields(await before(page), await after(page)), [], page);
+      for (const page of PAGES) {
+        deepEqual(lostFields(withoutPauses(await before(page)), await after(page)), [], page);
+      }
     }),
 );

@@ -14,7 +14,7 @@ export const ON_PURPOSE: Readonly<Record<string, string>> = {
   "members-filtered: bad expression": "a bad expression is answered, and the connection lives",
   "join before auth": "the body of a refused request is not taken for a further header",
   "locked: bodies of refused requests": "the body of a refused request is not taken for a further header",
-  "tags with a list": "a list is no map; HashiCorp's agent waits for a value to its last key",
+  "tags with a list": "a list is no map; HashiCorp's agent reads it as a longer map",
   "a header without a number": "a header inherits nothing from the one before",
   "respond too much, then less": "between agents of this program, a response can have 60 KiB",
 };
@@ -66,10 +66,11 @@ const BODIES: readonly Conversation[] = [
   open("join with a number", ["join", { Existing: [1] }]),
   open("force-leave with nil", ["force-leave", null]),
   open("force-leave with a list", ["force-leave", { Node: ["x"] }]),
-  // HashiCorp's agent takes the text after the body for the value of the tag, and replies only then.
+  // HashiCorp's agent reads the header of this list as that of a map with 17 entries. It replies when it has them all.
   open(
     "tags with a list",
-    ...[{ Command: "tags", Seq: 2 }, { Tags: ["role"] }, "web"].map((value) => ({ bytes: encode(value) })),
+    ...[{ Command: "tags", Seq: 2 }, { Tags: ["role"] }, "web", ...Array(16).fill(["role", "web"]).flat()]
+      .map((value) => ({ bytes: encode(value) })),
   ),
   open("tags with a number for a value", ["tags", { Tags: { a: 1 } }]),
   open("tags with a text to delete", ["tags", { DeleteTags: "a" }]),
