@@ -21,7 +21,7 @@ const PUSHED_MAX = 16;
 export class RetainedSync {
   /** Resolves when this member has first had all entries of another one. */
   readonly synced: Promise<void>;
-  readonly #onSynced: () => void;
+  #onSynced = () => {};
   #isPulling = false;
   readonly #serf: Serf;
   readonly #calls: PeerCalls;
@@ -42,7 +42,8 @@ export class RetainedSync {
     this.#random = random;
     this.#table = table;
     this.#merge = merge;
-    ({ promise: this.synced, resolve: this.#onSynced } = Promise.withResolvers<void>());
+    // Node.js 20 lacks Promise.withResolvers().
+    this.synced = new Promise((resolve) => this.#onSynced = resolve);
     serf.extension.onDigest = (member, digest) => {
       if (digest === table.digest) this.#onSynced();
       else if (digest !== 0) void this.#pull(member);
