@@ -21,7 +21,7 @@ const OWN_FLAGS: Readonly<Record<string, readonly string[]>> = {
     "-mdns-disable-ipv4",
     "-mdns-disable-ipv6",
   ],
-  event: ["-payload-file=PATH"],
+  event: ["-retain", "-payload-file=PATH"],
   query: ["-first", "-min=N", "-all", "-payload-file=PATH"],
 };
 

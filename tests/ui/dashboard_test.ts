@@ -33,7 +33,9 @@ testDashboard("shows failed members, leaves, events, queries and findings as the
         log(/host-4 left/),
         log(/Event deploy\s*<img src/),
         log(/Query uptime/),
-        page.locator(".finding.is-error").filter({ hasText: "host-3" }).waitFor(),
+        // A diagnosis that runs while the agent ends has other findings about it. Then the page asks again.
+        page.locator(".finding.is-error").filter({ hasText: "host-3" }).filter({ hasText: "process-ended" })
+          .waitFor(),
       ]);
 
       await start({ ...spec(3), args: [join] });
