@@ -1,6 +1,5 @@
 /** Retained events in the library. */
 import { payloadOf } from "../agent/retained/entry.ts";
-import type { RetainedValue } from "../health/deployments.ts";
 import type { CallOptions, Payload } from "./cluster.ts";
 import { payloadText } from "./payload.ts";
 
@@ -53,7 +52,10 @@ export interface RetainingCluster {
   deleteRetained(name: string, options?: CallOptions): Promise<boolean>;
 }
 
-export function retainedEvent(value: RetainedValue): RetainedEvent {
+/** @internal */
+export function retainedEvent(
+  value: Omit<RetainedEvent, "payload" | "text"> & { payload: string },
+): RetainedEvent {
   const payload = payloadOf(value);
   return { ...value, payload, text: payloadText(payload) };
 }

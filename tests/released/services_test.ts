@@ -1,4 +1,4 @@
-/** The states of services in a cluster with HashiCorp's agent and the released version. */
+/** Services, roll-outs and retained events in a cluster with HashiCorp's agent and the released version. */
 import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
 import { THEIRS } from "../../lab/binaries.ts";
 import { equal, match } from "../support/assert.ts";
@@ -6,7 +6,7 @@ import { withWebFarm } from "../support/web_farm.ts";
 import { testReleased } from "./released.ts";
 
 testReleased(
-  "older members agree on the tags of copies, and pass their states on",
+  "older members agree on the tags of copies, pass their states on, and get retained events as plain ones",
   ({ ours, theirs }) =>
     withWebFarm("127.0.181", async (farm) => {
       const key = { encrypt_key: btoa("k".repeat(32)) };
@@ -18,7 +18,7 @@ testReleased(
       const older = await farm.agent(2, { ...key, checks: [farm.serve(2).check()] }, theirs);
       const copies = [5001, 5002].map((port) => farm.serve(3, port));
       const host = await farm.agent(3, { ...key, checks: copies.map((copy) => copy.check()) });
-      const other = await farm.agent(4, key);
+      const other = await farm.agent(4, { ...key, event_handlers: ["user:deploy=true"] });
       const agree = async (tags: string, services: string) => {
         for (const agent of [hub, older, other]) {
           await eventually(`${tags} at ${agent.name}`, PATIENCE_MS, async () => {
@@ -45,6 +45,16 @@ testReleased(
         match(stdout + stderr, /older than 1\.3\.0/);
       }
       match(await commandAt(theirs, older, "members", "-name=web2"), /web=8080/);
+      const retain = await at("event", older, "-retain", "motd", "a");
+      match(retain.stdout + retain.stderr, /older than 1\.3\.0, and has done nothing/);
+      await commandAt(ours, host, "event", "-retain", "motd", "b");
+      for (const agent of [hub, older]) {
+        await eventually("the plain event", PATIENCE_MS, () =>
+          agent.output.includes("user-event: motd"));
+      }
+      const { code, stdout } = await at("rollout", host, "deploy", "v1");
+      equal(code, 2);
+      match(stdout, /\nDone: 1 ok\. Too old: web1 and web2\n$/);
       for (const { output } of [hub, older]) {
         equal(output.match(/\[(WARN|ERR)\] serf:.*/)?.[0], undefined);
       }

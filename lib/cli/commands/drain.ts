@@ -26,12 +26,8 @@ export default defineCommand({
     ),
   ],
 }, (context) => {
-  const targets = context.flags.rest,
-    misplaced = targets.find((target) => target.startsWith("-") || target === "off");
-  // `serf drain web -off` and `serf drain off` must not begin a drain.
-  if (misplaced !== undefined) {
-    throw new CommandFailure("Write the options before the services. To end a drain, write -off");
-  }
+  const targets = context.flags.rest;
+  if (targets.includes("off")) throw new CommandFailure("To end a drain, write -off");
 
   return withClient(context, async (client) => {
     const { ui } = context.platform, isOn = context.flags.get("off") !== true;

@@ -114,30 +114,33 @@ async function follow(
     isText = readFormat(flags) === "text",
     status = new StatusLine(ui),
     results: HostResult[] = [];
-  let interrupts = 0;
-  const unlisten = platform.onSignal("SIGINT", () => {
-    status.hide();
-    ui.err(
-      ++interrupts === 1
-        ? "No further host starts. Waiting for the running ones; Ctrl-C ends this command\n"
-        : "The running hosts finish by themselves\n",
-    );
-  });
+  let interrupts = 0, isStopped = false;
+  // The second one must also end the wait for an agent that does not answer.
+  const { promise: abandoned, resolve: abandon } = Promise.withResolvers<undefined>();
+  const unlisten = platform.onSignal("SIGINT", () => ++interrupts > 1 && abandon(undefined));
   try {
-    while (interrupts < 2) {
+    for (;;) {
+      const stops = interrupts > 0;
       const prefix =
         "The roll-out has lost its agent. No further host starts, and the running ones finish by themselves";
-      const progress = await orFail(prefix, client.rolloutProgress(results.length, interrupts > 0));
+      const progress = await Promise.race([
+        abandoned,
+        orFail(prefix, client.rolloutProgress(results.length, stops)),
+      ]);
+      if (progress === undefined) return { results };
       results.push(...progress.results);
       status.hide();
       for (const result of isText ? progress.results : []) {
         ui.out(`${resultLines(result, plan, paintFor(platform)).join("\n")}\n`);
       }
       if (progress.end !== undefined) return { results, end: progress.end };
+      if (stops && !isStopped) {
+        ui.err("No further host starts. The running ones finish, also if you press Ctrl-C again\n");
+      }
+      isStopped = stops;
       if (isText) status.show(progressText(results.length, plan, progress));
       await sleep(clock, POLL_MS);
     }
-    return { results };
   } finally {
     status.hide();
     unlisten();

@@ -541,12 +541,16 @@ Deno.test("keygen prints 32 random bytes, different each time, and ignores its a
   ok(first !== second && second.length === first.length);
 });
 
-Deno.test("serf drain refuses 'serf drain off' and 'serf drain web -off', which would begin a drain", async () => {
-  for (const words of [["off"], ["web", "-off"]]) {
-    const { code, out } = await run(answering("drain", { error: "reached" }), "drain", ...words);
-    equal(code, 1);
-    match(out, /before the services\. To end a drain, write -off/);
-  }
+Deno.test("serf drain refuses 'serf drain off', and names an agent that cannot drain one service", async () => {
+  const agent = () => answering("drain-services", { error: "Unsupported command" });
+  deepEqual(await run(agent(), "drain", "off").then(({ code, out }) => [code, out]), [
+    1,
+    "To end a drain, write -off\n",
+  ]);
+  match(
+    (await run(agent(), "drain", "web", "-off")).out,
+    /^Error ending the drain: this agent is older than 1\.3\.0/,
+  );
 });
 
 Deno.test("serf reload says what to do if the agent does not have the command", async () => {

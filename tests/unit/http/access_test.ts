@@ -125,6 +125,8 @@ Deno.test("HTTP access: every route has a role, and routes that send something n
   deepEqual(routes("write").map(({ method, path }) => `${method} ${path}`), [
     "POST /v1/events",
     "POST /v1/queries",
+    "POST /v1/retained",
+    "DELETE /v1/retained/{name}",
   ]);
   deepEqual(routes("admin"), []);
   ok(routes("read").every(({ method }) => method === "GET"));

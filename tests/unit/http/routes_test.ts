@@ -282,3 +282,27 @@ Deno.test("HTTP API: an invalid body is refused with one sentence", async () => 
     deepEqual(source.sentQueries, []);
   });
 });
+
+Deno.test("retained values are set, listed and deleted", async () => {
+  await withServer({}, async ({ url }) => {
+    const call = async (method: string, path = "", body?: object) => {
+      const headers = { "content-type": "application/json" };
+      const response = await fetch(`${url}/v1/retained${path}`, {
+        method,
+        headers,
+        ...body && { body: JSON.stringify(body) },
+      });
+      return `${response.status} ${(await response.text()).trim()}`;
+    };
+    equal(await call("POST", "", { name: "a/b", payload: "eA==" }), "204 ");
+    match(await call("POST", "", { name: "c", payload: "?" }), /^400 .*base64/);
+    deepEqual(JSON.parse((await call("GET")).slice(4)).values, [{
+      name: "a/b",
+      payload: "eA==",
+      from: "a",
+      atMs: 1,
+    }]);
+    equal(await call("DELETE", "/a%2Fb"), "204 ");
+    match(await call("DELETE", "/a%2Fb"), /^404 /);
+  });
+});
