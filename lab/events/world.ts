@@ -26,6 +26,8 @@ const MERGE_MS = 65_000;
 /** The time for which a datagram can be on its way, and for which an event can wait in a queue of gossip or a pause. */
 const FLIGHT_MS = 1_000;
 const QUEUED_MS = 30_000;
+/** A join can take this long. */
+const FIRST_JOIN_MS = 10_000;
 /** What older agents log about a message that they do not understand. */
 const NOISE = /unknown type|decod|malformed/i;
 
@@ -149,10 +151,16 @@ export class EventWorld {
 
   /** Lets a member join `via` without `-replay`, and repeats that until it succeeds or the process ends. */
   join(node: Node, via: Node): void {
-    const { life } = node;
+    const { life } = node, { member } = this.host(node).life;
     const attempt = () => {
       if (!node.running || node.life !== life || life.serf.state !== "alive") return;
-      life.serf.join([via.address], true, ({ contacted }) => contacted === 0 && this.later(1_000, attempt));
+      const isFirst = this.nowMs - member.joinedMs < FIRST_JOIN_MS && life.serf.events.cluster === 0 &&
+        this.#options.older;
+      life.serf.join([via.address], true, ({ contacted }) => {
+        if (contacted === 0) this.later(1_000, attempt);
+        // An older member has called while the first join was still being tried.
+        else if (isFirst && member.joinedMs < Infinity) this.host(node).onJoined(this.nowMs);
+      });
     };
     attempt();
   }

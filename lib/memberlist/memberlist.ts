@@ -235,8 +235,8 @@ export class Memberlist implements TransportSink {
    * Sends a message of Serf in a separate datagram. A lost message is not sent again.
    * @param message begins with type byte 8.
    */
-  sendUser(to: Address, message: Uint8Array): void {
-    if (this.#state === "running") this.#parts.sender.sendAlone(to, message);
+  sendUser(to: Address, message: Uint8Array, mayCompress = true): void {
+    if (this.#state === "running") this.#parts.sender.sendAlone(to, message, mayCompress);
   }
 
   /**

@@ -108,11 +108,15 @@ export class PacketSender implements BroadcastSink {
     return this.#send(node.address, acceptsCrc(node));
   }
 
-  /** Sends one message, without broadcasts. @returns false when the operating system refused the packet. */
-  sendAlone(to: Address, message: Uint8Array): boolean {
+  /**
+   * Sends one message, without broadcasts.
+   * @param mayCompress false for a message that goes to many members, and would be compressed for each.
+   * @returns false when the operating system refused the packet.
+   */
+  sendAlone(to: Address, message: Uint8Array, mayCompress = true): boolean {
     this.#begin();
     this.#append(message);
-    return this.#send(to, false);
+    return this.#send(to, false, mayCompress);
   }
 
   /**
@@ -180,12 +184,12 @@ export class PacketSender implements BroadcastSink {
   }
 
   /** Wraps the messages. @returns the packet, valid until the next packet begins. */
-  #finish(withCrc: boolean): Uint8Array {
+  #finish(withCrc: boolean, mayCompress: boolean): Uint8Array {
     const { options } = this.#engine;
     let buffer = packetBuffer;
     let start = this.#count > 1 ? this.#writeCompoundHeader() : START;
     let end = this.#end;
-    if (options.compression && end - start >= COMPRESSION_BYTES_MIN) {
+    if (mayCompress && options.compression && end - start >= COMPRESSION_BYTES_MIN) {
       compressed.reset();
       compressed.raw(HEADROOM);
       if (compressMessage(compressed, buffer.subarray(start, end), true)) {
@@ -199,8 +203,8 @@ export class PacketSender implements BroadcastSink {
     return this.#wrap(buffer, start, end);
   }
 
-  #send(to: Address, withCrc: boolean): boolean {
-    const { counters, transport } = this.#engine, packet = this.#finish(withCrc);
+  #send(to: Address, withCrc: boolean, mayCompress = true): boolean {
+    const { counters, transport } = this.#engine, packet = this.#finish(withCrc, mayCompress);
     if (!transport.sendPacket(to, packet)) {
       counters.sendsRefused++;
       return false;

@@ -8,6 +8,7 @@ import { BATCH_BYTES_MAX, type BatchedEvent, EVENT_FRAME_BYTES, EVENTS_MAX } fro
 import { KEEP_MS } from "./log_store.ts";
 import type { Peers } from "./peers.ts";
 import type { LoggedEvent, SenderLog } from "./sender_log.ts";
+import { RECENT_BYTES, type Spreader } from "./spreader.ts";
 
 /** Above this size of the events that no other member has confirmed, their senders wait. */
 const UNCONFIRMED_BYTES_MAX = 1024 * 1024;
@@ -42,6 +43,7 @@ interface Parcel {
 export class Courier {
   readonly #engine: SerfEngine;
   readonly #peers: Peers;
+  readonly #spreader: Spreader;
   readonly #turnEnd = new Timer(() => this.#onTurnEnd());
   readonly #patience = new Timer(() => this.#onStuck());
   readonly #gap = new Timer(() => this.#continue());
@@ -64,9 +66,10 @@ export class Courier {
   /** The events up to this position are pushed without waiting for more. */
   #urgent = 0;
 
-  constructor(engine: SerfEngine, peers: Peers) {
+  constructor(engine: SerfEngine, peers: Peers, spreader: Spreader) {
     this.#engine = engine;
     this.#peers = peers;
+    this.#spreader = spreader;
   }
 
   /** True if senders have been answered while the courier was stuck, although their events still wait for a push. */
@@ -110,6 +113,9 @@ export class Courier {
       this.#sent = this.#added;
     }
     if (!isSmall) this.#urgent = this.#added;
+    if (!isSmall && fresh.length > 0 && this.#spreader.isDirect) {
+      this.#spreader.announce(fresh.at(-1)!.log, true);
+    }
     this.#continue();
   }
 
@@ -123,7 +129,7 @@ export class Courier {
 
   #fitsPacket({ name }: MemberRecord, bytes: number): boolean {
     const { broadcasts, localName } = this.#engine;
-    return !broadcasts.isLong(HEADER_BYTES + localName.length + name.length + bytes);
+    return !broadcasts.isLong(HEADER_BYTES + RECENT_BYTES + localName.length + name.length + bytes);
   }
 
   #sendDatagrams(parcels: readonly Parcel[]): void {
@@ -134,7 +140,8 @@ export class Courier {
     }
     for (let first = 0, count = 0; first < parcels.length && count < DATAGRAMS_MAX; count++) {
       const events = this.#batchOf(parcels, first, (bytes) => this.#fitsPacket(keeper, bytes));
-      if (events.length > 0) this.#peers.sendDatagram(keeper, { events });
+      if (events.length > 0 && this.#spreader.isDirect) this.#spreader.send(parcels[first]!.log, events);
+      else if (events.length > 0) this.#peers.sendDatagram([keeper], { events });
       first += Math.max(1, events.length);
     }
   }

@@ -62,7 +62,7 @@ export class EventIntake {
     logged.isGossiped = true;
     const hasRoom = broadcasts.depth("event") < QUEUE_DEPTH_MAX && !broadcasts.isLong(message.length);
     if (hasRoom || !table.isAllCurrent) broadcasts.passOn("event", message);
-    else this.#parts.announcer.announce(log, false);
+    else this.#parts.spreader.announce(log, false);
     return undefined;
   }
 
@@ -95,15 +95,17 @@ export class EventIntake {
    * @throws {WireError} when an event is malformed. The events before it are stored.
    */
   onMessage({ from, heads, events, stamp }: LogMessage, tookMs: number): boolean {
-    const nowMs = this.#engine.clock.nowMs(), { fetcher, announcer, newest, floor } = this.#parts;
+    const nowMs = this.#engine.clock.nowMs(), { fetcher, spreader, newest, floor } = this.#parts;
     const grown = new Set<SenderLog>();
     for (const head of heads) {
       const log = this.#onHead(head, tookMs < Infinity);
       if (log === undefined || log.gaps.length === 0) continue;
       // A member that tells of new events probably has them.
       log.source = from;
-      if (tookMs === Infinity) fetcher.hurry(true);
+      // Beside events, a head can be faster than the datagram that it is about.
+      if (tookMs === Infinity) fetcher.hurry(events.length === 0);
     }
+    if (tookMs === Infinity && events.length > 0) spreader.onSpread(heads);
     for (const { ageMs, message } of events) {
       const isEvent = message[0] === SerfMessageType.userEvent && message.length <= EVENT_BYTES_MAX;
       const event = isEvent ? decodeUserEvent(message, 1, message.length) : undefined;
@@ -117,7 +119,9 @@ export class EventIntake {
     this.#lacksStamp &&= stamp === 0;
     for (const log of grown) {
       if (log.gaps.length > 0) log.source = from;
-      announcer.announce(log, false);
+      // What this node had to fetch, others may lack too.
+      if (tookMs < Infinity) spreader.announce(log, false);
+      else spreader.onReceived(log);
     }
     return grown.size > 0;
   }
@@ -161,6 +165,7 @@ export class EventIntake {
     const { store, floor } = this.#parts, last = { atMs: this.#engine.clock.nowMs() - ageMs, lTime };
     const log = store.open(id, last), { head } = log;
     log.mark = Math.max(log.mark, Math.min(mark, number));
+    if (number <= head && log.gaps.length === 0) return undefined;
     this.#raise(log, number, last);
     // A head names three numbers up to which the log may be skipped: those that the sender of the head dates before the
     // floor, those up to the mark, and all. Each is judged as if that event had arrived, with the latest moment it can have.

@@ -3,7 +3,7 @@
  * protocol.md D.14.
  *
  * ```
- * event_sender --> gossip, or announcer; courier
+ * event_sender --> gossip, or spreader; courier
  *                         |
  * fetcher, fetch_server <-+-> event_intake --> log_store (sender_log) --> delivery, gap_reports
  *                               |                                           |
@@ -238,9 +238,9 @@ export class EventLog {
 
   /** Delivers what is ready, and sends what datagrams can carry of the unsent events. */
   stop(): void {
-    const { delivery, store, gaps, announcer, fetcher } = this.#parts;
+    const { delivery, store, gaps, spreader, fetcher } = this.#parts;
     delivery.flush();
-    for (const part of [this.sender, store, gaps, announcer, fetcher, this.#file]) part?.stop();
+    for (const part of [this.sender, store, gaps, spreader, fetcher, this.#file]) part?.stop();
   }
 
   #noteSkip(): void {

@@ -120,18 +120,19 @@ export class EventSender {
 
   #sendNumbered(event: UserEventMessage, done: () => void): void {
     const { broadcasts, table, clock } = this.#engine;
-    const { announcer, courier, fetcher } = this.#parts;
+    const { spreader, courier, fetcher } = this.#parts;
     event.id = this.#nextNumber(event);
     encodeUserEvent(this.#writer.reset(), event);
     const { log, logged } = this.#intake.onOwn(event, this.#writer.view());
     fetcher.ownLog = log;
+    if (spreader.isDirect) return courier.add(log, logged, false, done);
     const nowMs = clock.nowMs();
     const isBurst = nowMs < this.#burstEndMs || broadcasts.depth("event") >= QUEUE_DEPTH_MAX;
     const isGossiped = !isBurst || !table.isAllCurrent;
     // A long event takes a connection to each member, so the next one is already a burst.
     if (isBurst || broadcasts.isLong(logged.message.length)) this.#burstEndMs = nowMs + BURST_GAP_MS;
     if (isGossiped) this.#gossip(logged.message);
-    if (isBurst) announcer.announce(log, true);
+    if (isBurst) spreader.announce(log, true);
     courier.add(log, logged, isGossiped, done);
   }
 

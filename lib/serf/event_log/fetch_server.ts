@@ -1,7 +1,7 @@
 /** Answers the fetches of other members. */
 import { TimeShare } from "../../base/time_share.ts";
 import type { SerfEngine } from "../engine.ts";
-import { headOf } from "./announcer.ts";
+import { headOf } from "./spreader.ts";
 import {
   BATCH_BYTES_MAX,
   type BatchedEvent,

@@ -3,7 +3,7 @@ import { Timer } from "../../base/timer_heap.ts";
 import type { SerfEngine } from "../engine.ts";
 import { NUMBER_MAX } from "../events/event_messages.ts";
 import type { MemberRecord } from "../members/member_table.ts";
-import { headOf } from "./announcer.ts";
+import { headOf } from "./spreader.ts";
 import { type LogMessage, type Want, WANTS_MAX } from "./log_messages.ts";
 import type { LogStore } from "./log_store.ts";
 import type { Peers } from "./peers.ts";

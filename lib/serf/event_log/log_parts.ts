@@ -1,6 +1,6 @@
 /** Creates the objects that make up the log of user events of one node, and connects them. */
 import type { SerfEngine } from "../engine.ts";
-import { Announcer } from "./announcer.ts";
+import { Spreader } from "./spreader.ts";
 import { Courier } from "./courier.ts";
 import { Delivery } from "./delivery.ts";
 import { FetchServer } from "./fetch_server.ts";
@@ -17,6 +17,7 @@ export function createLogParts(engine: SerfEngine) {
   const store = new LogStore(engine);
   const floor = new Floor(engine, store);
   const peers = new Peers(engine, floor);
+  const spreader = new Spreader(engine, peers);
   const newest = new NewestEvents();
   const delivery = new Delivery(engine, newest);
   const gaps = new GapReports(engine, { store, floor, peers, delivery });
@@ -32,9 +33,9 @@ export function createLogParts(engine: SerfEngine) {
     newest,
     delivery,
     gaps,
-    announcer: new Announcer(engine, peers),
+    spreader,
     fetcher: new Fetcher(engine, { store, floor, peers }),
     server: new FetchServer(engine, store),
-    courier: new Courier(engine, peers),
+    courier: new Courier(engine, peers, spreader),
   };
 }

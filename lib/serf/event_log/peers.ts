@@ -56,26 +56,18 @@ export class Peers {
   }
 
   /** Encodes a message to the member `to`. @returns Serf's type byte and the body, valid until the next call. */
-  encode(to: string, fields: Partial<LogMessage>, head?: number): Uint8Array {
-    const { cluster } = this.#floor;
-    const { table: { size: members }, localName: from, eventClock } = this.#engine;
-    const time = eventClock.time > 0n ? eventClock.time - 1n : 0n;
-    writer.reset();
-    if (head !== undefined) writer.byte(head);
-    encodeLogMessage(writer, {
-      ...createLogMessage(),
-      from,
-      to,
-      cluster,
-      members,
-      time,
-      ...fields,
-    });
+  encode(to: string, fields: Partial<LogMessage>): Uint8Array {
+    encodeLogMessage(writer.reset(), this.#complete(to, fields));
     return writer.view();
   }
 
-  sendDatagram({ name, address }: MemberRecord, fields: Partial<LogMessage>): void {
-    this.#engine.memberlist.sendUser(address, this.encode(name, fields, MessageType.user));
+  sendDatagram(members: readonly MemberRecord[], fields: Partial<LogMessage>): void {
+    const message = this.#complete("", fields);
+    for (const { name, address } of members) {
+      message.to = name;
+      encodeLogMessage(writer.reset().byte(MessageType.user), message);
+      this.#engine.memberlist.sendUser(address, writer.view(), false);
+    }
   }
 
   /** Sends a request over TCP. @param done gets the reply, or undefined. Not called after a shutdown. */
@@ -87,6 +79,16 @@ export class Peers {
     this.#engine.memberlist.askUser(address, this.encode(name, fields), (reply) => {
       if (this.#engine.state !== "shutdown") done(reply === undefined ? undefined : this.#decode(reply));
     });
+  }
+
+  #complete(to: string, fields: Partial<LogMessage>): LogMessage & { to: string } {
+    const { table: { size: members }, localName: from, eventClock } = this.#engine;
+    const time = eventClock.time > 0n ? eventClock.time - 1n : 0n;
+    return Object.assign(
+      createLogMessage(),
+      { from, to, cluster: this.#floor.cluster, members, time },
+      fields,
+    );
   }
 
   #decode(reply: Uint8Array): LogMessage | undefined {

@@ -1,0 +1,130 @@
+/**
+ * Decides how events travel, and sends the datagrams of the log. See protocol.md D.14.
+ *
+ * ```
+ * cluster               the events of one turn fit into a packet     they do not, or come in a burst
+ * small, all current    one datagram to each member                  notices and fetches
+ * large, all current    gossip                                       notices and fetches
+ * with older members    gossip                                       both
+ * ```
+ * A member that has fetched events announces them too.
+ */
+import { Timer } from "../../base/timer_heap.ts";
+import { transmitLimit } from "../../memberlist/formulas.ts";
+import type { SerfEngine } from "../engine.ts";
+import { type BatchedEvent, type Head, HEAD_BYTES, type LogMessage } from "./log_messages.ts";
+import type { Peers } from "./peers.ts";
+import type { SenderLog } from "./sender_log.ts";
+
+/** Up to this number of live members, a sender reaches all by itself. In a burst, they all fetch from it. */
+const DIRECT_MAX = 32;
+/**
+ * The minimum time between two notices about own events. Each notice causes fetches, so this time trades latency for
+ * processor time. Notices about the events of others are a gossip interval apart.
+ */
+const OWN_GAP_MS = 30;
+/** The maximum number of heads in a notice, so that it fits into a packet. */
+const HEADS_MAX = 32;
+/** A datagram to all members has the heads of so many logs that have grown last. So it reveals the loss of earlier ones. */
+const RECENT_MAX = 2;
+export const RECENT_BYTES: number = RECENT_MAX * HEAD_BYTES;
+
+export class Spreader {
+  readonly #engine: SerfEngine;
+  readonly #peers: Peers;
+  readonly #timer = new Timer(() => this.#sendNotice());
+  /** Repeats the heads after the last datagram, because nothing else would reveal its loss soon. */
+  readonly #tail = new Timer(() => this.#sendToAll({ heads: this.#headsOf(this.#own, ...this.#recent) }));
+  /** The logs with news, in the order in which they will be announced. */
+  #logs = new Set<SenderLog>();
+  #own: SenderLog | undefined = undefined;
+  /** The logs of other members, the newest first. */
+  #recent: SenderLog[] = [];
+  #lastMs = -Infinity;
+
+  constructor(engine: SerfEngine, peers: Peers) {
+    this.#engine = engine;
+    this.#peers = peers;
+  }
+
+  /** True if senders send to each member, so that nobody passes their datagrams on. */
+  get isDirect(): boolean {
+    const { table, memberlist } = this.#engine;
+    return table.isAllCurrent && memberlist.aliveCount <= DIRECT_MAX;
+  }
+
+  /** Sends events of this node to each member. They must leave {@linkcode RECENT_BYTES} of a packet free. */
+  send(log: SenderLog, events: readonly BatchedEvent[]): void {
+    this.#sendToAll({ events, heads: this.#headsOf(...this.#recent) });
+    this.#repeatLater(log);
+  }
+
+  /** Call this method when a log has grown by a message of its sender. */
+  onReceived(log: SenderLog): void {
+    if (!this.isDirect) this.announce(log, false);
+    else if (this.#recent[0] !== log) {
+      this.#recent = [log, ...this.#recent.filter((other) => other !== log)].slice(0, RECENT_MAX);
+    }
+  }
+
+  /** Tells others that a log has events which they may not have been sent. */
+  announce(log: SenderLog, isOwn: boolean): void {
+    if (this.#logs.has(log)) return;
+    if (isOwn) this.#logs = new Set([this.#own = log, ...this.#logs]);
+    else this.#logs.add(log);
+    this.#arm(isOwn ? OWN_GAP_MS : this.#engine.options.memberlist.gossipIntervalMs);
+  }
+
+  /** Another sender has told all members of these heads. If the head of this node is among them, that one repeats it. */
+  onSpread(heads: readonly Head[]): void {
+    const own = this.#own;
+    if (heads.some(({ log, number }) => log === own?.id && number === own.head)) {
+      this.#engine.clock.disarm(this.#tail);
+    }
+  }
+
+  stop(): void {
+    for (const timer of [this.#timer, this.#tail]) this.#engine.clock.disarm(timer);
+  }
+
+  #arm(gapMs: number): void {
+    const { clock } = this.#engine;
+    const dueMs = this.#lastMs + gapMs;
+    if (this.#timer.armed && this.#timer.deadlineMs <= dueMs) return;
+    clock.arm(this.#timer, Math.max(0, dueMs - clock.nowMs()));
+  }
+
+  #repeatLater(own: SenderLog | undefined): void {
+    this.#own = own;
+    this.#engine.clock.arm(this.#tail, this.#engine.options.memberlist.gossipIntervalMs);
+  }
+
+  #sendNotice(): void {
+    const { clock, memberlist, options: { memberlist: { retransmitMult, gossipIntervalMs } } } = this.#engine;
+    const logs = [...this.#logs].slice(0, HEADS_MAX), { isDirect } = this;
+    this.#lastMs = clock.nowMs();
+    for (const log of logs) this.#logs.delete(log);
+    const members = this.#peers.sample(
+      isDirect ? DIRECT_MAX : transmitLimit(retransmitMult, memberlist.aliveCount),
+    );
+    this.#peers.sendDatagram(members, { heads: this.#headsOf(...logs) });
+    if (isDirect && logs.includes(this.#own!)) this.#repeatLater(this.#own);
+    if (this.#logs.size > 0) this.#arm(gossipIntervalMs);
+  }
+
+  #sendToAll(fields: Partial<LogMessage>): void {
+    this.#peers.sendDatagram(this.#peers.sample(DIRECT_MAX), fields);
+  }
+
+  /** Names only events that this node has, because the receivers fetch them here. */
+  #headsOf(...logs: (SenderLog | undefined)[]): Head[] {
+    const nowMs = this.#engine.clock.nowMs();
+    return logs.flatMap((log) =>
+      log?.events.length ? { ...headOf(log, nowMs), number: log.events.at(-1)!.number } : []
+    );
+  }
+}
+
+export function headOf({ id, head, mark, last }: SenderLog, nowMs: number, start = 0): Head {
+  return { log: id, number: head, mark, start, ageMs: nowMs - last.atMs, lTime: last.lTime };
+}
