@@ -40,12 +40,15 @@ export class RecordIndex {
     this.#tally(record, 1);
   }
 
-  remove(record: ZoneRecord): void {
-    const byName = this.#records.get(record.type)!, records = byName.get(record.name)!;
-    records[records.indexOf(record)] = records.at(-1)!;
-    records.pop();
-    if (records.length === 0) byName.delete(record.name);
-    this.#tally(record, -1);
+  /** Goes through the records of a name only once, however many ports a member has. */
+  remove(records: readonly ZoneRecord[]): void {
+    for (const same of Map.groupBy(records, ({ type, name }) => `${type} ${name}`).values()) {
+      const { type, name } = same[0]!, byName = this.#records.get(type)!, removed = new Set(same);
+      const rest = byName.get(name)!.filter((record) => !removed.has(record));
+      if (rest.length === 0) byName.delete(name);
+      else byName.set(name, rest);
+    }
+    for (const record of records) this.#tally(record, -1);
   }
 
   #tally({ name, weight }: ZoneRecord, change: 1 | -1): void {

@@ -47,12 +47,14 @@ export class Zone {
     const serf = this.#serf;
     if (this.#revision === serf.membersRevision) return;
     this.#revision = serf.membersRevision;
+    const outdated: ReturnType<typeof recordsOf>[] = [];
     for (const [name, { revision, live, failing }] of this.#members) {
       if (serf.member(name)?.revision === revision) continue;
       this.#members.delete(name);
-      for (const record of live) this.#live.remove(record);
-      for (const record of failing) this.#failing.remove(record);
+      outdated.push({ live, failing });
     }
+    this.#live.remove(outdated.flatMap(({ live }) => live));
+    this.#failing.remove(outdated.flatMap(({ failing }) => failing));
     this.leftOut = 0;
     for (const member of serf.members()) {
       if (member.status !== MemberStatus.alive || this.#members.has(member.name)) continue;

@@ -187,6 +187,7 @@ export const REPORT = objectOf({
     "When 'serf drain' removed the tags of the checks. Missing without a drain.",
   ),
   drains: described(listOf(DRAIN), "The drains of single services and copies. Missing if there are none."),
+  isHeld: described(FLAG, "True while a roll-out or a catch-up has drained services. Otherwise missing."),
   /** Undefined if the agent has no snapshot file. */
   snapshot: SNAPSHOT,
   /** Undefined if there was none. */
@@ -217,6 +218,7 @@ export const REPORT = objectOf({
   "serviceChecks",
   "drainedAtMs",
   "drains",
+  "isHeld",
   "failedRuns",
   "snapshot",
   "slowWrites",

@@ -16,7 +16,7 @@ export const SERVICE_CHECK = objectOf({
   failures: described(NUMBER, "How many runs have failed."),
   isExcused: described(
     FLAG,
-    "True if it may fail: it has 'may_fail', or one of its tags is drained. Otherwise missing.",
+    "True if it may fail: it has 'may_fail', or its tags are drained. Otherwise missing.",
   ),
 }, ["isExcused"]);
 
@@ -41,6 +41,9 @@ export type CheckChange = typeof CHECK_CHANGES[number];
 export function flapText(delayMs: number): string {
   return `It flaps, so it must pass for ${durationText(delayMs)} before its tags return`;
 }
+
+export const HOLD_TEXT =
+  "A roll-out or a catch-up has drained services here. They return when its handlers have ended";
 
 interface Drained {
   readonly name: string;

@@ -13,7 +13,7 @@ const REPORTED = { serviceChecks: listOf(SERVICE_CHECK), drainedAtMs: NUMBER, dr
 /** `savedAt` has the wall clock and the time since the boot. Version 1.2.0 does not write it. */
 const SAVED = objectOf({ ...REPORTED, savedAt: listOf(NUMBER) }, ["drainedAtMs", "drains", "savedAt"]);
 /** The part of an agent's report that is about checks. */
-export type ChecksReport = Omit<Of<typeof SAVED>, "savedAt">;
+export type ChecksReport = Omit<Of<typeof SAVED>, "savedAt"> & { readonly isHeld?: boolean };
 
 /** The file is written this often, so that its age tells how long an agent was away after a crash. */
 const HEARTBEAT_MS = 60_000;

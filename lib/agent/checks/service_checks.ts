@@ -3,7 +3,7 @@ import { errorText } from "../../base/error_text.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
 import { portsOf, type ServiceCopy } from "../../base/service_copy.ts";
 import { wallMsAt } from "../../base/wall_time.ts";
-import { type CheckChange, flapText, type ServiceCheck } from "../../health/service_checks.ts";
+import { type CheckChange, flapText, HOLD_TEXT, type ServiceCheck } from "../../health/service_checks.ts";
 import type { DiskWatch } from "../disk_watch.ts";
 import { CheckFile, type ChecksReport, type FileHost } from "./check_file.ts";
 import { CheckRunner } from "./check_runner.ts";
@@ -188,6 +188,7 @@ export class ServiceChecks {
     }
     const rest = this.#drains.targets.filter((target) => this.#guarding([target], named).length > 0);
     return [
+      ...this.#guarding(named).some(({ spec }) => this.#isHeld(spec)) ? [HOLD_TEXT] : [],
       ...rest.map((target) =>
         `The drain of ${target || "all services"} goes on. 'serf drain -off' ends all drains`
       ),
@@ -202,9 +203,7 @@ export class ServiceChecks {
 
   /** True if a check of these services fails, and is not excused. */
   isFailing(targets: readonly string[]): boolean {
-    return this.#guarding(targets).some(({ spec, state }) =>
-      state.status === "failing" && !this.#isExcused(spec)
-    );
+    return this.#checks.some(({ spec, state }) => state.status === "failing" && this.#counts(spec, targets));
   }
 
   /** Takes services out until `release` is called. Other holds and the drains of operators are not affected. */
@@ -239,7 +238,7 @@ export class ServiceChecks {
         const failure = state.runs === runs
           ? "a reload or the end of the agent has stopped it"
           : state.reason;
-        return this.#isExcused(spec) ? [] : [{ name: spec.name, failure, threshold: spec.threshold }];
+        return this.#counts(spec, targets) ? [{ name: spec.name, failure, threshold: spec.threshold }] : [];
       }),
     );
     return results.flat();
@@ -254,11 +253,20 @@ export class ServiceChecks {
       const facts = { status, sinceMs, reason, delayMs, runs, failures, ...isExcused && { isExcused } };
       return { name, kind, tags: Object.fromEntries(tags), ...facts };
     });
-    return { serviceChecks, ...this.#drains.report() };
+    const isHeld = this.specs.some((spec) => this.#isHeld(spec));
+    return { serviceChecks, ...this.#drains.report(), ...isHeld && { isHeld } };
   }
 
   #isExcused({ mayFail, tags }: CheckSpec): boolean {
-    return mayFail || [...tags].some((tag) => this.#drains.covers(...tag));
+    return mayFail || [...tags].every((tag) => this.#drains.covers(...tag));
+  }
+
+  /** True if the check must pass for one of these services. */
+  #counts({ mayFail, tags }: CheckSpec, targets: readonly string[]): boolean {
+    return !mayFail &&
+      [...tags].some((tag) =>
+        !this.#drains.covers(...tag) && targets.some((target) => covers(target, ...tag))
+      );
   }
 
   #isHeld({ tags }: CheckSpec): boolean {

@@ -113,13 +113,14 @@ export class EventHandlers {
     return this.#saved?.notes;
   }
 
-  /** The handlers that would run here for a user event with this name, each once. */
-  matching(name: string): EventHandler[] {
+  /** The handlers that would run here for a user event with this name, each once. @param more further tags of this host. */
+  matching(name: string, more: ReadonlyMap<string, string> = new Map()): EventHandler[] {
     const handlers = handlersFor(
       { type: "user", name, lTime: 0n, payload: null, coalesce: true },
       this.#handlers,
     );
-    return [...new Set(handlers)].filter(({ tags }) => hasTags(this.#cluster.localMember(), tags));
+    const self = { tags: new Map([...this.#cluster.localMember().tags, ...more]) };
+    return [...new Set(handlers)].filter(({ tags }) => hasTags(self, tags));
   }
 
   /**
@@ -197,9 +198,8 @@ export class EventHandlers {
 
   /** Queues a run that does not outlast this process. */
   add(run: ScriptRun): void {
-    const handler = this.#handlers.find((handler) => haveSameFilters(handler, run.handler));
-    if (this.#isClosed || handler === undefined) this.#drop(run, this.#isClosed ? "ended" : "removed");
-    else this.#enqueue({ ...run, handler });
+    if (this.#isClosed) this.#drop(run, "ended");
+    else this.#enqueue(run);
   }
 
   /** Asks the watchers of the waiting runs again. */

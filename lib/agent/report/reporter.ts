@@ -41,7 +41,9 @@ export interface ReportSources {
   /** The path of the snapshot file; "" if there is none. */
   readonly snapshotPath: string;
   readonly slowWrites?: () => SlowWrite[];
-  readonly serviceChecks?: () => Pick<AgentReport, "serviceChecks" | "drainedAtMs" | "drains"> | undefined;
+  readonly serviceChecks?: () =>
+    | Pick<AgentReport, "serviceChecks" | "drainedAtMs" | "drains" | "isHeld">
+    | undefined;
   readonly failedRuns?: () => FailedRun[];
   readonly losses?: () => LossReport[];
   /** What the agent remembers of its earlier runs. */

@@ -1,6 +1,6 @@
 /** Brings the tables of all members to the same state. An ack with another digest leads to a request for what is missing. */
-import type { Random } from "../../base/ports.ts";
-import { listOf, NUMBER, objectOf } from "../../base/schema.ts";
+import type { Clock, Random } from "../../base/ports.ts";
+import { FLAG, listOf, NUMBER, objectOf } from "../../base/schema.ts";
 import { hasExtension } from "../../serf/extension.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { Serf } from "../../serf/serf.ts";
@@ -8,20 +8,26 @@ import type { PeerCalls } from "../peer_calls.ts";
 import { ENTRY, type Entry, isValidEntry, keyOf } from "./entry.ts";
 import type { RetainedTable } from "./retained_table.ts";
 
-const ENTRIES = objectOf({ entries: listOf(ENTRY) });
-/** The request has the keys of the entries that its sender has. */
-const PULL = { kind: "retained-pull", request: objectOf({ keys: listOf(NUMBER) }), reply: ENTRIES };
-const PUSH = { kind: "retained-push", request: ENTRIES, reply: objectOf({}) };
+/** The request has the keys of the entries that its sender has. `isSettled` is false if the other member is new too. */
+const PULL = {
+  kind: "retained-pull",
+  request: objectOf({ keys: listOf(NUMBER) }),
+  reply: objectOf({ entries: listOf(ENTRY), isSettled: FLAG }),
+};
+const PUSH = { kind: "retained-push", request: objectOf({ entries: listOf(ENTRY) }), reply: objectOf({}) };
 
+/** After its start, a member waits at most this long for the table of another one. */
+export const SYNC_MS = 10_000;
 /** A reply ends after this size. With one more entry, it still fits into a message. */
 const REPLY_BYTES = 40_000;
 /** So many members get a new entry at once. Each further round of probes doubles their number. */
 const PUSHED_MAX = 16;
 
 export class RetainedSync {
-  /** Resolves when this member has first had all entries of another one. */
-  readonly synced: Promise<void>;
-  #onSynced = () => {};
+  /** Until then, this member may lack what the cluster has. */
+  #settledMs: number;
+  #onSynced: (() => void) | undefined = undefined;
+  readonly #clock: Clock;
   #isPulling = false;
   readonly #serf: Serf;
   readonly #calls: PeerCalls;
@@ -33,7 +39,7 @@ export class RetainedSync {
   constructor(
     serf: Serf,
     calls: PeerCalls,
-    random: Random,
+    { clock, random }: { readonly clock: Clock; readonly random: Random },
     table: RetainedTable,
     merge: (entries: readonly Entry[]) => number,
   ) {
@@ -42,17 +48,26 @@ export class RetainedSync {
     this.#random = random;
     this.#table = table;
     this.#merge = merge;
-    // Node.js 20 lacks Promise.withResolvers().
-    this.synced = new Promise((resolve) => this.#onSynced = resolve);
+    this.#clock = clock;
+    this.#settledMs = clock.nowMs() + SYNC_MS;
     serf.extension.onDigest = (member, digest) => {
-      if (digest === table.digest) this.#onSynced();
-      else if (digest !== 0) void this.#pull(member);
+      const isWaiting = this.#onSynced !== undefined && !this.#isSettled;
+      if (isWaiting || digest !== 0 && digest !== table.digest) void this.#pull(member);
     };
-    calls.serve(PULL, ({ keys }) => ({ entries: this.#missing(new Set(keys)) }));
+    calls.serve(PULL, ({ keys }) => ({ entries: this.#missing(new Set(keys)), isSettled: this.#isSettled }));
     calls.serve(PUSH, ({ entries }) => {
       merge(entries.filter(isValidEntry));
       return {};
     });
+  }
+
+  /** Resolves when this member has had all entries of one that is not new itself. That may never happen. Call it once. */
+  synced(): Promise<void> {
+    return new Promise((resolve) => this.#onSynced = resolve);
+  }
+
+  get #isSettled(): boolean {
+    return this.#clock.nowMs() >= this.#settledMs;
   }
 
   /** Resolves when one other member has the entry. @returns false if there are others, and none has answered. */
@@ -77,7 +92,9 @@ export class RetainedSync {
       keys: this.#table.entries.map(({ place }) => keyOf(place)),
     }); while (reply !== undefined && this.#merge(reply.entries.filter(isValidEntry)) > 0);
     this.#isPulling = false;
-    if (reply !== undefined) this.#onSynced();
+    if (!reply?.isSettled) return;
+    this.#settledMs = -Infinity;
+    this.#onSynced?.();
   }
 
   /** The other member can have newer entries for these names. A random start keeps those from filling each reply. */

@@ -35,7 +35,7 @@ export function checkDeployable(serf: Serf, name: string): void {
 
 export class RetainedValues {
   /** Called after the table has changed. */
-  onChanged: () => void = () => {};
+  onChanged: (entries: readonly Entry[]) => void = () => {};
   readonly table = new RetainedTable();
   readonly #serf: Serf;
   readonly #platform: Pick<Platform, "clock" | "random">;
@@ -55,7 +55,7 @@ export class RetainedValues {
     this.#logger = new LogLimiter(platform.clock, logger, LINES_BURST, LINES_PER_SECOND);
     this.#file = storage && new RetainedFile(storage, platform.clock, logger, () => this.table.entries);
     this.#take(this.#file?.saved.splice(0) ?? []);
-    this.#sync = new RetainedSync(serf, calls, platform.random, this.table, (entries) => {
+    this.#sync = new RetainedSync(serf, calls, platform, this.table, (entries) => {
       const taken = this.#take(entries);
       // The file logs its failures.
       if (taken.length > 0) this.#file?.add(taken).catch(() => {});
@@ -64,8 +64,8 @@ export class RetainedValues {
   }
 
   /** See {@linkcode RetainedSync.synced}. */
-  get synced(): Promise<void> {
-    return this.#sync.synced;
+  synced(): Promise<void> {
+    return this.#sync.synced();
   }
 
   list(): RetainedValue[] {
@@ -140,7 +140,7 @@ export class RetainedValues {
     }
     for (const { name } of taken) this.#hear(name);
     this.#serf.extension.digest = this.table.digest;
-    if (taken.length > 0) this.onChanged();
+    if (taken.length > 0) this.onChanged(taken);
     return taken;
   }
 

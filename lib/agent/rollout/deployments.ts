@@ -51,14 +51,9 @@ export class Deployments {
       (name) => table.valueOf(name) !== undefined,
     );
     const parts = { clock, handlers, tags, records },
-      catchUp = this.#catchUp = new CatchUp(serf, retained, parts, logger);
-    handlers.gate = new RunOrder(
-      records,
-      table,
-      logger,
-      () => catchUp.knowsValues || serf.memberlist.aliveCount === 1,
-    );
-    handlers.onReplaced = () => catchUp.run();
+      order = handlers.gate = new RunOrder(records, table, logger);
+    this.#catchUp = new CatchUp(serf, retained, order, parts, logger);
+    for (const [name, { stamp }] of records.places) serf.events.onStamp(name, stamp);
     new RolloutTarget(serf, calls, parts, logger, 1 + random.below(2 ** 32));
     const onEnded = (name: string, summary: string) => {
       if (serf.state === "shutdown") return;

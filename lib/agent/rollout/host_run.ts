@@ -38,12 +38,17 @@ export function servicesOf(handlers: readonly EventHandler[]): string[] {
   return [...new Set(handlers.flatMap(({ services }) => services ?? [ALL]))];
 }
 
+/** Finds the handlers of a run. @param tags those that the host lacks only because of this run's drain. */
+type FindHandlers = (tags?: ReadonlyMap<string, string>) => readonly EventHandler[];
+
 export function drainedBy(handlers: readonly EventHandler[]): string[] {
   return servicesOf(handlers.filter(({ drainMs }) => drainMs !== undefined));
 }
 
 export class HostRun {
   state: RunState = { step: "draining", failure: "", output: [] };
+  /** False until the record says that it has run. */
+  hasStarted = false;
   /** Never rejects. */
   readonly ended: Promise<void>;
   readonly #parts: HostParts;
@@ -54,13 +59,14 @@ export class HostRun {
     parts: HostParts,
     claim: Claim,
     event: UserEvent,
-    handlers: readonly EventHandler[],
+    find: FindHandlers,
     options: RunOptions,
   ) {
     this.#parts = parts;
     this.#claim = claim;
-    this.ended = this.#run(event, handlers, options).then((failure) => {
-      parts.records.onEnd(claim, failure);
+    this.ended = this.#run(event, find, options).then((failure) => {
+      if (this.hasStarted) parts.records.onEnd(claim, failure);
+      else parts.records.release(claim);
       this.state = { ...this.state, step: failure === "" ? "ok" : "failed", failure };
     });
   }
@@ -70,18 +76,15 @@ export class HostRun {
   }
 
   /** @returns why it has failed, or "". */
-  async #run(
-    event: UserEvent,
-    handlers: readonly EventHandler[],
-    { checkMs, isUnused }: RunOptions,
-  ): Promise<string> {
+  async #run(event: UserEvent, find: FindHandlers, { checkMs, isUnused }: RunOptions): Promise<string> {
+    const handlers = find();
     const { clock, records, tags: { checks } } = this.#parts,
       services = servicesOf(handlers),
       drained = drainedBy(handlers);
     records.claim(this.#claim);
     const unknown = services.find((service) => service !== ALL && !checks?.has(service));
     if (unknown !== undefined) {
-      records.onStart(this.#claim);
+      this.#onStart();
       return `the handler names the service '${unknown}', but no check has this tag`;
     }
     const hold = checks?.hold(drained);
@@ -90,7 +93,7 @@ export class HostRun {
         await hold.sent;
         await sleep(clock, Math.max(...handlers.map(({ drainMs = 0 }) => drainMs)));
       }
-      const failure = await this.#runHandlers(event, handlers, hold?.tags ?? new Map());
+      const failure = await this.#runHandlers(event, find(hold?.tags), hold?.tags ?? new Map());
       this.state = { ...this.state, step: "checking" };
       if (failure === "") return await this.#verify(services, checkMs);
       // The service may be down now. Its last result must not bring it back.
@@ -110,10 +113,11 @@ export class HostRun {
     if (isNewer(records.last(claim.name) ?? claim.place, claim.place)) {
       return "a newer event with this name has arrived";
     }
+    if (handlers.length === 0) return "a reload has removed the handler";
     this.state = { ...this.state, step: "running" };
     const ends = await Promise.all(handlers.map((handler) =>
       new Promise<RunEnd>((onEnd) => {
-        const watcher = { turn: () => "start" as const, onStart: () => records.onStart(claim), onEnd };
+        const watcher = { turn: () => "start" as const, onStart: () => this.#onStart(), onEnd };
         this.#parts.handlers.add({ handler, event, watcher, tags });
       })
     ));
@@ -121,6 +125,11 @@ export class HostRun {
     const sorted = ends.toSorted((a, b) => Number(a.failure !== "") - Number(b.failure !== ""));
     this.state = { ...this.state, output: sorted.flatMap(({ lines }) => lines()).slice(-OUTPUT_LINES_MAX) };
     return sorted.at(-1)!.failure;
+  }
+
+  #onStart(): void {
+    this.hasStarted = true;
+    this.#parts.records.onStart(this.#claim);
   }
 
   /** Each check must pass in new runs, as often in a row as its threshold says. */

@@ -41,8 +41,8 @@ export class RolloutTarget {
   }
 
   /** A handler for all events runs on a target, but makes none. One with `once` would need the others to agree. */
-  #handlersOf(name: string) {
-    const all = this.#parts.handlers.matching(name), handlers = all.filter(({ once }) => !once);
+  #handlersOf(name: string, tags?: ReadonlyMap<string, string>) {
+    const all = this.#parts.handlers.matching(name, tags), handlers = all.filter(({ once }) => !once);
     const isTarget = this.#serf.state === "alive" && handlers.some((handler) => namesEvent(handler, name));
     return { handlers, isTarget, hasOnce: handlers.length < all.length };
   }
@@ -59,7 +59,7 @@ export class RolloutTarget {
     const { name, place, from } = request, known = this.#runs.get(keyOf(place));
     if (request.process !== this.#process || !isValidEvent(request)) return UNKNOWN;
     if (known !== undefined) return known.state;
-    const { handlers, isTarget } = this.#handlersOf(name), claim = { name, place, scope: "all" } as const;
+    const { isTarget } = this.#handlersOf(name), claim = { name, place, scope: "all" } as const;
     const refusal = !isTarget
       ? "it no longer has a handler for this event"
       : !this.#parts.records.isNew({ ...claim, scope: "any" })
@@ -69,7 +69,13 @@ export class RolloutTarget {
       : "";
     if (refusal !== "") return { step: "failed", failure: refusal, output: [] };
     const checkMs = Math.min(CHECK_MS_MAX, Math.max(0, request.checkMs));
-    const run = new HostRun(this.#parts, claim, eventOf(request), handlers, { checkMs });
+    const run = new HostRun(
+      this.#parts,
+      claim,
+      eventOf(request),
+      (tags) => this.#handlersOf(name, tags).handlers,
+      { checkMs },
+    );
     this.#serf.events.onStamp(name, place.stamp);
     this.#logger.log(
       LogLevel.info,

@@ -60,6 +60,10 @@ export class RunRecords {
     );
   }
 
+  get places(): [name: string, place: Place][] {
+    return Array.from(this.#names, ([name, { claimed }]) => [name, claimed.any]);
+  }
+
   /** The newest place that has run or waits. */
   last(name: string, scope: Claim["scope"] = "any"): Place | undefined {
     return this.#names.get(name)?.claimed[scope];
@@ -78,6 +82,14 @@ export class RunRecords {
     if (this.#names.size > NAMES_MAX) {
       this.#names.delete(this.#names.keys().find((name) => !this.#isKept(name))!);
     }
+  }
+
+  /** Takes back the claim of a run that will never start. */
+  release({ name, place }: Claim): void {
+    const { claimed, saved } = this.#names.get(name) ?? {};
+    if (claimed?.any !== place) return;
+    if (saved === undefined) this.#names.delete(name);
+    else this.#names.set(name, { claimed: saved, saved });
   }
 
   /** Call this method before a handler starts. The record reaches the disk with that start. */

@@ -25,7 +25,6 @@ const POLL_MS = 200;
 export default defineCommand({
   name: "rollout",
   args: "[options] name payload",
-  payloads: 2,
   about: [
     "Runs the handlers for a user event on one host after the other, and stops at the first failure. The targets are the members with a handler for 'user:NAME'. A host has succeeded when its handlers end with exit code 0, and its checks then pass.",
     "The exit code is 1 if a target has failed or was not started. It is 2 if all targets have succeeded, but selected members are down, do not answer, or are too old. Ctrl-C starts no further host, and waits for the running ones.",

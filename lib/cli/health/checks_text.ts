@@ -1,7 +1,7 @@
 /** Formats the checks and the drain of an agent, for `serf status`. */
 import { printableLine } from "../../base/printable.ts";
 import type { AgentReport } from "../../health/report.ts";
-import { type CheckStatus, drainTexts, flapText } from "../../health/service_checks.ts";
+import { type CheckStatus, drainTexts, flapText, HOLD_TEXT } from "../../health/service_checks.ts";
 import { durationText } from "../../health/text.ts";
 import { type Colour, fit, type Paint, wrapText } from "../paint.ts";
 
@@ -43,7 +43,9 @@ export function checkLines(report: AgentReport, width: number, paint: Paint): st
       ];
     })
   );
-  const drain = drainTexts(report).flatMap((text) => warning(text));
+  const drain = [...drainTexts(report), ...report.isHeld ? [`${HOLD_TEXT}.`] : []].flatMap((text) =>
+    warning(text)
+  );
   return [
     paint("dim", row("CHECK", "STATUS ", "SINCE", "TAGS")),
     ...rows,

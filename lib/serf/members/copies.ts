@@ -40,7 +40,7 @@ export function decodeCopies(bytes: Uint8Array, tags: TagList): ServiceCopy[] | 
   if (bytes.length === 0) return undefined;
   try {
     reader.reset(bytes, 0);
-    return Array.from({ length: Math.floor(reader.arrayHeader() / 3) }, () => {
+    const copies = Array.from({ length: Math.floor(reader.arrayHeader() / 3) }, () => {
       const tag = bytes[reader.position]! < INDEX_LIMIT ? tags[reader.uint(INDEX_LIMIT)] : undefined;
       const service = tag?.[0] ?? reader.string();
       const value = tag !== undefined && reader.takeNil() ? tag[1] : reader.string();
@@ -48,6 +48,10 @@ export function decodeCopies(bytes: Uint8Array, tags: TagList): ServiceCopy[] | 
       const state = COPY_STATES[number % STATES_MAX] ?? "unknown";
       return { service, value, state, weight: Math.floor(number / STATES_MAX) || DEFAULT_WEIGHT };
     });
+    // Three bytes can repeat a long value.
+    return copies.filter((copy, i) =>
+      copies.findIndex(({ service, value }) => service === copy.service && value === copy.value) === i
+    );
   } catch (error) {
     if (!(error instanceof WireError)) throw error;
     return undefined;

@@ -152,3 +152,72 @@ Deno.test("Malformed requests and entries of another member change nothing", asy
   await fleet.pass(20_000);
   deepEqual([valuesOf(b), b.runs, b.log.filter((line) => /\[ERR/.test(line))], [[], [], []]);
 });
+
+Deno.test("Hosts that start together do not take each other's tables for that of the cluster", async () => {
+  for (let seed = 1; seed <= 5; seed++) {
+    const fleet = await new Fleet(8, seed).start(6),
+      [a] = fleet.hosts as [FleetHost],
+      late = fleet.hosts.slice(3);
+    for (const host of fleet.hosts.slice(3, 6)) {
+      await fleet.until(host.agent.leave()).then(() => host.agent.shutdown());
+    }
+    await fleet.retain(a, "v1").then(() => fleet.pass(5_000));
+    await fleet.finish(await fleet.plan(a, "v2", { retain: true, batch: "100%" }));
+    for (const host of late) await host.start(a);
+    while (!late.every(({ isInDns }) => isInDns)) {
+      await fleet.pass(50);
+      for (const { isInDns, payloads } of late) if (isInDns) deepEqual(payloads, ["v2"], `seed ${seed}`);
+    }
+  }
+});
+
+Deno.test("A host that boots is not in DNS while it runs a value that the log has brought", async () => {
+  const [fleet, a, , c] = await startFleet();
+  await fleet.until(c.agent.leave()).then(() => c.agent.shutdown());
+  await fleet.retain(a, "v1").then(() => fleet.pass(5_000));
+  c.behave = () => ({ ms: 3_000, outcome: "works" });
+  // The table comes late.
+  fleet.network.faults.cut("*", `${c.ip}:7946`, 1);
+  await c.start(a);
+  await fleet.pass(1_500).then(() => fleet.network.faults.heal());
+  while (!c.isInDns) await fleet.pass(50);
+  ok(c.runs.length === 1 && c.clock.nowMs() >= c.runs[0]!.atMs + 3_000);
+});
+
+Deno.test("A value runs once beside other events, a handler with 'once', and a reload during its drain", async () => {
+  const [fleet, a, b, c] = await startFleet(2);
+  const once = { command: "migrate", events: ["user:deploy"], once: true };
+  c.config = { ...c.config, eventHandlers: [once, { ...HANDLER, tags: { role: "web" } }] };
+  await c.start(a).then(() => fleet.pass(15_000));
+  await fleet.retain(a, "v1");
+  a.agent.userEvent("deploy", bytesOf("x"), false);
+  await fleet.pass(10_000);
+  await fleet.until(c.agent.setTags(new Map([["role", "web"]]), []));
+  while (c.isInDns) await fleet.pass(50);
+  c.agent.handlers.replace(
+    c.agent.handlers.configured.map((handler) => ({ ...handler, script: `${handler.script} -v` })),
+  );
+  await fleet.pass(30_000);
+  deepEqual([b.payloads, c.payloads], [["x", "v1"], ["v1"]]);
+});
+
+Deno.test("A host says that a value does not run because of a wrong clock, and its own values beat that clock", async () => {
+  const [fleet, a, b, c] = await startFleet();
+  a.skewMs = 3_600_000;
+  await fleet.finish(await fleet.plan(a, "v1", { filterNodes: ["h1"] }));
+  await fleet.retain(c, "v2").then(() => fleet.pass(10_000));
+  ok(b.log.some((line) => line.includes("'deploy' from h2 does not run")));
+  b.agent.shutdown();
+  await b.start(a).then(() => fleet.pass(15_000));
+  await fleet.retain(b, "v3").then(() => fleet.pass(10_000));
+  deepEqual(b.payloads, ["v1", "v3"]);
+});
+
+Deno.test("A handler that a reload has added does not catch up without a snapshot", async () => {
+  const [fleet, a, b] = await startFleet(1);
+  b.config = {};
+  await b.start(a).then(() => fleet.retain(a, "v1")).then(() => fleet.pass(10_000));
+  b.agent.handlers.replace(a.agent.handlers.configured);
+  await fleet.pass(20_000);
+  deepEqual([b.runs, b.log.some((line) => line.includes("Restart with a snapshot"))], [[], true]);
+});

@@ -153,3 +153,16 @@ Deno.test("The plan selects like a query, and names the members that cannot take
   match(rolloutSummary(plan, []), /Down: h1\. No answer: h2\. Too old: h3$/);
   equal(h3.runs.length + plan.targets.length, 0);
 });
+
+Deno.test("A check counts unless all its tags are drained, and 'serf drain -off' names the drain of a roll-out", async () => {
+  const [fleet, leader, h1] = await startFleet(([, h1]) =>
+    h1.config = { ...h1.config, checks: [{ ...CHECK, tags: { web: "80", admin: "81" } }] }
+  );
+  h1.behave = () => ({ ms: 500, outcome: "breaks" });
+  const rollout = await fleet.plan(leader, "v1");
+  rollout.start();
+  await fleet.pass(1_000);
+  match((await fleet.until(h1.agent.tags.drain(false)))[0]!, /^A roll-out or a catch-up has drained/);
+  await fleet.until(h1.agent.tags.drain(true, ["admin"]));
+  match((await fleet.finish(rollout)).join(), /^h1 failed .* the check 'web,admin' fails[^,]*$/);
+});

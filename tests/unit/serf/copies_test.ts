@@ -12,13 +12,22 @@ const COPY = fc.record({
 }, { noNullPrototype: true });
 
 Deno.test("copies come back whole or not at all, and never change the tags", () => {
-  fc.assert(fc.property(fc.array(COPY, { maxLength: 6 }), (copies) => {
-    const tags = new Map([["role", "x"], ...tagsOf(copies.slice(0, 3))]), meta = encodeMeta(tags, 5, copies);
-    ok(meta.length <= 512);
-    deepEqual(decodeTags(meta), tags);
-    deepEqual(readCopies(meta) ?? copies, copies);
-    if (copies.every(({ value }) => value.length < 3)) ok(readCopies(meta) !== undefined);
-  }));
+  fc.assert(
+    fc.property(
+      fc.uniqueArray(COPY, {
+        maxLength: 6,
+        selector: ({ service, value }) => `${service}=${value}`,
+      }),
+      (copies) => {
+        const tags = new Map([["role", "x"], ...tagsOf(copies.slice(0, 3))]),
+          meta = encodeMeta(tags, 5, copies);
+        ok(meta.length <= 512);
+        deepEqual(decodeTags(meta), tags);
+        deepEqual(readCopies(meta) ?? copies, copies);
+        if (copies.every(({ value }) => value.length < 3)) ok(readCopies(meta) !== undefined);
+      },
+    ),
+  );
 });
 
 Deno.test("a passing copy needs three bytes", () => {
