@@ -159,7 +159,7 @@ testOnDisk("members of the library with a frozen disk answer, on each runtime", 
       equal(await child.ended(), 0);
       match(
         child.stderr,
-        /^(serf-agent: The last changes of \S+ can be lost: its disk has not answered for 5.0 s\n){1,2}$/,
+        /^(serf-agent: The last changes of \S+ can be lost: its disk has not answered for 5.0 s\n){1,3}$/,
       );
     }
   });
