@@ -39,7 +39,7 @@ function bytes(...numbers: number[]): Uint8Array {
 }
 
 function query(name: string, more: Readonly<Record<string, unknown>> = {}): Step {
-  return ["query", { Name: name, Timeout: 300 * MS, RequestAck: true, ...more }];
+  return ["query", { Name: name, Timeout: 1_000 * MS, RequestAck: true, ...more }];
 }
 
 const BODIES: readonly Conversation[] = [
