@@ -184,3 +184,4 @@ for (const test of part === "bursts" ? [testBursts] : [...calls, testLastMessage
   await test(a, b);
 }
 a.close();
+if (part === "bursts") b.close();
