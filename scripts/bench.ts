@@ -10,7 +10,7 @@ import { CAN_MAKE_NETWORKS } from "../lab/network/network_lab.ts";
 import { LARGE_GROUP, pingGroup, REQUEST_GROUP } from "./bench/agent_cases.ts";
 import { BURST_GROUP } from "./bench/burst_cases.ts";
 import { CLUSTER_GROUP } from "./bench/cluster_cases.ts";
-import { EVENT_GROUP } from "./bench/event_cases.ts";
+import { ENCRYPTED_GROUP, EVENT_GROUP } from "./bench/event_cases.ts";
 import { MEMBER_GROUP, REST_GROUP, SIZE_GROUP, START_GROUP } from "./bench/footprint_cases.ts";
 import { type Group, measureGroup } from "./bench/meter.ts";
 import { READY_GROUP } from "./bench/ready_case.ts";
@@ -41,6 +41,7 @@ const GROUPS: readonly Group[] = [
   READY_GROUP,
   SIZE_GROUP,
   EVENT_GROUP,
+  ENCRYPTED_GROUP,
   CLUSTER_GROUP,
   BURST_GROUP,
   REPAIR_GROUP,

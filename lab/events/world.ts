@@ -285,7 +285,13 @@ export class EventWorld {
     this.#coalescers.set(node, coalescer);
     node.process.wallSkewMs = skewMs;
     return {
-      options: { userEventBytesMax: 9_216, replayOnReturn: false, rejoinAfterLeave: rejoinsAfterLeave },
+      options: {
+        userEventBytesMax: 9_216,
+        replayOnReturn: false,
+        rejoinAfterLeave: rejoinsAfterLeave,
+        // A quarter of the runs spread events as a large cluster does.
+        ...this.#options.seed % 4 === 0 && { directMembersMax: 0 },
+      },
       // With Serf protocol 2, a member cannot tell that it is current, and follows the old rules.
       memberlist: { compression: false, ...life.isOlder && { delegateProtocol: 2 } },
       storage: snapshot.open(),

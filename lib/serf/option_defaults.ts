@@ -18,6 +18,7 @@ export const SERF_DEFAULTS = Object.freeze({
   maxQueueDepth: 4_096,
   queueCheckIntervalMs: 30_000,
   eventBuffer: 512,
+  directMembersMax: 32,
   queryBuffer: 512,
   userEventBytesMax: 512,
   queryBytesMax: 1_024,

@@ -62,6 +62,12 @@ export interface SerfOptions {
    */
   readonly eventBuffer: number;
   /**
+   * Up to this number of live members, a sender gives each of them its user events, in place of gossip. Each event costs
+   * the sender a datagram for each member.
+   * @default {32}
+   */
+  readonly directMembersMax: number;
+  /**
    * Number of Lamport times for which the node remembers queries, to detect duplicates. Queries with an older time are
    * ignored.
    * @default {512}

@@ -1,13 +1,10 @@
 /** Measures how many user events a second seven agents carry: one sender, and one RPC stream at each agent. */
-import { eventually, sleep } from "../../lab/agents.ts";
-import { createPlatform } from "../../lib/platform/deno_platform.ts";
-import { RpcClient } from "../../lib/rpc/rpc_client.ts";
+import { sleep } from "../../lab/agents.ts";
 import { quantile } from "../tables.ts";
-import { BenchCluster } from "./cluster.ts";
+import { type Bus, BUS_ROLES, numbered, numberOf, openBus } from "./bus.ts";
 import { figure, type Group, type Meter, type Side } from "./meter.ts";
 
 const SIZE = 7;
-const PAYLOAD_BYTES = 100;
 /** The steady rates, in events per second. */
 const RATES = [2_000, 5_000];
 /** The length of a steady series. The times of its first half do not count: new agents still compile their code. */
@@ -36,7 +33,7 @@ const NONE_MISSING = { of: "limit", max: 0 } as const;
 
 export const BURST_GROUP: Group = {
   name: "bursts",
-  roles: ["ours", "peer"],
+  roles: BUS_ROLES,
   figures: [
     ...RATES.flatMap((rate) => [
       figure(`${rate} events a second to 7 agents, missing deliveries`, "%", NONE_MISSING),
@@ -65,23 +62,15 @@ function metersOf(run: () => Promise<Outcome>, keys: readonly (keyof Outcome)[])
 
 /** Each series has a new cluster, because the gossip queues of HashiCorp's agents stay full for minutes. */
 async function measure(side: Side, count: number, rate: number): Promise<Outcome> {
-  const cluster = await BenchCluster.start(side, SIZE);
-  const series = new Series(count, rate), clients: RpcClient[] = [];
+  const series = new Series(count, rate),
+    bus = await openBus(side, SIZE, (index, payload) => series.onEvent(index, numberOf(payload)));
   try {
-    for (const [index, { rpc, name }] of cluster.agents.entries()) {
-      const client = await RpcClient.connect(createPlatform(), rpc, "");
-      clients.push(client);
-      await eventually(`${name} lists all`, 60_000, async () => (await client.members()).length === SIZE);
-      await client.stream("user", (record) => series.onEvent(index, record.get("Payload") as Uint8Array));
-    }
-    clients.push(await RpcClient.connect(createPlatform(), cluster.agents[0]!.rpc, ""));
-    const cpuMicros = await cluster.cpuMicros();
-    await series.play(clients.at(-1)!);
+    const cpuMicros = await bus.cpuMicros();
+    await series.play(bus);
     const outcome = series.outcome(), eventsPerAgent = count * (1 - outcome.missingPercent / 100);
-    return { ...outcome, cpuMicros: (await cluster.cpuMicros() - cpuMicros) / eventsPerAgent };
+    return { ...outcome, cpuMicros: (await bus.cpuMicros() - cpuMicros) / eventsPerAgent };
   } finally {
-    for (const client of clients) client.close();
-    await cluster.stop();
+    await bus.stop();
   }
 }
 
@@ -104,24 +93,21 @@ class Series {
     return performance.now() - this.#startMs;
   }
 
-  async play(sender: RpcClient): Promise<void> {
-    const payload = new Uint8Array(PAYLOAD_BYTES), replies: Promise<void>[] = [];
+  async play(bus: Bus): Promise<void> {
+    const replies: Promise<void>[] = [];
     this.#startMs = performance.now();
     for (let i = 0; i < this.count; i++) {
       while (this.#nowMs < this.#dueMs(i)) await sleep(TICK_MS);
       if (i >= WINDOW) await replies[i % WINDOW];
-      // Random bytes keep compression from hiding the size.
-      crypto.getRandomValues(payload);
-      new DataView(payload.buffer).setUint32(0, i);
-      replies[i % WINDOW] = sender.event({ name: "note", payload, coalesce: false });
+      replies[i % WINDOW] = bus.send(0, numbered(i));
     }
     await Promise.all(replies);
     const endMs = this.#nowMs + GIVEN_UP_MS;
     while (this.#missing > 0 && this.#nowMs < endMs) await sleep(10);
   }
 
-  onEvent(agent: number, { buffer, byteOffset }: Uint8Array): void {
-    const index = new DataView(buffer, byteOffset).getUint32(0), before = this.#receivers[index]!;
+  onEvent(agent: number, index: number): void {
+    const before = this.#receivers[index]!;
     const after = this.#receivers[index] = before | 1 << agent;
     if (after === before) return;
     this.#missing--;

@@ -12,10 +12,14 @@ export class BenchCluster {
   readonly agents: RunningAgent[] = [];
   readonly startedMs = performance.now();
 
-  private constructor(readonly side: Side) {}
+  private constructor(readonly side: Side, readonly args: readonly string[]) {}
 
-  static async start(side: Side, size: number = CLUSTER_SIZE): Promise<BenchCluster> {
-    const cluster = new BenchCluster(side);
+  static async start(
+    side: Side,
+    size: number = CLUSTER_SIZE,
+    args: readonly string[] = [],
+  ): Promise<BenchCluster> {
+    const cluster = new BenchCluster(side, args);
     try {
       for (let i = 0; i < size; i++) await cluster.startAgent(i);
       return cluster;
@@ -34,7 +38,7 @@ export class BenchCluster {
       binary,
       name: `n${index}`,
       host,
-      args: ["-log-level=INFO", ...join],
+      args: ["-log-level=INFO", ...this.args, ...join],
     });
   }
 

@@ -1,7 +1,6 @@
 /** Measures user events at several rates: the time until all ten agents have an event, and the CPU use of an agent. */
-import { createPlatform } from "../../lib/platform/deno_platform.ts";
-import { RpcClient } from "../../lib/rpc/rpc_client.ts";
-import { BenchCluster, CLUSTER_SIZE } from "./cluster.ts";
+import { type Bus, BUS_ROLES, numbered, numberOf, openBus } from "./bus.ts";
+import { CLUSTER_SIZE } from "./cluster.ts";
 import { sleep } from "../../lab/agents.ts";
 import { quantile } from "../tables.ts";
 import { type Effort, type Figure, figure, type Group, type Meter } from "./meter.ts";
@@ -54,33 +53,42 @@ const QUICK_GAP_MS = 500;
  * Makes three measurements for each series of events: the median and the 90th percentile of the time until all agents
  * have an event, and the CPU use.
  */
-export const EVENT_GROUP: Group = {
-  name: "events",
-  roles: ["ours", "peer"],
-  figures: PACES.flatMap(figuresOf),
-  open: async (side, effort) => {
-    const cluster = await BenchCluster.start(side);
-    const listeners = await Listeners.connect(cluster);
-    if (!effort.isQuick) {
-      await new PaceRun(cluster, listeners, { ...PACES[0]!, events: WARM_UP_EVENTS }, effort).play();
-    }
-    return {
-      meters: PACES.flatMap((pace) => metersOf(new PaceRun(cluster, listeners, pace, effort))),
-      close: async () => {
-        listeners.close();
-        await cluster.stop();
-      },
-    };
-  },
-};
+export const EVENT_GROUP: Group = { ...groupOf("events", "event", PACES, []), roles: BUS_ROLES };
+export const ENCRYPTED_GROUP: Group = groupOf("encryption", "encrypted event", PACES.slice(0, 2), [
+  `-encrypt=${btoa("k".repeat(32))}`,
+]);
 
-function figuresOf({ text, goalMs, cpuRatioMax }: Pace): Figure[] {
+function groupOf(name: string, what: string, paces: readonly Pace[], args: readonly string[]): Group {
+  return {
+    name,
+    roles: ["ours", "peer"],
+    figures: paces.flatMap((pace) => figuresOf(what, pace)),
+    open: async (side, effort) => {
+      const listeners = new Listeners();
+      const bus = await openBus(
+        side,
+        CLUSTER_SIZE,
+        (_, payload) => listeners.onEvent(numberOf(payload)),
+        args,
+      );
+      if (!effort.isQuick) {
+        await new PaceRun(bus, listeners, { ...PACES[0]!, events: WARM_UP_EVENTS }, effort).play();
+      }
+      return {
+        meters: paces.flatMap((pace) => metersOf(new PaceRun(bus, listeners, pace, effort))),
+        close: () => bus.stop(),
+      };
+    },
+  };
+}
+
+function figuresOf(what: string, { text, goalMs, cpuRatioMax }: Pace): Figure[] {
   const goalOf = (ms: number | undefined): Goal =>
     ms === undefined ? { of: "peer", ratioMax: 1 } : { of: "peer", ratioMax: ms / PEER_MS, enough: ms };
   return [
-    figure(`event every ${text} until all 10 agents have it, median`, "ms", goalOf(goalMs?.[0])),
-    figure(`event every ${text}, 90th percentile`, "ms", goalOf(goalMs?.[1])),
-    figure(`event every ${text}, CPU per agent`, "%", { of: "peer", ratioMax: cpuRatioMax }),
+    figure(`${what} every ${text} until all 10 agents have it, median`, "ms", goalOf(goalMs?.[0])),
+    figure(`${what} every ${text}, 90th percentile`, "ms", goalOf(goalMs?.[1])),
+    figure(`${what} every ${text}, CPU per agent`, "%", { of: "peer", ratioMax: cpuRatioMax }),
   ];
 }
 
@@ -103,7 +111,7 @@ class PaceRun {
   cpuPercent = NaN;
 
   constructor(
-    readonly cluster: BenchCluster,
+    readonly bus: Bus,
     readonly listeners: Listeners,
     readonly pace: Pace,
     readonly effort: Effort,
@@ -114,17 +122,17 @@ class PaceRun {
     const { gapMs, events, quickEvents } = this.pace;
     const count = this.effort.isQuick ? quickEvents : events;
     await sleep(REST_MS);
-    const cpuMicros = await this.cluster.cpuMicros();
+    const cpuMicros = await this.bus.cpuMicros();
     const startMs = performance.now();
     const arrivals: Promise<number>[] = [];
     for (let i = 0; i < count; i++) {
       // The time of each event is fixed, so that a late timer does not delay the events after it.
       await sleep(Math.max(0, startMs + i * gapMs - performance.now()));
-      arrivals.push(this.listeners.send());
+      arrivals.push(this.listeners.send(this.bus));
     }
     await sleep(this.effort.isQuick ? Math.min(gapMs, QUICK_GAP_MS) : gapMs);
     this.#timesMs = (await Promise.all(arrivals)).sort((a, b) => a - b);
-    const micros = await this.cluster.cpuMicros() - cpuMicros;
+    const micros = await this.bus.cpuMicros() - cpuMicros;
     this.cpuPercent = micros / (performance.now() - startMs) / 10;
     return this;
   }
@@ -134,50 +142,33 @@ class PaceRun {
   }
 }
 
-/** Receives the event streams of all agents, and measures the time until all of them have reported an event. */
+/** Measures the time until all agents have reported an event. */
 class Listeners {
-  readonly #clients: RpcClient[] = [];
-  /** The events that some agents have not reported yet, by name. `count` is the number of these agents. */
-  readonly #missing = new Map<string, { count: number; onAll: () => void }>();
+  /** The events that some agents have not reported yet, by number. `count` is the number of these agents. */
+  readonly #missing = new Map<number, { count: number; onAll: () => void }>();
   #sent = 0;
-
-  static async connect(cluster: BenchCluster): Promise<Listeners> {
-    const listeners = new Listeners();
-    const platform = createPlatform();
-    for (const agent of cluster.agents) {
-      const client = await RpcClient.connect(platform, agent.rpc, "");
-      listeners.#clients.push(client);
-      await client.stream("user", (record) => listeners.#onEvent(String(record.get("Name"))));
-    }
-    return listeners;
-  }
 
   /**
    * Sends an event from a random agent.
    * @returns milliseconds until all agents have reported the event, at most {@linkcode GIVEN_UP_MS}.
    */
-  send(): Promise<number> {
-    const name = `news-${++this.#sent}`;
+  send(bus: Bus): Promise<number> {
+    const number = ++this.#sent;
     const startMs = performance.now();
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => onAll(), GIVEN_UP_MS);
       const onAll = () => {
         clearTimeout(timer);
-        this.#missing.delete(name);
+        this.#missing.delete(number);
         resolve(performance.now() - startMs);
       };
-      this.#missing.set(name, { count: CLUSTER_SIZE, onAll });
-      const client = this.#clients[Math.floor(Math.random() * CLUSTER_SIZE)]!;
-      client.event({ name, payload: new Uint8Array(0), coalesce: false }).catch(reject);
+      this.#missing.set(number, { count: CLUSTER_SIZE, onAll });
+      bus.send(Math.floor(Math.random() * CLUSTER_SIZE), numbered(number)).catch(reject);
     });
   }
 
-  close(): void {
-    for (const client of this.#clients) client.close();
-  }
-
-  #onEvent(name: string): void {
-    const missing = this.#missing.get(name);
+  onEvent(number: number): void {
+    const missing = this.#missing.get(number);
     if (missing !== undefined && --missing.count === 0) missing.onAll();
   }
 }

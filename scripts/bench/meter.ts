@@ -54,7 +54,7 @@ export interface OpenedGroup {
 export interface Group {
   /** The option `--only` selects groups by this name. */
   readonly name: string;
-  /** The executables to measure: ours, HashiCorp's (`peer`), or a program that does nothing (`floor`). */
+  /** The executables to measure: ours, HashiCorp's (`peer`), or a program that does nothing (`floor`; for events, NATS). */
   readonly roles: readonly Side["role"][];
   readonly figures: readonly Figure[];
   open(side: Side, effort: Effort): Promise<OpenedGroup>;

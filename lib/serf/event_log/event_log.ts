@@ -186,11 +186,13 @@ export class EventLog {
 
   /** Compares heads with a member if its summary differs. */
   onSummary(name: string, bytes: Uint8Array): void {
-    const { floor, store, fetcher } = this.#parts;
+    const { floor, store, fetcher, spreader } = this.#parts;
     const theirs = readSummary(bytes);
     if (theirs === undefined || !this.intake.isCurrent) return;
     if (floor.cluster === 0 || store.size === 0 && theirs.listedDigest === 0) floor.adopt(theirs.cluster);
-    if (floor.isYoungerThan(theirs.cluster) || !store.isLevelWith(theirs)) fetcher.compare(name);
+    const differs = !store.isLevelWith(theirs) &&
+      (theirs.listedDigest !== undefined || spreader.isWorthComparing());
+    if (differs || floor.isYoungerThan(theirs.cluster)) fetcher.compare(name);
   }
 
   /** Handles a push/pull, after the Lamport clocks have seen it. */
@@ -224,12 +226,16 @@ export class EventLog {
    * @throws {WireError} when the message is malformed.
    */
   onMessage(bytes: Uint8Array, isRequest: boolean): Uint8Array | null {
-    const { peers, server, floor, newest } = this.#parts;
+    const { peers, server, floor, newest, delivery } = this.#parts;
     const message = decodeLogMessage(bytes, 1, bytes.length);
     if (message.to !== this.#engine.localName) return null;
     floor.onMessage(message);
     this.intake.onMessage(message, Infinity);
-    if (!isRequest) return null;
+    if (!isRequest) {
+      // A timer would need a further turn of the event loop.
+      delivery.run();
+      return null;
+    }
     floor.found();
     // A member of a younger cluster first raises its floor, and then asks again.
     const answer = floor.cluster !== 0 && message.cluster > floor.cluster ? {} : server.answer(message);

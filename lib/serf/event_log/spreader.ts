@@ -16,8 +16,6 @@ import { type BatchedEvent, type Head, HEAD_BYTES, type LogMessage } from "./log
 import type { Peers } from "./peers.ts";
 import type { SenderLog } from "./sender_log.ts";
 
-/** Up to this number of live members, a sender reaches all by itself. In a burst, they all fetch from it. */
-const DIRECT_MAX = 32;
 /**
  * The minimum time between two notices about own events. Each notice causes fetches, so this time trades latency for
  * processor time. Notices about the events of others are a gossip interval apart.
@@ -27,6 +25,8 @@ const OWN_GAP_MS = 30;
 const HEADS_MAX = 32;
 /** A datagram to all members has the heads of so many logs that have grown last. So it reveals the loss of earlier ones. */
 const RECENT_MAX = 2;
+/** While events flow, heads are compared only once in this number of probe intervals. */
+const BUSY_INTERVALS = 5;
 export const RECENT_BYTES: number = RECENT_MAX * HEAD_BYTES;
 
 export class Spreader {
@@ -41,6 +41,7 @@ export class Spreader {
   /** The logs of other members, the newest first. */
   #recent: SenderLog[] = [];
   #lastMs = -Infinity;
+  #comparedMs = -Infinity;
 
   constructor(engine: SerfEngine, peers: Peers) {
     this.#engine = engine;
@@ -49,8 +50,8 @@ export class Spreader {
 
   /** True if senders send to each member, so that nobody passes their datagrams on. */
   get isDirect(): boolean {
-    const { table, memberlist } = this.#engine;
-    return table.isAllCurrent && memberlist.aliveCount <= DIRECT_MAX;
+    const { table, memberlist, options } = this.#engine;
+    return table.isAllCurrent && memberlist.aliveCount <= options.directMembersMax;
   }
 
   /** Sends events of this node to each member. They must leave {@linkcode RECENT_BYTES} of a packet free. */
@@ -83,6 +84,20 @@ export class Spreader {
     }
   }
 
+  /**
+   * While events are on their way, digests differ without a loss. The heads in the datagrams reveal nearly all losses then.
+   * @returns false if a member with another digest need not be asked now.
+   */
+  isWorthComparing(): boolean {
+    const { clock, options: { memberlist: { gossipIntervalMs, probeIntervalMs } } } = this.#engine,
+      nowMs = clock.nowMs();
+    const isBusy = this.isDirect &&
+      [this.#own, this.#recent[0]].some((log) => log && nowMs - log.last.atMs < gossipIntervalMs);
+    if (isBusy && nowMs - this.#comparedMs < BUSY_INTERVALS * probeIntervalMs) return false;
+    this.#comparedMs = nowMs;
+    return true;
+  }
+
   stop(): void {
     for (const timer of [this.#timer, this.#tail]) this.#engine.clock.disarm(timer);
   }
@@ -105,7 +120,7 @@ export class Spreader {
     this.#lastMs = clock.nowMs();
     for (const log of logs) this.#logs.delete(log);
     const members = this.#peers.sample(
-      isDirect ? DIRECT_MAX : transmitLimit(retransmitMult, memberlist.aliveCount),
+      isDirect ? memberlist.aliveCount : transmitLimit(retransmitMult, memberlist.aliveCount),
     );
     this.#peers.sendDatagram(members, { heads: this.#headsOf(...logs) });
     if (isDirect && logs.includes(this.#own!)) this.#repeatLater(this.#own);
@@ -113,7 +128,7 @@ export class Spreader {
   }
 
   #sendToAll(fields: Partial<LogMessage>): void {
-    this.#peers.sendDatagram(this.#peers.sample(DIRECT_MAX), fields);
+    this.#peers.sendDatagram(this.#peers.sample(this.#engine.options.directMembersMax), fields);
   }
 
   /** Names only events that this node has, because the receivers fetch them here. */
