@@ -34,8 +34,8 @@ const WRITING: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The lowest role that allows a command. Unknown commands need `admin`. `list-keys` also needs `admin`, because its
- * reply contains the encryption keys.
+ * The lowest role that allows a command. Unknown commands need `admin`. So do `list-keys` and `invitation`,
+ * because their replies contain encryption keys.
  *
  * @param command a command of the RPC protocol. For an HTTP request: the RPC command with the same effect.
  */

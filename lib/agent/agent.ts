@@ -32,6 +32,7 @@ import type { LogRing } from "./log/log_ring.ts";
 import { type AddressChoice, type Contact, contact } from "./contact.ts";
 import { answerListQuestion } from "./join/shared_search.ts";
 import { joinFaultText } from "./join_fault.ts";
+import { type Invitation, invitationOf } from "./invitation.ts";
 import { Losses } from "./losses.ts";
 import { countTraffic, Reporter } from "./report/reporter.ts";
 import { Deployments } from "./rollout/deployments.ts";
@@ -199,6 +200,10 @@ export class Agent {
   /** True if this agent has an encryption key for gossip. */
   get encrypted(): boolean {
     return this.serf.memberlist.keyring !== undefined;
+  }
+
+  invitation(): Invitation {
+    return invitationOf(this.serf, this.config);
   }
 
   /** All members, also failed ones and those that left, in the order in which they became known. */

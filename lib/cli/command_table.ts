@@ -26,6 +26,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   entry("handlers", "Shows which event handlers would run", () => import("./commands/handlers.ts")),
   entry("history", "Tells what happened in the cluster", () => import("./commands/history.ts")),
   entry("info", "Provides debugging information for operators", () => import("./commands/info.ts")),
+  entry("init", "Prepares this host for an encrypted cluster", () => import("./commands/init.ts")),
   entry("join", "Tell Serf agent to join cluster", () => import("./commands/join.ts")),
   entry("keygen", "Generates a new encryption key", () => import("./commands/keygen.ts")),
   entry(

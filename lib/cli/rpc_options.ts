@@ -103,7 +103,7 @@ export async function connectToStartingAgent(context: CommandContext): Promise<R
 }
 
 /** True if a connection failed because no agent listens at its address. A Unix socket then often does not exist. */
-function isAbsence(failure: string): boolean {
+export function isAbsence(failure: string): boolean {
   return /\bdial .*(?:refused|no such file)/.test(failure);
 }
 

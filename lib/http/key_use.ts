@@ -1,7 +1,7 @@
 import { keyFingerprint } from "../agent/report/key_fingerprint.ts";
 import { decodeGoBase64 } from "../base/go_base64.ts";
 import type { AgentReport } from "../health/report.ts";
-import type { KeyRequestResult } from "../rpc/rpc_client.ts";
+import type { KeyRequestResult } from "../rpc/key_result.ts";
 import type { KeyUse } from "./cluster_source.ts";
 
 /**

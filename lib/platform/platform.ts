@@ -9,7 +9,7 @@ import type { TransportCounters } from "../base/transport_counters.ts";
 import type { Files, StorageOptions } from "./files/files.ts";
 import type { ClientStream, TlsOptions } from "./net/client_stream.ts";
 
-export type { FileFacts, Files, StorageOptions } from "./files/files.ts";
+export type { FileFacts, Files, NewFile, StorageOptions } from "./files/files.ts";
 export type { ClientStream } from "./net/client_stream.ts";
 
 /** Standard output and standard error. Never throws: a closed pipe ends the output, not the program. */

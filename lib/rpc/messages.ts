@@ -225,6 +225,8 @@ export const RPC_COMMANDS = {
   "retain": { request: record({ name: ["Name", text], payload: ["Payload", payload] }), reply: RESULT },
   /** The reply is false if there is no such value. */
   "retained-delete": { request: single("Name", text), reply: RESULT },
+  /** The reply is an Invitation, which has the key. */
+  "invitation": { reply: RESULT },
   /** An AgentReport in JSON. HashiCorp's agents do not have this command. */
   "report": { reply: single("Report", text) },
   /**

@@ -3,6 +3,7 @@ import type { ClusterHistory } from "../health/history/schema.ts";
 import type { ReloadResult } from "../agent/config/agent_config.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
 import type { Senders } from "../agent/events/event_source.ts";
+import type { Invitation } from "../agent/invitation.ts";
 import type { Losses } from "../agent/losses.ts";
 import type { Coordinate } from "../coordinate/coordinate.ts";
 import type { MetricsSink } from "../base/metrics.ts";
@@ -100,6 +101,8 @@ export interface RpcBackend {
    */
   query(name: string, payload: Uint8Array | null, params: QueryParams, sink: QuerySink): RunningQuery;
   readonly keys: KeyCommands;
+  /** @throws {Error} if a host with the key could not join. The client receives the text of the error. */
+  invitation(): Invitation;
   /** Starts to shut down the agent, and returns at once. Idempotent. */
   shutdown(): void;
 }

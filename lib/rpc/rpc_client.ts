@@ -12,6 +12,7 @@ import type { Coordinate } from "../coordinate/coordinate.ts";
 import type { Diagnosis } from "../health/finding.ts";
 import type { ClusterHistory } from "../health/history/schema.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
+import type { Invitation } from "../agent/invitation.ts";
 import type { RetainedValue, RolloutPlan, RolloutProgress } from "../health/deployments.ts";
 import type { Services } from "../health/services.ts";
 import type { AgentReport } from "../health/report.ts";
@@ -21,9 +22,9 @@ import { MsgpackWriter } from "../wire/msgpack_writer.ts";
 import { CONNECT_TIMEOUT_MS, dial } from "./dial.ts";
 import { FrameDecoder } from "./frame_decoder.ts";
 import { decodeResponseHeader, encodeRequestHeader, type ResponseHeader, type Seq } from "./headers.ts";
+import { type KeyRequestResult, keyResult } from "./key_result.ts";
 import {
   type Bodies,
-  type KeyReply,
   LOG_RECORD,
   type MembersFilter,
   QUERY_RECORD,
@@ -48,9 +49,6 @@ export const CLIENT_CLOSED = "client closed";
 
 /** The fields of one event, by name, as the agent sends them after a `stream` request. `Event` is the event's type. */
 export type EventRecord = ReadonlyMap<string, RpcValue>;
-
-/** The result of a request about encryption keys. `error` is "" if the request succeeded on all members. */
-export type KeyRequestResult = KeyReply & { readonly error: string };
 
 /** Decodes the body of a reply or record. @param bytes the buffer from which `reader` reads. */
 type Decode<T> = (reader: MsgpackReader, bytes: Uint8Array) => T;
@@ -194,6 +192,10 @@ export class RpcClient {
   /** @returns false if there is no such value. */
   async deleteRetained(name: string): Promise<boolean> {
     return JSON.parse(await this.#call("retained-delete", name));
+  }
+
+  async invitation(): Promise<Invitation> {
+    return JSON.parse(await this.#call("invitation", undefined));
   }
 
   /** @param name of one service; "" for all. */
@@ -430,17 +432,6 @@ export class RpcClient {
 }
 
 function ignore(): void {}
-
-/** Waits for the reply to a request about keys. */
-async function keyResult(answered: Promise<KeyReply>): Promise<KeyRequestResult> {
-  try {
-    return { ...await answered, error: "" };
-  } catch (error) {
-    // If the request failed on some members, the body of the reply contains their error messages.
-    if (!(error instanceof RpcError) || error.reply === undefined) throw error;
-    return { ...error.reply as KeyReply, error: error.message };
-  }
-}
 
 function clientClosed(): RpcError {
   return new RpcError(CLIENT_CLOSED);

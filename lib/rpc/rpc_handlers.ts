@@ -18,7 +18,7 @@ import { LogStream } from "./log_stream.ts";
 import { isLiteralRequest } from "./member_filter.ts";
 import { type MembersFilter, RPC_COMMANDS, RPC_VERSION, type RpcCommand } from "./messages.ts";
 import { QUERY_HANDLERS } from "./query_handlers.ts";
-import { REPORT_HANDLERS } from "./report_handlers.ts";
+import { replyWithJson, REPORT_HANDLERS } from "./report_handlers.ts";
 import { RpcErrorText } from "./rpc_error.ts";
 import type { Handlers, RpcSession, ServedCommand } from "./rpc_session.ts";
 
@@ -98,6 +98,14 @@ const HANDLERS: Handlers = {
 
   drain: (session, seq, isOff) => drain(session, seq, isOff, []),
   "drain-services": (session, seq, { isOff, targets }) => drain(session, seq, isOff, targets),
+
+  invitation: (session, seq) =>
+    replyWithJson(
+      session,
+      seq,
+      RPC_COMMANDS.invitation.reply,
+      () => Promise.resolve(session.context.backend.invitation()),
+    ),
 
   reload: (session, seq) =>
     session.replyBeforeRevocation(async () => {

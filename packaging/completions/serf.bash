@@ -68,6 +68,15 @@ _serf_value() {
     "info -format") _serf_words "text json" "$3" ;;
     "info -rpc-addr") : ;;
     "info -rpc-auth") : ;;
+    "init -join") _serf_paths -f "$3" ;;
+    "init -dir") _serf_paths -d "$3" ;;
+    "init -node") : ;;
+    "init -tag") : ;;
+    "init -advertise") : ;;
+    "init -profile") _serf_words "lan wan local" "$3" ;;
+    "init -label") : ;;
+    "init -rpc-addr") : ;;
+    "init -rpc-auth") : ;;
     "join -rpc-addr") : ;;
     "join -rpc-auth") : ;;
     "keys -install") : ;;
@@ -164,7 +173,7 @@ _serf() {
     fi
   done
   if [[ -z $command ]]; then
-    _serf_words "agent doctor drain event force-leave handlers history info join keygen keys leave members monitor query reachability reload retained rollout rtt services sim status tags ui validate version --help --version" "$current"
+    _serf_words "agent doctor drain event force-leave handlers history info init join keygen keys leave members monitor query reachability reload retained rollout rtt services sim status tags ui validate version --help --version" "$current"
     return
   fi
   if [[ $previous == --* ]]; then previous=${previous#-}; fi
@@ -183,6 +192,7 @@ _serf() {
       handlers) _serf_words "${dash}run ${dash}config-file ${dash}config-dir ${dash}node ${dash}tag ${dash}tags-file ${dash}role ${dash}event-handler" "$current" ;;
       history) _serf_words "${dash}since ${dash}until ${dash}member ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       info) _serf_words "${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      init) _serf_words "${dash}join ${dash}dir ${dash}node ${dash}tag ${dash}advertise ${dash}profile ${dash}label ${dash}print ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       join) _serf_words "${dash}replay ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       keys) _serf_words "${dash}install ${dash}use ${dash}remove ${dash}list ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       leave) _serf_words "${dash}rpc-addr ${dash}rpc-auth" "$current" ;;

@@ -44,7 +44,7 @@ export const OPTION_NOTES: Readonly<Record<string, string>> = {
   keyringFile:
     "It also cannot be combined with `encrypt_key`, `encrypt_key_file` or the systemd credential `encrypt_key`. " +
     "The agent's user needs the right to write to it. With the systemd service, use `/var/lib/serf/keyring.json`. " +
-    `${NOT_IN_CONFIG_DIR} [access.md](access.md#encryption) shows how to create it.`,
+    `${NOT_IN_CONFIG_DIR} [\`serf init\`](access.md#encryption) creates it.`,
   eventHandlers:
     "[handlers.md](handlers.md#what-a-handler-receives) describes the data that a command receives.",
 } satisfies Partial<Record<OptionField, string>>;

@@ -72,8 +72,7 @@ with its file and line:
 serf validate -config-dir=/etc/serf
 \`\`\`
 
-Here is a complete example. Add \`encrypt_key\` with a key from \`serf keygen\`, the same on all hosts: without one, every host
-that reaches port 7946 can join.
+Here is a complete example. It has no key, so every host that reaches port 7946 can join. \`serf init\` sets one.
 
 \`\`\`json
 ${JSON.stringify(EXAMPLE, null, 2)}

@@ -55,8 +55,9 @@ const CLOSING: readonly (readonly [title: string, blocks: readonly string[]])[] 
     ]),
     example("List the live members as JSON", ["serf members -status=alive -format=json"]),
     example("Encrypt the traffic between members", [
-      `(umask 077; echo "[\\"$(serf keygen)\\"]" > keyring.json)`,
-      "serf agent -node=a -bind=10.0.0.1 -keyring-file=keyring.json",
+      "serf init             # on the first host; prints a secret",
+      "serf init -join=-     # on each further host; paste the secret",
+      "systemctl restart serf",
     ]),
   ]],
   ["SEE ALSO", ["systemd.service(5), journalctl(1)\n"]],

@@ -85,6 +85,22 @@ export class BootedDebian {
     return stdout;
   }
 
+  /** Connects systems through a bridge in this one. This system gets 10.0.0.1, and the others 10.0.0.2 and so on. */
+  async connect(others: readonly BootedDebian[]): Promise<void> {
+    await this.run("ip link add eth0 type bridge");
+    for (const [index, other] of others.entries()) {
+      const link =
+        `link add port${index} netns ${this.#leader} type veth peer name eth0 netns ${other.#leader}`;
+      const { code, stderr } = await runCommand("/bin/sh", ["-c", `ip ${link}`], { env: { PATH } });
+      ok(code === 0, stderr);
+      await this.run(`ip link set port${index} master eth0 up`);
+    }
+    for (const [index, debian] of [this, ...others].entries()) {
+      await debian.run(`ip address flush dev lo to 10.0.0.0/8 &&
+        ip address add 10.0.0.${index + 1}/24 dev eth0 && ip link set eth0 up`);
+    }
+  }
+
   /** Repeats a shell command until it succeeds. */
   async untilSucceeds(command: string): Promise<void> {
     await eventually(command, PATIENCE_MS, async () => (await this.try(command)).code === 0);

@@ -1,6 +1,6 @@
 /** The Debian package and its service, in a booted Debian. HashiCorp's agent at 10.0.0.2 is the other member. */
 import { equal, match, ok } from "../support/assert.ts";
-import { eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
 import { OURS, THEIRS } from "../../lab/binaries.ts";
 import { BootedDebian } from "../support/booted_debian.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
@@ -8,6 +8,7 @@ import { packDebian } from "../../scripts/debian_package.ts";
 import { readReleaseFiles } from "../../scripts/release_archive.ts";
 import { ROOT } from "../../scripts/root.ts";
 import { RELEASE } from "../../lib/version.ts";
+import { downloadPackage } from "./service.ts";
 
 const TARGET = "x86_64-unknown-linux-gnu";
 /** The service's configuration. */
@@ -25,7 +26,7 @@ Deno.test({
       await Deno.copyFile(THEIRS!, `${shared}/hashicorp-serf`);
       const files = await readReleaseFiles(ROOT, TARGET, OURS!);
       await Deno.writeFile(`${shared}/ours.deb`, await packDebian(ROOT, RELEASE, TARGET, files));
-      await downloadDebians(shared);
+      await downloadPackage("serf", `${shared}/debians.deb`);
       await test.step("on a fresh system", () => inDebian(shared, installFresh));
       await test.step("over Debian's own package, and back", () => inDebian(shared, replaceDebians));
     } finally {
@@ -33,17 +34,6 @@ Deno.test({
     }
   },
 });
-
-async function downloadDebians(directory: string): Promise<void> {
-  const script =
-    "(apt-get download serf || { apt-get update && apt-get download serf; }) && mv serf_*.deb debians.deb";
-  const { code, stdout, stderr } = await runCommand("/bin/sh", ["-c", script], {
-    cwd: directory,
-    env: Deno.env.toObject(),
-    timeoutMs: 60_000,
-  });
-  ok(code === 0, `Debian's package cannot be downloaded: ${stdout}${stderr}`);
-}
 
 async function inDebian(shared: string, run: (debian: BootedDebian) => Promise<void>): Promise<void> {
   await using debian = await BootedDebian.boot(DEBIAN_ROOT!, shared);

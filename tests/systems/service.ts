@@ -1,4 +1,7 @@
 /** A booted Debian in which a test can install the Debian package. */
+import { dirname } from "node:path";
+import { runCommand } from "../../lab/agents.ts";
+import { ok } from "../support/assert.ts";
 import { OURS, THEIRS } from "../../lab/binaries.ts";
 import { BootedDebian } from "../support/booted_debian.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
@@ -8,35 +11,55 @@ import { ROOT } from "../../scripts/root.ts";
 import { RELEASE } from "../../lib/version.ts";
 
 const TARGET = "x86_64-unknown-linux-gnu";
-const INSTALL = "DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends /shared/ours.deb";
+export const INSTALL =
+  "DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends /shared/ours.deb";
 /** Prints how often systemd has started the agent again. */
 export const RESTARTS = "systemctl show -P NRestarts serf";
 
 /** Registers a test. The system has our package and HashiCorp's executable in `/shared`. */
 export function testService(name: string, run: (debian: BootedDebian) => Promise<void>): void {
+  testServices(name, 1, ([debian]) => run(debian!));
+}
+
+/** Like {@linkcode testService}, with several systems. `shared` is the folder that they see as `/shared`. */
+export function testServices(
+  name: string,
+  count: number,
+  run: (systems: readonly BootedDebian[], shared: string) => Promise<void>,
+): void {
   Deno.test({
     name,
     ignore: OURS === undefined || THEIRS === undefined || DEBIAN_ROOT === undefined,
     fn: async () => {
-      const shared = await Deno.makeTempDir({ prefix: "serf-service-" });
+      const shared = await Deno.makeTempDir({ prefix: "serf-service-" }), systems: BootedDebian[] = [];
       try {
         // apt reads packages as another user.
         await Deno.chmod(shared, 0o755);
         await Deno.copyFile(THEIRS!, `${shared}/hashicorp-serf`);
         const files = await readReleaseFiles(ROOT, TARGET, OURS!);
         await Deno.writeFile(`${shared}/ours.deb`, await packDebian(ROOT, RELEASE, TARGET, files));
-        await using debian = await BootedDebian.boot(DEBIAN_ROOT!, shared);
-        try {
-          await run(debian);
-        } catch (error) {
+        while (systems.length < count) systems.push(await BootedDebian.boot(DEBIAN_ROOT!, shared));
+        await run(systems, shared);
+      } catch (error) {
+        for (const debian of systems) {
           console.error((await debian.try("journalctl --no-pager -o short-precise | tail -n 150")).stdout);
-          throw error;
         }
+        throw error;
       } finally {
+        for (const debian of systems) await debian[Symbol.asyncDispose]();
         await Deno.remove(shared, { recursive: true });
       }
     },
   });
+}
+
+/** Downloads one of Debian's packages to this path. The booted systems reach no package server. */
+export async function downloadPackage(name: string, path: string): Promise<void> {
+  const download = `apt-get download ${name}`;
+  const script = `(${download} || { apt-get update && ${download}; }) && mv ${name}_*.deb ${path}`;
+  const options = { cwd: dirname(path), env: Deno.env.toObject(), timeoutMs: 60_000 };
+  const { code, stdout, stderr } = await runCommand("/bin/sh", ["-c", script], options);
+  ok(code === 0, `Debian's package cannot be downloaded: ${stdout}${stderr}`);
 }
 
 /** Installs the package on a host that has only a public address. @returns the output of apt. */

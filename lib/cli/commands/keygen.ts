@@ -1,4 +1,5 @@
 import { encodeBase64 } from "../../base/go_base64.ts";
+import type { Random } from "../../base/ports.ts";
 import type { Command } from "../command.ts";
 import { type CommandSpec, renderHelp } from "../help.ts";
 
@@ -21,9 +22,14 @@ export default {
     return renderHelp(SPEC);
   },
   run(_args, platform) {
-    const key = new Uint8Array(KEY_BYTES);
-    platform.random.fill(key);
-    platform.ui.out(encodeBase64(key) + "\n");
+    platform.ui.out(newKey(platform.random) + "\n");
     return Promise.resolve(0);
   },
 } satisfies Command;
+
+/** Returns a new key in base64. */
+export function newKey(random: Random): string {
+  const key = new Uint8Array(KEY_BYTES);
+  random.fill(key);
+  return encodeBase64(key);
+}

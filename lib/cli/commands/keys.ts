@@ -1,5 +1,6 @@
 import type { Platform, Ui } from "../../platform/platform.ts";
-import type { KeyRequestResult, RpcClient } from "../../rpc/rpc_client.ts";
+import type { KeyRequestResult } from "../../rpc/key_result.ts";
+import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { CommandFailure, defineCommand, orFail, UsageFailure } from "../command.ts";
 import { flag, type FlagSpec } from "../flags.ts";
 import { columnize, printable } from "../output.ts";

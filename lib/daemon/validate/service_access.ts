@@ -5,7 +5,7 @@ import type { OptionField } from "../../agent/config/agent_options.ts";
 import type { FileFinding, Setting } from "./file_faults.ts";
 
 /** The user of the service. */
-const USER = "_serf";
+export const SERVICE_USER = "_serf";
 /** The directories of the service's files. */
 const DIRECTORIES = /^\/(?:etc|var\/lib)\/serf\//;
 
@@ -41,16 +41,16 @@ function findFault(file: string, use: "read" | "write", files: Files): FileFindi
   const path = files.absolutePath(file), directory = path.slice(0, path.lastIndexOf("/")) || "/";
   const finding = (problem: string, path: string, ...cure: string[]): FileFinding[] => [{
     file,
-    text: `the user ${USER} cannot ${problem}. If the service runs as this user, run: ${
+    text: `the user ${SERVICE_USER} cannot ${problem}. If the service runs as this user, run: ${
       cure.map((start) => shellCommand(start, { path })).join(" && ")
     }`,
     isWarning: true,
   }];
-  if (files.isAllowed(USER, "enter", directory) === false) {
-    return finding("enter its directory", directory, `chgrp ${USER}`, "chmod g+rx");
+  if (files.isAllowed(SERVICE_USER, "enter", directory) === false) {
+    return finding("enter its directory", directory, `chgrp ${SERVICE_USER}`, "chmod g+rx");
   }
-  if (files.isAllowed(USER, use, path) !== false) return [];
+  if (files.isAllowed(SERVICE_USER, use, path) !== false) return [];
   return use === "read"
-    ? finding("read it", path, `chgrp ${USER}`, "chmod g+r")
-    : finding("write it", path, `chown ${USER}`, "chmod u+rw");
+    ? finding("read it", path, `chgrp ${SERVICE_USER}`, "chmod g+r")
+    : finding("write it", path, `chown ${SERVICE_USER}`, "chmod u+rw");
 }

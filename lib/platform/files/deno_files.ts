@@ -2,10 +2,17 @@
 import { decodeFileText } from "../../base/file_text.ts";
 import { compareBytewise } from "../../base/go_text.ts";
 import type { FileInfo } from "./disk.ts";
-import { followLinks, lstatOrUndefined, PERMISSION_BITS, replaceFile, writeInPlace } from "./file_writing.ts";
+import {
+  followLinks,
+  lstatOrUndefined,
+  PERMISSION_BITS,
+  removeQuietly,
+  replaceFile,
+  writeInPlace,
+} from "./file_writing.ts";
 import { withForeignNames } from "./foreign_names.ts";
 import { isAllowed } from "./other_user.ts";
-import type { FileFacts, Files } from "../platform.ts";
+import type { FileFacts, Files, NewFile } from "../platform.ts";
 import { systemErrorText } from "../go_errors.ts";
 import { absolutePath, fromStartDirectory } from "./working_directory.ts";
 
@@ -73,6 +80,18 @@ export class DenoFiles implements Files {
       await write(await followLinks(Deno, fromStartDirectory(path)), new TextEncoder().encode(text), mode);
     } catch (error) {
       throw pathError("open", path, error);
+    }
+  }
+
+  async create(files: readonly NewFile[]): Promise<void> {
+    const { createNewFile } = await import("./new_files.ts");
+    for (const [index, file] of files.entries()) {
+      try {
+        await createNewFile(file);
+      } catch (error) {
+        for (const { path } of files.slice(0, index)) await removeQuietly(Deno, path);
+        throw pathError("open", file.path, error);
+      }
     }
   }
 }

@@ -78,7 +78,7 @@ export async function giveToOwner(
   disk: Disk,
   path: string,
   created: FileInfo,
-  { uid, gid }: FileInfo,
+  { uid, gid }: Pick<FileInfo, "uid" | "gid">,
 ): Promise<void> {
   if (disk.uid() !== 0 || uid === null || gid === null || (uid === created.uid && gid === created.gid)) {
     return;

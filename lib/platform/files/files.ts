@@ -13,6 +13,17 @@ export interface StorageOptions {
   readonly mode?: number;
 }
 
+/** A file for {@linkcode Files.create}. */
+export interface NewFile {
+  /** From the root directory. */
+  readonly path: string;
+  readonly text: string;
+  /** The permissions, whatever the umask is. Only the owner may write. */
+  readonly mode: number;
+  /** The owner of the file's directory, if root has to create that. */
+  readonly user?: string | undefined;
+}
+
 /**
  * Reads files synchronously, because they are small, and an agent reads them only when it starts or reloads. Writes them
  * in other threads.
@@ -49,4 +60,10 @@ export interface Files {
    * @throws {Error} like {@linkcode readText}.
    */
   writeText(path: string, text: string, mode: number): Promise<void>;
+  /**
+   * Creates all these files in their order, or none. Missing directories are created too. If this process belongs to root,
+   * each file gets the owner of its directory.
+   * @throws {Error} like {@linkcode readText}, also if one of the files exists.
+   */
+  create(files: readonly NewFile[]): Promise<void>;
 }

@@ -15,16 +15,21 @@ export function isAllowed(user: string, use: keyof typeof OPERATORS, path: strin
   const target = absolutePath(path);
   return attempt(() => {
     Deno.statSync(target);
-    const accounts = Deno.readTextFileSync("/etc/passwd").split("\n").map((line) => line.split(":"));
-    const account = accounts.find(([name]) => name === user);
-    if (account === undefined) return undefined;
-    const ids = { uid: Number(account[2]), gid: Number(account[3]) };
+    const ids = accountOf(user);
+    if (ids === undefined) return undefined;
     // Another user cannot start a program in a directory such as /root.
     const { success } = new Deno.Command("test", { args: [OPERATORS[use], target], cwd: "/", ...ids })
       .outputSync();
     // `test` runs without the user's additional groups, which can allow more.
     return success || !hasAdditionalGroup(user) ? success : undefined;
   });
+}
+
+/** The numbers of a local user and of its group; undefined if there is no such user. */
+export function accountOf(user: string): { readonly uid: number; readonly gid: number } | undefined {
+  const accounts = Deno.readTextFileSync("/etc/passwd").split("\n").map((line) => line.split(":"));
+  const account = accounts.find(([name]) => name === user);
+  return account && { uid: Number(account[2]), gid: Number(account[3]) };
 }
 
 function hasAdditionalGroup(user: string): boolean {

@@ -21,6 +21,7 @@ class OneFile implements Files {
   checkLinks = () => Promise.resolve();
   absolutePath = (path: string) => path;
   isAllowed = () => undefined;
+  create = () => Promise.reject(new Error("there is only one file"));
   stat = () => ({ isDirectory: false, isWorldReadable: false });
   writeText = (_path: string, text: string) => Promise.resolve(void (this.text = text));
 }

@@ -27,6 +27,7 @@ const EXPECTED: Readonly<Record<Role, readonly string[]>> = {
     "drain-services",
     "force-leave",
     "install-key",
+    "invitation",
     "join",
     "leave",
     "list-keys",

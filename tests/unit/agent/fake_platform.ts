@@ -13,6 +13,7 @@ import type {
   MemoryRoom,
   MemoryUsage,
   MulticastLink,
+  NewFile,
   OpenFiles,
   Platform,
   RuntimeInfo,
@@ -120,6 +121,10 @@ export class FakeFiles implements Files {
     if (cause !== undefined) throw new Error(`open ${path}: ${cause}`);
     this.writes.push({ path, text, mode });
     this.#contents.set(path, text);
+  }
+
+  async create(files: readonly NewFile[]): Promise<void> {
+    for (const { path, text, mode } of files) await this.writeText(path, text, mode);
   }
 
   #isDirectory(path: string): boolean {

@@ -93,6 +93,7 @@ export class FakeBackend implements RpcBackend {
     remove: (key: string, done: (result: KeyResult) => void) => this.#keysCalled(done, "remove", key),
     list: (done: (result: KeyResult) => void) => this.#keysCalled(done, "list"),
   };
+  readonly invitation = () => ({ key: "AAEC", profile: "lan", label: "", addresses: ["127.0.0.1:7946"] });
   /** The sinks of all queries, in order. */
   readonly querySinks: QuerySink[] = [];
   #listeners = new Set<(event: SerfEvent) => void>();

@@ -1,0 +1,43 @@
+/** What a new host needs to join a cluster. `serf init` passes it from host to host as one secret. */
+import { encodeBase64 } from "../base/go_base64.ts";
+import { MemberStatus } from "../serf/members/member.ts";
+import type { Serf } from "../serf/serf.ts";
+import type { AgentConfig } from "./config/agent_config.ts";
+
+/** With more addresses, the secret would be hard to paste. A host needs only one that answers. */
+const ADDRESSES_MAX = 3;
+
+export interface Invitation {
+  /** The primary key, in base64. */
+  readonly key: string;
+  readonly profile: string;
+  /** "" for none. */
+  readonly label: string;
+  /** Those of members, each with its port. */
+  readonly addresses: readonly string[];
+}
+
+/**
+ * Returns the present key, and the addresses of this member and of other live ones.
+ * @throws {Error} if a host with the key could not join.
+ */
+export function invitationOf(
+  serf: Pick<Serf, "memberlist" | "members">,
+  { profile, label }: Pick<AgentConfig, "profile" | "label">,
+): Invitation {
+  const { keyring, local } = serf.memberlist;
+  if (keyring === undefined) {
+    throw new Error("the agent runs without a key. Run 'serf init', and then restart the agent");
+  }
+  if (!keyring.isStrict) {
+    throw new Error("the agent does not enforce encryption yet. Finish the change to encryption first");
+  }
+  const alive = serf.members().filter(({ status }) => status === MemberStatus.alive);
+  const addresses = new Set([local, ...alive].map(({ address }) => String(address)));
+  return {
+    key: encodeBase64(keyring.primary),
+    profile,
+    label,
+    addresses: [...addresses].slice(0, ADDRESSES_MAX),
+  };
+}

@@ -1,0 +1,124 @@
+import type { ConfigLayer } from "../../agent/config/config_layer.ts";
+import type { Invitation } from "../../agent/invitation.ts";
+import { errorText } from "../../base/error_text.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { type CommandContext, CommandFailure, defineCommand, orFail } from "../command.ts";
+import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";
+import { hasKey, HIDDEN } from "../hidden_key.ts";
+import { decodeSecret, encodeSecret, hasSecret } from "../init/secret.ts";
+import { orFailIfOlder } from "../newer_command.ts";
+import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
+import { parseTags } from "../tag_flags.ts";
+
+const HOW_TO_JOIN = "Use -join=- and paste the secret, or -join=FILE";
+
+const SET_UP_FLAGS: readonly FlagSpec[] = [
+  flag(
+    "join",
+    "text",
+    "=FILE",
+    "Join the cluster of the secret in this file. With '-', the secret is the first line of standard input.",
+    "file",
+  ),
+  flag(
+    "dir",
+    "text",
+    "=DIR",
+    "Keep all files in this directory, for an agent that is not the systemd service. This needs no root.",
+    "directory",
+  ),
+  flag("node", "text", "=hostname", "The name of this node. The default is the host's name."),
+  flag("tag", "list", " key=value", "A tag of this node. May be repeated."),
+  flag("advertise", "text", "=addr", "The address at which other members reach this host."),
+  flag("profile", "text", "=lan", "The timings of a new cluster, as for 'serf agent'.", [
+    "lan",
+    "wan",
+    "local",
+  ]),
+  flag("label", "text", "=name", "The option 'label' of a new cluster."),
+];
+
+export default defineCommand({
+  name: "init",
+  args: "[options]",
+  about: [
+    "Prepares this host for an encrypted cluster. It writes /etc/serf/cluster.json and /var/lib/serf/keyring.json, " +
+    "which you can edit. It overwrites no file, and does not start the agent. On a host that has the key, it changes " +
+    "nothing.",
+    "On the first host, it makes a key, and prints a secret. Give that to 'serf init -join=-' on each further host. " +
+    "The secret contains the key of the cluster, and does not expire.",
+  ],
+  flags: [
+    ...SET_UP_FLAGS,
+    flag(
+      "print",
+      "bool",
+      "",
+      "Only print the secret, with the present key and members of the running agent.",
+    ),
+    ...RPC_FLAGS,
+  ],
+}, async (context) => {
+  const { flags, platform } = context, path = flags.text("join");
+  if ([path ?? "", ...flags.rest].some(hasSecret)) {
+    throw new CommandFailure(`Every user of this host can see a secret in an argument. ${HOW_TO_JOIN}`);
+  }
+  if (flags.rest.length > 0) {
+    throw new CommandFailure(`'serf init' has only flags. To join a cluster: ${HOW_TO_JOIN}`);
+  }
+  if (flags.bool("print") === true) return await print(context);
+  if (path !== undefined) refuseFlags(flags, ["profile", "label"], "-join, which takes it from the secret");
+  const flagged = optionsOf(flags),
+    invitation = path === undefined ? undefined : await readSecret(path, platform);
+  const { setUp } = await import("../init/set_up.ts");
+  await setUp(context, flagged, invitation);
+  return 0;
+});
+
+function print(context: CommandContext): Promise<number> {
+  refuseFlags(
+    context.flags,
+    SET_UP_FLAGS.map(({ name }) => name),
+    "-print, which only asks the running agent",
+  );
+  return withClient(context, async (client) => {
+    const invitation = await orFailIfOlder("Error getting the secret", client.invitation());
+    context.platform.ui.out(`${encodeSecret(invitation)}\n`);
+  }, connectToStartingAgent);
+}
+
+function refuseFlags(flags: ParsedFlags, names: readonly string[], other: string): void {
+  const given = names.find((name) => flags.get(name) !== undefined);
+  if (given !== undefined) throw new CommandFailure(`-${given} does not go with ${other}. Remove it`);
+}
+
+function optionsOf(flags: ParsedFlags): ConfigLayer {
+  const tags = flags.list("tag");
+  const options = {
+    nodeName: flags.text("node"),
+    tags: tags && parseTags(tags),
+    advertise: flags.text("advertise"),
+    profile: flags.text("profile"),
+    label: flags.text("label"),
+  };
+  return Object.fromEntries(
+    Object.entries(options).filter(([, value]) => value !== undefined && value !== ""),
+  );
+}
+
+async function readSecret(path: string, platform: Platform): Promise<Invitation> {
+  if (path === "") throw new CommandFailure(`-join has no value. ${HOW_TO_JOIN}`);
+  if (path !== "-") return decodeSecret(readFile(path, platform));
+  if (platform.ui.isTerminal) platform.ui.err("Paste the secret, and press Enter: ");
+  return decodeSecret(await orFail("Error reading the secret from standard input", platform.readInputLine()));
+}
+
+function readFile(path: string, { files }: Platform): string {
+  try {
+    return files.readText(path);
+  } catch (error) {
+    // In place of a path, people write a key or the end of a secret.
+    const cause = hasKey(path) ? errorText(error).replace(path, HIDDEN) : errorText(error);
+    throw new CommandFailure(`Error reading the secret: ${cause}. ${HOW_TO_JOIN}`, { cause: error });
+  }
+}

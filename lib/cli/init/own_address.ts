@@ -1,0 +1,40 @@
+/** Tells which address the agent will advertise, because the choice can be wrong on a host with several. */
+import { chooseAdvertised, isWildcard } from "../../agent/config/address_choice.ts";
+import type { AgentConfig } from "../../agent/config/agent_config.ts";
+import { Address, parseIp } from "../../base/address.ts";
+import { isLinkLocal, isLoopback } from "../../base/special_addresses.ts";
+import type { Platform } from "../../platform/platform.ts";
+
+/** A host with containers can have hundreds of addresses. */
+const NAMED_MAX = 5;
+
+export interface OwnAddress {
+  readonly address: Address;
+  /** The other addresses among which the agent has chosen, such as `172.17.0.1 (docker0)`; "" for none. */
+  readonly others: string;
+}
+
+/** @throws {Error} if there is none that other members can use. */
+export async function findOwnAddress(
+  config: Pick<AgentConfig, "bind" | "advertise">,
+  platform: Pick<Platform, "interfaces" | "defaultRoute">,
+): Promise<OwnAddress> {
+  const { bind, advertise } = config, bound = Address.fromHost(bind.host || "0.0.0.0", bind.port);
+  // The list of the other addresses says more than the warning about a guess.
+  const address = await chooseAdvertised(config, bound, platform, () => {});
+  if (isWildcard(address.host)) {
+    throw new Error(`Other members cannot reach ${address.host}. Give -advertise an address of this host`);
+  }
+  if (advertise !== undefined || !isWildcard(bind.host)) return { address, others: "" };
+  const others = platform.interfaces()
+    .filter(({ host }) => host !== address.host && isReachable(parseIp(host)))
+    .map(({ host, interfaceName }) => `${host} (${interfaceName})`);
+  return {
+    address,
+    others: others.slice(0, NAMED_MAX).join(", ") + (others.length > NAMED_MAX ? " and more" : ""),
+  };
+}
+
+function isReachable(ip: Uint8Array | undefined): boolean {
+  return ip !== undefined && !isLoopback(ip) && !isLinkLocal(ip);
+}

@@ -1,0 +1,88 @@
+/** Finds out whether a host has a key or a cluster already, from its files and from its running agent. */
+import { readSecretFile } from "../../access/secret_file.ts";
+import type { ConfigValues } from "../../agent/config/config_layer.ts";
+import { readKeyringFile } from "../../agent/keyring_file.ts";
+import { keyFingerprint } from "../../agent/report/key_fingerprint.ts";
+import { attempt } from "../../base/attempt.ts";
+import { encodeText } from "../../base/byte_text.ts";
+import { decodeGoBase64 } from "../../base/go_base64.ts";
+import type { Files } from "../../platform/platform.ts";
+import { RpcClient } from "../../rpc/rpc_client.ts";
+import { replaySnapshot } from "../../serf/snapshot/snapshot_lines.ts";
+import { type CommandContext, CommandFailure, orFail } from "../command.ts";
+import { adviseOnToken, isAbsence, rpcToken } from "../rpc_options.ts";
+
+export interface PresentKeys {
+  /** Where the host has them, for messages. */
+  readonly source: string;
+  /** Empty if the agent does not tell them, as HashiCorp's. */
+  readonly fingerprints: readonly string[];
+}
+
+/** The keys of a configuration; undefined if it has none. @throws {Error} if they cannot be read. */
+export function keysInFiles(
+  { keyringFile, encryptKeyFile, encryptKey }: ConfigValues,
+  files: Files,
+): PresentKeys | undefined {
+  if (keyringFile !== "") {
+    return { source: keyringFile, fingerprints: readKeyringFile(keyringFile, files).map(keyFingerprint) };
+  }
+  const key = encryptKeyFile === "" ? encryptKey : readSecretFile(encryptKeyFile, files);
+  if (key === "") return undefined;
+  return { source: encryptKeyFile || "'encrypt_key'", fingerprints: [keyFingerprint(decodeGoBase64(key))] };
+}
+
+/**
+ * Asks the agent, which can have a key from a flag or a credential.
+ * @returns undefined if no agent runs, or if it is alone and has no key.
+ * @throws {CommandFailure} if it has members and no key, or does not answer.
+ */
+export async function keysOfAgent(
+  context: CommandContext,
+  address: string,
+): Promise<PresentKeys | undefined> {
+  let client: RpcClient | undefined;
+  try {
+    client = await RpcClient.connect(context.platform, address, rpcToken(context));
+    await client.accepted;
+    return await askForKeys(client, `the agent at ${address}`);
+  } catch (error) {
+    if (error instanceof Error && isAbsence(error.message)) return undefined;
+    adviseOnToken(context, error);
+    return await orFail(
+      `Error asking the agent at ${address} whether it is in a cluster`,
+      Promise.reject(error),
+    );
+  } finally {
+    client?.close();
+  }
+}
+
+async function askForKeys(client: RpcClient, source: string): Promise<PresentKeys | undefined> {
+  const [stats, members] = await Promise.all([client.stats(), client.members()]);
+  if (stats.get("serf")?.get("encrypted") === "true") {
+    return { source, fingerprints: await client.report().then(({ keys }) => keys, () => []) };
+  }
+  if (members.filter(({ status }) => status !== "left").length <= 1) return undefined;
+  throw inOpenCluster(`${source} has other members`, "run 'serf leave'");
+}
+
+/** @param values have no key. @throws {CommandFailure} if an agent with them would join others. */
+export function requireNoCluster(values: ConfigValues, files: Files): void {
+  const { retryJoin, startJoin, joinCommand, discover, snapshotPath, rejoinAfterLeave } = values;
+  const joins = { retry_join: retryJoin, start_join: startJoin, join_command: joinCommand, discover };
+  const key = Object.entries(joins).find(([, value]) => value.length > 0)?.[0];
+  if (key !== undefined) throw inOpenCluster(`its configuration has '${key}'`, "remove that option");
+  const snapshot = encodeText(attempt(() => files.readText(snapshotPath)) ?? "");
+  const { state } = replaySnapshot(snapshot, { rejoinAfterLeave, warn: () => {}, onLeave: () => {} });
+  if (state.alive.size > 1) {
+    throw inOpenCluster(`${snapshotPath} has other members`, "stop the agent and remove that file");
+  }
+}
+
+function inOpenCluster(sign: string, exit: string): CommandFailure {
+  return new CommandFailure(
+    `This host is in a cluster without a key: ${sign}. To keep the cluster, follow 'Encrypt a running cluster' in ` +
+      `access.md. To give it up, ${exit}, and repeat this command`,
+  );
+}

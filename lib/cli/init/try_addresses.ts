@@ -1,0 +1,90 @@
+/** Tries the key of an invitation at its addresses. A ping over TCP does that without joining. */
+import { createKeyring } from "../../agent/gossip_keys.ts";
+import type { Invitation } from "../../agent/invitation.ts";
+import { waitAtMost } from "../../agent/timing.ts";
+import { NO_BYTES } from "../../base/bytes.ts";
+import { errorText } from "../../base/error_text.ts";
+import { TransportError, WireError } from "../../base/errors.ts";
+import { decodeGoBase64 } from "../../base/go_base64.ts";
+import { splitJoinAddress } from "../../base/host_port.ts";
+import { DEFAULT_PORT } from "../../agent/config/address_choice.ts";
+import { createPing, encodePing, MessageType } from "../../memberlist/messages/messages.ts";
+import { StreamFrames, WrongKeyError } from "../../memberlist/network/stream_frames.ts";
+import type { Platform, StreamConnection } from "../../platform/platform.ts";
+import { Label } from "../../wire/label.ts";
+import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
+
+/** The limit for the connection, and again for the reply. */
+const TIMEOUT_MS = 5_000;
+/** An ack or an error is much shorter. */
+const REPLY_BYTES_MAX = 4_096;
+
+/** Why an address has not accepted the key. */
+export const FAULTS = {
+  otherKey: "has another key",
+  noKey: "runs without a key. Restart its agent, if 'serf init' has run there",
+  refused: "refuses the connection. Start its agent, or open the port for TCP and UDP",
+  silent: "does not answer. Start the host, or open the port for TCP and UDP",
+  closed: "has closed the connection. Compare its 'label' with the secret, and check its 'allowed_networks'",
+  noAgent: "does not answer as an agent does. Check that this is its gossip port",
+} as const;
+
+export interface Trial {
+  readonly address: string;
+  /** One of {@linkcode FAULTS}, or a fault of this host. Undefined if an agent has accepted the key. */
+  readonly fault: string | undefined;
+}
+
+/** @param invitation its key and its label must be valid. */
+export async function tryAddresses(
+  { key, label, addresses }: Invitation,
+  platform: Platform,
+): Promise<Trial[]> {
+  const keyring = await createKeyring([decodeGoBase64(key)]), { random } = platform;
+  const frames = new StreamFrames({ label: new Label(label), compression: false, keyring, random });
+  return await Promise.all(addresses.map(async (address) => {
+    return { address, fault: await ping(address, frames, platform) };
+  }));
+}
+
+async function ping(address: string, frames: StreamFrames, platform: Platform): Promise<string | undefined> {
+  let connection: StreamConnection;
+  try {
+    const { host, port } = splitJoinAddress(address, DEFAULT_PORT);
+    connection = await platform.dialStream(host, port, TIMEOUT_MS);
+  } catch (error) {
+    const kind = error instanceof TransportError ? error.kind : "local";
+    if (kind === "local") return `cannot be contacted: ${errorText(error)}`;
+    return kind === "refused" ? FAULTS.refused : FAULTS.silent;
+  }
+  const writer = new MsgpackWriter();
+  // Every agent answers a ping without a name.
+  encodePing(writer, createPing());
+  connection.write(frames.encode(writer.view(), "request"));
+  let fault: string | undefined = FAULTS.silent;
+  const judged = readReply(connection, frames).then((reply) => void (fault = faultOf(reply, frames)));
+  await waitAtMost(platform.clock, judged, TIMEOUT_MS);
+  connection.close();
+  return fault;
+}
+
+async function readReply(connection: StreamConnection, frames: StreamFrames): Promise<Uint8Array> {
+  const reader = frames.newFrameReader("reply");
+  let reply = NO_BYTES;
+  for (let chunk = await connection.read(); chunk !== null; chunk = await connection.read()) {
+    reply = Uint8Array.from([...reply, ...chunk]);
+    if (reply.length > REPLY_BYTES_MAX || reader.scan(reply, reply.length) > 0) break;
+  }
+  return reply;
+}
+
+function faultOf(reply: Uint8Array, frames: StreamFrames): string | undefined {
+  if (reply.length === 0) return FAULTS.closed;
+  try {
+    return frames.decode(reply, "reply")[0] === MessageType.ack ? undefined : FAULTS.noAgent;
+  } catch (error) {
+    if (!(error instanceof WireError)) throw error;
+    if (!(error instanceof WrongKeyError)) return FAULTS.noAgent;
+    return reply[0] === MessageType.encrypt ? FAULTS.otherKey : FAULTS.noKey;
+  }
+}

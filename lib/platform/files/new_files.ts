@@ -1,0 +1,47 @@
+/** Creates files that must not exist yet, with the rules of file_writing.ts against links. */
+import { attempt } from "../../base/attempt.ts";
+import type { NewFile } from "./files.ts";
+import {
+  createFile,
+  followLinks,
+  giveToOwner,
+  lstatOrUndefined,
+  removeQuietly,
+  writeAll,
+} from "./file_writing.ts";
+import type { OpenFile } from "./disk.ts";
+import { accountOf } from "./other_user.ts";
+
+/** Creates a file and its missing directories. If that fails, no new file stays. @param path is absolute. */
+export async function createNewFile({ path, text, mode, user }: NewFile): Promise<void> {
+  const { basename, dirname, join } = process.getBuiltinModule("node:path");
+  const directory = await followLinks(Deno, dirname(path)), target = join(directory, basename(path));
+  // With a strict umask of root, the service could not read its configuration. Windows has no umask.
+  const umask = attempt(() => Deno.umask(0o022));
+  try {
+    await provideDirectory(directory, user);
+    await fill(target, await createFile(Deno, target, mode), text, directory);
+  } finally {
+    if (umask !== undefined) Deno.umask(umask);
+  }
+}
+
+async function provideDirectory(directory: string, user: string | undefined): Promise<void> {
+  if (await lstatOrUndefined(Deno, directory) !== undefined) return;
+  await Deno.mkdir(directory, { recursive: true });
+  const account = user === undefined ? undefined : accountOf(user);
+  if (account !== undefined) await giveToOwner(Deno, directory, await Deno.lstat(directory), account);
+}
+
+async function fill(path: string, file: OpenFile, text: string, directory: string): Promise<void> {
+  try {
+    await giveToOwner(Deno, path, await file.stat(), await Deno.stat(directory));
+    await writeAll(file, new TextEncoder().encode(text));
+    await file.sync();
+  } catch (error) {
+    await removeQuietly(Deno, path);
+    throw error;
+  } finally {
+    file.close();
+  }
+}

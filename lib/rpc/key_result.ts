@@ -1,0 +1,17 @@
+/** The result of a client's request about encryption keys. Unlike other replies, it counts after an error too. */
+import type { KeyReply } from "./messages.ts";
+import { RpcError } from "./rpc_error.ts";
+
+/** `error` is "" if the request succeeded on all members. */
+export type KeyRequestResult = KeyReply & { readonly error: string };
+
+/** Waits for the reply to a request about keys. */
+export async function keyResult(answered: Promise<KeyReply>): Promise<KeyRequestResult> {
+  try {
+    return { ...await answered, error: "" };
+  } catch (error) {
+    // If the request failed on some members, the body of the reply contains their error messages.
+    if (!(error instanceof RpcError) || error.reply === undefined) throw error;
+    return { ...error.reply as KeyReply, error: error.message };
+  }
+}

@@ -1,0 +1,251 @@
+/** `serf init -dir` for a user without root, on hosts with addresses of their own. tests/systems has the service. */
+import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
+import { OURS } from "../../lab/binaries.ts";
+import { decodeSecret, encodeSecret } from "../../lib/cli/init/secret.ts";
+import { deepEqual, equal, match, ok } from "../support/assert.ts";
+import { BridgedHosts, quoted } from "../support/bridged_hosts.ts";
+import type { RunningChild } from "../support/running_child.ts";
+import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
+
+/** A host on which the user `nobody` works in a home directory of its own. */
+class Host {
+  readonly home: string;
+  readonly #hosts: BridgedHosts;
+  readonly #name: string;
+
+  constructor(hosts: BridgedHosts, name: string) {
+    this.#hosts = hosts;
+    this.#name = name;
+    this.home = `/mnt/${name}`;
+  }
+
+  asRoot(commands: string): Promise<string> {
+    return this.#hosts.output(commands, this.#name);
+  }
+
+  start(commands: string): RunningChild {
+    const shell = `setpriv --reuid=nobody --regid=nogroup --clear-groups bash -euc ${quoted(commands)}`;
+    const script =
+      `hostname ${this.#name}; install -d -o nobody ${this.home}; cd ${this.home}; exec ${shell}`;
+    return this.#hosts.run(`exec unshare --uts sh -c ${quoted(script)}`, this.#name);
+  }
+
+  async run(commands: string, code = 0): Promise<string> {
+    const child = this.start(commands);
+    equal(await child.ended(), code, `${commands}\n${child.stdout}`);
+    return child.stdout;
+  }
+
+  /** The command must fail with this one line, and change no file. */
+  async refuses(command: string, line: RegExp): Promise<string> {
+    const list = "find . ! -name 'snapshot*' ! -name history ! -type d -printf '%p %T@\\n'";
+    const before = await this.run(list), output = await this.run(command, 1);
+    match(output, line);
+    match(output, /^.*\n$/);
+    equal(await this.run(list), before);
+    return output;
+  }
+
+  async startAgent(command = "serf agent -config-dir=d"): Promise<RunningChild> {
+    const agent = this.start(command);
+    ok(await agent.until("Log data will now stream in"), agent.stdout);
+    return agent;
+  }
+
+  async untilAlive(count: number): Promise<void> {
+    await eventually(`${count} members are alive`, PATIENCE_MS, async () => {
+      return await this.run("serf members -status=alive | wc -l") === `${count}\n`;
+    });
+  }
+}
+
+function testInit(name: string, run: (one: Host, two: Host, three: Host) => Promise<void>): void {
+  Deno.test({
+    name: `e2e: init: ${name}`,
+    ignore: OURS === undefined || !CAN_SANDBOX,
+    fn: async () => {
+      await using sandbox = await Sandbox.create(OURS!);
+      const hosts = await BridgedHosts.create(sandbox, "192.168.7.254/24");
+      // The user may be unable to enter the directory of the executable.
+      await hosts.output("cp -L dist/serf /mnt/serf; ln -sf /mnt/serf /usr/local/bin/serf");
+      const add = async (number: number) => new Host(hosts, await hosts.add(`192.168.7.${number}/24`));
+      await run(await add(1), await add(2), await add(3));
+    },
+  });
+}
+
+function secretIn(output: string): string {
+  return /^serf1:.*(?=\n$)/m.exec(output)![0];
+}
+
+function join(secret: string, flags = ""): string {
+  return `echo ${quoted(secret)} | serf init -dir=d -join=- ${flags}`;
+}
+
+testInit("three hosts become a cluster with a label and a profile, in any order", async (one, two, three) => {
+  const first = await one.run("serf init -dir='my dir' -tag role=lb -label=shop -profile=local");
+  const secret = secretIn(first), start = (output: string) => /^Start the agent: (.*)/m.exec(output)![1]!;
+  equal(await one.run("cd 'my dir'; stat -c '%n %U %a' *"), "cluster.json nobody 644\nkeyring nobody 600\n");
+
+  const early = await two.run(join(secret, "-node=web -tag role=web"));
+  match(early, /^Warning: 192\.168\.7\.1:7946 refuses the connection\..*\nWarning: No member was reached/);
+  deepEqual(JSON.parse(await two.run("cat d/cluster.json")), {
+    node_name: "web",
+    tags: { role: "web" },
+    label: "shop",
+    profile: "local",
+    keyring_file: `${two.home}/d/keyring`,
+    retry_join: ["192.168.7.1:7946"],
+    snapshot_path: `${two.home}/d/snapshot`,
+    history_path: `${two.home}/d/history`,
+    rejoin_after_leave: true,
+  });
+  await two.startAgent(`cd /; ${start(early)}`);
+  await one.startAgent(`cd /; ${start(first)}`);
+
+  // The file has the whole output, as a script would save it.
+  const late = await three.run(`echo ${quoted(first)} >saved; serf init -dir=d -join=saved`);
+  match(late, /^The member at 192\.168\.7\.1:7946 accepts the key\.$/m);
+  await three.startAgent(start(late));
+  await three.untilAlive(3);
+  match(await three.run("serf members -tag role=lb; serf info"), /^host1 [^]*encrypted = true/);
+  const { addresses, ...rest } = decodeSecret(await three.run("serf init -print"));
+  deepEqual({ ...rest, addresses: ["192.168.7.1:7946"] }, decodeSecret(secret));
+  deepEqual([addresses[0], addresses.length], ["192.168.7.3:7946", 3]);
+});
+
+testInit("a second run changes nothing, and another key is refused", async (one, two) => {
+  const secret = secretIn(await one.run("serf init -dir=d -tag role=lb"));
+  const state = "stat -c '%n %i %z' d/*; cat d/*", before = await one.run(state);
+  for (const command of ["serf init -dir=d", "serf init -dir=d -tag role=lb", join(secret)]) {
+    match(await one.run(command), /^This host has (?:a|this) key in \S+\. Nothing was changed\.\n/);
+  }
+  match(await one.run("serf init -dir=d -tag role=db"), /^Warning: 'tags' was not changed/);
+  equal(await one.run(state), before);
+
+  const other = secretIn(await two.run("serf init -dir=d"));
+  await one.refuses(
+    join(other),
+    /^This host has another key in \S+keyring\. .* remove that file and \S+cluster\.json/,
+  );
+  await one.run(`rm d/cluster.json`);
+  await one.refuses(join(other), /keyring exists, but the configuration does not use it\. Move it away/);
+  await one.run(`rm d/keyring; ${join(other)}`);
+
+  await two.run(`rm d/*; echo '{"encrypt_key": "${decodeSecret(other).key}"}' >d/own.json`);
+  match(await two.run(join(other)), /^This host has this key in 'encrypt_key'/);
+  await two.refuses(join(secret), /^This host has another key in 'encrypt_key'/);
+  await two.run('echo \'{"log_level": "info"}\' >d/own.json');
+  await two.startAgent(`serf agent -config-dir=d -encrypt=${decodeSecret(other).key}`);
+  match(await two.run(join(other)), /^This host has this key in the agent at 127\.0\.0\.1:7373/);
+  await two.refuses(join(secret), /^This host has another key in the agent/);
+});
+
+testInit("a secret that is damaged or in the wrong place is refused, and not shown", async (one, two) => {
+  const secret = secretIn(await one.run("serf init -dir=d")), body = secret.split(":")[1]!;
+  const cases: readonly (readonly [string, RegExp])[] = [
+    [join(secret.slice(0, 60)), /^The secret is incomplete or damaged/],
+    [join(secret.replace(":W", ":X")), /^The secret is incomplete or damaged/],
+    [join(secret.slice(3)), /^The input has no secret/],
+    [join(decodeSecret(secret).key), /^The input has no secret/],
+    ["serf init -dir=d -join=- </dev/null", /^The input has no secret/],
+    [`serf init -dir=d -join=${secret}`, /^Every user of this host can see a secret in an argument/],
+    [`serf init -dir=d -join=- ${secret}`, /^Every user of this host can see a secret in an argument/],
+    [`serf init -dir=d -join=${body}`, /^Error reading the secret: open <hidden>: no such file/],
+    ["serf init -dir=d -join=192.168.7.1", /^Error reading the secret: .* -join=- and paste the secret/],
+    ["serf init -dir=d -join=", /^-join has no value/],
+    ["serf init -dir=d join", /^'serf init' has only flags/],
+    [join(secret, "-label=x"), /^-label does not go with -join/],
+    ["serf init -dir=d -print", /^-dir does not go with -print/],
+  ];
+  for (const [command, line] of cases) {
+    ok(!(await two.refuses(command, line)).includes(body.slice(8, 24)), command);
+  }
+  equal(await two.run("ls"), "");
+});
+
+testInit("after a change of the key, only the newly printed secret works", async (one, two) => {
+  const old = secretIn(await one.run("serf init -dir=d"));
+  await one.startAgent();
+  await one.run(`serf keygen >new; serf keys -install=- <new; serf keys -use=- <new`);
+  await one.run(`echo ${decodeSecret(old).key} | serf keys -remove=-`);
+  await two.refuses(join(old), /^The agent at 192\.168\.7\.1:7946 has another key, .* 'serf init -print'/);
+
+  const printed = decodeSecret(await one.run("serf init -print"));
+  equal(`${printed.key}\n`, await one.run("cat new"));
+  const mislabelled = await two.run(`${join(encodeSecret({ ...printed, label: "old" }))}; rm -r d`);
+  match(mislabelled, /^Warning: 192\.168\.7\.1:7946 has closed the connection\. Compare its 'label'/);
+  const addresses = ["192.168.9.9:7946", ...printed.addresses];
+  const partly = await two.run(join(encodeSecret({ ...printed, addresses })));
+  match(partly, /accepts the key\.\nWarning: 192\.168\.9\.9:7946 does not answer\./);
+  ok(!partly.includes("No member"), partly);
+});
+
+testInit("only those who may list the keys get the secret", async (one, two) => {
+  await one.run(`mkdir d; umask 077; echo '{"write_tokens": {"ci": "w"}, "rpc_auth": "a"}' >d/tokens.json`);
+  const output = await one.run("serf init -dir=d");
+  ok(!output.includes("Warning"), output);
+  await one.startAgent();
+  match(await one.run("serf init -print", 1), /Authentication required/);
+  match(await one.run("SERF_RPC_AUTH=w serf init -print", 1), /needs a token with the role admin/);
+  equal(await one.run("SERF_RPC_AUTH=a serf init -print"), `${secretIn(output)}\n`);
+
+  const [, socket] = /^Warning: Every user .* 'rpc_addr' to (\S+)$/m.exec(await two.run("serf init -dir=d"))!;
+  const closed = await two.run(`rm d/*; echo '{"rpc_addr": "${socket}"}' >d/rpc.json; serf init -dir=d`);
+  ok(!closed.includes("Warning"), closed);
+});
+
+testInit("a host in a cluster without a key is refused until it gives that up", async (one, two) => {
+  await one.startAgent("serf agent");
+  await one.refuses("serf init -print", /^Error getting the secret: the agent runs without a key/);
+  await two.run(`mkdir d; echo '{"retry_join": ["192.168.7.1"]}' >d/own.json`);
+  await two.refuses("serf init -dir=d", /in a cluster without a key: its configuration has 'retry_join'\./);
+
+  await two.run(`echo '{"snapshot_path": "${two.home}/snapshot", "rejoin_after_leave": true}' >d/own.json`);
+  const agent = await two.startAgent("serf agent -config-dir=d -join=192.168.7.1");
+  await two.refuses("serf init -dir=d", /in a cluster without a key: the agent at \S+ has other members\./);
+  await two.run("serf leave");
+  await agent.ended();
+  await two.refuses("serf init -dir=d", /in a cluster without a key: \S+snapshot has other members\./);
+  await two.run("rm snapshot; serf init -dir=d");
+  equal(JSON.parse(await two.run("cat d/cluster.json")).snapshot_path, undefined, "it keeps its own path");
+});
+
+testInit("the whole configuration is checked before anything is written", async (one, two) => {
+  const unwritten = /\nThe agent would not start, so nothing was written\n$/;
+  for (const flags of [`-tag big=${"x".repeat(600)}`, "-profile=fast", "-advertise=192.168.7.1:x"]) {
+    match(await one.run(`serf init -dir=d ${flags}`, 1), unwritten);
+  }
+  await one.refuses("serf init -dir=d -advertise=0.0.0.0", /Other members cannot reach 0\.0\.0\.0/);
+  await one.refuses("serf init -dir=/usr/local/d", /permission denied\. Give -dir a directory of your own/);
+  equal(await one.run("ls"), "");
+  await one.run(`mkdir d; echo '{"tags_file": "tags"}' >d/own.json`);
+  match(await one.run("serf init -dir=d -tag a=b", 1), unwritten);
+  await one.run(`echo '{"log_levl": "info"}' >d/own.json`);
+  match(await one.run("serf init -dir=d", 1), /own\.json.*log_levl/s);
+  await one.run(`echo '{"label": "mine"}' >d/own.json`);
+  await one.refuses(join(secretIn(await two.run("serf init -dir=d"))), /has another value for 'label'/);
+
+  // This handler is valid only together with the new snapshot.
+  await one.run(
+    `echo '{"label": "mine", "event_handlers": [{"command": "true", "retained": true}]}' >d/own.json`,
+  );
+  equal(decodeSecret(await one.run("serf init -dir=d")).label, "mine");
+});
+
+testInit("a host with several addresses says which one it has chosen", async (one, two) => {
+  for (const host of [one, two]) {
+    await host.asRoot(`ip route add default via 192.168.7.254
+      ip link add docker0 type bridge; ip link set docker0 up; ip address add 172.17.0.1/16 dev docker0`);
+  }
+  const output = await one.run("serf init -dir=d");
+  match(output, /This host is 192\.168\.7\.1\.\nIt also has 172\.17\.0\.1 \(docker0\)\. .* set 'advertise'/);
+  const chosen = await two.run("serf init -dir=d -advertise=172.17.0.1:8000");
+  match(chosen, /This host is 172\.17\.0\.1\.\nStart the agent/);
+  deepEqual(decodeSecret(chosen).addresses, ["172.17.0.1:8000"]);
+
+  await one.asRoot(
+    "ip link delete docker0; ip address flush dev eth0; ip address add 203.0.113.5/24 dev eth0",
+  );
+  await one.refuses("serf init -dir=public", /use -advertise=203\.0\.113\.5/);
+});

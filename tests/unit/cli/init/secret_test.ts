@@ -1,0 +1,39 @@
+import type { Invitation } from "../../../../lib/agent/invitation.ts";
+import { decodeSecret, encodeSecret } from "../../../../lib/cli/init/secret.ts";
+import { deepEqual, equal, throws } from "../../../support/assert.ts";
+
+const INVITATION: Invitation = {
+  key: "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=",
+  profile: "wan",
+  label: 'Z\u00fcrich "1"',
+  addresses: ["10.0.0.1:7946", "[fd00::2]:8000"],
+};
+/** People keep secrets in their scripts, so later versions must read this text. */
+const SECRET =
+  "serf1:WyJBQUVDQXdRRkJnY0lDUW9MREEwT0R4QVJFaE1VRlJZWEdCa2FHeHdkSGg4PSIsIndhbiIsIlrDvHJpY2ggXCIxXCIiLCIxMC4wLjAuMTo3OTQ2IiwiW2ZkMDA6OjJdOjgwMDAiXQ==:605f8cdc";
+
+Deno.test("a secret has the key, the profile, the label and the addresses", () => {
+  equal(encodeSecret(INVITATION), SECRET);
+  deepEqual(decodeSecret(SECRET), INVITATION);
+});
+
+Deno.test("a secret can have quotes, other text and line breaks", () => {
+  const wrapped = SECRET.replace(/.{40}/g, "$&\r\n  ");
+  for (const text of [` ${SECRET}\r`, `"${SECRET}"`, `Paste this:\n${SECRET}\nadded later\n`, wrapped]) {
+    deepEqual(decodeSecret(text), INVITATION, text);
+  }
+});
+
+Deno.test("each cut, each lost character and each changed one is noticed", () => {
+  for (let at = 0; at < SECRET.length; at++) {
+    const before = SECRET.slice(0, at), after = SECRET.slice(at + 1), other = SECRET[at] === "2" ? "3" : "2";
+    for (const text of [before, after, before + after, before + other + after]) {
+      throws(() => decodeSecret(text), { name: "CommandFailure" }, text);
+    }
+  }
+});
+
+Deno.test("a secret without an address, and one of a later version, are refused", () => {
+  throws(() => decodeSecret(encodeSecret({ ...INVITATION, addresses: [] })), /incomplete or damaged/);
+  throws(() => decodeSecret(SECRET.replace("serf1", "serf2")), /later version/);
+});

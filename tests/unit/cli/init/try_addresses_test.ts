@@ -1,0 +1,31 @@
+/** What is no agent. tests/e2e/init_test.ts tries the addresses of real agents. */
+import { FAULTS, tryAddresses } from "../../../../lib/cli/init/try_addresses.ts";
+import type { StreamConnection } from "../../../../lib/platform/platform.ts";
+import { deepEqual } from "../../../support/assert.ts";
+import { FakePlatform, inTime } from "../../agent/fake_platform.ts";
+
+const INVITATION = {
+  key: "MDEyMzQ1Njc4OWFiY2RlZg==",
+  profile: "lan",
+  label: "",
+  addresses: ["127.0.0.1:7946"],
+};
+
+/** @returns the fault, and whether the connection was closed. */
+async function tryServer(read: StreamConnection["read"]): Promise<[string | undefined, boolean]> {
+  const platform = new FakePlatform();
+  let isClosed = false;
+  const connection = { read, write: () => 0, close: () => void (isClosed = true) };
+  platform.dialStream = () => Promise.resolve(connection as unknown as StreamConnection);
+  const [trial] = await inTime(platform, tryAddresses(INVITATION, platform));
+  return [trial!.fault, isClosed];
+}
+
+Deno.test("tryAddresses() does not wait for ever for a server that says nothing", async () => {
+  deepEqual(await tryServer(() => new Promise(() => {})), [FAULTS.silent, true]);
+});
+
+Deno.test("tryAddresses() does not take another program for an agent with another key", async () => {
+  const greeting = new TextEncoder().encode("SSH-2.0-OpenSSH_9.2\r\n");
+  deepEqual(await tryServer(() => Promise.resolve(greeting)), [FAULTS.noAgent, true]);
+});
