@@ -7,7 +7,7 @@
  */
 import { eventually } from "../../lab/agents.ts";
 import { OURS } from "../../lab/binaries.ts";
-import { type CodeBlock, codeBlocks, DOCUMENTS, readDocument } from "../support/documents.ts";
+import { type CodeBlock, codeBlocks, DOCUMENTS, prints, readDocument } from "../support/documents.ts";
 import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
 import { ok } from "../support/assert.ts";
 
@@ -110,16 +110,4 @@ async function faultOf(block: CodeBlock, sandbox: Sandbox): Promise<string | und
 function configured(json: string): string {
   return `cat > configuration.json <<'END'\n${json}END
 serf agent -config-file=configuration.json -bind=127.0.0.1:0 -rpc-addr=127.0.0.1:0`;
-}
-
-/** True if `printed` has every line of `expected`, in any order. `...` matches any text. */
-function prints(printed: string, expected: string): boolean {
-  const lines = printed.split("\n").map((line) => line.trimEnd());
-  return expected.trimEnd().split("\n").every((line) => {
-    const parts = line.trimEnd().split("...").map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, "\\$&"));
-    const pattern = new RegExp(`^${parts.join(".*")}$`);
-    const index = lines.findIndex((candidate) => pattern.test(candidate));
-    if (index >= 0) lines.splice(index, 1);
-    return index >= 0;
-  });
 }

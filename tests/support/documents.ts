@@ -36,3 +36,15 @@ export function codeBlocks(markdown: string): CodeBlock[] {
     return { line: before.split("\n").length, chapter, language: language!, text: text!, notRun, output };
   });
 }
+
+/** True if `printed` has every line of `expected`, in any order. `...` matches any text. */
+export function prints(printed: string, expected: string): boolean {
+  const lines = printed.split("\n").map((line) => line.trimEnd());
+  return expected.trimEnd().split("\n").every((line) => {
+    const parts = line.trimEnd().split("...").map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, "\\$&"));
+    const pattern = new RegExp(`^${parts.join(".*")}$`);
+    const index = lines.findIndex((candidate) => pattern.test(candidate));
+    if (index >= 0) lines.splice(index, 1);
+    return index >= 0;
+  });
+}
