@@ -47,7 +47,7 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
       "runs at every event.",
     read(value) {
       check(Array.isArray(value) && value.length > 0, 'an array of events, such as ["member-join"]');
-      return { filters: value.map(filterOf) };
+      return { filters: value.flatMap(filtersOf) };
     },
   },
   tags: {
@@ -156,7 +156,14 @@ export function findHandlerSlip(spec: HandlerSpec): string | undefined {
   if (/\s(?:,|$|-|\S*\/)|(?:^|[,:])\s/.test(filters)) {
     return `the filter '${filters}' has a space, so it matches only events with a space in their name`;
   }
-  return undefined;
+  return findListInName(parseEventFilters(filters) ?? []);
+}
+
+/** Finds several events that count as one name, such as `user:deploy,stop` or `user:deploy;user:stop`. */
+function findListInName(filters: readonly EventFilter[]): string | undefined {
+  const list = filters.find(({ name }) => /[,|]|[\s;](?:user:|query:|member-)/.test(name));
+  return list &&
+    `'${list.name}' counts as the name of one event. For several, write user:a,user:b without spaces`;
 }
 
 /** Finds an empty command, and an event or a tag that begins or ends with a space: nearly always a slip. */
@@ -165,7 +172,7 @@ function findObjectSlip({ script, filters, tags }: EventHandler): string | undef
   const words = [...filters.map(({ name }) => name), ...[...tags].flat()];
   const word = words.find((each) => each !== each.trim());
   return word === undefined
-    ? undefined
+    ? findListInName(filters)
     : `the event or tag '${word}' of a handler begins or ends with a space. Remove the space`;
 }
 
@@ -180,12 +187,14 @@ function parseObject(spec: JsonObject): EventHandler {
   return handler;
 }
 
-function filterOf(value: unknown): EventFilter {
-  const filter = parseEventFilter(String(value));
-  if (filter === undefined) {
-    throw new ConfigError(`has the ${unknownText("event", String(value), EVENT_KINDS)}`);
-  }
-  return filter;
+/** One text can have several filters, as in a handler that is a string. Other commas belong to the name of an event. */
+function filtersOf(value: unknown): EventFilter[] {
+  const text = String(value), filters = text === "" ? undefined : parseEventFilters(text);
+  if (filters !== undefined) return filters;
+  const filter = parseEventFilter(text);
+  if (filter !== undefined) return [filter];
+  const unknown = text.split(",").find((part) => parseEventFilter(part) === undefined)!;
+  throw new ConfigError(`has the ${unknownText("event", unknown, EVENT_KINDS)}`);
 }
 
 /** Converts a duration such as "30s" to milliseconds. */

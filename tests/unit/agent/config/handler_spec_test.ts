@@ -119,3 +119,27 @@ Deno.test("findHandlerSlip() finds a space at the start or end of an event or a 
   equal(slip({ command: " " }), "an empty event handler has no effect");
   equal(slip({ events: ["user:my event"], tags: { role: "web" } }), undefined);
 });
+
+Deno.test("one text in 'events' can have several filters, as a handler that is a string", () => {
+  const filters = (...events: string[]) => parseEventHandler({ command: "x", events }).filters;
+  for (const text of ["user:deploy,user:stop", "member-join,member-leave", "query:load,user"]) {
+    deepEqual(filters(text), parseEventHandler(`${text}=x`).filters, text);
+    deepEqual(filters(text), filters(...text.split(",")), text);
+    equal(findHandlerSlip({ command: "x", events: [text] }), undefined);
+  }
+  deepEqual(filters("user:a,b"), [{ kind: "user", name: "a,b" }]);
+  throws(() => filters("member-join,member-leaf"), /'member-leaf'\. Did you mean 'member-leave'/);
+  throws(() => filters(""), /unknown event/);
+});
+
+Deno.test("findHandlerSlip() finds a list of events that counts as one name", () => {
+  const text = (name: string) =>
+    `'${name}' counts as the name of one event. For several, write user:a,user:b without spaces`;
+  for (const name of ["a,b", "a, user:b", "a,user:b,"]) {
+    equal(findHandlerSlip({ command: "x", events: [`user:${name}`] }), text(name));
+  }
+  for (const name of ["a user:b", "a;query:b", "a|b", "a member-join"]) {
+    equal(findHandlerSlip({ command: "x", events: [`user:${name}`] }), text(name));
+    equal(findHandlerSlip(`user:${name}=x`), text(name));
+  }
+});
