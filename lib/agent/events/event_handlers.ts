@@ -72,6 +72,8 @@ export class EventHandlers {
   readonly #held = new Map<UserEvent, SavedEvent>();
   // One entry for each handler in the configuration.
   #handlers: readonly EventHandler[];
+  /** The names of their scripts. */
+  #names: ReadonlyMap<string, string>;
   #stats: Readonly<Record<string, string>> | undefined;
   // One entry for each script with runs that have not ended.
   readonly #queues = new Map<string, ScriptQueue>();
@@ -92,6 +94,7 @@ export class EventHandlers {
   ) {
     this.#metrics = metrics;
     this.#handlers = handlers;
+    this.#names = nameScripts(handlers.map(({ script }) => script));
     this.#cluster = cluster;
     this.#platform = platform;
     this.#runLines = new LogLimiter(platform.clock, logger, RUN_LINES_BURST, RUN_LINES_PER_SECOND);
@@ -101,7 +104,7 @@ export class EventHandlers {
     this.dropped = new DroppedRuns(platform.clock, logger, metrics);
   }
 
-  /** Called when a handler has failed. @param command the name of its command without arguments. */
+  /** Called when a handler has failed. @param command its name, as in {@linkcode names}. */
   onFailure: (command: string, failure: string) => void = () => {};
 
   get configured(): readonly EventHandler[] {
@@ -172,7 +175,8 @@ export class EventHandlers {
     this.#held.delete(event);
     const [handler] = isHeld ? handlersFor(event, this.#handlers) : [];
     if (handler === undefined) return;
-    this.#held.set(event, this.#saved.add(event, this.#senderOf(event), handler.script, true));
+    const { script } = handler;
+    this.#held.set(event, this.#saved.add(event, this.#senderOf(event), script, this.#nameOf(script), true));
   }
 
   /** Runs each script once for each of its filters that matches the event. Does not wait for the scripts. */
@@ -190,7 +194,7 @@ export class EventHandlers {
       if (share === undefined) continue;
       if (share.type === "query") share.claim();
       const saved = share.type === "user"
-        ? this.#saved?.add(share, this.#senderOf(share), script)
+        ? this.#saved?.add(share, this.#senderOf(share), script, this.#nameOf(script))
         : undefined;
       this.#enqueue({ ...run, event: share, saved });
     }
@@ -214,9 +218,11 @@ export class EventHandlers {
    */
   replace(handlers: readonly EventHandler[]): void {
     this.#handlers = handlers;
+    this.#names = nameScripts(handlers.map(({ script }) => script));
     this.#stats = undefined;
     const isRemoved = (script: string) => !handlers.some((handler) => handler.script === script);
     for (const [script, queue] of this.#queues) {
+      queue.name = this.#nameOf(script);
       queue.undoStarts();
       if (isRemoved(script)) queue.takeAll().forEach((run) => this.#drop(run, "removed"));
       for (const run of queue.waiting) {
@@ -232,14 +238,13 @@ export class EventHandlers {
 
   /** Returns the names of all configured scripts, as {@linkcode reports} has them. */
   names(): string[] {
-    return [...nameScripts(this.#handlers.map(({ script }) => script)).values()];
+    return [...this.#names.values()];
   }
 
   /** Returns statistics about each configured script that has run at least once. */
   reports(): HandlerReport[] {
-    const names = nameScripts(this.#handlers.map(({ script }) => script));
     return Array.from(this.#histories, ([script, history]) => {
-      return history.report(names.get(script)!, this.#queues.get(script)?.waiting.length ?? 0);
+      return history.report(this.#nameOf(script), this.#queues.get(script)?.waiting.length ?? 0);
     });
   }
 
@@ -295,8 +300,12 @@ export class EventHandlers {
     return Object.fromEntries(Array.from(scripts, ([key, texts]) => [key, texts.join(", ")]));
   }
 
+  #nameOf(script: string): string {
+    return this.#names.get(script) ?? this.#queues.get(script)?.name ?? commandOf(script);
+  }
+
   #queueOf(script: string): ScriptQueue {
-    const queue = this.#queues.get(script) ?? new ScriptQueue();
+    const queue = this.#queues.get(script) ?? new ScriptQueue(this.#nameOf(script));
     this.#queues.set(script, queue);
     return queue;
   }
@@ -316,7 +325,7 @@ export class EventHandlers {
     watcher?.onEnd({ failure: DROP_TEXTS[cause], lines: () => [] });
     releaseQuery(event);
     if (saved !== undefined) this.#saved?.remove(saved);
-    this.dropped.add(commandOf(handler.script), saved?.sender || this.#senderOf(event), cause);
+    this.dropped.add(this.#nameOf(handler.script), saved?.sender || this.#senderOf(event), cause);
   }
 
   #senderOf(event: SerfEvent): string {
@@ -324,11 +333,10 @@ export class EventHandlers {
     return event.type === "user" && event.id !== undefined ? this.#eventLog.senderOf(event.id.log) : "";
   }
 
-  #logWaiting({ waiting }: ScriptQueue, what: string): void {
+  #logWaiting({ name, waiting }: ScriptQueue, what: string): void {
     const count = waiting.filter(({ saved }) => saved !== undefined).length;
     if (count === 0) return;
-    const command = commandOf(waiting[0]!.handler.script);
-    this.#logger.log(LogLevel.info, `agent: User events that wait for '${command}', ${what}: ${count}`);
+    this.#logger.log(LogLevel.info, `agent: User events that wait for '${name}', ${what}: ${count}`);
   }
 
   /** Starts the script for waiting events, oldest first, until `parallel` processes of the script are running. */
@@ -345,7 +353,7 @@ export class EventHandlers {
       if (this.#saved === undefined || run.event.type !== "user") this.#launch(run, queue);
       else {
         queue.starting.push(start);
-        start.undo = this.#saved.begin(run.saved, commandOf(run.handler.script), () => {
+        start.undo = this.#saved.begin(run.saved, queue.name, () => {
           // The disk can refuse a later write before it answers an earlier one. The runs keep their order.
           const ready = queue.starting.splice(0, queue.starting.indexOf(start) + 1);
           for (const each of ready) this.#launch(each.run, queue);
@@ -377,7 +385,7 @@ export class EventHandlers {
     void answered.then(() => releaseQuery(event));
     queue.running--;
     this.#metrics.sample(`agent.invoke.${script}`, history.onEnd(start, failure, lastLine));
-    if (failure !== "") this.onFailure(commandOf(script), failure);
+    if (failure !== "") this.onFailure(queue.name, failure);
     watcher?.onEnd({
       failure: failure && explainFailure(failure, output.bytes(), script),
       lines: () => lastLinesOf(output.bytes(), script, LINES_MAX),

@@ -13,7 +13,6 @@ import {
   hashScript,
   type SavedEvent,
 } from "./saved_records.ts";
-import { commandOf } from "./script_names.ts";
 
 /** The maximum time for which a run waits until its start is on the disk. */
 const START_MS = 5_000;
@@ -67,9 +66,12 @@ export class SavedEvents {
     return decodeRecords(this.#journal.discarded).waiting;
   }
 
-  /** Call this method during the delivery of the event, so that the record reaches the disk with the event's position. */
-  add(event: UserEvent, sender: string, text: string, isHeld = false): SavedEvent {
-    const script = { hash: hashScript(text), command: commandOf(text) };
+  /**
+   * Call this method during the delivery of the event, so that the record reaches the disk with the event's position.
+   * @param command the name of the script `text`.
+   */
+  add(event: UserEvent, sender: string, text: string, command: string, isHeld = false): SavedEvent {
+    const script = { hash: hashScript(text), command };
     const saved = { key: ++this.#lastKey, event, sender, script, isHeld };
     this.#keep(saved);
     return saved;

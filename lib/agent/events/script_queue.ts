@@ -39,6 +39,8 @@ export interface ScriptRun {
 }
 
 export class ScriptQueue {
+  /** The name of the script in reports. It outlasts the removal of the handler, as the last runs do. */
+  name: string;
   /** The number of running processes. */
   running = 0;
   /** The runs that wait until their start is on the disk, oldest first. At most `parallel` entries. */
@@ -48,6 +50,10 @@ export class ScriptQueue {
   // The owner bounds the bytes of all queues together.
   readonly #waiting: ScriptRun[] = [];
   #bytes = 0;
+
+  constructor(name: string) {
+    this.name = name;
+  }
 
   /** Oldest first. */
   get waiting(): readonly ScriptRun[] {

@@ -131,6 +131,13 @@ for (const end of ["stop", "kill", "leave"] as const) {
   });
 }
 
+Deno.test("a saved event keeps the name of its handler, which another configuration does not have", async () => {
+  const first = await Life.start(["user:other=sh good", "user:deploy=sh bad"]);
+  await first.send(numbers(2));
+  const second = await Life.start(["user:other=sh good"], first.stop());
+  equal(second.logged(/Dropped 1 run of 'sh #2'/).length, 1);
+});
+
 Deno.test("a run starts when its start would survive a power failure", async () => {
   const life = await Life.start(X);
   await life.send(["0", "1", "2"]);
