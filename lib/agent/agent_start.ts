@@ -118,7 +118,11 @@ function loadFiles(
   let tags = config.tags, keys = config.encryptKey === undefined ? [] : [config.encryptKey];
   if (config.tagsFile !== "") {
     if (tags.size > 0) throw new Error("Tags config not allowed while using tag files");
-    const restored = readTagsFile(config.tagsFile, platform.files);
+    const restored = readTagsFile(
+      config.tagsFile,
+      platform.files,
+      (text) => logger.log(LogLevel.warn, `agent: ${text}`),
+    );
     if (restored !== undefined) {
       tags = restored;
       logger.log(LogLevel.info, `agent: Restored ${tags.size} tag(s) from ${config.tagsFile}`);

@@ -6,14 +6,25 @@ import { TAGS_TOO_LONG_TEXT } from "../serf/options.ts";
 import { META_BYTES_MAX } from "../memberlist/state/node_state.ts";
 import { encodeTags } from "../serf/members/tags.ts";
 import { decodeWholeText, failUnmarshal } from "../base/go_json.ts";
+import { findForeignEncoding } from "./config/foreign_encoding.ts";
 import { readJsonFile, writeJsonFile } from "./json_file.ts";
 
 /**
  * Returns the tags in the file; undefined if the file does not exist yet.
+ * @param warn called if the file is not in UTF-8.
  * @throws {Error} `Failed to read tags file: ...`, `Failed to decode tags file: ...`.
  */
-export function readTagsFile(path: string, files: Files): Map<string, string> | undefined {
-  return exists(path, files) ? readJsonFile("tags", path, files, decodeTags) : undefined;
+export function readTagsFile(
+  path: string,
+  files: Files,
+  warn?: (text: string) => void,
+): Map<string, string> | undefined {
+  if (!exists(path, files)) return undefined;
+  return readJsonFile("tags", path, files, (json) => {
+    const foreign = findForeignEncoding(json);
+    if (foreign !== undefined) warn?.(`${path}:${foreign.line}: ${foreign.text}`);
+    return decodeTags(json);
+  });
 }
 
 /** Replaces the tags file. @throws {Error} `Failed to write tags file: ...`. */

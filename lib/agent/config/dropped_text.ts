@@ -1,11 +1,12 @@
 /**
  * Finds the parts of a configuration file that an agent does not use, although the file is valid for HashiCorp's agent:
- * the text after the first JSON value, all but the last value of a repeated key, an empty key or token, and numbers
- * that count as other numbers.
+ * the text after the first JSON value, all but the last value of a repeated key, an empty key or token, numbers that
+ * count as other numbers, and characters in another encoding.
  */
 import type { AgentOption } from "./agent_option.ts";
 import type { OptionField } from "./agent_options.ts";
 import { OPTION_ENTRIES } from "./config_layer.ts";
+import { findForeignEncoding } from "./foreign_encoding.ts";
 import { KeyLines } from "./key_lines.ts";
 import { findNumberSlip } from "./number_slips.ts";
 
@@ -56,6 +57,8 @@ export function findDroppedText(json: string, lines: KeyLines = new KeyLines(jso
     const text = findNumberSlip(key, value);
     if (text !== undefined) dropped.push({ line, key, text, isFault: false });
   }
+  const foreign = findForeignEncoding(json.slice(0, lines.end));
+  if (foreign !== undefined) dropped.push({ ...foreign, isFault: false });
   const rest = json.slice(lines.end);
   if (rest.trim() === "") return dropped;
   const offset = lines.end + rest.search(/\S/), before = json.slice(0, offset).split("\n");

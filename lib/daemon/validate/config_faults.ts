@@ -8,6 +8,7 @@ import { ConfigError, ConfigFileError } from "../../agent/config/config_error.ts
 import { readConfigFiles } from "../../agent/config/config_file.ts";
 import { DEFAULTS, mergeLayers } from "../../agent/config/config_layer.ts";
 import { checkValues } from "../../agent/config/config_validate.ts";
+import { readTagsFile } from "../../agent/tags_file.ts";
 import { adviceOn } from "./advice.ts";
 import { findCheckWarnings } from "./check_warnings.ts";
 import { findCommandFaults } from "./command_faults.ts";
@@ -110,6 +111,7 @@ function warningsAbout(
     isRollback ? findRollbackFault(setting, settings) : undefined,
     findNoEffect(setting, settings),
   ];
+  if (field === "tagsFile") attempt(() => readTagsFile(`${value}`, files, (text) => texts.push(text)));
   return texts.flatMap((text) => text === undefined ? [] : { file, line, key, text, isWarning: true });
 }
 

@@ -2,6 +2,7 @@
 
 /** The ends of Go's error texts after `invalid character `, with the advice. The first match counts. */
 const ADVICE: readonly (readonly [fault: RegExp, advice: string])[] = [
+  [/^'\\x00' looking for beginning /, "The file seems to be in UTF-16. Save it as UTF-8"],
   [/^'\/' looking for beginning of value$/, "Write a text in double quotes. JSON has no comments"],
   [
     /^'[TF]' looking for beginning of value$| in literal (?:true|false) /,
