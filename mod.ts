@@ -6,6 +6,7 @@
 export type {
   Answer,
   CallOptions,
+  CallOptionsOrIndex,
   Cluster,
   ClusterEvent,
   ExtendedCluster,

@@ -12,6 +12,7 @@ import { Calls } from "./calls.ts";
 import type {
   Answer,
   CallOptions,
+  CallOptionsOrIndex,
   ClusterEvent,
   ExtendedCluster,
   MemberInfo,
@@ -155,7 +156,7 @@ export class Client implements ExtendedCluster, RetainingCluster {
     });
   }
 
-  async emit(name: string, payload?: string | Uint8Array, options?: CallOptions): Promise<void> {
+  async emit(name: string, payload?: string | Uint8Array, options?: CallOptionsOrIndex): Promise<void> {
     checkName(name);
     const event = { name, payload: keptPayload(payload), coalesce: false };
     const advice = `The option "user_event_size_limit" of the agent allows up to ${USER_EVENT_BYTES_LIMIT}`;
@@ -217,7 +218,7 @@ export class Client implements ExtendedCluster, RetainingCluster {
    * Replaces all tags of the agent, except those of its checks. After a restart, it has those of its configuration
    * again, unless it has a `tags_file`.
    */
-  async setTags(tags: Readonly<Record<string, string>>, options?: CallOptions): Promise<void> {
+  async setTags(tags: Readonly<Record<string, string>>, options?: CallOptionsOrIndex): Promise<void> {
     const set = toTags(tags);
     // This call can read the agent's tags before an earlier call has set its own.
     const unread = [...this.#settingTags].flatMap((earlier) => [...earlier.keys()]);

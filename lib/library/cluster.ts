@@ -33,6 +33,19 @@ export interface CallOptions {
 }
 
 /**
+ * {@linkcode CallOptions}, or the index that `map` and `forEach` pass to their callback, which is ignored.
+ *
+ * @example
+ * ```ts
+ * import type { Member } from "serf-agent";
+ *
+ * const joinAll = (member: Member, lists: string[][]) => Promise.all(lists.map(member.join.bind(member)));
+ * ```
+ */
+// With overloads instead, a fake such as `{ setTags: async (tags, options) => {} }` would not compile.
+export type CallOptionsOrIndex = CallOptions | number & CallOptions;
+
+/**
  * A member, as the list of members shows it.
  *
  * @example
@@ -239,7 +252,7 @@ export interface Cluster {
    * @param payload at most 470 bytes together with the name. The option `messageBytesMax` of a `Member` and
    * `user_event_size_limit` of an agent allow up to 9 170.
    */
-  emit(name: string, payload?: string | Uint8Array, options?: CallOptions): Promise<void>;
+  emit(name: string, payload?: string | Uint8Array, options?: CallOptionsOrIndex): Promise<void>;
   /**
    * Asks all members. The loop ends when all have answered, or when the time is over. With HashiCorp's agents in the
    * cluster, it can take the whole time. In a burst, queries and requests wait for their turn.
@@ -256,7 +269,7 @@ export interface Cluster {
     answer: (question: Question) => Reply | Promise<Reply>,
   ): () => void;
   /** Replaces all tags of this member. */
-  setTags(tags: Readonly<Record<string, string>>, options?: CallOptions): Promise<void>;
+  setTags(tags: Readonly<Record<string, string>>, options?: CallOptionsOrIndex): Promise<void>;
   /** Ends all streams, and frees all resources. Idempotent. */
   close(): void;
 }

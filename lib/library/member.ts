@@ -19,6 +19,7 @@ import { type Call, Calls, type Results } from "./calls.ts";
 import type {
   Answer,
   CallOptions,
+  CallOptionsOrIndex,
   ClusterEvent,
   ExtendedCluster,
   MemberInfo,
@@ -194,7 +195,7 @@ export class Member implements ExtendedCluster, RetainingCluster {
     return this.#streams.open(signalOf(options));
   }
 
-  emit(name: string, payload?: string | Uint8Array, options?: CallOptions): Promise<void> {
+  emit(name: string, payload?: string | Uint8Array, options?: CallOptionsOrIndex): Promise<void> {
     return this.#call(options, async () => {
       checkName(name);
       const bytes = optionalPayload(payload);
@@ -256,7 +257,7 @@ export class Member implements ExtendedCluster, RetainingCluster {
     return () => void remove();
   }
 
-  setTags(tags: Readonly<Record<string, string>>, options?: CallOptions): Promise<void> {
+  setTags(tags: Readonly<Record<string, string>>, options?: CallOptionsOrIndex): Promise<void> {
     return this.#call(options, () => finished((done) => this.#serf.setTags(toTags(tags), done)));
   }
 
@@ -282,7 +283,7 @@ export class Member implements ExtendedCluster, RetainingCluster {
    * Joins the cluster of the members at these addresses, see {@linkcode MemberOptions.join}. Tries once.
    * @throws {Error} if none of them answers.
    */
-  join(addresses: readonly string[], options?: CallOptions): Promise<void> {
+  join(addresses: readonly string[], options?: CallOptionsOrIndex): Promise<void> {
     return this.#call(options, () =>
       this.#joins.join(toAddresses(addresses)).catch((error) => {
         throw this.#end ?? new SerfError("SERF_JOIN_FAILED", errorText(error), { cause: error.cause });

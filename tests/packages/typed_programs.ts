@@ -13,6 +13,9 @@ export async function first(member: Member): Promise<ClusterEvent["type"] | unde
   await member.emit("x", 1);
   return undefined;
 }
+export const fake: Pick<Member, "setTags"> = { setTags: async (_, options) => void options?.signal };
+// @ts-expect-error: a signal belongs into an object
+export const bare = (member: Member, signal: { aborted: boolean }) => member.join([], signal);
 `;
 
 /** A program and its fake cluster, written for the released commit 783bbd45. Do not adapt it to later types. */
@@ -62,8 +65,16 @@ async function first(cluster: Cluster): Promise<string | undefined> {
 const log: Log = (_level: "info" | "warn" | "error", _text: string) => {};
 export const real = async (): Promise<Cluster[]> => [await Member.start({ log }), await Client.connect({})];
 
+export const asCallbacks = (member: Member, client: Client, cluster: Cluster, tags: { a: string }[]) => [
+  [["10.0.0.1"]].map(member.join.bind(member)),
+  tags.map(member.setTags.bind(member)), ["a"].map(member.emit.bind(member, "x")),
+  tags.map(client.setTags.bind(client)), ["a"].map(client.emit.bind(client, "x")),
+  tags.map(cluster.setTags.bind(cluster)), ["a"].map(cluster.emit.bind(cluster, "x")),
+];
+
 export async function main(): Promise<string> {
   const [member] = await new TestNetwork({ seed: 1 }).start("b", { name: "c", tags: { role: "web" } });
+  await Promise.all(["a", "b"].map(member.emit.bind(member, "x")));
   return [await first(new FakeCluster()), await first(member)].join(" ");
 }
 `;
