@@ -91,9 +91,13 @@ export async function testExamples(folder: string): Promise<void> {
 }
 
 /** Most of the time is waiting, so all runs share it. */
-export async function testApi(folder: string, part: "calls" | "bursts"): Promise<void> {
+export async function testApi(
+  folder: string,
+  part: "calls" | "bursts",
+  runtimes: readonly string[][] = [["node"], [Deno.execPath(), "run", "--allow-all"]],
+): Promise<void> {
   await copyPrograms(folder, "library_api.js");
-  const runs = [["node"], [Deno.execPath(), "run", "--allow-all"]].flatMap((runtime, index) =>
+  const runs = runtimes.flatMap((runtime, index) =>
     ["Member", "Client"].map((kind, i) =>
       runProgram(folder, runtime, kind, `127.20.${76 + 2 * index + i}`, part)
     )

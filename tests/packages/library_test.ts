@@ -9,11 +9,9 @@ import { THEIRS } from "../../lab/binaries.ts";
 import { ROOT } from "../../scripts/root.ts";
 import { testApi, testExamples } from "./library_api.ts";
 import * as loaders from "./loaders.ts";
-import { inProject, installArchive, run } from "./project.ts";
+import { inProject, installArchive, LIBRARY_PROGRAMS as PROGRAMS, run } from "./project.ts";
 import { testNewTypeScript, testOldTypeScript, writeTypedPrograms } from "./typed_programs.ts";
 
-/** The JavaScript blocks of docs/library.md, in their order. */
-const PROGRAMS = ["cache.js", "divide.js", "worker.js", "partition.js", "proxy.js"];
 /** What the programs import. With Node's types, Deno can check them. */
 const PACKAGES = ["hono@5.0.3", "@hono/node-server@2.1.13", "@types/node@20"];
 /** A release of the oldest Deno that the library supports. Its modules for Node.js are less complete. */

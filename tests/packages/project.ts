@@ -5,6 +5,9 @@ import { equal } from "../support/assert.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { ENV, inFolder } from "../support/installation.ts";
 
+/** The JavaScript blocks of docs/library.md, in their order. */
+export const LIBRARY_PROGRAMS = ["cache.js", "divide.js", "worker.js", "partition.js", "proxy.js"];
+
 /** Runs a command, which must succeed. @returns the standard output. */
 export async function run(folder: string, command: string, ...args: string[]): Promise<string> {
   const options = { cwd: folder, env: ENV, timeoutMs: 300_000 };
