@@ -1,6 +1,10 @@
 /** Version 1.1.0 has no checks, but opens the files of an agent that had some. */
-import { commandAt, runCommand, withAgents } from "../../lab/agents.ts";
-import { match, ok } from "../support/assert.ts";
+import { commandAt, eventually, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
+import { releasedSources } from "../../scripts/released.ts";
+import { run } from "../packages/project.ts";
+import { equal, match, ok } from "../support/assert.ts";
+import { readDocument } from "../support/documents.ts";
+import { inFolder } from "../support/installation.ts";
 import { testReleased, UNMARKED_COMMIT } from "./released.ts";
 
 testReleased(
@@ -32,5 +36,34 @@ testReleased(
       match(await commandAt(ours, await begin(ours, config), "status"), /a has been drained for /);
       await Deno.remove(directory, { recursive: true });
     }),
+  UNMARKED_COMMIT,
+);
+
+testReleased(
+  "setTags() of the library 1.1.0 changes nothing on an agent with checks, as the changelog says",
+  ({ ours }) =>
+    withAgents((start) =>
+      inFolder(async (folder) => {
+        const config = { tags: { role: "old" }, checks: [{ tags: { web: "80" }, command: "true" }] };
+        await Deno.writeTextFile(`${folder}/a.json`, JSON.stringify(config));
+        const args = [`-config-file=${folder}/a.json`];
+        const agent = await start({ binary: ours, name: "a", host: "127.0.50.92", args });
+        const tags = async () =>
+          /alive +(.*)/.exec(await commandAt(ours, agent, "members"))![1]!.split(",").sort().join();
+        await eventually("the check passes", PATIENCE_MS, async () => await tags() === "role=old,web=80");
+        const setTags = (sources: string) => {
+          const program = `import { Client } from "file://${sources}/mod.ts";
+            const client = await Client.connect({ address: "${agent.rpc}" });
+            await client.setTags({ role: "new" }).then(() => console.log("set"), ({ message }) => console.log(message));
+            client.close();`;
+          return run(folder, Deno.execPath(), "eval", "--no-config", program);
+        };
+        match(await setTags(releasedSources(UNMARKED_COMMIT)), /The tag 'web' belongs to the check/);
+        equal(await tags(), "role=old,web=80");
+        equal(await setTags(releasedSources()), "set\n");
+        equal(await tags(), "role=new,web=80");
+        match(await readDocument("CHANGELOG.md"), /^- .*`Client\.setTags\(\)` of 1\.1\.0 is refused/m);
+      })
+    ),
   UNMARKED_COMMIT,
 );
