@@ -82,7 +82,7 @@ async function openMesh(network: string, size: number, onEvent: OnEvent): Promis
       "--cluster",
       `nats://${host}:6222`,
       "--routes",
-      `nats://${hosts[0]}:6222`,
+      hosts.filter((other) => other !== host).map((other) => `nats://${other}:6222`).join(),
     ];
     return new Deno.Command(NATS!, { args, stdout: "null", stderr: "null" }).spawn();
   });
