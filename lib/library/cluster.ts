@@ -42,8 +42,9 @@ export interface CallOptions {
  * const joinAll = (member: Member, lists: string[][]) => Promise.all(lists.map(member.join.bind(member)));
  * ```
  */
-// With overloads instead, a fake such as `{ setTags: async (tags, options) => {} }` would not compile.
-export type CallOptionsOrIndex = CallOptions | number & CallOptions;
+export type CallOptionsOrIndex =
+  // With overloads instead, a fake such as `{ setTags: async (tags, options) => {} }` would not compile.
+  CallOptions | number & CallOptions;
 
 /**
  * A member, as the list of members shows it.

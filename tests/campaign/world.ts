@@ -218,7 +218,8 @@ export class CampaignWorld {
   #checkNotDelivered(member: Member, event: SerfEvent): void {
     if (event.type !== "user") return;
     // A numbered event can be new although its Lamport time is low, for example after a partition.
-    const key = `${member.name} ${event.id?.log} ${event.id?.number}`;
+    // A twin has the name of a member, but is another process.
+    const key = `${member.name} ${this.cluster.nodes.includes(member)} ${event.id?.log} ${event.id?.number}`;
     const isKnown = event.id === undefined || this.#delivered.has(key);
     this.#delivered.add(key);
     if (!isKnown || event.lTime > this.recordOf(member).startEventTime) return;

@@ -118,8 +118,9 @@ export class Floor implements FloorState {
     if (members > table.size || table.get(from) === undefined) this.onNewMember();
     const merge = { atMs: this.#metMs, lTime: eventClock.witness(time) ? time : this.lTime };
     // Hosts that boot together can meet each other first. Without events of their own, they count as newcomers.
+    // A member that has returned is none, although it can have founded a cluster again after an outage.
     const hasEvents = this.#anchored().some(({ events }) => events[0] && events[0].atMs <= merge.atMs);
-    if (!hasEvents) this.#skipRing(merge.lTime);
+    if (!hasEvents && this.#joinedMs > -Infinity) this.#skipRing(merge.lTime);
     this.#move(cluster, merge);
     return true;
   }

@@ -6,7 +6,7 @@ import { type BeginFault, FAULTS } from "../../../lab/doctor/faults.ts";
 
 for (const name of KNOWN_FAULTS) {
   Deno.test(`doctor: it names the fault ${name}, and nothing else`, async () => {
-    const { missed, falseFindings, truths } = await runDoctor({ seed: 1, among: [name], count: 1 });
+    const { missed, falseFindings, truths } = await runDoctor({ seed: 2, among: [name], count: 1 });
     equal(truths.length, 1);
     deepEqual({ missed, falseFindings }, { missed: [], falseFindings: [] });
   });

@@ -189,7 +189,8 @@ Deno.test("losses: a Client that reads too slowly sees each gap at its place, an
 
 Deno.test("losses: dropped runs of a handler are counted by sender", async () => {
   const { a, b, c, run } = await cluster({ event_handlers: ["user=deploy.sh --token=secret"] });
-  for (const [sender, count] of [[b, 3], [a, 2_000]] as const) {
+  // Each burst must fit into the log of events.
+  for (const [sender, count] of [[b, 3], [a, 1_000], [a, 1_000]] as const) {
     sender.send("deploy", count, 9_000);
     await run(3_000);
   }

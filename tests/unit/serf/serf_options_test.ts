@@ -10,6 +10,7 @@ Deno.test("resolveSerfOptions() returns Serf's defaults", () => {
   equal(tags.size, 0);
   deepEqual(rest, {
     broadcastTimeoutMs: 5000,
+    directMembersMax: 32,
     leavePropagateDelayMs: 1000,
     reapIntervalMs: 15_000,
     reconnectIntervalMs: 30_000,

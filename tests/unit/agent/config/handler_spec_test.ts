@@ -58,6 +58,7 @@ Deno.test("parseEventHandler() reads every key of an object, and has defaults fo
       timeoutMs: 90_000,
       parallel: 4,
       once: true,
+      retained: false,
     },
   );
 });
@@ -73,7 +74,7 @@ Deno.test("parseEventHandler() says what is wrong in an object, and names the ne
     [
       { command: "x", constructor: 1 },
       "Invalid event handler 'x': unknown key 'constructor'. " +
-      "Use one of: command, events, tags, timeout, parallel, once",
+      "Use one of: command, events, tags, timeout, parallel, once, retained, drain, services",
     ],
     [{ command: 3 }, "Invalid event handler: 'command' must be a string"],
     [

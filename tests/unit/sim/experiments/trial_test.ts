@@ -27,7 +27,7 @@ Deno.test("Trial: a small cluster forms, receives the event and detects the deat
   deepEqual(falsePositives, { all: 0, atHealthy: 0, aboutSlow: 0, byPartition: 0 });
   deepEqual(agreement, { members: 11, agree: 11 });
   ok(traffic.packets > 1 && traffic.packetBytes > 50 * traffic.packets);
-  ok(queues.event.max >= 1, JSON.stringify(queues));
+  equal(queues.event.max, 0, "a small cluster does not gossip its events");
   deepEqual([...new Set(steps.map(({ phase }) => phase))], ["forming", "running"]);
   deepEqual(steps.at(-1), { phase: "running", doneMs: 30_000, ofMs: 30_000 });
 });
@@ -45,8 +45,8 @@ Deno.test("Trial: one member joins a large cluster, and all member lists become 
   deepEqual([...new Set(steps.map(({ phase }) => phase))], ["forming", "joining", "running"]);
 });
 
-Deno.test("Trial: a hundred events per second fill the event queues", () => {
-  const { event } = runTrial({ nodes: 12, kill: 0, events: 1_000, durationMs: 10_000 }).report.queues;
+Deno.test("Trial: a hundred events per second fill the event queues of a cluster that gossips them", () => {
+  const { event } = runTrial({ nodes: 36, kill: 0, events: 1_000, durationMs: 10_000 }).report.queues;
   ok(event.max > 1 && event.mean > 0 && event.mean < event.max, JSON.stringify(event));
 });
 
