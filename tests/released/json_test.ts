@@ -86,7 +86,10 @@ testReleased(
         };
       };
       const before = await begin(theirs, "127.0.50.11"), after = await begin(ours, "127.0.50.12");
-      deepEqual(lostFields(await before("/v1/openapi.json"), await after("/v1/openapi.json"), true), []);
+      const document = await before("/v1/openapi.json");
+      // The parameter `service` can stand in for `port`.
+      document.paths["/v1/targets"].get.parameters[0].required = false;
+      deepEqual(lostFields(document, await after("/v1/openapi.json"), true), []);
       for (const page of PAGES) {
         deepEqual(lostFields(withoutPauses(await before(page)), await after(page)), [], page);
       }
