@@ -134,7 +134,8 @@ export class EventHub {
 
   #encoded(event: MemberEvent | UserEvent, from?: string): Uint8Array {
     if (event.type !== "user") return this.#encoder.encodeEvent(event);
-    USER_EVENT_RECORD.write(this.#scratch.reset(), { ...event, from });
+    const { type, lTime, name, payload, coalesce } = event;
+    USER_EVENT_RECORD.write(this.#scratch.reset(), { type, lTime, name, payload, coalesce, from });
     return this.#scratch.copy();
   }
 }

@@ -34,13 +34,14 @@ export class Delivery {
   readonly #engine: SerfEngine;
   readonly #newest: NewestEvents;
   readonly #pace: TokenBucket;
-  readonly #timer = new Timer(() => this.run());
+  readonly #timer = new Timer(() => this.#run());
   /** The logs that can have an event to deliver. */
   readonly #logs = new Set<SenderLog>();
   /** The events without a number, the earliest one last. At most PLAIN_MAX. */
   readonly #plain: { event: UserEvent; isCopy: boolean; order: number }[] = [];
   #arrivals = 0;
   #isSorted = true;
+  #isAwake = false;
 
   constructor(engine: SerfEngine, newest: NewestEvents) {
     this.#engine = engine;
@@ -62,8 +63,19 @@ export class Delivery {
     else this.#wake();
   }
 
+  /** Delivers at once what `add` adds. A timer would need a further turn of the event loop. */
+  runAfter(add: () => void): void {
+    this.#isAwake = true;
+    try {
+      add();
+    } finally {
+      this.#isAwake = false;
+      this.#run();
+    }
+  }
+
   /** Delivers as many events as the pace allows, and the others later. */
-  run(): void {
+  #run(): void {
     const { clock } = this.#engine;
     const nowMs = clock.nowMs();
     while (this.#pace.has(nowMs)) {
@@ -81,7 +93,7 @@ export class Delivery {
   }
 
   #wake(): void {
-    if (!this.#timer.armed) this.#engine.clock.arm(this.#timer, 0);
+    if (!this.#isAwake && !this.#timer.armed) this.#engine.clock.arm(this.#timer, 0);
   }
 
   /** @returns false if no event is ready. */

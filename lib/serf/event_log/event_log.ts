@@ -230,12 +230,11 @@ export class EventLog {
     const message = decodeLogMessage(bytes, 1, bytes.length);
     if (message.to !== this.#engine.localName) return null;
     floor.onMessage(message);
-    this.intake.onMessage(message, Infinity);
     if (!isRequest) {
-      // A timer would need a further turn of the event loop.
-      delivery.run();
+      delivery.runAfter(() => this.intake.onMessage(message, Infinity));
       return null;
     }
+    this.intake.onMessage(message, Infinity);
     floor.found();
     // A member of a younger cluster first raises its floor, and then asks again.
     const answer = floor.cluster !== 0 && message.cluster > floor.cluster ? {} : server.answer(message);

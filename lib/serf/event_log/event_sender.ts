@@ -52,9 +52,9 @@ export class EventSender {
     done: () => void = () => {},
   ): UserEventMessage {
     const event = this.create(name, payload, coalesce);
-    if (this.#intake.isCurrent) this.#sendNumbered(event, done);
-    else this.#sendPlain(event, done);
-    this.#parts.delivery.run();
+    this.#parts.delivery.runAfter(() =>
+      this.#intake.isCurrent ? this.#sendNumbered(event, done) : this.#sendPlain(event, done)
+    );
     return event;
   }
 

@@ -77,7 +77,9 @@ function rows<T>(
     read(reader) {
       const length = reader.arrayHeader();
       if (length > countMax) throw new WireError(`more than ${countMax} entries`, reader.position);
-      return Array.from({ length }, () => readRow(reader));
+      const list: T[] = [];
+      while (list.length < length) list.push(readRow(reader));
+      return list;
     },
     write(writer, list) {
       writer.arrayHeader(list.length);
