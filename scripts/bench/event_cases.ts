@@ -41,8 +41,8 @@ const PEER_MS = 300;
 const GIVEN_UP_MS = 60_000;
 /** Waiting time before each series of events. Within this time, the gossip about earlier events ends. */
 const REST_MS = 1_000;
-/** Number of events before the first measurement. After these events, the agents' CPU use is steady. */
-const WARM_UP_EVENTS = 1_000;
+/** Number of events before the first measurement. V8 optimizes a function fully after 3 000 calls. */
+const WARM_UP_EVENTS = 3_000;
 /**
  * The maximum time from the last event of a series to the end of the CPU measurement, with `--quick`. Without
  * `--quick`, this time is one interval between two events.
