@@ -29,6 +29,15 @@ export function onceText({ withOnce }: RolloutPlan): string {
   );
 }
 
+/** Says what to do after a roll-out in which a host has failed. */
+export function failureText(notStarted: readonly string[], hasPayload: boolean): string {
+  return printableLine([
+    ...notStarted.length === 0 ? [] : [`Not started: ${listNames(notStarted)}`],
+    ...hasPayload ? [] : ["The payload was empty"],
+    "Nothing is undone. To go back, roll out the earlier version",
+  ].join(". "));
+}
+
 /** One line for the host. After a failure, the earlier lines of its output follow. */
 export function resultLines(
   { member, status, durationMs, failure, output }: HostResult,

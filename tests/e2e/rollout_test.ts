@@ -82,6 +82,7 @@ Deno.test({
           1,
           "Stopped: 0 ok, 1 failed, 4 not started. Not retained",
         ]);
+        match(bad.stderr, /^Not started: web3.*\. Nothing is undone\. To go back/);
         await commandAt(OURS!, agents[4]!, "drain");
         await installer.prepare("web6");
         await agents[4]!.kill();
@@ -167,7 +168,7 @@ testOurs(
       const none = await rollout(front, "restart");
       deepEqual([none.code, (none.stdout + none.stderr).trim()], [
         1,
-        "No selected member has a handler for 'user:restart'",
+        "No selected member has a handler for 'user:restart'. Check the name, and reload the agents after a change of their handlers",
       ]);
     }),
 );

@@ -14,7 +14,7 @@ import { nameAndPayload, PAYLOAD_FLAG } from "../name_and_payload.ts";
 import { orFailIfOlder } from "../newer_command.ts";
 import { goJson, type JsonValue, printable, readFormat } from "../output.ts";
 import { paintFor } from "../paint.ts";
-import { onceText, planLines, progressText, resultLines } from "../rollout_text.ts";
+import { failureText, onceText, planLines, progressText, resultLines } from "../rollout_text.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
 import { StatusLine } from "../status_line.ts";
 import { parseTags } from "../tag_flags.ts";
@@ -82,7 +82,8 @@ export default defineCommand({
     if (plan.withOnce.length > 0) ui.err(`${onceText(plan)}\n`);
     if (plan.targets.length === 0) {
       const text = `No selected member has a handler for 'user:${request.name}'`;
-      throw new CommandFailure(printableLine([text, ...absentTexts(plan)].join(". ")));
+      const advice = "Check the name, and reload the agents after a change of their handlers";
+      throw new CommandFailure(printableLine([text, ...absentTexts(plan), advice].join(". ")));
     }
     const isComplete = plan.down.length + plan.silent.length + plan.older.length === 0;
     if (flags.bool("dry-run")) {
@@ -96,9 +97,12 @@ export default defineCommand({
     if (format === "json") {
       ui.out(`${goJson({ ...plan, results, notStarted, isRetained } as unknown as JsonValue)}\n`);
     } else if (end !== undefined) ui.out(printable`${rolloutSummary(plan, results)}${suffix}\n`);
+    const hasFailure = results.some(({ status }) => status !== "ok");
+    if (hasFailure && format === "text") {
+      ui.err(`${failureText(notStarted, Boolean(request.payload?.length))}\n`);
+    }
     if (end?.retainFault) ui.err(printable`${end.retainFault}\n`);
-    const isOk = end?.retainFault === "" && notStarted.length === 0 &&
-      results.every(({ status }) => status === "ok");
+    const isOk = end?.retainFault === "" && notStarted.length === 0 && !hasFailure;
     return !isOk || request.retain && !isRetained ? 1 : isComplete ? 0 : 2;
   });
 });

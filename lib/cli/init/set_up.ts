@@ -106,9 +106,7 @@ class SetUp {
         : "remove that key and the options to join";
       throw new CommandFailure(
         `This host has another key in ${source}. To use the secret, stop the agent, ${exit}, and repeat this ` +
-          `command. If the secret is that of another cluster, also remove ${
-            present.snapshotPath || snapshot
-          }*`,
+          `command. If this host moves to another cluster, also remove ${present.snapshotPath || snapshot}*`,
       );
     }
     const differing = firstDifference(this.#flagged, present);

@@ -1,4 +1,6 @@
-/** Finds the hosts on which the last run of a retained event has failed. */
+/** Finds the hosts on which the last run of a handler with `retained` has failed. */
+import { shellCommand } from "../../base/shell_command.ts";
+import { advise } from "../advice.ts";
 import type { Finding } from "../finding.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { durationText } from "../text.ts";
@@ -8,15 +10,21 @@ export function failedRuns(facts: ReportIndex): Finding[] {
     failedRuns.map(({ name, atMs, failure }): Finding => ({
       code: "retained-failed",
       severity: "warning",
-      text: `The last run of the retained event \`${name}\` has failed on ${facts.describe(member)}: ${
+      text: `The last run of the event \`${name}\` has failed on ${facts.describe(member)}: ${
         failure.replace(/\.$/, "")
       }.`,
       evidence: [
         `It began ${durationText(Math.max(0, writtenAtMs - atMs))} ago, and is not repeated by itself.`,
       ],
-      advice:
-        "Repair the host. Then run the event there again, with `serf rollout -node=MEMBER NAME PAYLOAD`.",
+      advice: advise`Repair the host. Then roll out the payload that it should have: \`${
+        rolloutCommand(member, name)
+      } PAYLOAD\`.`,
       members: [member],
     }))
   );
+}
+
+function rolloutCommand(member: string, name: string): string {
+  const node = /^\w[\w.-]*$/.test(member) ? member : "MEMBER";
+  return shellCommand(`serf rollout -node=${node}`, { name });
 }

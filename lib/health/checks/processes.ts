@@ -6,6 +6,9 @@ import { durationText } from "../text.ts";
 
 const RECENT_MS = 600_000;
 const SLOW_HANDLER_MS = 5_000;
+/** Two times in a report can differ by this much for the same moment. */
+const SAME_RUN_MS = 1_000;
+const RECOVERED = "Its last run has succeeded. This warning ends ten minutes after the failure.";
 
 /** Finds event handlers that fail or are slow, the slowest first. */
 export function handlers(facts: ReportIndex): Finding[] {
@@ -31,15 +34,17 @@ function handlerFindings(facts: ReportIndex, report: AgentReport, handler: Handl
   const members = [report.name];
   const findings: Finding[] = [];
   if (failures > 0 && report.writtenAtMs - failedAtMs <= RECENT_MS) {
+    const hasRecovered = handler.endedAtMs - failedAtMs > SAME_RUN_MS;
     findings.push({
       code: "handler-failed",
       severity: "warning",
-      text: `The event handler \`${command}\` fails on ${host}: ${error}.`,
+      text: `The event handler \`${command}\` ${hasRecovered ? "has failed" : "fails"} on ${host}: ${error}.`,
       evidence: [
         `${failures} of ${runs} runs failed, most recently ${
           durationText(report.writtenAtMs - failedAtMs)
         } ago.`,
         ...(lastLine === undefined ? [] : [`The last line that it printed: ${lastLine}`]),
+        ...hasRecovered ? [RECOVERED] : [],
       ],
       advice: "Its output is in the agent's log at level DEBUG: `serf monitor -log-level=debug`.",
       members,

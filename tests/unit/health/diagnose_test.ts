@@ -242,9 +242,18 @@ Deno.test("diagnose() reports handlers that fail, hang or are slow", () => {
     reports: { c: { handlers: [{ ...handler, ...changes }] } },
   });
   deepEqual(codes(withHandler({})), []);
-  const failed = withHandler({ failures: 2, error: "exit status 3", failedAtMs: NOW_MS - 5_000 });
+  const failed = withHandler({
+    failures: 2,
+    error: "exit status 3",
+    failedAtMs: NOW_MS - 5_000,
+    endedAtMs: NOW_MS - 5_000,
+  });
   deepEqual(codes(failed), ["handler-failed c"]);
   ok(only(failed).text.includes("`./x.sh` fails on c (10.0.0.3:7946): exit status 3"), only(failed).text);
+  const repaired = only(withHandler({ failures: 1, failedAtMs: NOW_MS - 60_000, endedAtMs: NOW_MS - 5_000 }));
+  ok(
+    repaired.text.includes("has failed on c") && repaired.evidence.at(-1)!.includes("last run has succeeded"),
+  );
   deepEqual(codes(withHandler({ runningSinceMs: NOW_MS - 8_000, waiting: 3 })), ["handler-slow c"]);
   deepEqual(codes(withHandler({ lastMs: 6_000 })), ["handler-slow c"]);
   deepEqual(codes(withHandler({ lastMs: 6_000, endedAtMs: NOW_MS - 3_600_000 })), [], "long ago");
