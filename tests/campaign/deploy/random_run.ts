@@ -80,7 +80,9 @@ class DeployRun {
     for (; ms > 0; ms -= 500) {
       await this.fleet.pass(Math.min(500, ms));
       for (const each of this.rollouts) {
-        if (each.rollout.progress(Infinity).end) {
+        // Hosts catch up as soon as the value is retained, while the roll-out can still wait for a confirmation.
+        const { results, end } = each.rollout.progress(0);
+        if (end || results.length === each.rollout.plan.targets.length) {
           each.endMs = Math.min(each.endMs, this.fleet.network.clock.nowMs());
         }
       }
