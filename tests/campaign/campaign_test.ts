@@ -40,6 +40,10 @@ Deno.test("campaign: 200 fixed seeds pass, and together they show an effect of e
   }
 });
 
+Deno.test("campaign: an event does not run again when its restarted sender passes on a late copy of it", () => {
+  ok(runSeed(5135, {}, CORPUS).checks > 100);
+});
+
 Deno.test("campaign: the trace hash depends on the seed only", () => {
   for (const seed of [11, 12, 13]) equal(runSeed(seed, {}, CORPUS).hash, runSeed(seed, {}, CORPUS).hash);
   notEqual(runSeed(11, {}, CORPUS).hash, runSeed(12, {}, CORPUS).hash);

@@ -94,7 +94,7 @@ export class EventIntake {
    * @returns true if the message had news.
    * @throws {WireError} when an event is malformed. The events before it are stored.
    */
-  onMessage({ from, heads, events, stamp }: LogMessage, tookMs: number): boolean {
+  onMessage({ from, heads, events, stamp, own }: LogMessage, tookMs: number): boolean {
     const nowMs = this.#engine.clock.nowMs(), { fetcher, spreader, newest, floor } = this.#parts;
     const grown = new Set<SenderLog>();
     for (const head of heads) {
@@ -110,7 +110,9 @@ export class EventIntake {
       const isEvent = message[0] === SerfMessageType.userEvent && message.length <= EVENT_BYTES_MAX;
       const event = isEvent ? decodeUserEvent(message, 1, message.length) : undefined;
       if (event?.id === undefined) throw new WireError("an entry of the batch is not a numbered event");
-      const slackMs = tookMs + (isWrittenBy(event.id.log, from) ? 0 : RELAYED_MS);
+      // After a restart, a member has its earlier events from others.
+      const isFromSender = own === 0 ? isWrittenBy(event.id.log, from) : own === event.id.log;
+      const slackMs = tookMs + (isFromSender ? 0 : RELAYED_MS);
       floor.onDated({ atMs: nowMs - ageMs, lTime: event.lTime });
       const log = this.#onNumbered(event, message, nowMs - ageMs, slackMs);
       if (log !== undefined) grown.add(log);

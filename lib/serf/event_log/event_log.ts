@@ -226,7 +226,7 @@ export class EventLog {
    * @throws {WireError} when the message is malformed.
    */
   onMessage(bytes: Uint8Array, isRequest: boolean): Uint8Array | null {
-    const { peers, server, floor, newest, delivery } = this.#parts;
+    const { peers, server, floor, newest, delivery, fetcher } = this.#parts;
     const message = decodeLogMessage(bytes, 1, bytes.length);
     if (message.to !== this.#engine.localName) return null;
     floor.onMessage(message);
@@ -238,7 +238,11 @@ export class EventLog {
     floor.found();
     // A member of a younger cluster first raises its floor, and then asks again.
     const answer = floor.cluster !== 0 && message.cluster > floor.cluster ? {} : server.answer(message);
-    return peers.encode(message.from, { ...answer, stamp: newest.highest ?? 0 });
+    return peers.encode(message.from, {
+      ...answer,
+      stamp: newest.highest ?? 0,
+      own: fetcher.ownLog?.id ?? 1,
+    });
   }
 
   /** Delivers what is ready, and sends what datagrams can carry of the unsent events. */

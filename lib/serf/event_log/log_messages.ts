@@ -135,6 +135,8 @@ const LOG_MESSAGE = record({
   joinedTime: ["JoinedLTime", omitEmpty(uint64)],
   /** The highest stamp of a coalescing event that the sender has seen. Only in a reply. */
   stamp: ["Stamp", omitEmpty(uint(NUMBER_MAX))],
+  /** The log that the sender writes now, or 1 if it has none. Only in a reply, and not from version 1.2.0. */
+  own: ["Own", omitEmpty(id)],
   /** Four bytes for each bucket of logs: the digest of their heads. */
   buckets: ["Buckets", omitEmpty(bytes)],
   heads: ["Heads", heads],
