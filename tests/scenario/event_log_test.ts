@@ -1,11 +1,14 @@
 /** Gaps, starting points, acknowledgements and limits of the log of user events, in simulated clusters. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
+import type { EventLog } from "../../lib/serf/event_log/event_log.ts";
 import type { EventGap } from "../../lib/serf/event_log/gap_reports.ts";
+import { createLogMessage, encodeLogMessage } from "../../lib/serf/event_log/log_messages.ts";
 import { ANY_HOST, CutKind } from "../../lib/sim/faults.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import type { SerfLife, SerfLifeOptions } from "../../lib/sim/serf_life.ts";
 import type { SimNode } from "../../lib/sim/sim_node.ts";
 import { SimDisk } from "../../lib/sim/sim_storage.ts";
+import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
 
 type Node = SimNode<SerfLife>;
 const HOUR_MS = 3_600_000;
@@ -382,4 +385,23 @@ Deno.test("event log: a member that knew only older members skips nothing when i
   member!.life.serf.join([b!.address], true, () => {});
   cluster.runFor(10_000);
   deepEqual(heard(member!), sent);
+});
+
+Deno.test("event log: a member that hears late of an older cluster still gets the event of an older sender", () => {
+  const cluster = create(3, 1, ({ name }) => name === "n2" ? { memberlist: { delegateProtocol: 2 } } : {});
+  const [first, member, older] = cluster.nodes;
+  for (const node of [member!, older!]) {
+    node.start();
+    node.life.serf.join([first!.address], true, () => {});
+  }
+  cluster.runFor(3_000);
+  cluster.partition([[0, 2], [1]]);
+  const sent = send(older!, "e");
+  cluster.runFor(2_000);
+  const writer = new MsgpackWriter(), time = first!.life.userEvents[0]!.lTime;
+  encodeLogMessage(writer, { ...createLogMessage(), from: "n0", to: "n1", cluster: 1, members: 3, time });
+  (member!.life.serf.events as EventLog).onMessage(writer.view(), false);
+  cluster.world.faults.heal();
+  cluster.runFor(90_000);
+  deepEqual([member!.life.serf.events.cluster, heard(member!)], [1, sent]);
 });

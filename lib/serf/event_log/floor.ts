@@ -120,7 +120,9 @@ export class Floor implements FloorState {
     // Hosts that boot together can meet each other first. Without events of their own, they count as newcomers.
     // A member that has returned is none, although it can have founded a cluster again after an outage.
     const hasEvents = this.#anchored().some(({ events }) => events[0] && events[0].atMs <= merge.atMs);
-    if (!hasEvents && this.#joinedMs > -Infinity) this.#skipRing(merge.lTime);
+    const isNewcomer = !hasEvents && this.#joinedMs > -Infinity;
+    // The news can be seconds late. Events of older members have no age, so those since the merge would be skipped too.
+    if (isNewcomer && table.isAllCurrent) this.#skipRing(merge.lTime);
     this.#move(cluster, merge);
     return true;
   }
