@@ -25,7 +25,7 @@ export function hasSecret(text: string): boolean {
 
 /**
  * @param text can have other text around the secret, and line breaks in it, as from a mail or a terminal.
- * @throws {CommandFailure} whose message has no part of the text.
+ * @throws {CommandFailure} if the secret is missing or damaged. The message never quotes the input.
  */
 export function decodeSecret(text: string): Invitation {
   const start = START.exec(text);

@@ -118,7 +118,7 @@ export class Floor implements FloorState {
     if (members > table.size || table.get(from) === undefined) this.onNewMember();
     const merge = { atMs: this.#metMs, lTime: eventClock.witness(time) ? time : this.lTime };
     // Hosts that boot together can meet each other first. Without events of their own, they count as newcomers.
-    // A member that has returned is none, although it can have founded a cluster again after an outage.
+    // A restarted member is not a newcomer, even if it has founded a cluster again after an outage.
     const hasEvents = this.#anchored().some(({ events }) => events[0] && events[0].atMs <= merge.atMs);
     const isNewcomer = !hasEvents && this.#joinedMs > -Infinity;
     // The news can be seconds late. Events of older members have no age, so those since the merge would be skipped too.
