@@ -28,8 +28,10 @@ export interface MemberlistDelegate {
   };
   /** The user state, which is Serf's part of a push/pull. */
   readonly states: {
-    /** @returns an array that is valid until the next call. */
-    encode(): Uint8Array;
+    /** True if a push/pull of this node that is not a join can do without what members fetch from each other. */
+    readonly mayBeBrief?: boolean;
+    /** @param isBrief true to leave that out. @returns an array that is valid until the next call. */
+    encode(isBrief: boolean): Uint8Array;
     /**
      * Merges the user state of another member.
      *

@@ -155,7 +155,8 @@ export class Outbox implements RecordSink {
   #scheduleRecords(): void {
     if (this.#isSendScheduled || this.#drained !== undefined) return;
     this.#isSendScheduled = true;
-    queueMicrotask(() => {
+    // Deno's queueMicrotask() takes longer.
+    void Promise.resolve().then(() => {
       this.#isSendScheduled = false;
       this.#sendRecords();
     });

@@ -5,7 +5,8 @@
  */
 export { encodeText, encodeTextInto } from "../base/byte_text.ts";
 
-const STRICT_DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+/** Replaces invalid bytes with U+FFFD. A strict decoder would throw, which takes longer than all other work for a short text. */
+const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Maximum length of interned texts, such as node names and tag keys. Equal interned texts share one string. */
 const INTERN_BYTES_MAX = 64;
@@ -64,15 +65,12 @@ function isAsciiOf(text: string, bytes: Uint8Array, start: number): boolean {
 }
 
 function decodeFresh(bytes: Uint8Array, start: number, end: number): string {
-  try {
-    return STRICT_DECODER.decode(bytes.subarray(start, end));
-  } catch {
-    return decodeEscaping(bytes, start, end);
-  }
+  const text = DECODER.decode(bytes.subarray(start, end));
+  return text.includes("\ufffd") ? decodeEscaping(bytes, start, end) : text;
 }
 
 /**
- * Decodes bytes that contain invalid UTF-8. Each valid sequence becomes its character, and every other byte becomes
+ * Decodes bytes that can contain invalid UTF-8. Each valid sequence becomes its character, and every other byte becomes
  * U+DC00 + byte. Does not use TextDecoder, because one call for each sequence takes too long.
  */
 function decodeEscaping(bytes: Uint8Array, start: number, end: number): string {

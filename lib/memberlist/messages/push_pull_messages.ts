@@ -2,9 +2,9 @@
  * The two messages on TCP streams that have several parts: push/pull and user message (a message of Serf).
  *
  * ```
- * 06 {Join bool, Nodes int, UserStateLen int}   then Nodes entries   then UserStateLen raw bytes
+ * 06 {Brief? bool, Join bool, Nodes int, UserStateLen int}   then Nodes entries   then UserStateLen raw bytes
  *    entry {Addr, Incarnation u32, Meta, Name, Port u16, State int, Vsn}
- * 08 {UserMsgLen int}                           then UserMsgLen raw bytes
+ * 08 {UserMsgLen int}                                        then UserMsgLen raw bytes
  * ```
  * The parts are decoded one after the other from one reader. A push/pull has an entry for each node of the cluster, so
  * its codec is written by hand, for speed. See protocol.md B.
@@ -37,13 +37,18 @@ export interface PushPullHeader {
   nodes: number;
   userStateLen: number;
   join: boolean;
+  /** True if the sender has left out what members can fetch, and needs none of it. Older agents ignore the field. */
+  isBrief?: boolean;
 }
 
-const HEADER = new StructFields("Nodes", "UserStateLen", "Join");
+const HEADER = new StructFields("Nodes", "UserStateLen", "Join", "Brief");
 
 export function encodePushPullHeader(writer: MsgpackWriter, header: Readonly<PushPullHeader>): void {
-  writer.byte(MessageType.pushPull).mapHeader(3).string("Join").bool(header.join);
-  writer.string("Nodes").uint(header.nodes).string("UserStateLen").uint(header.userStateLen);
+  writer.byte(MessageType.pushPull).mapHeader(header.isBrief ? 4 : 3);
+  if (header.isBrief) writer.string("Brief").bool(true);
+  writer.string("Join").bool(header.join).string("Nodes").uint(header.nodes).string("UserStateLen").uint(
+    header.userStateLen,
+  );
 }
 
 /**
@@ -56,7 +61,8 @@ export function decodePushPullHeader(reader: MsgpackReader): PushPullHeader {
   for (let field = reader.nextField(); field >= 0; field = reader.nextField()) {
     if (field === 0) header.nodes = reader.uint(PUSH_PULL_NODES_MAX);
     else if (field === 1) header.userStateLen = reader.uint(SERF_DATA_BYTES_MAX);
-    else header.join = reader.bool();
+    else if (field === 2) header.join = reader.bool();
+    else header.isBrief = reader.bool();
   }
   return header;
 }
@@ -131,6 +137,7 @@ function validatePushPullNode(reader: MsgpackReader): void {
  */
 export class PushPullMessage {
   readonly join: boolean;
+  readonly isBrief: boolean;
   readonly nodeCount: number;
   /** Serf's part of the push/pull, as a view into the message. */
   readonly userState: Uint8Array;
@@ -145,6 +152,7 @@ export class PushPullMessage {
     const reader = new MsgpackReader(UNKNOWN_VALUES_MAX).reset(message, Math.min(1, message.length));
     const header = decodePushPullHeader(reader);
     this.join = header.join;
+    this.isBrief = header.isBrief === true;
     this.nodeCount = header.nodes;
     this.#message = message;
     this.#nodesStart = reader.position;

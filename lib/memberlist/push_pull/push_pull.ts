@@ -24,7 +24,7 @@ import { decodeErr, MessageType } from "../messages/messages.ts";
 import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import { PushPullMessage } from "../messages/push_pull_messages.ts";
 import type { Partner } from "./partner.ts";
-import { encodeState } from "./state_encoder.ts";
+import { encodeState, type StateKind } from "./state_encoder.ts";
 import type { StreamFrames } from "../network/stream_frames.ts";
 import { findIncompatibility } from "../membership/version_check.ts";
 
@@ -148,14 +148,15 @@ export class PushPull {
 
   /** @param name for the log; can be empty. */
   #exchangeAt(address: Address, name: string, join: boolean, done: (error?: Error) => void): void {
-    const { clock, counters, logger, metrics, transport, options } = this.#engine;
+    const { clock, counters, delegate, logger, metrics, transport, options } = this.#engine;
     if (!this.#isRunning) {
       done(new StateError("memberlist is not running"));
       return;
     }
     let request: Uint8Array;
     try {
-      request = this.#frames.encode(this.#localState(join, !this.review.isOutdated), "request");
+      const isBrief = !join && delegate.states.mayBeBrief === true, isSure = !this.review.isOutdated;
+      request = this.#frames.encode(this.#localState({ join, isBrief, isSure }), "request");
     } catch (error) {
       if (!(error instanceof SizeLimitError)) throw error;
       done(error);
@@ -246,21 +247,24 @@ export class PushPull {
    *   returned again. So the caller must not change the returned bytes.
    * @throws {SizeLimitError} when the reply is too large.
    */
-  #encodeReply({ join, nodeCount }: PushPullMessage): Uint8Array {
-    const isSure = nodeCount <= STARTING_NODES_MAX || !this.review.isOutdated, kind = `${join} ${isSure}`;
+  #encodeReply({ join, isBrief, nodeCount }: PushPullMessage): Uint8Array {
+    const isSure = nodeCount <= STARTING_NODES_MAX || !this.review.isOutdated;
+    const kind = `${join} ${isBrief} ${isSure}`;
     const { sealingKey: key } = this.#frames;
     const last = this.#lastReplies.get(kind);
     if (last !== undefined && last.key === key && this.#replyTime.waitMs > 0) return last.bytes;
-    const bytes = this.#replyTime.spend(() => this.#frames.encode(this.#localState(join, isSure), "reply"));
+    const bytes = this.#replyTime.spend(() =>
+      this.#frames.encode(this.#localState({ join, isBrief, isSure }), "reply")
+    );
     if (bytes.length > SMALL_REPLY_BYTES) this.#lastReplies.set(kind, { bytes, key });
     else this.#lastReplies.delete(kind);
     return bytes;
   }
 
   /** Encodes the local node table and Serf's data, and updates the metrics about them. See {@linkcode encodeState}. */
-  #localState(join: boolean, isSure: boolean): Uint8Array {
+  #localState(kind: StateKind): Uint8Array {
     const { metrics, table } = this.#engine;
-    const message = encodeState(this.#engine, join, isSure);
+    const message = encodeState(this.#engine, kind);
     metrics.gauge("memberlist.size.local", message.length);
     for (const [name, status] of Object.entries(NodeStatus)) {
       metrics.gauge(`memberlist.node.instances.${name}`, table.countOf(status));

@@ -9,19 +9,29 @@ import { versionBytes } from "../messages/state_messages.ts";
 const writer = new MsgpackWriter(1024);
 const vsnBytes = new Uint8Array(6);
 
+export interface StateKind {
+  readonly join: boolean;
+  readonly isBrief: boolean;
+  /** False if this node does not know which of the other nodes are alive. Then these are missing. */
+  readonly isSure: boolean;
+}
+
 /**
  * Encodes a push/pull message with Serf's data and all nodes, including dead nodes and nodes that left.
- * @param isSure false if this node does not know which of the other nodes are alive. Then these are missing.
  * @returns the message. The next call overwrites it.
  */
 export function encodeState(
   { table, local, delegate }: MemberlistEngine,
-  join: boolean,
-  isSure: boolean,
+  { join, isBrief, isSure }: StateKind,
 ): Uint8Array {
-  const userState = delegate.states.encode();
+  const userState = delegate.states.encode(isBrief);
   const nodes = table.nodes.filter((node) => isSure || node === local || isGone(node));
-  encodePushPullHeader(writer.reset(), { join, nodes: nodes.length, userStateLen: userState.length });
+  encodePushPullHeader(writer.reset(), {
+    join,
+    isBrief,
+    nodes: nodes.length,
+    userStateLen: userState.length,
+  });
   for (const { name, ip: addr, port, meta, incarnation, status: state, versions } of nodes) {
     const vsn = versionBytes(versions, vsnBytes);
     encodePushPullNode(writer, { name, addr, port, meta, incarnation, state, vsn });

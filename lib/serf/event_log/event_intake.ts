@@ -1,6 +1,5 @@
 /** Takes in the events and heads that arrive by gossip, by push/pull and in the messages of logs, as verdict.ts says. */
 import { WireError } from "../../base/errors.ts";
-import { Slab } from "../../base/slab.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { EventVerdict, Logged } from "../events/event_buffer.ts";
 import { decodeUserEvent, type UserEventMessage } from "../events/event_messages.ts";
@@ -18,8 +17,6 @@ import { judge, type Moment, VERDICTS } from "./verdict.ts";
 const EVENT_BYTES_MAX = 16 * 1024;
 /** With this number of events in the queue of gossip, further ones are announced instead. */
 const QUEUE_DEPTH_MAX = 32;
-/** The size of the buffers in which the events of a flood are stored together. */
-const CHUNK_BYTES = 4096;
 /** Only the sender knows the age of an event. Others count from its arrival, which gossip can delay by this time. */
 const RELAYED_MS = 60_000;
 
@@ -28,9 +25,6 @@ export class EventIntake {
   onSkipped: (log: SenderLog) => void = () => {};
   readonly #engine: SerfEngine;
   readonly #parts: LogParts;
-  readonly #slab = new Slab(CHUNK_BYTES);
-  /** The log of the last stored event. */
-  #lastLog: SenderLog | undefined = undefined;
   /** True from a skip until a reply tells the highest stamp that the skipped events can have. */
   #lacksStamp = false;
 
@@ -216,7 +210,7 @@ export class EventIntake {
     const { eventBuffer, clock } = this.#engine, { store, gaps, newest, delivery } = this.#parts;
     const { lTime, name, payload, coalesce } = event, id = event.id!, { number } = id;
     const opensGap = number > log.head + 1, isLate = log.gapOf(number)?.isReported;
-    const logged = { number, lTime, atMs, message: this.#copy(log, bytes), isGossiped: false, isDone: false };
+    const logged = { number, lTime, atMs, message: log.copy(bytes), isGossiped: false, isDone: false };
     const isAdded = store.add(log, logged, clock.nowMs());
     if (opensGap) this.#onGap();
     if (!isAdded) return undefined;
@@ -226,12 +220,5 @@ export class EventIntake {
     if (coalesce) newest.onHeard(name, id.stamp);
     delivery.addLog(log);
     return logged;
-  }
-
-  /** A single event of a quiet log gets a buffer of its own. It would keep a shared one alive after a flood is cut. */
-  #copy(log: SenderLog, bytes: Uint8Array): Uint8Array {
-    const isRun = log === this.#lastLog;
-    this.#lastLog = log;
-    return isRun ? this.#slab.copy(bytes) : new Uint8Array(bytes);
   }
 }

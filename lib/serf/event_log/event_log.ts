@@ -26,7 +26,7 @@ import { EventSender } from "./event_sender.ts";
 import type { JoinKind } from "./floor.ts";
 import type { EventGap, MissedEvents } from "./gap_reports.ts";
 import { createLogId } from "./log_id.ts";
-import { decodeLogMessage, encodeSummary, type LogMessage, readSummary } from "./log_messages.ts";
+import { decodeLogMessage, encodeSummary, type LogMessage, NO_LOG, readSummary } from "./log_messages.ts";
 import { createLogParts, type LogParts } from "./log_parts.ts";
 import { type EventJournal, PositionFile } from "./position_file.ts";
 
@@ -123,6 +123,11 @@ export class EventLog {
   /** False until the first push/pull with another node, unless an earlier run has had one. */
   get hasMembership(): boolean {
     return this.#parts.floor.isSet;
+  }
+
+  /** True while this node needs numbered events from the rings of others. */
+  get takesCopies(): boolean {
+    return this.#parts.floor.takesCopies;
   }
 
   /** The number of the cluster; 0 if it is unknown. */
@@ -241,7 +246,7 @@ export class EventLog {
     return peers.encode(message.from, {
       ...answer,
       stamp: newest.highest ?? 0,
-      own: fetcher.ownLog?.id ?? 1,
+      own: fetcher.ownLog?.id ?? NO_LOG,
     });
   }
 

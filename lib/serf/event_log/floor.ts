@@ -64,6 +64,13 @@ export class Floor implements FloorState {
       : undefined;
   }
 
+  /** True while the rings of others can have events that the logs skip, but that this node is owed as copies. */
+  get takesCopies(): boolean {
+    const { eventClock, options } = this.#engine, { ringTime, lTime } = this;
+    const isInRing = eventClock.age(lTime) < options.eventBuffer;
+    return !this.isSet || isInRing && (ringTime === undefined || isAfter(lTime, ringTime));
+  }
+
   /** The events up to this Lamport time may have been skipped. */
   get skippedTime(): LamportTime {
     return later(this.ringTime, this.lTime);

@@ -6,13 +6,14 @@
  * request over TCP   Wants and Buckets (a fetch), or Events (a push)
  * reply              Heads and Events
  * ```
+ * Each event of a small cluster travels in such a message, so the codec is written by hand, for speed.
  */
-import { readUint, writeUint } from "../../base/bytes.ts";
+import { NO_BYTES, readUint, writeUint } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
-import { message } from "../../wire/message.ts";
-import type { MsgpackReader } from "../../wire/msgpack_reader.ts";
+import { MsgpackReader } from "../../wire/msgpack_reader.ts";
 import type { MsgpackWriter } from "../../wire/msgpack_writer.ts";
-import { bytes, type Codec, type Of, omitEmpty, record, text, uint, uint64 } from "../../wire/record.ts";
+import { bytes, type Codec, uint } from "../../wire/record.ts";
+import { StructFields } from "../../wire/struct_fields.ts";
 import { NUMBER_MAX } from "../events/event_messages.ts";
 import { SerfMessageType } from "../gossip/message_type.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
@@ -29,6 +30,9 @@ export const HEAD_BYTES = 51;
 export const EVENT_FRAME_BYTES = 9;
 /** Ages are sent in milliseconds, up to 49 days. */
 const AGE_MS_MAX = 0xffffffff;
+
+/** The value of `Own` from a member that writes no log. 0 would be left out. */
+export const NO_LOG = 1;
 
 /** What a member knows about a log. */
 export interface Head {
@@ -66,14 +70,12 @@ function rows<T>(
   width: number,
   read: (reader: MsgpackReader) => T,
   write: (writer: MsgpackWriter, row: T) => void,
-): Codec<readonly T[]> {
+): Omit<Codec<readonly T[]>, "none"> {
   const readRow = (reader: MsgpackReader) => {
     if (reader.arrayHeader() === width) return read(reader);
     throw new WireError(`expected ${width} values`, reader.position);
   };
   return {
-    isOptional: true,
-    none: () => NO_ROWS,
     read(reader) {
       const length = reader.arrayHeader();
       if (length > countMax) throw new WireError(`more than ${countMax} entries`, reader.position);
@@ -94,7 +96,7 @@ const age: Codec<number> = {
   write: (writer, ms) => writer.uint(Math.max(0, Math.min(AGE_MS_MAX, Math.floor(ms)))),
 };
 
-const heads = rows<Head>(HEADS_MAX, 6, (reader) => ({
+const HEADS = rows<Head>(HEADS_MAX, 6, (reader) => ({
   log: id.read(reader),
   number: reader.uint(NUMBER_MAX),
   mark: reader.uint(NUMBER_MAX),
@@ -106,14 +108,14 @@ const heads = rows<Head>(HEADS_MAX, 6, (reader) => ({
   writer.uint64(lTime);
 });
 
-const wants = rows<Want>(
+const WANTS = rows<Want>(
   WANTS_MAX,
   3,
   (reader) => ({ log: id.read(reader), from: reader.uint(NUMBER_MAX), to: reader.uint(NUMBER_MAX) }),
   (writer, { log, from, to }) => writer.uint(log).uint(from).uint(to),
 );
 
-const events = rows<BatchedEvent>(
+const EVENTS = rows<BatchedEvent>(
   EVENTS_MAX,
   2,
   (reader) => ({ ageMs: age.read(reader), message: bytes.read(reader) }),
@@ -123,34 +125,109 @@ const events = rows<BatchedEvent>(
   },
 );
 
-const LOG_MESSAGE = record({
-  from: ["From", text],
+/** Empty fields are left out. */
+export interface LogMessage {
+  from: string;
   /** The name of the receiver. Any other node ignores the message. */
-  to: ["To", text],
+  to: string;
   // The sender's cluster, the length of its member list, its Lamport time, and its floor: see floor.ts.
-  cluster: ["Cluster", omitEmpty(id)],
-  members: ["Members", omitEmpty(id)],
-  time: ["LTime", omitEmpty(uint64)],
-  joinedAgeMs: ["JoinedAge", omitEmpty(age)],
-  joinedTime: ["JoinedLTime", omitEmpty(uint64)],
+  cluster: number;
+  members: number;
+  time: LamportTime;
+  joinedAgeMs: number;
+  joinedTime: LamportTime;
   /** The highest stamp of a coalescing event that the sender has seen. Only in a reply. */
-  stamp: ["Stamp", omitEmpty(uint(NUMBER_MAX))],
-  /** The log that the sender writes now, or 1 if it has none. Only in a reply, and not from version 1.2.0. */
-  own: ["Own", omitEmpty(id)],
+  stamp: number;
+  /** The log that the sender writes now, or {@linkcode NO_LOG}. Only in a reply, and not from version 1.2.0. */
+  own: number;
   /** Four bytes for each bucket of logs: the digest of their heads. */
-  buckets: ["Buckets", omitEmpty(bytes)],
-  heads: ["Heads", heads],
-  wants: ["Wants", wants],
-  events: ["Events", events],
-});
-export type LogMessage = Of<typeof LOG_MESSAGE>;
-export const { encode: encodeLogMessage, decode: decodeLogMessage } = message(
-  SerfMessageType.eventLog,
-  LOG_MESSAGE,
+  buckets: Uint8Array;
+  heads: readonly Head[];
+  wants: readonly Want[];
+  events: readonly BatchedEvent[];
+}
+
+const FIELDS = new StructFields(
+  ..."From To Cluster Members LTime JoinedAge JoinedLTime Stamp Own Buckets Heads Wants Events".split(" "),
 );
+const reader = new MsgpackReader();
+
+/** Appends Serf's type byte and the message. */
+export function encodeLogMessage(writer: MsgpackWriter, message: Readonly<LogMessage>): void {
+  const { cluster, members, time, joinedAgeMs, joinedTime, stamp, own, buckets, heads, wants, events } =
+    message;
+  const sizes = [
+    buckets.length,
+    cluster,
+    events.length,
+    heads.length,
+    joinedAgeMs,
+    joinedTime,
+    time,
+    members,
+    own,
+    stamp,
+    wants.length,
+  ];
+  writer.byte(SerfMessageType.eventLog).mapHeader(2 + sizes.filter(Boolean).length);
+  if (buckets.length) writer.string("Buckets").bytes(buckets);
+  if (cluster) writer.string("Cluster").uint(cluster);
+  if (events.length) EVENTS.write(writer.string("Events"), events);
+  writer.string("From").string(message.from);
+  if (heads.length) HEADS.write(writer.string("Heads"), heads);
+  if (joinedAgeMs) age.write(writer.string("JoinedAge"), joinedAgeMs);
+  if (joinedTime) writer.string("JoinedLTime").uint64(joinedTime);
+  if (time) writer.string("LTime").uint64(time);
+  if (members) writer.string("Members").uint(members);
+  if (own) writer.string("Own").uint(own);
+  if (stamp) writer.string("Stamp").uint(stamp);
+  writer.string("To").string(message.to);
+  if (wants.length) WANTS.write(writer.string("Wants"), wants);
+}
+
+/**
+ * Decodes `input[start, end)`, a message without its type byte. Byte fields of the result are views into `input`.
+ * @throws {WireError} when the message is malformed.
+ */
+export function decodeLogMessage(input: Uint8Array, start: number, end: number): LogMessage {
+  const message = createLogMessage();
+  reader.reset(input, start, end).beginStruct(FIELDS);
+  for (let field = reader.nextField(); field >= 0; field = reader.nextField()) {
+    if (field === 0) message.from = reader.string();
+    else if (field === 1) message.to = reader.string();
+    else if (field === 2) message.cluster = id.read(reader);
+    else if (field === 3) message.members = id.read(reader);
+    else if (field === 4) message.time = reader.uint64();
+    else if (field === 5) message.joinedAgeMs = age.read(reader);
+    else if (field === 6) message.joinedTime = reader.uint64();
+    else if (field === 7) message.stamp = reader.uint(NUMBER_MAX);
+    else if (field === 8) message.own = id.read(reader);
+    else if (field === 9) message.buckets = bytes.read(reader);
+    else if (field === 10) message.heads = HEADS.read(reader);
+    else if (field === 11) message.wants = WANTS.read(reader);
+    else message.events = EVENTS.read(reader);
+  }
+  return message;
+}
 
 /** A message in which all fields are empty. */
-export const createLogMessage: () => LogMessage = LOG_MESSAGE.none;
+export function createLogMessage(): LogMessage {
+  return {
+    from: "",
+    to: "",
+    cluster: 0,
+    members: 0,
+    time: 0n,
+    joinedAgeMs: 0,
+    joinedTime: 0n,
+    stamp: 0,
+    own: 0,
+    buckets: NO_BYTES,
+    heads: NO_ROWS,
+    wants: NO_ROWS,
+    events: NO_ROWS,
+  };
+}
 
 /** What acks and push/pulls say about a member's logs. Members with equal summaries know the same heads. */
 export interface Summary {

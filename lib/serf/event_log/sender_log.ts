@@ -1,5 +1,6 @@
 /** The events that one member has sent between two of its starts, as far as this node has them. */
 import { assert } from "../../base/assert.ts";
+import { Slab } from "../../base/slab.ts";
 import { isBefore, type Moment, type Numbered } from "./verdict.ts";
 
 /** The maximum time for which a gap holds back the events after it. */
@@ -8,6 +9,9 @@ export const HOLD_MS = 5_000;
 const GAPS_MAX = 64;
 /** The memory of a stored event in addition to its message, in bytes. */
 const EVENT_OVERHEAD_BYTES = 200;
+/** From this number of stored events, a log keeps further ones together, in buffers of CHUNK_BYTES. */
+const SHARING_MIN = 16;
+const CHUNK_BYTES = 4096;
 
 /** `atMs` is when the event was sent. It is late by the time that the network took. */
 export interface LoggedEvent extends Moment {
@@ -62,6 +66,7 @@ export class SenderLog {
   /** The events up to this number were sent by the moment `#baseMoment`. This is known without the events themselves. */
   #base = 0;
   #baseMoment: Moment;
+  #slab: Slab | undefined = undefined;
 
   /** @param last when the event with the number {@linkcode head} was sent. */
   constructor(readonly id: number, public last: Moment) {
@@ -125,6 +130,12 @@ export class SenderLog {
       this.gaps.push({ from: this.head + 1, to: number, dueMs: nowMs + HOLD_MS, isReported: false });
     } else return;
     this.#setHead(number, sent);
+  }
+
+  /** Copies the message of an event that will be stored. A buffer for each would take more time and memory. */
+  copy(message: Uint8Array): Uint8Array {
+    this.#slab = this.events.length < SHARING_MIN ? undefined : this.#slab ?? new Slab(CHUNK_BYTES);
+    return this.#slab?.copy(message) ?? new Uint8Array(message);
   }
 
   /** Stores an event that the log {@linkcode lacks}. @returns false if the log has too many gaps for it. */

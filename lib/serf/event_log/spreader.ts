@@ -23,11 +23,10 @@ import type { SenderLog } from "./sender_log.ts";
 const OWN_GAP_MS = 30;
 /** The maximum number of heads in a notice, so that it fits into a packet. */
 const HEADS_MAX = 32;
-/** A datagram to all members has the heads of so many logs that have grown last. So it reveals the loss of earlier ones. */
-const RECENT_MAX = 2;
 /** While events flow, heads are compared only once in this number of probe intervals. */
 const BUSY_INTERVALS = 5;
-export const RECENT_BYTES: number = RECENT_MAX * HEAD_BYTES;
+/** A datagram to all members has the heads of two recent logs. So it reveals the loss of earlier datagrams. */
+export const RECENT_BYTES: number = 2 * HEAD_BYTES;
 
 export class Spreader {
   readonly #engine: SerfEngine;
@@ -38,8 +37,8 @@ export class Spreader {
   /** The logs with news, in the order in which they will be announced. */
   #logs = new Set<SenderLog>();
   #own: SenderLog | undefined = undefined;
-  /** The logs of other members, the newest first. */
-  #recent: SenderLog[] = [];
+  /** The two logs of other members that have grown last, the newest first. */
+  #recent: (SenderLog | undefined)[] = [];
   #lastMs = -Infinity;
   #comparedMs = -Infinity;
 
@@ -64,7 +63,7 @@ export class Spreader {
   onReceived(log: SenderLog): void {
     if (!this.isDirect) this.announce(log, false);
     else if (this.#recent[0] !== log) {
-      this.#recent = [log, ...this.#recent.filter((other) => other !== log)].slice(0, RECENT_MAX);
+      this.#recent = [log, this.#recent[0]];
     }
   }
 

@@ -14,7 +14,13 @@ import { type LamportTime, nextTime } from "../lamport/lamport_clock.ts";
 import type { MemberRecord } from "../members/member_table.ts";
 import { applyNews } from "../members/transitions.ts";
 import { SerfMessageType } from "./message_type.ts";
-import { encodePushPull, Numbered, type PushPullState, readPushPull } from "./push_pull_messages.ts";
+import {
+  type BufferedEvents,
+  encodePushPull,
+  Numbered,
+  type PushPullState,
+  readPushPull,
+} from "./push_pull_messages.ts";
 
 /** If several joins run, the first of these kinds counts. */
 const OWN_JOINS = ["skips", "replays", "returns"] as const satisfies JoinKind[];
@@ -55,19 +61,18 @@ export class StateExchange {
     return () => this.#joins[kind]--;
   }
 
+  get mayBeBrief(): boolean {
+    return this.#engine.table.isAllCurrent && !this.#events.takesCopies;
+  }
+
   /**
    * Encodes Serf's part of a push/pull. It has the last intent of each member.
+   * @param isBrief true to leave out the events that this node has in its logs.
    * @returns Serf's type byte and the state; valid until the next call on any instance.
    */
-  encode(): Uint8Array {
-    const { memberClock, eventClock, queryClock, table, eventBuffer, clock, localName } = this.#engine;
-    const members = table.all, summary = this.#events.summary(true), nowMs = clock.nowMs();
-    const sent = ({ name, payload, logged }: StoredEvent) => ({
-      name,
-      payload,
-      id: logged?.id,
-      numbered: numberedOf(logged, nowMs),
-    });
+  encode(isBrief = false): Uint8Array {
+    const { memberClock, eventClock, queryClock, table, localName } = this.#engine;
+    const members = table.all, summary = this.#events.summary(true);
     encodePushPull(writer.reset(), {
       lTime: memberClock.time,
       // Not a map, because that would be a copy of a large table.
@@ -78,9 +83,7 @@ export class StateExchange {
       leftMembers: members.filter(({ lastIntent }) => lastIntent === "leave").map(({ name }) => name),
       failedMembers: table.failed.filter(({ lastIntent }) => lastIntent === "join").map(({ name }) => name),
       eventLTime: eventClock.time,
-      events: eventBuffer.slots.map((slot) =>
-        slot === undefined ? null : { lTime: slot.lTime, events: slot.entries.map(sent) }
-      ),
+      events: this.#ring(isBrief),
       queryLTime: queryClock.time,
       log: summary.length === 0 ? undefined : { name: localName, summary },
     });
@@ -109,6 +112,22 @@ export class StateExchange {
     this.#events.onPushPull(state, isListed, ownJoin ?? "none");
     yield* this.#mergeIntents(state);
     yield* this.#mergeEvents(state);
+  }
+
+  #ring(isBrief: boolean): (BufferedEvents | null)[] {
+    const { eventBuffer: { slots }, clock } = this.#engine, nowMs = clock.nowMs();
+    const isSent = ({ logged }: StoredEvent) => !isBrief || numberedOf(logged, nowMs) !== Numbered.inLog;
+    const sent = ({ name, payload, logged }: StoredEvent) => ({
+      name,
+      payload,
+      id: logged?.id,
+      numbered: numberedOf(logged, nowMs),
+    });
+    return slots.map((slot) =>
+      slot === undefined || isBrief && !slot.entries.some(isSent)
+        ? null
+        : { lTime: slot.lTime, events: slot.entries.filter(isSent).map(sent) }
+    );
   }
 
   /**
