@@ -26,7 +26,8 @@ function run(
   sends: boolean,
 ) {
   const random = new SeededRandom(seed, "spread"), sentMs: number[] = [], delaysMs: number[] = [];
-  const cluster: SerfCluster = new Cluster({ seed, size, checked: false, traced: false }, () => ({
+  const checked = sends && Cluster === SerfCluster;
+  const cluster: SerfCluster = new Cluster({ seed, size, checked, traced: false }, () => ({
     onEvent: (event) =>
       void (event.type === "user" &&
         delaysMs.push(cluster.world.clock.nowMs() - sentMs[Number(event.name)]!)),

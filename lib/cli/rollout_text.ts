@@ -63,7 +63,9 @@ export function resultLines(
 
 /** Such as `2 of 7 done. web3 draining 2 s, web4 running 14 s`. */
 export function progressText(done: number, { targets }: RolloutPlan, { running }: RolloutProgress): string {
-  const hosts = running.map(({ member, step, durationMs }) => `${member} ${step} ${secondsText(durationMs)}`);
+  const hosts = running.map(({ member, step, durationMs, failure }) =>
+    `${member} ${step} ${secondsText(durationMs)}${failure && ` (${failure})`}`
+  );
   return `${done} of ${targets.length} done. ${hosts.join(", ")}`;
 }
 

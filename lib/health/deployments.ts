@@ -49,6 +49,8 @@ export interface RolloutProgress {
   readonly running: readonly {
     readonly member: string;
     readonly step: string;
+    /** In the step `checking`, why the host still waits; else "". */
+    readonly failure: string;
     readonly durationMs: number;
   }[];
   /** Missing until the end. */

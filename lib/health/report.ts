@@ -122,7 +122,8 @@ const HANDLER = objectOf({
   failedAtMs: TIME,
   /** Undefined if no run failed, or if it printed nothing. At most 200 characters, without the handler's arguments. */
   lastLine: described(TEXT, "The last line that the last failed run printed."),
-}, ["lastLine"]);
+  isDeployment: described(FLAG, "True if its newest run belongs to a roll-out or a catch-up."),
+}, ["lastLine", "isDeployment"]);
 
 /** The agent reports this `error` if the file at the snapshot path is not a snapshot. It does not use that file. */
 export const NOT_A_SNAPSHOT = "the file contains something else";

@@ -2,6 +2,7 @@
 import { deepEqual, ok } from "../support/assert.ts";
 import { sleep } from "../../lab/agents.ts";
 import { AGREE_MS, NAMES, noFailureReports, others, testFaults } from "../../lab/faults/fault_cluster.ts";
+import { eventually } from "../../lab/waiting.ts";
 
 const OBSERVE_MS = 10_000;
 /**
@@ -41,11 +42,14 @@ testFaults("faults: only unreachable members are declared failed", 2, async (clu
     const failureReports = await cluster.watch();
     lab.setAll({ lossRatio: 1 }, isCut);
     await cluster.spread([BLOCKED, OUT_OF_REACH[0]!], NAMES);
+    // Members choose their targets at random, so it can take a while until the links have been used in both directions.
+    await eventually(
+      "packets on the cut links",
+      AGREE_MS,
+      () => lab.counters(isCut).lost > 0 && lab.counters((from, to) => isCut(to, from)).forwarded > 0,
+    );
     await sleep(OBSERVE_MS);
     noFailureReports(await failureReports(), NAMES);
-    const { lost } = lab.counters(isCut);
-    const { forwarded } = lab.counters((from, to) => isCut(to, from));
-    ok(lost > 0 && forwarded > 0, `${lost} lost, ${forwarded} the other way`);
   });
 
   await step(

@@ -367,11 +367,11 @@ export class EventHandlers {
     this.#runs.add(ended);
   }
 
-  async #run({ handler, event, watcher, tags }: ScriptRun, queue: ScriptQueue): Promise<void> {
+  async #run({ handler, event, watcher, tags, isDeployment }: ScriptRun, queue: ScriptQueue): Promise<void> {
     const { script } = handler;
     const history = this.#histories.get(script) ?? new ScriptHistory(this.#platform.clock);
     this.#histories.set(script, history);
-    const start = history.onStart();
+    const start = history.onStart(isDeployment);
     queue.running++;
     const self = this.#cluster.localMember();
     const { failure, lastLine, output, answered } = await runScriptFor(

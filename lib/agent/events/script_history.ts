@@ -21,12 +21,14 @@ export class ScriptHistory {
   #longestMs = 0;
   #error = "";
   #lastLine = "";
+  #isDeployment = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  onStart(): ScriptStart {
+  onStart(isDeployment = false): ScriptStart {
+    this.#isDeployment = isDeployment;
     const start = { atMs: this.#clock.nowMs() };
     this.#running.add(start);
     return start;
@@ -71,6 +73,7 @@ export class ScriptHistory {
       error: this.#error,
       failedAtMs: this.#wallMsAt(this.#failedMs),
       ...(this.#lastLine !== "" && { lastLine: this.#lastLine }),
+      ...(this.#isDeployment && { isDeployment: true }),
     };
   }
 

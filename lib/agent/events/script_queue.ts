@@ -36,6 +36,8 @@ export interface ScriptRun {
   readonly watcher?: RunWatcher | undefined;
   /** Tags that the script gets in addition to the present ones. */
   readonly tags?: ReadonlyMap<string, string>;
+  /** True for a roll-out or a catch-up, which may take minutes. */
+  readonly isDeployment?: boolean;
 }
 
 export class ScriptQueue {

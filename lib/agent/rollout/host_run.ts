@@ -118,7 +118,7 @@ export class HostRun {
     const ends = await Promise.all(handlers.map((handler) =>
       new Promise<RunEnd>((onEnd) => {
         const watcher = { turn: () => "start" as const, onStart: () => this.#onStart(), onEnd };
-        this.#parts.handlers.add({ handler, event, watcher, tags });
+        this.#parts.handlers.add({ handler, event, watcher, tags, isDeployment: true });
       })
     ));
     // The output of a failure comes last, where the user sees it.
@@ -145,6 +145,7 @@ export class HostRun {
       passes = failed === undefined ? passes + 1 : 0;
       if (results.every(({ threshold }) => passes >= threshold)) return "";
       if (failed !== undefined) fault = `the check '${failed.name}' fails: ${failed.failure}`;
+      this.state = { ...this.state, failure: failed === undefined ? "" : fault };
       await sleep(clock, CHECK_PAUSE_MS);
     } while (passes > 0 || clock.nowMs() < endMs);
     return `after ${formatGoDuration(limitMs)}, ${fault}`;

@@ -46,7 +46,7 @@ type Outcome = Pick<HostResult, "status" | "failure" | "output">;
 
 export class Rollout {
   readonly #results: HostResult[] = [];
-  readonly #running = new Map<string, { step: string; readonly beganMs: number }>();
+  readonly #running = new Map<string, { step: string; failure: string; readonly beganMs: number }>();
   #end: RolloutProgress["end"] = undefined;
   #hasStarted = false;
   #isStopped = false;
@@ -97,7 +97,7 @@ export class Rollout {
     const nowMs = this.#parts.clock.nowMs();
     const running = Array.from(
       this.#running,
-      ([member, { step, beganMs }]) => ({ member, step, durationMs: Math.round(nowMs - beganMs) }),
+      ([member, { beganMs, ...state }]) => ({ member, ...state, durationMs: Math.round(nowMs - beganMs) }),
     );
     return { results: this.#results.slice(Math.max(0, known)), running, ...this.#end && { end: this.#end } };
   }
@@ -127,7 +127,7 @@ export class Rollout {
 
   async #deploy(member: string, event: PlacedEvent): Promise<HostResult["status"]> {
     const { clock } = this.#parts, beganMs = clock.nowMs();
-    this.#running.set(member, { step: "starting", beganMs });
+    this.#running.set(member, { step: "starting", failure: "", beganMs });
     const outcome = await this.#follow(member, event, beganMs);
     this.#running.delete(member);
     this.#results.push({ member, durationMs: Math.round(clock.nowMs() - beganMs), ...outcome });
@@ -149,7 +149,7 @@ export class Rollout {
     };
     let state = await this.#insist(member, () => calls.ask(member, START, start));
     while (STEPS.some((step) => step === state?.step)) {
-      this.#running.set(member, { step: state!.step, beganMs });
+      this.#running.set(member, { step: state!.step, failure: state!.failure, beganMs });
       await sleep(clock, Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, (clock.nowMs() - beganMs) / 10)));
       state = await this.#insist(member, () => calls.ask(member, STATUS, place));
     }

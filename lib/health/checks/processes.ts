@@ -6,6 +6,8 @@ import { durationText } from "../text.ts";
 
 const RECENT_MS = 600_000;
 const SLOW_HANDLER_MS = 5_000;
+/** Deployments take long by nature. This limit applies to them while no event waits. */
+const SLOW_DEPLOYMENT_MS = 600_000;
 /** Two times in a report can differ by this much for the same moment. */
 const SAME_RUN_MS = 1_000;
 const RECOVERED = "Its last run has succeeded. This warning ends ten minutes after the failure.";
@@ -25,7 +27,8 @@ function runningMsOf({ writtenAtMs }: AgentReport, { runningSinceMs }: HandlerRe
 function slownessMs(report: AgentReport, handler: HandlerReport): number {
   const lastMs = report.writtenAtMs - handler.endedAtMs <= RECENT_MS ? handler.lastMs : 0;
   const longestMs = Math.max(runningMsOf(report, handler), lastMs);
-  return longestMs < SLOW_HANDLER_MS ? 0 : longestMs;
+  const limitMs = handler.isDeployment && handler.waiting === 0 ? SLOW_DEPLOYMENT_MS : SLOW_HANDLER_MS;
+  return longestMs < limitMs ? 0 : longestMs;
 }
 
 function handlerFindings(facts: ReportIndex, report: AgentReport, handler: HandlerReport): Finding[] {

@@ -23,6 +23,8 @@ import type { SenderLog } from "./sender_log.ts";
 const OWN_GAP_MS = 30;
 /** The maximum number of heads in a notice, so that it fits into a packet. */
 const HEADS_MAX = 32;
+/** In a small cluster, a notice about the events of others goes to so many members. Their sender has told all. */
+const RELAY_MEMBERS = 2;
 /** While events flow, heads are compared only once in this number of probe intervals. */
 const BUSY_INTERVALS = 5;
 /** A datagram to all members has the heads of two recent logs. So it reveals the loss of earlier datagrams. */
@@ -118,11 +120,11 @@ export class Spreader {
     const logs = [...this.#logs].slice(0, HEADS_MAX), { isDirect } = this;
     this.#lastMs = clock.nowMs();
     for (const log of logs) this.#logs.delete(log);
-    const members = this.#peers.sample(
-      isDirect ? memberlist.aliveCount : transmitLimit(retransmitMult, memberlist.aliveCount),
-    );
+    const isToAll = isDirect && logs.includes(this.#own!);
+    const limit = isDirect ? RELAY_MEMBERS : transmitLimit(retransmitMult, memberlist.aliveCount);
+    const members = this.#peers.sample(isToAll ? memberlist.aliveCount : limit);
     this.#peers.sendDatagram(members, { heads: this.#headsOf(...logs) });
-    if (isDirect && logs.includes(this.#own!)) this.#repeatLater(this.#own);
+    if (isToAll) this.#repeatLater(this.#own);
     if (this.#logs.size > 0) this.#arm(gossipIntervalMs);
   }
 

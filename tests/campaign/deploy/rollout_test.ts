@@ -1,4 +1,5 @@
 /** Roll-outs among whole agents, in virtual time. See docs/deploy.md. */
+import { progressText } from "../../../lib/cli/rollout_text.ts";
 import { rolloutSummary } from "../../../lib/health/deployments.ts";
 import { diagnoseWithoutLinks } from "../../../lib/health/diagnose.ts";
 import { tellHistory } from "../../../lib/health/history/story.ts";
@@ -68,6 +69,20 @@ Deno.test("A failure stops a roll-out, also with exit code 0, and hosts that fai
   const second = await fleet.plan(leader, "v2", { maxFailures: "1" });
   deepEqual(await fleet.finish(second), ["h2 failed exit status 3: no room for v2", "h1 ok", "h3 ok"]);
   deepEqual([h1.payloads, h2.isInDns], [["v1", "v2"], true]);
+});
+
+Deno.test("The progress says why a host waits, and a long deployment is not a slow handler", async () => {
+  const [fleet, leader, h1] = await startFleet();
+  h1.behave = () => ({ ms: 20_000, outcome: "breaks" });
+  const rollout = await fleet.plan(leader, "v1");
+  rollout.start();
+  await fleet.pass(28_000);
+  equal(
+    progressText(0, rollout.plan, rollout.progress(0)),
+    "0 of 3 done. h1 checking 28 s (the check 'web' fails: exit status 3)",
+  );
+  const codes = diagnoseWithoutLinks(h1.agent.reporter.report()).map(({ code }) => code);
+  ok(!codes.includes("handler-slow"), `${codes}`);
 });
 
 Deno.test("Only the named services are drained and checked, and the drain of an operator stays", async () => {

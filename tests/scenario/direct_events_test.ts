@@ -1,0 +1,97 @@
+/** What events cost in a small cluster of current members, and what faults do to them. See protocol.md D.14. */
+import { deepEqual, equal, ok } from "../support/assert.ts";
+import { encodeUserEvent } from "../../lib/serf/events/event_messages.ts";
+import type { EventLog } from "../../lib/serf/event_log/event_log.ts";
+import { createLogMessage, encodeLogMessage } from "../../lib/serf/event_log/log_messages.ts";
+import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
+import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
+
+const SIZE = 10;
+
+/** Creates a checked cluster. The last `absent` nodes run alone. */
+function create(absent = 0) {
+  const cluster = new SerfCluster({ seed: 5, size: SIZE, traced: false });
+  for (const node of cluster.nodes) node.start();
+  for (const node of cluster.nodes.slice(1, SIZE - absent)) cluster.join(node, cluster.nodes[0]!);
+  cluster.runFor(10_000);
+  return cluster;
+}
+
+function send(cluster: SerfCluster, count: number): string[] {
+  return Array.from({ length: count }, (_, i) => {
+    const payload = Uint8Array.from({ length: 100 }, (_, at) => Math.imul(i + 1, at * at + 77) >> 5);
+    cluster.nodes[0]!.life.serf.userEvent(`e${i}`, payload, false);
+    cluster.runFor(50);
+    return `e${i}`;
+  });
+}
+
+const heard = (cluster: SerfCluster) =>
+  cluster.running.map(({ life }) => life.userEvents.map(({ name }) => name));
+
+/** What the whole cluster sends in the time after `act`. */
+function traffic(cluster: SerfCluster, lengthMs: number, act = () => {}) {
+  const { clock, network: { counters } } = cluster.world,
+    before = { ...counters },
+    endMs = clock.nowMs() + lengthMs;
+  act();
+  cluster.runFor(endMs - clock.nowMs());
+  return {
+    packets: counters.packetsSent - before.packetsSent,
+    streamBytes: counters.exchangeBytesSent - before.exchangeBytesSent,
+  };
+}
+
+Deno.test("direct events: each member is sent an event once", () => {
+  const atRest = traffic(create(), 6_000).packets, cluster = create();
+  const { packets } = traffic(cluster, 6_000, () => void send(cluster, 100));
+  // One more round repeats the head after the last event.
+  ok(Math.abs(packets - atRest - 101 * (SIZE - 1)) <= SIZE, `${packets} packets, ${atRest} at rest`);
+  ok(heard(cluster).every((names) => names.length === 100));
+});
+
+Deno.test("direct events: a link that works only towards the sender costs time, not events", () => {
+  const cluster = create(), [sender, cutOff] = cluster.nodes;
+  cluster.world.faults.cut(sender!.host, cutOff!.host);
+  const sent = send(cluster, 20);
+  cluster.runFor(20_000);
+  deepEqual(heard(cluster), cluster.nodes.map(() => sent));
+});
+
+Deno.test("direct events: a member that the sender does not list yet gets its events", () => {
+  const cluster = create(1), [sender, contact] = cluster.nodes, joiner = cluster.nodes.at(-1)!;
+  const others = cluster.nodes.map((_, index) => index).slice(1);
+  cluster.partition([[0], others]);
+  cluster.join(joiner, contact!);
+  cluster.runFor(1_500);
+  cluster.world.faults.heal();
+  equal(sender!.life.serf.member(joiner.name), undefined);
+  const sent = send(cluster, 1);
+  cluster.runFor(20_000);
+  deepEqual(heard(cluster), cluster.nodes.map(() => sent));
+});
+
+Deno.test("direct events: a forged datagram causes no more datagrams than a real event", () => {
+  const real = create(), cluster = create(), victim = cluster.nodes[1]!;
+  const event = new MsgpackWriter(), datagram = new MsgpackWriter(), id = { log: 7, number: 1, stamp: 0 };
+  encodeUserEvent(event, { lTime: 9n, name: "forged", payload: null, coalesce: false, id });
+  const events = [{ ageMs: 0, message: event.view() }];
+  encodeLogMessage(datagram, { ...createLogMessage(), from: "n0", to: victim.name, events });
+  const forged = traffic(cluster, 10_000, () => {
+    (victim.life.serf.events as EventLog).onMessage(datagram.view(), false);
+  });
+  const { packets } = traffic(real, 10_000, () => void send(real, 1));
+  ok(forged.packets <= packets, `${forged.packets} packets, ${packets} with a real event`);
+  deepEqual(heard(cluster), cluster.nodes.map(() => ["forged"]));
+});
+
+Deno.test("direct events: periodic push/pulls leave out the events of the logs, but a join with replay has them", () => {
+  const atRest = traffic(create(1), 300_000).streamBytes, cluster = create(1), joiner = cluster.nodes.at(-1)!;
+  const sent = send(cluster, 100);
+  cluster.runFor(5_000);
+  const { streamBytes } = traffic(cluster, 300_000);
+  ok(streamBytes < 1.1 * atRest, `${streamBytes} bytes, ${atRest} without events`);
+  joiner.life.serf.join([cluster.nodes[0]!.address], false, () => {});
+  cluster.runFor(3_000);
+  deepEqual(heard(cluster).at(-1), sent);
+});
