@@ -122,8 +122,9 @@ const HANDLER = objectOf({
   failedAtMs: TIME,
   /** Undefined if no run failed, or if it printed nothing. At most 200 characters, without the handler's arguments. */
   lastLine: described(TEXT, "The last line that the last failed run printed."),
-  isDeployment: described(FLAG, "True if its newest run belongs to a roll-out or a catch-up."),
-}, ["lastLine", "isDeployment"]);
+  isDeployment: described(FLAG, "True if the oldest current run belongs to a roll-out or a catch-up."),
+  wasDeployment: described(FLAG, "The same for the run that has ended last."),
+}, ["lastLine", "isDeployment", "wasDeployment"]);
 
 /** The agent reports this `error` if the file at the snapshot path is not a snapshot. It does not use that file. */
 export const NOT_A_SNAPSHOT = "the file contains something else";

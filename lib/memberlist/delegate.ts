@@ -28,7 +28,7 @@ export interface MemberlistDelegate {
   };
   /** The user state, which is Serf's part of a push/pull. */
   readonly states: {
-    /** True if a push/pull of this node that is not a join can do without what members fetch from each other. */
+    /** True if a periodic push/pull of this node can do without what members fetch from each other. */
     readonly mayBeBrief?: boolean;
     /** @param isBrief true to leave that out. @returns an array that is valid until the next call. */
     encode(isBrief: boolean): Uint8Array;

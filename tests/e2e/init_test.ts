@@ -88,7 +88,10 @@ testInit("three hosts become a cluster with a label and a profile, in any order"
   equal(await one.run("cd 'my dir'; stat -c '%n %U %a' *"), "cluster.json nobody 644\nkeyring nobody 600\n");
 
   const early = await two.run(join(secret, "-node=web -tag role=web"));
-  match(early, /^Warning: 192\.168\.7\.1:7946 refuses the connection\..*\nWarning: No member was reached/);
+  match(
+    early,
+    /^Warning: 192\.168\.7\.1:7946 refuses the connection\..*\nWarning: No member has accepted the key/,
+  );
   deepEqual(JSON.parse(await two.run("cat d/cluster.json")), {
     node_name: "web",
     tags: { role: "web" },

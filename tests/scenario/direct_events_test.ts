@@ -3,6 +3,7 @@ import { deepEqual, equal, ok } from "../support/assert.ts";
 import { encodeUserEvent } from "../../lib/serf/events/event_messages.ts";
 import type { EventLog } from "../../lib/serf/event_log/event_log.ts";
 import { createLogMessage, encodeLogMessage } from "../../lib/serf/event_log/log_messages.ts";
+import { ANY_HOST } from "../../lib/sim/faults.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
 
@@ -94,4 +95,17 @@ Deno.test("direct events: periodic push/pulls leave out the events of the logs, 
   joiner.life.serf.join([cluster.nodes[0]!.address], false, () => {});
   cluster.runFor(3_000);
   deepEqual(heard(cluster).at(-1), sent);
+});
+
+Deno.test("direct events: a member that has skipped events because of a merge gets their copies", () => {
+  const cluster = create(), [sender, member] = cluster.nodes, { host } = member!, { faults } = cluster.world;
+  faults.cut(ANY_HOST, host);
+  const sent = send(cluster, 3), { id, lTime } = sender!.life.userEvents.at(-1)!;
+  const notice = new MsgpackWriter(),
+    heads = [{ log: id!.log, number: 3, mark: 3, start: 0, ageMs: 0, lTime }];
+  encodeLogMessage(notice, { ...createLogMessage(), from: "n2", to: member!.name, heads });
+  (member!.life.serf.events as EventLog).onMessage(notice.view(), false);
+  faults.heal();
+  cluster.runFor(65_000);
+  deepEqual(heard(cluster)[1], sent);
 });

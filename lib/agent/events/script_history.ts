@@ -6,6 +6,8 @@ import type { HandlerReport } from "../../health/report.ts";
 /** When a script was started, in milliseconds of the monotonic clock. */
 export interface ScriptStart {
   readonly atMs: number;
+  /** True for a roll-out or a catch-up. */
+  readonly isDeployment: boolean;
 }
 
 export class ScriptHistory {
@@ -21,15 +23,14 @@ export class ScriptHistory {
   #longestMs = 0;
   #error = "";
   #lastLine = "";
-  #isDeployment = false;
+  #wasDeployment = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   onStart(isDeployment = false): ScriptStart {
-    this.#isDeployment = isDeployment;
-    const start = { atMs: this.#clock.nowMs() };
+    const start = { atMs: this.#clock.nowMs(), isDeployment };
     this.#running.add(start);
     return start;
   }
@@ -45,6 +46,7 @@ export class ScriptHistory {
     this.#running.delete(start);
     this.#endedMs = this.#clock.nowMs();
     this.#lastMs = this.#endedMs - start.atMs;
+    this.#wasDeployment = start.isDeployment;
     this.#longestMs = Math.max(this.#longestMs, this.#lastMs);
     if (failure !== "") {
       this.#failures++;
@@ -73,7 +75,8 @@ export class ScriptHistory {
       error: this.#error,
       failedAtMs: this.#wallMsAt(this.#failedMs),
       ...(this.#lastLine !== "" && { lastLine: this.#lastLine }),
-      ...(this.#isDeployment && { isDeployment: true }),
+      ...(oldest?.isDeployment && { isDeployment: true }),
+      ...(this.#wasDeployment && { wasDeployment: true }),
     };
   }
 

@@ -158,7 +158,7 @@ class SetUp {
     );
   }
 
-  /** @returns the warnings. @throws {CommandFailure} if agents answer, and all of them have another key. */
+  /** @returns the warnings. @throws {CommandFailure} if no agent accepts the key, and one has another. */
   async #tryKey(invitation: Invitation): Promise<string[]> {
     const trials = await tryAddresses(invitation, this.#context.platform);
     const warnings = trials.flatMap(({ address, fault }) => fault === undefined ? [] : `${address} ${fault}`);
@@ -169,7 +169,7 @@ class SetUp {
     }
     const refusing = trials.find(({ fault }) => fault === FAULTS.otherKey);
     if (refusing === undefined) {
-      return [...warnings, "No member was reached. The agent will keep trying to join"];
+      return [...warnings, "No member has accepted the key. The agent will keep trying to join"];
     }
     throw new CommandFailure(
       `The agent at ${refusing.address} has another key, so the key of the secret was probably replaced. ` +

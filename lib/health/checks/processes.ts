@@ -6,7 +6,7 @@ import { durationText } from "../text.ts";
 
 const RECENT_MS = 600_000;
 const SLOW_HANDLER_MS = 5_000;
-/** Deployments take long by nature. This limit applies to them while no event waits. */
+/** Deployments take long by nature. This limit applies to a running one, while no event waits. */
 const SLOW_DEPLOYMENT_MS = 600_000;
 /** Two times in a report can differ by this much for the same moment. */
 const SAME_RUN_MS = 1_000;
@@ -25,10 +25,11 @@ function runningMsOf({ writtenAtMs }: AgentReport, { runningSinceMs }: HandlerRe
 
 /** The duration of a handler's current or recent run, if that is too long; else 0. */
 function slownessMs(report: AgentReport, handler: HandlerReport): number {
-  const lastMs = report.writtenAtMs - handler.endedAtMs <= RECENT_MS ? handler.lastMs : 0;
-  const longestMs = Math.max(runningMsOf(report, handler), lastMs);
-  const limitMs = handler.isDeployment && handler.waiting === 0 ? SLOW_DEPLOYMENT_MS : SLOW_HANDLER_MS;
-  return longestMs < limitMs ? 0 : longestMs;
+  const { endedAtMs, lastMs, waiting, isDeployment, wasDeployment } = handler;
+  const runningMs = runningMsOf(report, handler);
+  if (runningMs >= (isDeployment && waiting === 0 ? SLOW_DEPLOYMENT_MS : SLOW_HANDLER_MS)) return runningMs;
+  const isRecent = report.writtenAtMs - endedAtMs <= RECENT_MS;
+  return isRecent && !wasDeployment && lastMs >= SLOW_HANDLER_MS ? lastMs : 0;
 }
 
 function handlerFindings(facts: ReportIndex, report: AgentReport, handler: HandlerReport): Finding[] {
@@ -54,11 +55,12 @@ function handlerFindings(facts: ReportIndex, report: AgentReport, handler: Handl
     });
   }
   const runningMs = runningMsOf(report, handler);
-  if (slownessMs(report, handler) > 0) {
+  const slowMs = slownessMs(report, handler);
+  if (slowMs > 0) {
     findings.push({
       code: "handler-slow",
       severity: "warning",
-      text: runningMs >= SLOW_HANDLER_MS
+      text: slowMs === runningMs
         ? `The event handler \`${command}\` has been running for ${durationText(runningMs)} on ${host}.`
         : `The event handler \`${command}\` took ${durationText(lastMs)} on ${host}.`,
       evidence: waiting === 0 ? [] : [`${waiting} events wait for it.`],

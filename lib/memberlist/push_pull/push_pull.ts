@@ -118,7 +118,7 @@ export class PushPull {
     const node = this.#isExchanging ? undefined : this.randomPartner();
     if (node === undefined) return;
     this.#isExchanging = true;
-    this.#exchangeAt(node.address, node.name, false, (error) => {
+    this.#exchangeAt(node.address, node.name, "periodic", (error) => {
       this.#isExchanging = false;
       if (error === undefined || !this.#isRunning) return;
       this.#engine.logger.log(
@@ -136,18 +136,25 @@ export class PushPull {
    *   method returns. Not called if the memberlist stops during the ping or the merge, or if the transport is closed.
    */
   exchange(partner: Partner, join: boolean, done: (error?: Error) => void): void {
-    if (partner instanceof Address) return this.#exchangeAt(partner, "", join, done);
+    const cause = join ? "join" : "repair";
+    if (partner instanceof Address) return this.#exchangeAt(partner, "", cause, done);
     if (!this.#isRunning) return done(new StateError("memberlist is not running"));
     const { name, address } = partner;
     this.#parts.pinger.ping(partner, { effort: "stream" }, (error) => {
-      if (error === undefined) return this.#exchangeAt(address, name, join, done);
+      if (error === undefined) return this.#exchangeAt(address, name, cause, done);
       this.#engine.counters.pushPullsFailed++;
       done(error);
     });
   }
 
   /** @param name for the log; can be empty. */
-  #exchangeAt(address: Address, name: string, join: boolean, done: (error?: Error) => void): void {
+  #exchangeAt(
+    address: Address,
+    name: string,
+    cause: "periodic" | "join" | "repair",
+    done: (error?: Error) => void,
+  ): void {
+    const join = cause === "join";
     const { clock, counters, delegate, logger, metrics, transport, options } = this.#engine;
     if (!this.#isRunning) {
       done(new StateError("memberlist is not running"));
@@ -155,7 +162,8 @@ export class PushPull {
     }
     let request: Uint8Array;
     try {
-      const isBrief = !join && delegate.states.mayBeBrief === true, isSure = !this.review.isOutdated;
+      const isBrief = cause === "periodic" && delegate.states.mayBeBrief === true,
+        isSure = !this.review.isOutdated;
       request = this.#frames.encode(this.#localState({ join, isBrief, isSure }), "request");
     } catch (error) {
       if (!(error instanceof SizeLimitError)) throw error;

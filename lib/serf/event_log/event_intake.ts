@@ -183,8 +183,9 @@ export class EventIntake {
   }
 
   #skip(log: SenderLog, number: number, sent: Moment, isReported: boolean): void {
-    const { store, delivery, gaps } = this.#parts;
+    const { store, delivery, gaps, floor } = this.#parts;
     gaps.onSkipping(log, number, isReported);
+    floor.onSkipped(sent);
     log.skip(number, sent);
     store.update(log, this.#engine.clock.nowMs());
     delivery.addLog(log);

@@ -44,6 +44,8 @@ export class Floor implements FloorState {
   readonly #engine: SerfEngine;
   readonly #store: LogStore;
   #ringTime: LamportTime | undefined = undefined;
+  /** The latest Lamport time up to which a log was skipped. After a merge, it can be above the floor. */
+  #lastSkipped: LamportTime | undefined = undefined;
   /** When this node last listed a member that was new to it. If there was a merge, it has happened by then. */
   #metMs = -Infinity;
   /** The first floor of the membership, if it has begun in this run. */
@@ -66,7 +68,9 @@ export class Floor implements FloorState {
 
   /** True while the rings of others can have events that the logs skip, but that this node is owed as copies. */
   get takesCopies(): boolean {
-    const { eventClock, options } = this.#engine, { ringTime, lTime } = this;
+    const { eventClock, options } = this.#engine,
+      { ringTime } = this,
+      lTime = later(this.#lastSkipped, this.lTime);
     const isInRing = eventClock.age(lTime) < options.eventBuffer;
     return !this.isSet || isInRing && (ringTime === undefined || isAfter(lTime, ringTime));
   }
@@ -107,6 +111,11 @@ export class Floor implements FloorState {
     if (!isOld || !eventClock.witness(lTime)) return;
     this.#skipRing(lTime);
     this.#raise({ atMs, lTime });
+  }
+
+  /** Records that events of a log were skipped, which were sent by this moment. */
+  onSkipped({ lTime }: Moment): void {
+    this.#lastSkipped = later(this.#lastSkipped, lTime);
   }
 
   /** Records that this node has listed a member that was new to it. */

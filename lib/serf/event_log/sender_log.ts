@@ -134,8 +134,8 @@ export class SenderLog {
 
   /** Copies the message of an event that will be stored. A buffer for each would take more time and memory. */
   copy(message: Uint8Array): Uint8Array {
-    this.#slab = this.events.length < SHARING_MIN ? undefined : this.#slab ?? new Slab(CHUNK_BYTES);
-    return this.#slab?.copy(message) ?? new Uint8Array(message);
+    if (this.events.length < SHARING_MIN) return new Uint8Array(message);
+    return (this.#slab ??= new Slab(CHUNK_BYTES)).copy(message);
   }
 
   /** Stores an event that the log {@linkcode lacks}. @returns false if the log has too many gaps for it. */
@@ -170,6 +170,7 @@ export class SenderLog {
       this.bytes -= weightOf(event);
       this.#setBase(event.number, event);
     }
+    if (this.events.length < SHARING_MIN) this.#slab = undefined;
     assert(this.firstWaiting >= 0, "a waiting event was dropped");
   }
 

@@ -2,10 +2,10 @@
  * Decides how events travel, and sends the datagrams of the log. See protocol.md D.14.
  *
  * ```
- * cluster               the events of one turn fit into a packet     they do not, or come in a burst
- * small, all current    one datagram to each member                  notices and fetches
- * large, all current    gossip                                       notices and fetches
- * with older members    gossip                                       both
+ * cluster               usually                                   notices and fetches
+ * small, all current    one datagram to each member               if the events of one turn do not fit into a packet
+ * large, all current    gossip                                    in a burst
+ * with older members    gossip                                    in a burst, beside the gossip
  * ```
  * A member that has fetched events announces them too.
  */

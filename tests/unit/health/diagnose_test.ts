@@ -257,8 +257,12 @@ Deno.test("diagnose() reports handlers that fail, hang or are slow", () => {
   deepEqual(codes(withHandler({ runningSinceMs: NOW_MS - 8_000, waiting: 3 })), ["handler-slow c"]);
   deepEqual(codes(withHandler({ lastMs: 6_000 })), ["handler-slow c"]);
   const deploying = (fields: object) => codes(withHandler({ isDeployment: true, ...fields }));
-  deepEqual([deploying({ lastMs: 60_000 }), deploying({ runningSinceMs: NOW_MS - 60_000 })], [[], []]);
+  deepEqual([
+    deploying({ lastMs: 60_000, wasDeployment: true, waiting: 1 }),
+    deploying({ runningSinceMs: NOW_MS - 60_000 }),
+  ], [[], []]);
   deepEqual(deploying({ runningSinceMs: NOW_MS - 60_000, waiting: 1 }), ["handler-slow c"]);
+  deepEqual(codes(withHandler({ wasDeployment: true, runningSinceMs: NOW_MS - 8_000 })), ["handler-slow c"]);
   deepEqual(deploying({ runningSinceMs: NOW_MS - 600_000 }), ["handler-slow c"]);
   deepEqual(codes(withHandler({ lastMs: 6_000, endedAtMs: NOW_MS - 3_600_000 })), [], "long ago");
 });
