@@ -114,7 +114,7 @@ export class Courier {
     }
     if (!isSmall) this.#urgent = this.#added;
     if (!isSmall && fresh.length > 0 && this.#spreader.isDirect) {
-      this.#spreader.announce(fresh.at(-1)!.log, true);
+      this.#spreader.announce(fresh.at(-1)!.log, "own");
     }
     this.#continue();
   }

@@ -56,7 +56,7 @@ export class EventIntake {
     logged.isGossiped = true;
     const hasRoom = broadcasts.depth("event") < QUEUE_DEPTH_MAX && !broadcasts.isLong(message.length);
     if (hasRoom || !table.isAllCurrent) broadcasts.passOn("event", message);
-    else this.#parts.spreader.announce(log, false);
+    else this.#parts.spreader.announce(log, "other");
     return undefined;
   }
 
@@ -91,6 +91,8 @@ export class EventIntake {
   onMessage({ from, heads, events, stamp, own }: LogMessage, tookMs: number): boolean {
     const nowMs = this.#engine.clock.nowMs(), { fetcher, spreader, newest, floor } = this.#parts;
     const grown = new Set<SenderLog>();
+    // After a restart, a member has its earlier events from others.
+    const isSender = (log: number) => own === 0 ? isWrittenBy(log, from) : own === log;
     for (const head of heads) {
       const log = this.#onHead(head, tookMs < Infinity);
       if (log === undefined || log.gaps.length === 0) continue;
@@ -104,9 +106,7 @@ export class EventIntake {
       const isEvent = message[0] === SerfMessageType.userEvent && message.length <= EVENT_BYTES_MAX;
       const event = isEvent ? decodeUserEvent(message, 1, message.length) : undefined;
       if (event?.id === undefined) throw new WireError("an entry of the batch is not a numbered event");
-      // After a restart, a member has its earlier events from others.
-      const isFromSender = own === 0 ? isWrittenBy(event.id.log, from) : own === event.id.log;
-      const slackMs = tookMs + (isFromSender ? 0 : RELAYED_MS);
+      const slackMs = tookMs + (isSender(event.id.log) ? 0 : RELAYED_MS);
       floor.onDated({ atMs: nowMs - ageMs, lTime: event.lTime });
       const log = this.#onNumbered(event, message, nowMs - ageMs, slackMs);
       if (log !== undefined) grown.add(log);
@@ -116,7 +116,7 @@ export class EventIntake {
     for (const log of grown) {
       if (log.gaps.length > 0) log.source = from;
       // What this node had to fetch, others may lack too.
-      if (tookMs < Infinity) spreader.announce(log, false);
+      if (tookMs < Infinity) spreader.announce(log, isSender(log.id) ? "sender" : "other");
       else spreader.onReceived(log);
     }
     return grown.size > 0;

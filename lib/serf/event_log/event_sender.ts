@@ -132,7 +132,7 @@ export class EventSender {
     // A long event takes a connection to each member, so the next one is already a burst.
     if (isBurst || broadcasts.isLong(logged.message.length)) this.#burstEndMs = nowMs + BURST_GAP_MS;
     if (isGossiped) this.#gossip(logged.message);
-    if (isBurst) spreader.announce(log, true);
+    if (isBurst) spreader.announce(log, "own");
     courier.add(log, logged, isGossiped, done);
   }
 

@@ -23,7 +23,10 @@ import type { SenderLog } from "./sender_log.ts";
 const OWN_GAP_MS = 30;
 /** The maximum number of heads in a notice, so that it fits into a packet. */
 const HEADS_MAX = 32;
-/** In a small cluster, a notice about the events of others goes to so many members. Their sender has told all. */
+/**
+ * In a small cluster, a notice about events that are not from their sender goes to so many members. If it went to all, one
+ * forged event would make every member send to every other.
+ */
 const RELAY_MEMBERS = 2;
 /** While events flow, heads are compared only once in this number of probe intervals. */
 const BUSY_INTERVALS = 5;
@@ -41,6 +44,8 @@ export class Spreader {
   #own: SenderLog | undefined = undefined;
   /** The two logs of other members that have grown last, the newest first. */
   #recent: (SenderLog | undefined)[] = [];
+  /** True if the next notice has events that this node has sent, or has fetched from their sender. */
+  #isFirstHand = false;
   #lastMs = -Infinity;
   #comparedMs = -Infinity;
 
@@ -63,14 +68,16 @@ export class Spreader {
 
   /** Call this method when a log has grown by a message of its sender. */
   onReceived(log: SenderLog): void {
-    if (!this.isDirect) this.announce(log, false);
+    if (!this.isDirect) this.announce(log, "other");
     else if (this.#recent[0] !== log) {
       this.#recent = [log, this.#recent[0]];
     }
   }
 
-  /** Tells others that a log has events which they may not have been sent. */
-  announce(log: SenderLog, isOwn: boolean): void {
+  /** Tells others that a log has events which they may not have been sent. @param source where this node has them from. */
+  announce(log: SenderLog, source: "own" | "sender" | "other"): void {
+    const isOwn = source === "own";
+    this.#isFirstHand ||= source !== "other";
     if (this.#logs.has(log)) return;
     if (isOwn) this.#logs = new Set([this.#own = log, ...this.#logs]);
     else this.#logs.add(log);
@@ -120,11 +127,13 @@ export class Spreader {
     const logs = [...this.#logs].slice(0, HEADS_MAX), { isDirect } = this;
     this.#lastMs = clock.nowMs();
     for (const log of logs) this.#logs.delete(log);
-    const isToAll = isDirect && logs.includes(this.#own!);
-    const limit = isDirect ? RELAY_MEMBERS : transmitLimit(retransmitMult, memberlist.aliveCount);
-    const members = this.#peers.sample(isToAll ? memberlist.aliveCount : limit);
+    const directLimit = this.#isFirstHand ? memberlist.aliveCount : RELAY_MEMBERS;
+    const members = this.#peers.sample(
+      isDirect ? directLimit : transmitLimit(retransmitMult, memberlist.aliveCount),
+    );
+    this.#isFirstHand = false;
     this.#peers.sendDatagram(members, { heads: this.#headsOf(...logs) });
-    if (isToAll) this.#repeatLater(this.#own);
+    if (isDirect && logs.includes(this.#own!)) this.#repeatLater(this.#own);
     if (this.#logs.size > 0) this.#arm(gossipIntervalMs);
   }
 
