@@ -40,6 +40,8 @@ export interface LifeRecord {
   ignoresOld: boolean;
   /** In its last join, the member ignored user events up to this Lamport time. It is -1 if no events were ignored. */
   ignoredTime: LamportTime;
+  /** The number of its cluster at the last check; 0 for none. */
+  cluster: number;
   /**
    * Members that Serf has pruned although memberlist lists them as alive. Serf lists them again only after memberlist
    * has declared them dead and then alive. Bounded: the members.
@@ -83,6 +85,7 @@ export class CampaignWorld {
     serfChecker!.forbidUnannouncedDepartures();
     if (plan.serf.maxQueueDepth !== undefined) serfChecker!.limitQueues(plan.serf.maxQueueDepth);
     checker!.also((member) => this.snapshots.check(member));
+    checker!.also((member) => this.#noteMerge(member));
     if (!this.#hasInjectedNames) return;
     checker!.allowUnknownNames(INJECTED_NAMES_MAX);
     serfChecker!.allowUnknownNames(INJECTED_NAMES_MAX);
@@ -186,6 +189,17 @@ export class CampaignWorld {
     this.snapshots.check(member);
   }
 
+  /**
+   * A join that ignores old events can reach only other newcomers. If the member then meets the older cluster before it has
+   * had any event, this counts as its join: see "Two clusters merge" in events.md.
+   */
+  #noteMerge(member: Member): void {
+    const record = this.recordOf(member), { serf: { events: { cluster } }, userEvents } = member.life;
+    const isMerge = cluster < record.cluster && record.ignoredTime >= 0n;
+    if (isMerge && userEvents.length === 0) record.ignoredTime = this.eventTime;
+    record.cluster = cluster;
+  }
+
   /** The options of one start of a member. */
   #optionsOf(member: Member): SerfLifeOptions {
     const { plan } = this;
@@ -193,7 +207,13 @@ export class CampaignWorld {
     const isTwin = !this.cluster.nodes.includes(member);
     const storage = isTwin ? undefined : disk?.open();
     const startEventTime = storage === undefined ? -1n : this.snapshots.begin(member, disk!, storage);
-    this.#records.set(member, { startEventTime, ignoresOld: false, ignoredTime: -1n, pruned: new Set() });
+    this.#records.set(member, {
+      startEventTime,
+      ignoresOld: false,
+      ignoredTime: -1n,
+      cluster: 0,
+      pruned: new Set(),
+    });
     return {
       memberlist: plan.memberlist,
       options: { ...LONG_MESSAGES, ...plan.serf, tags: new Map([["life", `${member.lives}`]]) },
