@@ -23,13 +23,18 @@ export class LogLimiter implements Logger {
   readonly #logger: Logger;
   readonly #details: Bucket;
   readonly #others: Bucket;
+  /** The maximum number of suppressed lines for which the next line takes a token. */
+  readonly #chargedMax: number;
 
   /**
    * @param burst the maximum number of lines that can be logged at once; at least 1. A line of more than 256 characters
    *   counts as several lines.
    * @param perSecond the maximum average number of lines per second; greater than 0.
+   * @param thinsOut true if suppressed lines use up the limit too, for at most a second. A lasting flood then causes one
+   *   line per second. This suits lines that are all alike.
    */
-  constructor(clock: Clock, logger: Logger, burst: number, perSecond: number) {
+  constructor(clock: Clock, logger: Logger, burst: number, perSecond: number, { thinsOut = false } = {}) {
+    this.#chargedMax = thinsOut ? perSecond : 0;
     this.#clock = clock;
     this.#logger = logger;
     this.#details = new Bucket(burst, perSecond, clock.nowMs());
@@ -57,10 +62,16 @@ export class LogLimiter implements Logger {
   log(level: LogLevel, text: string, lines?: string): void {
     if (!this.admits(level)) return;
     const line = cut(text), more = lines === undefined ? undefined : cut(lines);
-    const count = this.#bucketOf(level).take(tokensOf(line) + tokensOf(more ?? ""));
-    const note = count === 0 ? "" : ` (${count} more lines suppressed)`;
+    const note = this.charge(level, tokensOf(line) + tokensOf(more ?? ""));
     if (more === undefined) this.#logger.log(level, line + note);
     else this.#logger.log(level, line, more + note);
+  }
+
+  /** Takes the tokens for an admitted line. @returns the note about suppressed lines with which the line ends. */
+  charge(level: LogLevel, tokens: number): string {
+    const bucket = this.#bucketOf(level);
+    const count = bucket.take(Math.max(tokens, Math.min(bucket.suppressed, this.#chargedMax)));
+    return count === 0 ? "" : ` (${count} more lines suppressed)`;
   }
 
   #bucketOf(level: LogLevel): Bucket {

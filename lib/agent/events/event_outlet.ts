@@ -25,7 +25,7 @@ export class EventOutlet {
   #onUndelivered: ((event: UserEvent) => void) | undefined = undefined;
 
   constructor(clock: Clock, logger: Logger) {
-    this.#log = new LogLimiter(clock, logger, LINES_BURST, LINES_PER_SECOND);
+    this.#log = new LogLimiter(clock, logger, LINES_BURST, LINES_PER_SECOND, { thinsOut: true });
     this.#members = new MemberCoalescer(clock, (event) => this.#deliver(event));
     this.#users = new UserCoalescer(clock, (event) => this.#deliver(event));
     this.#users.onHeld = (event, isHeld) => this.onHeld(event, isHeld);

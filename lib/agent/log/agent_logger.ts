@@ -71,6 +71,12 @@ export class AgentLogger implements Logger {
     if (!this.#isClosed) this.#show(this.#format(wallMs, level, shown));
   }
 
+  /** Like {@linkcode log}, for a text that takes long to make. `make` is called when the line is read, if ever. */
+  logLazily(level: LogLevel, make: () => string): void {
+    if (level >= this.level) this.log(level, make());
+    else this.ring.push(this.#clock.wallMs(), level, () => printableLine(shortened(make())));
+  }
+
   /** Shows the waiting lines. Later lines are shown at once. */
   openGate(): void {
     const gated = this.#gated;

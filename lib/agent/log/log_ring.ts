@@ -7,7 +7,8 @@ import { formatLogLine } from "./log_format.ts";
 interface Entry {
   readonly wallMs: number;
   readonly level: LogLevel;
-  readonly text: string;
+  /** The text, or a function that makes it when the line is first read. */
+  text: string | (() => string);
 }
 
 interface Subscriber {
@@ -34,13 +35,16 @@ export class LogRing {
   }
 
   /** Adds a line. @param wallMs milliseconds since the epoch. */
-  push(wallMs: number, level: LogLevel, text: string): void {
-    if (this.#entries.push({ wallMs, level, text }) > this.#capacity) this.#entries.shift();
+  push(wallMs: number, level: LogLevel, text: Entry["text"]): void {
+    const entry = { wallMs, level, text };
+    if (this.#entries.push(entry) > this.#capacity) this.#entries.shift();
     if (this.#subscribers.size === 0) return;
-    const line = formatLogLine(wallMs, level, text);
+    let line: string | undefined;
     // The loop uses a copy, because a listener can add or remove subscribers.
     for (const subscriber of [...this.#subscribers]) {
-      if (level >= subscriber.level && this.#subscribers.has(subscriber)) subscriber.listener(line);
+      if (level >= subscriber.level && this.#subscribers.has(subscriber)) {
+        subscriber.listener(line ??= lineOf(entry));
+      }
     }
   }
 
@@ -52,10 +56,15 @@ export class LogRing {
   subscribe(level: LogLevel, listener: (line: string) => void): () => void {
     const backlog = this.#entries
       .filter((entry) => entry.level >= level)
-      .map((entry) => formatLogLine(entry.wallMs, entry.level, entry.text));
+      .map(lineOf);
     for (const line of backlog) listener(line);
     const subscriber: Subscriber = { level, listener };
     this.#subscribers.add(subscriber);
     return () => this.#subscribers.delete(subscriber);
   }
+}
+
+function lineOf(entry: Entry): string {
+  if (typeof entry.text !== "string") entry.text = entry.text();
+  return formatLogLine(entry.wallMs, entry.level, entry.text);
 }

@@ -8,10 +8,12 @@ import type { AgentLogger } from "./agent_logger.ts";
 /** The maximum number of lines: in a short time, and per second on average. */
 const LINES_BURST = 1_000;
 const LINES_PER_SECOND = 10;
+/** The maximum size of a request that is kept until its line is read. */
+const KEPT_BYTES_MAX = 1024;
 
 /**
- * Quoting a binary payload takes several times as long as sending it. So the rate is limited, unless the level of the
- * log shows these lines.
+ * Quoting a binary payload takes several times as long as sending it. So unless the level of the log shows these
+ * lines, their rate is limited, and a short payload is quoted only when `serf monitor` asks for it.
  */
 export class RequestLog {
   readonly #logger: AgentLogger;
@@ -19,7 +21,7 @@ export class RequestLog {
 
   constructor(clock: Clock, logger: AgentLogger) {
     this.#logger = logger;
-    this.#limited = new LogLimiter(clock, logger, LINES_BURST, LINES_PER_SECOND);
+    this.#limited = new LogLimiter(clock, logger, LINES_BURST, LINES_PER_SECOND, { thinsOut: true });
   }
 
   onEvent(name: string, payload: Uint8Array | null, coalesce: boolean): void {
@@ -31,12 +33,16 @@ export class RequestLog {
   }
 
   #write(what: string, payload: Uint8Array | null): void {
-    const isShown = this.#logger.level <= LogLevel.debug;
-    if (!isShown && !this.#limited.admits(LogLevel.debug)) return;
-    const quoted = goQuote(payload === null ? "" : decodeText(payload, 0, payload.length));
-    (isShown ? this.#logger : this.#limited).log(
-      LogLevel.debug,
-      `agent: Requesting ${what}. Payload: ${quoted}`,
-    );
+    const level = LogLevel.debug, length = what.length + (payload?.length ?? 0);
+    if (this.#logger.level <= level) return this.#logger.log(level, lineOf(what, payload));
+    if (!this.#limited.admits(level)) return;
+    if (length > KEPT_BYTES_MAX) return this.#limited.log(level, lineOf(what, payload));
+    const note = this.#limited.charge(level, 1), copy = payload && new Uint8Array(payload);
+    this.#logger.logLazily(level, () => lineOf(what, copy) + note);
   }
+}
+
+function lineOf(what: string, payload: Uint8Array | null): string {
+  const quoted = goQuote(payload === null ? "" : decodeText(payload, 0, payload.length));
+  return `agent: Requesting ${what}. Payload: ${quoted}`;
 }

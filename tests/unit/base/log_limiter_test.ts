@@ -63,3 +63,22 @@ Deno.test("LogLimiter cuts very long lines", () => {
   limiter.log(LogLevel.warn, "x".repeat(60_000));
   equal(logger.lines[0], `WARN ${"x".repeat(8192)}...`);
 });
+
+Deno.test("LogLimiter thins a lasting flood out, counts each line, and passes all again below its rate", () => {
+  const clock = new SimClock(), logger = new RecordingLogger();
+  const limiter = new LogLimiter(clock, logger, 100, 10, { thinsOut: true });
+  const linesAt = (perSecond: number, seconds: number) => {
+    const before = logger.lines.length;
+    for (let i = 0; i < perSecond * seconds; i++) {
+      limiter.log(LogLevel.info, "x");
+      clock.runFor(1_000 / perSecond);
+    }
+    return logger.lines.length - before;
+  };
+  linesAt(200, 2);
+  equal(linesAt(200, 10), 10);
+  linesAt(8, 10);
+  equal(linesAt(8, 10), 80);
+  const counts = logger.lines.map((line) => 1 + Number(/\d+/.exec(line)?.[0] ?? 0));
+  equal(counts.reduce((a, b) => a + b), 200 * 12 + 8 * 20);
+});
