@@ -36,3 +36,12 @@ export const NO_METRICS: MetricsSink = {
   sample() {},
   named: () => NO_METRIC,
 };
+
+/**
+ * Returns a function that puts `prefix` before a name. If the name repeats, it returns the same string, which a map finds
+ * much faster than a new one.
+ */
+export function prefixing(prefix: string): (name: string) => string {
+  let last = "", whole = prefix;
+  return (name) => name === last ? whole : whole = prefix + (last = name);
+}

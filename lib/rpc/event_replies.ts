@@ -45,7 +45,8 @@ export class EventReplies {
   #flushSoon(): void {
     if (this.#isFlushing || this.#idle === undefined) return;
     this.#isFlushing = true;
-    queueMicrotask(() => {
+    // Deno's queueMicrotask() takes longer.
+    void Promise.resolve().then(() => {
       const count = this.#waiting.findIndex(({ error }) => error === undefined);
       this.#isFlushing = false;
       this.#send(this.#waiting.splice(0, count < 0 ? Infinity : count));

@@ -3,6 +3,7 @@
  */
 import { acceptsEvent, type EventFilter } from "../agent/events/event_filter.ts";
 import { sourceOf } from "../agent/events/event_source.ts";
+import { Slab } from "../base/slab.ts";
 import type { QueryEvent, SerfEvent, UserEvent } from "../serf/events.ts";
 import type { MemberEvent } from "../serf/members/member.ts";
 import { RequestFault } from "../serf/queries/request_faults.ts";
@@ -15,6 +16,8 @@ import type { RecordSink, RecordSource } from "./record_queue.ts";
 import type { RpcBackend } from "./rpc_backend.ts";
 
 const GAP = encodedGap();
+/** Short user events share buffers of this size. It is small, because one waiting record keeps its whole buffer. */
+const CHUNK_BYTES = 2048;
 
 /** A client's `stream` request, which asks for events. */
 export class EventStream implements RecordSource {
@@ -64,6 +67,7 @@ export class EventHub {
   readonly #backend: RpcBackend;
   readonly #encoder: MemberEncoder;
   readonly #scratch = new MsgpackWriter(256, "new");
+  readonly #slab = new Slab(CHUNK_BYTES);
   /** The streams of all clients. The server limits the number of clients, and the number of streams of each client. */
   readonly #streams = new Set<EventStream>();
   #unsubscribe: (() => void)[] = [];
@@ -136,7 +140,7 @@ export class EventHub {
     if (event.type !== "user") return this.#encoder.encodeEvent(event);
     const { type, lTime, name, payload, coalesce } = event;
     USER_EVENT_RECORD.write(this.#scratch.reset(), { type, lTime, name, payload, coalesce, from });
-    return this.#scratch.copy();
+    return this.#slab.copy(this.#scratch.view());
   }
 }
 

@@ -34,10 +34,11 @@ export class StructFields {
    *   after this field.
    */
   find(bytes: Uint8Array, start: number, end: number, previous: number): number {
-    const next = previous < 0 ? 0 : this.#rank[previous]! + 1;
-    const guess = this.#sorted[next];
-    if (guess !== undefined && isKey(this.#keys[guess]!, bytes, start, end)) return guess;
-    for (let i = 0; i < this.#keys.length; i++) if (isKey(this.#keys[i]!, bytes, start, end)) return i;
+    const sorted = this.#sorted, next = previous < 0 ? 0 : this.#rank[previous]! + 1;
+    for (let i = next; i < next + sorted.length; i++) {
+      const field = sorted[i < sorted.length ? i : i - sorted.length]!;
+      if (isKey(this.#keys[field]!, bytes, start, end)) return field;
+    }
     return -1;
   }
 }

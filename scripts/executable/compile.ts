@@ -21,7 +21,8 @@ const FALLBACK_DENO = "2.4.2";
  * its own code caches: code_cache.ts.
  *
  * The V8 flags reduce the memory of an agent:
- * - The space for new objects has 1 MiB. By default, it grows to 16 MiB.
+ * - The space for new objects has 1 MiB. By default, it grows to 16 MiB. With 4 MiB, a flood of events is a quarter
+ *   faster, but an agent at rest takes 1 MiB more.
  * - V8 collects garbage when the heap has grown by half. By default, it waits longer.
  * - `--expose-gc` lets lib/daemon/idle_collector.ts start a collection when the agent is idle.
  *

@@ -33,9 +33,11 @@ export function namesEvent({ filters }: EventHandler, name: string): boolean {
  * the handler several times.
  */
 export function handlersFor(event: SerfEvent, handlers: readonly EventHandler[]): EventHandler[] {
-  return handlers.flatMap((handler) => {
-    return handler.filters.filter((filter) => acceptsEvent(filter, event)).map(() => handler);
-  });
+  const accepting: EventHandler[] = [];
+  for (const handler of handlers) {
+    for (const filter of handler.filters) if (acceptsEvent(filter, event)) accepting.push(handler);
+  }
+  return accepting;
 }
 
 /** True if the node has all tags in `wanted`, with the same values. */

@@ -182,9 +182,9 @@ export class EventHandlers {
   /** Runs each script once for each of its filters that matches the event. Does not wait for the scripts. */
   onEvent(event: SerfEvent): void {
     if (this.#isStopped || this.#isClosed && event.type !== "user") return;
-    const matching = handlersFor(event, this.#handlers).filter(({ tags }) =>
-      hasTags(this.#cluster.localMember(), tags)
-    );
+    const accepting = handlersFor(event, this.#handlers);
+    if (accepting.length === 0) return;
+    const matching = accepting.filter(({ tags }) => hasTags(this.#cluster.localMember(), tags));
     const runs = event.type === "user"
       ? this.gate.admit(event, matching, false)
       : matching.map((handler) => ({ handler }));

@@ -1,5 +1,5 @@
 /** The agent's metrics: kept in memory for SIGUSR1, and sent to statsd and statsite. See interfaces.md 8. */
-import type { CollectedKind, Metric, MetricsSink } from "../../base/metrics.ts";
+import { type CollectedKind, type Metric, type MetricsSink, prefixing } from "../../base/metrics.ts";
 import type { Logger } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { Platform } from "../../platform/platform.ts";
@@ -34,6 +34,7 @@ export class AgentMetrics implements MetricsSink {
   readonly #memory: MemoryMetrics;
   readonly #senders: readonly MetricSender[];
   readonly #gaugePrefix: string;
+  readonly #counterName = prefixing(SERVICE);
   readonly #timer = new Timer(() => this.#onTimer());
   #read: () => AgentReadings = () => ({ activities: 0, queues: {} });
   #queuesDueMs: number;
@@ -72,7 +73,7 @@ export class AgentMetrics implements MetricsSink {
   }
 
   counter(name: string, value: number): void {
-    const whole = SERVICE + name;
+    const whole = this.#counterName(name);
     this.#memory.add("counter", whole, value);
     if (this.#senders.length > 0) this.#send(whole, value, "c");
   }

@@ -1,7 +1,6 @@
 /** A byte stream for RPC and metrics: a connection with a send queue. */
 import { attempt } from "../../base/attempt.ts";
 import type { StreamConnection } from "../platform.ts";
-import { PendingWrite } from "./pending_writes.ts";
 import { type BlockPool, SendQueue } from "./send_queue.ts";
 import type { Connection, TcpConnection } from "./sockets.ts";
 import { addressOf, closeQuietly } from "./stream_io.ts";
@@ -19,9 +18,12 @@ export class QueuedConnection implements StreamConnection {
   readonly #conn: Connection;
   readonly #queue: SendQueue;
   #readBuffer = new Uint8Array(READ_BYTES_FIRST);
-  readonly #write = new PendingWrite();
   #writing = false;
-  #drained: Promise<void> = Promise.resolve();
+  /** Resolves when the system has ended the last write. That can be long after the close: see pending_writes.ts. */
+  #written: Promise<void> = Promise.resolve();
+  /** Exists only while somebody waits for it, which is rare. */
+  #drained: Promise<void> | undefined = undefined;
+  #onDrained: (() => void) | undefined = undefined;
   #broken = false;
   #onClosed: () => void = () => {};
   readonly #closed = new Promise<void>((resolve) => this.#onClosed = resolve);
@@ -67,12 +69,13 @@ export class QueuedConnection implements StreamConnection {
   write(bytes: Uint8Array): number {
     if (this.#broken) return 0;
     this.#queue.add(bytes);
-    if (!this.#writing) this.#drained = this.#writeAll();
+    if (!this.#writing) this.#written = this.#writeAll();
     return this.#queue.length;
   }
 
   drained(): Promise<void> {
-    return this.#drained;
+    if (!this.#writing) return Promise.resolve();
+    return this.#drained ??= new Promise((resolve) => this.#onDrained = resolve);
   }
 
   close(): void {
@@ -80,13 +83,13 @@ export class QueuedConnection implements StreamConnection {
     this.#broken = true;
     this.#queue.clear();
     closeQuietly(this.#conn);
-    this.#write.interrupt();
+    this.#endWriting();
     this.#onClosed();
   }
 
   async released(): Promise<void> {
     await this.#closed;
-    await this.#write.ended;
+    await this.#written;
   }
 
   #resizeReadBuffer(count: number): void {
@@ -101,12 +104,18 @@ export class QueuedConnection implements StreamConnection {
     await undefined;
     try {
       while (this.#queue.length > 0 && !this.#broken) {
-        const count = await this.#write.wait(this.#conn.write(this.#queue.front()));
+        const count = await this.#conn.write(this.#queue.front());
         if (!this.#broken) this.#queue.consume(count);
       }
     } catch {
       this.close();
     }
+    this.#endWriting();
+  }
+
+  #endWriting(): void {
     this.#writing = false;
+    this.#onDrained?.();
+    this.#drained = this.#onDrained = undefined;
   }
 }

@@ -90,7 +90,7 @@ export class EventIntake {
    */
   onMessage({ from, heads, events, stamp, own }: LogMessage, tookMs: number): boolean {
     const nowMs = this.#engine.clock.nowMs(), { fetcher, spreader, newest, floor } = this.#parts;
-    const grown = new Set<SenderLog>();
+    const grown: SenderLog[] = [];
     // After a restart, a member has its earlier events from others.
     const isSender = (log: number) => own === 0 ? isWrittenBy(log, from) : own === log;
     for (const head of heads) {
@@ -109,7 +109,7 @@ export class EventIntake {
       const slackMs = tookMs + (isSender(event.id.log) ? 0 : RELAYED_MS);
       floor.onDated({ atMs: nowMs - ageMs, lTime: event.lTime });
       const log = this.#onNumbered(event, message, nowMs - ageMs, slackMs);
-      if (log !== undefined) grown.add(log);
+      if (log !== undefined && log !== grown.at(-1)) grown.push(log);
     }
     if (this.#lacksStamp && stamp > 0) newest.onSkipped(stamp);
     this.#lacksStamp &&= stamp === 0;
@@ -119,7 +119,7 @@ export class EventIntake {
       if (tookMs < Infinity) spreader.announce(log, isSender(log.id) ? "sender" : "other");
       else spreader.onReceived(log);
     }
-    return grown.size > 0;
+    return grown.length > 0;
   }
 
   #onUnnumbered(

@@ -148,7 +148,8 @@ export class SenderLog {
       if (!this.#fill(number, nowMs)) return false;
     }
     const index = this.indexOf(number);
-    this.events.splice(index, 0, event);
+    if (index === this.events.length) this.events.push(event);
+    else this.events.splice(index, 0, event);
     this.firstWaiting = Math.min(this.firstWaiting, index);
     this.first = Math.min(this.first, number);
     this.bytes += weightOf(event);

@@ -3,7 +3,7 @@
  * push/pull carries. See protocol.md D.4.
  */
 import { bytesEqual, NO_BYTES } from "../../base/bytes.ts";
-import { type Metric, type MetricsSink, NO_METRICS } from "../../base/metrics.ts";
+import { type Metric, type MetricsSink, NO_METRICS, prefixing } from "../../base/metrics.ts";
 import { Slab } from "../../base/slab.ts";
 import type { LamportClock, LamportTime } from "../lamport/lamport_clock.ts";
 import { LamportRing, type RingRefusal, type RingSlot } from "../lamport/lamport_ring.ts";
@@ -74,6 +74,7 @@ export class EventBuffer {
   readonly #clock: LamportClock;
   readonly #metrics: MetricsSink;
   readonly #recorded: Metric;
+  readonly #metricName = prefixing("serf.events.");
   readonly #slab = new Slab(CHUNK_BYTES);
   #bytes = 0;
   /** Each event's name and payload as one text, for Lamport times with more than {@linkcode COMPARED_MAX} events. */
@@ -117,7 +118,7 @@ export class EventBuffer {
   /** Counts a new event in the metrics. */
   count(name: string): void {
     this.#recorded.record(1);
-    this.#metrics.counter(`serf.events.${name}`, 1);
+    this.#metrics.counter(this.#metricName(name), 1);
   }
 
   has(lTime: LamportTime, name: string, payload: Uint8Array | null): boolean {

@@ -12,10 +12,11 @@ export type LamportTime = bigint;
  * because {@linkcode LamportClock.witness} must accept large jumps.
  */
 const DISTANCE_MAX = 2n ** 64n - 2n ** 32n;
+const TIME_MAX = 2n ** 64n - 1n;
 
 /** The time after `time`; 0 after 2^64-1. */
 export function nextTime(time: LamportTime): LamportTime {
-  return BigInt.asUintN(64, time + 1n);
+  return time === TIME_MAX ? 0n : time + 1n;
 }
 
 /** True if `a` is later than `b`, also if the times have continued at 0 between them. */
@@ -78,7 +79,7 @@ export class LamportClock {
 
   /** Returns the age of `time`: the latest used Lamport time (the clock's time minus 1) minus `time`. */
   age(time: LamportTime): bigint {
-    return BigInt.asUintN(64, this.#time - 1n - time);
+    return time < this.#time ? this.#time - 1n - time : TIME_MAX - (time - this.#time);
   }
 
   /** Returns true if `a` is later than `b`. The clock must have advanced past both times. */
