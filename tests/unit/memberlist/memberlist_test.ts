@@ -80,7 +80,7 @@ Deno.test("nodeCount counts all nodes, aliveCount those that are alive or suspec
   equal(world.memberlist.aliveCount, 3, "alive and suspect, we included");
 });
 
-Deno.test("the local node's address is announced unchanged, with 4 or 16 bytes (F.2.4)", () => {
+Deno.test("the local node's address is announced unchanged, with 4 or 16 bytes", () => {
   const mapped = Address.fromBytes(
     Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 255, 255, 127, 0, 0, 1),
     7946,

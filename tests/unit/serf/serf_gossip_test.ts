@@ -112,7 +112,7 @@ Deno.test("D.5: all nodes send their ack of a query directly to the node that se
   deepEqual(figures(cluster, "query_time"), ["10", "10", "10", "10"]);
 });
 
-Deno.test("F.2.14: a live node refutes an old leave intent about it: leave at 50, join at 51", () => {
+Deno.test("a live node refutes an old leave intent about it: leave at 50, join at 51", () => {
   const cluster = formedCluster(3);
   inject(cluster, 0, encoded((writer) => encodeLeave(writer, { lTime: 50n, node: "n2", prune: false })));
   equal(cluster.node(0).life.view["n2"], "leaving");

@@ -79,7 +79,7 @@ Deno.test("onPing() sends the ack to the source that the ping names, if it has a
   ]);
 });
 
-Deno.test("onPing() ignores a source address of invalid length (F.2.5)", () => {
+Deno.test("onPing() ignores a source address of invalid length", () => {
   const world = quiet();
   for (const length of [3, 5, 15, 17]) {
     world.receive(ping({ seqNo: 1, sourceAddr: new Uint8Array(length), sourcePort: 1 }));
@@ -163,7 +163,7 @@ Deno.test("onIndirectPing() does not forward a late ack", () => {
   deepEqual(world.takeMessages(), []);
 });
 
-Deno.test("onIndirectPing(): port 0 means the local bind port, and a v4-mapped target is an IPv4 host (C.10, F.2.5)", () => {
+Deno.test("onIndirectPing(): port 0 means the local bind port, and a v4-mapped target is an IPv4 host (C.10)", () => {
   const world = quiet();
   world.receive(indirectPing({ ...ASK, port: 0, target: toV4Mapped(ASK.target) }));
   equal(world.takeMessages()[0]!.to, "127.0.0.7:7946");

@@ -42,7 +42,7 @@ Deno.test("Prober: a ping has the names and the address of its target and source
   equal(ping!.sourcePort, 7946);
 });
 
-Deno.test("Prober: the first tick is within the first interval, the others are one interval apart (C.10, F.2.24)", () => {
+Deno.test("Prober: the first tick is within the first interval, the others are one interval apart (C.10)", () => {
   const { world } = probing();
   const { ping } = untilPing(world);
   const firstMs = world.clock.nowMs();
@@ -256,7 +256,7 @@ Deno.test("Prober: with helpers, a failed probe raises the health score by the n
   }
 });
 
-Deno.test("Prober: the health score extends the deadline, not the timeout of the direct ping (C.10.1, F.2.23)", () => {
+Deno.test("Prober: the health score extends the deadline, not the timeout of the direct ping (C.10.1)", () => {
   const { world, other } = probing();
   world.receive(suspect("me", 1, "x"));
   world.receive(suspect("me", 2, "x"));

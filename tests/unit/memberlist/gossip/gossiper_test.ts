@@ -33,7 +33,7 @@ Deno.test("Gossiper: without other members no timer is armed, and the first new 
   deepEqual(names, ["me", "other"]);
 });
 
-Deno.test("Gossiper: ticks are one interval apart, at a random phase (C.11, F.2.24)", () => {
+Deno.test("Gossiper: ticks are one interval apart, at a random phase (C.11)", () => {
   const phases = [1, 2, 3].map((seed) => {
     const world = new World({ options: { ...GOSSIP_ONLY.options, eagerGossip: false }, seed });
     world.addNode("other", 2);

@@ -36,7 +36,7 @@ function counted(world: World): Partial<MemberlistCounters> {
   return Object.fromEntries(Object.entries(others).filter(([, count]) => count > 0));
 }
 
-Deno.test("all messages of a compound are handled, even if one is malformed (A.4, F.2.10, F.2.30)", () => {
+Deno.test("all messages of a compound are handled, even if one is malformed (A.4)", () => {
   const world = quiet();
   world.receive(
     compound(
@@ -94,7 +94,7 @@ Deno.test("types that are not allowed in datagrams are dropped and counted (A.1)
   equal(world.logger.lines[1], "ERR memberlist: msg type (10) not supported from=127.0.0.9:7946");
 });
 
-Deno.test("empty packets, single type bytes and nil bodies cause no error (F.2.30)", () => {
+Deno.test("empty packets, single type bytes and nil bodies cause no error", () => {
   const world = quiet();
   world.receive(new Uint8Array(0));
   for (let type = 0; type < 16; type++) {

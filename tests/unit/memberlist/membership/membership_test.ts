@@ -146,7 +146,7 @@ Deno.test("alive: metadata is copied from the packet", () => {
   deepEqual([...world.node("other").ip], [127, 0, 0, 2]);
 });
 
-Deno.test("alive: port 0 means the local bind port (F.2.5)", () => {
+Deno.test("alive: port 0 means the local bind port", () => {
   const world = new World({ local: { address: Address.fromHost("127.0.0.1", 9999), bindPort: 7111 } });
   world.receive(alive({ port: 0 }));
   equal(world.node("other").port, 7111);
@@ -281,7 +281,7 @@ Deno.test("alive: another node can take the name of one that left, after it has 
   ]);
 });
 
-Deno.test("alive: the v4-mapped form of an address is no conflict, and the newest bytes are passed on (F.2.4)", () => {
+Deno.test("alive: the v4-mapped form of an address is no conflict, and the newest bytes are passed on", () => {
   const world = new World({ isAnswering: true });
   const node = world.addNode("other", 2);
   world.delegate.take();
@@ -512,7 +512,7 @@ Deno.test("dead: unknown nodes are not added (C.5)", () => {
   equal(world.memberlist.nodeCount, 1);
 });
 
-Deno.test("dead: a node returns only with a higher incarnation, and joins again (F.2.12)", () => {
+Deno.test("dead: a node returns only with a higher incarnation, and joins again", () => {
   const world = new World(WITHOUT_REFUTABLE_DEATHS);
   const node = world.addNode("other", 2, 4);
   world.receive(suspect("other", 4, "x"));

@@ -97,7 +97,7 @@ Deno.test("BroadcastQueue.fill() ends after 32 messages that do not fit", () => 
   equal(queue.size, 5_000);
 });
 
-Deno.test("BroadcastQueue: a message larger than any packet is never sent, and does not block others (F.2.20)", () => {
+Deno.test("BroadcastQueue: a message larger than any packet is never sent, and does not block others", () => {
   const { queue } = queueOf(10, 0.5);
   queue.queue(bytes("x".repeat(200)));
   queue.queue(bytes("small"));

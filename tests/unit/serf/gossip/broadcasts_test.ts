@@ -82,7 +82,7 @@ Deno.test("Broadcasts.stop() ends all waits without a call, and disarms its time
   equal(f.clock.armedCount, 0);
 });
 
-Deno.test("F.2.20: an event or a query that is too long for a packet is sent over TCP, an intent is dropped", () => {
+Deno.test("an event or a query that is too long for a packet is sent over TCP, an intent is dropped", () => {
   const f = fixture();
   f.broadcasts.queue("event", new Uint8Array(1000));
   f.broadcasts.passOn("query", new Uint8Array(1001));

@@ -225,7 +225,7 @@ Deno.test("D.8: the status times of the peer's other members count as join inten
   equal(f.memberClock.time, 7n);
 });
 
-Deno.test("F.2.15: intents and events from a push/pull are not gossiped", () => {
+Deno.test("intents and events from a push/pull are not gossiped", () => {
   const f = partsFixture(["a"]);
   learn(
     f,
