@@ -49,7 +49,7 @@ export const CASES: readonly Case[] = [{
   play(world) {
     const { cluster } = world, node = cluster.node(6);
     // An older member without an event in its snapshot would return as a new member, and be owed nothing.
-    world.send(cluster.node(0), "note");
+    if (world.host(node).isOlder) world.send(cluster.node(0), "note");
     cluster.runFor(2_000);
     world.kill(node);
     for (let i = 0; i < 700; i++) {

@@ -97,15 +97,37 @@ Deno.test("direct events: periodic push/pulls leave out the events of the logs, 
   deepEqual(heard(cluster).at(-1), sent);
 });
 
-Deno.test("direct events: a member that has skipped events because of a merge gets their copies", () => {
-  const cluster = create(), [sender, member] = cluster.nodes, { host } = member!, { faults } = cluster.world;
-  faults.cut(ANY_HOST, host);
-  const sent = send(cluster, 3), { id, lTime } = sender!.life.userEvents.at(-1)!;
-  const notice = new MsgpackWriter(),
-    heads = [{ log: id!.log, number: 3, mark: 3, start: 0, ageMs: 0, lTime }];
-  encodeLogMessage(notice, { ...createLogMessage(), from: "n2", to: member!.name, heads });
-  (member!.life.serf.events as EventLog).onMessage(notice.view(), false);
-  faults.heal();
-  cluster.runFor(65_000);
-  deepEqual(heard(cluster)[1], sent);
+for (const aheadBy of [0n, 10n ** 9n]) {
+  Deno.test(`direct events: a member gets the copies of marked events, with a head that is ${aheadBy} ahead`, () => {
+    const cluster = create(),
+      [sender, member] = cluster.nodes,
+      { host } = member!,
+      { faults } = cluster.world;
+    faults.cut(ANY_HOST, host);
+    const sent = send(cluster, 3), { id, lTime } = sender!.life.userEvents.at(-1)!;
+    const notice = new MsgpackWriter(),
+      heads = [{ log: id!.log, number: 3, mark: 3, start: 0, ageMs: 0, lTime: lTime + aheadBy }];
+    encodeLogMessage(notice, { ...createLogMessage(), from: "n2", to: member!.name, heads });
+    (member!.life.serf.events as EventLog).onMessage(notice.view(), false);
+    faults.heal();
+    cluster.runFor(65_000);
+    deepEqual(heard(cluster)[1], sent);
+  });
+}
+
+Deno.test("direct events: after a merge, members get the other side's last events before new ones displace them", () => {
+  for (let seed = 1; seed <= 5; seed++) {
+    const cluster = new SerfCluster({ seed, size: SIZE, traced: false }), { nodes } = cluster;
+    cluster.startAll();
+    for (const [first, ...others] of [nodes.slice(0, 5), nodes.slice(5)]) {
+      for (const node of others) cluster.join(node, first!);
+      cluster.runFor(30_000);
+      first!.life.serf.userEvent(first!.name, null, false);
+    }
+    cluster.runFor(20_000);
+    nodes[6]!.life.serf.join([nodes[1]!.address], false, () => {});
+    send(cluster, 600);
+    const earlier = heard(cluster).map((names) => names.filter((name) => !name.startsWith("e")).sort());
+    deepEqual(earlier, nodes.map(() => [nodes[0]!.name, nodes[5]!.name]), `seed ${seed}`);
+  }
 });

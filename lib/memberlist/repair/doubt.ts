@@ -10,7 +10,7 @@ export interface Remedy {
 
 /**
  * The remedy for each reason, the most urgent one first. Timers of this member pace the first five reasons. Any host
- * can cause the last three with forged messages, so these get what the others leave of the budget.
+ * can cause the last four with forged messages, so these get what the others leave of the budget.
  */
 // deno-fmt-ignore
 const TABLE = {
@@ -30,6 +30,8 @@ const TABLE = {
   missedLeave: { ping: { effort: "brief" } },
   /** A node lists this member, which has not heard of it. A ping with a name would make this member a stranger there. */
   stranger:    { ping: { effort: "datagram", isAnonymous: true }, pushPull: "plain" },
+  /** After a merge, the last events of the other cluster come only as copies in a push/pull. */
+  merged:      {                               pushPull: "plain" },
 } as const satisfies Record<string, Remedy>;
 
 export type Reason = keyof typeof TABLE;

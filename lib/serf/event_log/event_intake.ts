@@ -23,6 +23,8 @@ const RELAYED_MS = 60_000;
 export class EventIntake {
   /** Called after events of a log were skipped. */
   onSkipped: (log: SenderLog) => void = () => {};
+  /** How often that has happened. */
+  skips = 0;
   readonly #engine: SerfEngine;
   readonly #parts: LogParts;
   /** True from a skip until a reply tells the highest stamp that the skipped events can have. */
@@ -190,6 +192,7 @@ export class EventIntake {
     store.update(log, this.#engine.clock.nowMs());
     delivery.addLog(log);
     this.#lacksStamp = true;
+    this.skips++;
     this.onSkipped(log);
   }
 

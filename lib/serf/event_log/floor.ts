@@ -14,6 +14,8 @@ import type { FloorState, Moment } from "./verdict.ts";
 
 /** More than the times that two members have for one event can differ. */
 const SLACK_MS = 60 * 60 * 1_000;
+/** Within this time after they have met, the members of two clusters have compared their logs. */
+const MERGE_MS = 30_000;
 
 /** The other side of a push/pull. */
 export interface Partner {
@@ -71,8 +73,13 @@ export class Floor implements FloorState {
     const { eventClock, options } = this.#engine,
       { ringTime } = this,
       lTime = later(this.#lastSkipped, this.lTime);
-    const isInRing = eventClock.age(lTime) < options.eventBuffer;
+    const isInRing = eventClock.isUnused(lTime) || eventClock.age(lTime) < options.eventBuffer;
     return !this.isSet || isInRing && (ringTime === undefined || isAfter(lTime, ringTime));
+  }
+
+  /** True if this node has listed a new member so recently that a merge may still go on. */
+  get mayBeMerging(): boolean {
+    return this.#engine.clock.nowMs() - this.#metMs < MERGE_MS;
   }
 
   /** The events up to this Lamport time may have been skipped. */
