@@ -1,7 +1,7 @@
 /**
- * Measures the table "Events in larger clusters" in docs/performance.md, in the simulator. Takes ten minutes.
+ * Measures the table "Events in larger clusters" in docs/performance.md, in the simulator. Takes half an hour.
  *
- *     deno run -A scripts/spread.ts [--against SOURCES] [--sizes 10,100,1000]
+ *     deno run -A scripts/spread.ts [--against SOURCES] [--sizes 10,32,100,1000]
  *
  * `SOURCES` is a folder with another version of the project, such as build/released-e85d6fe8.
  */
@@ -16,6 +16,10 @@ const FAULTS = ["none", "5 % loss", "5 % crashed"] as const;
 const EVENTS = 10;
 /** The events are a second apart, and then have this time to arrive. */
 const END_MS = 5_000;
+/** Under loss, each chance suspicion is gossiped too, so the bytes of one cluster say little. */
+const SEEDS_MIN = 8;
+/** The clusters of a row have at least this many members together. The checker, which is slow, follows so many. */
+const MEMBERS_MIN = 1_000;
 
 /** @returns the delay of each delivery, and the bytes of the whole cluster. Without `sends`, it stays at rest. */
 function run(
@@ -26,7 +30,7 @@ function run(
   sends: boolean,
 ) {
   const random = new SeededRandom(seed, "spread"), sentMs: number[] = [], delaysMs: number[] = [];
-  const checked = sends && Cluster === SerfCluster;
+  const checked = sends && Cluster === SerfCluster && (seed - 1) * size < MEMBERS_MIN;
   const cluster: SerfCluster = new Cluster({ seed, size, checked, traced: false }, () => ({
     onEvent: (event) =>
       void (event.type === "user" &&
@@ -58,20 +62,24 @@ function run(
 }
 
 function measure(Cluster: typeof SerfCluster, size: number, fault: typeof FAULTS[number]): string {
-  const seeds = Array.from({ length: Math.ceil(1_000 / size) }, (_, index) => index + 1);
+  const seeds = Array.from(
+    { length: Math.max(SEEDS_MIN, Math.ceil(MEMBERS_MIN / size)) },
+    (_, index) => index + 1,
+  );
   const runs = seeds.map((seed) => ({
     busy: run(Cluster, seed, size, fault, true),
     rest: run(Cluster, seed, size, fault, false),
   }));
-  const bytes = runs.reduce((sum, { busy, rest }) => sum + busy.bytes - rest.bytes, 0) / seeds.length /
-    EVENTS / size;
-  return `${
-    quantile(runs.flatMap(({ busy }) => busy.delaysMs).sort((a, b) => a - b), 0.99).toFixed(0)
-  } ms | ${bytes.toFixed(0)} B`;
+  const bytes = runs.map(({ busy, rest }) => (busy.bytes - rest.bytes) / EVENTS / size);
+  const mean = bytes.reduce((sum, each) => sum + each) / bytes.length;
+  const error = Math.hypot(...bytes.map((each) => each - mean)) /
+    Math.sqrt(bytes.length * (bytes.length - 1));
+  const delayMs = quantile(runs.flatMap(({ busy }) => busy.delaysMs).sort((a, b) => a - b), 0.99);
+  return `${delayMs.toFixed(0)} ms | ${mean.toFixed(0)} B, standard error ${error.toFixed(0)}`;
 }
 
 const { values } = parseArgs({
-  options: { against: { type: "string" }, sizes: { type: "string", default: "10,100,1000" } },
+  options: { against: { type: "string" }, sizes: { type: "string", default: "10,32,100,1000" } },
 });
 const versions = [SerfCluster];
 if (values.against !== undefined) {
