@@ -27,7 +27,9 @@ export function invitationOf(
 ): Invitation {
   const { keyring, local } = serf.memberlist;
   if (keyring === undefined) {
-    throw new Error("the agent runs without a key. Run 'serf init', and then restart the agent");
+    throw new Error(
+      "the agent runs without a key. Ask on a member of the cluster. For a new cluster, run 'serf init', and restart the agent",
+    );
   }
   if (!keyring.isStrict) {
     throw new Error("the agent does not enforce encryption yet. Finish the change to encryption first");

@@ -15,7 +15,7 @@ import { createPorts } from "./deno_ports.ts";
 import { listenStream } from "./net/deno_stream.ts";
 import { DenoUi } from "./terminal/deno_ui.ts";
 import { FaultHook } from "./faults.ts";
-import { readInputLine, readPayload } from "./terminal/input.ts";
+import { readPayload, readSecretLine } from "./terminal/input.ts";
 import type { Platform, SocketLimits } from "./platform.ts";
 
 /**
@@ -37,7 +37,7 @@ export function createPlatform(): Platform {
     files: new DenoFiles(),
     runtime: runtimeInfo(),
     env: (name) => Deno.env.get(name),
-    readInputLine,
+    readSecretLine,
     readPayload,
     hasInterface,
     defaultRoute,

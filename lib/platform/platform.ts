@@ -288,8 +288,11 @@ export interface Platform {
   readonly files: Files;
   readonly runtime: RuntimeInfo;
   env(name: string): string | undefined;
-  /** Reads the first line of standard input, without its line end. @throws {Error} when the line is too long. */
-  readInputLine(): Promise<string>;
+  /**
+   * Reads the first line of standard input, without its line end. At a terminal, asks for `what`, and hides the answer.
+   * @throws {Error} when the line is too long, or after Ctrl-C.
+   */
+  readSecretLine(what: string): Promise<string>;
   /** Reads all bytes of a small file; `-` means standard input. @throws {Error} if it is too long. */
   readPayload(path: string): Promise<Uint8Array>;
   /** The operating system's host name. @throws {Error} when the system has no host name. */

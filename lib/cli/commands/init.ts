@@ -109,8 +109,9 @@ function optionsOf(flags: ParsedFlags): ConfigLayer {
 async function readSecret(path: string, platform: Platform): Promise<Invitation> {
   if (path === "") throw new CommandFailure(`-join has no value. ${HOW_TO_JOIN}`);
   if (path !== "-") return decodeSecret(readFile(path, platform));
-  if (platform.ui.isTerminal) platform.ui.err("Paste the secret, and press Enter: ");
-  return decodeSecret(await orFail("Error reading the secret from standard input", platform.readInputLine()));
+  return decodeSecret(
+    await orFail("Error reading the secret from standard input", platform.readSecretLine("secret")),
+  );
 }
 
 function readFile(path: string, { files }: Platform): string {

@@ -111,7 +111,8 @@ async function warnOfAbsent(client: RpcClient, ui: Ui): Promise<void> {
 /** Returns the key that a flag gives. If the flag's value is `-`, reads the key from standard input. */
 async function readKey(given: string, platform: Platform): Promise<string> {
   if (given !== "-") return given;
-  const key = (await orFail("Error reading the key from standard input", platform.readInputLine())).trim();
+  const key = (await orFail("Error reading the key from standard input", platform.readSecretLine("key")))
+    .trim();
   if (key === "") throw new CommandFailure("There is no key on standard input");
   return key;
 }

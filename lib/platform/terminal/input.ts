@@ -2,11 +2,24 @@
 import { decodeFileText } from "../../base/file_text.ts";
 import { systemErrorText } from "../go_errors.ts";
 import { fromStartDirectory } from "../files/working_directory.ts";
+import { readHidden } from "./hidden_input.ts";
 
 /** More than any event or query can contain. The agent checks its own limits. */
 const PAYLOAD_BYTES_MAX = 64 * 1024;
 const LINE_BYTES_MAX = 4096;
 const LINE_END = 0x0a;
+
+/** See `Platform.readSecretLine` in platform.ts. */
+export function readSecretLine(what: string): Promise<string> {
+  if (!Deno.stdin.isTerminal()) return readInputLine();
+  const prompt = `Paste the ${what}, which is not shown, and press Enter: `;
+  return readHidden(
+    prompt,
+    LINE_BYTES_MAX,
+    Deno.stdin,
+    (text) => Deno.stderr.writeSync(new TextEncoder().encode(text)),
+  );
+}
 
 /**
  * Reads the first line of standard input, without its line end.

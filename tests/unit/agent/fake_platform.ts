@@ -222,7 +222,7 @@ export class FakePlatform implements Platform {
 
   readonly env = (name: string): string | undefined => this.environment[name];
 
-  readInputLine(): Promise<string> {
+  readSecretLine(): Promise<string> {
     return Promise.reject(new Error("this world has no standard input"));
   }
 

@@ -74,7 +74,7 @@ export class FakePlatform {
     return this.environment[name];
   }
 
-  readInputLine(): Promise<string> {
+  readSecretLine(): Promise<string> {
     return Promise.resolve(this.inputLine);
   }
 

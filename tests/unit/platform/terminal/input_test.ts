@@ -1,4 +1,5 @@
 import { deepEqual, equal, rejects } from "../../../support/assert.ts";
+import { readHidden } from "../../../../lib/platform/terminal/hidden_input.ts";
 import { readInputLine, readPayload } from "../../../../lib/platform/terminal/input.ts";
 
 /** An input that gives one chunk for each read. */
@@ -46,5 +47,24 @@ Deno.test("readPayload() reads all bytes of a small file", async () => {
     await rejects(readPayload(`${path}.none`), { message: `open ${path}.none: no such file or directory` });
   } finally {
     await Deno.remove(path);
+  }
+});
+
+Deno.test("readHidden() takes a paste with line breaks, shows none of it, and always restores the terminal", async () => {
+  for (
+    const [expected, ...chunks] of [
+      ["abcd", "\r", "ab\rcd", "\r", "next"],
+      ["abcd", "ab\r\ncd\r\n"],
+      ["ad", "wrong\x15ab\x7fc\x08d\r"],
+      ["ab", "ab\x04"],
+      ["ab", "ab"],
+      ["interrupted", "ab\x03"],
+      ["the line is longer than 20 bytes", "x".repeat(50)],
+    ]
+  ) {
+    const seen: unknown[] = [], note = (what: unknown) => void seen.push(what);
+    const line = readHidden("Key: ", 20, { ...inputOf(...chunks), setRaw: note }, note);
+    equal(await line.catch(({ message }) => message), expected);
+    deepEqual(seen, [true, "Key: ", false, "\n"]);
   }
 });
