@@ -3,11 +3,13 @@ import { printableLine } from "../base/printable.ts";
 import {
   absentTexts,
   type HostResult,
+  type RetainedValue,
   type RolloutPlan,
   type RolloutProgress,
 } from "../health/deployments.ts";
 import { listNames } from "../health/text.ts";
 import type { Paint } from "./paint.ts";
+import { shortPayload } from "./retained_text.ts";
 
 const STATUS_TEXT = { ok: "ok     ", failed: "FAILED ", unknown: "UNKNOWN" } as const;
 const NAME_WIDTH_MAX = 40;
@@ -23,19 +25,40 @@ export function planLines({ targets, failing, batch, ...plan }: RolloutPlan): st
   ].map((line) => printableLine(line));
 }
 
-export function onceText({ withOnce }: RolloutPlan): string {
-  return printableLine(
-    `A handler with 'once' does not run in a roll-out: ${listNames(withOnce)}. Send an event for it`,
+/** What the user should know before the first host starts. */
+export function planWarnings({ withOnce, interrupted, failing, batch }: RolloutPlan): string[] {
+  const once = `A handler with 'once' does not run in a roll-out: ${
+    listNames(withOnce)
+  }. Send an event for it`;
+  const outage = `Warning: no host may be left to serve ${listNames(interrupted)} during a drain` +
+    (failing.length > 0 ? ", unless a failing host recovers first" : "") +
+    `. To avoid that, ${batch > 1 ? "use a smaller -batch, or " : ""}keep a further host healthy`;
+  return [...withOnce.length > 0 ? [once] : [], ...interrupted.length > 0 ? [outage] : []].map((line) =>
+    printableLine(line)
   );
 }
 
 /** Says what to do after a roll-out in which a host has failed. */
-export function failureText(notStarted: readonly string[], hasPayload: boolean): string {
+export function failureText(
+  notStarted: readonly string[],
+  hasPayload: boolean,
+  retained: RetainedValue | undefined,
+): string {
   return printableLine([
     ...notStarted.length === 0 ? [] : [`Not started: ${listNames(notStarted)}`],
     ...hasPayload ? [] : ["The payload was empty"],
     "Nothing is undone. To go back, roll out the earlier version",
+    ...retained === undefined ? [] : [`The retained one is '${shortPayload(retained)}'`],
   ].join(". "));
+}
+
+/** For a successful roll-out without `-retain`, while another payload is retained. */
+export function stillRetainedText(retained: RetainedValue): string {
+  return printableLine(
+    `Warning: '${
+      shortPayload(retained)
+    }' is still retained, so new hosts will get it. To replace it, roll out to all hosts with -retain`,
+  );
 }
 
 /** One line for the host. After a failure, the earlier lines of its output follow. */

@@ -21,6 +21,8 @@ export interface RolloutPlan {
   /** The targets with a check that fails already. */
   readonly failing: readonly string[];
   readonly batch: number;
+  /** The services whose healthy hosts all fit into one batch, and are drained. */
+  readonly interrupted: readonly string[];
   /** The selected members that cannot take part. */
   readonly down: readonly string[];
   readonly silent: readonly string[];
@@ -69,6 +71,6 @@ export function rolloutSummary(plan: RolloutPlan, results: readonly HostResult[]
 
 /** Names the selected members that take no part. */
 export function absentTexts({ down, silent, older, left }: RolloutPlan): string[] {
-  return Object.entries({ "Down": down, "No answer": silent, "Too old": older, "Left": left })
+  return Object.entries({ "Down": down, "No answer": silent, "Too old": older, "Left the cluster": left })
     .flatMap(([title, names]) => names.length === 0 ? [] : `${title}: ${listNames(names)}`);
 }

@@ -196,3 +196,27 @@ testOurs(
       equal((await client.retained()).length, 1);
     }),
 );
+
+testOurs(
+  "e2e: a roll-out warns of the last healthy host, and of another retained version",
+  () =>
+    withWebFarm("127.0.184", async (farm) => {
+      await using installer = new Installer(farm);
+      await farm.agent(1);
+      const agent = await installer.start(2);
+      equal((await rollout(agent, "-retain", "deploy", "v2")).code, 0);
+      await eventually("it serves", PATIENCE_MS, async () =>
+        await commandAt(OURS!, agent, "services") === "web  1 of 1\n");
+      const outage =
+        "Warning: no host may be left to serve web during a drain. To avoid that, keep a further host healthy\n";
+      equal((await rollout(agent, "deploy", "v2")).stderr, outage);
+      const back = await rollout(agent, "deploy", "v1");
+      equal(back.code, 0);
+      match(back.stderr, /^Warning: 'v2' is still retained, so new hosts will get it/m);
+      equal((await rollout(agent, "-retain", "deploy", "v1")).stderr, outage);
+      match(
+        (await rollout(agent, "-check-timeout=1s", "deploy", "broken")).stderr,
+        /The retained one is 'v1'\n$/,
+      );
+    }),
+);

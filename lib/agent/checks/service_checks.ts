@@ -1,7 +1,7 @@
 /** The checks of an agent, and its drains. They decide the states of its services. See checks.md. */
 import { errorText } from "../../base/error_text.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
-import { portsOf, type ServiceCopy } from "../../base/service_copy.ts";
+import { portsOf, type ServiceCopy, tagsOf } from "../../base/service_copy.ts";
 import { wallMsAt } from "../../base/wall_time.ts";
 import { type CheckChange, flapText, HOLD_TEXT, type ServiceCheck } from "../../health/service_checks.ts";
 import type { DiskWatch } from "../disk_watch.ts";
@@ -204,6 +204,15 @@ export class ServiceChecks {
   /** True if a check of these services fails, and is not excused. */
   isFailing(targets: readonly string[]): boolean {
     return this.#checks.some(({ spec, state }) => state.status === "failing" && this.#counts(spec, targets));
+  }
+
+  /** The names of the tags that the agent has now, and would lack during a drain of these services. */
+  tagsLostBy(targets: readonly string[]): string[] {
+    const { copies } = this;
+    const kept = tagsOf(
+      copies.filter(({ service, value }) => !targets.some((target) => covers(target, service, value))),
+    );
+    return [...tagsOf(copies).keys()].filter((service) => !kept.has(service));
   }
 
   /** Takes services out until `release` is called. Other holds and the drains of operators are not affected. */

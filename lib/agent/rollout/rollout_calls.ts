@@ -5,12 +5,20 @@ import { EVENT_FIELDS, PLACE } from "../retained/entry.ts";
 
 /**
  * Asks whether a member is a target. `stamp` is the one that the roll-out would get, and `lastStamp` that of the last event
- * with this name that the member has run. `process` changes at each restart of its agent.
+ * with this name that the member has run. `process` changes at each restart of its agent. `drained` has the
+ * tags that it has now, and would give up for the run.
  */
 export const PLAN = {
   kind: "rollout-plan",
   request: objectOf({ name: TEXT, stamp: NUMBER }),
-  reply: objectOf({ isTarget: FLAG, hasOnce: FLAG, isFailing: FLAG, lastStamp: NUMBER, process: NUMBER }, [
+  reply: objectOf({
+    isTarget: FLAG,
+    hasOnce: FLAG,
+    isFailing: FLAG,
+    drained: listOf(TEXT),
+    lastStamp: NUMBER,
+    process: NUMBER,
+  }, [
     "lastStamp",
   ]),
 };

@@ -61,16 +61,34 @@ export async function planRollout(
   const failing = targets.filter((member) => answers.get(member)!.isFailing);
   // A host that fails already serves nobody. A handler on this host may restart the agent, which ends the roll-out.
   const rank = (member: string) => answers.get(member)!.isFailing ? 0 : member === self ? 2 : 1;
+  const batch = Math.max(1, amountOf(selection.batch || "1", targets.length, "the batch"));
+  const drained = new Map(targets.map((member) => [member, answers.get(member)!.drained]));
   return {
     targets: targets.sort((a, b) => rank(a) - rank(b)),
     failing,
-    batch: Math.max(1, amountOf(selection.batch || "1", targets.length, "the batch")),
+    batch,
+    interrupted: findInterrupted(serf.members(), drained, batch),
     down: namesOf(({ status }) => status === MemberStatus.failed),
     silent: asked.filter((member) => answers.get(member) === undefined),
     older: namesOf((member) => member.status === MemberStatus.alive && !hasExtension(member)),
     left: namesOf(({ status }) => status === MemberStatus.left || status === MemberStatus.leaving),
     withOnce: asked.filter((member) => answers.get(member)?.hasOnce),
   };
+}
+
+/** Finds the services whose hosts can all be drained at the same time. @param drained the tags that each target gives up. */
+function findInterrupted(
+  members: readonly MemberRecord[],
+  drained: ReadonlyMap<string, readonly string[]>,
+  batch: number,
+): string[] {
+  const offers = members.filter(({ status }) => status === MemberStatus.alive)
+    .flatMap(({ name, tags }) => Array.from(tags.keys(), (service) => ({ name, service })));
+  return [...Map.groupBy(offers, ({ service }) => service)]
+    .filter(([service, hosts]) =>
+      hosts.length <= batch && hosts.every(({ name }) => drained.get(name)?.includes(service))
+    )
+    .map(([service]) => service);
 }
 
 /** Selects as the filters of a query do. */

@@ -5,7 +5,7 @@ import type { Serf } from "../../serf/serf.ts";
 import { namesEvent } from "../events/event_handler.ts";
 import type { PeerCalls } from "../peer_calls.ts";
 import { eventOf, isValidEvent, isValidPlace, keyOf } from "../retained/entry.ts";
-import { type HostParts, HostRun, servicesOf } from "./host_run.ts";
+import { drainedBy, type HostParts, HostRun, servicesOf } from "./host_run.ts";
 import { PLAN, type RunState, START, STATUS } from "./rollout_calls.ts";
 
 /** The maximum number of roll-outs that run on this host, and of ended ones that it can still tell about. */
@@ -51,8 +51,16 @@ export class RolloutTarget {
     const { handlers, isTarget, hasOnce } = this.#handlersOf(name), last = this.#parts.records.last(name);
     // A later event of this member must be newer than the roll-out, whatever the clocks say.
     if (isValidPlace({ stamp, log: 0, number: 0 })) this.#serf.events.onStamp(name, stamp);
-    const isFailing = this.#parts.tags.checks?.isFailing(servicesOf(handlers)) ?? false;
-    return { isTarget, hasOnce, isFailing, process: this.#process, ...last && { lastStamp: last.stamp } };
+    const { checks } = this.#parts.tags, isFailing = checks?.isFailing(servicesOf(handlers)) ?? false;
+    const drained = checks?.tagsLostBy(drainedBy(handlers)) ?? [];
+    return {
+      isTarget,
+      hasOnce,
+      isFailing,
+      drained,
+      process: this.#process,
+      ...last && { lastStamp: last.stamp },
+    };
   }
 
   #start(request: Of<typeof START.request>): RunState {

@@ -1,17 +1,12 @@
-import { decodeGoBase64 } from "../../base/go_base64.ts";
 import { printableLine } from "../../base/printable.ts";
 import type { RetainedValue } from "../../health/deployments.ts";
 import { durationText } from "../../health/text.ts";
-import { decodeText } from "../../wire/text.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
 import { flag } from "../flags.ts";
 import { orFailIfOlder } from "../newer_command.ts";
 import { columnize, goJson, nameCell, printable, readFormat } from "../output.ts";
-import { fit } from "../paint.ts";
+import { shortPayload, wholePayload } from "../retained_text.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
-
-/** The list shows this much of a payload. */
-const PAYLOAD_WIDTH = 48;
 
 export default defineCommand({
   name: "retained",
@@ -47,21 +42,15 @@ export default defineCommand({
     else if (values.length === 0) ui.err("No value is retained\n");
     else if (name === undefined) {
       ui.out(`${columnize(values.map((value) => rowOf(value, clock.wallMs())))}\n`);
-    } else {ui.out(`${
-        textOf(values[0]!).replace(/\n$/, "").split("\n").map((line) =>
-          ui.isTerminal ? printableLine(line) : line
-        ).join("\n")
-      }\n`);}
+    } else {
+      const lines = wholePayload(values[0]!).split("\n");
+      ui.out(`${lines.map((line) => ui.isTerminal ? printableLine(line) : line).join("\n")}\n`);
+    }
   });
 });
 
 function rowOf(value: RetainedValue, nowMs: number): string {
   const age = durationText(Math.max(1_000, nowMs - value.atMs)).replace(/\.\d/, "");
-  return [value.name, fit(textOf(value), PAYLOAD_WIDTH, true), `from ${value.from}, ${age} ago`].map(nameCell)
+  return [value.name, shortPayload(value), `from ${value.from}, ${age} ago`].map(nameCell)
     .join("|");
-}
-
-function textOf({ payload }: RetainedValue): string {
-  const bytes = decodeGoBase64(payload);
-  return decodeText(bytes, 0, bytes.length);
 }

@@ -1,8 +1,11 @@
 import { sleep } from "../../agent/timing.ts";
+import { NO_BYTES } from "../../base/bytes.ts";
+import { encodeBase64 } from "../../base/go_base64.ts";
 import { printableLine } from "../../base/printable.ts";
 import {
   absentTexts,
   type HostResult,
+  type RetainedValue,
   type RolloutPlan,
   type RolloutProgress,
   rolloutSummary,
@@ -14,7 +17,14 @@ import { nameAndPayload, PAYLOAD_FLAG } from "../name_and_payload.ts";
 import { orFailIfOlder } from "../newer_command.ts";
 import { goJson, type JsonValue, printable, readFormat } from "../output.ts";
 import { paintFor } from "../paint.ts";
-import { failureText, onceText, planLines, progressText, resultLines } from "../rollout_text.ts";
+import {
+  failureText,
+  planLines,
+  planWarnings,
+  progressText,
+  resultLines,
+  stillRetainedText,
+} from "../rollout_text.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
 import { StatusLine } from "../status_line.ts";
 import { parseTags } from "../tag_flags.ts";
@@ -79,7 +89,7 @@ export default defineCommand({
   };
   return await withClient(context, async (client) => {
     const plan = await orFailIfOlder("Error planning the roll-out", client.planRollout(request));
-    if (plan.withOnce.length > 0) ui.err(`${onceText(plan)}\n`);
+    for (const line of planWarnings(plan)) ui.err(`${line}\n`);
     if (plan.targets.length === 0) {
       const text = `No selected member has a handler for 'user:${request.name}'`;
       const advice = "Check the name, and reload the agents after a change of their handlers";
@@ -90,6 +100,7 @@ export default defineCommand({
       ui.out(`${format === "json" ? goJson(plan as unknown as JsonValue) : planLines(plan).join("\n")}\n`);
       return isComplete ? 0 : 2;
     }
+    const other = await otherRetained(client, request.name, request.payload);
     const { results, end } = await follow(client, plan, context);
     const notStarted = plan.targets.filter((target) => !results.some(({ member }) => member === target));
     const isRetained = end?.isRetained ?? false,
@@ -99,13 +110,25 @@ export default defineCommand({
     } else if (end !== undefined) ui.out(printable`${rolloutSummary(plan, results)}${suffix}\n`);
     const hasFailure = results.some(({ status }) => status !== "ok");
     if (hasFailure && format === "text") {
-      ui.err(`${failureText(notStarted, Boolean(request.payload?.length))}\n`);
+      ui.err(`${failureText(notStarted, Boolean(request.payload?.length), other)}\n`);
     }
     if (end?.retainFault) ui.err(printable`${end.retainFault}\n`);
     const isOk = end?.retainFault === "" && notStarted.length === 0 && !hasFailure;
+    if (isOk && !request.retain && other !== undefined) ui.err(`${stillRetainedText(other)}\n`);
     return !isOk || request.retain && !isRetained ? 1 : isComplete ? 0 : 2;
   });
 });
+
+/** The retained value with this name, if it has another payload. */
+async function otherRetained(
+  client: RpcClient,
+  name: string,
+  payload: Uint8Array | null,
+): Promise<RetainedValue | undefined> {
+  const values = await orFail("Error planning the roll-out", client.retained()),
+    own = encodeBase64(payload ?? NO_BYTES);
+  return values.find((value) => value.name === name && value.payload !== own);
+}
 
 /** Starts the roll-out, and prints each result. @returns no `end` after a second Ctrl-C. */
 async function follow(

@@ -18,7 +18,7 @@ export function failedRuns(facts: ReportIndex): Finding[] {
       ],
       advice: advise`Repair the host. Then roll out the payload that it should have: \`${
         rolloutCommand(member, name)
-      } PAYLOAD\`.`,
+      } PAYLOAD\`. \`serf retained\` shows the retained one.`,
       members: [member],
     }))
   );

@@ -71,6 +71,22 @@ Deno.test("A failure stops a roll-out, also with exit code 0, and hosts that fai
   deepEqual([h1.payloads, h2.isInDns], [["v1", "v2"], true]);
 });
 
+Deno.test("The plan names a service whose healthy hosts can all be drained together", async () => {
+  const fleet = new Fleet(3), [h0, h1, h2] = fleet.hosts;
+  h2!.config = { ...h2!.config, eventHandlers: [{ command: "deploy", events: ["user:deploy"] }] };
+  await fleet.start();
+  const interrupted = async (options = {}) => (await fleet.plan(h0!, "v1", options)).plan.interrupted;
+  deepEqual(await interrupted({ batch: "100%" }), [], "h2 does not drain");
+  h2!.agent.shutdown();
+  await fleet.pass(30_000);
+  deepEqual(await interrupted(), []);
+  deepEqual(await interrupted({ batch: "2" }), ["web"]);
+  deepEqual(await interrupted({ batch: "2", filterNodes: ["h0"] }), []);
+  await fleet.until(h1!.agent.tags.checks!.drain(true));
+  await fleet.pass(2_000);
+  deepEqual(await interrupted(), ["web"]);
+});
+
 Deno.test("The progress says why a host waits, and a long deployment is not a slow handler", async () => {
   const [fleet, leader, h1] = await startFleet();
   h1.behave = () => ({ ms: 20_000, outcome: "breaks" });
