@@ -3,23 +3,26 @@ import { uncheckedEncryption } from "./checks/open_encryption.ts";
 import type { Diagnosis, Facts, Finding } from "./finding.ts";
 import { listNames } from "./text.ts";
 
+/** The first version that reports slow disks and failed reloads. */
+const FULL_REPORTS_VERSION = "1.2.0";
+
 /**
  * Names the alive members whose reports are missing, or are those of an older version.
  * @param findings members that they name are left out, because their problem explains the missing report.
- * @param version the version of this program.
  * @returns whole sentences; "" if all reports are there and complete.
  */
 export function uncheckedAgents(
   { self, others }: Facts,
   findings: readonly Finding[],
-  version: string,
 ): string {
   const known = new Set([self, ...others].map(({ name }) => name));
   for (const { members } of findings) for (const name of members) known.add(name);
   const missing = self.members.filter(({ name, status }) => status === "alive" && !known.has(name)).map((
     { name },
   ) => name);
-  const older = others.filter((report) => isOlder(report.version, version)).map(({ name }) => name);
+  const older = others.filter((report) => isOlder(report.version, FULL_REPORTS_VERSION)).map(({ name }) =>
+    name
+  );
   return [
     missing.length > 0 &&
     `The services, event handlers, disks and pauses of ${listNames(missing.sort())} were not checked. ` +

@@ -84,7 +84,7 @@ export async function runDiagnosis(
       `Their hosts are probably overloaded. ${others.length} of the other agents sent a report in time.`;
     return { ...head, findings, links: {}, unchecked, isIncomplete: true };
   }
-  const { findings, notes, drained } = examine(facts), unchecked = uncheckedAgents(facts, findings, RELEASE);
+  const { findings, notes, drained } = examine(facts), unchecked = uncheckedAgents(facts, findings);
   const links = Object.fromEntries([facts.self, ...others].map(({ name, checks }) => [name, checks]));
   return {
     ...head,
