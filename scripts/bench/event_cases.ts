@@ -2,7 +2,8 @@
 import { type Bus, BUS_ROLES, numbered, numberOf, openBus } from "./bus.ts";
 import { CLUSTER_SIZE } from "./cluster.ts";
 import { sleep } from "../../lab/agents.ts";
-import { quantile } from "../tables.ts";
+import { THEIRS } from "../../lab/binaries.ts";
+import { median, quantile } from "../tables.ts";
 import { type Effort, type Figure, figure, type Group, type Meter } from "./meter.ts";
 import type { Goal } from "./table.ts";
 
@@ -12,6 +13,8 @@ interface Pace {
   readonly gapMs: number;
   readonly events: number;
   readonly quickEvents: number;
+  /** How often the programs play the series, in turns. Once by default. */
+  readonly rounds?: number;
   /**
    * Limits for the time from the sending of an event until all agents have it. The first is for the median, the second
    * for the 90th percentile. If undefined, the times of HashiCorp's agents are the limits.
@@ -21,12 +24,13 @@ interface Pace {
   readonly cpuRatioMax: number;
 }
 
+/** The slowest comes first, because the gossip queues of HashiCorp's agents stay full for minutes after the fastest. */
 const PACES: readonly Pace[] = [
-  { text: "5 ms", gapMs: 5, events: 1_500, quickEvents: 200, goalMs: undefined, cpuRatioMax: 1 },
-  { text: "50 ms", gapMs: 50, events: 200, quickEvents: 20, goalMs: [30, 80], cpuRatioMax: 1.5 },
-  { text: "300 ms", gapMs: 300, events: 40, quickEvents: 4, goalMs: [30, 80], cpuRatioMax: 1.5 },
-  { text: "1 s", gapMs: 1_000, events: 15, quickEvents: 2, goalMs: [30, 80], cpuRatioMax: 1.5 },
   { text: "4 s", gapMs: 4_000, events: 6, quickEvents: 1, goalMs: [30, 80], cpuRatioMax: 1.5 },
+  { text: "1 s", gapMs: 1_000, events: 15, quickEvents: 2, goalMs: [30, 80], cpuRatioMax: 1.5 },
+  { text: "300 ms", gapMs: 300, events: 40, quickEvents: 4, goalMs: [30, 80], cpuRatioMax: 1.5 },
+  { text: "50 ms", gapMs: 50, events: 200, quickEvents: 20, rounds: 3, goalMs: [30, 80], cpuRatioMax: 1.5 },
+  { text: "5 ms", gapMs: 5, events: 1_500, quickEvents: 200, rounds: 3, goalMs: undefined, cpuRatioMax: 1 },
 ];
 /**
  * The time from the sending of an event until all of HashiCorp's agents have it. It was measured on the machine for
@@ -41,8 +45,11 @@ const PEER_MS = 300;
 const GIVEN_UP_MS = 60_000;
 /** Waiting time before each series of events. Within this time, the gossip about earlier events ends. */
 const REST_MS = 1_000;
-/** Number of events before the first measurement. V8 optimizes a function fully after 3 000 calls. */
-const WARM_UP_EVENTS = 3_000;
+/**
+ * Number of events before the first measurement. V8 begins its last optimization of a function after 3 000 calls, and
+ * that work takes a tenth of the CPU time during the next thousands. HashiCorp's agents need no warm-up.
+ */
+const WARM_UP_EVENTS = 9_000;
 /**
  * The maximum time from the last event of a series to the end of the CPU measurement, with `--quick`. Without
  * `--quick`, this time is one interval between two events.
@@ -54,7 +61,7 @@ const QUICK_GAP_MS = 500;
  * have an event, and the CPU use.
  */
 export const EVENT_GROUP: Group = { ...groupOf("events", "event", PACES, []), roles: BUS_ROLES };
-export const ENCRYPTED_GROUP: Group = groupOf("encryption", "encrypted event", PACES.slice(0, 2), [
+export const ENCRYPTED_GROUP: Group = groupOf("encryption", "encrypted event", PACES.slice(-2), [
   `-encrypt=${btoa("k".repeat(32))}`,
 ]);
 
@@ -71,8 +78,8 @@ function groupOf(name: string, what: string, paces: readonly Pace[], args: reado
         (_, payload) => listeners.onEvent(numberOf(payload)),
         args,
       );
-      if (!effort.isQuick) {
-        await new PaceRun(bus, listeners, { ...PACES[0]!, events: WARM_UP_EVENTS }, effort).play();
+      if (!effort.isQuick && side.binary !== THEIRS) {
+        await new PaceRun(bus, listeners, { ...PACES.at(-1)!, events: WARM_UP_EVENTS }, effort).play();
       }
       return {
         meters: paces.flatMap((pace) => metersOf(new PaceRun(bus, listeners, pace, effort))),
@@ -82,11 +89,14 @@ function groupOf(name: string, what: string, paces: readonly Pace[], args: reado
   };
 }
 
-function figuresOf(what: string, { text, goalMs, cpuRatioMax }: Pace): Figure[] {
+function figuresOf(what: string, { text, rounds = 1, goalMs, cpuRatioMax }: Pace): Figure[] {
   const goalOf = (ms: number | undefined): Goal =>
     ms === undefined ? { of: "peer", ratioMax: 1 } : { of: "peer", ratioMax: ms / PEER_MS, enough: ms };
   return [
-    figure(`${what} every ${text} until all 10 agents have it, median`, "ms", goalOf(goalMs?.[0])),
+    figure(`${what} every ${text} until all 10 agents have it, median`, "ms", goalOf(goalMs?.[0]), [
+      rounds,
+      1,
+    ]),
     figure(`${what} every ${text}, 90th percentile`, "ms", goalOf(goalMs?.[1])),
     figure(`${what} every ${text}, CPU per agent`, "%", { of: "peer", ratioMax: cpuRatioMax }),
   ];
@@ -98,17 +108,18 @@ function figuresOf(what: string, { text, goalMs, cpuRatioMax }: Pace): Figure[] 
  */
 function metersOf(run: PaceRun): Meter[] {
   return [
-    { sample: async () => (await run.play()).quantile(0.5) },
-    { sample: () => Promise.resolve(run.quantile(0.9)) },
-    { sample: () => Promise.resolve(run.cpuPercent) },
+    { sample: () => run.play() },
+    { sample: () => Promise.resolve(median(run.lateMs)) },
+    { sample: () => Promise.resolve(median(run.cpuPercents)) },
   ];
 }
 
 /** Sends a series of events in one cluster, and keeps the measured times and the CPU use. */
 class PaceRun {
-  #timesMs: number[] = [];
-  /** The mean CPU use of an agent during the series of events, in percent of one core. */
-  cpuPercent = NaN;
+  /** The 90th percentile of the times in each round. */
+  readonly lateMs: number[] = [];
+  /** The mean CPU use of an agent while the events of each round are sent, in percent of one core. */
+  readonly cpuPercents: number[] = [];
 
   constructor(
     readonly bus: Bus,
@@ -117,8 +128,8 @@ class PaceRun {
     readonly effort: Effort,
   ) {}
 
-  /** Sends all events, each from a random agent, and waits until all agents have received them. */
-  async play(): Promise<this> {
+  /** Sends all events, each from a random agent, and waits until all agents have received them. @returns the median time. */
+  async play(): Promise<number> {
     const { gapMs, events, quickEvents } = this.pace;
     const count = this.effort.isQuick ? quickEvents : events;
     await sleep(REST_MS);
@@ -131,14 +142,11 @@ class PaceRun {
       arrivals.push(this.listeners.send(this.bus));
     }
     await sleep(this.effort.isQuick ? Math.min(gapMs, QUICK_GAP_MS) : gapMs);
-    this.#timesMs = (await Promise.all(arrivals)).sort((a, b) => a - b);
     const micros = await this.bus.cpuMicros() - cpuMicros;
-    this.cpuPercent = micros / (performance.now() - startMs) / 10;
-    return this;
-  }
-
-  quantile(share: number): number {
-    return quantile(this.#timesMs, share);
+    this.cpuPercents.push(micros / (performance.now() - startMs) / 10);
+    const timesMs = (await Promise.all(arrivals)).sort((a, b) => a - b);
+    this.lateMs.push(quantile(timesMs, 0.9));
+    return quantile(timesMs, 0.5);
   }
 }
 
