@@ -46,10 +46,10 @@ const GIVEN_UP_MS = 60_000;
 /** Waiting time before each series of events. Within this time, the gossip about earlier events ends. */
 const REST_MS = 1_000;
 /**
- * Number of events before the first measurement. V8 begins its last optimization of a function after 3 000 calls, and
- * that work takes a tenth of the CPU time during the next thousands. HashiCorp's agents need no warm-up.
+ * Number of events before the first measurement. By `--trace-opt`, V8 optimizes an agent's code during its first 13 000
+ * events, which takes more than a tenth of the CPU time. HashiCorp's agents need no warm-up.
  */
-const WARM_UP_EVENTS = 9_000;
+const WARM_UP_EVENTS = 15_000;
 /**
  * The maximum time from the last event of a series to the end of the CPU measurement, with `--quick`. Without
  * `--quick`, this time is one interval between two events.
