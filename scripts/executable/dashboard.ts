@@ -3,7 +3,7 @@
  * contains the hashes of its script and its style sheet, so that the browser refuses all others.
  */
 import { createHash } from "node:crypto";
-import { deflateRawSync } from "node:zlib";
+import { brotliCompressSync } from "node:zlib";
 import { build } from "esbuild";
 import { BuildError, run } from "./run.ts";
 
@@ -11,14 +11,14 @@ import { BuildError, run } from "./run.ts";
  * The file with the compressed dashboard. lib/platform/files/dashboard_file.ts reads it when a browser requests the
  * dashboard.
  */
-export const DASHBOARD = "dashboard.html.deflated";
+export const DASHBOARD = "dashboard.html.br";
 
 /** The texts in `ui/page.html` that the build replaces with the security policy, the style sheet and the script. */
 const POLICY = 'content=""', STYLE = "<style></style>", SCRIPT = '<script type="module"></script>';
 
 /** Writes {@linkcode DASHBOARD} into `directory`. For the parameters and errors, see {@linkcode dashboard}. */
 export async function writeDashboard(root: string, directory: string): Promise<void> {
-  await Deno.writeFile(`${directory}/${DASHBOARD}`, deflateRawSync(await dashboard(root, directory)));
+  await Deno.writeFile(`${directory}/${DASHBOARD}`, brotliCompressSync(await dashboard(root, directory)));
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Reads the dashboard. scripts/executable/dashboard.ts writes it beside the program as a separate file. */
-import { inflateRawSync } from "node:zlib";
+import { brotliDecompressSync } from "node:zlib";
 
-const NAME = "dashboard.html.deflated";
+const NAME = "dashboard.html.br";
 
 /**
  * Returns the HTML of the dashboard, in UTF-8.
@@ -9,7 +9,7 @@ const NAME = "dashboard.html.deflated";
  */
 export function readDashboard(): Uint8Array<ArrayBuffer> {
   try {
-    return new Uint8Array(inflateRawSync(Deno.readFileSync(new URL(NAME, Deno.mainModule))));
+    return new Uint8Array(brotliDecompressSync(Deno.readFileSync(new URL(NAME, Deno.mainModule))));
   } catch (cause) {
     if (!(cause instanceof Deno.errors.NotFound)) throw cause;
     throw new Error("The dashboard is part of the compiled program only: run 'deno task build'.", { cause });
