@@ -104,7 +104,7 @@ async function buildTarget(
   compile: Compile,
 ): Promise<void> {
   await Deno.mkdir(file.slice(0, file.lastIndexOf("/")), { recursive: true });
-  await packScripts(directory, target, compile);
+  await packScripts(directory, target === Deno.build.target ? compile : undefined);
   const included = [DASHBOARD, ...SCRIPTS.map(packedFiles).flatMap(({ text, cache }) => [text, cache])];
   const paths = included.map((name) => `${directory}/${name}`);
   await compile({ entry: `${directory}/${ENTRY}`, included: paths }, file);

@@ -2,12 +2,15 @@
  * Bundles the program into two scripts and the dashboard into a page.
  *
  * The executable starts with the file `serf.js`, which runs one of the scripts:
- * - `engine.js` for the commands `agent`, `handlers`, `sim`, `ui` and `validate`. It contains the whole program.
+ * - `engine.js` for the commands `agent`, `handlers`, `sim`, `ui` and `validate`.
  * - `commands.js` for all other commands. It is smaller and starts faster.
+ *
+ * Neither script has the other one's commands, because V8 keeps the whole text of a script in memory.
  *
  * Each script has a code cache (code_cache.ts). V8 accepts such a cache for scripts only, not for modules.
  */
 import { build, stop } from "esbuild";
+import { COMMANDS } from "../../lib/cli/command_table.ts";
 import { writeDashboard } from "./dashboard.ts";
 import { bundleParts } from "./parts.ts";
 import { BuildError } from "./run.ts";
@@ -26,14 +29,13 @@ export function packedFiles(script: typeof SCRIPTS[number]): { text: string; cac
   return { text: `${script}.js.deflated`, cache: `${script}.cache.deflated` };
 }
 
-/**
- * The text of {@linkcode ENTRY}. It runs the script `engine` if an argument is a command that needs `engine`, and
- * `commands` if not. `engine` has all commands, but starts more slowly.
- */
+const ENGINE_COMMANDS = ["agent", "handlers", "sim", "ui", "validate"];
+
+/** The text of {@linkcode ENTRY}. It finds the command's name as lib/cli/dispatcher.ts does, and runs its script. */
 const ENTRY_TEXT = `import { Script } from "node:vm";
 import { inflateRawSync } from "node:zlib";
-const needsEngine = ["agent", "handlers", "sim", "ui", "validate"].some((command) => Deno.args.includes(command));
-const name = needsEngine ? "engine" : "commands";
+const command = Deno.args.find((arg) => arg !== "" && arg !== "help" && !arg.startsWith("-"));
+const name = ${JSON.stringify(ENGINE_COMMANDS)}.includes(command) ? "engine" : "commands";
 const read = (kind) => {
   const packed = Deno.readFileSync(import.meta.dirname + "/" + name + kind + ".deflated");
   return inflateRawSync(packed, { chunkSize: 1 << 20 });
@@ -43,11 +45,7 @@ new Script(read(".js").toString(), { filename: name + ".js", cachedData: read(".
 
 /** The files that `engine.js` contains and `commands.js` does not. Each entry is the beginning of a file name. */
 const ENGINE_PARTS = [
-  "agent",
-  "handlers",
-  "sim",
-  "ui",
-  "validate",
+  ...ENGINE_COMMANDS,
   "deno_http",
   "dashboard_file",
   "deno_transport",
@@ -58,6 +56,13 @@ const ENGINE_PARTS = [
   "open_files",
   "datagram_sender",
 ];
+
+/**
+ * The files that `commands.js` contains and `engine.js` does not. Both have `version`, which `-v` runs in place of any
+ * command, and `rollout`, because the agent has a file of the same name.
+ */
+const CLIENT_PARTS = COMMANDS.map(({ name }) => name.replace("-", "_"))
+  .filter((name) => ![...ENGINE_COMMANDS, "version", "rollout"].includes(name));
 
 /**
  * JavaScript code that defines `require` for the built-in modules of Node.js. In a script, `require` is not defined.
@@ -87,7 +92,7 @@ export async function bundle(root: string, directory: string): Promise<void> {
   await writeParts(parts, await bundleParts(root, parts, ["main"]));
   try {
     await writeDashboard(root, directory);
-    await Deno.writeTextFile(`${directory}/engine.js`, await scriptOf(parts, []));
+    await Deno.writeTextFile(`${directory}/engine.js`, await scriptOf(parts, CLIENT_PARTS));
     await Deno.writeTextFile(`${directory}/commands.js`, await scriptOf(parts, ENGINE_PARTS));
   } finally {
     await stop();

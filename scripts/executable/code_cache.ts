@@ -59,15 +59,11 @@ if (Deno.args.length > 0) {
  * caches are empty, because only that system can make them.
  *
  * @param directory the bundle's directory.
- * @param compile makes executables for `target`.
+ * @param compile makes executables for this system. Omit it in a build for another system.
  * @throws {BuildError} when a cache cannot be made, or when V8 does not accept it.
  */
-export async function packScripts(
-  directory: string,
-  target: string,
-  compile: Compile,
-): Promise<void> {
-  const isHost = target === Deno.build.target;
+export async function packScripts(directory: string, compile?: Compile): Promise<void> {
+  const isHost = compile !== undefined;
   if (isHost) await makeCaches(directory, compile);
   for (const script of SCRIPTS) {
     const { text, cache } = packedFiles(script);

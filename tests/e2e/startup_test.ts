@@ -2,6 +2,7 @@
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { eventually, PATIENCE_MS, runCommand, RunningAgent, withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
+import { COMMANDS } from "../../lib/cli/command_table.ts";
 import { RunningChild } from "../support/running_child.ts";
 
 testOurs("e2e: version prints the release, the protocol and the commit", async (ours) => {
@@ -12,6 +13,19 @@ testOurs("e2e: version prints the release, the protocol and the commit", async (
     /^[0-9]+\.[0-9]+\.[0-9]+\S*\nAgent Protocol: 5 \(Understands back to: 2\)\nCommit: [0-9a-f]{8}(\+CHANGES)?\n$/,
   );
 });
+
+testOurs(
+  "e2e: the executable finds each command, also if an argument is the name of another",
+  async (ours) => {
+    for (const { name, load } of COMMANDS) {
+      const { help } = (await load()).default;
+      for (const args of [[name, "-h", "agent", "members"], ["", "-h", "help", name]]) {
+        equal((await runCommand(ours, args)).stdout, `${help}\n`, args.join(" "));
+      }
+    }
+    match((await runCommand(ours, ["agent", "-v"])).stdout, /^Agent Protocol: /m);
+  },
+);
 
 testOurs(
   "e2e: if its output pipe is closed, a command exits with 141, as after SIGPIPE",

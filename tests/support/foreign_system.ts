@@ -4,7 +4,8 @@
  *
  * Both emulators are installed in a Debian system, which `scripts/debian_root.sh` creates in $DEBIAN_ROOT.
  */
-import { bundle } from "../../scripts/executable/bundle.ts";
+import { bundle, ENTRY } from "../../scripts/executable/bundle.ts";
+import { packScripts } from "../../scripts/executable/code_cache.ts";
 import { ROOT } from "../../scripts/root.ts";
 import { ok } from "./assert.ts";
 import { runCommand } from "../../lab/agents.ts";
@@ -31,7 +32,7 @@ export const LINUX_ARM64: ForeignSystem = {
   name: "Linux arm64",
   runtime: "linux-arm64-glibc",
   command: "qemu-aarch64 /opt/linux-arm64-glibc/package/deno",
-  program: "/serf/engine.js",
+  program: `/serf/${ENTRY}`,
   preparation: "true",
 };
 
@@ -39,7 +40,7 @@ export const WINDOWS: ForeignSystem = {
   name: "Windows",
   runtime: "win32-x64",
   command: `${WINE}/wine64 /opt/win32-x64/package/deno.exe`,
-  program: "Z:\\serf\\engine.js",
+  program: `Z:\\serf\\${ENTRY}`,
   // `wineserver --wait` waits until wine has written its registry. Without the registry, wine finds no program.
   preparation: `${WINE}/wine64 wineboot --init && ${WINE}/wineserver --wait`,
 };
@@ -61,6 +62,7 @@ export async function foreignSerf(system: ForeignSystem, directory: string): Pro
   // The Debian system outlives this run, and can have the bundle of another commit.
   await Deno.remove(BUNDLE, { recursive: true }).catch(() => {});
   await bundle(ROOT, BUNDLE);
+  await packScripts(BUNDLE);
   const runtime = `${DEBIAN_ROOT}/opt/${system.runtime}`;
   if (!await Deno.stat(runtime).then(() => true, () => false)) {
     await installRuntime(system, directory, runtime);
