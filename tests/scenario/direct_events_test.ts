@@ -18,11 +18,11 @@ function create(absent = 0) {
   return cluster;
 }
 
-function send(cluster: SerfCluster, count: number): string[] {
+function send(cluster: SerfCluster, count: number, sender = 0, gapMs = 50): string[] {
   return Array.from({ length: count }, (_, i) => {
     const payload = Uint8Array.from({ length: 100 }, (_, at) => Math.imul(i + 1, at * at + 77) >> 5);
-    cluster.nodes[0]!.life.serf.userEvent(`e${i}`, payload, false);
-    cluster.runFor(50);
+    cluster.nodes[sender]!.life.serf.userEvent(`e${i}`, payload, false);
+    cluster.runFor(gapMs);
     return `e${i}`;
   });
 }
@@ -116,7 +116,7 @@ for (const aheadBy of [0n, 10n ** 9n]) {
 }
 
 Deno.test("direct events: after a merge, members get the other side's last events before new ones displace them", () => {
-  for (let seed = 1; seed <= 5; seed++) {
+  for (let seed = 1; seed <= 15; seed++) {
     const cluster = new SerfCluster({ seed, size: SIZE, traced: false }), { nodes } = cluster;
     cluster.startAll();
     for (const [first, ...others] of [nodes.slice(0, 5), nodes.slice(5)]) {
@@ -126,7 +126,8 @@ Deno.test("direct events: after a merge, members get the other side's last event
     }
     cluster.runFor(20_000);
     nodes[6]!.life.serf.join([nodes[1]!.address], false, () => {});
-    send(cluster, 600);
+    // The new events come from the sender of an earlier one, or from another member on either side.
+    send(cluster, 600, [0, 7, 2][seed % 3], 20);
     const earlier = heard(cluster).map((names) => names.filter((name) => !name.startsWith("e")).sort());
     deepEqual(earlier, nodes.map(() => [nodes[0]!.name, nodes[5]!.name]), `seed ${seed}`);
   }

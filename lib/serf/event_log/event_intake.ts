@@ -23,10 +23,10 @@ const RELAYED_MS = 60_000;
 export class EventIntake {
   /** Called after events of a log were skipped. */
   onSkipped: (log: SenderLog) => void = () => {};
-  /** How often that has happened. */
-  skips = 0;
   readonly #engine: SerfEngine;
   readonly #parts: LogParts;
+  /** The log that was skipped last, until its sender has been asked for the copies of its events. */
+  #skipped: SenderLog | undefined = undefined;
   /** True from a skip until a reply tells the highest stamp that the skipped events can have. */
   #lacksStamp = false;
 
@@ -92,7 +92,7 @@ export class EventIntake {
    */
   onMessage({ from, heads, events, stamp, own }: LogMessage, tookMs: number): boolean {
     const nowMs = this.#engine.clock.nowMs(), { fetcher, spreader, newest, floor } = this.#parts;
-    const grown: SenderLog[] = [];
+    const grown: SenderLog[] = [], skippedBefore = this.#skipped;
     // After a restart, a member has its earlier events from others.
     const isSender = (log: number) => own === 0 ? isWrittenBy(log, from) : own === log;
     for (const head of heads) {
@@ -121,7 +121,22 @@ export class EventIntake {
       if (tookMs < Infinity) spreader.announce(log, isSender(log.id) ? "sender" : "other");
       else spreader.onReceived(log);
     }
+    if (this.#skipped) this.#askForCopies(this.#skipped, this.#skipped === skippedBefore ? undefined : from);
     return grown.length > 0;
+  }
+
+  /**
+   * After a merge, new events can displace the skipped ones from all rings before the next periodic push/pull. So their
+   * sender is asked for a push/pull as soon as it is listed.
+   * @param substitute is asked in the meantime, but may have skipped the events too.
+   */
+  #askForCopies(log: SenderLog, substitute: string | undefined): void {
+    const { floor, peers } = this.#parts;
+    this.#skipped = undefined;
+    if (!floor.mayBeMerging || !floor.takesCopies) return;
+    const sender = peers.get(peers.senderOf(log)), about = sender ?? peers.get(substitute);
+    if (sender === undefined) this.#skipped = log;
+    if (about !== undefined) this.#engine.memberlist.repair({ reason: "merged", about });
   }
 
   #onUnnumbered(
@@ -192,7 +207,7 @@ export class EventIntake {
     store.update(log, this.#engine.clock.nowMs());
     delivery.addLog(log);
     this.#lacksStamp = true;
-    this.skips++;
+    this.#skipped = log;
     this.onSkipped(log);
   }
 

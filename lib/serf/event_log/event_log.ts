@@ -273,22 +273,13 @@ export class EventLog {
     if (store.lacking.size > 0) fetcher.hurry(false);
   }
 
-  /** By the next periodic push/pull, new events can have displaced the skipped ones from all rings. */
-  #askForCopies(name: string): void {
-    const { floor, peers } = this.#parts, about = peers.get(name);
-    if (about === undefined || !floor.mayBeMerging || !floor.takesCopies) return;
-    this.#engine.memberlist.repair({ reason: "merged", about });
-  }
-
   #onReply(reply: LogMessage, tookMs: number): boolean {
     if (this.#parts.floor.onMessage(reply)) {
       this.#parts.fetcher.compare(reply.from);
       return true;
     }
     try {
-      const { skips } = this.intake, hasNews = this.intake.onMessage(reply, tookMs);
-      if (this.intake.skips > skips) this.#askForCopies(reply.from);
-      return hasNews;
+      return this.intake.onMessage(reply, tookMs);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       this.#parts.peers.malformed++;
