@@ -18,7 +18,7 @@ const EVENTS = 10;
 const END_MS = 5_000;
 /** Under loss, each chance suspicion is gossiped too, so the bytes of one cluster say little. */
 const SEEDS_MIN = 8;
-/** The clusters of a row have at least this many members together. The checker, which is slow, follows so many. */
+/** The clusters of a row have at least this many members together. The slow checker runs only for the first of them. */
 const MEMBERS_MIN = 1_000;
 
 /** @returns the delay of each delivery, and the bytes of the whole cluster. Without `sends`, it stays at rest. */

@@ -28,7 +28,7 @@ export function invitationOf(
   const { keyring, local } = serf.memberlist;
   if (keyring === undefined) {
     throw new Error(
-      "the agent runs without a key. Ask on a member of the cluster. For a new cluster, run 'serf init', and restart the agent",
+      "the agent runs without a key. Run this command on a member of the cluster. For a new cluster, run 'serf init', and restart the agent",
     );
   }
   if (!keyring.isStrict) {

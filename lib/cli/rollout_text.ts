@@ -32,27 +32,24 @@ export function planWarnings({ withOnce, interrupted, failing, batch }: RolloutP
   }. Send an event for it`;
   const outage = `Warning: no host may be left to serve ${listNames(interrupted)} during a drain` +
     (failing.length > 0 ? ", unless a failing host recovers first" : "") +
-    `. To avoid that, ${batch > 1 ? "use a smaller -batch, or " : ""}keep a further host healthy`;
+    `. To avoid that, keep ${
+      batch > 1 ? "-batch below the number of healthy hosts" : "a further host healthy"
+    }`;
   return [...withOnce.length > 0 ? [once] : [], ...interrupted.length > 0 ? [outage] : []].map((line) =>
     printableLine(line)
   );
 }
 
 /** Says what to do after a roll-out in which a host has failed. */
-export function failureText(
-  notStarted: readonly string[],
-  hasPayload: boolean,
-  retained: RetainedValue | undefined,
-): string {
+export function failureText(notStarted: readonly string[], hasPayload: boolean): string {
   return printableLine([
     ...notStarted.length === 0 ? [] : [`Not started: ${listNames(notStarted)}`],
     ...hasPayload ? [] : ["The payload was empty"],
     "Nothing is undone. To go back, roll out the earlier version",
-    ...retained === undefined ? [] : [`The retained one is '${shortPayload(retained)}'`],
   ].join(". "));
 }
 
-/** For a successful roll-out without `-retain`, while another payload is retained. */
+/** For a roll-out after which a different payload stays retained. */
 export function stillRetainedText(retained: RetainedValue): string {
   return printableLine(
     `Warning: '${

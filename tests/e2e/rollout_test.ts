@@ -216,7 +216,7 @@ testOurs(
       equal((await rollout(agent, "-retain", "deploy", "v1")).stderr, outage);
       match(
         (await rollout(agent, "-check-timeout=1s", "deploy", "broken")).stderr,
-        /The retained one is 'v1'\n$/,
+        /roll out the earlier version\nWarning: 'v1' is still retained, so new hosts will get it/,
       );
     }),
 );

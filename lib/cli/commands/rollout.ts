@@ -110,11 +110,11 @@ export default defineCommand({
     } else if (end !== undefined) ui.out(printable`${rolloutSummary(plan, results)}${suffix}\n`);
     const hasFailure = results.some(({ status }) => status !== "ok");
     if (hasFailure && format === "text") {
-      ui.err(`${failureText(notStarted, Boolean(request.payload?.length), other)}\n`);
+      ui.err(`${failureText(notStarted, Boolean(request.payload?.length))}\n`);
     }
     if (end?.retainFault) ui.err(printable`${end.retainFault}\n`);
     const isOk = end?.retainFault === "" && notStarted.length === 0 && !hasFailure;
-    if (isOk && !request.retain && other !== undefined) ui.err(`${stillRetainedText(other)}\n`);
+    if (!isRetained && other !== undefined) ui.err(`${stillRetainedText(other)}\n`);
     return !isOk || request.retain && !isRetained ? 1 : isComplete ? 0 : 2;
   });
 });

@@ -4,7 +4,8 @@ import type { KeyInput } from "./screen.ts";
 const CTRL_C = "\x03", CTRL_D = "\x04", CTRL_U = "\x15", BACKSPACES = "\x08\x7f";
 
 /**
- * Reads until Enter. Line breaks before the text and inside a paste are dropped, or its rest would go to the shell.
+ * Reads until Enter. Line breaks before the text, and those inside a paste that arrives in one piece, are dropped.
+ * Otherwise the rest of the paste would go to the shell.
  * @param show writes to the terminal.
  * @throws {Error} after Ctrl-C, and for more than `lengthMax` characters.
  */
