@@ -164,6 +164,7 @@ export const PROFILES: Readonly<Record<ProfileName, Readonly<ProfileOptions>>> =
     gossipNodes: 4,
     gossipToTheDeadMs: 60_000,
   }),
+  // HashiCorp's `local` has a `retransmitMult` of 2, with which gossip often misses a member.
   local: Object.freeze({
     ...LAN,
     tcpTimeoutMs: 1_000,

@@ -15,9 +15,9 @@ import type { Measured } from "./figures.ts";
 
 /**
  * Maximum wait until an agent has sent its broadcasts about all members in its list. With 10 000 members, this takes
- * about 150 s.
+ * about eight minutes.
  */
-const SETTLE_MS_MAX = 240_000;
+const SETTLE_MS_MAX = 720_000;
 /** Minimum time between the start of an agent and its measurement. After this time, its CPU use is steady. */
 const WARM_MS = 60_000;
 /**
