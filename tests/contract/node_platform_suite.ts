@@ -2,7 +2,7 @@
 import { createSocket } from "node:dgram";
 import { createServer, type Server } from "node:net";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { tmpdir, type } from "node:os";
 import { deepEqual, equal, ok, rejects } from "../support/assert.ts";
 import { Address } from "../../lib/base/address.ts";
 import type { LibraryPlatform } from "../../lib/library/library_platform.ts";
@@ -54,13 +54,15 @@ Deno.test("Node.js: errors have Go's texts", async () => {
 });
 
 Deno.test("Node.js: if only the UDP port is in use, no socket stays open", async () => {
+  // On 127.0.0.1, a connection of another test can have the same TCP port. macOS has no other loopback address.
+  const host = type() === "Darwin" ? "127.0.0.1" : "127.0.74.1";
   const taken = createSocket("udp4");
-  await new Promise<void>((resolve) => taken.bind(0, "127.0.0.1", resolve));
+  await new Promise<void>((resolve) => taken.bind(0, host, resolve));
   const { port } = taken.address(), countFiles = () => readdirSync("/dev/fd").length;
   const before = countFiles();
   for (let i = 0; i < 10; i++) {
-    await rejects(platform.bindGossip("127.0.0.1", port, OPTIONS), {
-      message: `listen udp 127.0.0.1:${port}: bind: address already in use`,
+    await rejects(platform.bindGossip(host, port, OPTIONS), {
+      message: `listen udp ${host}:${port}: bind: address already in use`,
     });
     // Up to Deno 2.6, a closed TCP port is in use until the end of this turn of the event loop.
     await nextTurn();
