@@ -64,8 +64,8 @@ export async function ask(
   timeoutMs = 1_000,
 ): Promise<DnsReply | undefined> {
   const socket = Deno.listenDatagram({ transport: "udp", hostname: "0.0.0.0", port: 0 });
-  const late = Promise.withResolvers<undefined>(),
-    timer = setTimeout(() => late.resolve(undefined), timeoutMs);
+  const late = Promise.withResolvers<undefined>();
+  const timer = setTimeout(() => late.resolve(undefined), timeoutMs);
   // Closing the socket makes a pending receive fail.
   const received = socket.receive().catch(() => undefined);
   try {

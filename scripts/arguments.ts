@@ -9,7 +9,8 @@
 export function parseOptions(args: readonly string[], usage: readonly string[]): Map<string, string[]> {
   const options = new Map<string, string[]>();
   for (let i = 0; i < args.length; i++) {
-    const arg = args[i]!, next = args[i + 1];
+    const arg = args[i]!;
+    const next = args[i + 1];
     if (arg === "--") continue;
     const [, value] = usage.map((each) => each.split(" ")).find(([name]) => name === arg) ??
       fail(`unknown argument ${arg}; known: ${usage.join(", ")}`);

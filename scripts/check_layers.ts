@@ -171,7 +171,8 @@ function importsOf(file: string, source: string): string[] {
 
 function checkFile(file: string, source: string): string[] {
   const violations: string[] = [];
-  const lines = source.split("\n"), texts = withoutComments(source).split("\n");
+  const lines = source.split("\n");
+  const texts = withoutComments(source).split("\n");
   const layer = layerOf(file);
   const banned = layer === undefined
     ? []

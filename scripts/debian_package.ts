@@ -54,7 +54,8 @@ export async function packDebian(
 ): Promise<Uint8Array> {
   const directory = await Deno.makeTempDir();
   try {
-    const tree = `${directory}/tree`, installed = files.map(placed);
+    const tree = `${directory}/tree`;
+    const installed = files.map(placed);
     for (const file of installed) await write(tree, file);
     const size = installed.reduce((sum, { bytes }) => sum + bytes.length, 0);
     for (const file of await controlFiles(root, release, target, size)) await write(`${tree}/DEBIAN`, file);

@@ -19,7 +19,8 @@ const { values } = parseArgs({
     older: { type: "boolean", default: false },
   },
 });
-const seeds = Array.from({ length: Number(values.seeds) }, (_, i) => i + 1), { older } = values;
+const seeds = Array.from({ length: Number(values.seeds) }, (_, i) => i + 1);
+const { older } = values;
 
 function printTimes(what: string, timesMs: number[]): void {
   timesMs.sort((a, b) => a - b);

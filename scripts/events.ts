@@ -21,12 +21,15 @@ const { values } = parseArgs({
     older: { type: "boolean", default: false },
   },
 });
-const first = Number(values.seed ?? values.first),
-  seeds = values.seed === undefined ? Number(values.seeds) : 1;
+const first = Number(values.seed ?? values.first);
+const seeds = values.seed === undefined ? Number(values.seeds) : 1;
 const failedRuns = new Map<string, number>();
-let failed = 0, deliveries = 0, reported = 0;
+let failed = 0;
+let deliveries = 0;
+let reported = 0;
 for (let seed = first; seed < first + seeds; seed++) {
-  const result = runEvents(seed, values.older), { breaches } = result;
+  const result = runEvents(seed, values.older);
+  const { breaches } = result;
   deliveries += result.deliveries;
   reported += result.reported;
   if (values.seed !== undefined) console.log(result.story.join("\n"));

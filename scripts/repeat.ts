@@ -6,7 +6,8 @@
 import { isScript, OURS } from "../lab/binaries.ts";
 
 /** The variables that decide what a test does, and those that only the tests of `tests/systems` need. */
-const SEEDS = ["TEST_SEED", "FUZZ_CASES"], SYSTEMS = ["DEBIAN_ROOT", "KUBERNETES_BIN"];
+const SEEDS = ["TEST_SEED", "FUZZ_CASES"];
+const SYSTEMS = ["DEBIAN_ROOT", "KUBERNETES_BIN"];
 
 /** With `--parallel`, the line of a test begins with its file. The line of a step is indented, or has a further part. */
 const FAILED_IN_PARALLEL = /^\.\/(\S+) => ((?:(?! \.\.\. ).)+) \.\.\. FAILED/gm;

@@ -79,7 +79,8 @@ function print({ file, hasPassed, seconds, output }: FileResult): void {
 
 /** Runs `jobs` files at a time, and prints those that pass. @returns the others. */
 async function runAll(files: readonly string[], jobs: number, filter?: string): Promise<FileResult[]> {
-  const waiting = files.values(), failed: FileResult[] = [];
+  const waiting = files.values();
+  const failed: FileResult[] = [];
   await Promise.all(Array.from({ length: Math.min(jobs, files.length) }, async (_, job) => {
     await sleep(job * START_GAP_MS);
     for (const file of waiting) {

@@ -51,7 +51,8 @@ function ruleOfCall({ expression, arguments: args }: ts.CallExpression): Rule | 
 
 /** A loop repeats if it waits for something, and either counts attempts or counts without an end. */
 function repeats(loop: ts.IterationStatement): boolean {
-  const body = loop.statement.getText(), head = loop.getText().replace(body, "");
+  const body = loop.statement.getText();
+  const head = loop.getText().replace(body, "");
   const countsWithoutEnd = ts.isForStatement(loop) && loop.condition === undefined &&
     loop.incrementor !== undefined;
   const isCounted = !ts.isForOfStatement(loop) && ATTEMPTS.test(head);
@@ -73,7 +74,8 @@ export interface Violation {
 }
 
 export function violationsIn(file: string, source: string): Violation[] {
-  const tree = ts.createSourceFile(file, source, ts.ScriptTarget.Latest, true), found: Violation[] = [];
+  const tree = ts.createSourceFile(file, source, ts.ScriptTarget.Latest, true);
+  const found: Violation[] = [];
   const visit = (node: ts.Node) => {
     const rule = ruleOf(node);
     if (rule !== undefined) {

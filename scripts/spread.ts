@@ -29,15 +29,17 @@ function run(
   fault: typeof FAULTS[number],
   sends: boolean,
 ) {
-  const random = new SeededRandom(seed, "spread"), sentMs: number[] = [], delaysMs: number[] = [];
+  const random = new SeededRandom(seed, "spread");
+  const sentMs: number[] = [];
+  const delaysMs: number[] = [];
   const checked = sends && Cluster === SerfCluster && (seed - 1) * size < MEMBERS_MIN;
   const cluster: SerfCluster = new Cluster({ seed, size, checked, traced: false }, () => ({
     onEvent: (event) =>
       void (event.type === "user" &&
         delaysMs.push(cluster.world.clock.nowMs() - sentMs[Number(event.name)]!)),
   }));
-  const { clock, faults, network: { counters } } = cluster.world,
-    total = () => counters.packetBytesSent + counters.exchangeBytesSent;
+  const { clock, faults, network: { counters } } = cluster.world;
+  const total = () => counters.packetBytesSent + counters.exchangeBytesSent;
   cluster.formAtOnce();
   cluster.runFor(5_000 + 1_000 * random.uniform());
   if (fault === "5 % loss") faults.setEverywhere({ lossRatio: 0.05 });
@@ -46,9 +48,11 @@ function run(
       node.crash();
     }
   }
-  const before = total(), { running } = cluster;
+  const before = total();
+  const { running } = cluster;
   for (let i = 0; i < EVENTS; i++) {
-    const payload = new Uint8Array(100), sender = running[random.below(running.length)]!;
+    const payload = new Uint8Array(100);
+    const sender = running[random.below(running.length)]!;
     random.fill(payload);
     sentMs.push(clock.nowMs());
     if (sends) sender.life.serf.userEvent(`${i}`, payload, false);

@@ -70,7 +70,8 @@ export function useView(): [View, (change: Partial<View>) => void] {
     return () => removeEventListener("popstate", onPopState);
   }, []);
   const show = useCallback((change: Partial<View>) => {
-    const old = current.current, next = { ...old, ...change };
+    const old = current.current;
+    const next = { ...old, ...change };
     if (hashOf(next) === hashOf(old)) return;
     setView(current.current = next);
     writer.write(next);

@@ -52,12 +52,14 @@ const BATCH_MS = 200;
  * The interval between two requests for a report. The second value is added for each member in the cluster, because
  * large reports cost more.
  */
-const REFRESH_MS = 60_000, REFRESH_MS_PER_MEMBER = 50;
+const REFRESH_MS = 60_000;
+const REFRESH_MS_PER_MEMBER = 50;
 /**
  * The time from a join, failure, leave or reap of a member to the next request for a report. The second value is added
  * for each member in the cluster.
  */
-const SETTLE_MS = 5000, SETTLE_MS_PER_MEMBER = 5;
+const SETTLE_MS = 5000;
+const SETTLE_MS_PER_MEMBER = 5;
 /**
  * The time until the page requests new findings, if the agent wrote the last ones too early: less than `SETTLE_MS`
  * after a join, failure, leave or reap of a member. Also the time after a member has lost or gained a tag.

@@ -97,14 +97,16 @@ export function sortMembers(
   const byStatus = (a: MemberReport, b: MemberReport) =>
     hasFailed(b) - hasFailed(a) || gravity(b) - gravity(a) || STATUS_RANK[a.status] - STATUS_RANK[b.status] ||
     b.failures - a.failures;
-  const compare = key === "status" ? byStatus : COMPARE[key], sign = isDescending ? -1 : 1;
+  const compare = key === "status" ? byStatus : COMPARE[key];
+  const sign = isDescending ? -1 : 1;
   const names = new Intl.Collator("en", { numeric: true });
   return [...members].sort((a, b) => sign * (compare(a, b) || names.compare(a.name, b.name)));
 }
 
 /** Compares the numbers in two addresses, so that 10.0.0.9 comes before 10.0.0.10. */
 function compareAddresses(a: string, b: string): number {
-  const left = a.split(/[.:]/), right = b.split(/[.:]/);
+  const left = a.split(/[.:]/);
+  const right = b.split(/[.:]/);
   for (let i = 0; i < left.length; i++) {
     const difference = Number(left[i]) - Number(right[i] ?? 0);
     if (difference !== 0 && !Number.isNaN(difference)) return difference;

@@ -1,6 +1,9 @@
 /** Short texts for times and numbers. */
 
-const SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, DAY = 24 * HOUR;
+const SECOND = 1000;
+const MINUTE = 60 * SECOND;
+const HOUR = 60 * MINUTE;
+const DAY = 24 * HOUR;
 
 /** A dash, for a value that is unknown or does not apply. */
 export const NONE = "\u2013";

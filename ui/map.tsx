@@ -62,7 +62,8 @@ export function ClusterMap({ coordinates, members, matching, self, onMember }: M
 
   const [matches, others] = split(places, ({ name }) => matching.has(name));
   const hasFailed = ({ name }: Place) => members.get(name)?.status === "failed";
-  const [failed, alive] = split(matches, hasFailed), [otherFailed, otherAlive] = split(others, hasFailed);
+  const [failed, alive] = split(matches, hasFailed);
+  const [otherFailed, otherAlive] = split(others, hasFailed);
   const centres = sites.map((site) => centreOf(site, placeOf));
   const nearest = (event: MouseEvent) => {
     const box = frame.current!.getBoundingClientRect();
@@ -159,10 +160,12 @@ function arrange(
   height: number,
 ): { places: Place[]; pxPerSecond: number } {
   const range = (values: readonly number[]) => {
-    const min = values.reduce((a, b) => Math.min(a, b), 0), max = values.reduce((a, b) => Math.max(a, b), 0);
+    const min = values.reduce((a, b) => Math.min(a, b), 0);
+    const max = values.reduce((a, b) => Math.max(a, b), 0);
     return { middle: (min + max) / 2, extent: Math.max(EXTENT_MIN, max - min) };
   };
-  const long = range(points.map(({ x }) => x)), short = range(points.map(({ y }) => y));
+  const long = range(points.map(({ x }) => x));
+  const short = range(points.map(({ y }) => y));
   const [longPx, shortPx] = width < height ? [height, width] : [width, height];
   const room = (size: number) => Math.max(1, size - 2 * MARGIN_PX);
   const pxPerSecond = Math.min(room(longPx) / long.extent, room(shortPx) / short.extent);
@@ -194,12 +197,14 @@ function labelY(
   height: number,
 ): number {
   const ys = members.map(({ name }) => placeOf.get(name)!.y);
-  const top = ys.reduce((a, b) => Math.min(a, b)), bottom = ys.reduce((a, b) => Math.max(a, b));
+  const top = ys.reduce((a, b) => Math.min(a, b));
+  const bottom = ys.reduce((a, b) => Math.max(a, b));
   return top + bottom < height ? top - 10 : bottom + 18;
 }
 
 function nearestPlace(places: readonly Place[], x: number, y: number): Place | undefined {
-  let nearest: Place | undefined = undefined, least = REACH_PX;
+  let nearest: Place | undefined = undefined;
+  let least = REACH_PX;
   for (const place of places) {
     const away = Math.hypot(place.x - x, place.y - y);
     if (away < least) nearest = place, least = away;
@@ -225,7 +230,8 @@ function Links({ sites, centres }: { sites: readonly Site[]; centres: readonly P
   return (
     <g class="links">
       {pairs.map(({ a, b, from, to }) => {
-        const start = centres[from]!, end = centres[to]!;
+        const start = centres[from]!;
+        const end = centres[to]!;
         return (
           <g key={`${from} ${to}`}>
             <path d={`M${start.x} ${start.y}L${end.x} ${end.y}`} />

@@ -9,7 +9,8 @@ import { Name } from "./name.tsx";
 import { isDrained, MissingCopies } from "./services.tsx";
 
 /** The height of a row with one line, and with two lines. styles/members.css has the same numbers. */
-const ROW_PX = 32, TALL_ROW_PX = 54;
+const ROW_PX = 32;
+const TALL_ROW_PX = 54;
 /** The minimum width of a table with one line in each row. In a narrower table, each row has two lines. */
 const NARROW_PX = 780;
 /** The number of rows that are rendered above and below the visible rows, for smooth scrolling. */

@@ -9,7 +9,8 @@ import { MemberTable, type Selection, STATUS_TEXT } from "./member_table.tsx";
 import { Services } from "./services.tsx";
 
 /** The width of a character in pixels, and the maximum length of an address before it is cut off. */
-const CHAR_PX = 7.3, ADDRESS_CHARS_MAX = 32;
+const CHAR_PX = 7.3;
+const ADDRESS_CHARS_MAX = 32;
 
 const STATUSES = ["alive", "failed", "leaving", "left", "none"] as const;
 

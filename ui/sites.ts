@@ -38,7 +38,8 @@ const SITES_MAX = 12;
  * Limits for the tag that is the label of a site with n members. At least `LABEL_INSIDE_MIN * n` members of the site
  * must have the tag. At most `LABEL_OUTSIDE_MAX * n` members outside of the site can have it.
  */
-const LABEL_INSIDE_MIN = 0.8, LABEL_OUTSIDE_MAX = 0.4;
+const LABEL_INSIDE_MIN = 0.8;
+const LABEL_OUTSIDE_MAX = 0.4;
 
 /** Returns the coordinates with a small error, or none if more than half of all coordinates have a large error. */
 export function settledCoordinates(coordinates: readonly MemberCoordinate[]): readonly MemberCoordinate[] {
@@ -104,7 +105,8 @@ function group(
 ): MemberCoordinate[][] {
   const groups = centres.map((centre) => ({ centre, members: [] as MemberCoordinate[] }));
   for (const coordinate of coordinates) {
-    let nearest = undefined, nearestDistance = radius;
+    let nearest = undefined;
+    let nearestDistance = radius;
     for (const each of groups) {
       const away = distance(each.centre, coordinate.vec);
       if (away <= nearestDistance) nearest = each, nearestDistance = away;
@@ -120,7 +122,8 @@ function labelOf(
   all: readonly MemberCoordinate[],
   members: ReadonlyMap<string, MemberReport>,
 ): string {
-  const inside = countTags(site, members), everywhere = countTags(all, members);
+  const inside = countTags(site, members);
+  const everywhere = countTags(all, members);
   for (const [tag, count] of inside) {
     const outside = everywhere.get(tag)! - count;
     if (count >= LABEL_INSIDE_MIN * site.length && outside <= LABEL_OUTSIDE_MAX * site.length) return tag;

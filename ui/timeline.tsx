@@ -15,7 +15,8 @@ const LANE_PX = 16;
  * The height of the vertical line for one event. The second value is added once for 10 events, twice for 100 events,
  * and so on.
  */
-const MARK_PX = 8, MARK_PX_PER_DECADE = 2;
+const MARK_PX = 8;
+const MARK_PX_PER_DECADE = 2;
 /** The number of entries that the list shows at first, and that each click on "Show more" adds. */
 const PAGE = 100;
 /**

@@ -31,7 +31,8 @@ export async function withPage(
 ): Promise<void> {
   const page = await browser.newPage(options);
   page.setDefaultTimeout(PATIENCE_MS);
-  const faults: string[] = [], { origin } = new URL(url);
+  const faults: string[] = [];
+  const { origin } = new URL(url);
   page.on("pageerror", ({ message }) => faults.push(message));
   page.on("console", (message) => {
     const isAnswer = message.text().startsWith("Failed to load resource");

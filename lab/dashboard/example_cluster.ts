@@ -58,7 +58,8 @@ function exampleMember(index: number, size: number, nowMs: number, random: Seede
   const { dc } = SITES[index % 3]!;
   const role = ROLES[index % ROLES.length]!;
   const name = `${role}-${dc}-${String(index + 1).padStart(String(size).length, "0")}`;
-  const isFlapping = index === 4, hasFailed = index === 7 || index > 100 && index % 431 === 0;
+  const isFlapping = index === 4;
+  const hasFailed = index === 7 || index > 100 && index % 431 === 0;
   const hasLeft = index === 10 || index > 100 && index % 613 === 0;
   const failures = isFlapping ? 7 : hasFailed ? 1 : 0;
   const roundTripMs = [0.4, 82, 158][index % 3]! * (1 + random.uniform() / 10) + random.uniform() / 2;
@@ -114,7 +115,8 @@ function exampleCoordinate(name: string, index: number, random: SeededRandom): M
 
 /** Two findings, as the doctor writes them. */
 export function exampleFindings({ members }: AgentReport): readonly Finding[] {
-  const failed = members[7]!, flapping = members[4]!;
+  const failed = members[7]!;
+  const flapping = members[4]!;
   return [
     {
       code: "udp-inbound-blocked",
@@ -141,7 +143,8 @@ export function exampleFindings({ members }: AgentReport): readonly Finding[] {
 
 /** The last failures, and a member that failed and returned 7 times within an hour, because it was paused. */
 function exampleHistory({ name, members, startedAtMs, writtenAtMs }: AgentReport): ClusterHistory {
-  const flapping = members[4]!.name, beginMs = writtenAtMs - 44.2 * MINUTE_MS;
+  const flapping = members[4]!.name;
+  const beginMs = writtenAtMs - 44.2 * MINUTE_MS;
   const incident = (atMs: number, kind: Incident["kind"], about: string, seenBy = name, detail = "") => {
     return { atMs, kind, about, detail, seenBy: [seenBy], witnesses: 1 };
   };

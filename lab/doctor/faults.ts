@@ -32,7 +32,8 @@ export function loseAtHost(lossRatio: number): BeginFault {
 /** Drops what arrives at a host, what leaves it, or both. */
 export function cutHost(kind: CutKind, directions: "in" | "out" | "both"): BeginFault {
   return ({ cluster }, [member]) => {
-    const { faults } = cluster.world, { host } = member!;
+    const { faults } = cluster.world;
+    const { host } = member!;
     if (directions !== "out") faults.cut(ANY_HOST, host, kind);
     if (directions !== "in") faults.cut(host, ANY_HOST, kind);
   };

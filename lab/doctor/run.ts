@@ -48,7 +48,8 @@ export async function runDoctor({ seed, among, count }: DoctorTask): Promise<Doc
   shuffle(cast, world.random("cast"));
   const truths: Truth[] = [];
   for (const { name, expected, begin, hosts, beginMs } of plan.faults) {
-    const chosen = cast.splice(0, hosts), random = world.random(name);
+    const chosen = cast.splice(0, hosts);
+    const random = world.random(name);
     world.later(beginMs, () => {
       const changed = begin(world, chosen, random, cast.at(-1)!) ?? chosen;
       truths.push({ name, expected, members: changed.map((member) => member.name) });

@@ -126,7 +126,8 @@ export class DoctorWorld {
 
   /** Stops a process for a time, as SIGSTOP and a busy host do. Its agent notices the pause afterwards. */
   pause(member: Member, lengthMs: number): void {
-    const { process } = member, agent = this.agentOf(member);
+    const { process } = member;
+    const agent = this.agentOf(member);
     this.later(lengthMs, () => {
       if (process.alive) agent.onStall(lengthMs);
     });

@@ -21,7 +21,8 @@ export const CASES: readonly Case[] = [{
   name: "a member is cut off during the first of two deployments",
   breach: "outdated",
   play(world) {
-    const { cluster } = world, { faults } = cluster.world;
+    const { cluster } = world;
+    const { faults } = cluster.world;
     faults.cut(ANY_HOST, cluster.node(6).host);
     world.send(cluster.node(0), "deploy", true);
     cluster.runFor(1_500);
@@ -34,7 +35,8 @@ export const CASES: readonly Case[] = [{
   // HashiCorp's agents also lose events here. A simulated older member shares the correction of the join.
   breach: "order",
   play(world) {
-    const { cluster } = world, node = cluster.node(6);
+    const { cluster } = world;
+    const node = cluster.node(6);
     for (let i = 0; i < 112; i++) {
       if (i % 30 === 10) world.stop(node);
       if (i % 30 === 20 && !node.running) world.restart(node, cluster.node(1));
@@ -47,7 +49,8 @@ export const CASES: readonly Case[] = [{
   name: "a member with a snapshot is down during 700 events",
   breach: "lost",
   play(world) {
-    const { cluster } = world, node = cluster.node(6);
+    const { cluster } = world;
+    const node = cluster.node(6);
     // An older member without an event in its snapshot would return as a new member, and be owed nothing.
     if (world.host(node).isOlder) world.send(cluster.node(0), "note");
     cluster.runFor(2_000);

@@ -212,7 +212,9 @@ export const EDGES: readonly Edge[] = [
   ...[0, 3_000].map((cutMs): Edge => ({
     name: `an event with a low Lamport time follows a join at once, and TCP is cut for ${cutMs} ms`,
     play(world, host, seed) {
-      const { cluster } = world, { faults } = cluster.world, behind = cluster.node(1);
+      const { cluster } = world;
+      const { faults } = cluster.world;
+      const behind = cluster.node(1);
       faults.cut(ANY_HOST, behind.host);
       rebuild(world, host);
       burst(world, seed, 3);

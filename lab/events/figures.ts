@@ -51,7 +51,8 @@ class Trial {
 
   /** The time until all members have all events; Infinity if that takes more than two minutes. */
   timeUntilWhole(checkEveryMs: number): number {
-    const { clock } = this.cluster.world, startMs = clock.nowMs();
+    const { clock } = this.cluster.world;
+    const startMs = clock.nowMs();
     return this.cluster.runUntil(() => this.share === 1, LIMIT_MS, checkEveryMs)
       ? clock.nowMs() - startMs
       : Infinity;
@@ -60,7 +61,8 @@ class Trial {
 
 /** One of ten members hears nothing during the gossip of an event. @returns the time from then until it has the event. */
 export function lastEventMs(seed: number, isOlder = false): number {
-  const trial = new Trial(seed, 10, isOlder), { cluster } = trial;
+  const trial = new Trial(seed, 10, isOlder);
+  const { cluster } = trial;
   cluster.world.faults.cut(ANY_HOST, cluster.node(9).host);
   trial.send(0);
   cluster.runFor(1_000);
@@ -70,7 +72,8 @@ export function lastEventMs(seed: number, isOlder = false): number {
 
 /** Three of seven members miss 1000 events. @returns the time from when all are alive until all have them. */
 export function partitionMs(seed: number, isOlder = false): number {
-  const trial = new Trial(seed, 7, isOlder), { cluster } = trial;
+  const trial = new Trial(seed, 7, isOlder);
+  const { cluster } = trial;
   cluster.partition([[0, 1, 2, 3], [4, 5, 6]]);
   for (let i = 0; i < 1_000; i++) {
     trial.send(i % 4);
@@ -110,7 +113,8 @@ export function costOf(
   restMs: number,
   isOlder = false,
 ): Cost {
-  const trial = new Trial(1, size, isOlder), { cluster } = trial;
+  const trial = new Trial(1, size, isOlder);
+  const { cluster } = trial;
   const bytesDuring = (action: () => void) => {
     const before = trial.bytes;
     action();
@@ -125,6 +129,7 @@ export function costOf(
     }
     cluster.runFor(5_000);
   });
-  const eventBytes = (busyBytes - restBytes * (count / perSecond + 5)) / count, { share } = trial;
+  const eventBytes = (busyBytes - restBytes * (count / perSecond + 5)) / count;
+  const { share } = trial;
   return { restBytes, eventBytes, share, restBytesAfter: rest() };
 }

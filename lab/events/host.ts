@@ -76,7 +76,8 @@ export class Host {
   }
 
   #continue(nowMs: number): Membership {
-    const { member } = this.life, ledger = this.#ledger;
+    const { member } = this.life;
+    const ledger = this.#ledger;
     const options = { rejoinAfterLeave: this.rejoinsAfterLeave, warn: () => {}, onLeave: () => {} };
     const { state: { eventClock }, hasLeft } = replaySnapshot(this.snapshot.content, options);
     const lines = this.isOlder ? [] : parsePositions(new TextDecoder().decode(this.positions.content));
@@ -96,7 +97,8 @@ export class Host {
 
   /** A member knows how long it has run since its join, but not how long it was down. */
   #findUndated(lines: readonly PositionLine[], nowMs: number): void {
-    const { joined, joinedByMs = 0 } = lines[0]!, ranMs = (lines.at(-1)!.atMs ?? 0) - joinedByMs;
+    const { joined, joinedByMs = 0 } = lines[0]!;
+    const ranMs = (lines.at(-1)!.atMs ?? 0) - joinedByMs;
     this.life.member.undated.push({ atMs: nowMs - ranMs + RELAYED_MS, lTime: BigInt(joined?.[2] ?? 0) });
   }
 

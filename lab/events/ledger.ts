@@ -65,7 +65,9 @@ export class Ledger {
   }
 
   onDelivered(life: Life, serial: number, atMs: number, log: number | undefined): void {
-    const { member } = life, sent = this.sent[serial]!, count = member.countOf(sent) + 1;
+    const { member } = life;
+    const sent = this.sent[serial]!;
+    const count = member.countOf(sent) + 1;
     this.deliveries++;
     sent.movedMs = atMs;
     life.held.add(sent);
@@ -79,7 +81,8 @@ export class Ledger {
 
   /** A handler runs. It counts whether the sender has asked for coalescing, because a push/pull can lose that flag. */
   onHandled({ member }: Life, serial: number): void {
-    const sent = this.sent[serial]!, earlier = member.runs.handled.get(sent.name) ?? [];
+    const sent = this.sent[serial]!;
+    const earlier = member.runs.handled.get(sent.name) ?? [];
     if (!sent.coalesce) return;
     const isNewer = (other: Sent) =>
       other.after.has(sent) || other.sender === sent.sender && other.serial > serial ||
@@ -97,7 +100,8 @@ export class Ledger {
     this.reported += count;
     member.onReported(sender, count);
     const mayBe = (sent: Sent) => sent.sender.member.name === sender || sent.copies > 1;
-    const all = this.sent.filter(mayBe), old = all.filter((sent) => !member.isOwed(sent));
+    const all = this.sent.filter(mayBe);
+    const old = all.filter((sent) => !member.isOwed(sent));
     const isLacked = (sent: Sent) => member.countOf(sent) < sent.copies || member.runs.unsaved.has(sent);
     const fresh = all.filter((sent) => isLacked(sent) && !member.old.has(sent) && !member.missed.has(sent));
     fresh.sort((a, b) => Number(b.log === log) - Number(a.log === log));
@@ -193,16 +197,17 @@ export class Ledger {
 
   /** An event may overtake others of its sender only after they were reported as missed. */
   #checkOrder(member: Membership, sent: Sent): void {
-    const all = sent.sender.sent,
-      passed = member.passed.get(sent.sender) ?? 0,
-      index = all.indexOf(sent, passed);
+    const all = sent.sender.sent;
+    const passed = member.passed.get(sent.sender) ?? 0;
+    const index = all.indexOf(sent, passed);
     if (index < 0) return;
     member.passed.set(sent.sender, index + 1);
     // After a day without an event, a sender begins a new log.
     const isRecent = (other: Sent) => sent.atMs - other.atMs < 24 * HOUR_MS;
     const skipped =
       all.slice(passed, index).filter((other) => member.isOwed(other) && isRecent(other)).length;
-    const { name } = sent.sender.member, total = (member.skipped.get(name) ?? 0) + skipped;
+    const { name } = sent.sender.member;
+    const total = (member.skipped.get(name) ?? 0) + skipped;
     member.skipped.set(name, total);
     if (skipped > 0 && !member.hasReported(name, total)) this.#breach("order", member, sent);
   }

@@ -82,7 +82,9 @@ class Run {
   }
 
   #send(node: Node): void {
-    const world = this.#world, die = this.#random.below(40), other = this.#pick();
+    const world = this.#world;
+    const die = this.#random.below(40);
+    const other = this.#pick();
     const timeOf = ({ life }: Node) => life.serf.lamportTimes.event;
     if (die < 2 && other !== undefined && other !== node && timeOf(node) === timeOf(other)) {
       const { serial } = world.sendTwins(node, other);
@@ -101,7 +103,8 @@ class Run {
   }
 
   #restart(node: Node): void {
-    const world = this.#world, { nodes } = world.cluster;
+    const world = this.#world;
+    const { nodes } = world.cluster;
     if (this.#away.size >= Math.min(2, nodes.length - 2)) return;
     const end = this.#oneOf("is killed", "loses power", "stops", "stops", "leaves", "leaves");
     const downMs = this.#oneOf(10, 10, 1_000, 8_000, Infinity);
@@ -116,7 +119,9 @@ class Run {
 
   /** Waits for the joins of others. Two new members that meet each other first are the case of {@linkcode #merge}. */
   #start(node: Node): void {
-    const world = this.#world, host = world.host(node), via = this.#pick();
+    const world = this.#world;
+    const host = world.host(node);
+    const via = this.#pick();
     const isSettled = (other: Node) => !this.#isNew(other) && !other.memberlist.isNew;
     if (via === undefined || !world.cluster.running.every(isSettled)) {
       return world.later(100, () => this.#start(node));
@@ -160,7 +165,9 @@ class Run {
 
   /** Two members leave or are rebuilt, and meet each other before they find the others. */
   #merge(): void {
-    const world = this.#world, { cluster } = world, isRebuilt = this.#oneIn(2);
+    const world = this.#world;
+    const { cluster } = world;
+    const isRebuilt = this.#oneIn(2);
     if (cluster.nodes.length < 4 || this.#changesVersions) return;
     this.#unpark();
     world.calm();
@@ -201,8 +208,11 @@ class Run {
   }
 
   #disturb(node: Node): void {
-    const { cluster } = this.#world, { faults } = cluster.world, { name, host } = node;
-    const ms = this.#oneOf(300, 1_000, 4_000, 12_000), die = this.#random.below(5);
+    const { cluster } = this.#world;
+    const { faults } = cluster.world;
+    const { name, host } = node;
+    const ms = this.#oneOf(300, 1_000, 4_000, 12_000);
+    const die = this.#random.below(5);
     this.#world.isFaulty = true;
     if (die === 0) {
       this.#tell(`${name} pauses for ${ms} ms`);

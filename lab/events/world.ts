@@ -101,7 +101,8 @@ export class EventWorld {
   }
 
   kill(node: Node, cutsPower = false): void {
-    const host = this.host(node), unsavedMs = cutsPower ? UNSYNCED_MS : UNWRITTEN_MS;
+    const host = this.host(node);
+    const unsavedMs = cutsPower ? UNSYNCED_MS : UNWRITTEN_MS;
     this.#end(node);
     this.ledger.onUnsaved(host.life, (_, atMs) => atMs >= this.nowMs - unsavedMs);
     host.isSaved = false;
@@ -135,7 +136,9 @@ export class EventWorld {
 
   /** Starts a member again, and lets it join `via` as `-retry-join` does. */
   restart(node: Node, via?: Node): void {
-    const host = this.host(node), earlier = host.life.member, life = host.begin(this.nowMs);
+    const host = this.host(node);
+    const earlier = host.life.member;
+    const life = host.begin(this.nowMs);
     node.start();
     if (life.member !== earlier) {
       this.ledger.onNewcomer(life.member, this.#lives, this.#gossipMs);
@@ -151,7 +154,8 @@ export class EventWorld {
 
   /** Lets a member join `via` without `-replay`, and repeats that until it succeeds or the process ends. */
   join(node: Node, via: Node): void {
-    const { life } = node, { member } = this.host(node).life;
+    const { life } = node;
+    const { member } = this.host(node).life;
     const attempt = () => {
       if (!node.running || node.life !== life || life.serf.state !== "alive") return;
       const isFirst = this.nowMs - member.joinedMs < FIRST_JOIN_MS && life.serf.events.cluster === 0 &&
@@ -170,14 +174,17 @@ export class EventWorld {
    * @param act sends events on both sides.
    */
   split([first, second]: readonly [Node, Node], act: () => void, merge: () => void): void {
-    const { cluster, ledger } = this, { nodes } = cluster, side = [first, second];
+    const { cluster, ledger } = this;
+    const { nodes } = cluster;
+    const side = [first, second];
     const indexes = (isInside: boolean) =>
       nodes.flatMap((node, i) => side.includes(node) === isInside ? [i] : []);
     cluster.partition([indexes(true), indexes(false)]);
     this.restart(first);
     this.restart(second, first);
     cluster.runFor(2_000);
-    const members = side.map((node) => this.host(node).life.member), before = ledger.sent.length;
+    const members = side.map((node) => this.host(node).life.member);
+    const before = ledger.sent.length;
     for (const member of members) member.joinedMs = Number.MAX_VALUE;
     act();
     for (const sent of ledger.sent.slice(before)) sent.isForeign = members.includes(sent.sender.member);
@@ -253,7 +260,8 @@ export class EventWorld {
   /** Older members do not keep the number of the cluster. If it gets a second one, events.md promises as for a merge. */
   #noticeMerge(node: Node): void {
     if (!node.running) return;
-    const host = this.host(node), { cluster } = node.life.serf.events;
+    const host = this.host(node);
+    const { cluster } = node.life.serf.events;
     if (cluster !== 0 && cluster < host.cluster) {
       for (const sent of this.ledger.sent) {
         sent.isForeign = true;

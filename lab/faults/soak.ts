@@ -17,7 +17,8 @@ const QUERY_MS = 5_000;
  * A member is down for `AWAY_MS`, which is longer than the detection of its death. The next member goes down
  * `BACK_MS` after its return.
  */
-const AWAY_MS = 10_000, BACK_MS = 5_000;
+const AWAY_MS = 10_000;
+const BACK_MS = 5_000;
 
 /** The durations of a soak. */
 export interface SoakOptions {

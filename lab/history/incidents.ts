@@ -33,8 +33,8 @@ function cutOff(world: DoctorWorld, hosts: readonly Member[], random: Random): v
 
 function restartInTurn(isForgetful: boolean): PastIncident["begin"] {
   return (world, hosts, random) => {
-    const awayMs = between(random, isForgetful ? 8_000 : 500, 15_000),
-      stepMs = awayMs + between(random, 3_000, 20_000);
+    const awayMs = between(random, isForgetful ? 8_000 : 500, 15_000);
+    const stepMs = awayMs + between(random, 3_000, 20_000);
     for (const [i, host] of hosts.entries()) {
       world.later(i * stepMs, () => {
         world.restart(host, {}, awayMs);
@@ -60,7 +60,8 @@ export const PAST_INCIDENTS = {
     right: ["crashed"],
     alsoTrue: ["failed", "returned", "doubt"],
     begin(world, [host], random): void {
-      const stepMs = between(random, 2_000, 30_000), awayMs = between(random, 0.05, 0.7) * stepMs;
+      const stepMs = between(random, 2_000, 30_000);
+      const awayMs = between(random, 0.05, 0.7) * stepMs;
       for (let i = 0; i < CRASHES; i++) world.later(i * stepMs, () => world.crashAndRestart(host!, awayMs));
     },
   },

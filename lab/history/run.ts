@@ -23,9 +23,11 @@ const HEALTHY_MS = 70_000;
 /** Each incident begins within this time after that. */
 const BEGIN_MS = 60_000;
 /** This share of the clusters runs `serf doctor` at this interval, as cron would. */
-const CRON_SHARE = 0.25, CRON_MS = 60_000;
+const CRON_SHARE = 0.25;
+const CRON_MS = 60_000;
 const INCIDENTS_MAX = 3;
-const SIZE_MIN = 6, SIZE_MAX = 12;
+const SIZE_MIN = 6;
+const SIZE_MAX = 12;
 /** At least this many members have no incident. */
 const HEALTHY_MIN = 3;
 /** The virtual time between two steps while the history is requested. */
@@ -68,7 +70,9 @@ export async function runHistory({ seed, among, count }: HistoryTask): Promise<H
   if (planned.some(({ name }) => name === "merged")) world.form(world.spares);
   await world.run(HEALTHY_MS);
   world.beginEvents();
-  const cast = [...world.members], truths: Truth[] = [], beginMs = clock.wallMs();
+  const cast = [...world.members];
+  const truths: Truth[] = [];
+  const beginMs = clock.wallMs();
   shuffle(cast, random);
   for (const { name, hosts, begin, right, alsoTrue, times } of planned) {
     const chosen = cast.splice(0, hosts);
@@ -122,7 +126,8 @@ async function runWithCron(world: DoctorWorld, host: Member, hasCron: boolean): 
 
 async function askHistory(world: DoctorWorld, observer: Member, beginAgeMs: number): Promise<ClusterHistory> {
   const ports = { clock: observer.process, random: world.random("witnesses") };
-  const period = { beginAgeMs, endAgeMs: 0, member: "" }, { past } = world.agentOf(observer);
+  const period = { beginAgeMs, endAgeMs: 0, member: "" };
+  const { past } = world.agentOf(observer);
   let history: ClusterHistory | undefined;
   const found = findClusterHistory(past, observer.life.serf, ports, period, (work) => Promise.resolve(work()))
     .then((result) => history = result);

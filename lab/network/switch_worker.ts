@@ -26,7 +26,8 @@ const PACKET_BYTES_MAX = 65_536;
 /** The thread waits in `poll` for at most this time. Then it checks whether {@linkcode LinkTable.stop} was called. */
 const WAIT_MS_MAX = 50;
 /** Offsets of the last byte of the source address and of the destination address in an IPv4 header. */
-const SOURCE_END = 15, DESTINATION_END = 19;
+const SOURCE_END = 15;
+const DESTINATION_END = 19;
 
 class PacketSwitch {
   readonly #libc: Libc;

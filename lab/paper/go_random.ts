@@ -2,8 +2,10 @@
 import type { Random } from "../../lib/base/ports.ts";
 
 /** Each number is the sum of two earlier numbers, at these distances. */
-const LONG_LAG = 607, SHORT_LAG = 273;
-const MASK_64 = (1n << 64n) - 1n, MASK_63 = (1n << 63n) - 1n;
+const LONG_LAG = 607;
+const SHORT_LAG = 273;
+const MASK_64 = (1n << 64n) - 1n;
+const MASK_63 = (1n << 63n) - 1n;
 
 /** The first 607 numbers, 64 bits each, big-endian, as printed by a Go program. */
 const FIRST =

@@ -82,7 +82,8 @@ function countFalsePositives(
   slow: number,
 ): Pick<IntervalOutcome, "falsePositives" | "atHealthy"> {
   const slowNames = new Set(cluster.nodes.slice(0, slow).map(({ name }) => name));
-  let falsePositives = 0, atHealthy = 0;
+  let falsePositives = 0;
+  let atHealthy = 0;
   for (const node of cluster.nodes) {
     const wrong = node.events.filter(({ type, subject }) =>
       type === "leave" && !slowNames.has(subject)

@@ -43,7 +43,9 @@ export function relativeErrors(
       if (to !== from) client.update(`${to}`, network.rtt(from, to), clients[to]!.coordinate);
     });
   }
-  let sum = 0, max = 0, count = 0;
+  let sum = 0;
+  let max = 0;
+  let count = 0;
   for (let a = 0; a < network.nodes; a++) {
     for (let b = a + 1; b < network.nodes; b++) {
       const rtt = network.rtt(a, b);

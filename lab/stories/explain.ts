@@ -23,7 +23,8 @@ interface Line {
 export function explain(faults: readonly StoryFault[], report: TruthReport): string {
   const { atMs, observer, subject, story, harm, text } = faults[0]!;
   const isNear = (line: Pick<Line, "atMs">) => line.atMs > atMs - BEFORE_MS && line.atMs < atMs + AFTER_MS;
-  const { world } = report, log = world.logs[report.faults.indexOf(faults[0]!)] ?? [];
+  const { world } = report;
+  const log = world.logs[report.faults.indexOf(faults[0]!)] ?? [];
   const about = new RegExp(`\\b${subject}\\b`);
   // Each copy of a gossiped message has a line. The first one is enough.
   const logged = log.filter((line) => about.test(line)).filter(isNoRepetition).map((line) => ({

@@ -30,7 +30,8 @@ export class HandlerAudit {
     const list = this.#list;
     if (list.revision === undefined || this.#record.wasPaused(list.observer, HELD_MS)) return;
     for (const name of this.#record.names) {
-      const listed = list.entryOf(name), told = this.#told.get(name) ?? UNKNOWN;
+      const listed = list.entryOf(name);
+      const told = this.#told.get(name) ?? UNKNOWN;
       const before = this.#differing.get(name);
       if (agree(told, listed)) this.#differing.delete(name);
       else if (before?.listed !== listed) this.#differing.set(name, { listed, sinceMs: nowMs });

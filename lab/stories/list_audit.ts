@@ -52,7 +52,8 @@ export class ListAudit {
 
   /** @param onWrong called for each entry that {@linkcode isWrong}, with the start of the quiet. */
   compare(nowMs: number, onWrong: (name: string, changedMs: number) => void): void {
-    const record = this.#record, { observer, revision } = this.#list;
+    const record = this.#record;
+    const { observer, revision } = this.#list;
     if (revision === undefined) { for (const name of this.#untrue.keys()) this.#close(name); }
     else if (revision !== this.#revision) { for (const name of record.names) this.#read(name); }
     else for (let at = this.#changes; at < record.changed.length; at++) this.#read(record.changed[at]!);
@@ -69,7 +70,8 @@ export class ListAudit {
   #read(name: string): void {
     if (name === this.#list.observer) return;
     const said = this.#list.entryOf(name);
-    const harm = this.#record.entryHarm(name, said), phase = this.#record.phaseOf(name)!;
+    const harm = this.#record.entryHarm(name, said);
+    const phase = this.#record.phaseOf(name)!;
     const entry = this.#untrue.get(name);
     if (harm !== undefined && entry?.phase === phase) return void Object.assign(entry, { said, harm });
     if (entry !== undefined) this.#close(name);
@@ -78,7 +80,8 @@ export class ListAudit {
   }
 
   #judge(name: string, entry: Untrue, nowMs: number): void {
-    const record = this.#record, allowedMs = record.allowedMs(name);
+    const record = this.#record;
+    const allowedMs = record.allowedMs(name);
     if (nowMs - (this.#wrongEventMs.get(name) ?? -Infinity) <= QUIET_MS) return;
     const verdict = (harm: Harm) => ({ harm, text: `still lists ${record.describe(name, entry.said)}` });
     if (entry.quietMs > allowedMs) {

@@ -166,7 +166,9 @@ export class TruthRecord {
    * @returns undefined if the event is right, and otherwise the harm that it does to a handler.
    */
   eventFault(observer: string, name: string, said: Statement, heldMs = 0): Verdict | undefined {
-    const nowMs = this.#nowMs(), phase = this.phaseOf(name)!, { claim } = said;
+    const nowMs = this.#nowMs();
+    const phase = this.phaseOf(name)!;
+    const { claim } = said;
     if (isTrue(said, phase) || claim === "failed" && phase.fate === "forced") return undefined;
     const isFormer = phase.fate === "running" && !said.address?.equals(phase.address);
     const lateMs = heldMs + (claim === "alive" ? QUIET_MS : isFormer ? RETURN_MS : GOSSIP_MS);

@@ -38,7 +38,8 @@ export class Storyteller {
   }
 
   #tell(lead: Actor, random: SeededRandom): void {
-    const world = this.#world, cast = this.#cast;
+    const world = this.#world;
+    const cast = this.#cast;
     const name = this.#names[random.below(this.#names.length)]!;
     world.note(`story of ${lead.name}: ${name}`, lead);
     cast.enter(lead, name);

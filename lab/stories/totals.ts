@@ -22,7 +22,8 @@ export interface Total {
 export function totalOf(harm: Harm, clusters: readonly ClusterFaults[]): Total {
   const found = clusters.map(({ faults }) => faults.filter((fault) => fault.harm === harm));
   const counts = found.map(({ length }) => length);
-  const reports = sum(counts), n = counts.length;
+  const reports = sum(counts);
+  const n = counts.length;
   const variance = sum(counts.map((count) => (count - reports / n) ** 2)) / Math.max(1, n - 1);
   return {
     reports,

@@ -201,7 +201,8 @@ export class TruthWorld {
   }
 
   #cause(group: readonly Member[], trouble: Trouble): () => void {
-    const first = group[0]!, network = this.#network;
+    const first = group[0]!;
+    const network = this.#network;
     if (trouble.kind === "loss") return network.lose(first, trouble.ratio);
     if (trouble.kind === "cut") {
       return trouble.direction === undefined

@@ -80,12 +80,14 @@ export class AddressWatch {
 
   /** @throws {Error} that says why the member cannot move. */
   async #move(interfaces: readonly InterfaceAddress[]): Promise<void> {
-    const old = this.#memberlist.local.address, route = await this.#platform.defaultRoute?.();
+    const old = this.#memberlist.local.address;
+    const route = await this.#platform.defaultRoute?.();
     const defaultInterface = route?.fault === undefined ? route?.interfaceName : undefined;
     const candidates = interfaces.filter(({ host, interfaceName }) =>
       host.includes(":") === old.isIpv6 && [this.#interfaceName, defaultInterface].includes(interfaceName)
     );
-    const host = await this.#moves.choose(candidates, defaultInterface), ip = parseIp(host ?? "");
+    const host = await this.#moves.choose(candidates, defaultInterface);
+    const ip = parseIp(host ?? "");
     if (this.#isStopped) return;
     if (ip === undefined || !candidates.some((entry) => isAt(entry.host, ip))) {
       throw new Error(`${this.#interfaceName} has no other address that the configuration allows`);

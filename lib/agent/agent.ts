@@ -304,7 +304,8 @@ export class Agent {
 
   /** The statistics that `serf info` prints. See interfaces.md 1.7. */
   stats(): AgentStats {
-    const stats = this.#stats.now(), { checks } = this.tags;
+    const stats = this.#stats.now();
+    const { checks } = this.tags;
     return checks === undefined ? stats : { ...stats, check_tags: checks.configuredTags };
   }
 
@@ -319,7 +320,8 @@ export class Agent {
 
   /** Lists the services of the cluster. @param name of one service, with the reasons of its failures; "" for all. */
   async services(name: string): Promise<Services> {
-    const { findServices } = await import("./report/find_services.ts"), { reporter } = this;
+    const { findServices } = await import("./report/find_services.ts");
+    const { reporter } = this;
     return await findServices(await this.#reportTurns.take(() => reporter.report()), reporter.peers, name);
   }
 

@@ -115,7 +115,8 @@ function loadFiles(
   platform: Platform,
   logger: Logger,
 ): { tags: ReadonlyMap<string, string>; keys: readonly Uint8Array[] } {
-  let tags = config.tags, keys = config.encryptKey === undefined ? [] : [config.encryptKey];
+  let tags = config.tags;
+  let keys = config.encryptKey === undefined ? [] : [config.encryptKey];
   if (config.tagsFile !== "") {
     if (tags.size > 0) throw new Error("Tags config not allowed while using tag files");
     const restored = readTagsFile(

@@ -55,7 +55,9 @@ export async function contact(
   platform: Pick<Platform, "clock" | "resolveHost" | "resolveService">,
   logger: Logger,
 ): Promise<JoinResult> {
-  const waiting: Found[] = [], joins: Promise<JoinResult>[] = [], unresolved: JoinFailure[] = [];
+  const waiting: Found[] = [];
+  const joins: Promise<JoinResult>[] = [];
+  const unresolved: JoinFailure[] = [];
   const joinWaiting = () => {
     const join = joinFound(serf, waiting.splice(0), ignoreOld, options.choice);
     // Its error is thrown below, after the last name.

@@ -82,7 +82,8 @@ export class DiskWatch {
    * @param logWaitingMs how long the present write of the log has lasted.
    */
   slowWrites(logWaitingMs = 0): SlowWrite[] {
-    const writes = new Map<string, SlowWrite>(), nowMs = this.#clock.nowMs();
+    const writes = new Map<string, SlowWrite>();
+    const nowMs = this.#clock.nowMs();
     for (const [path, { lengthMs, endMs }] of this.#slow) {
       writes.set(path, { path, lengthMs, endedAtMs: wallMsAt(this.#clock, endMs) });
     }
@@ -113,7 +114,8 @@ export class DiskWatch {
 
   /** @returns a function for the end of the write. It calls `next`, which can begin another write. */
   #begin(path: string): (next: () => void) => void {
-    const clock = this.#clock, beganMs = clock.nowMs();
+    const clock = this.#clock;
+    const beganMs = clock.nowMs();
     const timer = new Timer(() => {
       const text = `The disk of ${path} is slow: a write has waited for ${durationText(SLOW_WRITE_MS)}`;
       this.#lines.log(LogLevel.warn, `agent: ${text}. Changes are kept in memory until it answers`);
@@ -121,7 +123,8 @@ export class DiskWatch {
     clock.arm(timer, SLOW_WRITE_MS);
     this.#beganMs.set(path, beganMs);
     return (next) => {
-      const endMs = clock.nowMs(), lengthMs = Math.round(endMs - beganMs);
+      const endMs = clock.nowMs();
+      const lengthMs = Math.round(endMs - beganMs);
       if (!timer.armed) {
         this.#slow.set(path, { lengthMs, endMs });
         this.#lines.log(

@@ -93,12 +93,14 @@ export class Losses {
   }
 
   #add(kind: LossKind, sender: string, count: number, reason = ""): void {
-    const nowMs = this.#clock.nowMs(), known = this.#series.get(kind);
+    const nowMs = this.#clock.nowMs();
+    const known = this.#series.get(kind);
     const series = known !== undefined && this.#isOpen(known)
       ? known
       : { beginMs: nowMs, atMs: nowMs, reason, senders: new Map() };
     this.#series.set(kind, Object.assign(series, { atMs: nowMs, reason }));
-    const name = nameIn(series, sender), counts = series.senders.get(name) ?? { count: 0, late: 0 };
+    const name = nameIn(series, sender);
+    const counts = series.senders.get(name) ?? { count: 0, late: 0 };
     series.senders.set(name, counts);
     counts.count += count;
     this.totals[kind] += count;
@@ -109,7 +111,8 @@ export class Losses {
     this.totals.late += count;
     const series = this.#series.get("events-missed");
     if (series === undefined) return;
-    const name = nameIn(series, sender), counts = series.senders.get(name);
+    const name = nameIn(series, sender);
+    const counts = series.senders.get(name);
     // The event can belong to an earlier series.
     if (counts === undefined || counts.count === 0) return;
     const late = Math.min(count, counts.count);

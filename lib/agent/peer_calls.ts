@@ -47,7 +47,8 @@ export class PeerCalls {
     call: PeerCall<Request, Reply>,
     request: Request,
   ): Promise<Reply | undefined> {
-    const serf = this.#serf, member = serf.member(name);
+    const serf = this.#serf;
+    const member = serf.member(name);
     if (member === undefined || !hasExtension(member) || serf.state === "shutdown") return undefined;
     const bytes = encodeText(JSON.stringify({ to: name, kind: call.kind, request }));
     let reply: unknown;

@@ -161,7 +161,8 @@ function parseGroups(text: string): number[] | undefined {
 function ipv6Text(ip: Uint8Array): string {
   const groups: number[] = [];
   for (let i = 0; i < 16; i += 2) groups.push((ip[i]! << 8) | ip[i + 1]!);
-  let bestStart = -1, bestLength = 1;
+  let bestStart = -1;
+  let bestLength = 1;
   for (let i = 0; i < 8; i++) {
     let end = i;
     while (end < 8 && groups[end] === 0) end++;

@@ -10,7 +10,8 @@ export function encodeBase64(bytes: Uint8Array): string {
  * @throws {Error} `illegal base64 data at input byte N`. N is an offset in the UTF-8 bytes of `text`.
  */
 export function decodeGoBase64(text: string): Uint8Array {
-  const digits = /^[A-Za-z0-9+/\r\n]*/.exec(text)![0], end = digits.length;
+  const digits = /^[A-Za-z0-9+/\r\n]*/.exec(text)![0];
+  const end = digits.length;
   // The number of characters after the last complete group of four.
   const count = digits.replace(/[\r\n]/g, "").length % 4;
   if (end < text.length) checkPadding(text, end, count);

@@ -32,7 +32,9 @@ export function parseGoDurationNs(text: string): bigint {
   let total = 0n;
   do {
     const match = /^([0-9]*)(?:\.([0-9]*))?([^0-9.]*)/.exec(rest)!;
-    const whole = match[1]!, fraction = match[2] ?? "", unitText = match[3]!;
+    const whole = match[1]!;
+    const fraction = match[2] ?? "";
+    const unitText = match[3]!;
     if (whole === "" && fraction === "") throw invalid(text);
     if (whole !== "" && BigInt(whole) > LIMIT) throw invalid(text);
     total += scaled(text, whole, fraction, unitText);
@@ -55,7 +57,8 @@ function scaled(text: string, whole: string, fraction: string, unitText: string)
 
 /** Converts the digits after the decimal point to nanoseconds. Rounds as Go does. */
 function fractionOf(unit: bigint, digits: string): bigint {
-  let value = 0n, scale = 1;
+  let value = 0n;
+  let scale = 1;
   for (const digit of digits) {
     if (value > (LIMIT - 1n) / 10n) break;
     const next = value * 10n + BigInt(digit);
@@ -113,6 +116,7 @@ export function formatGoDurationNs(durationNs: bigint): string {
 /** Prints `value / 10^digits` without trailing zeros. */
 function decimal(value: bigint, digits: number): string {
   const text = value.toString().padStart(digits + 1, "0");
-  const whole = text.slice(0, -digits), fraction = text.slice(-digits).replace(/0+$/, "");
+  const whole = text.slice(0, -digits);
+  const fraction = text.slice(-digits).replace(/0+$/, "");
   return fraction === "" ? whole : `${whole}.${fraction}`;
 }

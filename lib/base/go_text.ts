@@ -70,7 +70,8 @@ function isVisibleAscii(unit: number): boolean {
 export function compareBytewise(a: string, b: string): number {
   const shared = Math.min(a.length, b.length);
   for (let i = 0; i < shared; i++) {
-    const left = a.charCodeAt(i), right = b.charCodeAt(i);
+    const left = a.charCodeAt(i);
+    const right = b.charCodeAt(i);
     if (left !== right) return codePointRank(left) - codePointRank(right);
   }
   return a.length - b.length;

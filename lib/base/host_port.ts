@@ -70,7 +70,8 @@ export function splitJoinAddress(text: string, defaultPort: number): { host: str
     ? colon > text.lastIndexOf("]")
     : colon >= 0 && text.indexOf(":") === colon;
   const whole = hasPort ? text : joinHostPort(text.replace(/^[[\]]+|[[\]]+$/g, ""), defaultPort);
-  const { host, port } = splitHostPort(whole), number = /^[0-9]+$/.test(port) ? Number(port) : NaN;
+  const { host, port } = splitHostPort(whole);
+  const number = /^[0-9]+$/.test(port) ? Number(port) : NaN;
   if (number <= PORT_MAX) return { host, port: number };
   const why = number > PORT_MAX ? RANGE_ERROR : "invalid syntax";
   throw new Error(`strconv.ParseUint: parsing ${goQuote(port)}: ${why}`);

@@ -12,7 +12,8 @@ export interface SyntaxFault {
 export function describeSyntaxFault(json: string, { message, offset }: GoJsonError): SyntaxFault {
   if (json.trim() === "") return { text: "the file is empty" };
   if (offset === undefined) return { text: message };
-  const before = json.slice(0, offset), comma = before.trimEnd();
+  const before = json.slice(0, offset);
+  const comma = before.trimEnd();
   const lineOf = (text: string) => text.split("\n").length;
   if (comma.endsWith(",") && /^[}\]]/.test(json.slice(offset))) {
     return { line: lineOf(comma), text: "remove the last comma: nothing follows it" };

@@ -61,7 +61,8 @@ export class LogLimiter implements Logger {
   /** Logs `text` and `lines`, each cut to {@linkcode LINE_CHARS_MAX} characters, or suppresses both. */
   log(level: LogLevel, text: string, lines?: string): void {
     if (!this.admits(level)) return;
-    const line = cut(text), more = lines === undefined ? undefined : cut(lines);
+    const line = cut(text);
+    const more = lines === undefined ? undefined : cut(lines);
     const note = this.charge(level, tokensOf(line) + tokensOf(more ?? ""));
     if (more === undefined) this.#logger.log(level, line + note);
     else this.#logger.log(level, line, more + note);

@@ -42,6 +42,7 @@ export const NO_METRICS: MetricsSink = {
  * much faster than a new one.
  */
 export function prefixing(prefix: string): (name: string) => string {
-  let last = "", whole = prefix;
+  let last = "";
+  let whole = prefix;
   return (name) => name === last ? whole : whole = prefix + (last = name);
 }

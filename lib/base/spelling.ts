@@ -5,7 +5,8 @@ const FAULTS_PER_LETTER = 1 / 3;
 
 /** Returns the candidate that is most similar to `word`; undefined if none is similar. */
 export function nearestWord(word: string, candidates: readonly string[]): string | undefined {
-  let nearest: string | undefined, least = word.length * FAULTS_PER_LETTER;
+  let nearest: string | undefined;
+  let least = word.length * FAULTS_PER_LETTER;
   for (const candidate of candidates) {
     const distance = editDistance(word.toLowerCase(), candidate);
     if (distance > least || (distance === least && nearest !== undefined)) continue;

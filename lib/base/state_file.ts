@@ -126,8 +126,10 @@ export class StateFile {
   }
 
   #write(mode: WriteMode): void {
-    const startMs = this.#clock.nowMs(), wasOutdated = this.#isOutdated;
-    const records = concatBytes(this.#records.splice(0)), syncs = this.#syncs.splice(0);
+    const startMs = this.#clock.nowMs();
+    const wasOutdated = this.#isOutdated;
+    const records = concatBytes(this.#records.splice(0));
+    const syncs = this.#syncs.splice(0);
     const bytes = mode === "replace" ? this.#owner.content() : records;
     this.#clock.disarm(this.#timer);
     this.#recordBytes = 0;

@@ -74,7 +74,8 @@ async function runCommand(command: Command, invocation: Invocation, platform: Pl
  */
 function readInvocation(args: readonly string[]): Invocation {
   let nameIndex = -1;
-  let wantsHelp = false, hasLeadingFlags = false;
+  let wantsHelp = false;
+  let hasLeadingFlags = false;
   for (let i = 0; i < args.length && args[i] !== "--"; i++) {
     const arg = args[i]!;
     if (arg === "-h" || arg === "-help" || arg === "--help" || (arg === "help" && nameIndex < 0)) {

@@ -131,7 +131,8 @@ export function parseFlags(
   payloads = 0,
 ): ParsedFlags {
   const reader = new FlagReader(specs, args);
-  const leading = reader.readLeading(), { lastFlag } = reader;
+  const leading = reader.readLeading();
+  const { lastFlag } = reader;
   const isPayload = leading.length <= payloads &&
     !leading.some((arg) => flagNamed(specs, arg)?.isNeverPayload === true);
   const isLiteral = reader.isEnded || isPayload;
@@ -232,7 +233,8 @@ function unknownFlag(name: string, specs: readonly FlagSpec[]): FlagError {
 }
 
 function setBool(values: Map<string, FlagValue>, spec: FlagSpec, inline: string | undefined): void {
-  const text = inline ?? "true", value = parseGoBool(text);
+  const text = inline ?? "true";
+  const value = parseGoBool(text);
   if (value === undefined) {
     throw new FlagError(`invalid boolean value ${goQuote(hideKeys(text))} for -${spec.name}: ${PARSE_ERROR}`);
   }

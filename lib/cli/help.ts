@@ -36,6 +36,7 @@ export function renderHelp(spec: CommandSpec): string {
 
 /** Returns the lines of one flag: its name with the hint, then the description in a column of its own. */
 function flagLines(flag: FlagSpec): string {
-  const head = `${INDENT}-${flag.name}${flag.hint}`, about = wrapText(flag.about, WIDTH, " ".repeat(COLUMN));
+  const head = `${INDENT}-${flag.name}${flag.hint}`;
+  const about = wrapText(flag.about, WIDTH, " ".repeat(COLUMN));
   return head.length <= COLUMN - 2 ? head + about.slice(head.length) : `${head}\n${about}`;
 }

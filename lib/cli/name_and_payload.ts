@@ -23,7 +23,8 @@ export async function nameAndPayload(
   { flags, platform }: CommandContext,
   what: string,
 ): Promise<{ name: string; payload: Uint8Array }> {
-  const [name, payload] = flags.rest, path = flags.text("payload-file");
+  const [name, payload] = flags.rest;
+  const path = flags.text("payload-file");
   if (name === undefined) {
     throw new UsageFailure(`${what === "event" ? "An" : "A"} ${what} name must be specified.`);
   }

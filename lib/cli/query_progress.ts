@@ -43,7 +43,8 @@ export class AskedMembers {
    * first names, because the line is made anew for each record.
    */
   get progress(): string {
-    const asked = this.#asked?.size ?? 0, waiting = this.#waiting.size;
+    const asked = this.#asked?.size ?? 0;
+    const waiting = this.#waiting.size;
     if (waiting === 0) return "";
     const shown: string[] = [];
     let chars = 0;

@@ -68,7 +68,8 @@ export function resultLines(
     NAME_WIDTH_MAX,
     targets.reduce((width, name) => Math.max(width, printableLine(name).length), 0),
   );
-  const last = output.at(-1) ?? "", text = status === "ok" ? last : failure;
+  const last = output.at(-1) ?? "";
+  const text = status === "ok" ? last : failure;
   const head = [
     printableLine(member).padEnd(width),
     paint(status === "ok" ? "green" : "red", STATUS_TEXT[status]) + secondsText(durationMs).padStart(6),

@@ -109,7 +109,8 @@ export function isAbsence(failure: string): boolean {
 
 /** Says what to do after a failed connection. The error itself goes to standard output, see interfaces.md 1.3. */
 function advise(context: CommandContext, failure: string): void {
-  const address = rpcAddress(context), { flags, platform: { ui } } = context;
+  const address = rpcAddress(context);
+  const { flags, platform: { ui } } = context;
   if (STRAY_QUOTE.test(address)) {
     const source = flags.text("rpc-addr") === undefined ? "SERF_RPC_ADDR" : "-rpc-addr";
     ui.err(`Remove the quotes and spaces in the value of ${source}\n`);
@@ -122,7 +123,9 @@ function advise(context: CommandContext, failure: string): void {
 
 /** Says what to do if the agent has refused a command because of a missing or unknown token. */
 export function adviseOnToken({ flags, platform }: CommandContext, error: unknown): void {
-  const failure = errorText(error), given = flags.text("rpc-auth"), { ui } = platform;
+  const failure = errorText(error);
+  const given = flags.text("rpc-auth");
+  const { ui } = platform;
   if (failure.endsWith(RpcErrorText.invalidToken)) {
     const source = given !== undefined
       ? "-rpc-auth"

@@ -63,7 +63,8 @@ async function startAndRun(
   signals: SignalWatch,
 ): Promise<number> {
   const say = (text: string, level?: LogLevel) => output.say(text, level);
-  let logger: AgentLogger | undefined, syslog: Syslog | undefined;
+  let logger: AgentLogger | undefined;
+  let syslog: Syslog | undefined;
   try {
     // This raises the process's limit of open files. Without the C library, it needs a child process and takes some
     // time, so the agent does not wait for it here.
@@ -109,10 +110,14 @@ async function failureCode(commandLine: CommandLine, platform: Platform): Promis
 
 /** Starts the services of an agent, waits until the agent ends, and stops the services. */
 async function runServices(process: AgentProcess, signals: SignalWatch): Promise<number> {
-  const { agent, config, logger, output, platform, say, service } = process, { files, ui } = platform;
+  const { agent, config, logger, output, platform, say, service } = process;
+  const { files, ui } = platform;
   const collector = new IdleCollector(process.platform);
-  let mdns: Mdns | undefined, rpc: RpcServer | undefined, joins: AgentJoins | undefined;
-  let dns: DnsServer | undefined, http: HttpServer | undefined;
+  let mdns: Mdns | undefined;
+  let rpc: RpcServer | undefined;
+  let joins: AgentJoins | undefined;
+  let dns: DnsServer | undefined;
+  let http: HttpServer | undefined;
   try {
     const control = new AgentControl(process);
     reportProcess(process);

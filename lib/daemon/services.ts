@@ -121,7 +121,8 @@ export async function startDns(
   process: AgentProcess,
   options: () => AgentSettings,
 ): Promise<DnsServer | undefined> {
-  const { agent: { serf, metrics }, config, logger, platform } = process, { clock, random } = platform;
+  const { agent: { serf, metrics }, config, logger, platform } = process;
+  const { clock, random } = platform;
   if (config.dnsAddr === "") return undefined;
   return await orExplainAsync("Error starting DNS listener", async () => {
     // The module is loaded on demand, so that agents without DNS start faster.

@@ -23,7 +23,8 @@ const JOIN_MS = 10_000;
 const CLIENT_PORT_MIN = 1_024;
 
 /** The maximum burst and rate of log lines that clients can cause. */
-const LINES_BURST = 5, LINES_PER_SECOND = 1 / 30;
+const LINES_BURST = 5;
+const LINES_PER_SECOND = 1 / 30;
 
 export interface DnsOptions extends ZoneOptions {
   /** Valid networks, such as `10.0.0.0/8`. An empty list allows all. */
@@ -69,7 +70,8 @@ export class DnsServer {
 
   /** Starts to answer. @param sockets are closed by {@linkcode close}. */
   constructor(sockets: ServiceSockets, parts: DnsParts) {
-    const { clock } = parts, joinEndMs = parts.expectsMembers ? clock.nowMs() + JOIN_MS : -Infinity;
+    const { clock } = parts;
+    const joinEndMs = parts.expectsMembers ? clock.nowMs() + JOIN_MS : -Infinity;
     this.#sockets = sockets;
     this.#options = parts.options;
     this.#zone = new Zone(parts.serf, parts.random);

@@ -65,7 +65,8 @@ export interface Reading {
 export function recordsOf(member: MemberRecord): { live: ZoneRecord[]; failing: ZoneRecord[] } {
   const { name, ip: announced, tags, copies = [] } = member;
   const ip = isV4Mapped(announced) ? announced.subarray(12) : announced;
-  const nodeName = `${labelsOf(name)}.node`, hostName = HOST_NAME.test(nodeName) ? nodeName : undefined;
+  const nodeName = `${labelsOf(name)}.node`;
+  const hostName = HOST_NAME.test(nodeName) ? nodeName : undefined;
   const addressName = `${Array.from(ip, (byte) => byte.toString(16).padStart(2, "0")).join("")}.addr`;
   const host = { member: name, ip, hostName, addressName, values: Array.from(tags.values(), labelsOf) };
   const type = ip.length === 4 ? RecordType.A : RecordType.AAAA;
@@ -104,7 +105,8 @@ export function* readingsOf(name: string): Generator<Reading> {
   if (!name.endsWith(".service")) return yield { addressName: name, serviceName: name, values: [] };
   const labels = name.split(".").slice(0, -1);
   for (let count = 0; count < labels.length; count++) {
-    const key = labels.slice(count).join("."), values = [...new Set(labels.slice(0, count))];
+    const key = labels.slice(count).join(".");
+    const values = [...new Set(labels.slice(0, count))];
     yield { addressName: `${key}.service`, serviceName: `_${key}._tcp`, values };
   }
   const [, key, value] = /^_(.+)\._([^.]+)\.service$/.exec(name) ?? [];

@@ -60,7 +60,8 @@ export function isStandardQuery(message: Uint8Array): boolean {
 export function decodeQuery(message: Uint8Array): Query {
   if (numberAt(message, 4, 2) !== 1) throw new WireError("a query has one question");
   const name = decodeName(message);
-  const nameEnd = HEADER_BYTES + (name === "" ? 1 : name.length + 2), questionEnd = nameEnd + 4;
+  const nameEnd = HEADER_BYTES + (name === "" ? 1 : name.length + 2);
+  const questionEnd = nameEnd + 4;
   return {
     name,
     type: numberAt(message, nameEnd, 2),
@@ -72,7 +73,9 @@ export function decodeQuery(message: Uint8Array): Query {
 
 function decodeName(message: Uint8Array): string {
   const codes: number[] = [];
-  for (let at = HEADER_BYTES, length; (length = numberAt(message, at++, 1)) > 0;) {
+  for (let at = HEADER_BYTES;;) {
+    let length = numberAt(message, at++, 1);
+    if (length === 0) break;
     if (length > LABEL_BYTES_MAX) throw new WireError("the question has an invalid label");
     if (codes.length > 0) codes.push(DOT);
     for (; length > 0; length--) {

@@ -34,7 +34,8 @@ export class RecordIndex {
   }
 
   add(record: ZoneRecord): void {
-    const byName = this.#records.get(record.type)!, records = byName.get(record.name);
+    const byName = this.#records.get(record.type)!;
+    const records = byName.get(record.name);
     if (records === undefined) byName.set(record.name, [record]);
     else records.push(record);
     this.#tally(record, 1);
@@ -43,7 +44,9 @@ export class RecordIndex {
   /** Goes through the records of a name only once, however many ports a member has. */
   remove(records: readonly ZoneRecord[]): void {
     for (const same of Map.groupBy(records, ({ type, name }) => `${type} ${name}`).values()) {
-      const { type, name } = same[0]!, byName = this.#records.get(type)!, removed = new Set(same);
+      const { type, name } = same[0]!;
+      const byName = this.#records.get(type)!;
+      const removed = new Set(same);
       const rest = byName.get(name)!.filter((record) => !removed.has(record));
       if (rest.length === 0) byName.delete(name);
       else byName.set(name, rest);

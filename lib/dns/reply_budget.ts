@@ -25,7 +25,8 @@ export class ReplyBudget {
 
   /** True if the next reply to `ip` may be longer than its query. */
   has(ip: Uint8Array): boolean {
-    const host = this.#of(ip), nowMs = this.#clock.nowMs();
+    const host = this.#of(ip);
+    const nowMs = this.#clock.nowMs();
     return host.has(nowMs) && this.#all.has(nowMs);
   }
 

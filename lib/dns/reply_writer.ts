@@ -24,12 +24,16 @@ export const Section = { answer: 6, authority: 8, additional: 10 } as const;
 export type Section = typeof Section[keyof typeof Section];
 
 /** Flags in the third byte of the header. A reply repeats the operation and the wish for recursion. */
-const IS_REPLY = 0x80, IS_AUTHORITATIVE = 0x04, IS_TRUNCATED = 0x02, REPEATED = 0x79;
+const IS_REPLY = 0x80;
+const IS_AUTHORITATIVE = 0x04;
+const IS_TRUNCATED = 0x02;
+const REPEATED = 0x79;
 /** The flag CD in the fourth byte, which a reply repeats, too. */
 const CHECKING_DISABLED = 0x10;
 
 /** A compression pointer has two bits as its mark, and an offset of 14 bits. */
-const POINTER = 0xc000, POINTER_OFFSET_MAX = 0x3fff;
+const POINTER = 0xc000;
+const POINTER_OFFSET_MAX = 0x3fff;
 /** A record without its data: a pointer to its name, type, class, TTL and the length of the data. */
 const RECORD_BYTES = 12;
 const OPT_BYTES = 11;
@@ -105,7 +109,8 @@ export class ReplyWriter {
 
   /** @returns the reply, which is valid until the next call of {@linkcode begin}. */
   finish(code: ResponseCode): Uint8Array {
-    const bytes = this.#bytes, number = RESPONSE_CODES[code];
+    const bytes = this.#bytes;
+    const number = RESPONSE_CODES[code];
     if (code === "NOERROR" || code === "NXDOMAIN") bytes[2]! |= IS_AUTHORITATIVE;
     bytes[3]! |= number & 0x0f;
     if (this.#edns !== undefined) {

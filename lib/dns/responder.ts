@@ -54,7 +54,8 @@ export class Responder {
     { dnsDomain, dnsTtlMs, dnsFallback = false }: ZoneOptions,
     datagramBytesMax?: number,
   ): Reply {
-    const query = tryDecode(request), writer = this.#writer;
+    const query = tryDecode(request);
+    const writer = this.#writer;
     const bytesMax = datagramBytesMax === undefined
       ? MESSAGE_BYTES_MAX
       : Math.min(datagramBytesMax, Math.max(DATAGRAM_BYTES_MIN, query?.edns?.datagramBytes ?? 0));
@@ -68,7 +69,8 @@ export class Responder {
   }
 
   #addRecords(query: Query, domain: string, fallsBack: boolean): ResponseCode {
-    const zone = this.#zone, prefixChars = query.name.length - domain.length;
+    const zone = this.#zone;
+    const prefixChars = query.name.length - domain.length;
     const name = expand(query.name.slice(0, Math.max(0, prefixChars - 1)));
     // Each character of the name is one byte of the question.
     const domainAt = HEADER_BYTES + prefixChars;
@@ -97,7 +99,8 @@ export class Responder {
 
   /** Adds the SRV records, and then as many addresses of their targets as fit. */
   #addServices({ records, isWeighted }: Found, domain: string): void {
-    const added = new Set<string>(), targets = new Map<string, { at: number; host: Host }>();
+    const added = new Set<string>();
+    const targets = new Map<string, { at: number; host: Host }>();
     this.#zone.choose(records, ({ host, port, weight }) => {
       let target = `${this.#zone.nameOf(host)}.${domain}`;
       if (target.length > NAME_CHARS_MAX) target = `${host.addressName}.${domain}`;

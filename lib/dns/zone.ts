@@ -102,7 +102,8 @@ export class Zone {
   choose(records: ZoneRecord[], take: (record: ZoneRecord) => boolean): void {
     let isAnyTrusted = false;
     for (let i = 0; i < records.length; i++) {
-      const other = i + this.#random.below(records.length - i), record = records[other]!;
+      const other = i + this.#random.below(records.length - i);
+      const record = records[other]!;
       records[other] = records[i]!;
       records[i] = record;
       if (this.#serf.memberlist.node(record.host.member)?.status === NodeStatus.suspect) continue;

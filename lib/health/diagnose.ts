@@ -78,7 +78,8 @@ export function diagnose(facts: Facts): Finding[] {
 
 /** Like {@linkcode diagnose}, but also returns notes about what the reports show without proving a problem. */
 export function examine(facts: Facts): { findings: Finding[]; notes: string[]; drained: string[] } {
-  const all = new ReportIndex(facts), drained = drains(all);
+  const all = new ReportIndex(facts);
+  const drained = drains(all);
   const aboutLinks = LINK_CHECKS.flatMap((check) => check(all));
   const findings = [...aboutLinks, ...OTHER_CHECKS.flatMap((check) => check(all))];
   return {

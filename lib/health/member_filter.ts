@@ -34,7 +34,8 @@ function matches(member: MemberReport, term: string): boolean {
   }
   const equals = term.indexOf("=");
   if (equals > 0) {
-    const key = term.slice(0, equals), value = term.slice(equals + 1);
+    const key = term.slice(0, equals);
+    const value = term.slice(equals + 1);
     return Object.entries(member.tags).some((tag) => {
       return tag[0].toLowerCase() === key && (value === "" || tag[1].toLowerCase() === value);
     });

@@ -152,8 +152,8 @@ function failsOneWay(
   name: string,
   isOk: (check: CheckedLink) => boolean,
 ): boolean {
-  const inbound = checks.filter(({ to }) => to === name),
-    outbound = checks.filter(({ from }) => from === name);
+  const inbound = checks.filter(({ to }) => to === name);
+  const outbound = checks.filter(({ from }) => from === name);
   return Math.min(inbound.length, outbound.length) >= ONE_WAY_CHECKS_MIN &&
     (inbound.every(isOk) && !outbound.some(isOk) || outbound.every(isOk) && !inbound.some(isOk));
 }

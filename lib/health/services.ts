@@ -85,7 +85,8 @@ export function troubleText({ copies }: Service): string {
 function copiesOn({ tags, copies = [] }: ServiceMember): ServiceCopy[] {
   const checked = new Set(copies.map(({ service }) => service));
   const plain = Object.entries(tags).filter(([key]) => !checked.has(key)).flatMap(([service, text]) => {
-    const ports = portsOf(text), values = ports.length > 1 ? ports.map(String) : [text];
+    const ports = portsOf(text);
+    const values = ports.length > 1 ? ports.map(String) : [text];
     return values.map((value) => ({ service, value, state: "passing", weight: DEFAULT_WEIGHT } as const));
   });
   return [...copies, ...plain];

@@ -219,7 +219,9 @@ function sharedHistory(
   clock: Pick<Clock, "nowMs" | "wallMs">,
   source: Pick<ClusterSource, "history">,
 ): ApiContext["history"] {
-  let last: string | undefined, period: HistoryPeriod, find: () => ReturnType<ApiContext["history"]>;
+  let last: string | undefined;
+  let period: HistoryPeriod;
+  let find: () => ReturnType<ApiContext["history"]>;
   return (query) => {
     period = historyPeriod(query, clock.wallMs());
     const wanted = String(query);

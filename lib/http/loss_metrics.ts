@@ -4,7 +4,8 @@ import { LOSS_KINDS } from "../health/loss_report.ts";
 import type { Metrics } from "./metric_text.ts";
 
 export function lossMetrics(losses: Losses): Metrics {
-  const { totals } = losses, recent = losses.recent();
+  const { totals } = losses;
+  const recent = losses.recent();
   const bySender = LOSS_KINDS.flatMap((kind) => {
     const counts = new Map([["", 0]]);
     for (const { name, count } of recent.find((loss) => loss.kind === kind)?.senders ?? []) {

@@ -19,7 +19,8 @@ export function tagFilter(query: URLSearchParams): (tags: Readonly<Record<string
 
 /** Reads the parameter `port`. @throws {HttpError} 400. */
 export function portNumber(query: URLSearchParams): number {
-  const text = single(query, "port") ?? "", port = Number(text);
+  const text = single(query, "port") ?? "";
+  const port = Number(text);
   if (/^\d+$/.test(text) && port >= 1 && port <= 65_535) return port;
   throw new HttpError(400, "Write the parameter 'port' as a number from 1 to 65535.");
 }
@@ -27,9 +28,11 @@ export function portNumber(query: URLSearchParams): number {
 /** Reads the parameters `since`, `until` and `member`. The default is the last day. @throws {HttpError} 400. */
 export function historyPeriod(query: URLSearchParams, nowMs: number): HistoryPeriod {
   refuseOthers(query, ["since", "until", "member"]);
-  const since = single(query, "since"), until = single(query, "until");
+  const since = single(query, "since");
+  const until = single(query, "until");
   const { beginMs, endMs } = periodOf(since, until, nowMs);
-  const beginAgeMs = age("since", since, nowMs - beginMs), endAgeMs = age("until", until, nowMs - endMs);
+  const beginAgeMs = age("since", since, nowMs - beginMs);
+  const endAgeMs = age("until", until, nowMs - endMs);
   if (beginAgeMs <= endAgeMs) throw new HttpError(400, "'since' must be earlier than 'until' and now.");
   const member = single(query, "member") ?? "";
   if (member.length > NAME_CHARS_MAX) {

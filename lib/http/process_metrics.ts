@@ -45,7 +45,8 @@ export function processMetrics(agent: Agent, platform: Platform, dns?: DnsCounte
 }
 
 function trafficMetrics({ serf, transport }: Agent): Metrics {
-  const { counters } = serf.memberlist, sockets = transport.counters;
+  const { counters } = serf.memberlist;
+  const sockets = transport.counters;
   const damaged = counters.badChecksums + counters.truncated + counters.malformed + serf.counters.malformed;
   return {
     serf_udp_received_packets_total: ["Received UDP packets.", counters.packetsReceived],

@@ -251,7 +251,8 @@ export const ROUTES: readonly Route[] = [
 ];
 
 function memberFilter(query: URLSearchParams): (member: MemberReport) => boolean {
-  const status = query.get("status"), name = query.get("name");
+  const status = query.get("status");
+  const name = query.get("name");
   const hasTags = tagFilter(query);
   return (member) =>
     (status === null || member.status === status) && (name === null || member.name === name) &&

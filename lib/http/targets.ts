@@ -16,12 +16,14 @@ export const TARGETS = listOf(objectOf({ targets: listOf(TEXT), labels: mapOf(TE
  */
 export function targetsOf(members: readonly MemberReport[], query: URLSearchParams): Of<typeof TARGETS> {
   refuseOthers(query, ["port", "service", "tag"]);
-  const service = single(query, "service"), hasTags = tagFilter(query);
+  const service = single(query, "service");
+  const hasTags = tagFilter(query);
   if (service === "") throw new HttpError(400, "Write the name of a service as the parameter 'service'.");
   const port = service !== undefined && !query.has("port") ? undefined : portNumber(query);
   const isWanted = ({ status, tags }: MemberReport) => ["alive", "failed"].includes(status) && hasTags(tags);
   return members.filter(isWanted).flatMap((member) => {
-    const { host } = splitHostPort(member.address), labels = labelsOf(member);
+    const { host } = splitHostPort(member.address);
+    const labels = labelsOf(member);
     // An agent can know a member whose address it has not heard yet.
     if (parseIp(host) === undefined) return [];
     if (service === undefined) return { targets: [joinHostPort(host, port!)], labels };

@@ -119,7 +119,8 @@ export class AgentLink {
 
   /** Sends a request, and closes the connection if the answer does not come. */
   async #answer<T>(client: RpcClient, request: (client: RpcClient) => Promise<T>): Promise<T> {
-    const { clock } = this.#platform, late = new Timer(() => client.close());
+    const { clock } = this.#platform;
+    const late = new Timer(() => client.close());
     clock.arm(late, ANSWER_MS_MAX);
     try {
       return await request(client);
@@ -185,7 +186,8 @@ export class AgentLink {
   }
 
   async #connect(): Promise<RpcClient> {
-    const address = this.#address, { signal } = this.#closing;
+    const address = this.#address;
+    const { signal } = this.#closing;
     const client = await RpcClient.connect(this.#platform, address, this.#authKey, signal).catch((error) => {
       const advice = 'Start "serf agent" there, or set "address" to host:port or unix:PATH';
       throw new SerfError(

@@ -51,7 +51,8 @@ export class Answers {
 
   /** Asks the program for an answer, and sends it or declines. Never rejects. */
   async handle(question: Question, asker: Asker): Promise<void> {
-    const { name } = question, entry = this.#functions.get(name);
+    const { name } = question;
+    const entry = this.#functions.get(name);
     if (entry === undefined) return asker.decline(RequestFault.noHandler);
     if (this.#running >= RUNNING_MAX) {
       this.#onFailure(LogLevel.error, name, `${RUNNING_MAX} other answers are still being prepared`);
@@ -67,7 +68,8 @@ export class Answers {
   /** @returns the reason for the decline; undefined if the answer was sent. */
   async #prepare(answer: Answering, question: Question, asker: Asker): Promise<string | undefined> {
     const { name } = question;
-    let reply: Reply, bytes: Uint8Array | undefined;
+    let reply: Reply;
+    let bytes: Uint8Array | undefined;
     try {
       reply = await answer(question);
       if (reply === undefined) return RequestFault.declined;
@@ -76,7 +78,8 @@ export class Answers {
       return undefined;
     } catch (error) {
       // An answer that comes late, or after that of another client of the agent, is no mistake of the program.
-      const text = errorText(error), isMistake = bytes === undefined || text.includes("exceeds limit");
+      const text = errorText(error);
+      const isMistake = bytes === undefined || text.includes("exceeds limit");
       this.#onFailure(isMistake ? LogLevel.error : LogLevel.warn, name, text);
       if (bytes !== undefined) return "";
       return reply !== undefined && error instanceof RangeError ? text : `${RequestFault.failed}: ${text}`;

@@ -70,9 +70,11 @@ export class Calls {
     options: QueryOptions,
   ): AsyncIterableIterator<Answer> {
     checkQueryName(name);
-    const params = toQueryParams(options), signal = signalOf(options);
+    const params = toQueryParams(options);
+    const signal = signalOf(options);
     if (params === undefined) return noAnswers();
-    let refusal: unknown, stop = () => {};
+    let refusal: unknown;
+    let stop = () => {};
     const answers = new AsyncQueue<Answer>(() => stop());
     if (this.#closed !== undefined) return answers.end(this.#closed), answers;
     stop = this.#begin({ name, payload: keptPayload(payload), params }, signal, {
@@ -97,9 +99,11 @@ export class Calls {
   ): Promise<Answer> {
     return new Promise((resolve, reject) => {
       checkQueryName(name);
-      const params = toRequestParams(member, options), signal = signalOf(options);
+      const params = toRequestParams(member, options);
+      const signal = signalOf(options);
       if (this.#closed !== undefined) throw this.#closed;
-      let answer: Answer | undefined, silence: Timer | undefined;
+      let answer: Answer | undefined;
+      let silence: Timer | undefined;
       this.#begin({ name, payload: keptPayload(payload), params }, signal, {
         onSent: (results) => {
           this.#clock.arm(silence = new Timer(() => results.onDone()), params.timeoutMs + AGENT_GRACE_MS);
@@ -127,8 +131,12 @@ export class Calls {
 
   /** @returns a function that ends the call. */
   #begin(call: Call, signal: AbortSignal | undefined, caller: Caller): () => void {
-    const { isRequest } = call.params, open = this.#open;
-    let running: RunningQuery | undefined, arrival: Arrival | undefined, isSent = false, forget = () => {};
+    const { isRequest } = call.params;
+    const open = this.#open;
+    let running: RunningQuery | undefined;
+    let arrival: Arrival | undefined;
+    let isSent = false;
+    let forget = () => {};
     const finish: Caller["onEnd"] = (end) => {
       if (!open.delete(results)) return;
       forget();

@@ -26,7 +26,8 @@ export function eventsOf(record: EventRecord): (MemberChange | UserMessage)[] {
 }
 
 export function questionOf(record: EventRecord): Question {
-  const name = textOf(record.get("Name")), payload = record.get("Payload");
+  const name = textOf(record.get("Name"));
+  const payload = record.get("Payload");
   return question(
     { name, payload: payload instanceof Uint8Array ? payload : null },
     textOf(record.get("From")),
@@ -38,7 +39,9 @@ export function textOf(value: RpcValue | undefined): string {
 }
 
 function memberOf(member: EventRecord): MemberInfo {
-  const ip = member.get("Addr"), port = member.get("Port"), tags = member.get("Tags");
+  const ip = member.get("Addr");
+  const port = member.get("Port");
+  const tags = member.get("Tags");
   const facts = {
     name: textOf(member.get("Name")),
     ip: ip instanceof Uint8Array ? ip : NO_BYTES,

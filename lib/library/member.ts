@@ -75,7 +75,8 @@ export class Member implements ExtendedCluster, RetainingCluster {
   static {
     // Only this class can call its constructor.
     startMember = async (options, platform) => {
-      const logger = createLogger(options.log), join = toAddresses(options.join);
+      const logger = createLogger(options.log);
+      const join = toAddresses(options.join);
       let member: Member | undefined = undefined;
       const started = await openMember(options, platform, logger, {
         // Before the program has the member, it can have no streams.

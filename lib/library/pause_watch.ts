@@ -25,7 +25,8 @@ export class PauseWatch {
   }
 
   #onTick(): void {
-    const nowMs = this.#clock.nowMs(), lengthMs = nowMs - this.#tickMs;
+    const nowMs = this.#clock.nowMs();
+    const lengthMs = nowMs - this.#tickMs;
     this.#tickMs = nowMs;
     this.#clock.arm(this.#timer, TICK_MS);
     if (lengthMs >= this.#lengthMsMin) this.#onPause(lengthMs);

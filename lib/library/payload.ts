@@ -1,7 +1,8 @@
 /** Converts the payloads of messages, questions and answers. */
 import { withCode } from "./error_codes.ts";
 
-const encoder = new TextEncoder(), decoder = new TextDecoder();
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
 
 /** No member accepts more, whatever its configured limits. An agent ends the connection of a client at 1 MiB. */
 const BYTES_MAX = 500_000;

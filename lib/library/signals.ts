@@ -23,7 +23,8 @@ function isSignal(value: unknown): boolean {
 export function onAbort(signal: AbortSignal | undefined, listener: (reason: unknown) => void): () => void {
   if (signal?.aborted) listener(signal.reason);
   if (signal === undefined || signal.aborted) return () => {};
-  const all = callbacks.get(signal) ?? listenTo(signal), callback = () => listener(signal.reason);
+  const all = callbacks.get(signal) ?? listenTo(signal);
+  const callback = () => listener(signal.reason);
   all.add(callback);
   return () => void all.delete(callback);
 }

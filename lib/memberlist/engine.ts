@@ -45,7 +45,8 @@ export function createEngine(
   ports: CorePorts,
   onQueued: (startsHere: boolean) => void,
 ): MemberlistEngine {
-  const { clock, random, logger, metrics = NO_METRICS } = ports, { retransmitMult } = options;
+  const { clock, random, logger, metrics = NO_METRICS } = ports;
+  const { retransmitMult } = options;
   const table = new NodeTable(random, NODES_MAX, ports.createRecords?.("nodes"));
   return {
     ...ports,

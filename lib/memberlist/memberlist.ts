@@ -331,7 +331,8 @@ export class Memberlist implements TransportSink {
 
   /** Advertises another address, because the host has lost the old one. The others follow as after a restart. */
   moveTo(address: Address): void {
-    const { local, delegate } = this.#engine, old = local.address;
+    const { local, delegate } = this.#engine;
+    const old = local.address;
     local.address = address;
     delegate.nodeEvents.onUpdate(local);
     this.checkNamesake(old, () => {});

@@ -9,7 +9,8 @@ import { SystemClock } from "./system_clock.ts";
 export function createLibraryPlatform():
   & Omit<ReturnType<typeof createPorts>, "bindGossip">
   & Pick<Platform, "bindGossip"> {
-  const faults = new FaultHook(), clock = new SystemClock(faults);
+  const faults = new FaultHook();
+  const clock = new SystemClock(faults);
   const ports = createPorts(clock, faults, () => Promise.resolve(LIBRARY_STREAMS_MAX));
   if ("listenDatagram" in Deno) return ports;
   // Deno has UDP only with --unstable-net. `node:dgram` works without, but costs more for each packet. Files and TCP stay

@@ -32,7 +32,8 @@ export function chooseEvicted<Client extends EvictableClient>(
   clients: Iterable<Client>,
   unauthenticatedKept: number,
 ): Client | undefined {
-  let unauthenticated: Client | undefined, authenticated: Client | undefined;
+  let unauthenticated: Client | undefined;
+  let authenticated: Client | undefined;
   let unauthenticatedCount = 0;
   for (const client of clients) {
     if (client.isUnauthenticated) {

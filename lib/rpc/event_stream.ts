@@ -96,7 +96,9 @@ export class EventHub {
   }
 
   #onEvent(event: SerfEvent): void {
-    let plain: Uint8Array | undefined, withSender: Uint8Array | undefined, dropped = 0;
+    let plain: Uint8Array | undefined;
+    let withSender: Uint8Array | undefined;
+    let dropped = 0;
     for (const stream of this.#streams) {
       if (!stream.filters.some((filter) => acceptsEvent(filter, event))) continue;
       const isTaken = event.type === "query"

@@ -41,7 +41,8 @@ export async function replyWithJson(
   reply: Codec<string>,
   make: () => Promise<unknown>,
 ): Promise<void> {
-  let text = "", error = "";
+  let text = "";
+  let error = "";
   try {
     text = JSON.stringify(await make());
   } catch (cause) {

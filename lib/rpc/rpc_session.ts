@@ -371,7 +371,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   #handle(command: ServedCommand): void {
-    const { command: name, seq } = this.#header, request = command.request?.read(this.context.reader);
+    const { command: name, seq } = this.#header;
+    const request = command.request?.read(this.context.reader);
     const isOff = name === "drain-services" ? (request as RequestOf<typeof name>).isOff : request === true;
     const flag = name.startsWith("drain") && isOff ? " -off" : "";
     if (this.#token !== undefined) this.context.audit.onCommand(name, this.#token, this.remote, flag);

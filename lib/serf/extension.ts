@@ -61,7 +61,8 @@ export class Extension implements AckTrailer {
   }
 
   onSummary(node: string, bytes: Uint8Array): void {
-    const at = this.#beforeBytes, member = this.#engine.table.get(node);
+    const at = this.#beforeBytes;
+    const member = this.#engine.table.get(node);
     this.#before.onSummary(node, bytes.length > at ? bytes.subarray(0, at) : bytes);
     if (member === undefined || bytes.length < at || !hasExtension(member)) return;
     this.onDigest(node, bytes.length < at + DIGEST_BYTES ? 0 : readU32(bytes, at));

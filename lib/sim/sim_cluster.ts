@@ -130,8 +130,8 @@ export class SimCluster<L extends SimLife> {
    */
   formAtOnce(among: readonly SimNode<L>[] = this.nodes): void {
     for (const node of among) node.start();
-    const metas = new SharedCopies(64),
-      known = among.map(({ memberlist }) => copyNode(memberlist.local, metas));
+    const metas = new SharedCopies(64);
+    const known = among.map(({ memberlist }) => copyNode(memberlist.local, metas));
     for (const node of among) {
       node.memberlist.addKnown(known.filter(({ name }) => name !== node.name));
       node.clearEvents();

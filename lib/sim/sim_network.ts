@@ -83,8 +83,12 @@ export class SimNetwork implements StreamWorld {
    */
   transmit(from: SimHost, to: SimHost, bytes: Uint8Array, heldMs = 0): void {
     const random = this.#random;
-    const lossDie = random.uniform(), duplicateDie = random.uniform(), holdDie = random.uniform();
-    const jitterDie = random.uniform(), holdTimeDie = random.uniform(), copyJitterDie = random.uniform();
+    const lossDie = random.uniform();
+    const duplicateDie = random.uniform();
+    const holdDie = random.uniform();
+    const jitterDie = random.uniform();
+    const holdTimeDie = random.uniform();
+    const copyJitterDie = random.uniform();
     const counters = this.counters;
     counters.packetsSent++;
     counters.packetBytesSent += bytes.length;

@@ -62,7 +62,8 @@ export class VirtualTime {
 
   /** Fires the next timer. @returns false if there is none until `endMs`. The time is then `endMs`. */
   async #step(endMs: number): Promise<boolean> {
-    const clock = this.#clock, { steps } = clock;
+    const clock = this.#clock;
+    const { steps } = clock;
     const hasFired = clock.runUntil(() => clock.steps > steps, endMs - clock.nowMs());
     await promisesRun();
     return hasFired;

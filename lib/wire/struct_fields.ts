@@ -34,7 +34,8 @@ export class StructFields {
    *   after this field.
    */
   find(bytes: Uint8Array, start: number, end: number, previous: number): number {
-    const sorted = this.#sorted, next = previous < 0 ? 0 : this.#rank[previous]! + 1;
+    const sorted = this.#sorted;
+    const next = previous < 0 ? 0 : this.#rank[previous]! + 1;
     for (let i = next; i < next + sorted.length; i++) {
       const field = sorted[i < sorted.length ? i : i - sorted.length]!;
       if (isKey(this.#keys[field]!, bytes, start, end)) return field;

@@ -62,12 +62,13 @@ function metersOf(run: () => Promise<Outcome>, keys: readonly (keyof Outcome)[])
 
 /** Each series has a new cluster, because the gossip queues of HashiCorp's agents stay full for minutes. */
 async function measure(side: Side, count: number, rate: number): Promise<Outcome> {
-  const series = new Series(count, rate),
-    bus = await openBus(side, SIZE, (index, payload) => series.onEvent(index, numberOf(payload)));
+  const series = new Series(count, rate);
+  const bus = await openBus(side, SIZE, (index, payload) => series.onEvent(index, numberOf(payload)));
   try {
     const cpuMicros = await bus.cpuMicros();
     await series.play(bus);
-    const outcome = series.outcome(), eventsPerAgent = count * (1 - outcome.missingPercent / 100);
+    const outcome = series.outcome();
+    const eventsPerAgent = count * (1 - outcome.missingPercent / 100);
     return { ...outcome, cpuMicros: (await bus.cpuMicros() - cpuMicros) / eventsPerAgent };
   } finally {
     await bus.stop();

@@ -51,9 +51,9 @@ export function numberOf({ buffer, byteOffset }: Uint8Array): number {
 }
 
 async function openAgents(side: Side, size: number, onEvent: OnEvent, args: readonly string[]): Promise<Bus> {
-  const cluster = await BenchCluster.start(side, size, args),
-    readers: RpcClient[] = [],
-    senders: RpcClient[] = [];
+  const cluster = await BenchCluster.start(side, size, args);
+  const readers: RpcClient[] = [];
+  const senders: RpcClient[] = [];
   for (const [index, { rpc, name }] of cluster.agents.entries()) {
     const reader = readers[index] = await RpcClient.connect(createPlatform(), rpc, "");
     senders.push(await RpcClient.connect(createPlatform(), rpc, ""));
@@ -71,8 +71,8 @@ async function openAgents(side: Side, size: number, onEvent: OnEvent, args: read
 }
 
 async function openMesh(network: string, size: number, onEvent: OnEvent): Promise<Bus> {
-  const hosts = Array.from({ length: size }, (_, index) => `${network}.${index + 11}`),
-    encoder = new TextEncoder();
+  const hosts = Array.from({ length: size }, (_, index) => `${network}.${index + 11}`);
+  const encoder = new TextEncoder();
   const servers = hosts.map((host) => {
     const args = [
       "-a",
@@ -86,7 +86,8 @@ async function openMesh(network: string, size: number, onEvent: OnEvent): Promis
     ];
     return new Deno.Command(NATS!, { args, stdout: "null", stderr: "null" }).spawn();
   });
-  const heard = new Set<string>(), clients: StreamConnection[] = [];
+  const heard = new Set<string>();
+  const clients: StreamConnection[] = [];
   for (const [index, host] of hosts.entries()) {
     const client = await eventually(
       `NATS at ${host}`,

@@ -20,8 +20,10 @@ export class LabCluster {
   static async start({ role, binary }: Side, config: Record<string, unknown> = {}): Promise<LabCluster> {
     shared ??= { lab: await NetworkLab.create(2 * CLUSTER_SIZE, 1), users: 0 };
     shared.users++;
-    const { lab } = shared, directory = await Deno.makeTempDir({ prefix: "serf-bench-" });
-    const cluster = new LabCluster(lab, directory), first = role === "ours" ? 1 : CLUSTER_SIZE + 1;
+    const { lab } = shared;
+    const directory = await Deno.makeTempDir({ prefix: "serf-bench-" });
+    const cluster = new LabCluster(lab, directory);
+    const first = role === "ours" ? 1 : CLUSTER_SIZE + 1;
     try {
       for (let i = 0; i < CLUSTER_SIZE; i++) {
         const args = i === 0 ? [] : [`-join=${lab.addressOf(first)}`];

@@ -51,7 +51,8 @@ export async function floodPackets(
   const socket = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port: 0 });
   const to: Deno.NetAddr = { transport: "udp", hostname: host, port: 7946 };
   const buffer = new Uint8Array(65_536);
-  let sent = 0, received = 0;
+  let sent = 0;
+  let received = 0;
   for (; sent < Math.min(WINDOW, count); sent++) await socket.send(packets[sent % packets.length]!, to);
   const watchdog = setTimeout(() => socket.close(), 60_000);
   try {

@@ -33,7 +33,8 @@ export const REPAIR_GROUP: Group = {
 
 /** One agent receives nothing during the gossip about an event. @returns the time from then until all have it. */
 async function lastEventMs(cluster: LabCluster): Promise<number> {
-  const { lab, agents } = cluster, { host } = agents.at(-1)!.spec;
+  const { lab, agents } = cluster;
+  const { host } = agents.at(-1)!.spec;
   // The agent refutes the suspicions of the previous cut first. The random part is the phase of the probes.
   await sleep(3_000 + 1_000 * Math.random());
   lab.setAll({ lossRatio: 1 }, (_, to) => to === host);
@@ -45,7 +46,8 @@ async function lastEventMs(cluster: LabCluster): Promise<number> {
 
 /** @returns the time from when all agents list each other as alive again until all have the events of one side. */
 async function partitionMs(cluster: LabCluster): Promise<number> {
-  const { lab, agents } = cluster, senders = agents.slice(0, SENDERS);
+  const { lab, agents } = cluster;
+  const senders = agents.slice(0, SENDERS);
   const isSender = (host: number) => senders.some(({ spec }) => spec.host === host);
   lab.setAll({ lossRatio: 1 }, (from, to) => isSender(from) !== isSender(to));
   const names: string[] = [];

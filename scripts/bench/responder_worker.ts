@@ -9,7 +9,9 @@ const worker = self as unknown as {
 };
 const socket = Deno.listenDatagram({ transport: "udp", hostname: "0.0.0.0", port: 0 });
 const { port } = socket.addr as Deno.NetAddr;
-let packetsIn = 0, bytesIn = 0, bytesOut = 0;
+let packetsIn = 0;
+let bytesIn = 0;
+let bytesOut = 0;
 
 function send(bytes: Uint8Array, to: Deno.Addr): void {
   bytesOut += bytes.length;

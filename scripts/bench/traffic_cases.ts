@@ -41,14 +41,17 @@ export const TRAFFIC_GROUP: Group = {
 async function usePerSecond(cluster: LabCluster, scale: number): Promise<Use> {
   await Promise.all(cluster.agents.map((_, index) => cluster.send(index)));
   await sleep(WARM_MS * scale);
-  const before = await useOf(cluster), startMs = performance.now();
+  const before = await useOf(cluster);
+  const startMs = performance.now();
   await sleep(REST_MS * scale);
-  const after = await useOf(cluster), seconds = (performance.now() - startMs) / 1_000;
+  const after = await useOf(cluster);
+  const seconds = (performance.now() - startMs) / 1_000;
   return { bytes: (after.bytes - before.bytes) / seconds, micros: (after.micros - before.micros) / seconds };
 }
 
 async function useOf({ agents }: LabCluster): Promise<Use> {
-  let bytes = 0, micros = 0;
+  let bytes = 0;
+  let micros = 0;
   for (const { pid } of agents) {
     // The ninth number of an interface is that of its sent bytes.
     const [, sent] = /^ *lab\w+: *(?:\d+ +){8}(\d+)/m.exec(await Deno.readTextFile(`/proc/${pid}/net/dev`))!;

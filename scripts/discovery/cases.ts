@@ -21,7 +21,8 @@ export async function timeToOmit(
   fault: keyof typeof FAULTS,
   trials: number,
 ): Promise<number[]> {
-  const [begin, end] = FAULTS[fault], timesMs = [];
+  const [begin, end] = FAULTS[fault];
+  const timesMs = [];
   for (let trial = 0; trial < trials; trial++) {
     // Consul's servers only lose their services, because an election would add to its time.
     const index = fault === "refused" ? trial : 3 + trial % (cluster.observer - 3);

@@ -86,8 +86,10 @@ export class DnsCluster {
   }
 
   startAgent(index: number): void {
-    const { directory, product } = this, file = `${directory}/n${index}.json`;
-    const { hostname, port } = this.#serviceOf(index), seeds = [0, 1, 2].map((seed) => this.addressOf(seed));
+    const { directory, product } = this;
+    const file = `${directory}/n${index}.json`;
+    const { hostname, port } = this.#serviceOf(index);
+    const seeds = [0, 1, 2].map((seed) => this.addressOf(seed));
     const place = { index, address: this.addressOf(index), seeds, service: `${hostname}:${port}`, directory };
     Deno.writeTextFileSync(file, JSON.stringify(product.config(place)));
     const [program, ...prefix] = this.lab.prefixFor(this.firstHost + index);

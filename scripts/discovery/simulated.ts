@@ -13,12 +13,13 @@ const LIMIT_MS = 60_000;
 
 /** @returns for each trial, the virtual milliseconds until 99 % of the members answer with the tagged member. */
 export function timeToSpread(size: number, trials: number): number[] {
-  const cluster = new SerfCluster({ seed: 1, size, checked: false, traced: false }),
-    { clock } = cluster.world;
+  const cluster = new SerfCluster({ seed: 1, size, checked: false, traced: false });
+  const { clock } = cluster.world;
   cluster.formAtOnce();
   return Array.from({ length: trials }, (_, trial) => {
     cluster.runFor(REST_MS);
-    const startMs = clock.nowMs(), query = encodeQuery(`web${trial}.service.serf`);
+    const startMs = clock.nowMs();
+    const query = encodeQuery(`web${trial}.service.serf`);
     // The members without the answer, each with the revision of its list. Only a change of the list can bring the answer.
     const waiting = new Map(cluster.nodes.map(({ life: { serf } }) => [serf, serf.membersRevision]));
     cluster.node(trial).life.setTags({ [`web${trial}`]: "8080" });

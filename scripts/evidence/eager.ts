@@ -55,7 +55,8 @@ function compare(
   scene: readonly string[],
   measure: (eagerGossip: boolean) => GossipOutcome,
 ): readonly (string | number)[] {
-  const ticks = cellsOf(measure(false)), eager = cellsOf(measure(true));
+  const ticks = cellsOf(measure(false));
+  const eager = cellsOf(measure(true));
   return reported(progress, [...scene, ...ticks.map((cell, index) => pair(cell, eager[index]!))]);
 }
 

@@ -42,8 +42,10 @@ export function tableOf(outcomes: readonly HistoryOutcome[]): string {
   return markdownTable(
     ["faults at once", "runs", "incidents", "told", "missing", "told in at most 3 lines", "false sentences"],
     groups.map(([faults, runs]) => {
-      const told = runs.flatMap(({ told }) => told), missed = runs.flatMap(({ missed }) => missed).length;
-      const all = told.length + missed, short = told.filter(({ lines }) => lines <= LINES_MAX).length;
+      const told = runs.flatMap(({ told }) => told);
+      const missed = runs.flatMap(({ missed }) => missed).length;
+      const all = told.length + missed;
+      const short = told.filter(({ lines }) => lines <= LINES_MAX).length;
       const wrong = runs.flatMap(({ falseClaims }) => falseClaims).length;
       return [
         faults,

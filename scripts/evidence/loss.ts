@@ -14,7 +14,8 @@ export function lossTable(progress: Progress): string {
   const rows = CLUSTERS.flatMap(([size, clusters]) =>
     LOSS_RATIOS.map((lossRatio) => {
       const [without, with_] = [false, true].map((finalPings) => {
-        let verdicts = 0, packets = 0;
+        let verdicts = 0;
+        let packets = 0;
         for (let seed = 1; seed <= clusters; seed++) {
           const outcome = runUnderLoss(seed, size, lossRatio, finalPings);
           verdicts += outcome.verdicts;

@@ -14,7 +14,9 @@ import { BuildError, run } from "./run.ts";
 export const DASHBOARD = "dashboard.html.br";
 
 /** The texts in `ui/page.html` that the build replaces with the security policy, the style sheet and the script. */
-const POLICY = 'content=""', STYLE = "<style></style>", SCRIPT = '<script type="module"></script>';
+const POLICY = 'content=""';
+const STYLE = "<style></style>";
+const SCRIPT = '<script type="module"></script>';
 
 /** Writes {@linkcode DASHBOARD} into `directory`. For the parameters and errors, see {@linkcode dashboard}. */
 export async function writeDashboard(root: string, directory: string): Promise<void> {

@@ -29,7 +29,8 @@ export function endAtLargePage(elf: Uint8Array): void {
   if (elf.length < HEADER_BYTES || view.getUint32(0) !== 0x7f454c46 || view.getUint16(4) !== 0x0201) {
     throw new RangeError("not a 64-bit little-endian ELF file");
   }
-  const table = Number(view.getBigUint64(0x20, true)), entryBytes = view.getUint16(0x36, true);
+  const table = Number(view.getBigUint64(0x20, true));
+  const entryBytes = view.getUint16(0x36, true);
   const count = view.getUint16(0x38, true);
   if (entryBytes < PROGRAM_HEADER_BYTES || table + count * entryBytes > elf.length) {
     throw new RangeError("the ELF file's program headers are cut short");
@@ -37,7 +38,8 @@ export function endAtLargePage(elf: Uint8Array): void {
   let last: { start: bigint; end: bigint; at: number } | undefined;
   for (let at = table; at < table + count * entryBytes; at += entryBytes) {
     if (view.getUint32(at, true) !== PT_LOAD) continue;
-    const start = view.getBigUint64(at + 0x10, true), end = start + view.getBigUint64(at + 0x28, true);
+    const start = view.getBigUint64(at + 0x10, true);
+    const end = start + view.getBigUint64(at + 0x28, true);
     if (last === undefined || end > last.end) last = { start, end, at };
   }
   if (last === undefined) throw new RangeError("the ELF file has no segment to load");

@@ -27,7 +27,8 @@ export async function bundleParts(
   const sources = entries.map((entry) => `${root}/${entry}.ts`);
   const outcome = await run(root, Deno.execPath(), ["bundle", ...args, ...sources]);
   if (!outcome.ok) throw new BuildError(`bundling failed:\n${outcome.text}`);
-  const commit = await commitOf(root), texts = new Map<string, string>();
+  const commit = await commitOf(root);
+  const texts = new Map<string, string>();
   let stamped = 0;
   for await (const { name } of Deno.readDir(directory)) {
     const text = await Deno.readTextFile(`${directory}/${name}`);

@@ -19,7 +19,8 @@ const LOADER = "load.cjs";
 const BUILT_IN_MODULES: Plugin = {
   name: "built-in",
   setup({ onResolve, onLoad }) {
-    const filter = /^node:/, namespace = "built-in";
+    const filter = /^node:/;
+    const namespace = "built-in";
     onResolve(
       { filter },
       ({ path, importer }) => importer === path ? { external: true } : { path, namespace },

@@ -255,7 +255,8 @@ export class Agreement {
     for (const member of staying) partOf.set(member, [member]);
     for (const from of staying) {
       for (const to of staying) {
-        const a = partOf.get(from)!, b = partOf.get(to)!;
+        const a = partOf.get(from)!;
+        const b = partOf.get(to)!;
         if (a === b || !canReach(from, to)) continue;
         for (const member of b) partOf.set(member, a);
         a.push(...b);

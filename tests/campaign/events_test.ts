@@ -16,7 +16,8 @@ for (const { name, play } of CASES) {
 
 for (const { name, older = 0, missed = 0, play } of EDGES) {
   Deno.test(`events: nothing runs twice or is lost in silence when ${name}`, () => {
-    const world = new EventWorld({ seed: 1, size: 5, older }), { nodes } = world.cluster;
+    const world = new EventWorld({ seed: 1, size: 5, older });
+    const { nodes } = world.cluster;
     deploy(world, nodes[0]!, 2);
     play(world, nodes[4]!, nodes[0]!);
     deepEqual([world.settle(), world.ledger.reported], [[], missed]);

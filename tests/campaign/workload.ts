@@ -65,7 +65,8 @@ export class Workload {
   ask(member: Member): void {
     const random = this.#random;
     const name = `q${this.#queries++}`;
-    const acked = new Set<string>(), answered = new Set<string>();
+    const acked = new Set<string>();
+    const answered = new Set<string>();
     const record = (senders: Set<string>, from: string, what: string) => {
       this.#world.count(`query ${what}`);
       if (senders.has(from)) {
@@ -90,7 +91,8 @@ export class Workload {
       relayFactor: random.below(3),
     };
     this.#world.count("query");
-    const shortBytes = random.below(30), isLong = this.#queries % LONG_EVERY === 0;
+    const shortBytes = random.below(30);
+    const isLong = this.#queries % LONG_EVERY === 0;
     member.life.serf.query(name, new Uint8Array(isLong ? LONG_BYTES : shortBytes), params, sink);
   }
 

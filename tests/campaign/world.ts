@@ -194,8 +194,8 @@ export class CampaignWorld {
    * had any event, this counts as its join: see "Two clusters merge" in events.md.
    */
   #noteMerge(member: Member): void {
-    const record = this.recordOf(member),
-      { serf: { events: { cluster }, lamportTimes }, userEvents } = member.life;
+    const record = this.recordOf(member);
+    const { serf: { events: { cluster }, lamportTimes }, userEvents } = member.life;
     const isMerge = cluster < record.cluster && record.ignoredTime >= 0n;
     if (isMerge && userEvents.length === 0) {
       record.ignoredTime = latestTime(record.ignoredTime, lamportTimes.event - 1n);

@@ -31,7 +31,8 @@ export function clockContract(name: string, makeWorld: () => ClockWorld): void {
   };
 
   test("time only moves forward", async ({ clock, pass }) => {
-    const before = clock.nowMs(), wallBefore = clock.wallMs();
+    const before = clock.nowMs();
+    const wallBefore = clock.wallMs();
     await pass(20);
     ok(clock.nowMs() >= before + 19.5, `${clock.nowMs() - before} ms passed`);
     ok(clock.wallMs() >= wallBefore + 15);

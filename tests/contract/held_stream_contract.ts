@@ -15,8 +15,10 @@ interface Pair {
 }
 
 async function exchange(world: TransportWorld, held: "both" | "opener" | "peer"): Promise<Pair> {
-  const a = await start(world), b = await start(world);
-  const atOpener = new Holder(), atPeer = new Holder();
+  const a = await start(world);
+  const b = await start(world);
+  const atOpener = new Holder();
+  const atPeer = new Holder();
   const outcome = new Outcome(true, held === "peer" ? undefined : atOpener);
   if (held !== "opener") b.sink.holder = atPeer;
   b.sink.answer = () => framed(Uint8Array.of(2));
@@ -85,7 +87,8 @@ export function heldStreamContract(test: Register): void {
   });
 
   test("the peer's held stream ends when the opener refuses its incomplete reply", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     const atPeer = b.sink.holder = new Holder();
     b.sink.answer = () => framed(new Uint8Array(100)).slice(0, 50);
     const outcome = new Outcome();
@@ -98,7 +101,8 @@ export function heldStreamContract(test: Register): void {
   });
 
   test("a peer that holds a stream and sends no reply is notified of the stream's end", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     const atPeer = b.sink.holder = new Holder();
     const outcome = new Outcome();
     a.transport.openExchange(b.address, framed(Uint8Array.of(1)), 2000, outcome);

@@ -19,7 +19,9 @@ Deno.test("Node.js: a wildcard address serves IPv4 and IPv6 peers, with plain ad
   const hosts = ["0.0.0.0", "127.0.0.1", "::1"];
   const world = realWorld(() => platform.bindGossip(hosts.shift()!, 0, OPTIONS));
   try {
-    const wild = await start(world), v4 = await start(world), v6 = await start(world);
+    const wild = await start(world);
+    const v4 = await start(world);
+    const v6 = await start(world);
     const { port } = wild.address;
     equal(wild.address.host, "0.0.0.0");
     v4.transport.sendPacket(Address.fromHost("127.0.0.1", port), Uint8Array.of(4));
@@ -58,7 +60,8 @@ Deno.test("Node.js: if only the UDP port is in use, no socket stays open", async
   const host = type() === "Darwin" ? "127.0.0.1" : "127.0.74.1";
   const taken = createSocket("udp4");
   await new Promise<void>((resolve) => taken.bind(0, host, resolve));
-  const { port } = taken.address(), countFiles = () => readdirSync("/dev/fd").length;
+  const { port } = taken.address();
+  const countFiles = () => readdirSync("/dev/fd").length;
   const before = countFiles();
   for (let i = 0; i < 10; i++) {
     await rejects(platform.bindGossip(host, port, OPTIONS), {

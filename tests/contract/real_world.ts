@@ -14,7 +14,8 @@ import { framed, Outcome, start } from "./transport_fakes.ts";
 export function realWorld(
   bindNew: (clock: Clock) => ContractTransport | Promise<ContractTransport>,
 ): TransportWorld {
-  const clock = new SimClock(), bound: ContractTransport[] = [];
+  const clock = new SimClock();
+  const bound: ContractTransport[] = [];
   const world: TransportWorld = {
     async bind() {
       const transport = await bindNew(clock);
@@ -41,7 +42,8 @@ export function realWorld(
 
 /** Waits for a packet and an exchange of a new endpoint with itself. What was sent earlier has arrived by then. */
 async function roundTrip(world: TransportWorld): Promise<void> {
-  const { transport, sink, address } = await start(world), outcome = new Outcome();
+  const { transport, sink, address } = await start(world);
+  const outcome = new Outcome();
   sink.answer = (request) => framed(request);
   transport.sendPacket(address, Uint8Array.of(1));
   transport.openExchange(address, framed(Uint8Array.of(1)), PATIENCE_MS, outcome);

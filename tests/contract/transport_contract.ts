@@ -57,7 +57,8 @@ export type Register = (what: string, body: (world: TransportWorld) => Promise<v
 
 function packetContract(test: Register): void {
   test("a packet arrives complete, with its sender's address", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     equal(a.transport.sendPacket(b.address, Uint8Array.of(1, 2, 3)), true);
     await world.until(() => b.sink.packets.length === 1);
     deepEqual(b.sink.packets[0]!.bytes, Uint8Array.of(1, 2, 3));
@@ -65,7 +66,8 @@ function packetContract(test: Register): void {
   });
 
   test("a sender may reuse its buffer as soon as sendPacket() returns", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     const buffer = new Uint8Array(2);
     for (let i = 0; i < 20; i++) {
       buffer.fill(i);
@@ -78,7 +80,8 @@ function packetContract(test: Register): void {
   });
 
   test("only the given view of a larger buffer is sent", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     a.transport.sendPacket(b.address, new Uint8Array(100).fill(7).subarray(10, 14));
     await world.until(() => b.sink.packets.length === 1);
     deepEqual(b.sink.packets[0]!.bytes, Uint8Array.of(7, 7, 7, 7));
@@ -92,7 +95,8 @@ function packetContract(test: Register): void {
   });
 
   test("a datagram of 60000 bytes arrives, a datagram of 65508 bytes is refused at once", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     const large = new Uint8Array(60_000).map((_, i) => i * 7);
     equal(a.transport.sendPacket(b.address, large), true);
     await world.until(() => b.sink.packets.length === 1);
@@ -101,7 +105,8 @@ function packetContract(test: Register): void {
   });
 
   test("a packet to an unused address is lost silently, and later packets arrive", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     for (let i = 0; i < 5; i++) a.transport.sendPacket(await world.deadAddress(), Uint8Array.of(1));
     await world.pass(20);
     a.transport.sendPacket(b.address, Uint8Array.of(2));
@@ -109,7 +114,8 @@ function packetContract(test: Register): void {
   });
 
   test("after close() nothing is sent or delivered; close() is idempotent", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     b.transport.close();
     b.transport.close();
     a.transport.sendPacket(b.address, Uint8Array.of(1));
@@ -121,7 +127,8 @@ function packetContract(test: Register): void {
 
 function exchangeContract(test: Register): void {
   test("a request of any length receives its reply", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     for (const length of [0, 1, 1000, 100_000, 3_000_000]) {
       const outcome = new Outcome();
       const payload = new Uint8Array(length).map((_, i) => i * 31);
@@ -140,7 +147,8 @@ function exchangeContract(test: Register): void {
   });
 
   test("the frame readers are called with a growing buffer", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     const outcome = new Outcome();
     b.sink.answer = () => framed(new Uint8Array(500_000));
     a.transport.openExchange(b.address, framed(new Uint8Array(500_000)), 5000, outcome);
@@ -152,7 +160,8 @@ function exchangeContract(test: Register): void {
   });
 
   test("bytes after the reply are ignored", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     const outcome = new Outcome();
     b.sink.answer = () => Uint8Array.of(...framed(Uint8Array.of(1, 2)), 9, 9, 9);
     a.transport.openExchange(b.address, framed(Uint8Array.of(1)), 5000, outcome);
@@ -161,7 +170,8 @@ function exchangeContract(test: Register): void {
   });
 
   test("a peer that closes without replying gives a null reply", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     const outcome = new Outcome();
     b.sink.answer = () => null;
     a.transport.openExchange(b.address, framed(Uint8Array.of(1)), 5000, outcome);
@@ -170,7 +180,8 @@ function exchangeContract(test: Register): void {
   });
 
   test("a request also arrives when no reply is expected", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     const outcome = new Outcome(false);
     a.transport.openExchange(b.address, framed(new Uint8Array(200_000).fill(3)), 5000, outcome);
     await world.until(() => outcome.count === 1 && b.sink.requests.length === 1);
@@ -179,7 +190,8 @@ function exchangeContract(test: Register): void {
   });
 
   test("each of many concurrent exchanges receives its own reply", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     b.sink.answer = (request) => framed(request);
     const outcomes = Array.from({ length: 30 }, (_, i) => {
       const outcome = new Outcome();
@@ -207,7 +219,8 @@ function failureContract(test: Register): void {
   });
 
   test("a stream that the peer refuses is closed at once, without a request", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     b.sink.refusesStreams = true;
     const outcome = new Outcome();
     a.transport.openExchange(b.address, framed(Uint8Array.of(1)), 60_000, outcome);
@@ -217,7 +230,8 @@ function failureContract(test: Register): void {
   });
 
   test("an incomplete request times out at the opener and fails at the peer, once each", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     const outcome = new Outcome();
     const request = framed(new Uint8Array(10)).subarray(0, 8);
     a.transport.openExchange(b.address, request.slice(), 800, outcome);
@@ -233,7 +247,8 @@ function failureContract(test: Register): void {
   });
 
   test("an incomplete reply is an error", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     const outcome = new Outcome();
     b.sink.answer = () => framed(new Uint8Array(100)).slice(0, 50);
     a.transport.openExchange(b.address, framed(Uint8Array.of(1)), 5000, outcome);
@@ -242,7 +257,8 @@ function failureContract(test: Register): void {
   });
 
   test("after close(), the outcome of an exchange is not reported", async (world) => {
-    const a = await start(world), b = await start(world);
+    const a = await start(world);
+    const b = await start(world);
     const outcome = new Outcome();
     a.transport.openExchange(b.address, framed(Uint8Array.of(1)), 200, outcome);
     a.transport.close();

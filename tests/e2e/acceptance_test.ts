@@ -50,7 +50,8 @@ async function acksOf(
   packet: Uint8Array,
   later: number,
 ): Promise<(number | undefined)[]> {
-  const writer = new MsgpackWriter(64), acks: (number | undefined)[] = [];
+  const writer = new MsgpackWriter(64);
+  const acks: (number | undefined)[] = [];
   encodePing(writer, { ...createPing(), seqNo: later, node: "peerA" });
   for (const each of [packet, writer.view()]) {
     await socket.send(each, { transport: "udp", hostname: "127.0.0.71", port: 21700 });
@@ -79,8 +80,8 @@ testOurs(
       const wrong: string[] = [];
       try {
         for (const [index, { name, hex, result }] of cases.entries()) {
-          const expected = result["0.9.4"]!,
-            acks = await acksOf(socket, fromHex(hex), LATER_SEQUENCE + index);
+          const expected = result["0.9.4"]!;
+          const acks = await acksOf(socket, fromHex(hex), LATER_SEQUENCE + index);
           const got = acks.map((sequence) => `ACK seq=${sequence}`).at(-1) ?? "NO REPLY";
           if (got !== expected) wrong.push(`${name}: expected ${expected}, got ${got}`);
         }

@@ -38,7 +38,8 @@ async function certify(directory: string): Promise<{ cert: string; key: string }
 testOurs(
   "e2e: checks use no proxy, follow no redirect, and verify certificates unless told not to",
   async (ours) => {
-    const directory = await Deno.makeTempDir(), local = { hostname: "127.0.0.1", port: 0, onListen() {} };
+    const directory = await Deno.makeTempDir();
+    const local = { hostname: "127.0.0.1", port: 0, onListen() {} };
     const answer = ({ url, headers }: Request) => {
       if (url.endsWith("/moved")) return Response.redirect(new URL("/", url));
       if (url.endsWith("/private")) {
@@ -53,7 +54,8 @@ testOurs(
     await using odd = Deno.serve({ ...local, hostname: "127.0.39.1", port: 6667 }, answer);
     await using secure = Deno.serve({ ...local, ...await certify(directory) }, answer);
     using silent = Deno.listen(local);
-    const at = `127.0.0.1:${plain.addr.port}`, tls = secure.addr.port;
+    const at = `127.0.0.1:${plain.addr.port}`;
+    const tls = secure.addr.port;
     const good = {
       http: { http: `http://${at}/` },
       port: { http: `http://127.0.39.1:${odd.addr.port}` },

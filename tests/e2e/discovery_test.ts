@@ -15,7 +15,9 @@ Deno.test({
   ignore: [OURS, HAPROXY, NGINX, DNSMASQ].includes(undefined) || !CAN_MOUNT,
   fn: () =>
     withWebFarm("127.0.75", async (farm) => {
-      const { front, directory } = farm, first = await farm.agent(1), agents: RunningAgent[] = [];
+      const { front, directory } = farm;
+      const first = await farm.agent(1);
+      const agents: RunningAgent[] = [];
       for (const number of [2, 3, 4]) {
         agents.push(await farm.agent(number, { checks: [farm.serve(number).check()] }));
       }
@@ -69,7 +71,8 @@ async function restartUnderLoad(farm: WebFarm, agents: readonly RunningAgent[]):
 
 /** All but one of the services end, while their agents keep running. */
 async function followFailure(farm: WebFarm, second: RunningAgent): Promise<void> {
-  const { directory, servers } = farm, [remaining, , last] = servers as [WebServer, WebServer, WebServer];
+  const { directory, servers } = farm;
+  const [remaining, , last] = servers as [WebServer, WebServer, WebServer];
   await Deno.writeTextFile(`${directory}/resolv.conf`, `nameserver ${farm.front}\n`);
   await using mounts = await MountNamespace.create(`mount --bind ${directory}/resolv.conf /etc/resolv.conf`);
   const curl = await mounts.executable(`${directory}/curl`, "/usr/bin/curl");

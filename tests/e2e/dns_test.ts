@@ -4,7 +4,8 @@ import { existing, OURS } from "../../lab/binaries.ts";
 import { equal, match } from "../support/assert.ts";
 
 const DIG = existing("/usr/bin/dig");
-const ALICE = "127.0.74.11", BOB = "127.0.74.12";
+const ALICE = "127.0.74.11";
+const BOB = "127.0.74.12";
 
 async function dig(...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await runCommand(DIG!, [

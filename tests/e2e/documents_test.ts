@@ -100,7 +100,8 @@ async function faultOf(block: CodeBlock, sandbox: Sandbox): Promise<string | und
   }
   let fault: string | undefined;
   return await eventually("the block prints its output", LIMIT_MS, async () => {
-    const child = sandbox.run(text), code = await child.ended(LIMIT_MS);
+    const child = sandbox.run(text);
+    const code = await child.ended(LIMIT_MS);
     fault = `exit code ${code}, and it printed:\n${child.stdout}`;
     return code === 0 && prints(child.stdout, output ?? "");
   }, 200).then(() => undefined, (error) => `${error.message}\n${fault ?? ""}`);

@@ -34,7 +34,8 @@ async function restart(binary: string, signal: Deno.Signal, hasSnapshot: boolean
   let output = "";
   try {
     await withAgents(async (start) => {
-      const sender = await start({ binary, name: "sender", host: `${NET}.1` }), web = await start(spec);
+      const sender = await start({ binary, name: "sender", host: `${NET}.1` });
+      const web = await start(spec);
       const send = (payload: string) =>
         commandAt(binary, sender, "event", "-coalesce=false", "deploy", payload);
       await eventually(

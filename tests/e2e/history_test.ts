@@ -54,7 +54,8 @@ testOurs("e2e: after a restart of all agents, history tells what happened before
 testOurs(
   "e2e: a history in the configuration directory has a failed reload and the user events",
   async (ours) => {
-    const directory = await Deno.makeTempDir(), history = `-history=${directory}/history.json`;
+    const directory = await Deno.makeTempDir();
+    const history = `-history=${directory}/history.json`;
     const spec = {
       binary: ours,
       name: "web1",

@@ -8,7 +8,8 @@ import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
 const STARTED = "Log data will now stream in";
 
 async function startAgent(hosts: BridgedHosts, address: string, command: string) {
-  const host = await hosts.add(address), agent = hosts.run(`exec ${command}`, host);
+  const host = await hosts.add(address);
+  const agent = hosts.run(`exec ${command}`, host);
   ok(await agent.until(STARTED, 60_000), agent.stdout);
   return { host, agent };
 }
@@ -18,7 +19,8 @@ Deno.test({
   ignore: OURS === undefined || THEIRS === undefined || !CAN_SANDBOX,
   async fn() {
     await using sandbox = await Sandbox.create(OURS!);
-    const hosts = await BridgedHosts.create(sandbox, "192.168.7.1/24"), join = "-join=192.168.7.2";
+    const hosts = await BridgedHosts.create(sandbox, "192.168.7.1/24");
+    const join = "-join=192.168.7.2";
     const ours = await startAgent(hosts, "192.168.7.2/24", "serf agent -node=ours");
     const theirs = await startAgent(hosts, "192.168.7.3/24", `${THEIRS} agent -node=theirs ${join}`);
     const movers = [
@@ -50,7 +52,8 @@ Deno.test({
   async fn() {
     await using sandbox = await Sandbox.create(OURS!);
     // This block is for documentation (RFC 9637), but the agent takes it for public.
-    const hosts = await BridgedHosts.create(sandbox, "3fff::1/64"), host = await hosts.add("3fff::5/64");
+    const hosts = await BridgedHosts.create(sandbox, "3fff::1/64");
+    const host = await hosts.add("3fff::5/64");
     const refused = hosts.run("exec serf agent", host);
     equal(await refused.ended(60_000), 1);
     const flag = /This host has 3fff::5 on eth0\. .* use (\S+),/.exec(refused.stdout)?.[1];

@@ -3,7 +3,8 @@ import { eventually, PATIENCE_MS, withAgents } from "../../lab/agents.ts";
 import { equal, ok } from "../support/assert.ts";
 import { testOurs } from "../../lab/binaries.ts";
 
-const NET = "127.0.72", PORT = 7380;
+const NET = "127.0.72";
+const PORT = 7380;
 
 testOurs(
   "e2e: HTTP: an agent is ready after it has joined, and until all other members have failed",

@@ -39,7 +39,8 @@ class Host {
   /** The command must fail with this one line, and change no file. */
   async refuses(command: string, line: RegExp): Promise<string> {
     const list = "find . ! -name 'snapshot*' ! -name history ! -type d -printf '%p %T@\\n'";
-    const before = await this.run(list), output = await this.run(command, 1);
+    const before = await this.run(list);
+    const output = await this.run(command, 1);
     match(output, line);
     match(output, /^.*\n$/);
     equal(await this.run(list), before);
@@ -84,7 +85,8 @@ function join(secret: string, flags = ""): string {
 
 testInit("three hosts become a cluster with a label and a profile, in any order", async (one, two, three) => {
   const first = await one.run("serf init -dir='my dir' -tag role=lb -label=shop -profile=local");
-  const secret = secretIn(first), start = (output: string) => /^Start the agent: (.*)/m.exec(output)![1]!;
+  const secret = secretIn(first);
+  const start = (output: string) => /^Start the agent: (.*)/m.exec(output)![1]!;
   equal(await one.run("cd 'my dir'; stat -c '%n %U %a' *"), "cluster.json nobody 644\nkeyring nobody 600\n");
 
   const early = await two.run(join(secret, "-node=web -tag role=web"));
@@ -119,7 +121,8 @@ testInit("three hosts become a cluster with a label and a profile, in any order"
 
 testInit("a second run changes nothing, and another key is refused", async (one, two) => {
   const secret = secretIn(await one.run("serf init -dir=d -tag role=lb"));
-  const state = "stat -c '%n %i %z' d/*; cat d/*", before = await one.run(state);
+  const state = "stat -c '%n %i %z' d/*; cat d/*";
+  const before = await one.run(state);
   for (const command of ["serf init -dir=d", "serf init -dir=d -tag role=lb", join(secret)]) {
     match(await one.run(command), /^This host has (?:a|this) key in \S+\. Nothing was changed\.\n/);
   }
@@ -145,7 +148,8 @@ testInit("a second run changes nothing, and another key is refused", async (one,
 });
 
 testInit("a secret that is damaged or in the wrong place is refused, and not shown", async (one, two) => {
-  const secret = secretIn(await one.run("serf init -dir=d")), body = secret.split(":")[1]!;
+  const secret = secretIn(await one.run("serf init -dir=d"));
+  const body = secret.split(":")[1]!;
   const cases: readonly (readonly [string, RegExp])[] = [
     [join(secret.slice(0, 60)), /^The secret is incomplete or damaged/],
     [join(secret.replace(":W", ":X")), /^The secret is incomplete or damaged/],

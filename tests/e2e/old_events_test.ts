@@ -17,13 +17,15 @@ async function offerOld(seed: ServiceHost, host: ServiceHost, payload: string): 
 }
 
 for (const rejoins of [false, true]) {
-  const config = { rejoin_after_leave: rejoins }, suffix = `, with rejoin_after_leave ${rejoins}`;
+  const config = { rejoin_after_leave: rejoins };
+  const suffix = `, with rejoin_after_leave ${rejoins}`;
 
   testOurs(
     `e2e: a reboot and a later restart run no old event${suffix}`,
     (ours) =>
       withServiceHosts("127.0.172", async (add) => {
-        const seed = add("seed"), web = add("web");
+        const seed = add("seed");
+        const web = add("web");
         for (const host of [seed, web]) await host.boot(ours, config);
         for (const payload of ["v1", "v2"]) {
           await deploy(seed, payload);
@@ -41,7 +43,9 @@ for (const rejoins of [false, true]) {
     `e2e: a new host runs no earlier event after its first restart${suffix}`,
     (ours) =>
       withServiceHosts("127.0.172", async (add) => {
-        const seed = add("seed"), web = add("web"), fresh = add("fresh");
+        const seed = add("seed");
+        const web = add("web");
+        const fresh = add("fresh");
         for (const host of [seed, web]) await host.boot(ours, config);
         for (const payload of ["v1", "v2"]) await deploy(seed, payload);
         await fresh.boot(ours, config);
@@ -55,7 +59,8 @@ for (const rejoins of [false, true]) {
     `e2e: an event during a reboot runs, or the host says that it skips it${suffix}`,
     (ours) =>
       withServiceHosts("127.0.172", async (add) => {
-        const seed = add("seed"), web = add("web");
+        const seed = add("seed");
+        const web = add("web");
         // The manual has the key.
         for (const host of [seed, web]) await host.boot(ours, rejoins ? {} : config);
         await web.agent.signal("SIGINT");
@@ -83,7 +88,8 @@ testOurs(
   "e2e: a rebuilt host that the cluster calls runs no earlier event",
   (ours) =>
     withServiceHosts("127.0.172", async (add) => {
-      const seed = add("seed"), web = add("web");
+      const seed = add("seed");
+      const web = add("web");
       for (const host of [seed, web]) await host.boot(ours);
       for (const payload of ["v1", "v2"]) await deploy(seed, payload);
       await web.agent.kill();

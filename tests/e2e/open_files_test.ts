@@ -14,7 +14,8 @@ import { allowOpenFiles } from "../support/process_facts.ts";
 import { command, HANDSHAKE } from "../unit/rpc/conversation.ts";
 import { concat } from "../unit/rpc/fake_stream.ts";
 
-const RPC = 7373, SUBSCRIBERS = 600;
+const RPC = 7373;
+const SUBSCRIBERS = 600;
 
 /** Reads what the agent sends to a subscriber, until it contains `text`. */
 async function readUntil(conn: Deno.Conn, text: string): Promise<void> {

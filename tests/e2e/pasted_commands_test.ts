@@ -57,7 +57,8 @@ testOurs(
 testOurs("e2e: the commands of serf validate correct files with any name", async (ours) => {
   const directory = await Deno.makeTempDir();
   try {
-    const script = `${directory}/run.sh`, file = `${directory}/a'$(touch ran)'.json`;
+    const script = `${directory}/run.sh`;
+    const file = `${directory}/a'$(touch ran)'.json`;
     await Deno.writeTextFile(script, "#!/bin/sh\r\n");
     await Deno.writeTextFile(file, JSON.stringify({ rpc_auth: "x", event_handlers: [script] }));
     await Deno.chmod(file, 0o644);

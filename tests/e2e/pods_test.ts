@@ -18,12 +18,13 @@ const MANIFEST = await Deno.readTextFile(`${ROOT}/packaging/kubernetes.yaml`);
 const [SERVICE, CONFIG_MAP, STATEFUL_SET] = parseAllDocuments(MANIFEST, { version: "1.1" }).map((one) =>
   one.toJS()
 );
-const POD = STATEFUL_SET.spec.template.spec, [CONTAINER] = POD.containers;
+const POD = STATEFUL_SET.spec.template.spec;
+const [CONTAINER] = POD.containers;
 
 /** The environment of the container. */
 function environmentOf(name: string, ip: string): Record<string, string> {
-  const fields: Record<string, string> = { "metadata.name": name, "status.podIP": ip },
-    env: Record<string, string> = {};
+  const fields: Record<string, string> = { "metadata.name": name, "status.podIP": ip };
+  const env: Record<string, string> = {};
   for (const { name, valueFrom: { fieldRef, secretKeyRef } } of CONTAINER.env) {
     env[name] = fieldRef === undefined ? SECRET[secretKeyRef.key]! : fields[fieldRef.fieldPath]!;
   }
@@ -37,7 +38,8 @@ function mountVolumes(): string {
     const { configMap, secret } = POD.volumes.find((volume: { name: string }) => volume.name === name);
     lines.push(`mkdir -p ${path}; mount -t tmpfs tmpfs ${path}`);
     for (const [file, text] of Object.entries<string>(configMap ? CONFIG_MAP.data : secret ? SECRET : {})) {
-      const mode = (secret?.defaultMode ?? 0o644).toString(8), group = POD.securityContext.fsGroup;
+      const mode = (secret?.defaultMode ?? 0o644).toString(8);
+      const group = POD.securityContext.fsGroup;
       lines.push(`printf %s ${quoted(text)} | install -m ${mode} -g ${group} /dev/stdin ${path}/${file}`);
     }
     if (readOnly) lines.push(`mount -o remount,bind,ro ${path}`);
@@ -58,7 +60,9 @@ function inContainer(args: readonly string[], env: Record<string, string>): stri
 
 /** @param network the addresses without their last number, such as `240.10.0.`. */
 async function createCluster(sandbox: Sandbox, network: string) {
-  const isIpv6 = network.includes(":"), prefix = isIpv6 ? "/64" : "/24", dnsIp = `${network}1`;
+  const isIpv6 = network.includes(":");
+  const prefix = isIpv6 ? "/64" : "/24";
+  const dnsIp = `${network}1`;
   const hosts = await BridgedHosts.create(sandbox, dnsIp + prefix);
   /** Sets the addresses of the Service's name. */
   const publish = (...ips: string[]) => {
@@ -78,7 +82,8 @@ async function createCluster(sandbox: Sandbox, network: string) {
 }
 
 async function startPod(hosts: BridgedHosts, name: string, ip: string, prefix: string) {
-  const host = await hosts.add(ip + prefix), env = environmentOf(name, ip);
+  const host = await hosts.add(ip + prefix);
+  const env = environmentOf(name, ip);
   const address = ip.includes(":") ? `[${ip}]` : ip;
   const agent = hosts.run(`${mountVolumes()}\necho "pid $$."\n${inContainer(CONTAINER.args, env)}`, host);
   ok(await agent.until("Log data will now stream in"), agent.stdout);
@@ -146,7 +151,8 @@ Deno.test({
     await using sandbox = await Sandbox.create(OURS!);
     const { start, publish } = await createCluster(sandbox, "2001:db8::");
     await publish("2001:db8::10");
-    const first = await start("serf-0", 10), second = await start("serf-1", 11);
+    const first = await start("serf-0", 10);
+    const second = await start("serf-1", 11);
     await first.comesToList(/^serf-1 +\[2001:db8::11\]:7946 +alive/m);
     await eventually("the second pod is ready", PATIENCE_MS, second.isReady, 500);
   },

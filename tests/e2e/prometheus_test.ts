@@ -5,8 +5,11 @@ import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { existing, OURS } from "../../lab/binaries.ts";
 import { RunningChild } from "../support/running_child.ts";
 
-const PROMETHEUS = existing("/usr/bin/prometheus"), PROMTOOL = existing("/usr/bin/promtool");
-const ALICE = "127.0.72.11", BOB = "127.0.72.12", SERVER = "127.0.72.13:9090";
+const PROMETHEUS = existing("/usr/bin/prometheus");
+const PROMTOOL = existing("/usr/bin/promtool");
+const ALICE = "127.0.72.11";
+const BOB = "127.0.72.12";
+const SERVER = "127.0.72.13:9090";
 const TOKEN = "for Prometheus";
 /** With these names as labels, Prometheus would read Alice's metrics as Bob's, under another job and name. */
 const BOBS_TAGS = ["the-role=web", `__address__=${ALICE}:7380`, "job=other", "node=alice", "instance=x"]

@@ -17,9 +17,9 @@ class Installer {
 
   constructor(readonly farm: WebFarm) {
     this.#server = Deno.serve({ hostname: farm.front, port: 8003, onListen() {} }, async (request) => {
-      const name = new URL(request.url).pathname.slice(1),
-        version = (await request.text()).trim(),
-        server = this.servers.get(name)!;
+      const name = new URL(request.url).pathname.slice(1);
+      const version = (await request.text()).trim();
+      const server = this.servers.get(name)!;
       this.versions.get(name)!.push(version);
       await this.prepare(name);
       await server.stop();
@@ -30,7 +30,9 @@ class Installer {
 
   /** Starts the agent of a host, and at the first time its service. */
   start(number: number): Promise<RunningAgent> {
-    const { farm } = this, name = `web${number}`, server = this.servers.get(name) ?? farm.serve(number);
+    const { farm } = this;
+    const name = `web${number}`;
+    const server = this.servers.get(name) ?? farm.serve(number);
     this.servers.set(name, server);
     this.versions.set(name, this.versions.get(name) ?? []);
     const command = `/usr/bin/curl -sS --data-binary @- ${farm.front}:8003/$SERF_SELF_NAME`;
@@ -56,8 +58,8 @@ Deno.test({
   fn: () =>
     withWebFarm("127.0.182", async (farm) => {
       await using installer = new Installer(farm);
-      const front = await farm.agent(1),
-        agents = await Promise.all([2, 3, 4, 5, 6].map((number) => installer.start(number)));
+      const front = await farm.agent(1);
+      const agents = await Promise.all([2, 3, 4, 5, 6].map((number) => installer.start(number)));
       const versions = () => [...installer.versions.values()].map((each) => each.join(" "));
       // On a busy machine, no fixed time is enough for HAProxy. It lets go of a host only if the roll-out has drained it.
       installer.prepare = async (name) => {
@@ -91,8 +93,8 @@ Deno.test({
           PATIENCE_MS,
           async () => /web6/.test(await commandAt(OURS!, front, "members", "-status=failed")),
         );
-        const last = await rollout(front, "-retain", "-batch=50%", "-format=json", "deploy", "v2"),
-          { targets, down, isRetained } = JSON.parse(last.stdout);
+        const last = await rollout(front, "-retain", "-batch=50%", "-format=json", "deploy", "v2");
+        const { targets, down, isRetained } = JSON.parse(last.stdout);
         deepEqual([last.code, targets, down, isRetained], [
           2,
           ["web2", "web3", "web4", "web5"],
@@ -127,7 +129,8 @@ testOurs(
   (ours) =>
     withWebFarm("127.0.183", async (farm) => {
       await using installer = new Installer(farm);
-      const front = await farm.agent(1), hosts = [await installer.start(2), await installer.start(3)];
+      const front = await farm.agent(1);
+      const hosts = [await installer.start(2), await installer.start(3)];
       await eventually(
         "both pass",
         PATIENCE_MS,

@@ -26,7 +26,8 @@ test(
   "e2e: three copies on one host are restarted one by one, beside a cache that stays",
   "127.0.176",
   async (farm) => {
-    const front = await farm.agent(1), copies = [5001, 5002, 5003].map((port) => farm.serve(2, port));
+    const front = await farm.agent(1);
+    const copies = [5001, 5002, 5003].map((port) => farm.serve(2, port));
     const cache = { tags: { cache: "6379" }, command: "true", timeout: "1m" };
     const host = await farm.agent(2, { checks: [...copies.map((copy) => copy.check()), cache] });
     await farm.startHaproxy();
@@ -78,7 +79,8 @@ test("e2e: a canary gets its share of the requests, and a reload changes it", "1
 });
 
 test("e2e: with dns_fallback, health pages that all fail cost no request", "127.0.178", async (farm) => {
-  const servers = [1, 2, 3].map((number) => farm.serve(number)), agents: RunningAgent[] = [];
+  const servers = [1, 2, 3].map((number) => farm.serve(number));
+  const agents: RunningAgent[] = [];
   for (const [i, server] of servers.entries()) {
     agents.push(await farm.agent(i + 1, { checks: [server.check()], dns_fallback: true }));
   }

@@ -16,8 +16,10 @@ import { CAN_MOUNT } from "../support/namespaces.ts";
 import { RunningChild } from "../support/running_child.ts";
 import { untilWaitsForDisk } from "../support/threads.ts";
 
-const KEY = btoa("k".repeat(32)), NEW_KEY = btoa("n".repeat(32));
-const HOST = "127.0.93.1", WITNESS = "127.0.93.2";
+const KEY = btoa("k".repeat(32));
+const NEW_KEY = btoa("n".repeat(32));
+const HOST = "127.0.93.1";
+const WITNESS = "127.0.93.2";
 
 function testOnDisk(name: string, run: (disk: FreezableDisk) => Promise<void>): void {
   Deno.test({

@@ -197,7 +197,8 @@ testOurs(
       ], "/");
       await terminal.until("EventMemberJoin: x 127.0.71.31");
       await runCommand(ours, ["leave", "-rpc-addr=127.0.71.31:7373"]);
-      const code = await terminal.ended(), text = terminal.stdout;
+      const code = await terminal.ended();
+      const text = terminal.stdout;
       equal(code, 0, text);
       match(text, /Serf agent running!/);
       equal(/permission|allow\?|\[y\/n/i.test(text), false, text);

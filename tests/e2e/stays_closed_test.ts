@@ -3,7 +3,8 @@ import { commandAt, eventually, PATIENCE_MS, runCommand, withAgents } from "../.
 import { testOurs } from "../../lab/binaries.ts";
 import { equal, match } from "../support/assert.ts";
 
-const ONE = "127.0.86.1", TWO = "127.0.86.2";
+const ONE = "127.0.86.1";
+const TWO = "127.0.86.2";
 const KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 
 async function withDirectory(use: (directory: string) => Promise<void>): Promise<void> {

@@ -22,7 +22,8 @@ testFaults(
   "faults: accidents",
   29,
   async (cluster, step) => {
-    const { lab } = cluster, doctor = new Doctor(cluster);
+    const { lab } = cluster;
+    const doctor = new Doctor(cluster);
     await cluster.start(MEMBERS);
     await startOthers(cluster);
     const beginMs = performance.now();

@@ -33,7 +33,8 @@ const FILTERED = "o03";
  * A gateway rejects the packets from three members to one member. That member keeps three connections to our other
  * five agents, so at least one connection leads to the three members.
  */
-const CUT_OFF = "o04", REJECTED = ["o01", "o02", "o05"];
+const CUT_OFF = "o04";
+const REJECTED = ["o01", "o02", "o05"];
 const RESTARTED = "o05";
 const KILLED = "o06";
 /** For each of these members, the network and the process fail together. */

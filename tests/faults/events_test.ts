@@ -18,7 +18,8 @@ async function sendAtOnce(cluster: FaultCluster, sender: string, names: readonly
 
 /** Waits until all running agents have each event once. @returns each agent's events, in the order of their arrival. */
 async function arrivals(cluster: FaultCluster, names: readonly string[]): Promise<string[][]> {
-  const wanted = new Set(names), agents = [...cluster.agents.values()];
+  const wanted = new Set(names);
+  const agents = [...cluster.agents.values()];
   const lists = () => agents.map(({ received }) => [...received.keys()].filter((name) => wanted.has(name)));
   await eventually(
     "all events at all",
@@ -67,7 +68,9 @@ async function newestWins(cluster: FaultCluster): Promise<void> {
 }
 
 async function partition(cluster: FaultCluster): Promise<void> {
-  const left = MEMBERS.slice(0, 4), many = series("left", 700), few = series("right", 5);
+  const left = MEMBERS.slice(0, 4);
+  const many = series("left", 700);
+  const few = series("right", 5);
   cluster.lab.setAll({ lossRatio: 1 }, (from, to) => from <= left.length !== to <= left.length);
   await sendAtOnce(cluster, "o01", many);
   await sendAtOnce(cluster, VICTIM, few);
@@ -118,7 +121,9 @@ testFaults(
     await step("an event that was sent during a cut does not follow a newer one", () => newestWins(cluster));
 
     await step("100 events at once, 2000 at once, and 200 a second", async () => {
-      const few = series("few", 100), many = series("many", 2_000), steady = series("steady", 600);
+      const few = series("few", 100);
+      const many = series("many", 2_000);
+      const steady = series("steady", 600);
       await sendAtOnce(cluster, "o01", few);
       await arriveInOrder(cluster, few);
       await sendAtOnce(cluster, "o02", many);
@@ -155,7 +160,8 @@ testFaults(
     });
 
     await step("a sender is killed, and another is stopped, as soon as they have answered", async () => {
-      const killed = series("killed", 8), stopped = series("stopped", 500);
+      const killed = series("killed", 8);
+      const stopped = series("stopped", 500);
       for (const name of killed) await cluster.agent("o06").event(name);
       await cluster.kill("o06");
       await sendAtOnce(cluster, "o05", stopped);

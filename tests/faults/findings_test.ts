@@ -20,13 +20,15 @@ testFaults(
   "faults: findings that name the cause",
   23,
   async (cluster, step) => {
-    const { lab } = cluster, doctor = new Doctor(cluster);
+    const { lab } = cluster;
+    const doctor = new Doctor(cluster);
     const isAt = (name: string) => (from: number, to: number) =>
       from === cluster.hostOf(name) || to === cluster.hostOf(name);
     await cluster.start(MEMBERS);
 
     await step("a host without a route to the others", async () => {
-      const host = cluster.hostOf("o03"), network = lab.addressOf(0).replace(/\.\d+$/, ".0/24");
+      const host = cluster.hostOf("o03");
+      const network = lab.addressOf(0).replace(/\.\d+$/, ".0/24");
       const route = (await lab.run(host, `ip route show ${network}`)).trim();
       // The route to host 0 stays, because the test asks from there.
       const device = /dev (\S+)/.exec(route)![1]!;
@@ -62,7 +64,8 @@ testFaults(
       await cluster.agent("o05").leave();
       await cluster.start(["o05"]);
       await cluster.kill("o03");
-      const script = `${cluster.directory}/go.sh`, address = `${lab.addressOf(cluster.hostOf(SPARE))}:7946`;
+      const script = `${cluster.directory}/go.sh`;
+      const address = `${lab.addressOf(cluster.hostOf(SPARE))}:7946`;
       await Deno.writeTextFile(script, "echo no database >&2; exit 3");
       await cluster.start([SPARE], {
         args: ["-node=o03", "-profile=local", `-event-handler=user:go=sh ${script}`],

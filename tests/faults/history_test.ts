@@ -4,13 +4,15 @@ import { Doctor } from "../support/doctor.ts";
 import { type FaultCluster, type Step, testFaults } from "../../lab/faults/fault_cluster.ts";
 import type { ClusterHistory } from "../../lib/health/history/schema.ts";
 
-const LEFT = ["o01", "o03", "o05"], RIGHT = ["o02", "o04", "o06"];
+const LEFT = ["o01", "o03", "o05"];
+const RIGHT = ["o02", "o04", "o06"];
 const MEMBERS = [...LEFT, ...RIGHT].sort();
 
 testFaults("faults: history", 31, runSteps, true, MEMBERS);
 
 async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
-  const { lab } = cluster, doctor = new Doctor(cluster);
+  const { lab } = cluster;
+  const doctor = new Doctor(cluster);
   const seeds = ["o01", "o02"].map((name) => lab.addressOf(cluster.hostOf(name)));
   await cluster.start(MEMBERS, {
     config: { retry_join: seeds, retry_interval: "1s", reconnect_interval: "2s" },

@@ -9,7 +9,8 @@ testFaults(
   29,
   async (cluster) => {
     await cluster.start();
-    const host = cluster.hostOf("o02"), ends = ["o05", "o06"].map((name) => cluster.hostOf(name));
+    const host = cluster.hostOf("o02");
+    const ends = ["o05", "o06"].map((name) => cluster.hostOf(name));
     cluster.lab.setAll({ lossRatio: 0.08 }, (from, to) => from === host || to === host);
     cluster.lab.setAll({ lossRatio: 0.3 }, (from, to) => ends.includes(from) && ends.includes(to));
     await new Doctor(cluster).comesToFind("o04", ["packet-loss o02", "packet-loss o05,o06"]);

@@ -11,7 +11,8 @@ const BEHIND = "o03";
 testFaults("faults: forwarders and tunnels", 11, runSteps, CAN_FILTER, MEMBERS);
 
 async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
-  const { lab } = cluster, host = cluster.hostOf(BEHIND);
+  const { lab } = cluster;
+  const host = cluster.hostOf(BEHIND);
   await using _priority = await makeUrgent(Deno.pid, Priority.highest);
   await cluster.start();
   await cluster.agree();
@@ -24,8 +25,8 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
         async () => await countOpened(lab, cluster.hostOf(name)) >= 3,
       );
     }
-    const failures = await cluster.watch(),
-      suspicions = await cluster.watch(/^.*Suspect (\S+) has failed.*$/gm);
+    const failures = await cluster.watch();
+    const suspicions = await cluster.watch(/^.*Suspect (\S+) has failed.*$/gm);
     {
       await using firewall = await Firewall.closePort(lab, host);
       ok(await firewall.resetStreams(MEMBERS.map((name) => cluster.hostOf(name))) > 0);

@@ -14,7 +14,8 @@ const RIGHT = others(LEFT);
 /** This member receives all packets, but the packets that it sends are lost. */
 const MUTE = "o07";
 /** The packets from one member to four others are lost. The packets in the other direction arrive. */
-const BLOCKED = "o03", OUT_OF_REACH = ["o04", "o05", "h03", "h04"];
+const BLOCKED = "o03";
+const OUT_OF_REACH = ["o04", "o05", "h03", "h04"];
 
 testFaults("faults: only unreachable members are declared failed", 2, async (cluster, step) => {
   const { lab } = cluster;

@@ -14,7 +14,8 @@ testFaults(
   "faults: pairs",
   31,
   async (cluster, step) => {
-    const { lab } = cluster, doctor = new Doctor(cluster);
+    const { lab } = cluster;
+    const doctor = new Doctor(cluster);
     const drop = (name: string, matches: Record<string, string>) =>
       Firewall.drop(lab, cluster.hostOf(name), matches);
     await cluster.start(MEMBERS);

@@ -168,7 +168,8 @@ Deno.test("runBatch() finds an invalid state, and reports the command that repea
 
 Deno.test("Mutator creates different inputs of all sizes up to its limit", () => {
   const mutator = new Mutator(new SeededRandom(1), [Uint8Array.of(1, 2, 3)], 0);
-  const seed = Uint8Array.of(0x93, 1, 0xa1, 0x61, 0xc0), other = new Uint8Array(60_000).fill(7);
+  const seed = Uint8Array.of(0x93, 1, 0xa1, 0x61, 0xc0);
+  const other = new Uint8Array(60_000).fill(7);
   const seen = new Set<string>();
   const lengths: number[] = [];
   for (let i = 0; i < 5000; i++) {

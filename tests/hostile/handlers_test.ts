@@ -164,7 +164,8 @@ testOurs("handlers: scripts run even if the agent's directory is deleted or inac
     const args = ["-log-level=debug", "-event-handler=user=echo in $(pwd)", "-tags-file=tags"];
     const agent = async (name: string, host: string) =>
       await start({ binary, name, host: `${NET}.${host}`, args, env: { PATH } });
-    const deleted = await agent("deleted", "47"), closed = await agent("closed", "48");
+    const deleted = await agent("deleted", "47");
+    const closed = await agent("closed", "48");
     await Deno.remove(deleted.directory, { recursive: true });
     await Deno.chmod(closed.directory, 0);
     for (const each of [deleted, closed]) {

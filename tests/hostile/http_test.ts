@@ -24,7 +24,8 @@ function testAttack(name: string, net: string, attack: (agent: RunningAgent) => 
   testOurs(`e2e: HTTP: ${name}`, (ours) =>
     withAgents(async (start) => {
       await allowOpenFiles(Deno.pid, 15_000);
-      const host = `${net}1`, shared = { binary: ours, args: ["-profile=local"] };
+      const host = `${net}1`;
+      const shared = { binary: ours, args: ["-profile=local"] };
       const target = await start({
         ...shared,
         name: "target",
@@ -67,7 +68,8 @@ async function isServed(host: string): Promise<void> {
 
 /** Opens connections, sends `beginning` on each, and reads nothing. */
 async function gather(agent: RunningAgent, count: number, beginning: string): Promise<Deno.Conn[]> {
-  const { host } = agent.spec, before = await openFiles(agent.pid);
+  const { host } = agent.spec;
+  const before = await openFiles(agent.pid);
   const crowd: Deno.Conn[] = [];
   while (crowd.length < count) {
     const conn = await Deno.connect({ hostname: host, port: PORT });
@@ -109,10 +111,12 @@ testAttack("1000 event streams that read nothing", "127.0.72.4", async (agent) =
 });
 
 testAttack("a hundred clients that request 4000 members again and again", "127.0.72.5", async (agent) => {
-  const { host } = agent.spec, responder = await startResponder();
+  const { host } = agent.spec;
+  const responder = await startResponder();
   await injectMembers(host, 4_000, responder.port);
   using client = clientWithoutPool();
-  let isOver = false, answers = 0;
+  let isOver = false;
+  let answers = 0;
   const clients = Array.from({ length: 100 }, async () => {
     while (!isOver) {
       const startMs = performance.now();

@@ -53,7 +53,8 @@ function testAttack(
       await allowOpenFiles(Deno.pid, 15_000);
       const agent = await start({ binary: ours, name: "target", host });
       await isWell(ours, agent);
-      const memory = await anonymousKib(agent.pid), files = await openFiles(agent.pid);
+      const memory = await anonymousKib(agent.pid);
+      const files = await openFiles(agent.pid);
       await attack(agent, ours);
       await isWell(ours, agent);
       await eventually("all descriptors are given back", STREAM_LIMIT_MS, async () =>

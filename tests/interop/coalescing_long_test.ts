@@ -34,7 +34,8 @@ async function sendBurst(
   const survivors = sent.filter(({ survives }) => survives).map(({ name, payload }) => `${name} ${payload}`);
   const tooMuch: string[] = [];
   for (const [name, tap] of taps) {
-    let streamed: string[] = [], handled: string[] = [];
+    let streamed: string[] = [];
+    let handled: string[] = [];
     await eventually(`${name} receives ${survivors}`, SPREAD_MS, async () => {
       const isOfThisRound = (line: string) => line.includes(` ${round}-`);
       streamed = tap.received.map((record) => `${record.name} ${record.payload}`).filter(isOfThisRound);

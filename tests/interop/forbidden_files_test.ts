@@ -15,7 +15,8 @@ const LESS = [
 ];
 const KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 const NEW_KEY = "AAECAwQFBgcICQoLDA0ODw==";
-const TAGS = '{"role":"web"}', KEYS = JSON.stringify([KEY]);
+const TAGS = '{"role":"web"}';
+const KEYS = JSON.stringify([KEY]);
 
 const CAN_DROP = OURS !== undefined && THEIRS !== undefined && canDrop();
 

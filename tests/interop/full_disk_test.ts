@@ -147,8 +147,8 @@ testDisk("full disk: changes of tags and keys fail, and their files stay unchang
   const before = [await ours.disk.read("tags"), await ours.disk.read("keys")];
   await ours.disk.fill();
   const { directory } = ours.disk;
-  const setsTags = () => ours.by("tags", "-set", "new=1"),
-    installs = () => ours.by("keys", `-install=${NEW_KEY}`);
+  const setsTags = () => ours.by("tags", "-set", "new=1");
+  const installs = () => ours.by("keys", `-install=${NEW_KEY}`);
   deepEqual(await setsTags(), {
     code: 1,
     stdout:

@@ -72,7 +72,8 @@ testBoth(
             ],
             env: { PATH },
           });
-        const web1 = await join("web1", 1, "web"), web2 = await join("web2", 2, "web");
+        const web1 = await join("web1", 1, "web");
+        const web2 = await join("web2", 2, "web");
         await join("db", 3, "db");
         const line = (number: number) => `server web${number} ${host(number)}:80\n`;
         const backends = (text: string) =>

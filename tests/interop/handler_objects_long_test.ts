@@ -18,7 +18,8 @@ async function linesOf(file: string): Promise<string[]> {
 
 testOurs("handlers: with `once`, one member handles each join, each event and each failure", async (ours) => {
   const directory = await Deno.makeTempDir();
-  const config = `${directory}/c.json`, log = `${directory}/log`;
+  const config = `${directory}/c.json`;
+  const log = `${directory}/log`;
   const record = (line: string) => `while read -r name rest; do echo "${line}" >> ${log}; done`;
   await configure(
     config,
@@ -68,7 +69,8 @@ testOurs("handlers: with `once`, one member handles each join, each event and ea
 
 testOurs("handlers: a timeout that a reload has set ends all processes of a handler", async (ours) => {
   const directory = await Deno.makeTempDir();
-  const config = `${directory}/c.json`, log = `${directory}/log`;
+  const config = `${directory}/c.json`;
+  const log = `${directory}/log`;
   // While the background process runs, it creates its file again if the test removes the file.
   const command = `echo $$ >> ${log}; (while touch ${directory}/$$; do sleep 0.1; done) & sleep 30; true`;
   await configure(config, { command, events: ["user"], parallel: 2 });

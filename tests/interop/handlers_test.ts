@@ -248,7 +248,8 @@ testBoth(
     const info = new Map<string, string>();
     for (const [index, binary] of [theirs, ours].entries()) {
       const directory = await Deno.makeTempDir();
-      const config = `${directory}/c.json`, log = `${directory}/log`;
+      const config = `${directory}/c.json`;
+      const log = `${directory}/log`;
       const configure = (...handlers: string[]) =>
         Deno.writeTextFile(config, JSON.stringify({ event_handlers: handlers, log_level: "debug" }));
       await configure(`user=echo one >> ${log}`, "query:load=uptime");

@@ -126,7 +126,8 @@ testBoth(
       const config = await Deno.makeTempFile({ suffix: ".json" });
       await Deno.writeTextFile(config, '{"rpc_auth": "secret"}');
       for (const [index, binary] of [ours, theirs].entries()) {
-        const host = `127.0.62.${index + 1}`, args = [`-config-file=${config}`];
+        const host = `127.0.62.${index + 1}`;
+        const args = [`-config-file=${config}`];
         const agent = await start(specOf(binary, "agent", host, args));
         const client = await Client.connect({ address: agent.rpc, authKey: "secret" });
         const member = await Member.start({ name: "program", bind: `${host}:0`, join: [host] });

@@ -45,7 +45,8 @@ testBoth("metrics: both agents print the same names at SIGUSR1, in the same form
     // Nothing marks the end of the output, so it counts as complete when it has not grown for a second.
     let before = "";
     await eventually("both have printed their metrics", PATIENCE_MS, () => {
-      const outputs = agents.map(({ stderr }) => stderr), hasGrown = outputs.join() !== before;
+      const outputs = agents.map(({ stderr }) => stderr);
+      const hasGrown = outputs.join() !== before;
       before = outputs.join();
       return !hasGrown && !outputs.includes("");
     }, 1_000);

@@ -170,7 +170,8 @@ class Watched {
 
 testBoth("metrics: both agents send the same names to statsd and statsite", async (ours, theirs) => {
   const directory = await Deno.makeTempDir({ prefix: "serf-metrics-" });
-  const fromTheirs = new MetricListener(), fromOurs = new MetricListener();
+  const fromTheirs = new MetricListener();
+  const fromOurs = new MetricListener();
   try {
     await withAgents(async (start) => {
       const watched = new Watched(theirs, directory, start);

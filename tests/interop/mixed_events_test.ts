@@ -82,7 +82,8 @@ testMixed(
   { network: "127.0.53" },
   async (cluster, directory) => {
     const argsOf = (name: string) => [writesEventsTo(`${directory}/${name}`)];
-    const old = ["h1", "h2", "o1", "o2"], late = ["h3", "o3"];
+    const old = ["h1", "h2", "o1", "o2"];
+    const late = ["h3", "o3"];
     await cluster.form(old, argsOf);
     await send(cluster, "o1", "past-of-ours", old, directory);
     await send(cluster, "h1", "past-of-theirs", old, directory);

@@ -6,7 +6,8 @@ import { RunningChild } from "../support/running_child.ts";
 
 /** Waits for the end of a monitor. @returns its log lines and events, sorted, because HashiCorp's order is random. */
 async function resultOf(monitor: RunningChild): Promise<string> {
-  const code = await monitor.ended(), { stdout, stderr } = monitor;
+  const code = await monitor.ended();
+  const { stdout, stderr } = monitor;
   const events = Array.from(stdout.matchAll(/^Event Info:\n((?:\t.*\n)*)/gm), (match) => {
     return "Event Info:\n" + match[1]!.split("\n").sort().join("\n");
   });
@@ -43,7 +44,8 @@ testBoth(
         [ours, theirs].map((program) =>
           new RunningChild(program, ["monitor", `-rpc-addr=${agent.rpc}`, `-log-level=${level}`], "/")
         );
-      const interrupted = watch("info"), ended = watch("WARN");
+      const interrupted = watch("info");
+      const ended = watch("WARN");
       await allShow([...interrupted, ...ended], "[WARN] agent: error joining");
       await makeEvents(theirs, agent, other);
       // The last event has a log line and two fields, which HashiCorp's monitor prints in random order.

@@ -18,7 +18,8 @@ async function staysApart(ours: string, strangers: string, block: number): Promi
   const logs = (agent: RunningAgent, text: string) =>
     eventually(`${agent.name} logs "${text}"`, PATIENCE_MS, () => agent.output.includes(text));
   const directory = await Deno.makeTempDir({ prefix: "serf-strangers-" });
-  const config = `${directory}/config.json`, snapshot = `${directory}/snapshot`;
+  const config = `${directory}/config.json`;
+  const snapshot = `${directory}/snapshot`;
   await Deno.writeTextFile(config, '{"reconnect_interval": "500ms", "retry_interval": "1s"}');
   await withPeers(async (start) => {
     const [crashes, leaves] = await Promise.all([

@@ -55,7 +55,8 @@ async function testRequests(a, b) {
   b.answer("slow", () => sleep(300, `${++runs}`));
   // The agent handles the calls of a client in their order.
   await b.members();
-  const long = "x".repeat(59_999), answer = await a.request("b", "echo", long, PATIENT);
+  const long = "x".repeat(59_999);
+  const answer = await a.request("b", "echo", long, PATIENT);
   deepEqual([answer.from, answer.text], ["b", `a${long}`]);
   equal(await new Response(answer.payload).text(), answer.text);
   await failsWith(a.request("nobody", "echo"), "SERF_UNKNOWN_MEMBER");
@@ -94,7 +95,8 @@ async function testDecline(a, b) {
 }
 
 async function testMessages(a, b) {
-  const events = await follow(b), text = "x".repeat(9_000);
+  const events = await follow(b);
+  const text = "x".repeat(9_000);
   await a.emit("long", text);
   await until(() => events.some(({ type }) => type === "user"));
   deepEqual(events.filter(({ type }) => type === "user").map((it) => [it.from, it.text]), [["a", text]]);
@@ -104,9 +106,9 @@ async function testMessages(a, b) {
 
 async function testSignals(a) {
   const leaver = isMember && await open("leaver", 7, { join: [] });
-  const controller = new AbortController(),
-    options = { signal: controller.signal },
-    reason = new Error("enough");
+  const controller = new AbortController();
+  const options = { signal: controller.signal };
+  const reason = new Error("enough");
   const waiting = [
     all(a.events(options)),
     all(a.query("never", "", options)),
@@ -134,7 +136,8 @@ async function testStats(a) {
 
 /** Another process ends as soon as it can. As a client, it uses the agent of `a`, so only `b` shows that it was sent. */
 async function testLastMessage(_a, b) {
-  const events = await follow(b), deno = "Deno" in globalThis ? ["run", "--allow-all"] : [];
+  const events = await follow(b);
+  const deno = "Deno" in globalThis ? ["run", "--allow-all"] : [];
   await promisify(execFile)(process.execPath, [
     ...deno,
     fileURLToPath(import.meta.url),
@@ -173,7 +176,8 @@ async function testDispose(a, b) {
 }
 
 if (agentPid === "last") await sendLastMessage();
-const a = await open("a", 1, { messageBytesMax: 9216 }), b = await open("b", 2);
+const a = await open("a", 1, { messageBytesMax: 9216 });
+const b = await open("b", 2);
 for (const each of [a, b]) {
   each.answer("echo", ({ from, text }) => `${from}${text}`);
   await until(async () => (await each.stats()).members.alive === 2);

@@ -33,7 +33,8 @@ export const refused = (payload: Uint8Array) => new Response(payload);
 
 function startAgents(folder: string, network: string): RunningChild[] {
   return AGENTS.map((options, index) => {
-    const bind = `${network}.${index + 1}`, path = `${folder}/${bind}.json`;
+    const bind = `${network}.${index + 1}`;
+    const path = `${folder}/${bind}.json`;
     const join = index === 0 ? {} : { retry_join: [`${network}.1`], retry_interval: "1s" };
     Deno.writeTextFileSync(path, JSON.stringify({ ...options, ...join, bind, rpc_addr: `${bind}:7373` }));
     return new RunningChild(Deno.execPath(), [
@@ -63,7 +64,8 @@ async function runProgram(
   try {
     for (const agent of agents) ok(await agent.until("Log data will now stream in", LIMIT_MS), agent.stderr);
     const args = [...runtime.slice(1), "library_api.js", kind, network, `${agents[0]!.pid}`, part];
-    const program = new RunningChild(runtime[0]!, args, folder), code = await program.ended(LIMIT_MS);
+    const program = new RunningChild(runtime[0]!, args, folder);
+    const code = await program.ended(LIMIT_MS);
     deepEqual([code, program.stderr], [0, ""], `${kind}, ${runtime[0]}:\n${program.stdout}${program.stderr}`);
   } finally {
     await Promise.all(agents.map((agent) => agent.kill()));

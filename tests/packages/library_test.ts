@@ -93,7 +93,8 @@ async function testCacheAndProxy(project: Project): Promise<void> {
 async function testCache(hosts: readonly string[]): Promise<void> {
   const askAll = () => Promise.all(hosts.map((host) => ask(host)));
   const cached = await eventually("all answer from their caches", PATIENCE_MS, async () => {
-    const texts = await askAll(), again = await askAll();
+    const texts = await askAll();
+    const again = await askAll();
     return texts.every((text, index) => text !== undefined && text === again[index]) && texts;
   });
   equal(await ask(hosts[1]!, "DELETE"), "cleared");

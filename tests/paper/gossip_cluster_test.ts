@@ -28,7 +28,8 @@ function burst(eagerGossip: boolean): GossipOutcome {
 }
 
 Deno.test("Gossip: early rounds are much faster than ticks, and send no more packets and bytes", () => {
-  const eager = oneByOne(true, 0), ticked = oneByOne(false, 0);
+  const eager = oneByOne(true, 0);
+  const ticked = oneByOne(false, 0);
   equal(eager.pairs, 60 * 29);
   ok(within(ticked, 0.5) > 100, `${within(ticked, 0.5)} ms`);
   ok(within(eager, 0.5) < 5, `${within(eager, 0.5)} ms`);
@@ -40,7 +41,8 @@ Deno.test("Gossip: early rounds are much faster than ticks, and send no more pac
 });
 
 Deno.test("Gossip: when half of all packets are lost, early rounds miss about as many deliveries as ticks", () => {
-  const eager = oneByOne(true, 0.5), ticked = oneByOne(false, 0.5);
+  const eager = oneByOne(true, 0.5);
+  const ticked = oneByOne(false, 0.5);
   const missed = ({ pairs, timesMs }: GossipOutcome) => (pairs - timesMs.length) / pairs;
   ok(missed(ticked) > 0.005, `${missed(ticked)}`);
   // In both cases, all packets with the first copies of a message can be lost.
@@ -61,7 +63,8 @@ Deno.test("Gossip: messages that start while nine of ten packets are lost for 15
 });
 
 Deno.test("Gossip: a burst of a hundred messages needs about as many packets with early rounds as with ticks", () => {
-  const eager = burst(true), ticked = burst(false);
+  const eager = burst(true);
+  const ticked = burst(false);
   ok(eager.packetsPerNode < ticked.packetsPerNode * 1.05, `${eager.packetsPerNode}`);
   ok(eager.bytesPerNode < ticked.bytesPerNode * 1.05, `${eager.bytesPerNode}`);
   ok(within(eager, 0.99) < within(ticked, 0.99), `${within(eager, 0.99)} ms`);
@@ -76,7 +79,8 @@ Deno.test("Gossip: at a steady rate, early rounds send as many messages as ticks
     }
     return cluster.settle();
   };
-  const eager = run(true), ticked = run(false);
+  const eager = run(true);
+  const ticked = run(false);
   // A node that misses a message does not pass it on.
   ok(Math.abs(eager.messagesPerNode / ticked.messagesPerNode - 1) < 0.005, `${eager.messagesPerNode}`);
   // Messages that leave at once share fewer packets, and each packet has a header.

@@ -8,7 +8,8 @@ import { CONFIGURATIONS, runInterval } from "../../lab/paper/interval.ts";
 import { loadAtRest } from "../../lab/paper/swim.ts";
 
 Deno.test("SWIM section 5: the load of a member is the same among 16 and 4 096 members, within 2 %", () => {
-  const few = loadAtRest(1, 16, 5).packets, many = loadAtRest(1, 4_096, 5).packets;
+  const few = loadAtRest(1, 16, 5).packets;
+  const many = loadAtRest(1, 4_096, 5).packets;
   ok(Math.abs(many / few - 1) <= 0.02, `${many} datagrams against ${few}`);
 });
 
@@ -31,7 +32,8 @@ Deno.test("Lifeguard section V: 16 of 64 members block repeatedly: at most 2 % o
       durationMs: 120_000,
       options: { suspicionMult: 5, compression: false, ...CONFIGURATIONS[name]! },
     });
-  const swim = run("SWIM"), lifeguard = run("Lifeguard");
+  const swim = run("SWIM");
+  const lifeguard = run("Lifeguard");
   const seen = JSON.stringify({ swim, lifeguard });
   ok(swim.falsePositives > 1_000 && swim.atHealthy > 1_000, seen);
   ok(lifeguard.falsePositives <= 0.02 * swim.falsePositives, seen);

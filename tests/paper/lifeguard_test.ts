@@ -26,7 +26,8 @@ function outcomes(members: number, slow: number): Record<string, IntervalOutcome
 Deno.test("Lifeguard section V: when 8 of 32 members block, Lifeguard prevents 98 % of the false positives", () => {
   const rows = outcomes(32, 8);
   const seen = JSON.stringify(rows);
-  const swim = rows["SWIM"]!, lifeguard = rows["Lifeguard"]!;
+  const swim = rows["SWIM"]!;
+  const lifeguard = rows["Lifeguard"]!;
   ok(swim.falsePositives > 1_000 && swim.atHealthy > 100, `there is something to prevent: ${seen}`);
   for (const count of ["falsePositives", "atHealthy"] as const) {
     const [probe, suspicion, buddy] = ["LHA-Probe", "LHA-Suspicion", "Buddy System"].map((name) =>

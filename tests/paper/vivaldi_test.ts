@@ -37,7 +37,8 @@ for (const { name, network, limit, theirs } of TRIALS) {
 }
 
 Deno.test("GoRandom returns the numbers of Go's generator", () => {
-  const integers = new GoRandom(), floats = new GoRandom();
+  const integers = new GoRandom();
+  const floats = new GoRandom();
   equal(
     Array.from({ length: 12 }, () => integers.below(25)).join(" "),
     "6 12 22 9 6 18 0 15 6 0 19 11",

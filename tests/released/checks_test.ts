@@ -11,7 +11,8 @@ testReleased(
   "version 1.1.0 opens the files of a drained agent, and leaves the drain as it is",
   ({ ours, theirs }) =>
     withAgents(async (start) => {
-      const directory = await Deno.makeTempDir(), config = `-config-file=${directory}/a.json`;
+      const directory = await Deno.makeTempDir();
+      const config = `-config-file=${directory}/a.json`;
       const checks = [{ tags: { web: "80" }, command: "false" }];
       await Deno.writeTextFile(`${directory}/a.json`, JSON.stringify({ checks }));
       const files = [`-snapshot=${directory}/snapshot`, `-history=${directory}/history`];

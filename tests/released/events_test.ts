@@ -17,7 +17,9 @@ async function checkEvents(
   args: readonly string[],
   start: (spec: AgentSpec) => Promise<RunningAgent>,
 ): Promise<void> {
-  const agents: RunningAgent[] = [], taps: EventTap[] = [], sent: string[] = [];
+  const agents: RunningAgent[] = [];
+  const taps: EventTap[] = [];
+  const sent: string[] = [];
   /** A join is a push/pull. It brings copies of the events without their numbers, and what gossip has missed. */
   const exchange = () =>
     Promise.all(agents.map((agent) => {

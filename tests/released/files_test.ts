@@ -79,7 +79,8 @@ testReleased("every configuration key accepts what it accepted", async ({ ours, 
       return `${JSON.stringify(key)}: ${JSON.stringify(nested.has(key) ? inner : value)}`;
     };
     await Deno.writeTextFile(file, `{\n${keys.map(entry).join(",\n")}\n}\n`, { mode: 0o600 });
-    const before = await refused(theirs), after = await refused(ours);
+    const before = await refused(theirs);
+    const after = await refused(ours);
     broken.push(
       ...[...after].filter((key) => !before.has(key)).map((key) => `${key}: ${JSON.stringify(value)}`),
     );

@@ -34,7 +34,8 @@ for (const commit of [UNMARKED_COMMIT, RELEASED_COMMIT]) {
           }
           ok(!/\[(?:WARN|ERR)\].*history/i.test(agent.output), agent.output);
           if (index === 2) break;
-          const name = `crashes${index}`, host = `127.0.50.${32 + index}`;
+          const name = `crashes${index}`;
+          const host = `127.0.50.${32 + index}`;
           await (await start({ binary: theirs, name, host, args: ["-profile=local", "-join=127.0.50.31"] }))
             .kill();
           const { reason, ...failure } = await eventually(`${name} has failed`, PATIENCE_MS, async () => {

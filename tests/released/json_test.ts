@@ -85,7 +85,8 @@ testReleased(
           return JSON.parse(text);
         };
       };
-      const before = await begin(theirs, "127.0.50.11"), after = await begin(ours, "127.0.50.12");
+      const before = await begin(theirs, "127.0.50.11");
+      const after = await begin(ours, "127.0.50.12");
       const document = await before("/v1/openapi.json");
       // The parameter `service` can stand in for `port`.
       document.paths["/v1/targets"].get.parameters[0].required = false;

@@ -46,7 +46,8 @@ Deno.test("released: a removed or changed export is found, and an addition is al
 });
 
 testReleased("the library has the same exports, properties, parameters and results", async () => {
-  const before = await librarySurface(releasedSources()), after = new Set(await librarySurface(ROOT));
+  const before = await librarySurface(releasedSources());
+  const after = new Set(await librarySurface(ROOT));
   ok(before.includes("mod.Member.emit(0): string"), before.join("\n"));
   deepEqual(before.filter((fact) => !after.has(fact)), []);
 });

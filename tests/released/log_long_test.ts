@@ -64,7 +64,8 @@ testReleased("the log has the same lines", async ({ ours, theirs, differences })
     });
     return lines;
   };
-  const before = await scenario(theirs, "127.0.51"), after = await scenario(ours, "127.0.52");
+  const before = await scenario(theirs, "127.0.51");
+  const after = await scenario(ours, "127.0.52");
   // Whether a push/pull falls into the time in which b is dead but not yet failed is a matter of chance.
   const lost = [...before].filter((line) =>
     !after.has(line) && !/\[(DEBUG|TRACE)\] (?!agent: Event)|Push\/Pull with b failed/.test(line)

@@ -25,7 +25,8 @@ testReleased(
   "a rolling upgrade and the way back repeat and lose no event",
   ({ ours, theirs }) =>
     withServiceHosts("127.0.173", async (add) => {
-      const hosts = ["a", "b", "c"].map(add), sent: string[] = [];
+      const hosts = ["a", "b", "c"].map(add);
+      const sent: string[] = [];
       for (const host of hosts) await host.boot(theirs);
       for (const binary of [ours, theirs, ours]) {
         for (const [index, host] of hosts.entries()) {
@@ -47,7 +48,9 @@ testReleased(
   "a host that has only joined with the released version runs no old event",
   ({ ours, theirs }) =>
     withServiceHosts("127.0.173", async (add) => {
-      const seed = add("seed"), web = add("web"), fresh = add("fresh");
+      const seed = add("seed");
+      const web = add("web");
+      const fresh = add("fresh");
       for (const host of [seed, web]) await host.boot(theirs);
       await seed.run("event", "deploy", "v1");
       await web.reaches("v1");

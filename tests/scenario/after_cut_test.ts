@@ -42,7 +42,8 @@ Deno.test("pause: a member that resumes brings nobody back who has crashed meanw
   for (const seed of SEEDS.slice(0, 8)) {
     const cluster = new SerfCluster({ seed, size: 8 });
     cluster.formAtOnce();
-    const paused = cluster.node(7), crashed = cluster.node(6);
+    const paused = cluster.node(7);
+    const crashed = cluster.node(6);
     cluster.runFor(2_000);
     paused.beginSlow({ blockedMs: 60_000, runningMs: 1e6 });
     // This alive message waits in the socket of the paused member.
@@ -85,7 +86,8 @@ Deno.test("return: a host has the address of a crashed one, and the name of a me
   for (const seed of SEEDS) {
     const cluster = new SerfCluster({ seed, size: 8 });
     cluster.formAtOnce();
-    const returning = cluster.node(6), crashed = cluster.node(7);
+    const returning = cluster.node(6);
+    const crashed = cluster.node(7);
     returning.life.serf.setTags(new Map([["role", "a"]]), () => {});
     cluster.runFor(2_000);
     const left = cluster.leave(returning);

@@ -171,7 +171,8 @@ Deno.test("cluster: death watch: only the prober detects a frozen process", () =
  * @param isSidecar true if the member's own traffic passes the forwarder too.
  */
 function removeForwarder(cluster: Cluster, isSidecar: boolean): void {
-  const { faults, clock } = cluster.world, { host, process } = cluster.node(1);
+  const { faults, clock } = cluster.world;
+  const { host, process } = cluster.node(1);
   faults.cut(ANY_HOST, host, CutKind.connections);
   faults.cut(ANY_HOST, host, CutKind.datagrams);
   if (isSidecar) faults.cut(host, ANY_HOST, CutKind.datagrams);
@@ -204,7 +205,8 @@ Deno.test("cluster: death watch: a member whose sidecar is away for 3 seconds is
 });
 
 Deno.test("cluster: death watch: a process that ends just after the reset of one stream is reported within three seconds", () => {
-  const cluster = restingCluster(1, 2), victim = cluster.node(1);
+  const cluster = restingCluster(1, 2);
+  const victim = cluster.node(1);
   [...victim.process.connections][0]!.forget("both");
   cluster.runFor(100);
   const { timesMs } = crashAndDetect(cluster, victim, { eventType: "leave", until: "all", limitMs: 60_000 });

@@ -32,9 +32,9 @@ const heard = (cluster: SerfCluster) =>
 
 /** What the whole cluster sends in the time after `act`. */
 function traffic(cluster: SerfCluster, lengthMs: number, act = () => {}) {
-  const { clock, network: { counters } } = cluster.world,
-    before = { ...counters },
-    endMs = clock.nowMs() + lengthMs;
+  const { clock, network: { counters } } = cluster.world;
+  const before = { ...counters };
+  const endMs = clock.nowMs() + lengthMs;
   act();
   cluster.runFor(endMs - clock.nowMs());
   return {
@@ -44,7 +44,8 @@ function traffic(cluster: SerfCluster, lengthMs: number, act = () => {}) {
 }
 
 Deno.test("direct events: each member is sent an event once", () => {
-  const atRest = traffic(create(), 6_000).packets, cluster = create();
+  const atRest = traffic(create(), 6_000).packets;
+  const cluster = create();
   const { packets } = traffic(cluster, 6_000, () => void send(cluster, 100));
   // One more round repeats the head after the last event.
   ok(Math.abs(packets - atRest - 101 * (SIZE - 1)) <= SIZE, `${packets} packets, ${atRest} at rest`);
@@ -52,7 +53,8 @@ Deno.test("direct events: each member is sent an event once", () => {
 });
 
 Deno.test("direct events: a link that works only towards the sender costs time, not events", () => {
-  const cluster = create(), [sender, cutOff] = cluster.nodes;
+  const cluster = create();
+  const [sender, cutOff] = cluster.nodes;
   cluster.world.faults.cut(sender!.host, cutOff!.host);
   const sent = send(cluster, 20);
   cluster.runFor(20_000);
@@ -60,7 +62,9 @@ Deno.test("direct events: a link that works only towards the sender costs time, 
 });
 
 Deno.test("direct events: a member that the sender does not list yet gets its events", () => {
-  const cluster = create(1), [sender, contact] = cluster.nodes, joiner = cluster.nodes.at(-1)!;
+  const cluster = create(1);
+  const [sender, contact] = cluster.nodes;
+  const joiner = cluster.nodes.at(-1)!;
   const others = cluster.nodes.map((_, index) => index).slice(1);
   cluster.partition([[0], others]);
   cluster.join(joiner, contact!);
@@ -73,8 +77,12 @@ Deno.test("direct events: a member that the sender does not list yet gets its ev
 });
 
 Deno.test("direct events: a forged datagram causes no more datagrams than a real event", () => {
-  const real = create(), cluster = create(), victim = cluster.nodes[1]!;
-  const event = new MsgpackWriter(), datagram = new MsgpackWriter(), id = { log: 7, number: 1, stamp: 0 };
+  const real = create();
+  const cluster = create();
+  const victim = cluster.nodes[1]!;
+  const event = new MsgpackWriter();
+  const datagram = new MsgpackWriter();
+  const id = { log: 7, number: 1, stamp: 0 };
   encodeUserEvent(event, { lTime: 9n, name: "forged", payload: null, coalesce: false, id });
   const events = [{ ageMs: 0, message: event.view() }];
   encodeLogMessage(datagram, { ...createLogMessage(), from: "n0", to: victim.name, events });
@@ -87,7 +95,9 @@ Deno.test("direct events: a forged datagram causes no more datagrams than a real
 });
 
 Deno.test("direct events: periodic push/pulls leave out the events of the logs, but a join with replay has them", () => {
-  const atRest = traffic(create(1), 300_000).streamBytes, cluster = create(1), joiner = cluster.nodes.at(-1)!;
+  const atRest = traffic(create(1), 300_000).streamBytes;
+  const cluster = create(1);
+  const joiner = cluster.nodes.at(-1)!;
   const sent = send(cluster, 100);
   cluster.runFor(5_000);
   const { streamBytes } = traffic(cluster, 300_000);
@@ -99,14 +109,15 @@ Deno.test("direct events: periodic push/pulls leave out the events of the logs, 
 
 for (const aheadBy of [0n, 10n ** 9n]) {
   Deno.test(`direct events: a member gets the copies of marked events, with a head that is ${aheadBy} ahead`, () => {
-    const cluster = create(),
-      [sender, member] = cluster.nodes,
-      { host } = member!,
-      { faults } = cluster.world;
+    const cluster = create();
+    const [sender, member] = cluster.nodes;
+    const { host } = member!;
+    const { faults } = cluster.world;
     faults.cut(ANY_HOST, host);
-    const sent = send(cluster, 3), { id, lTime } = sender!.life.userEvents.at(-1)!;
-    const notice = new MsgpackWriter(),
-      heads = [{ log: id!.log, number: 3, mark: 3, start: 0, ageMs: 0, lTime: lTime + aheadBy }];
+    const sent = send(cluster, 3);
+    const { id, lTime } = sender!.life.userEvents.at(-1)!;
+    const notice = new MsgpackWriter();
+    const heads = [{ log: id!.log, number: 3, mark: 3, start: 0, ageMs: 0, lTime: lTime + aheadBy }];
     encodeLogMessage(notice, { ...createLogMessage(), from: "n2", to: member!.name, heads });
     (member!.life.serf.events as EventLog).onMessage(notice.view(), false);
     faults.heal();
@@ -117,7 +128,8 @@ for (const aheadBy of [0n, 10n ** 9n]) {
 
 Deno.test("direct events: after a merge, members get the other side's last events before new ones displace them", () => {
   for (let seed = 1; seed <= 15; seed++) {
-    const cluster = new SerfCluster({ seed, size: SIZE, traced: false }), { nodes } = cluster;
+    const cluster = new SerfCluster({ seed, size: SIZE, traced: false });
+    const { nodes } = cluster;
     cluster.startAll();
     for (const [first, ...others] of [nodes.slice(0, 5), nodes.slice(5)]) {
       for (const node of others) cluster.join(node, first!);

@@ -20,7 +20,8 @@ const runs = (cluster: SerfCluster) => cluster.nodes.map((node) => node.countEve
 const queryTimes = (cluster: SerfCluster) => cluster.nodes.map(({ life }) => life.serf.lamportTimes.query);
 
 Deno.test("direct query: only the named members get it, and no query clock advances", () => {
-  const cluster = formed(1), before = queryTimes(cluster);
+  const cluster = formed(1);
+  const before = queryTimes(cluster);
   for (const filterNodes of [["n1"], ["n0"], ["n0", "n1", "n2", "n2"]]) {
     const { answers, acks, tookMs } = ask(cluster, cluster.node(0), { filterNodes });
     deepEqual(Object.keys(answers).sort(), [...new Set(filterNodes)]);
@@ -47,7 +48,8 @@ Deno.test("direct query: after 2000 of them, their target still answers the quer
 
 Deno.test("direct query: with 30 % of the packets lost and 30 % doubled, each of 200 runs exactly once", () => {
   for (const bytes of [10, 20_000]) {
-    const cluster = formed(3), params = { filterNodes: ["n1"], timeoutMs: 20_000 };
+    const cluster = formed(3);
+    const params = { filterNodes: ["n1"], timeoutMs: 20_000 };
     cluster.world.faults.setEverywhere({ lossRatio: 0.3, duplicateRatio: 0.3 });
     const count = bytes === 10 ? 200 : 20;
     for (let i = 0; i < count; i++) {
@@ -60,7 +62,8 @@ Deno.test("direct query: with 30 % of the packets lost and 30 % doubled, each of
 });
 
 Deno.test("direct query: other members relay it if the way to its target is cut, and its deadline stays the same", () => {
-  const cluster = formed(4), [asker, target] = [cluster.node(0), cluster.node(1)];
+  const cluster = formed(4);
+  const [asker, target] = [cluster.node(0), cluster.node(1)];
   const endMs = cluster.world.clock.nowMs() + 3_000;
   cluster.world.faults.cut(asker.host, target.host);
   deepEqual(ask(cluster, asker, { filterNodes: ["n1"], timeoutMs: 3_000 }).answers, { n1: "n1" });
@@ -69,7 +72,8 @@ Deno.test("direct query: other members relay it if the way to its target is cut,
 
 Deno.test("direct query: one of a burst is relayed to a few silent members, but not to many", () => {
   for (const [silent, answering] of [[2, 12], [6, 6]] as const) {
-    const cluster = formed(6, 12), asker = cluster.node(0);
+    const cluster = formed(6, 12);
+    const asker = cluster.node(0);
     for (let i = 1; i <= silent; i++) cluster.world.faults.cut(asker.host, cluster.node(i).host);
     const { answers } = ask(cluster, asker, { isBurst: true, timeoutMs: 3_000 });
     equal(Object.keys(answers).length, answering);
@@ -77,7 +81,8 @@ Deno.test("direct query: one of a burst is relayed to a few silent members, but 
 });
 
 Deno.test("direct query: it does not run again after a restart of its target, if the receipt was lost", () => {
-  const cluster = formed(5), [asker, target] = [cluster.node(0), cluster.node(1)];
+  const cluster = formed(5);
+  const [asker, target] = [cluster.node(0), cluster.node(1)];
   cluster.world.faults.cut(target.host, ANY_HOST);
   sendQuery(cluster, asker, { filterNodes: ["n1"] }, "reboot");
   cluster.runFor(50);
@@ -102,7 +107,8 @@ Deno.test("direct query: after the receipt, the repeats lack the payload, althou
 });
 
 Deno.test("direct query: it is gossiped instead for an older member, an unknown one, and more than eight", () => {
-  const cluster = formed(7, 10), asker = cluster.node(0);
+  const cluster = formed(7, 10);
+  const asker = cluster.node(0);
   removeMark(cluster.node(9));
   ok(cluster.settles());
   const nine = cluster.nodes.slice(0, 9).map(({ name }) => name);
@@ -117,7 +123,8 @@ Deno.test("direct query: it is gossiped instead for an older member, an unknown 
 for (const target of ["a current member", "an older member"]) {
   Deno.test(`gossip: 50 queries a second for ${target} do not delay events`, () => {
     // Two of these queries fill a packet.
-    const cluster = formed(8), payload = new Uint8Array(450);
+    const cluster = formed(8);
+    const payload = new Uint8Array(450);
     if (target === "an older member") removeMark(cluster.node(1));
     ok(cluster.settles());
     for (let i = 0; i < 250; i++) {
@@ -130,7 +137,8 @@ for (const target of ["a current member", "an older member"]) {
 }
 
 Deno.test("gossip: a member that changes its long tags all the time does not starve its queries", () => {
-  const cluster = formed(9, 3), node = cluster.node(0);
+  const cluster = formed(9, 3);
+  const node = cluster.node(0);
   const change = (i: number) => node.life.setTags({ state: `${i}`.padEnd(480, "x") });
   change(0);
   const result = sendQuery(cluster, node, {}, "load", new Uint8Array(900));

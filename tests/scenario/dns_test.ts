@@ -23,9 +23,11 @@ function start(seed: number) {
 }
 
 Deno.test("dns: a silent host is left out within 3 s in the median, before it counts as failed, and returns", () => {
-  const { cluster, ask, lacks } = start(1), timesMs = [];
+  const { cluster, ask, lacks } = start(1);
+  const timesMs = [];
   for (let trial = 0; trial < 20; trial++) {
-    const index = 1 + trial % 9, startMs = cluster.world.clock.nowMs();
+    const index = 1 + trial % 9;
+    const startMs = cluster.world.clock.nowMs();
     cluster.partition([[index], [...cluster.nodes.keys()].filter((other) => other !== index)]);
     ok(cluster.runUntil(() => lacks(index), 20_000, 100));
     timesMs.push(cluster.world.clock.nowMs() - startMs);

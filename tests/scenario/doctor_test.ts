@@ -111,7 +111,8 @@ Deno.test("cluster: with long round trips, the doctor names the profile and no b
 
 Deno.test("cluster: in the first minute of packet loss, the doctor says what it has seen, and to ask again", async () => {
   for (const [seed, ms] of [[1, 10_000], [2, 25_000], [3, 50_000]] as const) {
-    const { cluster, reporters } = reportingCluster(seed, 6), lossy = cluster.node(3);
+    const { cluster, reporters } = reportingCluster(seed, 6);
+    const lossy = cluster.node(3);
     cluster.runFor(30_000);
     const healthy = await diagnosisOf(cluster, reporters.get("n0")!, seed);
     deepEqual([healthy.notes, healthy.unchecked], [undefined, undefined]);
@@ -138,7 +139,8 @@ Deno.test("cluster: the doctor names the members that it has not asked", async (
 });
 
 Deno.test("cluster: a diagnosis that cannot finish in time returns what the reports show, and judges no link", async () => {
-  const { cluster, reporters } = reportingCluster(1, 4), reporter = reporters.get("n0")!;
+  const { cluster, reporters } = reportingCluster(1, 4);
+  const reporter = reporters.get("n0")!;
   cluster.node(3).crash();
   cluster.runFor(30_000);
   reporters.get("n1")!.onReload(false);

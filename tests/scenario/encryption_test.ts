@@ -4,7 +4,9 @@ import type { MemberlistLife } from "../../lib/sim/memberlist_life.ts";
 import { memberlistCluster, type SimCluster } from "../../lib/sim/sim_cluster.ts";
 
 const key = (fill: number, length = 32) => new Uint8Array(length).fill(fill);
-const RED = key(1), BLUE = key(2), SHORT = key(3, 16);
+const RED = key(1);
+const BLUE = key(2);
+const SHORT = key(3, 16);
 
 /** A cluster in which node `i` has the keys `keys[i]`, the primary key first. Without keys, it is not encrypted. */
 function keyed(seed: number, keys: readonly (readonly Uint8Array[])[]): SimCluster<MemberlistLife> {

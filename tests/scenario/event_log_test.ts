@@ -52,7 +52,10 @@ function withDisks() {
 }
 
 Deno.test("event log: a gap holds later events back for 5 s, is then reported, and a late event is still delivered", () => {
-  const cluster = create(3), { faults } = cluster.world, [a, , c] = cluster.nodes, gaps = gapsOf(c!);
+  const cluster = create(3);
+  const { faults } = cluster.world;
+  const [a, , c] = cluster.nodes;
+  const gaps = gapsOf(c!);
   faults.cut(ANY_HOST, c!.host);
   send(a!, "first");
   cluster.runFor(1_500);
@@ -71,7 +74,8 @@ Deno.test("event log: a gap holds later events back for 5 s, is then reported, a
 });
 
 Deno.test("event log: a member reports the events that were cut from all logs, and a flood does not displace others", () => {
-  const cluster = create(3, 3, () => ({ options: { userEventBytesMax: 9_216 } })), [a, b, c] = cluster.nodes;
+  const cluster = create(3, 3, () => ({ options: { userEventBytesMax: 9_216 } }));
+  const [a, b, c] = cluster.nodes;
   const gaps = gapsOf(c!);
   cluster.partition([[0, 1], [2]]);
   send(b!, "quiet");
@@ -88,7 +92,8 @@ Deno.test("event log: a member reports the events that were cut from all logs, a
 });
 
 Deno.test("event log: a joiner gets no earlier event, and with replay the last 512", () => {
-  const cluster = create(5, 3), [a, b, , plain, replaying] = cluster.nodes;
+  const cluster = create(5, 3);
+  const [a, b, , plain, replaying] = cluster.nodes;
   const old = send(a!, "old", 700);
   cluster.runFor(100);
   for (const node of [plain!, replaying!]) node.start();
@@ -103,7 +108,8 @@ Deno.test("event log: a joiner gets no earlier event, and with replay the last 5
 });
 
 Deno.test("event log: a member that joins during a partition sends to both sides", () => {
-  const cluster = create(4, 3), [a, , c, joiner] = cluster.nodes;
+  const cluster = create(4, 3);
+  const [a, , c, joiner] = cluster.nodes;
   cluster.partition([[0, 1, 3], [2]]);
   cluster.runFor(20_000);
   joiner!.start();
@@ -138,8 +144,10 @@ for (const [from, to] of [[0, 3], [3, 0]] as const) {
 }
 
 Deno.test("event log: a coalescing event is newer than those before it, also after a sender whose clock is a year ahead", () => {
-  const cluster = create(4, 3), [a, b, c, joiner] = cluster.nodes;
-  const { process } = a!, wallMs = process.wallMs.bind(process);
+  const cluster = create(4, 3);
+  const [a, b, c, joiner] = cluster.nodes;
+  const { process } = a!;
+  const wallMs = process.wallMs.bind(process);
   process.wallMs = () => wallMs() + 365 * 24 * HOUR_MS;
   const deploy = (node: Node) => {
     node.life.serf.userEvent("deploy", null, true);
@@ -155,7 +163,8 @@ Deno.test("event log: a coalescing event is newer than those before it, also aft
 });
 
 Deno.test("event log: replies wait only while more than 1 MiB has reached no other member", () => {
-  const cluster = create(3), a = cluster.node(0);
+  const cluster = create(3);
+  const a = cluster.node(0);
   let answered = 0;
   cluster.partition([[0], [1, 2]]);
   send(a, "e", 3_000, 400, () => answered++);
@@ -167,8 +176,10 @@ Deno.test("event log: replies wait only while more than 1 MiB has reached no oth
 });
 
 Deno.test("event log: a member without reachable members replies at once, and ends its hand-over", () => {
-  const cluster = create(2), a = cluster.node(0);
-  let answered = 0, isHandedOver = false;
+  const cluster = create(2);
+  const a = cluster.node(0);
+  let answered = 0;
+  let isHandedOver = false;
   cluster.node(1).crash();
   cluster.runFor(20_000);
   send(a, "e", 3_000, 400, () => answered++);
@@ -190,8 +201,10 @@ Deno.test("event log: a burst is delivered in portions that the queues of stream
 
 Deno.test("event log: events outside of the ring expire after an hour, and positions stay, without a repeat or a gap", () => {
   const slow = { probeIntervalMs: 600_000, pushPullIntervalMs: HOUR_MS };
-  const cluster = create(2, 2, () => ({ memberlist: slow })), [a, b] = cluster.nodes;
-  const sent = send(a!, "e", 600), sizes = () => b!.life.serf.events.sizes;
+  const cluster = create(2, 2, () => ({ memberlist: slow }));
+  const [a, b] = cluster.nodes;
+  const sent = send(a!, "e", 600);
+  const sizes = () => b!.life.serf.events.sizes;
   cluster.runFor(1_000);
   const { bytes } = sizes();
   cluster.runFor(2 * HOUR_MS);
@@ -205,10 +218,12 @@ Deno.test("event log: events outside of the ring expire after an hour, and posit
 
 for (const absence of ["was down", "was cut off", "was cut off and restarts"] as const) {
   Deno.test(`event log: after four days, a member that ${absence} gets no event of a continuing log twice`, () => {
-    const { files } = withDisks(), slow = { probeIntervalMs: 600_000, pushPullIntervalMs: HOUR_MS };
+    const { files } = withDisks();
+    const slow = { probeIntervalMs: 600_000, pushPullIntervalMs: HOUR_MS };
     const options = { reconnectIntervalMs: HOUR_MS };
     const cluster = create(2, 2, (node) => ({ ...files(node), options, memberlist: slow }));
-    const [a, b] = cluster.nodes, away: string[] = [];
+    const [a, b] = cluster.nodes;
+    const away: string[] = [];
     send(a!, "before", 3);
     cluster.runFor(2_000);
     if (absence === "was down") b!.shutdown();
@@ -233,7 +248,8 @@ Deno.test("event log: the journal and the positions reach the disk together, and
     ...files(node),
     onEvent: (event) => event.type === "user" && node.life.serf.events.journal!.append(event.name),
   }));
-  const [a, b] = cluster.nodes, disk = diskOf("n1.events");
+  const [a, b] = cluster.nodes;
+  const disk = diskOf("n1.events");
   send(a!, "first");
   cluster.runFor(100);
   send(a!, "second");
@@ -270,7 +286,8 @@ Deno.test("event log: the positions are discarded if an older program has advanc
 });
 
 Deno.test("event log: after a leave without rejoin_after_leave, a member starts anew", () => {
-  const cluster = create(3, 3, withDisks().files), [a, b] = cluster.nodes;
+  const cluster = create(3, 3, withDisks().files);
+  const [a, b] = cluster.nodes;
   send(a!, "before");
   cluster.leave(b!);
   cluster.runFor(5_000);
@@ -286,7 +303,8 @@ Deno.test("event log: after a leave without rejoin_after_leave, a member starts 
 });
 
 Deno.test("event log: a cluster gets the last 512 of the events that a joiner has sent while it was alone", () => {
-  const cluster = create(3, 2), [a, b, joiner] = cluster.nodes;
+  const cluster = create(3, 2);
+  const [a, b, joiner] = cluster.nodes;
   joiner!.start();
   const alone = send(joiner!, "alone", 900);
   cluster.runFor(1_000);
@@ -301,7 +319,8 @@ Deno.test("event log: a cluster gets the last 512 of the events that a joiner ha
 });
 
 Deno.test("event log: a member whose snapshot is from another cluster does not fetch the past of its new one", () => {
-  const cluster = create(4, 2, withDisks().files), [a, , old, mover] = cluster.nodes;
+  const cluster = create(4, 2, withDisks().files);
+  const [a, , old, mover] = cluster.nodes;
   form(cluster, [old!, mover!]);
   for (const node of [old!, mover!]) node.shutdown();
   send(a!, "e", 900);
@@ -314,7 +333,8 @@ Deno.test("event log: a member whose snapshot is from another cluster does not f
 });
 
 Deno.test("event log: two members that restart without snapshots and meet each other first do not fetch the past", () => {
-  const cluster = create(4), [a, , c, d] = cluster.nodes;
+  const cluster = create(4);
+  const [a, , c, d] = cluster.nodes;
   send(a!, "e", 900);
   cluster.runFor(2_000);
   cluster.partition([[0, 1], [2, 3]]);
@@ -328,7 +348,8 @@ Deno.test("event log: two members that restart without snapshots and meet each o
 });
 
 Deno.test("event log: a member that is paused with an open gap fills it before it reports anything", () => {
-  const cluster = create(3), [a, , c] = cluster.nodes;
+  const cluster = create(3);
+  const [a, , c] = cluster.nodes;
   const sent = send(a!, "e", 2_000);
   ok(cluster.runUntil(() => c!.life.serf.events.sizes.lacking > 0, 1_000, 0));
   c!.process.blockFor(8_000);
@@ -337,7 +358,8 @@ Deno.test("event log: a member that is paused with an open gap fills it before i
 });
 
 Deno.test("event log: a joiner gets no earlier event, also if its first contact is alone and just started", () => {
-  const cluster = create(4, 2), [a, b, lone, joiner] = cluster.nodes;
+  const cluster = create(4, 2);
+  const [a, b, lone, joiner] = cluster.nodes;
   send(a!, "old", 20);
   cluster.runFor(60_000);
   for (const node of [lone!, joiner!]) node.start();
@@ -349,7 +371,8 @@ Deno.test("event log: a joiner gets no earlier event, also if its first contact 
 });
 
 Deno.test("event log: a replay has an event with a low Lamport time that only a later joiner has delivered", () => {
-  const cluster = create(4, 1), [first, holder, sender, replaying] = cluster.nodes;
+  const cluster = create(4, 1);
+  const [first, holder, sender, replaying] = cluster.nodes;
   send(first!, "old", 5);
   holder!.start();
   holder!.life.serf.join([first!.address], true, () => {});
@@ -398,7 +421,8 @@ Deno.test("event log: a member that hears late of an older cluster still gets th
   cluster.partition([[0, 2], [1]]);
   const sent = send(older!, "e");
   cluster.runFor(2_000);
-  const writer = new MsgpackWriter(), time = first!.life.userEvents[0]!.lTime;
+  const writer = new MsgpackWriter();
+  const time = first!.life.userEvents[0]!.lTime;
   encodeLogMessage(writer, { ...createLogMessage(), from: "n0", to: "n1", cluster: 1, members: 3, time });
   (member!.life.serf.events as EventLog).onMessage(writer.view(), false);
   cluster.world.faults.heal();

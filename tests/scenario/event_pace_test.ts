@@ -29,7 +29,8 @@ Deno.test("events: with up to 20 events per second, 95 % of all deliveries take 
 });
 
 Deno.test("events: with 200 events per second, each event needs fewer packets, and 97 % of all deliveries take at most a second", () => {
-  const steady = gossip(50, 100), storm = gossip(5, 2_000);
+  const steady = gossip(50, 100);
+  const storm = gossip(5, 2_000);
   ok(
     storm.packets < steady.packets / 10,
     `${storm.packets} packets per event, ${steady.packets} at 20 a second`,

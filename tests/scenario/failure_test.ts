@@ -195,7 +195,8 @@ Deno.test("cluster: slow node: a process that is stopped during a suspicion read
     const cluster = memberlistCluster({ seed, size: 12 });
     cluster.form();
     cluster.runFor(10_000);
-    const suspect = cluster.node(3), stopped = cluster.node(7);
+    const suspect = cluster.node(3);
+    const stopped = cluster.node(7);
     for (const node of cluster.nodes) {
       if (node === suspect) continue;
       cluster.world.faults.cut(suspect.host, node.host);

@@ -9,7 +9,8 @@ function flood(cluster: SerfCluster, nodes: SerfCluster["nodes"]): void {
   const { world } = cluster;
   let count = 0;
   const timer: Timer = new Timer(() => {
-    const from = world.address(100 + count % 100), sourceNode = `forged${count++}`;
+    const from = world.address(100 + count % 100);
+    const sourceNode = `forged${count++}`;
     for (const { name, memberlist } of nodes) memberlist.onPacket(from, ping({ node: name, sourceNode }));
     world.clock.arm(timer, 10);
   });

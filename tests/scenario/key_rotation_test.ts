@@ -6,7 +6,8 @@ import type { SerfLife } from "../../lib/sim/serf_life.ts";
 import type { SimNode } from "../../lib/sim/sim_node.ts";
 
 const key = (fill: number, length = 32) => new Uint8Array(length).fill(fill);
-const RED = key(1), BLUE = key(2, 16);
+const RED = key(1);
+const BLUE = key(2, 16);
 const base64 = (bytes: Uint8Array) => btoa(String.fromCharCode(...bytes));
 
 /** An encrypted cluster, and the keyring file of each node. */

@@ -108,7 +108,8 @@ Deno.test("long event: 20 events in quick succession arrive in this order, also 
 });
 
 Deno.test("long event: each member sends an event at most as often as the transmit limit, except the first", () => {
-  const size = 50, cluster = formed(5, size);
+  const size = 50;
+  const cluster = formed(5, size);
   const { counters } = cluster.world.network;
   const before = counters.exchangeBytesSent;
   spread(cluster, "long", 9_000);

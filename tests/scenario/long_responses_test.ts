@@ -36,7 +36,8 @@ Deno.test("long response: 200 queries in a row are all answered", () => {
 
 Deno.test("long response: 100 at once all arrive, also if the member can open only a few connections", () => {
   for (const streamsMax of [LIBRARY_STREAMS_MAX, 10]) {
-    const cluster = formed(2, streamsMax), results = askAtOnce(cluster, 100, 17_000);
+    const cluster = formed(2, streamsMax);
+    const results = askAtOnce(cluster, 100, 17_000);
     cluster.runFor(3_200);
     equal(answered(results), 100, `${streamsMax} streams`);
     ok(results.every(({ lost }) => lost === undefined));
@@ -57,7 +58,8 @@ Deno.test("long response: on a slow link, the asker gets each one or learns that
 });
 
 Deno.test("long response: the asker learns at once why one is not sent", () => {
-  const cluster = formed(4), asker = cluster.node(0);
+  const cluster = formed(4);
+  const asker = cluster.node(0);
   const tooLong = ask(cluster, asker, { requestAck: true, filterNodes: ["n1"] }, "70000");
   deepEqual([tooLong.lost, tooLong.acks], [{ n1: "response exceeds limit of 61440 bytes" }, ["n1"]]);
   cluster.world.faults.cut(cluster.node(1).host, asker.host, CutKind.connections);
@@ -85,7 +87,8 @@ Deno.test("long response: an asker that does not read fills only its own share o
 });
 
 Deno.test("long response: an older asker gets it without an announcement", () => {
-  const cluster = formed(6), asker = cluster.node(0);
+  const cluster = formed(6);
+  const asker = cluster.node(0);
   removeMark(asker);
   ok(cluster.settles());
   equal(ask(cluster, asker, TO_N1, "2000").answers["n1"]?.length, 2_000);

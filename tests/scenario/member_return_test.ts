@@ -10,7 +10,8 @@ Deno.test("return: a member is cured of a wrong advertised address, and crashes 
       memberlist: PROFILES.local,
       advertise: name === "n8" && lives === 1 ? cluster.world.address(99) : undefined,
     }));
-    const member = cluster.node(8), others = cluster.nodes.slice(0, 8);
+    const member = cluster.node(8);
+    const others = cluster.nodes.slice(0, 8);
     for (const node of others) {
       node.start();
       if (node !== others[0]) cluster.join(node, others[0]!);

@@ -39,7 +39,9 @@ Deno.test("a force-leave of a running member at the end of a cut is no leave for
 
 Deno.test("a member that sleeps through a crash does not bring the member back, and a restart does", () => {
   for (const seed of SEEDS) {
-    const cluster = formed(seed), crashed = cluster.node(4), sleeper = cluster.node(5);
+    const cluster = formed(seed);
+    const crashed = cluster.node(4);
+    const sleeper = cluster.node(5);
     sleeper.process.blockFor(60_000);
     cluster.partition([[5], [0, 1, 2, 3, 4]]);
     crashed.crash();
@@ -64,7 +66,8 @@ Deno.test("a restart frees a member from a forged incarnation, above which it ca
     ["a forged leave", dead("n4", 0xffffffff, "n4"), false],
   ] as const;
   for (const [what, message, isSilent] of cases) {
-    const cluster = formed(1, false), member = cluster.node(4);
+    const cluster = formed(1, false);
+    const member = cluster.node(4);
     cluster.node(0).memberlist.onPacket(cluster.node(1).address, message);
     cluster.runFor(2_000);
     if (isSilent) cluster.partition([[4], [0, 1, 2, 3, 5]]);

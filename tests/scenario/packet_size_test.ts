@@ -36,7 +36,8 @@ Deno.test("packet size: a burst of events loses packets in a tunnel with an MTU 
 
 Deno.test("packet size: no packet of events, queries or responses is larger than the option says", () => {
   for (let bytes = 576; bytes <= 1_400; bytes += 103) {
-    const size = bytes % 2 === 0 ? 6 : GOSSIPING, cluster = behindTunnel(bytes, bytes, size);
+    const size = bytes % 2 === 0 ? 6 : GOSSIPING;
+    const cluster = behindTunnel(bytes, bytes, size);
     deepEqual(burst(cluster), Array(size).fill(40), `${bytes} bytes`);
     equal(
       Object.keys(ask(cluster, cluster.node(0), { timeoutMs: 2_000 }, "x".repeat(700)).answers).length,

@@ -9,7 +9,8 @@ Deno.test("cluster: partition: both sides declare each other failed, and agree a
   const cluster = memberlistCluster({ seed: 1, size: 12 });
   cluster.form();
   cluster.partition([range(0, 4), range(4, 12)]);
-  const minority = cluster.nodes.slice(0, 4), majority = cluster.nodes.slice(4);
+  const minority = cluster.nodes.slice(0, 4);
+  const majority = cluster.nodes.slice(4);
   const split = () => cluster.converged(minority) && cluster.converged(majority);
   ok(cluster.settles(split), cluster.describe());
   ok(cluster.world.network.counters.packetsCut > 50);
@@ -86,7 +87,8 @@ Deno.test("cluster: partition: a refutation that misses one member of the same h
   cluster.form();
   cluster.partition([range(0, 12), range(12, 25)]);
   cluster.runFor(500);
-  const accused = cluster.node(0), uninformed = cluster.node(1);
+  const accused = cluster.node(0);
+  const uninformed = cluster.node(1);
   const from = Address.fromHost("127.0.0.1", 7946);
   const { incarnation } = accused.memberlist.local;
   for (const node of [accused, uninformed]) {

@@ -183,7 +183,8 @@ function flapsAround(seed: number, refutableDeaths: boolean): number {
 }
 
 Deno.test("reported as serf#185, serf#223: a half-reachable host does not make other members flap", () => {
-  let doubted = 0, believed = 0;
+  let doubted = 0;
+  let believed = 0;
   for (const seed of [4, 5, 6]) {
     doubted += flapsAround(seed, true);
     believed += flapsAround(seed, false);

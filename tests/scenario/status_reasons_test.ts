@@ -41,7 +41,8 @@ Deno.test("reasons: a silent member has failed because one member got no answer,
 });
 
 Deno.test("reasons: a process has ended, returns, and leaves", () => {
-  const cluster = formed(), member = cluster.node(4);
+  const cluster = formed();
+  const member = cluster.node(4);
   member.crash();
   for (const reason of reasonsOf(cluster, "failed")) {
     equal(reason, "its host refused connections, so its process had ended");

@@ -11,8 +11,10 @@ const NO_SINK = { onAck() {}, onResponse() {}, onDone() {} };
 /** Our cluster is n0 to n3, and `gone` is its last member. The other cluster is n4 and n5, later also the stranger n6. */
 function twoClusters(seed: number, optionsOf: (name: string) => SerfLifeOptions = () => ({})) {
   const cluster = new SerfCluster({ seed, size: 7, checked: false }, ({ name }) => optionsOf(name));
-  const ours = cluster.nodes.slice(0, 4), theirs = cluster.nodes.slice(4);
-  const gone = cluster.node(3), stranger = cluster.node(6);
+  const ours = cluster.nodes.slice(0, 4);
+  const theirs = cluster.nodes.slice(4);
+  const gone = cluster.node(3);
+  const stranger = cluster.node(6);
   cluster.formAtOnce(ours);
   cluster.formAtOnce(theirs.slice(0, 2));
   cluster.runFor(5_000);

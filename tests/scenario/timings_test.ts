@@ -3,7 +3,8 @@ import { ok } from "../support/assert.ts";
 import { memberlistCluster } from "../../lib/sim/sim_cluster.ts";
 import { resolveMemberlistOptions, type Timings } from "../../lib/memberlist/options.ts";
 
-const SIZE = 10, CLUSTERS = 20;
+const SIZE = 10;
+const CLUSTERS = 20;
 
 /**
  * The sums of all clusters: the time in which probes find a crashed member, and the packets that an idle cluster sends in a minute.
@@ -24,7 +25,8 @@ function measure(timings: Partial<Timings>, whileRunning = false): { detectedMs:
     const before = network.counters.packetsSent;
     cluster.runFor(60_000);
     const packets = network.counters.packetsSent - before;
-    const victim = cluster.node(4), crashMs = clock.nowMs();
+    const victim = cluster.node(4);
+    const crashMs = clock.nowMs();
     victim.crash();
     const isFound = () => cluster.running.every((observer) => cluster.sight(observer, victim) === "dead");
     ok(cluster.runUntil(isFound, 600_000, 0), "the crash is found");
@@ -40,7 +42,8 @@ Deno.test("cluster: timings: with a fifth of the probe interval, a crash is foun
   const usual = measure({});
   for (const whileRunning of [false, true]) {
     const fast = measure(timings, whileRunning);
-    const times = usual.detectedMs / fast.detectedMs, packets = fast.packets / usual.packets;
+    const times = usual.detectedMs / fast.detectedMs;
+    const packets = fast.packets / usual.packets;
     ok(times > 4.5 && times < 5.5, `${times} times as fast`);
     ok(packets > 4.5 && packets < 5.5, `${packets} times the packets`);
   }

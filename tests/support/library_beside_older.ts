@@ -4,7 +4,8 @@ import { Client, Member } from "../../mod.ts";
 import { deepEqual, equal, rejects } from "./assert.ts";
 
 const HOST = "127.0.63.1";
-const PATIENT = { timeoutMs: PATIENCE_MS }, BRIEF = { timeoutMs: 500 };
+const PATIENT = { timeoutMs: PATIENCE_MS };
+const BRIEF = { timeoutMs: 500 };
 
 /** Runs `check` with a member and a client, which both answer the query `echo`. */
 export function besideOlderAgent(

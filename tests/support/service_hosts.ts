@@ -23,7 +23,8 @@ export class ServiceHost {
 
   /** @param changes keys that replace those of the manual. */
   async boot(binary: string, changes: Record<string, unknown> = {}): Promise<void> {
-    const { name, address: host, directory } = this, seed = host.replace(/\d+$/, "1");
+    const { name, address: host, directory } = this;
+    const seed = host.replace(/\d+$/, "1");
     const { text } = codeBlocks(await readDocument("docs/service.md")).find(({ language }) =>
       language === "json"
     )!;

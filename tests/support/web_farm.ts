@@ -29,7 +29,8 @@ export class WebServer {
   }
 
   start(): this {
-    const { signal } = this.#abort = new AbortController(), { host: hostname, port } = this;
+    const { signal } = this.#abort = new AbortController();
+    const { host: hostname, port } = this;
     this.#server = Deno.serve({ hostname, port, signal, onListen() {} }, async ({ url }) => {
       if (url.endsWith("/health")) return new Response(null, { status: this.health });
       this.requests++;
@@ -102,7 +103,8 @@ export class WebFarm {
   /** @returns the address of the web server that has answered, or what went wrong. */
   async request(port = 8000, method = "GET"): Promise<string> {
     try {
-      const response = await fetch(`http://${this.front}:${port}/`, { method }), text = await response.text();
+      const response = await fetch(`http://${this.front}:${port}/`, { method });
+      const text = await response.text();
       return response.ok ? text : `${response.status} ${text}`;
     } catch (error) {
       return `${error}`;
@@ -126,7 +128,8 @@ export class WebFarm {
 
   /** Waits until the servers have had `count` further requests together. */
   async untilServed(count: number): Promise<void> {
-    const total = () => this.servers.reduce((sum, { requests }) => sum + requests, 0), before = total();
+    const total = () => this.servers.reduce((sum, { requests }) => sum + requests, 0);
+    const before = total();
     await eventually(`${count} requests`, PATIENCE_MS, () => total() >= before + count);
   }
 

@@ -64,7 +64,8 @@ async function initFirst(host: BootedDebian): Promise<string> {
 
 /** The service runs as root here, without the right to read the files of other users. */
 async function initAfterPurge(host: BootedDebian, secret: string): Promise<void> {
-  const join = `echo ${secret} | serf init -join=-`, dropIns = "/etc/systemd/system/serf.service.d";
+  const join = `echo ${secret} | serf init -join=-`;
+  const dropIns = "/etc/systemd/system/serf.service.d";
   await host.run(`apt-get purge -y serf && ${INSTALL}`);
   await fails(host, join, /^\/etc\/serf\/cluster\.json exists, but \S+keyring\.json does not\. Move it away/);
   await host.run(`set -e
@@ -93,7 +94,8 @@ async function twice(host: BootedDebian, command: string, output: RegExp): Promi
 
 /** The command must fail and write no file. */
 async function fails(host: BootedDebian, command: string, output: RegExp): Promise<void> {
-  const before = await host.try(STATE), { code, stdout } = await host.try(command);
+  const before = await host.try(STATE);
+  const { code, stdout } = await host.try(command);
   match(stdout, output);
   equal(code, 1);
   equal((await host.try(STATE)).stdout, before.stdout);

@@ -31,7 +31,8 @@ export function testServices(
     name,
     ignore: OURS === undefined || THEIRS === undefined || DEBIAN_ROOT === undefined,
     fn: async () => {
-      const shared = await Deno.makeTempDir({ prefix: "serf-service-" }), systems: BootedDebian[] = [];
+      const shared = await Deno.makeTempDir({ prefix: "serf-service-" });
+      const systems: BootedDebian[] = [];
       try {
         // apt reads packages as another user.
         await Deno.chmod(shared, 0o755);

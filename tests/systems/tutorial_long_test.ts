@@ -29,7 +29,8 @@ testServices(
   "the tutorial leads from three new hosts to a roll-out behind HAProxy",
   3,
   async (hosts, shared) => {
-    const [lb, , web2] = hosts as [BootedDebian, BootedDebian, BootedDebian], reader = new Reader(hosts);
+    const [lb, , web2] = hosts as [BootedDebian, BootedDebian, BootedDebian];
+    const reader = new Reader(hosts);
     await prepare(hosts, shared);
     for (const block of BLOCKS.slice(0, -1)) await reader.follow(block);
     await untilServed(lb, "v1 on web1", "v1 on web2");

@@ -16,10 +16,12 @@ testDashboard(
           host: `127.0.73.1${index}`,
           args: index === 0 ? [] : ["-join=127.0.73.10"],
         });
-      const first = await begin(0), others = await Promise.all([1, 2, 3, 4, 5, 6, 7, 8, 9].map(begin));
+      const first = await begin(0);
+      const others = await Promise.all([1, 2, 3, 4, 5, 6, 7, 8, 9].map(begin));
       await withDashboard(ours, [`-rpc-addr=${first.rpc}`], async (page) => {
         // On a busy machine, the agents really pause, and the doctor says so for ten minutes.
-        const findings = page.locator(".finding"), pauses = "process-paused";
+        const findings = page.locator(".finding");
+        const pauses = "process-paused";
         const noProblems = async () => {
           await page.getByText("No problems found").or(findings.filter({ hasText: pauses })).first().waitFor(
             ALL_CLEAR_LIMIT,

@@ -29,7 +29,8 @@ Deno.test({
 });
 
 async function selectWithKeyboard(page: Page): Promise<void> {
-  const focused = page.locator("[role=grid]:focus"), panel = page.getByRole("complementary");
+  const focused = page.locator("[role=grid]:focus");
+  const panel = page.getByRole("complementary");
   for (let presses = 0; await focused.count() === 0; presses++) {
     ok(presses < 30, "the Tab key does not reach the table");
     await page.keyboard.press("Tab");

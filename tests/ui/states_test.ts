@@ -30,7 +30,8 @@ Deno.test({
   ignore: !HAS_BROWSER,
   fn: () =>
     withExamplePage(60, async ({ url, source: { example: { diagnosis, report } } }) => {
-      const [finding] = diagnosis.findings, hosts = report.members.slice(0, 5);
+      const [finding] = diagnosis.findings;
+      const hosts = report.members.slice(0, 5);
       const findings = [
         ...hosts.map(({ name, address }) => ({
           ...finding,
@@ -49,8 +50,8 @@ Deno.test({
           await page.getByRole("button", { name: "Show 9 more problems" }).click();
           await page.getByRole("button", { name: "Show fewer problems" }).waitFor();
           equal(await entries.count(), 12);
-          const list = (await page.locator(".findings").boundingBox())!,
-            last = (await entries.last().boundingBox())!;
+          const list = (await page.locator(".findings").boundingBox())!;
+          const last = (await entries.last().boundingBox())!;
           ok(last.y + last.height <= list.y + list.height);
           const { name, address } = hosts[2]!;
           await entries.first().getByRole("button", { name }).click();
@@ -69,7 +70,8 @@ Deno.test({
       ({ url, source }) =>
         withBrowser((browser) =>
           withPage(browser, url, {}, async (page) => {
-            const { diagnosis, report: { name } } = source.example, history = await source.history();
+            const { diagnosis, report: { name } } = source.example;
+            const history = await source.history();
             const check = page.getByRole("button", { name: "Check now" });
             await page.locator(".findings .finding").first().waitFor();
             // The server gives its last answers again for 10 s, so the test answers in its place.

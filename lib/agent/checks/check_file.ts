@@ -87,7 +87,8 @@ export class CheckFile {
   }
 
   #isRecent([wallMs = NaN, uptimeMs = NaN]: readonly number[]): boolean {
-    const [wallNowMs, uptimeNowMs] = this.#now(), ageMs = uptimeNowMs - uptimeMs;
+    const [wallNowMs, uptimeNowMs] = this.#now();
+    const ageMs = uptimeNowMs - uptimeMs;
     return ageMs >= 0 && ageMs <= AGE_MAX_MS && Math.abs(wallNowMs - wallMs - ageMs) <= CLOCKS_DIFFER_MS;
   }
 

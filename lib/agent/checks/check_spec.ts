@@ -179,8 +179,8 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
 /** @throws {ConfigError} `Invalid check: unknown key 'intervall'. Did you mean 'interval'?` */
 export function parseChecks(objects: readonly JsonObject[], files: Pick<Files, "readText">): CheckSpec[] {
   if (objects.length > CHECKS_MAX) throw new ConfigError(`An agent can have at most ${CHECKS_MAX} checks`);
-  const specs = objects.map((object) => withAuthorities(parseCheck(object), files)),
-    taken = new Set<string>();
+  const specs = objects.map((object) => withAuthorities(parseCheck(object), files));
+  const taken = new Set<string>();
   for (const { name } of specs) {
     if (taken.has(name)) throw new ConfigError(`Two checks have the name '${name}'. Rename one of them`);
     if (name !== "") taken.add(name);

@@ -46,7 +46,8 @@ export class CheckState {
 
   /** @param failure "" if the run has passed. @returns true if the status has changed. */
   onResult(failure: string, threshold: number, nowMs: number): boolean {
-    const status = failure === "" ? "passing" : "failing", isFirst = this.#isFirst;
+    const status = failure === "" ? "passing" : "failing";
+    const isFirst = this.#isFirst;
     this.#isFirst = false;
     this.runs++;
     if (status === "failing") this.failures++;

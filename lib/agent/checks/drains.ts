@@ -65,7 +65,8 @@ export class Drains {
       this.#sinceMs,
       ([target, atMs]) => ({ target, sinceMs: wallMsAt(this.#clock, atMs) }),
     );
-    const whole = all.find(({ target }) => target === ALL), drains = all.filter((drain) => drain !== whole);
+    const whole = all.find(({ target }) => target === ALL);
+    const drains = all.filter((drain) => drain !== whole);
     return { ...whole && { drainedAtMs: whole.sinceMs }, ...drains.length > 0 && { drains } };
   }
 }

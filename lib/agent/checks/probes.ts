@@ -50,8 +50,10 @@ const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
 
   // `fetch` does not fit. It obeys HTTP_PROXY, refuses some ports, and cannot accept every certificate.
   async http({ target, timeoutMs, headers, skipsVerify, serverName, authorities }, platform, canceled) {
-    const url = new URL(target), host = url.hostname.replace(/^\[|\]$/g, "");
-    const isTls = url.protocol === "https:", port = Number(url.port || (isTls ? 443 : 80));
+    const url = new URL(target);
+    const host = url.hostname.replace(/^\[|\]$/g, "");
+    const isTls = url.protocol === "https:";
+    const port = Number(url.port || (isTls ? 443 : 80));
     const connection = await platform.dialStream(host, port, timeoutMs, canceled);
     canceled.addEventListener("abort", () => connection.close());
     let stream: ClientStream = connection;

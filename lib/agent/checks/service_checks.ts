@@ -65,10 +65,11 @@ export class ServiceChecks {
    * @param snapshotPath "" if nothing is saved.
    */
   static async open(owner: ChecksOwner, snapshotPath: string, specs: readonly CheckSpec[]) {
-    const { clock } = owner.platform,
-      file = snapshotPath === "" ? undefined : new CheckFile(owner.platform, owner.logger);
+    const { clock } = owner.platform;
+    const file = snapshotPath === "" ? undefined : new CheckFile(owner.platform, owner.logger);
     await file?.open(`${snapshotPath}.checks`, owner.disk, () => checks.report());
-    const checks: ServiceChecks = new ServiceChecks(owner, file), { serviceChecks = [] } = file?.saved ?? {};
+    const checks: ServiceChecks = new ServiceChecks(owner, file);
+    const { serviceChecks = [] } = file?.saved ?? {};
     const monotonic = (atMs: number) => clock.nowMs() - Math.max(0, clock.wallMs() - atMs);
     checks.#checks = specs.map((spec) => {
       const last = serviceChecks.find(({ name, tags }) =>
@@ -98,7 +99,8 @@ export class ServiceChecks {
 
   get copies(): ServiceCopy[] {
     return copiesOf(this.specs, (index, service, value) => {
-      const { spec, state: { status } } = this.#checks[index]!, before = this.#atReload.get(service);
+      const { spec, state: { status } } = this.#checks[index]!;
+      const before = this.#atReload.get(service);
       if (this.#drains.covers(service, value) || this.#drains.isHeld(service, value)) return "drained";
       if (status !== "unknown") return status === "failing" && spec.mayFail ? "standby" : status;
       return before === value || portsOf(before ?? "").includes(Number(value)) ? "passing" : "unknown";
@@ -145,7 +147,8 @@ export class ServiceChecks {
    * @param present all tags that the agent has now.
    */
   replace(specs: readonly CheckSpec[], present: Tags): void {
-    const old = this.#checks, nowMs = this.#owner.platform.clock.nowMs();
+    const old = this.#checks;
+    const nowMs = this.#owner.platform.clock.nowMs();
     this.#atReload = present;
     this.#checks = specs.map((spec) => {
       const before = old.find((check) => check.spec.name === spec.name && hasAll(check.spec.tags, spec.tags));
@@ -217,7 +220,8 @@ export class ServiceChecks {
 
   /** Takes services out until `release` is called. Other holds and the drains of operators are not affected. */
   hold(services: readonly string[]): Hold {
-    const targets = [...services], publish = () => this.#owner.publish().catch(() => {});
+    const targets = [...services];
+    const publish = () => this.#owner.publish().catch(() => {});
     const checks = this.#guarding(targets);
     this.#drains.holds.add(targets);
     const release = () => {
@@ -257,7 +261,8 @@ export class ServiceChecks {
     const { clock } = this.#owner.platform;
     const serviceChecks = this.#checks.map(({ spec, state }): ServiceCheck => {
       const { name, kind, tags } = spec;
-      const { status, reason, delayMs, runs, failures } = state, sinceMs = wallMsAt(clock, state.sinceMs);
+      const { status, reason, delayMs, runs, failures } = state;
+      const sinceMs = wallMsAt(clock, state.sinceMs);
       const isExcused = this.#isExcused(spec) || this.#isHeld(spec);
       const facts = { status, sinceMs, reason, delayMs, runs, failures, ...isExcused && { isExcused } };
       return { name, kind, tags: Object.fromEntries(tags), ...facts };
@@ -333,7 +338,8 @@ export class ServiceChecks {
     before: CheckState["status"],
   ): void {
     // A service is expected to be down for a moment in a roll-out.
-    const { name, mayFail } = spec, record = this.#isHeld(spec) ? () => {} : this.#owner.record;
+    const { name, mayFail } = spec;
+    const record = this.#isHeld(spec) ? () => {} : this.#owner.record;
     if (status === "failing") {
       const flaps = delayMs === 0 ? "" : `. ${flapText(delayMs)}`;
       this.#log(mayFail ? LogLevel.info : LogLevel.warn, `The check '${name}' fails: ${reason}${flaps}`);

@@ -122,7 +122,8 @@ export async function chooseAdvertised(
     return Address.fromHost(advertise.host, bind.port === 0 ? bound.port : advertise.port);
   }
   if (!isWildcard(bind.host)) return bound;
-  const interfaces = platform.interfaces(), { interfaceName, fault } = await platform.defaultRoute();
+  const interfaces = platform.interfaces();
+  const { interfaceName, fault } = await platform.defaultRoute();
   const host = choosePrivate(interfaces, interfaceName);
   if (host === undefined) {
     const advice = adviceWithoutPrivate(interfaces, interfaceName, optionFor);
@@ -193,7 +194,8 @@ function inOrder(
   defaultInterface: string | undefined,
 ): (InterfaceAddress & { readonly ip: Uint8Array })[] {
   return interfaces.flatMap((entry) => {
-    const ip = parseIp(entry.host), place = entry.interfaceName === defaultInterface ? 0 : 1;
+    const ip = parseIp(entry.host);
+    const place = entry.interfaceName === defaultInterface ? 0 : 1;
     return ip === undefined ? [] : [{ ...entry, ip, rank: [place, ip.length, entry.prefixLength] }];
   }).sort((a, b) => compareRanks(a.rank, b.rank));
 }

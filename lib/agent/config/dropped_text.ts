@@ -61,8 +61,10 @@ export function findDroppedText(json: string, lines: KeyLines = new KeyLines(jso
   if (foreign !== undefined) dropped.push({ ...foreign, isFault: false });
   const rest = json.slice(lines.end);
   if (rest.trim() === "") return dropped;
-  const offset = lines.end + rest.search(/\S/), before = json.slice(0, offset).split("\n");
-  const first = json.slice(0, lines.end), settings = rest.replace(COMMENT, "");
+  const offset = lines.end + rest.search(/\S/);
+  const before = json.slice(0, offset).split("\n");
+  const first = json.slice(0, lines.end);
+  const settings = rest.replace(COMMENT, "");
   const lost = PROTECTING.find(([, option]) => isLost(option, first, settings))?.[1].key;
   const place = `the text from line ${before.length}, column ${before.at(-1)!.length + 1} on`;
   dropped.push({

@@ -127,7 +127,8 @@ export function parseEventHandler(spec: HandlerSpec): EventHandler {
 /** Parses `FILTERS=SCRIPT`. The first `=` is the separator. Without filters, the script runs at every event. */
 function parseString(spec: string): EventHandler {
   const split = spec.indexOf("=");
-  const filterText = spec.slice(0, Math.max(0, split)), script = spec.slice(split + 1);
+  const filterText = spec.slice(0, Math.max(0, split));
+  const script = spec.slice(split + 1);
   const filters = parseEventFilters(filterText);
   if (filters !== undefined) return { ...DEFAULTS, script, filters };
   const bad = filterText.split(",").find((entry) => parseEventFilter(entry) === undefined);
@@ -141,7 +142,8 @@ function parseString(spec: string): EventHandler {
 export function findHandlerSlip(spec: HandlerSpec): string | undefined {
   if (typeof spec !== "string") return findObjectSlip(parseObject(spec));
   if (spec.trim() === "") return "an empty event handler has no effect";
-  const split = spec.indexOf("="), filters = spec.slice(0, Math.max(0, split));
+  const split = spec.indexOf("=");
+  const filters = spec.slice(0, Math.max(0, split));
   const words = /^(\S+)\s+(.+)$/s.exec(spec.trim());
   if (split < 0 && words !== null && parseEventFilters(words[1]!) !== undefined) {
     return `'${spec}' has no equals sign after the filter. Write ${words[1]}=${words[2]}`;
@@ -189,7 +191,8 @@ function parseObject(spec: JsonObject): EventHandler {
 
 /** One text can have several filters, as in a handler that is a string. Other commas belong to the name of an event. */
 function filtersOf(value: unknown): EventFilter[] {
-  const text = String(value), filters = text === "" ? undefined : parseEventFilters(text);
+  const text = String(value);
+  const filters = text === "" ? undefined : parseEventFilters(text);
   if (filters !== undefined) return filters;
   const filter = parseEventFilter(text);
   if (filter !== undefined) return [filter];

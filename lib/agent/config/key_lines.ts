@@ -52,7 +52,9 @@ export class KeyLines {
   /** @param json begins with a valid JSON value. */
   constructor(json: string) {
     const open: Container[] = [];
-    let line = 1, name = "", place: KeyPlace | undefined;
+    let line = 1;
+    let name = "";
+    let place: KeyPlace | undefined;
     for (const { 0: token, index } of json.matchAll(TOKEN)) {
       this.end = index + token.length;
       const container = open.at(-1);
@@ -61,7 +63,8 @@ export class KeyLines {
         open.pop();
         if (container?.place !== undefined) container.place.value = json.slice(container.start, this.end);
       } else if (container?.expectsKey === true) {
-        const key = JSON.parse(token) as string, earlier = container.keys.get(key);
+        const key = JSON.parse(token) as string;
+        const earlier = container.keys.get(key);
         name = `${container.name}.${key}`;
         place = { line };
         this.#add(name, line);

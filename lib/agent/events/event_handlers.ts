@@ -189,8 +189,8 @@ export class EventHandlers {
       ? this.gate.admit(event, matching, false)
       : matching.map((handler) => ({ handler }));
     for (const run of runs) {
-      const { once, tags, script } = run.handler,
-        share = once ? localShare(event, tags, this.#cluster) : event;
+      const { once, tags, script } = run.handler;
+      const share = once ? localShare(event, tags, this.#cluster) : event;
       if (share === undefined) continue;
       if (share.type === "query") share.claim();
       const saved = share.type === "user"
@@ -344,7 +344,8 @@ export class EventHandlers {
     while (!this.#isClosed && queue.canStart) {
       const turn = queue.waiting[0]!.watcher?.turn() ?? "start";
       if (turn === "wait") return;
-      const run = queue.take(), start = { run, undo: () => {} };
+      const run = queue.take();
+      const start = { run, undo: () => {} };
       if (turn === "skip") {
         if (run.saved !== undefined) this.#saved?.remove(run.saved);
         continue;

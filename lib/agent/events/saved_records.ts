@@ -63,7 +63,8 @@ export function decodeRecords(records: readonly unknown[]): { waiting: SavedEven
   const waiting = new Map<number, SavedEvent>();
   let malformed = 0;
   for (const record of records) {
-    const fields: Record<string, unknown> = Object(record), saved = decodeWaiting(fields);
+    const fields: Record<string, unknown> = Object(record);
+    const saved = decodeWaiting(fields);
     if (saved !== undefined) waiting.set(saved.key, saved);
     else if (isCount(fields["done"])) waiting.delete(fields["done"]);
     else malformed++;

@@ -82,7 +82,8 @@ export async function runScriptFor(
   if (timeoutMs > 0) platform.clock.arm(timeout, timeoutMs);
   const fail = (failure: string) =>
     log(LogLevel.error, `agent: Error invoking script '${script}': ${failure}`);
-  let failure: string, outputEnd: Promise<void> | undefined;
+  let failure: string;
+  let outputEnd: Promise<void> | undefined;
   try {
     const result = await platform.runScript(script, {
       env: scriptEnvironment(event, self),

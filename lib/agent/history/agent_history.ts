@@ -193,7 +193,8 @@ export class AgentHistory {
    * would be too long, because they show whether the cluster was split.
    */
   partOf({ beginAgeMs, endAgeMs, member }: HistoryPeriod): HistoryPart {
-    const writtenAtMs = this.#clock.wallMs(), askedMs = writtenAtMs - beginAgeMs;
+    const writtenAtMs = this.#clock.wallMs();
+    const askedMs = writtenAtMs - beginAgeMs;
     const isWanted = (entry: Entry) =>
       !isEvent(entry) && (isOwn(entry.kind) ? this.#self : entry.about) === member;
     const entries = this.#journal.between(askedMs, writtenAtMs - endAgeMs);

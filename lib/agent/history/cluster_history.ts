@@ -32,18 +32,20 @@ export async function findClusterHistory(
   period: HistoryPeriod,
   inTurn: <T>(work: () => T) => Promise<T>,
 ): Promise<ClusterHistory> {
-  const { name: self } = serf.localMember(),
-    { beginAgeMs, endAgeMs, member } = period,
-    members = serf.members();
+  const { name: self } = serf.localMember();
+  const { beginAgeMs, endAgeMs, member } = period;
+  const members = serf.members();
   const others = members.filter(({ name, status }) => name !== self && status === MemberStatus.alive)
     .map(({ name }) => name);
   shuffle(others, random);
   // Only the requested member itself knows of its pauses, handlers and restarts.
   const asked = others.sort((a, b) => Number(b === member) - Number(a === member)).slice(0, WITNESSES_MAX);
   const wider = { beginAgeMs: beginAgeMs + MARGIN_MS, endAgeMs: Math.max(0, endAgeMs - MARGIN_MS), member };
-  const ownPart = own.partOf(wider), { writtenAtMs } = ownPart;
+  const ownPart = own.partOf(wider);
+  const { writtenAtMs } = ownPart;
   const answers = await Promise.all(asked.map((name) => ask(serf, clock, name, wider)));
-  const beginMs = writtenAtMs - beginAgeMs, endMs = writtenAtMs - endAgeMs + CLOCK_ERROR_MS;
+  const beginMs = writtenAtMs - beginAgeMs;
+  const endMs = writtenAtMs - endAgeMs + CLOCK_ERROR_MS;
   const witnesses = [
     { name: self, clockAheadMs: 0, ...ownPart },
     ...answers.filter((answer) => answer !== undefined),

@@ -10,7 +10,8 @@ const OVERHEAD_BYTES = 160;
 /** The maximum number of entries in an answer. It limits the time for merging. */
 const ENTRIES_MAX = 1_500;
 /** User events can have this many of the entries, and this many bytes. */
-const EVENTS_MAX = 256, EVENT_BYTES_MAX = ANSWER_BYTES_MAX / 3;
+const EVENTS_MAX = 256;
+const EVENT_BYTES_MAX = ANSWER_BYTES_MAX / 3;
 
 /** The period that somebody asks about. Ages have the same meaning on hosts with different clocks. */
 export interface HistoryPeriod {

@@ -68,7 +68,8 @@ function localTime(text: string, nowMs: number): number | undefined {
     const isReal = noon.getMonth() === month - 1 && noon.getDate() === day;
     return isReal ? new Date(year, month - 1, day, hour, minute, second).getTime() : NaN;
   }
-  const now = new Date(nowMs), word = match[4]?.toLowerCase();
+  const now = new Date(nowMs);
+  const word = match[4]?.toLowerCase();
   const daysAgo = (days: number) =>
     new Date(now.getFullYear(), now.getMonth(), now.getDate() - days, hour, minute, second).getTime();
   return daysAgo(word === "yesterday" || word === undefined && daysAgo(0) > nowMs ? 1 : 0);

@@ -137,7 +137,9 @@ export class JoinLoop {
 
   #onTick(): void {
     if (this.#member.serf.state !== "alive") return;
-    const { isAlone } = this, nowMs = this.#clock.nowMs(), { pauseMaxMs, keepJoining } = this.#plan;
+    const { isAlone } = this;
+    const nowMs = this.#clock.nowMs();
+    const { pauseMaxMs, keepJoining } = this.#plan;
     if (isAlone !== this.#wasAlone) this.#onChange(isAlone);
     const untilRetryMs = (this.#member.retryAtMs ?? Infinity) - nowMs;
     this.#clock.arm(this.#timer, untilRetryMs > 0 ? Math.min(untilRetryMs, TICK_MS) : TICK_MS);
@@ -165,7 +167,8 @@ export class JoinLoop {
 
   /** @param isRetry true if the member has asked for the attempt. It then logs a failure itself. */
   async #attemptAlone(isRetry: boolean): Promise<void> {
-    const pauseMs = this.#pause(this.#plan.pauseMaxMs), number = ++this.#attempts;
+    const pauseMs = this.#pause(this.#plan.pauseMaxMs);
+    const number = ++this.#attempts;
     // If the list has this member's own address, the join succeeds although all other addresses fail.
     const { failures } = await this.#attempt(this.#plan.whenAlone(this.#hasHadOthers));
     // All attempts that have waited for a slow source end together. One line is enough.
@@ -190,7 +193,8 @@ export class JoinLoop {
 
   async #search(pauseMaxMs: number): Promise<void> {
     this.#pause(pauseMaxMs);
-    const { addresses, command } = this.#plan, names = addresses.filter(isName);
+    const { addresses, command } = this.#plan;
+    const names = addresses.filter(isName);
     const join = (contacts: readonly Contact[]) => this.#joinOutsiders(contacts);
     if (this.#clock.nowMs() - this.#startMs <= ADDRESS_SEARCH_MS) {
       void this.#joinEach("search", [...this.#unanswered], undefined, join);
@@ -201,8 +205,10 @@ export class JoinLoop {
   }
 
   async #joinOutsiders(contacts: readonly Contact[]): Promise<JoinResult> {
-    const { serf } = this.#member, before = serf.memberlist.aliveCount;
-    const isOutsider = outsiderFilter(serf), joined: Address[] = [];
+    const { serf } = this.#member;
+    const before = serf.memberlist.aliveCount;
+    const isOutsider = outsiderFilter(serf);
+    const joined: Address[] = [];
     // If a member of a cluster ignored old events, it could lose those that are on their way there.
     const result = await this.#member.contact(contacts, this.#plan.replay || this.#hasCluster, {
       isWanted: (address) => isOutsider(address) && !this.#answered.has(String(address)),

@@ -49,7 +49,8 @@ export class SharedSearch {
   }
 
   #candidates(): Set<string> {
-    const own = this.#serf.memberlist.local.name, others: string[] = [];
+    const own = this.#serf.memberlist.local.name;
+    const others: string[] = [];
     const earlier = this.#serf.members()
       .filter(({ name, status, isCurrent }) => name < own && status === MemberStatus.alive && isCurrent)
       .map(({ name }) => name);
@@ -61,7 +62,8 @@ export class SharedSearch {
   }
 
   #hasSameList(name: string): Promise<boolean> {
-    const serf = this.#serf, question = encodeText(JSON.stringify({ joins: fingerprintOf(this.#list) }));
+    const serf = this.#serf;
+    const question = encodeText(JSON.stringify({ joins: fingerprintOf(this.#list) }));
     if (serf.state !== "alive" || serf.member(name) === undefined) return Promise.resolve(false);
     return new Promise((resolve) => {
       serf.ask(

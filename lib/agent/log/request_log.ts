@@ -33,11 +33,13 @@ export class RequestLog {
   }
 
   #write(what: string, payload: Uint8Array | null): void {
-    const level = LogLevel.debug, length = what.length + (payload?.length ?? 0);
+    const level = LogLevel.debug;
+    const length = what.length + (payload?.length ?? 0);
     if (this.#logger.level <= level) return this.#logger.log(level, lineOf(what, payload));
     if (!this.#limited.admits(level)) return;
     if (length > KEPT_BYTES_MAX) return this.#limited.log(level, lineOf(what, payload));
-    const note = this.#limited.charge(level, 1), copy = payload && new Uint8Array(payload);
+    const note = this.#limited.charge(level, 1);
+    const copy = payload && new Uint8Array(payload);
     this.#logger.logLazily(level, () => lineOf(what, copy) + note);
   }
 }

@@ -91,7 +91,8 @@ export class AgentMetrics implements MetricsSink {
   }
 
   named(kind: CollectedKind, name: string): Metric {
-    const whole = SERVICE + name, memory = this.#memory.named(kind, whole);
+    const whole = SERVICE + name;
+    const memory = this.#memory.named(kind, whole);
     if (this.#senders.length === 0) return memory;
     const type = kind === "counter" ? "c" : "ms";
     return {

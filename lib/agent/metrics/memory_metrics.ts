@@ -117,7 +117,8 @@ export class MemoryMetrics {
   add(kind: CollectedKind, name: string, value: number): void {
     // This call comes before the look-up, because a new interval can remove the name.
     this.#startIntervalIfDue(this.#clock.wallMs());
-    const key = withoutSpaces(name), known = this.#added[kind];
+    const key = withoutSpaces(name);
+    const known = this.#added[kind];
     let aggregate = known.get(key);
     if (aggregate === undefined) {
       if (!this.#takeRoom(key)) return;
@@ -128,7 +129,8 @@ export class MemoryMetrics {
 
   /** Like {@linkcode add}, but for a constant name. The name is looked up only once. */
   named(kind: CollectedKind, name: string): Metric {
-    const key = withoutSpaces(name), known = this.#added[kind];
+    const key = withoutSpaces(name);
+    const known = this.#added[kind];
     const present = known.get(key);
     if (present?.isKept === true) return present;
     const kept = new Aggregate(this.#onTime, true);

@@ -136,7 +136,8 @@ export class MetricSender {
     const lines = this.#lines;
     this.#lines = [];
     // The length is counted in bytes, because one character can take several bytes.
-    let piece: Uint8Array[] = [], length = 0;
+    let piece: Uint8Array[] = [];
+    let length = 0;
     for (const line of lines) {
       const bytes = encodeText(line);
       if (length > 0 && length + bytes.length > this.#options.pieceBytesMax) {

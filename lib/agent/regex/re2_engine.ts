@@ -151,7 +151,8 @@ const COPIES_MAX = 1_000;
  * `a`. The repetition counts of all groups are multiplied, as if all groups were nested.
  */
 function copiesOf(expression: string): number {
-  let ofOne = 1, ofGroups = 1;
+  let ofOne = 1;
+  let ofGroups = 1;
   for (const [, group, least, most] of expression.matchAll(/(\)?)\{(\d+)(?:,(\d*))?\}/g)) {
     const count = Math.max(1, Number(least), Number(most ?? 0));
     if (group === "") ofOne = Math.max(ofOne, count);

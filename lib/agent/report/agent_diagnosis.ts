@@ -45,7 +45,8 @@ async function findOutsiders(
   platform: Platform,
 ): Promise<Outsider[]> {
   const options = { defaultPort: transport.bound.port, family: config.preferFamily };
-  const isOutsider = outsiderFilter(serf), found: Outsider[] = [];
+  const isOutsider = outsiderFilter(serf);
+  const found: Outsider[] = [];
   let room = ADDRESSES_MAX;
   const look = async (text: string) => {
     const addresses = await resolveJoinAddress(text, options, platform).catch(() => []);

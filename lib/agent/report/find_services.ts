@@ -8,7 +8,8 @@ const ASKED_MAX = 32;
 
 /** @param own the report of this agent. @param name "" for all services, which needs no request. */
 export async function findServices(own: AgentReport, peers: Peers, name: string): Promise<Services> {
-  const found = servicesOf(own.members, name), [service] = found.services;
+  const found = servicesOf(own.members, name);
+  const [service] = found.services;
   if (name === "" || service === undefined) return found;
   const failing = new Set(
     service.copies.filter(({ state }) => state === "failing").map(({ member }) => member),

@@ -91,7 +91,8 @@ export class Reporter {
   /** Stores a period in which the process did not run. The period has just ended. */
   onStall(lengthMs: number): void {
     this.pauseMs.record(lengthMs);
-    const pauses = this.#standstills, nowMs = this.#sources.clock.nowMs();
+    const pauses = this.#standstills;
+    const nowMs = this.#sources.clock.nowMs();
     pauses.unshift({ atMs: nowMs, lengthMs: Math.round(lengthMs) });
     if (pauses.length <= STANDSTILLS_MAX) return;
     // The oldest pause is removed, unless it is recent and the longest. Many short pauses must not hide a long one.
@@ -129,7 +130,8 @@ export class Reporter {
    */
   onAddressesFailed(failures: readonly JoinFailure[]): void {
     if (failures.length === 0 || this.#hasMet || !this.#isAlone()) return;
-    const error = joinFaultText(new JoinError(failures)), addresses = this.#joinFault?.addresses ?? [];
+    const error = joinFaultText(new JoinError(failures));
+    const addresses = this.#joinFault?.addresses ?? [];
     this.#joinFault = { addresses, atMs: this.#sources.clock.nowMs(), error };
   }
 
@@ -164,8 +166,10 @@ export class Reporter {
 
   #reportAbout(members: readonly MemberRecord[]): AgentReport {
     const { clock, serf, history, handlers, snapshotPath, past } = this.#sources;
-    const { memberlist, snapshotFault } = serf, { keyring } = memberlist;
-    const slowWrites = this.#sources.slowWrites?.() ?? [], losses = this.#sources.losses?.() ?? [];
+    const { memberlist, snapshotFault } = serf;
+    const { keyring } = memberlist;
+    const slowWrites = this.#sources.slowWrites?.() ?? [];
+    const losses = this.#sources.losses?.() ?? [];
     const failedRuns = this.#sources.failedRuns?.() ?? [];
     const storms = [history.events, history.queries].flatMap((traffic) =>
       traffic.storm((log) => serf.events.senderOf(log)) ?? []
@@ -224,9 +228,9 @@ export class Reporter {
   }
 
   #memberReport(member: MemberRecord): MemberReport {
-    const status = MEMBER_STATUS_NAMES[member.status],
-      reason = reasonText(status, member.reason),
-      { copies } = member;
+    const status = MEMBER_STATUS_NAMES[member.status];
+    const reason = reasonText(status, member.reason);
+    const { copies } = member;
     return {
       name: member.name,
       address: joinHostPort(member.ip.length === 0 ? "" : ipText(member.ip), member.port),

@@ -76,7 +76,8 @@ export async function runDiagnosis(
 ): Promise<Diagnosis> {
   const progress: Progress = { others: [], facts: undefined };
   await waitAtMost(ports.clock, collectFacts(agent, ports, all, progress), LIMIT_MS);
-  const { facts, others } = progress, head = { writtenAtMs: ports.clock.wallMs(), version: RELEASE };
+  const { facts, others } = progress;
+  const head = { writtenAtMs: ports.clock.wallMs(), version: RELEASE };
   if (facts === undefined) {
     // A link that has failed only once proves nothing, so no link is judged.
     const findings = diagnoseWithoutLinks(agent.report(), others);
@@ -84,7 +85,8 @@ export async function runDiagnosis(
       `Their hosts are probably overloaded. ${others.length} of the other agents sent a report in time.`;
     return { ...head, findings, links: {}, unchecked, isIncomplete: true };
   }
-  const { findings, notes, drained } = examine(facts), unchecked = uncheckedAgents(facts, findings);
+  const { findings, notes, drained } = examine(facts);
+  const unchecked = uncheckedAgents(facts, findings);
   const links = Object.fromEntries([facts.self, ...others].map(({ name, checks }) => [name, checks]));
   return {
     ...head,
@@ -103,8 +105,10 @@ async function collectFacts(
   all: boolean,
   progress: Progress,
 ): Promise<void> {
-  const beginMs = clock.nowMs(), checkMs = CHECK_MS + agent.peers.slackMs;
-  const known = agent.report(), self = known.name;
+  const beginMs = clock.nowMs();
+  const checkMs = CHECK_MS + agent.peers.slackMs;
+  const known = agent.report();
+  const self = known.name;
   const chosen = chooseTargets(known, random);
   const targets = chosen.map(({ name }) => name);
   const names = new Set([self, ...targets]);
@@ -126,7 +130,8 @@ async function collectFacts(
     return [self, ...others].slice(0, all ? TARGETS_MAX : LINKS_PER_HELPER);
   };
   await Promise.all([sleep(clock, checkMs), agent.peers.checkLinks(targets), askAll(sample)]);
-  let others = await askAll(() => []), answeredBy: Record<string, string> = {};
+  let others = await askAll(() => []);
+  let answeredBy: Record<string, string> = {};
   const first = [ownReport(), ...others];
   const checkedMs = clock.nowMs() - beginMs;
   const failed = failedLinksOf(first);
@@ -219,7 +224,8 @@ function chooseTargets({ name, members, writtenAtMs }: AgentReport, random: Rand
   shuffle(others, random);
   const isHealthy = (member: MemberReport) =>
     member.status === "alive" && troubleOf(member, writtenAtMs).length === 0;
-  const healthy = others.filter(isHealthy), sick = others.filter((member) => !isHealthy(member));
+  const healthy = others.filter(isHealthy);
+  const sick = others.filter((member) => !isHealthy(member));
   const chosen = healthy.slice(0, Math.max(TARGETS_MAX / 2, TARGETS_MAX - sick.length));
   return [...sick.slice(0, TARGETS_MAX - chosen.length), ...chosen];
 }

@@ -34,8 +34,8 @@ export class CatchUp {
     this.#retained = retained;
     this.#order = order;
     this.#logger = logger;
-    const own = handlers.configured.filter(({ retained }) => retained),
-      hasResults = checks?.copies.some(({ state }) => state === "passing");
+    const own = handlers.configured.filter(({ retained }) => retained);
+    const hasResults = checks?.copies.some(({ state }) => state === "passing");
     this.#firstServices = hasResults ? [] : drainedBy(own);
     this.#firstHold = this.#firstServices.length === 0 ? undefined : checks?.hold(this.#firstServices);
     order.knowsValues = () => this.#knowsValues || serf.memberlist.aliveCount === 1;
@@ -50,12 +50,13 @@ export class CatchUp {
 
   /** Starts what is due. Call it after a change of the values, the handlers or the tags. */
   run(isUnused = false): void {
-    const { clock, handlers, records } = this.#parts,
-      nowMs = clock.nowMs(),
-      waiting = new Map<Entry, number>();
+    const { clock, handlers, records } = this.#parts;
+    const nowMs = clock.nowMs();
+    const waiting = new Map<Entry, number>();
     if (!this.#knowsValues || this.#serf.state !== "alive" || handlers.notes === undefined) return;
     for (const value of this.#retained.table.values.sort((a, b) => a.place.stamp - b.place.stamp)) {
-      const { name, place } = value, claim = { name, place, scope: "any" } as const;
+      const { name, place } = value;
+      const claim = { name, place, scope: "any" } as const;
       if (!records.isNew(claim) || this.#handlersOf(name).length === 0) continue;
       const dueMs = this.#dueMs.get(value) ?? nowMs + EVENT_MS;
       if (dueMs > nowMs && !isUnused) {

@@ -41,17 +41,18 @@ export class Deployments {
 
   /** Create it before the handlers restore their events, and before the first result of a check. */
   constructor({ serf, handlers, tags, platform, storage, record, logger: unlimited }: DeploymentParts) {
-    const { clock, random } = platform, calls = new PeerCalls(serf, clock);
+    const { clock, random } = platform;
+    const calls = new PeerCalls(serf, clock);
     const logger = new LogLimiter(clock, unlimited, LINES_BURST, LINES_PER_SECOND);
-    const retained = this.retained = new RetainedValues(serf, calls, platform, unlimited, storage),
-      { table } = retained;
+    const retained = this.retained = new RetainedValues(serf, calls, platform, unlimited, storage);
+    const { table } = retained;
     const records = this.#records = new RunRecords(
       handlers.notes,
       clock,
       (name) => table.valueOf(name) !== undefined,
     );
-    const parts = { clock, handlers, tags, records },
-      order = handlers.gate = new RunOrder(records, table, logger);
+    const parts = { clock, handlers, tags, records };
+    const order = handlers.gate = new RunOrder(records, table, logger);
     this.#catchUp = new CatchUp(serf, retained, order, parts, logger);
     for (const [name, { stamp }] of records.places) serf.events.onStamp(name, stamp);
     new RolloutTarget(serf, calls, parts, logger, 1 + random.below(2 ** 32));

@@ -78,9 +78,9 @@ export class HostRun {
   /** @returns why it has failed, or "". */
   async #run(event: UserEvent, find: FindHandlers, { checkMs, isUnused }: RunOptions): Promise<string> {
     const handlers = find();
-    const { clock, records, tags: { checks } } = this.#parts,
-      services = servicesOf(handlers),
-      drained = drainedBy(handlers);
+    const { clock, records, tags: { checks } } = this.#parts;
+    const services = servicesOf(handlers);
+    const drained = drainedBy(handlers);
     records.claim(this.#claim);
     const unknown = services.find((service) => service !== ALL && !checks?.has(service));
     if (unknown !== undefined) {
@@ -109,7 +109,8 @@ export class HostRun {
     handlers: readonly EventHandler[],
     tags: ReadonlyMap<string, string>,
   ): Promise<string> {
-    const { records } = this.#parts, claim = this.#claim;
+    const { records } = this.#parts;
+    const claim = this.#claim;
     if (isNewer(records.last(claim.name) ?? claim.place, claim.place)) {
       return "a newer event with this name has arrived";
     }
@@ -134,8 +135,10 @@ export class HostRun {
 
   /** Each check must pass in new runs, as often in a row as its threshold says. */
   async #verify(services: readonly string[], limitMs: number): Promise<string> {
-    const { clock, tags } = this.#parts, endMs = clock.nowMs() + limitMs;
-    let fault = "a check has no result", passes = 0;
+    const { clock, tags } = this.#parts;
+    const endMs = clock.nowMs() + limitMs;
+    let fault = "a check has no result";
+    let passes = 0;
     do {
       let results: NewResult[] | undefined;
       const run = Promise.resolve(tags.checks?.runAnew(services) ?? []).then((all) => results = all);

@@ -55,8 +55,8 @@ export class Rollout {
 
   /** Asks the members, and starts nothing. @throws {Error} for an invalid request. */
   static async plan(parts: LeaderParts, request: RolloutRequest): Promise<Rollout> {
-    const { serf, calls, clock, retained } = parts,
-      { name, payload, retain, filterNodes, filterTags } = request;
+    const { serf, calls, clock, retained } = parts;
+    const { name, payload, retain, filterNodes, filterTags } = request;
     if (retain && filterNodes.length + filterTags.size > 0) {
       throw new Error(
         "A retained roll-out cannot select members, because all others would then deploy at once",
@@ -103,10 +103,11 @@ export class Rollout {
   }
 
   async #lead(): Promise<void> {
-    const { serf, retained, onEnded } = this.#parts,
-      { name, payload, retain, maxFailures } = this.#request,
-      { plan } = this;
-    const place = serf.events.nextPlace(name), queue = plan.targets.values();
+    const { serf, retained, onEnded } = this.#parts;
+    const { name, payload, retain, maxFailures } = this.#request;
+    const { plan } = this;
+    const place = serf.events.nextPlace(name);
+    const queue = plan.targets.values();
     const event = { name, payload: payloadText(payload), lTime: `${serf.lamportTimes.event}`, place };
     let allowed = amountOf(maxFailures || "0", plan.targets.length, "the allowed failures");
     await Promise.all(Array.from({ length: Math.min(plan.batch, plan.targets.length) }, async () => {
@@ -126,7 +127,8 @@ export class Rollout {
   }
 
   async #deploy(member: string, event: PlacedEvent): Promise<HostResult["status"]> {
-    const { clock } = this.#parts, beganMs = clock.nowMs();
+    const { clock } = this.#parts;
+    const beganMs = clock.nowMs();
     this.#running.set(member, { step: "starting", failure: "", beganMs });
     const outcome = await this.#follow(member, event, beganMs);
     this.#running.delete(member);
@@ -135,7 +137,8 @@ export class Rollout {
   }
 
   async #follow(member: string, event: PlacedEvent, beganMs: number): Promise<Outcome> {
-    const { calls, clock, serf } = this.#parts, { name, place } = event;
+    const { calls, clock, serf } = this.#parts;
+    const { name, place } = event;
     // The agent may have restarted since the plan, which does no harm until it is asked to start.
     const ready = await this.#insist(member, () => calls.ask(member, PLAN, { name, stamp: place.stamp }));
     if (ready === undefined) {
@@ -158,10 +161,11 @@ export class Rollout {
 
   /** Repeats a request until the member answers, is gone, or has been silent for too long. */
   async #insist<T>(member: string, ask: () => Promise<T | undefined>): Promise<T | undefined> {
-    const { clock, serf } = this.#parts, endMs = clock.nowMs() + SILENCE_MS;
+    const { clock, serf } = this.#parts;
+    const endMs = clock.nowMs() + SILENCE_MS;
     for (;;) {
-      const reply = await ask(),
-        isGone = serf.state === "shutdown" || serf.member(member)?.status !== MemberStatus.alive;
+      const reply = await ask();
+      const isGone = serf.state === "shutdown" || serf.member(member)?.status !== MemberStatus.alive;
       if (reply !== undefined || isGone || clock.nowMs() >= endMs) return reply;
       await sleep(clock, PAUSE_MS_MAX / 2);
     }

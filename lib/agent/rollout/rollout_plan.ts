@@ -25,7 +25,8 @@ export interface Selection {
 
 /** Reads `2` or `25%`. A share is rounded down. @throws {Error} for other texts. */
 export function amountOf(text: string, total: number, what: string): number {
-  const [, digits, percent] = /^(\d{1,6})(%?)$/.exec(text) ?? [], number = Number(digits);
+  const [, digits, percent] = /^(\d{1,6})(%?)$/.exec(text) ?? [];
+  const number = Number(digits);
   if (digits === undefined || percent && number > 100) {
     throw new Error(`Write ${what} as a number such as 2, or a share such as 25%`);
   }
@@ -39,7 +40,9 @@ export async function planRollout(
   clock: Clock,
   selection: Selection,
 ): Promise<RolloutPlan> {
-  const { name } = selection, { stamp } = serf.events.nextPlace(name), self = serf.localMember().name;
+  const { name } = selection;
+  const { stamp } = serf.events.nextPlace(name);
+  const self = serf.localMember().name;
   if (amountOf(selection.batch || "1", 100, "the batch") === 0) {
     throw new Error("The batch must be at least 1");
   }
@@ -50,7 +53,8 @@ export async function planRollout(
     members.filter(isWanted).map(({ name }) => name);
   const asked = namesOf((member) => member.status === MemberStatus.alive && hasExtension(member));
   const ask = (member: string) => calls.ask(member, PLAN, { name, stamp });
-  const answers = new Map<string, Awaited<ReturnType<typeof ask>>>(), queue = asked.values();
+  const answers = new Map<string, Awaited<ReturnType<typeof ask>>>();
+  const queue = asked.values();
   await Promise.all(Array.from({ length: ASKING_MAX }, async () => {
     for (const member of queue) answers.set(member, await ask(member) ?? await ask(member));
   }));
@@ -97,7 +101,8 @@ async function select(
   { filterNodes, filterTags }: Selection,
   clock: Clock,
 ): Promise<MemberRecord[]> {
-  const names = new Set(all.map(({ name }) => name)), wanted = new Set(filterNodes);
+  const names = new Set(all.map(({ name }) => name));
+  const wanted = new Set(filterNodes);
   const unknown = filterNodes.find((name) => !names.has(name));
   if (unknown !== undefined) throw new Error(`The cluster has no member '${unknown}'`);
   await new FilterCheck(clock).check(filterTags);

@@ -42,16 +42,19 @@ export class RolloutTarget {
 
   /** A handler for all events runs on a target, but makes none. One with `once` would need the others to agree. */
   #handlersOf(name: string, tags?: ReadonlyMap<string, string>) {
-    const all = this.#parts.handlers.matching(name, tags), handlers = all.filter(({ once }) => !once);
+    const all = this.#parts.handlers.matching(name, tags);
+    const handlers = all.filter(({ once }) => !once);
     const isTarget = this.#serf.state === "alive" && handlers.some((handler) => namesEvent(handler, name));
     return { handlers, isTarget, hasOnce: handlers.length < all.length };
   }
 
   #plan({ name, stamp }: Of<typeof PLAN.request>): Of<typeof PLAN.reply> {
-    const { handlers, isTarget, hasOnce } = this.#handlersOf(name), last = this.#parts.records.last(name);
+    const { handlers, isTarget, hasOnce } = this.#handlersOf(name);
+    const last = this.#parts.records.last(name);
     // A later event of this member must be newer than the roll-out, whatever the clocks say.
     if (isValidPlace({ stamp, log: 0, number: 0 })) this.#serf.events.onStamp(name, stamp);
-    const { checks } = this.#parts.tags, isFailing = checks?.isFailing(servicesOf(handlers)) ?? false;
+    const { checks } = this.#parts.tags;
+    const isFailing = checks?.isFailing(servicesOf(handlers)) ?? false;
     const drained = checks?.tagsLostBy(drainedBy(handlers)) ?? [];
     return {
       isTarget,
@@ -64,10 +67,12 @@ export class RolloutTarget {
   }
 
   #start(request: Of<typeof START.request>): RunState {
-    const { name, place, from } = request, known = this.#runs.get(keyOf(place));
+    const { name, place, from } = request;
+    const known = this.#runs.get(keyOf(place));
     if (request.process !== this.#process || !isValidEvent(request)) return UNKNOWN;
     if (known !== undefined) return known.state;
-    const { isTarget } = this.#handlersOf(name), claim = { name, place, scope: "all" } as const;
+    const { isTarget } = this.#handlersOf(name);
+    const claim = { name, place, scope: "all" } as const;
     const refusal = !isTarget
       ? "it no longer has a handler for this event"
       : !this.#parts.records.isNew({ ...claim, scope: "any" })

@@ -45,7 +45,8 @@ export class RunOrder implements RunGate {
       return handlers.map((handler) => ({ handler }));
     }
     if (id === undefined) return this.#admitUnplaced(event, handlers);
-    const claim: Claim = { name, place: id, scope: "all" }, last = this.#records.last(name);
+    const claim: Claim = { name, place: id, scope: "all" };
+    const last = this.#records.last(name);
     const admitted = handlers.filter(({ retained, once }) =>
       isRestored || once || this.#records.isNew({ ...claim, scope: retained ? "any" : "all" })
     );
@@ -96,8 +97,8 @@ export class RunOrder implements RunGate {
 
   /** @param decide only for a handler with `retained`. It is asked once the values of the cluster are known. */
   #watch(claimOf: () => Claim | undefined, decide?: () => Turn): RunWatcher {
-    const { promise, resolve } = Promise.withResolvers<void>(),
-      close = () => resolve(void this.#open.delete(promise));
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const close = () => resolve(void this.#open.delete(promise));
     if (decide !== undefined) this.#open.add(promise);
     return {
       turn: () => {

@@ -94,7 +94,8 @@ export class RunRecords {
 
   /** Call this method before a handler starts. The record reaches the disk with that start. */
   onStart(claim: Claim): void {
-    const saved = this.#names.get(claim.name)?.saved, places = raised(saved, claim);
+    const saved = this.#names.get(claim.name)?.saved;
+    const places = raised(saved, claim);
     const state = { atMs: Math.round(this.#clock.wallMs()), isRunning: true, failure: "" };
     if (places.any !== saved?.any) this.#save({ name: claim.name, ...places, ...state });
     else if (places.all !== saved.all) this.#save({ ...saved, ...places });

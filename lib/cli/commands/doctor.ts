@@ -45,7 +45,8 @@ export default defineCommand({
 }, async (context) => {
   readFormat(context.flags);
   const { flags, platform: { clock } } = context;
-  let diagnosis: Diagnosis | undefined, fallback = (): AgentReport | undefined => undefined;
+  let diagnosis: Diagnosis | undefined;
+  let fallback = (): AgentReport | undefined => undefined;
   const asked = withEitherAgent(
     context,
     async (client) => {

@@ -30,7 +30,8 @@ export default defineCommand({
   if (targets.includes("off")) throw new CommandFailure("To end a drain, write -off");
 
   return withClient(context, async (client) => {
-    const { ui } = context.platform, isOn = context.flags.get("off") !== true;
+    const { ui } = context.platform;
+    const isOn = context.flags.get("off") !== true;
     const prefix = isOn ? "Error draining" : "Error ending the drain";
     const notes = await orFail(
       prefix,

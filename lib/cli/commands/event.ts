@@ -32,7 +32,8 @@ export default defineCommand({
 }, async (context) => {
   const { flags, platform: { ui } } = context;
   const { name, payload } = await nameAndPayload(context, "event");
-  const coalesce = flags.bool("coalesce") ?? true, retains = flags.bool("retain") ?? false;
+  const coalesce = flags.bool("coalesce") ?? true;
+  const retains = flags.bool("retain") ?? false;
   if (retains && !coalesce) {
     throw new CommandFailure("A retained event always coalesces. Leave out -coalesce=false");
   }

@@ -68,8 +68,8 @@ async function readConfiguration(
     const settings = readSettings(commandLine, platform, () => {});
     const { nodeName, tags, tagsFile, eventHandlers } = settings;
     const stored = tagsFile === "" ? undefined : readTagsFile(tagsFile, platform.files);
-    const own = stored ?? tags,
-      checked = allTagsOf(await readChecks(settings, own, platform.files));
+    const own = stored ?? tags;
+    const checked = allTagsOf(await readChecks(settings, own, platform.files));
     return { eventHandlers, self: { name: nodeName, tags: new Map([...own, ...checked]) } };
   } catch (error) {
     const cause = error instanceof ConfigError ? error : toConfigError("", error);
@@ -123,7 +123,8 @@ async function runAll(
   const log = (level: LogLevel, text: string, lines = "") =>
     platform.ui.out(`[${LOG_LEVEL_NAMES[level]}] ${printableLines(text + lines)}\n`);
   const logger = { enabled: () => true, log };
-  let failures = 0, isInterrupted = false;
+  let failures = 0;
+  let isInterrupted = false;
   for (const handler of running) {
     platform.ui.out(`==> Running ${printableLine(handler.script)}\n`);
     const abort = new AbortController();

@@ -36,8 +36,10 @@ export default defineCommand({
 }, (context) => {
   const format = readFormat(context.flags);
   const nowMs = context.platform.clock.wallMs();
-  const since = context.flags.text("since"), until = context.flags.text("until");
-  const { beginMs, endMs } = periodOf(since, until, nowMs), member = context.flags.text("member") ?? "";
+  const since = context.flags.text("since");
+  const until = context.flags.text("until");
+  const { beginMs, endMs } = periodOf(since, until, nowMs);
+  const member = context.flags.text("member") ?? "";
   if (Number.isNaN(beginMs)) throw notATime("since", since!);
   if (Number.isNaN(endMs)) throw notATime("until", until!);
   if (beginMs >= endMs) {

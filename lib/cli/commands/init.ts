@@ -59,7 +59,8 @@ export default defineCommand({
     ...RPC_FLAGS,
   ],
 }, async (context) => {
-  const { flags, platform } = context, path = flags.text("join");
+  const { flags, platform } = context;
+  const path = flags.text("join");
   if ([path ?? "", ...flags.rest].some(hasSecret)) {
     throw new CommandFailure(`Every user of this host can see a secret in an argument. ${HOW_TO_JOIN}`);
   }
@@ -68,8 +69,8 @@ export default defineCommand({
   }
   if (flags.bool("print") === true) return await print(context);
   if (path !== undefined) refuseFlags(flags, ["profile", "label"], "-join, which takes it from the secret");
-  const flagged = optionsOf(flags),
-    invitation = path === undefined ? undefined : await readSecret(path, platform);
+  const flagged = optionsOf(flags);
+  const invitation = path === undefined ? undefined : await readSecret(path, platform);
   const { setUp } = await import("../init/set_up.ts");
   await setUp(context, flagged, invitation);
   return 0;

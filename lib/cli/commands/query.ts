@@ -97,7 +97,9 @@ export default defineCommand({
 
 /** @returns the number of responses after which the query ends; Infinity without `-first` and `-min`. */
 function enoughResponses(flags: ParsedFlags): number {
-  const first = flags.bool("first") ?? false, min = flags.int("min"), all = flags.bool("all") ?? false;
+  const first = flags.bool("first") ?? false;
+  const min = flags.int("min");
+  const all = flags.bool("all") ?? false;
   if ([first, min !== undefined, all].filter(Boolean).length > 1) {
     throw new CommandFailure("Only one of -first, -min, or -all allowed");
   }
@@ -117,7 +119,9 @@ async function show(
   const members = new AskedMembers(question.filterNodes);
   const status = new StatusLine(ui);
   const { promise: done, resolve } = Promise.withResolvers<void>();
-  let hasBegun = false, isOver = false, lost: QueryRecord["lost"];
+  let hasBegun = false;
+  let isOver = false;
+  let lost: QueryRecord["lost"];
   const onRecord = (record: QueryRecord) => {
     if (isOver) return;
     status.hide();

@@ -21,8 +21,10 @@ export default defineCommand({
     ...RPC_FLAGS,
   ],
 }, (context) => {
-  const { flags, platform: { ui, clock } } = context, format = readFormat(flags);
-  const [name, ...more] = flags.rest, deleted = flags.text("delete");
+  const { flags, platform: { ui, clock } } = context;
+  const format = readFormat(flags);
+  const [name, ...more] = flags.rest;
+  const deleted = flags.text("delete");
   if (more.length > 0 || name !== undefined && deleted !== undefined) {
     throw new CommandFailure("Name at most one value, after the options");
   }

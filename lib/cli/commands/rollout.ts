@@ -77,7 +77,8 @@ export default defineCommand({
     ...RPC_FLAGS,
   ],
 }, async (context) => {
-  const { flags, platform: { ui } } = context, format = readFormat(flags);
+  const { flags, platform: { ui } } = context;
+  const format = readFormat(flags);
   const request = {
     ...await nameAndPayload(context, "event"),
     filterNodes: flags.list("node") ?? [],
@@ -103,8 +104,8 @@ export default defineCommand({
     const other = await otherRetained(client, request.name, request.payload);
     const { results, end } = await follow(client, plan, context);
     const notStarted = plan.targets.filter((target) => !results.some(({ member }) => member === target));
-    const isRetained = end?.isRetained ?? false,
-      suffix = !request.retain ? "" : isRetained ? ". Retained" : ". Not retained";
+    const isRetained = end?.isRetained ?? false;
+    const suffix = !request.retain ? "" : isRetained ? ". Retained" : ". Not retained";
     if (format === "json") {
       ui.out(`${goJson({ ...plan, results, notStarted, isRetained } as unknown as JsonValue)}\n`);
     } else if (end !== undefined) ui.out(printable`${rolloutSummary(plan, results)}${suffix}\n`);
@@ -125,8 +126,8 @@ async function otherRetained(
   name: string,
   payload: Uint8Array | null,
 ): Promise<RetainedValue | undefined> {
-  const values = await orFail("Error planning the roll-out", client.retained()),
-    own = encodeBase64(payload ?? NO_BYTES);
+  const values = await orFail("Error planning the roll-out", client.retained());
+  const own = encodeBase64(payload ?? NO_BYTES);
   return values.find((value) => value.name === name && value.payload !== own);
 }
 
@@ -136,11 +137,12 @@ async function follow(
   plan: RolloutPlan,
   { flags, platform }: CommandContext,
 ): Promise<Pick<RolloutProgress, "results" | "end">> {
-  const { ui, clock } = platform,
-    isText = readFormat(flags) === "text",
-    status = new StatusLine(ui),
-    results: HostResult[] = [];
-  let interrupts = 0, isStopped = false;
+  const { ui, clock } = platform;
+  const isText = readFormat(flags) === "text";
+  const status = new StatusLine(ui);
+  const results: HostResult[] = [];
+  let interrupts = 0;
+  let isStopped = false;
   // The second one must also end the wait for an agent that does not answer.
   const { promise: abandoned, resolve: abandon } = Promise.withResolvers<undefined>();
   const unlisten = platform.onSignal("SIGINT", () => ++interrupts > 1 && abandon(undefined));

@@ -18,14 +18,15 @@ export default defineCommand({
   ],
   flags: [FORMAT_FLAG, ...RPC_FLAGS],
 }, (context) => {
-  const format = readFormat(context.flags),
-    [name = "", ...more] = context.flags.rest,
-    { ui } = context.platform;
+  const format = readFormat(context.flags);
+  const [name = "", ...more] = context.flags.rest;
+  const { ui } = context.platform;
   if (more.length > 0) throw new CommandFailure("Name at most one service, after the options");
   return withEitherAgent(
     context,
     async (client) => {
-      const found = await client.services(name), { services, unreported } = found;
+      const found = await client.services(name);
+      const { services, unreported } = found;
       if (name !== "" && services.length === 0) {
         throw new CommandFailure(
           `No member has the service '${printableLine(name)}'. 'serf services' lists all`,

@@ -78,6 +78,7 @@ export function linksText({ links }: Diagnosis): string {
 function cellOf(checks: readonly LinkCheck[] | undefined, to: string): string {
   const check = checks?.find((one) => one.to === to);
   if (check === undefined) return " ";
-  const hasUdp = check.udpMs !== undefined, hasTcp = check.tcpMs !== undefined;
+  const hasUdp = check.udpMs !== undefined;
+  const hasTcp = check.tcpMs !== undefined;
   return hasUdp ? hasTcp ? "+" : "u" : hasTcp ? "t" : "-";
 }

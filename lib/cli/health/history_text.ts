@@ -42,7 +42,8 @@ export function historyText(
   const blocks = [wrapText(`${dateText(beginMs)} to ${dateText(endMs)}, as ${seers} saw it:`, width)];
   for (const [day, ofDay] of Map.groupBy(sentences, ({ atMs }) => dayText(atMs))) {
     const lines = ofDay.flatMap(({ atMs, text, reason, isTrouble }) => {
-      const time = clockText(atMs), indent = " ".repeat(time.length + 2);
+      const time = clockText(atMs);
+      const indent = " ".repeat(time.length + 2);
       const told = wrapText(text, width, indent).slice(time.length);
       const why = reason === undefined ? [] : [paint("dim", wrapText(`Reason: ${reason}.`, width, indent))];
       return [time + (isTrouble ? paint("yellow", told) : told), ...why];
@@ -70,7 +71,9 @@ function gapNotes(
   begins: readonly Begin[],
   { beginMs, endMs, member }: HistoryQuestion,
 ): string[] {
-  const notes: string[] = [], first = begins[0]!, cut = begins.filter(({ isCut }) => isCut);
+  const notes: string[] = [];
+  const first = begins[0]!;
+  const cut = begins.filter(({ isCut }) => isCut);
   if (!first.isCut && first.ms > Math.min(beginMs + TOLERANCE_MS, endMs - 1)) {
     notes.push(`These agents remember nothing before ${dateText(first.ms)}.`);
   }

@@ -28,7 +28,8 @@ const FINDINGS_MS = 60_000;
 const FINDINGS_AFTER_CHANGE_MS = 5_000;
 
 /** Control characters that move the cursor to the top left corner, and clear a line. */
-const HOME = "\x1b[H", CLEAR_LINE = "\x1b[2K";
+const HOME = "\x1b[H";
+const CLEAR_LINE = "\x1b[2K";
 
 /** The parts of a diagnosis that the screen shows. */
 type Problems = Pick<Diagnosis, "findings" | "notes">;
@@ -91,7 +92,8 @@ class Watch {
 
   #draw(): void {
     if (!this.#isOpen) return;
-    const { platform } = this.#context, { ui, clock } = platform;
+    const { platform } = this.#context;
+    const { ui, clock } = platform;
     const watched = {
       report: this.#report,
       findings: this.#problems.findings,

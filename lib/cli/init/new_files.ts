@@ -39,7 +39,8 @@ export class NewFiles {
    * @throws {CommandFailure} with a line for each fault.
    */
   async check(): Promise<{ readonly config: AgentConfig; readonly warnings: readonly string[] }> {
-    const configPaths = [this.#places.directory], platform = { ...this.#platform, files: this.#preview() };
+    const configPaths = [this.#places.directory];
+    const platform = { ...this.#platform, files: this.#preview() };
     const { findings } = await checkFiles(configPaths, platform);
     const faults = findings.filter(({ isWarning }) => isWarning !== true);
     if (faults.length > 0) {
@@ -63,7 +64,8 @@ export class NewFiles {
 
   /** The files of the host, as they will be after {@linkcode write}. */
   #preview(): Files {
-    const { files } = this.#platform, { directory, config, keyring } = this.#places;
+    const { files } = this.#platform;
+    const { directory, config, keyring } = this.#places;
     const texts = new Map([[config, this.#config], [keyring, this.#keyring]]);
     const isNew = (path: string) => path === directory || texts.has(path);
     const entries = files.stat(directory) === undefined ? [] : files.listDirectory(directory);

@@ -19,7 +19,8 @@ export async function findOwnAddress(
   config: Pick<AgentConfig, "bind" | "advertise">,
   platform: Pick<Platform, "interfaces" | "defaultRoute">,
 ): Promise<OwnAddress> {
-  const { bind, advertise } = config, bound = Address.fromHost(bind.host || "0.0.0.0", bind.port);
+  const { bind, advertise } = config;
+  const bound = Address.fromHost(bind.host || "0.0.0.0", bind.port);
   // The list of the other addresses says more than the warning about a guess.
   const address = await chooseAdvertised(config, bound, platform, () => {});
   if (isWildcard(address.host)) {

@@ -65,7 +65,8 @@ class SetUp {
   }
 
   async run(): Promise<void> {
-    const { directory } = this.#places, facts = this.#files.stat(directory);
+    const { directory } = this.#places;
+    const facts = this.#files.stat(directory);
     if (facts?.isDirectory === false) {
       throw new CommandFailure(`${directory} is a file. Give -dir a directory`);
     }
@@ -80,7 +81,8 @@ class SetUp {
   }
 
   async #findKeys(present: ConfigValues, isConfigured: boolean): Promise<PresentKeys | undefined> {
-    const { config, keyring, user } = this.#places, { flags } = this.#context;
+    const { config, keyring, user } = this.#places;
+    const { flags } = this.#context;
     // A purge of the package removes the keyring, and leaves the configuration.
     if (present.keyringFile === keyring && this.#files.stat(keyring) === undefined) {
       this.#requireNoFile(config, `${keyring} does not`);
@@ -98,7 +100,8 @@ class SetUp {
 
   /** Changes nothing on a host that has a key. */
   #keep({ source, fingerprints }: PresentKeys, present: ConfigValues): void {
-    const { config, keyring, snapshot, startCommand } = this.#places, invitation = this.#invitation;
+    const { config, keyring, snapshot, startCommand } = this.#places;
+    const invitation = this.#invitation;
     const wanted = invitation && attempt(() => keyFingerprint(decodeGoBase64(invitation.key)));
     if (invitation !== undefined && !fingerprints.includes(wanted ?? "")) {
       const exit = source === keyring
@@ -121,7 +124,9 @@ class SetUp {
   }
 
   async #create(present: ConfigValues, layer: ConfigLayer): Promise<void> {
-    const { platform } = this.#context, places = this.#places, invitation = this.#invitation;
+    const { platform } = this.#context;
+    const places = this.#places;
+    const invitation = this.#invitation;
     const key = invitation?.key ?? newKey(platform.random);
     const chosen = {
       ...this.#flagged,

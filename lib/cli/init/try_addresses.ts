@@ -40,7 +40,8 @@ export async function tryAddresses(
   { key, label, addresses }: Invitation,
   platform: Platform,
 ): Promise<Trial[]> {
-  const keyring = await createKeyring([decodeGoBase64(key)]), { random } = platform;
+  const keyring = await createKeyring([decodeGoBase64(key)]);
+  const { random } = platform;
   const frames = new StreamFrames({ label: new Label(label), compression: false, keyring, random });
   return await Promise.all(addresses.map(async (address) => {
     return { address, fault: await ping(address, frames, platform) };

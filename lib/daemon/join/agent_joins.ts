@@ -50,7 +50,8 @@ export class AgentJoins {
   }
 
   #plan(): JoinPlan {
-    const { agent, config, platform } = this.#process, command = this.#command;
+    const { agent, config, platform } = this.#process;
+    const command = this.#command;
     const startJoins = new StartJoins(agent, platform.random);
     return {
       addresses: config.retryJoin,
@@ -63,7 +64,9 @@ export class AgentJoins {
   }
 
   #member(): JoiningMember {
-    const { agent, config, platform } = this.#process, { serf, reporter } = agent, retry = this.#retry;
+    const { agent, config, platform } = this.#process;
+    const { serf, reporter } = agent;
+    const retry = this.#retry;
     const search = new SharedSearch(serf, config, platform.random);
     return {
       serf,

@@ -78,8 +78,10 @@ export class JoinCommand {
     const timer = new Timer(() => {
       abort.abort(new Error(`ended after its timeout of ${formatGoDuration(TIMEOUT_MS)}`));
     });
-    const decoder = new TextDecoder(), errors = new OutputTail(ERROR_BYTES_MAX);
-    let text = "", failure: string;
+    const decoder = new TextDecoder();
+    const errors = new OutputTail(ERROR_BYTES_MAX);
+    let text = "";
+    let failure: string;
     clock.arm(timer, TIMEOUT_MS);
     try {
       const result = await this.#platform.runScript(this.#command, {
@@ -115,7 +117,8 @@ export class JoinCommand {
   #addressesIn(lines: readonly string[], hasFailed: boolean): string[] {
     const addresses = new Set<string>();
     for (const whole of lines) {
-      const line = whole.replace(/(?:^|\s)#.*/, "").trim(), found = addressesIn(line, hasFailed);
+      const line = whole.replace(/(?:^|\s)#.*/, "").trim();
+      const found = addressesIn(line, hasFailed);
       if (found === undefined) this.#onBadLine(line);
       for (const address of found ?? []) addresses.add(address);
     }

@@ -72,7 +72,8 @@ export class Mdns {
     local: { readonly address: Address },
     platform: Pick<Platform, "clock" | "hostname" | "openMulticast">,
   ): Promise<Mdns> {
-    const { config } = agent, { discover: cluster, nodeName } = config;
+    const { config } = agent;
+    const { discover: cluster, nodeName } = config;
     const service = {
       service: serviceName(cluster),
       cluster,

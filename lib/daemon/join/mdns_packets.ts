@@ -141,10 +141,12 @@ export function endpointsIn(packet: Uint8Array, service: string): string[] {
 }
 
 function recordsFor(question: DnsQuestion, own: MdnsService): DnsRecord[] {
-  const name = question.name.toLowerCase(), type = question.type;
+  const name = question.name.toLowerCase();
+  const type = question.type;
   const asksPointer = type === "PTR" || type === "ANY";
   if (name === ENUMERATION) return asksPointer ? [record(ENUMERATION, "PTR", own.service)] : [];
-  const instance = `${fitted(own.nodeName)}.${own.service}`, host = fitted(own.hostName);
+  const instance = `${fitted(own.nodeName)}.${own.service}`;
+  const host = fitted(own.hostName);
   const family = own.address.host.includes(":") ? "AAAA" : "A";
   const addresses = [record(host, family, own.address.host)];
   const server = [

@@ -66,7 +66,8 @@ export class StartJoins {
   /** A forwarded port, a load balancer or a second interface is in no member's entry. Any member can be behind it. */
   #namesAt({ name }: Seed): string[] {
     if (name !== undefined) return [name];
-    const { serf } = this.#agent, members: MemberRecord[] = [];
+    const { serf } = this.#agent;
+    const members: MemberRecord[] = [];
     const isOther = (member: MemberRecord) => member.name !== serf.localMember().name;
     sampleInto([...serf.members()], GUESSES_MAX, this.#random, isOther, members);
     return members.map((member) => member.name);

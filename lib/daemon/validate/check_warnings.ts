@@ -24,8 +24,8 @@ export function findCheckWarnings(
     : attempt(() => readTagsFile(valid.tagsFile, files)) ?? new Map();
   const last = settings.findLast(({ field }) => field === "checks");
   return settings.flatMap((setting) => {
-    const { file, line, key, field, value } = setting,
-      item: unknown = Array.isArray(value) ? value[0] : undefined;
+    const { file, line, key, field, value } = setting;
+    const item: unknown = Array.isArray(value) ? value[0] : undefined;
     const texts = [
       ...field === "checks" && isObject(item) ? aboutCheck(item) : [],
       ...field === "eventHandlers" && isObject(item) ? aboutHandler(item, specs) : [],

@@ -120,7 +120,8 @@ function filterFault(command: string): string | undefined {
 /** Starts one shell for all scripts. @param paths have no white space. @returns the faults by path. */
 async function checkScripts(paths: readonly string[], platform: Shell): Promise<Map<string, string>> {
   if (paths.length === 0 || platform.runtime.os === "windows") return new Map();
-  const decoder = new TextDecoder(), input = encodeText(`${paths.join("\n")}\n`);
+  const decoder = new TextDecoder();
+  const input = encodeText(`${paths.join("\n")}\n`);
   let text = "";
   const onOutput = (chunk: Uint8Array) => void (text += decoder.decode(chunk, { stream: true }));
   // Without a shell, each run reports that itself.

@@ -33,7 +33,9 @@ export async function checkFiles(
   isRollback = false,
 ): Promise<{ readonly findings: FileFinding[]; readonly files: readonly string[] }> {
   const platform = withMemory(host);
-  const findings: FileFinding[] = [], settings: Setting[] = [], files: string[] = [];
+  const findings: FileFinding[] = [];
+  const settings: Setting[] = [];
+  const files: string[] = [];
   const found = paths.flatMap((path) => readConfigFiles(path, platform.files));
   for (const each of found) {
     const { file } = each;
@@ -125,7 +127,8 @@ function warningsAbout(
  * which it depends.
  */
 async function findInvalidSettings(settings: readonly Setting[], platform: Platform): Promise<FileFinding[]> {
-  const findings: FileFinding[] = [], seen = new Set<string>();
+  const findings: FileFinding[] = [];
+  const seen = new Set<string>();
   const fields = Object.keys(AGENT_OPTIONS);
   const startsAnyway = await canStart(settings, platform);
   let valid = DEFAULTS;

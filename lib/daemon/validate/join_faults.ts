@@ -35,7 +35,8 @@ async function faultOf(address: string, platform: Platform): Promise<string | un
   if (SEVERAL.test(address.slice(address.indexOf("/") + 1))) {
     return 'is more than one address. Write a list: ["10.0.0.1", "10.0.0.2"]';
   }
-  const host = "127.0.0.1", port = 1;
+  const host = "127.0.0.1";
+  const port = 1;
   try {
     await resolveJoinAddress(address, { defaultPort: port, family: undefined }, {
       resolveHost: (name) =>

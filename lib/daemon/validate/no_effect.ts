@@ -9,7 +9,8 @@ import type { Setting } from "./file_faults.ts";
  * @param settings all settings, in the order in which an agent reads them.
  */
 export function findNoEffect(setting: Setting, settings: readonly Setting[]): string | undefined {
-  const { field, value } = setting, { type, default: initial }: AgentOption = AGENT_OPTIONS[field];
+  const { field, value } = setting;
+  const { type, default: initial }: AgentOption = AGENT_OPTIONS[field];
   // Only an option with the default true can be turned off. See config_layer.ts.
   if (initial === true || !isEmpty(value)) return undefined;
   const earlier = settings.slice(0, settings.indexOf(setting))

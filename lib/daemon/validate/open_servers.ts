@@ -25,7 +25,8 @@ const SERVERS: Readonly<Partial<Record<OptionField, readonly [readonly OptionFie
  * @param settings all settings, in the order in which an agent reads them.
  */
 export function findOpenServer(setting: Setting, settings: readonly Setting[]): string | undefined {
-  const { field, value } = setting, [protections, warning] = SERVERS[field] ?? [];
+  const { field, value } = setting;
+  const [protections, warning] = SERVERS[field] ?? [];
   if (protections === undefined) return undefined;
   const used = settings.filter(({ value }) => !isEmpty(value));
   if (used.findLast((other) => other.field === field) !== setting) return undefined;

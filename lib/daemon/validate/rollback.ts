@@ -29,7 +29,8 @@ export function findLostProtection(setting: Setting, settings: readonly Setting[
 
 /** Returns a warning if HashiCorp's agent cannot use this setting. Only `serf validate -rollback` asks for it. */
 export function findRollbackFault(setting: Setting, settings: readonly Setting[]): string | undefined {
-  const { file, field, value } = setting, { since }: AgentOption = AGENT_OPTIONS[field];
+  const { file, field, value } = setting;
+  const { since }: AgentOption = AGENT_OPTIONS[field];
   if (field === "retryJoin" && SRV_NAME.test(`${value}`)) {
     return "HashiCorp's agent cannot resolve this name. Write addresses before a rollback";
   }

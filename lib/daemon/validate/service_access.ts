@@ -30,7 +30,8 @@ export function findServiceFaults(
         fields.includes(field) && (isOfService(file) || isOfService(value as string))
       )
       .map(({ value }) => value as string);
-  const read = new Set([...paths.filter(isOfService), ...named(READ)]), written = new Set(named(WRITTEN));
+  const read = new Set([...paths.filter(isOfService), ...named(READ)]);
+  const written = new Set(named(WRITTEN));
   return [
     ...[...read].flatMap((path) => findFault(path, "read", files)),
     ...[...written].flatMap((path) => findFault(path, "write", files)),
@@ -38,7 +39,8 @@ export function findServiceFaults(
 }
 
 function findFault(file: string, use: "read" | "write", files: Files): FileFinding[] {
-  const path = files.absolutePath(file), directory = path.slice(0, path.lastIndexOf("/")) || "/";
+  const path = files.absolutePath(file);
+  const directory = path.slice(0, path.lastIndexOf("/")) || "/";
   const finding = (problem: string, path: string, ...cure: string[]): FileFinding[] => [{
     file,
     text: `the user ${SERVICE_USER} cannot ${problem}. If the service runs as this user, run: ${

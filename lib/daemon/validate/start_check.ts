@@ -65,7 +65,8 @@ export async function checkStart(settings: AgentSettings, platform: Platform): P
   for (const [server, address] of [["HTTP", httpAddr], ["DNS", dnsAddr]] as const) {
     if (address === "") continue;
     await orExplainAsync(`Invalid ${server} address`, async () => {
-      const { host, port } = await resolveListenAddress(withLoopback(address), platform), { bind } = config;
+      const { host, port } = await resolveListenAddress(withLoopback(address), platform);
+      const { bind } = config;
       const isSameHost = host === bind.host ||
         [host, bind.host].some((each) => ["", "0.0.0.0", "::"].includes(each));
       if (port !== 0 && port === bind.port && isSameHost) {

@@ -25,7 +25,8 @@ export function brokenLinks(facts: ReportIndex): Finding[] {
 }
 
 function aboutHost(facts: ReportIndex, name: string, checks: readonly CheckedLink[]): Finding {
-  const protocols = protocolsOf(checks), peers = endsOf(checks).filter((end) => end !== name);
+  const protocols = protocolsOf(checks);
+  const peers = endsOf(checks).filter((end) => end !== name);
   return {
     code: "link-blocked",
     severity: "error",
@@ -43,7 +44,8 @@ function aboutHost(facts: ReportIndex, name: string, checks: readonly CheckedLin
 }
 
 function aboutPairs(facts: ReportIndex, checks: readonly CheckedLink[]): Finding {
-  const protocols = protocolsOf(checks), port = portOf(facts.addressOf(checks[0]!.to));
+  const protocols = protocolsOf(checks);
+  const port = portOf(facts.addressOf(checks[0]!.to));
   const pairs = checks.map(({ from, to }) => `${from} to ${to}`);
   return {
     code: "link-blocked",

@@ -12,7 +12,8 @@ export function wrongClocks(facts: ReportIndex): Finding[] {
   const times = known.map(({ writtenAtMs }) => writtenAtMs).sort((a, b) => a - b);
   const rightMs = times[times.length >> 1]!;
   const isRight = ({ writtenAtMs }: AgentReport) => Math.abs(writtenAtMs - rightMs) <= CLOCK_MS_MAX;
-  const right = known.filter(isRight), wrong = known.filter((report) => !isRight(report));
+  const right = known.filter(isRight);
+  const wrong = known.filter((report) => !isRight(report));
   if (wrong.length === 0) return [];
   const advice =
     "Turn on time synchronisation on each host: `timedatectl`. A wrong clock puts wrong times into logs and the history.";

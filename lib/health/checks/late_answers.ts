@@ -22,7 +22,8 @@ export function answersLate(facts: ReportIndex, name: string): boolean {
     const nowMs = check === undefined ? roundTripMs : check.udpMs ?? (check.tcpMs ?? Infinity) / 2;
     return [{ isLate: roundTripMs > LATE_MS, isUneven: Math.abs(roundTripMs - nowMs) > JITTER_MS }];
   });
-  const late = answers.filter(({ isLate }) => isLate), uneven = late.filter(({ isUneven }) => isUneven);
+  const late = answers.filter(({ isLate }) => isLate);
+  const uneven = late.filter(({ isUneven }) => isUneven);
   return late.length >= answers.length / 4 && uneven.length >= Math.max(UNEVEN_MIN, late.length / 3);
 }
 

@@ -68,8 +68,10 @@ function receivesOnlyReplies(facts: ReportIndex, name: string): boolean {
 }
 
 function blockedHost(facts: ReportIndex, name: string, peers: readonly string[]): Finding {
-  const host = facts.describe(name), port = portOf(facts.addressOf(name));
-  const sends = facts.hearersOf(name), receives = facts.heardFrom(name);
+  const host = facts.describe(name);
+  const port = portOf(facts.addressOf(name));
+  const sends = facts.hearersOf(name);
+  const receives = facts.heardFrom(name);
   const evidence = [`No ping over UDP between ${name} and ${listNames(peers)} was answered.`];
   if (sends.length > 0) evidence.push(`${listNames(sends)} received pings from ${name}.`);
   if (receives !== undefined) {
@@ -125,7 +127,8 @@ export function blockedTcp(facts: ReportIndex): Finding[] {
   );
   const without = (names: Culprits, good: ReadonlySet<string>) =>
     new Map([...names].filter(([name]) => !good.has(name)));
-  const inbound = without(culprits.inbound, accepting), outbound = without(culprits.outbound, opening);
+  const inbound = without(culprits.inbound, accepting);
+  const outbound = without(culprits.outbound, opening);
   const rest = links.filter(({ from, to, isOk }) => !isOk && !inbound.has(to) && !outbound.has(from));
   // If a host accepted the connection, its port is open. So such a link is not reported as blocked.
   const wasAccepted = ({ from, to }: LinkState) =>
@@ -153,7 +156,8 @@ function slowestAnswers(checks: readonly CheckedLink[]): ReadonlyMap<string, num
 }
 
 function closedForTcp(facts: ReportIndex, name: string, canConnect: boolean): Finding {
-  const host = facts.describe(name), port = portOf(facts.addressOf(name));
+  const host = facts.describe(name);
+  const port = portOf(facts.addressOf(name));
   // A firewall that passes only replies stays open for UDP as long as the host pings the others regularly. It then looks
   // like a firewall that blocks only TCP.
   const cause = receivesOnlyReplies(facts, name)

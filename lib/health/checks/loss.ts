@@ -173,7 +173,8 @@ function findLossyMembers(
 /** True if a member loses packets on more than one of its links, and many more than the others do. */
 function isLossy(name: string, links: readonly PingedLink[], periodsMin: number): boolean {
   const own = linksWith(links, name).sort((a, b) => a.lost.length - b.lost.length);
-  const withoutWorst = own.slice(0, -1), foreign = links.filter(({ ends }) => !ends.includes(name));
+  const withoutWorst = own.slice(0, -1);
+  const foreign = links.filter(({ ends }) => !ends.includes(name));
   const ratio = lostRatio(own);
   return isSteady(own, MEMBER_RATIO_MIN, MEMBER_LOST_MIN, periodsMin) &&
     lostRatio(withoutWorst) > ratio / 2 &&
@@ -239,7 +240,8 @@ function isSteady(
   lostMin: number,
   periodsMin = PERIODS_MIN,
 ): boolean {
-  const ages = links.flatMap(({ lost }) => lost), lastS = leastAgeS(ages);
+  const ages = links.flatMap(({ lost }) => lost);
+  const lastS = leastAgeS(ages);
   const periods = new Set(ages.map((ageS) => periodOf(ageS - lastS))).size;
   return ages.length >= lostMin && lastS < RECENT_S && lostRatio(links) >= ratioMin &&
     (periods >= periodsMin || periods >= PERIODS_MIN && groupsOfLost(links) >= GROUPS_MIN);
@@ -248,7 +250,9 @@ function isSteady(
 /** Counts the groups of lost pings. An answered ping separates two groups. */
 function groupsOfLost(links: readonly PingedLink[]): number {
   const answered = links.flatMap((link) => link.answered).sort((a, b) => a - b);
-  let groups = 0, next = 0, lastS = -1;
+  let groups = 0;
+  let next = 0;
+  let lastS = -1;
   for (const ageS of links.flatMap(({ lost }) => lost).sort((a, b) => a - b)) {
     while (next < answered.length && answered[next]! <= lastS) next++;
     if (groups === 0 || next < answered.length && answered[next]! < ageS) groups++;
@@ -295,7 +299,8 @@ function lostRatio(links: readonly PingedLink[]): number {
 }
 
 function finding(members: string[], where: string, links: readonly PingedLink[]): Finding {
-  const { lost, all } = countsOf(links), ratio = lost / all;
+  const { lost, all } = countsOf(links);
+  const ratio = lost / all;
   const percent = (part: number) => `${Math.round(100 * part)} %`;
   return {
     code: "packet-loss",

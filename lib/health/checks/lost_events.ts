@@ -35,7 +35,8 @@ export function lostEvents(facts: ReportIndex): Finding[] {
       const loss = losses.find((each) => each.kind === kind);
       const senders = loss?.senders.filter(({ count }) => count > 0).sort((a, b) => b.count - a.count) ?? [];
       if (loss === undefined || senders.length === 0) return [];
-      const { text, advice } = WORDINGS[kind], total = senders.reduce((sum, { count }) => sum + count, 0);
+      const { text, advice } = WORDINGS[kind];
+      const total = senders.reduce((sum, { count }) => sum + count, 0);
       return [{
         code: kind,
         severity: "warning",

@@ -54,7 +54,8 @@ export function droppedPackets(facts: ReportIndex): Finding[] {
  * @param short the checks in which small packets were answered, but large packets were not.
  */
 function finding(facts: ReportIndex, name: string, where: string, short: readonly CheckedLink[]): Finding {
-  const sizes = short.map(({ udpBytes }) => udpBytes), bytes = Math.min(...sizes);
+  const sizes = short.map(({ udpBytes }) => udpBytes);
+  const bytes = Math.min(...sizes);
   const peers = [...new Set(short.map(({ from, to }) => from === name ? to : from))];
   const roundTripMs = median(short.map(({ roundTripMs }) => roundTripMs));
   const elsewhere = facts.checks.filter(({ from, to }) => from !== name && to !== name);

@@ -36,7 +36,8 @@ export function hasJustPaused({ standstills, writtenAtMs }: AgentReport): boolea
 }
 
 function finding(facts: ReportIndex, name: string, lengthsMs: readonly number[]): Finding {
-  const { length } = lengthsMs, longest = durationText(Math.max(...lengthsMs));
+  const { length } = lengthsMs;
+  const longest = durationText(Math.max(...lengthsMs));
   const times = length === 1 ? "once" : `${length >= STANDSTILLS_MAX ? "at least " : ""}${length} times`;
   return {
     code: "process-paused",

@@ -16,7 +16,8 @@ const QUEUE_LENGTH_MAX = 1_000;
 export function queues(facts: ReportIndex): Finding[] {
   const kinds = new Set(facts.reports.flatMap(({ queues }) => Object.keys(queues)));
   return [...kinds].flatMap((kind) => {
-    const long = withLongQueue(facts, kind), storm = stormOf(facts, kind);
+    const long = withLongQueue(facts, kind);
+    const storm = stormOf(facts, kind);
     if (long.length === 0) return [];
     const names = long.map(({ name }) => name);
     return [{

@@ -27,8 +27,8 @@ interface Sighting {
 }
 
 export function restarts(facts: ReportIndex): Finding[] {
-  const sightings = sightingsOf(facts),
-    names = new Set([...sightings.keys(), ...facts.reports.map(({ name }) => name)]);
+  const sightings = sightingsOf(facts);
+  const names = new Set([...sightings.keys(), ...facts.reports.map(({ name }) => name)]);
   return [...names].flatMap((name) => {
     if (facts.member(name) === undefined) return [];
     const known = [...ownCount(facts, name), ...countsOfOthers(facts, name, sightings.get(name) ?? [])]

@@ -14,7 +14,8 @@ export interface Outsider {
 
 /** @param self the name of the agent whose `retry_join` has the addresses. */
 export function separateClusters(self: string, outsiders: readonly Outsider[]): Finding[] {
-  const addresses = outsiders.map(({ address }) => address), [first] = addresses;
+  const addresses = outsiders.map(({ address }) => address);
+  const [first] = addresses;
   if (first === undefined) return [];
   const who = addresses.length === 1
     ? "An agent that is no member answers"

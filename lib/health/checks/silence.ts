@@ -17,7 +17,8 @@ const PINGS_PER_CHECK = 6;
  * pauses now and then, or the link loses many packets.
  */
 export function silentByChance(facts: ReportIndex): ReadonlySet<CheckedLink> {
-  const checks = facts.unexplainedChecks(), answered = checks.filter(({ udpMs }) => udpMs !== undefined);
+  const checks = facts.unexplainedChecks();
+  const answered = checks.filter(({ udpMs }) => udpMs !== undefined);
   const hearing = new Set(answered.map(({ from }) => from));
   const answering = new Set(answered.map(({ to }) => to));
   const silent = checks.filter(({ udpMs }) => udpMs === undefined);
@@ -47,8 +48,10 @@ export function silentByChance(facts: ReportIndex): ReadonlySet<CheckedLink> {
  * @param count the number of lost pings to add for the unanswered checks.
  */
 function isChance(links: readonly PingedLink[], count: number): boolean {
-  const answered = links.flatMap((link) => link.answered), lost = links.flatMap((link) => link.lost);
+  const answered = links.flatMap((link) => link.answered);
+  const lost = links.flatMap((link) => link.lost);
   const lastS = leastAgeS(answered);
-  const earlier = lost.filter((ageS) => ageS > lastS).length, since = lost.length - earlier;
+  const earlier = lost.filter((ageS) => ageS > lastS).length;
+  const since = lost.length - earlier;
   return earlier > 0 && (earlier / (earlier + answered.length)) ** (since + count) >= CHANCE_MIN;
 }

@@ -37,7 +37,8 @@ function finding(
   { name, writtenAtMs }: AgentReport,
   writes: readonly SlowWrite[],
 ): Finding {
-  const worst = writes[0]!, named = isWaiting(worst) ? writes.filter(isWaiting) : writes;
+  const worst = writes[0]!;
+  const named = isWaiting(worst) ? writes.filter(isWaiting) : writes;
   const waited = `${isWaiting(worst) ? "has waited" : "waited"} ${durationText(worst.lengthMs)}`;
   const isOnlyLog = named.every(({ path }) => path === STANDARD_OUTPUT);
   return {

@@ -9,7 +9,8 @@ import { listNames } from "../text.ts";
 /** Only pings up to this age count. */
 const RECENT_S = 60;
 /** Healthy networks lose a ping now and then. So a note needs this many lost pings, and this fraction of all pings. */
-const LOST_MIN = 3, RATIO_MIN = 0.02;
+const LOST_MIN = 3;
+const RATIO_MIN = 0.02;
 /** A member is named if it is an end of at least this fraction of the lost pings. */
 const SHARE_MIN = 0.75;
 
@@ -23,10 +24,12 @@ export function unprovenLoss(facts: ReportIndex, explained: ReadonlySet<string>)
       facts,
       links.filter(({ ends }) => !ends.some((name) => explained.has(name))),
     );
-    const lost = lostOn(meant), all = meant.reduce((sum, { answered }) => sum + answered.length, lost);
+    const lost = lostOn(meant);
+    const all = meant.reduce((sum, { answered }) => sum + answered.length, lost);
     return lost < LOST_MIN || lost < RATIO_MIN * all ? undefined : { count: `${lost} of ${all}`, where };
   };
-  const pings = lossOf(facts.pingedLinks.map(recentPart)), checks = lossOf(checkedLinks(facts));
+  const pings = lossOf(facts.pingedLinks.map(recentPart));
+  const checks = lossOf(checkedLinks(facts));
   const seen = pings !== undefined
     ? `In the last minute, ${pings.count} pings ${pings.where} got no answer.`
     : checks && `Just now, ${checks.count} tests of the links ${checks.where} lost packets.`;
@@ -56,7 +59,8 @@ function placeOfLoss(
   facts: ReportIndex,
   links: readonly PingedLink[],
 ): [where: string, links: readonly PingedLink[]] {
-  const lossy = links.filter(({ lost }) => lost.length > 0), mostMin = SHARE_MIN * lostOn(lossy);
+  const lossy = links.filter(({ lost }) => lost.length > 0);
+  const mostMin = SHARE_MIN * lostOn(lossy);
   const link = lossy.find(({ lost }) => lost.length >= mostMin);
   if (link !== undefined) {
     return [`between ${listNames(link.ends.map((name) => facts.describe(name)))}`, [link]];

@@ -57,8 +57,8 @@ function haveFailedTogether(facts: ReportIndex, names: readonly string[]): boole
 }
 
 function endedProcess(facts: ReportIndex, name: string): Finding {
-  const host = facts.describe(name),
-    evidence = [...statusEvidence(facts, name), ...checkEvidence(facts, name)];
+  const host = facts.describe(name);
+  const evidence = [...statusEvidence(facts, name), ...checkEvidence(facts, name)];
   const finding = { code: "process-ended", severity: "error", members: [name] } as const;
   const hearers = facts.hearersOf(name);
   if (hearers.length === 0) {
@@ -108,7 +108,8 @@ function partition(facts: ReportIndex, lost: readonly string[], reached: readonl
 function lostHost(facts: ReportIndex, name: string): Finding {
   const hearers = facts.hearersOf(name);
   const evidence = [...statusEvidence(facts, name), ...checkEvidence(facts, name)];
-  const host = facts.describe(name), port = portOf(facts.addressOf(name));
+  const host = facts.describe(name);
+  const port = portOf(facts.addressOf(name));
   // A host that accepts connections receives packets, so its firewall is not the cause.
   const isStuck = facts.checks.some((check) => check.to === name && isUnanswered(check));
   if (hearers.length > 0 && !isStuck) {

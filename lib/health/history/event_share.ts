@@ -16,7 +16,8 @@ export function isEvent({ kind }: Pick<Entry, "kind">): boolean {
 export function limitEvents(entries: readonly Entry[], max: number): readonly Entry[] {
   const events = entries.filter(isEvent);
   if (events.length <= max) return entries;
-  const half = Math.floor(max / 2), old = events.slice(0, -half);
+  const half = Math.floor(max / 2);
+  const old = events.slice(0, -half);
   const hourOf = ({ atMs, about, detail }: Entry) => `${Math.floor(atMs / HOUR_MS)} ${detail} ${about}`;
   const hours = [...Map.groupBy(old, hourOf).values()];
   const unnamed = new Set(hours.splice(0, hours.length > half ? hours.length - half + 1 : 0).flat());

@@ -41,7 +41,8 @@ export function decodeHistoryFile(bytes: Uint8Array): HistoryFile {
   if (!text.startsWith(FORMAT_LINE)) throw new Error(NO_HISTORY);
   const lines = text.slice(FORMAT_LINE.length).split("\n");
   const isWhole = lines.pop() === "";
-  const values = lines.map(parse), node = (values[0] as { node?: unknown } | null | undefined)?.node;
+  const values = lines.map(parse);
+  const node = (values[0] as { node?: unknown } | null | undefined)?.node;
   return { node: typeof node === "string" ? node : undefined, entries: entriesOf(values), isWhole };
 }
 

@@ -135,7 +135,8 @@ export function isUnfinished(entries: readonly Entry[]): boolean {
  * @throws {Error} if the other agent can still be running.
  */
 function takeOver(other: string, entries: readonly Entry[], file: JournalFile, logger: Logger): Entry[] {
-  const name = JSON.stringify(other.slice(0, 128)), advice = "Give each agent its own history_path";
+  const name = JSON.stringify(other.slice(0, 128));
+  const advice = "Give each agent its own history_path";
   if (isUnfinished(entries)) {
     throw new Error(`it belongs to the node ${name}. ${advice}, or remove the file if this node was renamed`);
   }

@@ -27,7 +27,8 @@ export function mergeHistories(witnesses: readonly Witness[]): Required<Happenin
   const watches = witnesses.map((witness) => ({ name: witness.name, couldSee: watchOf(witness) }));
   const isNews = newsTest(witnesses, reports);
   const incidents = groups.flatMap((group): Incident[] => {
-    const atMs = timeOf(group), seenBy = group.map(({ by }) => by);
+    const atMs = timeOf(group);
+    const seenBy = group.map(({ by }) => by);
     const { by: _by, isFresh: _isFresh, firstList: _firstList, ...entry } = mostTelling(group);
     // Each watch must be asked for each time, because it expects the times in their order.
     const able = watches.filter(({ name, couldSee }) =>
@@ -57,7 +58,8 @@ function isLocal(report: Pick<Report, "kind">): boolean {
 function bestEvents(witnesses: readonly (readonly Report[])[]): readonly Report[] {
   const sum = (events: readonly Report[]) => events.reduce((sum, { count = 1 }) => sum + count, 0);
   const candidates = witnesses.map((reports) => {
-    const events = reports.filter(isEvent), starts = reports.filter(({ kind }) => kind === "started").length;
+    const events = reports.filter(isEvent);
+    const starts = reports.filter(({ kind }) => kind === "started").length;
     // After a restart, an agent can receive old events for a second time.
     return { events, starts, sure: sum(events.filter(({ isFresh }) => !isFresh)), all: sum(events) };
   }).filter(({ all }) => all > 0);
@@ -68,7 +70,8 @@ function bestEvents(witnesses: readonly (readonly Report[])[]): readonly Report[
 function groupsOf(reports: readonly Report[], explained: ReadonlySet<Report>): Group[] {
   const groups: Group[] = [];
   /** The index of the newest group of each topic, and of the group with each witness's last report about a member. */
-  const newest = new Map<string, number>(), previous = new Map<string, number>();
+  const newest = new Map<string, number>();
+  const previous = new Map<string, number>();
   for (const report of reports) {
     const { kind, about, by } = report;
     if (isLocal(report)) {
@@ -125,7 +128,8 @@ function newsTest(
   const names = new Set(witnesses.map(({ name }) => name));
   const starts = Map.groupBy(reports.filter(({ kind }) => kind === "started"), ({ by }) => by);
   /** The last incident of each member, and its last address. */
-  const lasts = new Map<string, Incident>(), addresses = new Map<string, string>();
+  const lasts = new Map<string, Incident>();
+  const addresses = new Map<string, string>();
   // If a first list has a member that sent no history, the cluster can be older than all that the witnesses remember.
   const isFounding = ({ about, atMs }: Incident, group: Group) =>
     starts.get(about)?.some((start) => Math.abs(start.atMs - atMs) <= SPREAD_MS) === true &&

@@ -59,7 +59,8 @@ function firstListsOf(entries: readonly Entry[]): Map<Entry, readonly string[]> 
   }
   const lists = new Map<Entry, readonly string[]>();
   for (const { startMs, first } of runs) {
-    const joins = first.filter(({ kind }) => kind === "joined"), names = joins.map(({ about }) => about);
+    const joins = first.filter(({ kind }) => kind === "joined");
+    const names = joins.map(({ about }) => about);
     // If a single member appears after a long time, this member has joined the agent, and not the other way round.
     if (joins.length === 1 && joins[0]!.atMs - startMs > LEARNING_MS) continue;
     for (const join of joins) lists.set(join, names);

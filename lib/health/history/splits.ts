@@ -51,7 +51,8 @@ const OVERLAP_MS_MIN = 500;
 export function findSplits(
   witnesses: readonly (readonly Report[])[],
 ): { readonly splits: Split[]; readonly explained: ReadonlySet<Report> } {
-  const losses = witnesses.flatMap(lossesOf), mutual = mutualLosses(losses);
+  const losses = witnesses.flatMap(lossesOf);
+  const mutual = mutualLosses(losses);
   const paired = new Set(mutual.flatMap(({ losses }) => losses));
   const gaps = new Map(
     witnesses.filter((reports) => reports.length > 0).map((reports) => {
@@ -78,8 +79,10 @@ function examine(
   pairs: readonly MutualLoss[],
   { losses, unpaired, cuts, witnesses }: Evidence,
 ): { readonly split: Split; readonly effects: readonly Loss[] } {
-  const core = pairs.flatMap(({ losses }) => losses), healedMs = pairs[0]!.toMs;
-  const beginMs = medianOf(core.map(({ fromMs }) => fromMs)), endMs = medianOf(pairs.map(({ toMs }) => toMs));
+  const core = pairs.flatMap(({ losses }) => losses);
+  const healedMs = pairs[0]!.toMs;
+  const beginMs = medianOf(core.map(({ fromMs }) => fromMs));
+  const endMs = medianOf(pairs.map(({ toMs }) => toMs));
   // Some losses have no counterpart: the split was short, or the other member has no history, or has restarted.
   const single = unpaired.filter(({ fromMs, toMs, isBrokenOff }) =>
     fromMs >= beginMs - (isBrokenOff ? DETECTION_MS : HEALING_MS) && fromMs < healedMs &&
@@ -103,14 +106,16 @@ function examine(
 }
 
 function lossesOf(reports: readonly Report[]): Loss[] {
-  const losses: Loss[] = [], open = new Map<string, Loss>();
+  const losses: Loss[] = [];
+  const open = new Map<string, Loss>();
   const end = (loss: Loss, toMs: number, comeback?: Report) => {
     Object.assign(loss, { toMs, isBrokenOff: comeback === undefined });
     if (comeback?.kind === "returned") loss.reports.push(comeback);
     open.delete(loss.about);
   };
   for (const [i, report] of reports.entries()) {
-    const { by, kind, about, atMs } = report, loss = open.get(about);
+    const { by, kind, about, atMs } = report;
+    const loss = open.get(about);
     if (kind === "started") { for (const each of open.values()) end(each, reports[i - 1]!.atMs); }
     else if (loss !== undefined && isAlive(kind)) end(loss, atMs, report);
     else if (loss !== undefined && (kind === "left" || kind === "removed")) end(loss, atMs);

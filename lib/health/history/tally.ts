@@ -40,8 +40,8 @@ export class Tally {
    * @param lengthMs the length of a pause.
    */
   count(kind: EntryKind, about: string, detail: string, variant = detail, lengthMs?: number): void {
-    const nowMs = Math.round(this.#clock.wallMs()),
-      entry = this.#entryFor(nowMs, kind, about, detail, variant);
+    const nowMs = Math.round(this.#clock.wallMs());
+    const entry = this.#entryFor(nowMs, kind, about, detail, variant);
     if (lengthMs !== undefined) entry.longestMs = Math.max(entry.longestMs ?? 0, Math.round(lengthMs));
     this.#raise(entry, nowMs);
   }
@@ -54,7 +54,8 @@ export class Tally {
 
   /** Counts a user event by its name and minute. This runs for each event, so a repeat creates no entry and no text. */
   countEvent(name: string): void {
-    const nowMs = Math.round(this.#clock.wallMs()), minute = Math.floor(nowMs / MINUTE_MS);
+    const nowMs = Math.round(this.#clock.wallMs());
+    const minute = Math.floor(nowMs / MINUTE_MS);
     if (minute !== this.#minute) this.#events.clear();
     this.#minute = minute;
     const short = eventName(name);
@@ -69,7 +70,8 @@ export class Tally {
 
   /** Returns the entry that still counts such occurrences, or else a new one. */
   #entryFor(nowMs: number, kind: EntryKind, about: string, detail: string, variant: string): CountedEntry {
-    const key = JSON.stringify([kind, about, variant]), open = this.#open.get(key);
+    const key = JSON.stringify([kind, about, variant]);
+    const open = this.#open.get(key);
     const isRepeat = open !== undefined && nowMs >= open.lastMs && nowMs - open.lastMs <= BREAK_MS &&
       nowMs - open.atMs < SPAN_MS;
     const entry = isRepeat ? open : counted(nowMs, kind, about, detail);

@@ -116,10 +116,12 @@ export class LongGossiper {
 
   /** Sends the oldest message that waits for a member. */
   #sendFirst(link: Link): void {
-    const { name, waiting } = link, node = this.#engine.table.get(name);
+    const { name, waiting } = link;
+    const node = this.#engine.table.get(name);
     // The member has failed or left since the messages were added. Another cluster may have its address.
     if (node === undefined || isGone(node)) return void this.#links.delete(name);
-    const number = waiting.shift()!, request = this.#messages.get(number);
+    const number = waiting.shift()!;
+    const request = this.#messages.get(number);
     const onSent = (error?: Error) => {
       // A member that cannot be reached gets the messages from others, or by a push/pull.
       if (error !== undefined) waiting.length = 0;

@@ -113,7 +113,8 @@ export class AddressClaims {
 
   #check(node: NodeState, claim: Claim): void {
     const { engine: { awareness, clock, local, queue, table }, membership, pinger } = this.#parts;
-    const { name } = node, isFresh = queue.isRelaying();
+    const { name } = node;
+    const isFresh = queue.isRelaying();
     const target = { name, address: node === local ? claim.address : node.address };
     pinger.ping(target, { effort: isGone(node) ? "brief" : "full", isAtAddress: true }, (error) => {
       const { newest } = pending;

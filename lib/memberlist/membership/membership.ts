@@ -32,7 +32,8 @@ import { isCompatible } from "./version_check.ts";
 const metas = new SharedCopies(256);
 
 /** The maximum burst and rate of the packets of `#sendKnownState`, because any host can cause them. */
-const KNOWN_STATES_BURST = 32, KNOWN_STATES_PER_SECOND = 8;
+const KNOWN_STATES_BURST = 32;
+const KNOWN_STATES_PER_SECOND = 8;
 
 /** What an entry of a push/pull says against a node, by its status. */
 const LISTED_CLAIMS: readonly (Claim | undefined)[] = [undefined, "suspect", "reportedDead", "reportedDead"];
@@ -254,7 +255,8 @@ export class Membership {
     if (state === NodeStatus.alive || node === this.#local.name && !sameEndpoint(this.#local, addr, port)) {
       this.onAlive({ incarnation, node, addr, port, meta, vsn });
     }
-    const claim = LISTED_CLAIMS[state], hasLeft = state === NodeStatus.left;
+    const claim = LISTED_CLAIMS[state];
+    const hasLeft = state === NodeStatus.left;
     if (claim === undefined || !isTextWithin(node, NAME_BYTES_MAX)) return;
     if (hasLeft) delegate.nodeEvents.onListedLeft?.(node, incarnation);
     if (table.get(node) !== undefined) {

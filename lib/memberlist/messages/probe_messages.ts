@@ -77,10 +77,12 @@ export function pingFrom(
 
 /** @param pad makes the packet longer, to measure which packet sizes arrive. The receiver skips these bytes. */
 export function encodePing(writer: MsgpackWriter, ping: Readonly<Ping>, pad: Uint8Array = NO_BYTES): void {
-  const asks = ping.ask.length > 0, hasAt = ping.at !== "", isPadded = pad.length > 0;
-  const hasAddr = ping.sourceAddr.length > 0,
-    hasNode = ping.sourceNode !== "",
-    hasPort = ping.sourcePort !== 0;
+  const asks = ping.ask.length > 0;
+  const hasAt = ping.at !== "";
+  const isPadded = pad.length > 0;
+  const hasAddr = ping.sourceAddr.length > 0;
+  const hasNode = ping.sourceNode !== "";
+  const hasPort = ping.sourcePort !== 0;
   const optional = +asks + +hasAt + +ping.hold + +isPadded + +hasAddr + +hasNode + +hasPort;
   writer.byte(MessageType.ping).mapHeader(2 + optional);
   if (asks) writer.string("Ask").bytes(ping.ask);

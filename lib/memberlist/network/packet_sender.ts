@@ -204,7 +204,8 @@ export class PacketSender implements BroadcastSink {
   }
 
   #send(to: Address, withCrc: boolean, mayCompress = true): boolean {
-    const { counters, transport } = this.#engine, packet = this.#finish(withCrc, mayCompress);
+    const { counters, transport } = this.#engine;
+    const packet = this.#finish(withCrc, mayCompress);
     if (!transport.sendPacket(to, packet)) {
       counters.sendsRefused++;
       return false;
@@ -221,7 +222,8 @@ export class PacketSender implements BroadcastSink {
     const buffer = packetBuffer;
     buffer[start] = MessageType.compound;
     buffer[start + 1] = count;
-    for (let i = 0, at = start + COMPOUND_HEADER_BYTES; i < count; i++) {
+    let at = start + COMPOUND_HEADER_BYTES;
+    for (let i = 0; i < count; i++) {
       buffer[at++] = lengths[i]! >>> 8;
       buffer[at++] = lengths[i]!;
     }

@@ -73,7 +73,7 @@ export function askUser(
       return undefined;
     }
   };
-  const request = encodeUserFrame(frames, message, "request"),
-    newReader = () => frames.newFrameReader("reply");
+  const request = encodeUserFrame(frames, message, "request");
+  const newReader = () => frames.newFrameReader("reply");
   sendUserRequest(engine, to, request, (_, frame) => done(frame ? decode(frame) : undefined), newReader);
 }

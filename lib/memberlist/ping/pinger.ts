@@ -125,10 +125,12 @@ class RunningPing implements AckSink {
 
   #sendDatagram(): void {
     const { engine: { clock, local }, sender } = this.#network;
-    const { name, address } = this.#target, { isAtAddress, isAnonymous } = this.#options;
+    const { name, address } = this.#target;
+    const { isAtAddress, isAnonymous } = this.#options;
     clock.arm(this.#timer, this.#intervalMs);
     this.#sent++;
-    const at = isAtAddress ? String(address) : "", sourceNode = isAnonymous ? "" : local.name;
+    const at = isAtAddress ? String(address) : "";
+    const sourceNode = isAnonymous ? "" : local.name;
     encodePing(writer.reset(), { ...pingFrom(local, this.#seqNo, name), at, sourceNode });
     sender.sendAlone(address, writer.view());
   }

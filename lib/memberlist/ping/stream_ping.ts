@@ -66,7 +66,8 @@ export function pingOverTcp(
       return frames.newFrameReader("reply");
     },
     onReply(reply, stream) {
-      let error, ack: Ack | undefined;
+      let error;
+      let ack: Ack | undefined;
       try {
         if (reply === null) error = new TransportError("closed", "EOF");
         else ack = readAck(frames.decode(reply, "reply", node.address), seqNo);

@@ -162,8 +162,8 @@ export class PushPull {
     }
     let request: Uint8Array;
     try {
-      const isBrief = cause === "periodic" && delegate.states.mayBeBrief === true,
-        isSure = !this.review.isOutdated;
+      const isBrief = cause === "periodic" && delegate.states.mayBeBrief === true;
+      const isSure = !this.review.isOutdated;
       request = this.#frames.encode(this.#localState({ join, isBrief, isSure }), "request");
     } catch (error) {
       if (!(error instanceof SizeLimitError)) throw error;
@@ -297,7 +297,8 @@ export class PushPull {
   }
 
   *#mergeReply(remote: PushPullMessage, join: boolean, from: Address): Steps {
-    const { local } = this.#engine, { incarnation } = local;
+    const { local } = this.#engine;
+    const { incarnation } = local;
     yield* this.#merge(remote, join, from);
     // This node has refuted the reply. Gossip may not bring that to the partner, which can be dead in this table.
     const hasRefuted = local.incarnation > incarnation && local.status === NodeStatus.alive;

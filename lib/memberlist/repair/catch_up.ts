@@ -67,7 +67,8 @@ export class CatchUp implements TableReview {
 
   /** True in the probe timeout after a pause, in which old packets are read. They can come before the next tick. */
   get isResuming(): boolean {
-    const { clock, options: { probeIntervalMs, probeTimeoutMs } } = this.#engine, nowMs = clock.nowMs();
+    const { clock, options: { probeIntervalMs, probeTimeoutMs } } = this.#engine;
+    const nowMs = clock.nowMs();
     if (nowMs - this.#tickMs > PAUSE_INTERVALS * probeIntervalMs) this.#tickMs = this.#resumedMs = nowMs;
     return nowMs - this.#resumedMs < probeTimeoutMs;
   }
@@ -77,7 +78,8 @@ export class CatchUp implements TableReview {
     const { counters: { packetsReceived, probes, probesFailed, returns }, clock, table } = this.#engine;
     const before = this.#before;
     this.#before = { packetsReceived, probes, probesFailed, returns };
-    const failed = probesFailed - before.probesFailed, succeeded = probes - before.probes - failed;
+    const failed = probesFailed - before.probesFailed;
+    const succeeded = probes - before.probes - failed;
     this.#lead = Math.min(LEAD_MAX, Math.max(0, this.#lead + failed - succeeded));
     const returned = returns - before.returns;
     const isHealed = returned >= Math.max(RETURNED_MIN, table.aliveCount * RETURNED_PART);

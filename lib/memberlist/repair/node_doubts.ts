@@ -30,7 +30,8 @@ export class NodeDoubts {
    * @param about the sender. It can be forged.
    */
   onPing(about: PingTarget): void {
-    const { engine } = this.#parts, { name, address } = about;
+    const { engine } = this.#parts;
+    const { name, address } = about;
     if (!this.#isStranger(name) || refuseAddress(engine, address.ip, "Packet")) return;
     const { callers } = engine.delegate;
     const isJoin = this.#isAlone && callers !== undefined;
@@ -62,7 +63,8 @@ export class NodeDoubts {
 
   /** Without the repeated leave, the other member would report a failure. A node that answers has returned instead. */
   #onLeaveMissed(about: NodeState): void {
-    const { engine: { clock, local, random, table }, membership } = this.#parts, { name } = about;
+    const { engine: { clock, local, random, table }, membership } = this.#parts;
+    const { name } = about;
     // A member that was cut off may have missed a return at another address.
     if (about === local || this.#pushPull.review.isOutdated) return;
     if (clock.nowMs() - about.statusChangeMs < SETTLED_MS || random.below(table.aliveCount) >= CHECKERS) {

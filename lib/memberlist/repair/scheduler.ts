@@ -18,7 +18,8 @@ import type { PushPull } from "../push_pull/push_pull.ts";
 import { type Doubt, type Reason, REASONS, REMEDIES } from "./doubt.ts";
 
 /** The budget in tokens: 4 push/pulls or 40 datagrams per second, after a burst of 30 push/pulls. */
-const TOKENS_BURST = 300, TOKENS_PER_SECOND = 40;
+const TOKENS_BURST = 300;
+const TOKENS_PER_SECOND = 40;
 /** The tokens that a ping of each effort, and a push/pull, cost. */
 const COST = { datagram: 1, stream: 2, brief: 4, full: 6, pushPull: 10 } as const;
 /** The maximum number of open doubts with one reason. So a flood of one reason leaves room for the others. */
@@ -52,7 +53,8 @@ export class RepairScheduler {
   /** Queues a doubt, unless it is open already. Its first step can begin before this method returns. */
   report(doubt: Doubt): void {
     const { reason, about: { name, address } } = doubt;
-    const open = this.#queue.get(reason)!, key = `${address} ${name}`;
+    const open = this.#queue.get(reason)!;
+    const key = `${address} ${name}`;
     if (this.#isStopped || open.has(key)) return;
     if (open.size === DOUBTS_MAX) return void this.#engine.counters.overLimit++;
     open.set(key, { key, doubt, next: REMEDIES[reason].ping ?? "pushPull" });

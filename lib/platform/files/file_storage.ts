@@ -115,7 +115,8 @@ export class FileStorage implements Storage {
   }
 
   async #open(): Promise<OpenFile> {
-    const disk = this.#disk, target = this.#target();
+    const disk = this.#disk;
+    const target = this.#target();
     return this.#file = await orStorageError("open", this.path, async () => {
       const present = await lstatOrUndefined(disk, target);
       if (present === undefined) return await createFile(disk, target, this.#options.mode ?? CREATED_MODE);
@@ -138,7 +139,9 @@ export class FileStorage implements Storage {
   }
 
   async #replace(bytes: Uint8Array): Promise<void> {
-    const disk = this.#disk, target = this.#target(), temporary = `${target}.compact`;
+    const disk = this.#disk;
+    const target = this.#target();
+    const temporary = `${target}.compact`;
     // Windows cannot replace an open file. If the replacement fails, the next write opens the file again.
     if (disk.build.os === "windows") this.#closeFile();
     const file = await orStorageError("open", temporary, async () => {

@@ -56,7 +56,8 @@ export async function followLinks(disk: Disk, path: string): Promise<string> {
  */
 export async function openNamed(disk: Disk, path: string, options: OpenOptions): Promise<OpenFile> {
   const file = await disk.open(path, options);
-  const opened = await file.stat().catch(ignore), named = await lstatOrUndefined(disk, path);
+  const opened = await file.stat().catch(ignore);
+  const named = await lstatOrUndefined(disk, path);
   if (named !== undefined && named.dev === opened?.dev && named.ino === opened.ino) return file;
   file.close();
   throw new Error("the file was replaced while it was opened");
@@ -86,8 +87,8 @@ export async function giveToOwner(
   // `Deno` has no function for this. Node.js has getBuiltinModule() since its version 20.16.
   const fs = process.getBuiltinModule?.("node:fs");
   if (fs === undefined) return;
-  const { promisify } = process.getBuiltinModule("node:util"),
-    { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
+  const { promisify } = process.getBuiltinModule("node:util");
+  const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
   const file = await promisify(fs.open)(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
   try {
     const { dev, ino } = await promisify(fs.fstat)(file);

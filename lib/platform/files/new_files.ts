@@ -15,7 +15,8 @@ import { accountOf } from "./other_user.ts";
 /** Creates a file and its missing directories. If that fails, no new file stays. @param path is absolute. */
 export async function createNewFile({ path, text, mode, user }: NewFile): Promise<void> {
   const { basename, dirname, join } = process.getBuiltinModule("node:path");
-  const directory = await followLinks(Deno, dirname(path)), target = join(directory, basename(path));
+  const directory = await followLinks(Deno, dirname(path));
+  const target = join(directory, basename(path));
   // With a strict umask of root, the service could not read its configuration. Windows has no umask.
   const umask = attempt(() => Deno.umask(0o022));
   try {

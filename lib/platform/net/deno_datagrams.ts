@@ -55,7 +55,8 @@ export async function receivePackets(
 ): Promise<void> {
   const buffer = new Uint8Array(bytesMax);
   for (let failures = 0;;) {
-    let bytes: Uint8Array, from: Deno.Addr;
+    let bytes: Uint8Array;
+    let from: Deno.Addr;
     try {
       [bytes, from] = await socket.receive(buffer);
     } catch (error) {

@@ -86,7 +86,9 @@ async function join(
   port: number,
   interfaces: readonly LocalInterface[],
 ): Promise<Membership | undefined> {
-  const isV6 = group.includes(":"), zone = isV6 ? `%${interfaces[0]!.name}` : "", to = group + zone;
+  const isV6 = group.includes(":");
+  const zone = isV6 ? `%${interfaces[0]!.name}` : "";
+  const to = group + zone;
   const socket = attempt(() => listen(to, port)) ?? attempt(() => listen(isV6 ? "::" : "0.0.0.0", port));
   if (socket === undefined) return undefined;
   const routes: { from: string; to: string }[] = [];

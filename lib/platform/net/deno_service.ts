@@ -15,7 +15,8 @@ import { UdpSocket } from "./udp_socket.ts";
  * How long a flood of requests can delay the timers and the other sockets. Streams have to wait first, so that their
  * long replies leave time for datagrams.
  */
-const DATAGRAM_TURN_MS = 30, STREAM_TURN_MS = 10;
+const DATAGRAM_TURN_MS = 30;
+const STREAM_TURN_MS = 10;
 
 /** @throws {TransportError} `listen udp 127.0.0.1:8600: bind: address already in use`. No socket stays open. */
 export function bindService(host: string, wantedPort: number, faults: FaultHook): ServiceSockets {
@@ -41,7 +42,8 @@ export function bindService(host: string, wantedPort: number, faults: FaultHook)
  * a timer of our own shows whether they wait. It runs only after a request.
  */
 function watchTurns(turnMs: number): ServiceSockets["overdueTurn"] {
-  let turn: Promise<void> | undefined, dueMs = 0;
+  let turn: Promise<void> | undefined;
+  let dueMs = 0;
   return () => {
     if (turn === undefined) {
       dueMs = performance.now() + turnMs;

@@ -50,7 +50,8 @@ export async function dialFirst(
     throw new TransportError("refused", `dial tcp ${endpoint}: connect: connection refused`);
   }
   // Node.js 20 can lose a timeout in `AbortSignal.any()` to the garbage collector.
-  const end = new AbortController(), abort = () => end.abort();
+  const end = new AbortController();
+  const abort = () => end.abort();
   const timer = setTimeout(abort, timeoutMs);
   canceled?.addEventListener("abort", abort);
   if (canceled?.aborted) abort();

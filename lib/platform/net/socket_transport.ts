@@ -41,7 +41,8 @@ export class SocketTransport implements GossipTransport {
     faults: FaultHook,
     streamsMax = Infinity,
   ) {
-    const limits = streamLimits(streamsMax), { counters } = this;
+    const limits = streamLimits(streamsMax);
+    const { counters } = this;
     this.bound = bound;
     this.#udp = new UdpSocket(datagrams, reach, counters);
     this.#inbound = { clock, faults, budget: new StreamBudget(limits), counters, timeoutMs };

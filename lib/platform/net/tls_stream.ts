@@ -22,7 +22,8 @@ const SELF_SIGNED_ADVICE = ". Make the certificate with CA:FALSE, or sign it wit
  * the bytes on to `connection`.
  */
 export async function startTls(connection: StreamConnection, options: TlsOptions): Promise<ClientStream> {
-  const { host, skipsVerify, authorities } = options, listener = listenStream(LOOPBACK, 0);
+  const { host, skipsVerify, authorities } = options;
+  const listener = listenStream(LOOPBACK, 0);
   void connection.released().then(() => listener.close());
   const plain = connectTcp(listener.port, LOOPBACK).pause();
   await once(plain, "connect");

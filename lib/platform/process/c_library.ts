@@ -79,7 +79,8 @@ export function raiseOpenFilesLimit(): OpenFilesLimit | undefined {
   return withLibrary(({ prlimit }) => {
     const limits = new BigUint64Array(2);
     if (prlimit(0, RLIMIT_NOFILE, null, limits) !== 0) return undefined;
-    const soft = limits[0]!, hard = limits[1]!;
+    const soft = limits[0]!;
+    const hard = limits[1]!;
     const isRaised = soft < hard && prlimit(0, RLIMIT_NOFILE, BigUint64Array.of(hard, hard), null) === 0;
     return { now: Number(isRaised ? hard : soft), before: Number(soft) };
   });

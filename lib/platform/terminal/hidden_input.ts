@@ -1,7 +1,10 @@
 /** Reads a key or a secret from a terminal without an echo, so that it does not stay in the scrollback. */
 import type { KeyInput } from "./screen.ts";
 
-const CTRL_C = "\x03", CTRL_D = "\x04", CTRL_U = "\x15", BACKSPACES = "\x08\x7f";
+const CTRL_C = "\x03";
+const CTRL_D = "\x04";
+const CTRL_U = "\x15";
+const BACKSPACES = "\x08\x7f";
 
 /**
  * Reads until Enter. Line breaks before the text, and those inside a paste that arrives in one piece, are dropped.
@@ -15,7 +18,8 @@ export async function readHidden(
   input: Omit<KeyInput, "isTerminal">,
   show: (text: string) => void,
 ): Promise<string> {
-  const bytes = new Uint8Array(lengthMax), decoder = new TextDecoder();
+  const bytes = new Uint8Array(lengthMax);
+  const decoder = new TextDecoder();
   input.setRaw(true);
   try {
     show(prompt);

@@ -36,7 +36,8 @@ export function openScreen(
 }
 
 async function readKeys(input: KeyInput, onInput: (text: string | null) => void): Promise<void> {
-  const decoder = new TextDecoder(), bytes = new Uint8Array(1024);
+  const decoder = new TextDecoder();
+  const bytes = new Uint8Array(1024);
   for (;;) {
     // A terminal that is closed gives an error or the end of the input.
     const length = await input.read(bytes).catch(() => null);

@@ -104,7 +104,8 @@ export class Courier {
   }
 
   #onTurnEnd(): void {
-    const fresh = this.#fresh.splice(0), keeper = this.#chooseKeeper();
+    const fresh = this.#fresh.splice(0);
+    const keeper = this.#chooseKeeper();
     const bytes = fresh.reduce((sum, { event }) => sum + sizeOf(event), 0);
     const isSmall = keeper !== undefined && this.#fitsPacket(keeper, bytes) &&
       this.#sent + bytes === this.#added;
@@ -138,7 +139,8 @@ export class Courier {
     if (keeper === undefined || parcels.length === 1 && parcels[0]!.isGossiped) {
       return this.#sendAsGossip(parcels);
     }
-    for (let first = 0, count = 0; first < parcels.length && count < DATAGRAMS_MAX; count++) {
+    let first = 0;
+    for (let count = 0; first < parcels.length && count < DATAGRAMS_MAX; count++) {
       const events = this.#batchOf(parcels, first, (bytes) => this.#fitsPacket(keeper, bytes));
       if (events.length > 0 && this.#spreader.isDirect) this.#spreader.send(parcels[first]!.log, events);
       else if (events.length > 0) this.#peers.sendDatagram([keeper], { events });
@@ -159,8 +161,10 @@ export class Courier {
 
   /** The events from the index `first` on, as long as their size `fits`. */
   #batchOf(parcels: readonly Parcel[], first: number, fits: (bytes: number) => boolean): BatchedEvent[] {
-    const nowMs = this.#engine.clock.nowMs(), events: BatchedEvent[] = [];
-    for (let i = first, bytes = 0; i < parcels.length && events.length < EVENTS_MAX; i++) {
+    const nowMs = this.#engine.clock.nowMs();
+    const events: BatchedEvent[] = [];
+    let bytes = 0;
+    for (let i = first; i < parcels.length && events.length < EVENTS_MAX; i++) {
       const { event } = parcels[i]!;
       if (!fits(bytes += sizeOf(event))) break;
       events.push({ ageMs: nowMs - event.atMs, message: event.message });

@@ -103,7 +103,8 @@ export class Delivery {
       this.#plain.sort((a, b) => eventClock.compare(b.event.lTime, a.event.lTime) || b.order - a.order);
     }
     this.#isSorted = true;
-    let first: SenderLog | undefined, lTime = this.#plain.at(-1)?.event.lTime;
+    let first: SenderLog | undefined;
+    let lTime = this.#plain.at(-1)?.event.lTime;
     let compared = 0;
     for (const log of this.#logs) {
       const { next } = log;

@@ -33,8 +33,10 @@ export function continueEarlierRun(
   snapshot: SnapshotEnd,
   storage: Storage | undefined,
 ): EarlierRun {
-  const { clock } = engine, { floor } = parts;
-  const bytes = storage?.read(), all = bytes ? parsePositions(decodeText(bytes, 0, bytes.length)) : [];
+  const { clock } = engine;
+  const { floor } = parts;
+  const bytes = storage?.read();
+  const all = bytes ? parsePositions(decodeText(bytes, 0, bytes.length)) : [];
   const lines = belongsTo(all, snapshot, engine.localName) ? all : [];
   if (lines.length === 0 && snapshot.ending !== "none" && bytes?.length) {
     const text = `${
@@ -42,13 +44,15 @@ export function continueEarlierRun(
     } is damaged or older than the snapshot. User events continue from the snapshot`;
     engine.logger.log(LogLevel.info, `serf: ${text}`);
   }
-  const savedMs = lines.at(-1)?.atMs ?? 0, offsetMs = Math.max(clock.wallMs(), savedMs) - clock.nowMs();
+  const savedMs = lines.at(-1)?.atMs ?? 0;
+  const offsetMs = Math.max(clock.wallMs(), savedMs) - clock.nowMs();
   floor.start(lines.length > 0 ? timeOf(lines) : snapshot.eventTime);
   restoreNewest(parts, lines);
-  const { joined, joinedByMs = savedMs } = lines[0] ?? {}, nowMs = clock.nowMs();
+  const { joined, joinedByMs = savedMs } = lines[0] ?? {};
+  const nowMs = clock.nowMs();
   if (snapshot.ending !== "left" && joined !== undefined) {
-    const atMs = nowMs - Math.max(0, savedMs - joinedByMs),
-      hasGoneBack = Math.round(clock.wallMs()) < savedMs;
+    const atMs = nowMs - Math.max(0, savedMs - joinedByMs);
+    const hasGoneBack = Math.round(clock.wallMs()) < savedMs;
     const earliestMs = hasGoneBack ? -Infinity : Math.min(atMs, joined[1] - offsetMs);
     floor.resume(joined[0], { atMs, earliestMs, lTime: BigInt(joined[2]) });
     restoreLogs(parts, lines, offsetMs, nowMs);
@@ -69,7 +73,9 @@ function belongsTo(
 
 /** In files of version 1.2.0, which lack `node`, the clock does not include the floor. */
 function timeOf(lines: readonly PositionLine[]): LamportTime {
-  const { node, joined } = lines[0]!, clock = BigInt(lines.at(-1)!.clock), floor = BigInt(joined?.[2] ?? 0);
+  const { node, joined } = lines[0]!;
+  const clock = BigInt(lines.at(-1)!.clock);
+  const floor = BigInt(joined?.[2] ?? 0);
   return node === undefined && floor > clock ? floor : clock;
 }
 
@@ -90,7 +96,8 @@ function restoreLogs(
   nowMs: number,
 ): void {
   for (const { logs = [], reported = [], firsts = [], copies = [] } of lines) {
-    const reportedOf = new Map(reported), firstOf = new Map(firsts);
+    const reportedOf = new Map(reported);
+    const firstOf = new Map(firsts);
     for (const [id, atMs, lTime, mark, done] of logs) {
       const last = { atMs: Math.min(nowMs, atMs - offsetMs), lTime: BigInt(lTime) };
       const log = Object.assign(store.open(id, last), { last, mark });

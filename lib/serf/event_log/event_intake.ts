@@ -53,7 +53,8 @@ export class EventIntake {
     }
     this.#onNumbered(event, message, clock.nowMs(), Infinity);
     // An event that was fetched is passed on all the same. Older members depend on gossip.
-    const log = this.#parts.store.get(event.id.log)!, logged = log.find(event.id.number);
+    const log = this.#parts.store.get(event.id.log)!;
+    const logged = log.find(event.id.number);
     if (logged === undefined || logged.isGossiped) return undefined;
     logged.isGossiped = true;
     const hasRoom = broadcasts.depth("event") < QUEUE_DEPTH_MAX && !broadcasts.isLong(message.length);
@@ -67,7 +68,8 @@ export class EventIntake {
    * @param isLevel true if the logs of that member have nothing for this node.
    */
   onCopy(lTime: LamportTime, copy: BufferedEvent, isLevel: boolean): void {
-    const { name, payload, numbered = Numbered.no } = copy, id = this.isCurrent ? copy.id : undefined;
+    const { name, payload, numbered = Numbered.no } = copy;
+    const id = this.isCurrent ? copy.id : undefined;
     const hasNumber = id !== undefined || numbered !== Numbered.no && this.isCurrent;
     const isDone = id !== undefined && this.#parts.store.get(id.log)?.lacks(id.number) === false;
     const isInLog = hasNumber && !isDone && !(numbered === Numbered.copy && isLevel);
@@ -91,8 +93,10 @@ export class EventIntake {
    * @throws {WireError} when an event is malformed. The events before it are stored.
    */
   onMessage({ from, heads, events, stamp, own }: LogMessage, tookMs: number): boolean {
-    const nowMs = this.#engine.clock.nowMs(), { fetcher, spreader, newest, floor } = this.#parts;
-    const grown: SenderLog[] = [], skippedBefore = this.#skipped;
+    const nowMs = this.#engine.clock.nowMs();
+    const { fetcher, spreader, newest, floor } = this.#parts;
+    const grown: SenderLog[] = [];
+    const skippedBefore = this.#skipped;
     // After a restart, a member has its earlier events from others.
     const isSender = (log: number) => own === 0 ? isWrittenBy(log, from) : own === log;
     for (const head of heads) {
@@ -134,7 +138,8 @@ export class EventIntake {
     const { floor, peers } = this.#parts;
     this.#skipped = undefined;
     if (!floor.mayBeMerging || !floor.takesCopies) return;
-    const sender = peers.get(peers.senderOf(log)), about = sender ?? peers.get(substitute);
+    const sender = peers.get(peers.senderOf(log));
+    const about = sender ?? peers.get(substitute);
     if (sender === undefined) this.#skipped = log;
     if (about !== undefined) this.#engine.memberlist.repair({ reason: "merged", about });
   }
@@ -145,7 +150,8 @@ export class EventIntake {
     isInLog: boolean,
     logged?: Logged,
   ): EventVerdict | undefined {
-    const { eventBuffer, eventClock } = this.#engine, { floor, delivery } = this.#parts;
+    const { eventBuffer, eventClock } = this.#engine;
+    const { floor, delivery } = this.#parts;
     const isInRing = eventBuffer.has(lTime, name, payload);
     if (VERDICTS[judge({ way, lTime, isInRing, isInLog, hasId: id !== undefined }, floor)] !== "deliver") {
       return eventClock.witness(lTime) ? undefined : "refused";
@@ -165,7 +171,8 @@ export class EventIntake {
     atMs: number,
     slackMs: number,
   ): SenderLog | undefined {
-    const sent = { atMs, lTime: event.lTime }, log = this.#parts.store.open(event.id!.log, sent);
+    const sent = { atMs, lTime: event.lTime };
+    const log = this.#parts.store.open(event.id!.log, sent);
     const { number } = event.id!;
     if (this.#admit(log, number, sent, slackMs)) return this.#store(log, event, bytes, atMs) && log;
     this.#engine.eventClock.witness(event.lTime);
@@ -175,8 +182,10 @@ export class EventIntake {
   /** @param isStartTrue false if the sender may have dated the floor of this node too late. @returns a log that has grown. */
   #onHead({ log: id, number, mark, start, ageMs, lTime }: Head, isStartTrue: boolean): SenderLog | undefined {
     if (number === 0) return undefined;
-    const { store, floor } = this.#parts, last = { atMs: this.#engine.clock.nowMs() - ageMs, lTime };
-    const log = store.open(id, last), { head } = log;
+    const { store, floor } = this.#parts;
+    const last = { atMs: this.#engine.clock.nowMs() - ageMs, lTime };
+    const log = store.open(id, last);
+    const { head } = log;
     log.mark = Math.max(log.mark, Math.min(mark, number));
     if (number <= head && log.gaps.length === 0) return undefined;
     this.#raise(log, number, last);
@@ -191,7 +200,8 @@ export class EventIntake {
 
   /** Skips a number of a log with all before it, or leaves it to a fetch. @returns true if it must be delivered instead. */
   #admit(log: SenderLog, number: number, sent: Moment, slackMs: number): boolean {
-    const { atMs, lTime } = sent, place = log.placeOf(number);
+    const { atMs, lTime } = sent;
+    const place = log.placeOf(number);
     const verdict = VERDICTS[judge({ way: "log", lTime, atMs, slackMs, place }, this.#parts.floor)];
     if (verdict === "deliver") return true;
     this.#raise(log, number, sent);
@@ -226,9 +236,13 @@ export class EventIntake {
 
   /** @returns undefined if the log has too many gaps for the event. */
   #store(log: SenderLog, event: UserEventMessage, bytes: Uint8Array, atMs: number): LoggedEvent | undefined {
-    const { eventBuffer, clock } = this.#engine, { store, gaps, newest, delivery } = this.#parts;
-    const { lTime, name, payload, coalesce } = event, id = event.id!, { number } = id;
-    const opensGap = number > log.head + 1, isLate = log.gapOf(number)?.isReported;
+    const { eventBuffer, clock } = this.#engine;
+    const { store, gaps, newest, delivery } = this.#parts;
+    const { lTime, name, payload, coalesce } = event;
+    const id = event.id!;
+    const { number } = id;
+    const opensGap = number > log.head + 1;
+    const isLate = log.gapOf(number)?.isReported;
     const logged = { number, lTime, atMs, message: log.copy(bytes), isGossiped: false, isDone: false };
     const isAdded = store.add(log, logged, clock.nowMs());
     if (opensGap) this.#onGap();

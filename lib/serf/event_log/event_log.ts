@@ -93,7 +93,8 @@ export class EventLog {
 
   /** Continues the earlier run, if there is a snapshot. */
   start(recovery: Recovery | undefined): void {
-    const { eventStorage } = this.#engine, { floor, gaps } = this.#parts;
+    const { eventStorage } = this.#engine;
+    const { floor, gaps } = this.#parts;
     const storage = recovery?.isUsable ? eventStorage : undefined;
     const snapshot = recovery?.earlier ?? { ending: "none", eventTime: 0n };
     const earlier = continueEarlierRun(this.#engine, this.#parts, snapshot, storage);
@@ -137,8 +138,8 @@ export class EventLog {
 
   /** A place in the order of the coalescing events with this name, after all that this node has heard of. */
   nextPlace(name: string): EventNumber {
-    const { clock, localName, random } = this.#engine,
-      stamp = this.#parts.newest.nextStamp(name, clock.wallMs());
+    const { clock, localName, random } = this.#engine;
+    const stamp = this.#parts.newest.nextStamp(name, clock.wallMs());
     this.onStamp(name, stamp);
     return { stamp, log: createLogId(localName, random), number: 0 };
   }
@@ -202,14 +203,15 @@ export class EventLog {
 
   /** Handles a push/pull, after the Lamport clocks have seen it. */
   onPushPull({ eventLTime, log, events }: PushPullState, listsThisNode: boolean, join: JoinKind): void {
-    const { floor, store, fetcher } = this.#parts, { isSet } = floor;
+    const { floor, store, fetcher } = this.#parts;
+    const { isSet } = floor;
     // A node that joins its own address has not found a cluster.
     if (log?.name === this.#engine.localName) return;
     const lTime = eventLTime > 0n && !this.#engine.eventClock.isUnused(eventLTime - 1n)
       ? eventLTime - 1n
       : 0n;
-    const cluster = log && readSummary(log.summary)?.cluster,
-      hasEvents = events.some((slot) => slot !== null);
+    const cluster = log && readSummary(log.summary)?.cluster;
+    const hasEvents = events.some((slot) => slot !== null);
     floor.onPushPull({ lTime, cluster, listsThisNode, hasEvents, join });
     if (!isSet && store.lacking.size > 0) fetcher.hurry(false);
     if (log === undefined || !this.intake.isCurrent) return;
@@ -220,7 +222,8 @@ export class EventLog {
 
   /** True if the sender of a push/pull knows the same heads, and this node can fetch none of their events. */
   isLevelWith(state: LogState | undefined): boolean {
-    const { store, fetcher } = this.#parts, theirs = state && readSummary(state.summary);
+    const { store, fetcher } = this.#parts;
+    const theirs = state && readSummary(state.summary);
     return theirs !== undefined && store.isLevelWith(theirs) &&
       (store.lacking.size === 0 || fetcher.isInVain);
   }

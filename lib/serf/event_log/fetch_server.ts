@@ -46,14 +46,16 @@ export class FetchServer {
     const nowMs = this.#engine.clock.nowMs();
     const joined = { atMs: nowMs - joinedAgeMs, lTime: joinedTime };
     const logs = new Set(this.#store.differing(buckets, HEADS_MAX - WANTS_MAX));
-    const starts = new Map<SenderLog, number>(), cursors: Cursor[] = [];
+    const starts = new Map<SenderLog, number>();
+    const cursors: Cursor[] = [];
     for (const { log: id, from, to } of wants) {
       const log = this.#store.get(id);
       if (log === undefined) continue;
       logs.add(log);
       // A member that lacks the first event does not know yet where the log begins for it.
       if (from === 1) starts.set(log, Math.max(log.mark, log.lastBefore(joined)));
-      const index = log.indexOf(Math.max(from, (starts.get(log) ?? 0) + 1)), end = log.indexOf(to + 1);
+      const index = log.indexOf(Math.max(from, (starts.get(log) ?? 0) + 1));
+      const end = log.indexOf(to + 1);
       if (index < end) cursors.push({ events: log.events, index, end });
     }
     const heads = [...logs].map((log) => headOf(log, nowMs, log.lastBefore(joined)));

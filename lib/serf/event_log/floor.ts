@@ -62,7 +62,8 @@ export class Floor implements FloorState {
 
   /** Undefined once the ring refuses these times by itself. They can come again, because Lamport times continue at 0. */
   get ringTime(): LamportTime | undefined {
-    const { eventClock, options } = this.#engine, time = this.#ringTime;
+    const { eventClock, options } = this.#engine;
+    const time = this.#ringTime;
     return this.#ringTime = time !== undefined && eventClock.age(time) < options.eventBuffer
       ? time
       : undefined;
@@ -70,9 +71,9 @@ export class Floor implements FloorState {
 
   /** True while the rings of others can have events that the logs skip, but that this node is owed as copies. */
   get takesCopies(): boolean {
-    const { eventClock, options } = this.#engine,
-      { ringTime } = this,
-      lTime = later(this.#lastSkipped, this.lTime);
+    const { eventClock, options } = this.#engine;
+    const { ringTime } = this;
+    const lTime = later(this.#lastSkipped, this.lTime);
     const isInRing = eventClock.isUnused(lTime) || eventClock.age(lTime) < options.eventBuffer;
     return !this.isSet || isInRing && (ringTime === undefined || isAfter(lTime, ringTime));
   }
@@ -111,7 +112,8 @@ export class Floor implements FloorState {
    * Heads do not count: after a restart, their ages depend on a wall clock.
    */
   onDated({ atMs, lTime }: Moment): void {
-    const { clock, eventClock } = this.#engine, began = this.#began;
+    const { clock, eventClock } = this.#engine;
+    const began = this.#began;
     if (atMs >= began.atMs || !isAfter(lTime, this.lTime)) return;
     // The monotonic clock stands still while the machine is suspended, so the wall clock must agree.
     const isOld = clock.nowMs() - atMs > clock.wallMs() - began.wallMs;
@@ -178,7 +180,8 @@ export class Floor implements FloorState {
   }
 
   #begin({ lTime, cluster, listsThisNode, hasEvents, join }: Partner): void {
-    const { broadcasts, clock, localName, options, table } = this.#engine, nowMs = clock.nowMs();
+    const { broadcasts, clock, localName, options, table } = this.#engine;
+    const nowMs = clock.nowMs();
     // If a single node joins this one, this one has been the cluster since its start.
     const isFounder = join === "none" && !listsThisNode && table.size <= 2;
     const atMs = isFounder ? this.atMs : nowMs;
@@ -200,7 +203,8 @@ export class Floor implements FloorState {
 
   /** A join with the own cluster, for example after a partition, must not skip what this node has missed. */
   #joinAgain({ lTime, cluster = 0, listsThisNode }: Partner): void {
-    const { clock, options } = this.#engine, nowMs = clock.nowMs();
+    const { clock, options } = this.#engine;
+    const nowMs = clock.nowMs();
     // The first join can still run, and its first contact may have been alone.
     const isFirstJoin = nowMs - this.#joinedMs < options.memberlist.tcpTimeoutMs;
     const isOwn = cluster !== 0 && cluster === this.cluster;

@@ -92,7 +92,8 @@ export class GapReports {
 
   /** Counts reported events that have arrived after all, or that prove to be from before this node joined. */
   onLate(log: SenderLog, count = 1): void {
-    const sender = log.reportedAs, known = sender === undefined ? undefined : this.missed.get(sender);
+    const sender = log.reportedAs;
+    const known = sender === undefined ? undefined : this.missed.get(sender);
     if (sender === undefined || known === undefined || known.late === known.missed) return;
     this.#engine.metrics.counter("serf.user_events.late", count);
     this.missed.set(sender, { ...known, late: Math.min(known.missed, known.late + count) });
@@ -107,8 +108,8 @@ export class GapReports {
 
   #tell(log: SenderLog, count: number): void {
     const { clock, metrics } = this.#engine;
-    const sender = log.reportedAs = this.#parts.peers.senderOf(log),
-      { missed = 0, late = 0 } = this.missed.get(sender) ?? {};
+    const sender = log.reportedAs = this.#parts.peers.senderOf(log);
+    const { missed = 0, late = 0 } = this.missed.get(sender) ?? {};
     setNewest(this.missed, sender, { missed: missed + count, late, atMs: clock.wallMs() }, SENDERS_MAX);
     metrics.counter("serf.user_events.missed", count);
     const what = `${count} user event${count === 1 ? "" : "s"} of ${describe(sender)}`;

@@ -134,7 +134,8 @@ export class LogStore {
   }
 
   #list(log: SenderLog, isListed: boolean, isActive: boolean): void {
-    const before = this.#listed.get(log) ?? 0, hash = isListed ? hashOf(log) : 0;
+    const before = this.#listed.get(log) ?? 0;
+    const hash = isListed ? hashOf(log) : 0;
     this.#listedDigest ^= before ^ hash;
     this.#digest ^= (log.isActive ? before : 0) ^ (isActive ? hash : 0);
     log.isActive = isActive;

@@ -44,7 +44,8 @@ export class NewestEvents {
 
   /** Records the delivery of an event. @returns false if a newer event with this name was delivered before. */
   onDelivered(name: string, event: EventNumber): boolean {
-    const key = keyOf(name), known = this.delivered.get(key);
+    const key = keyOf(name);
+    const known = this.delivered.get(key);
     if (known !== undefined && !isNewer(event, known)) return false;
     setNewest(this.delivered, key, event, NAMES_MAX);
     this.onChanged(key);

@@ -151,7 +151,8 @@ export class PositionFile implements EventJournal {
   }
 
   #write(): void {
-    const { clock } = this.#engine, offsetMs = clock.wallMs() - clock.nowMs();
+    const { clock } = this.#engine;
+    const offsetMs = clock.wallMs() - clock.nowMs();
     clock.disarm(this.#turnEnd);
     clock.arm(this.#heartbeat, HEARTBEAT_MS);
     if (Math.abs(offsetMs - this.#wallOffsetMs) > STEP_MS) {

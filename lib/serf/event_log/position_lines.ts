@@ -48,7 +48,10 @@ export interface PositionLine {
 export function parsePositions(text: string): PositionLine[] {
   const lines: PositionLine[] = [];
   if (!text.startsWith(POSITIONS_HEADER)) return lines;
-  for (let start = POSITIONS_HEADER.length, end; (end = text.indexOf("\n", start)) >= 0; start = end + 1) {
+  let end: number;
+  for (let start = POSITIONS_HEADER.length;; start = end + 1) {
+    end = text.indexOf("\n", start);
+    if (end < 0) break;
     const line = parseLine(text.slice(start, end));
     if (line === undefined) break;
     lines.push(line);

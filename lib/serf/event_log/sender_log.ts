@@ -117,7 +117,8 @@ export class SenderLog {
 
   /** The index in {@linkcode events} of the first event that has at least this number. */
   indexOf(number: number): number {
-    const { events } = this, isNewest = number > (events.at(-1)?.number ?? 0);
+    const { events } = this;
+    const isNewest = number > (events.at(-1)?.number ?? 0);
     return isNewest ? events.length : countWhile(events, (event) => event.number < number);
   }
 
@@ -255,7 +256,8 @@ export function weightOf({ message }: LoggedEvent): number {
 
 /** The number of events for which `holds` is true, by binary search. These events must come first. */
 export function countWhile(events: readonly LoggedEvent[], holds: (event: LoggedEvent) => boolean): number {
-  let low = 0, high = events.length;
+  let low = 0;
+  let high = events.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (holds(events[middle]!)) low = middle + 1;

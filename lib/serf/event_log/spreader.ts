@@ -97,8 +97,8 @@ export class Spreader {
    * @returns false if a member with another digest need not be asked now.
    */
   isWorthComparing(): boolean {
-    const { clock, options: { memberlist: { gossipIntervalMs, probeIntervalMs } } } = this.#engine,
-      nowMs = clock.nowMs();
+    const { clock, options: { memberlist: { gossipIntervalMs, probeIntervalMs } } } = this.#engine;
+    const nowMs = clock.nowMs();
     const isBusy = this.isDirect &&
       [this.#own, this.#recent[0]].some((log) => log && nowMs - log.last.atMs < gossipIntervalMs);
     if (isBusy && nowMs - this.#comparedMs < BUSY_INTERVALS * probeIntervalMs) return false;
@@ -124,7 +124,8 @@ export class Spreader {
 
   #sendNotice(): void {
     const { clock, memberlist, options: { memberlist: { retransmitMult, gossipIntervalMs } } } = this.#engine;
-    const logs = [...this.#logs].slice(0, HEADS_MAX), { isDirect } = this;
+    const logs = [...this.#logs].slice(0, HEADS_MAX);
+    const { isDirect } = this;
     this.#lastMs = clock.nowMs();
     for (const log of logs) this.#logs.delete(log);
     const directLimit = this.#isFirstHand ? memberlist.aliveCount : RELAY_MEMBERS;

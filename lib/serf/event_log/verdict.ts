@@ -78,7 +78,8 @@ export function isBefore(sent: Moment, moment: Moment): boolean {
 }
 
 function judgeNumbered(event: Numbered, floor: FloorState): Reason {
-  const { lTime, atMs, slackMs, place } = event, isDated = slackMs < Infinity;
+  const { lTime, atMs, slackMs, place } = event;
+  const isDated = slackMs < Infinity;
   if (place === "done") return "seen";
   if (place === "follows") return "continuesLog";
   if (place === "marked") return "beforeMerge";

@@ -104,8 +104,8 @@ export class EventBuffer {
     const isFirst = slot.entries.length === 0;
     if (!isFirst && this.#isKnown(slot, name, payload)) return "duplicate";
     this.#bytes += weightOf(name, payload);
-    const copy = this.copy(payload),
-      event = logged === undefined ? { name, payload: copy } : { name, payload: copy, logged };
+    const copy = this.copy(payload);
+    const event = logged === undefined ? { name, payload: copy } : { name, payload: copy, logged };
     // Most Lamport times have only one event. `[event]` takes memory for one element. push() on an empty array would
     // take memory for 17 elements.
     if (isFirst) slot.entries = [event];

@@ -83,7 +83,8 @@ export function readId(
   reader.skip();
   const length = reader.position - start - 1;
   if (length < ID_BYTES || input[start] !== 0xa0 + length) return;
-  const log = readUint(input, start + 1, 7), number = readUint(input, start + 8, 6);
+  const log = readUint(input, start + 1, 7);
+  const number = readUint(input, start + 8, 6);
   const stamp = length >= idWithStamp.length ? readUint(input, start + 1 + ID_BYTES, 6) : 0;
   if (Number.isSafeInteger(log) && number > 0) event.id = { log, number, stamp };
 }

@@ -152,7 +152,8 @@ export class MessageRouter {
   }
 
   #onUserEvent(message: Uint8Array): void {
-    const event = decodeUserEvent(message, 1, message.length), { name, lTime } = event;
+    const event = decodeUserEvent(message, 1, message.length);
+    const { name, lTime } = event;
     this.#debug("messageUserEventType", name);
     const verdict = this.#events.intake.onGossip(event, message);
     if (verdict === "old") this.#warnOfOld("event", name, lTime, this.#engine.eventClock.time);

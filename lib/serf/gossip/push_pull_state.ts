@@ -72,7 +72,8 @@ export class StateExchange {
    */
   encode(isBrief = false): Uint8Array {
     const { memberClock, eventClock, queryClock, table, localName } = this.#engine;
-    const members = table.all, summary = this.#events.summary(true);
+    const members = table.all;
+    const summary = this.#events.summary(true);
     encodePushPull(writer.reset(), {
       lTime: memberClock.time,
       // Not a map, because that would be a copy of a large table.
@@ -115,7 +116,8 @@ export class StateExchange {
   }
 
   #ring(isBrief: boolean): (BufferedEvents | null)[] {
-    const { eventBuffer: { slots }, clock } = this.#engine, nowMs = clock.nowMs();
+    const { eventBuffer: { slots }, clock } = this.#engine;
+    const nowMs = clock.nowMs();
     const isSent = ({ logged }: StoredEvent) => !isBrief || numberedOf(logged, nowMs) !== Numbered.inLog;
     const sent = ({ name, payload, logged }: StoredEvent) => ({
       name,
@@ -145,7 +147,8 @@ export class StateExchange {
   *#mergeIntents({ failedMembers = [], leftMembers, statusLTimes }: PushPullState): Steps {
     const { table, localName, memberClock } = this.#engine;
     for (const name of failedMembers) {
-      const member = table.get(name), lTime = statusLTimes.get(name) ?? 0n;
+      const member = table.get(name);
+      const lTime = statusLTimes.get(name) ?? 0n;
       if (member !== undefined && name !== localName && memberClock.witness(lTime)) {
         applyNews(this.#engine, member, "listedFailed", { kind: "listedFailed" }, lTime);
       }

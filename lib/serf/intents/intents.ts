@@ -89,7 +89,8 @@ export class Intents {
    * leave is not gossiped, and does not count for a member that has returned and is not known to have left again.
    */
   onListedLeft(lTime: LamportTime, node: string): void {
-    const { table } = this.#engine, member = table.get(node);
+    const { table } = this.#engine;
+    const member = table.get(node);
     // The sender can be listed as failed, if this push/pull ends a partition.
     const isExact = table.isAllCurrent && table.countOlder(MemberStatus.failed) === 0;
     if (member === undefined || member.returnIncarnation > 0 && !isExact) return;

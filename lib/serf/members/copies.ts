@@ -25,7 +25,8 @@ const reader = new MsgpackReader();
 export function encodeCopies(copies: readonly ServiceCopy[], tags: TagList): Uint8Array {
   const writer = new MsgpackWriter().arrayHeader(3 * copies.length);
   for (const { service, value, state, weight } of copies) {
-    const index = tags.findIndex(([key]) => key === service), hasIndex = index >= 0 && index < INDEX_LIMIT;
+    const index = tags.findIndex(([key]) => key === service);
+    const hasIndex = index >= 0 && index < INDEX_LIMIT;
     if (hasIndex) writer.uint(index);
     else writer.string(service);
     if (hasIndex && tags[index]![1] === value) writer.nil();

@@ -113,7 +113,8 @@ export class MemberDoubts {
   }
 
   #onReconnectPinged(member: MemberRecord, error?: Error): void {
-    const { logger } = this.#engine, { address } = member;
+    const { logger } = this.#engine;
+    const { address } = member;
     if (error !== undefined) {
       logger.log(LogLevel.debug, `memberlist: Failed to join ${address}: ${error.message}`);
     }

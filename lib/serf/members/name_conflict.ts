@@ -87,7 +87,8 @@ export class NameConflicts {
   #vote(): void {
     const { localName, state, table } = this.#engine;
     if (state !== "alive") return;
-    let answers = 0, matching = 0;
+    let answers = 0;
+    let matching = 0;
     try {
       this.#querySender.send(CONFLICT_QUERY, encodeText(localName), QUERY_DEFAULTS, {
         onAck: () => {},

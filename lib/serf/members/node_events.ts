@@ -40,7 +40,8 @@ export class NodeEvents {
 
   /** A push/pull has a node that left with this incarnation. If that was after its return, it has left again. */
   onListedLeft(name: string, incarnation: number): void {
-    const { table } = this.#engine, member = table.get(name);
+    const { table } = this.#engine;
+    const member = table.get(name);
     if (member === undefined || member.returnIncarnation === 0) return;
     if (incarnation >= member.returnIncarnation) table.note(member, { returnIncarnation: 0 });
   }

@@ -47,7 +47,8 @@ export function encodeMeta(
   protocol: number,
   copies: readonly ServiceCopy[] = [],
 ): Uint8Array {
-  const meta = encodeTags(tags, protocol), rest = encodeCopies(copies, sorted(tags));
+  const meta = encodeTags(tags, protocol);
+  const rest = encodeCopies(copies, sorted(tags));
   if (protocol < TAGS_PROTOCOL_MIN || meta.length >= META_BYTES_MAX) return meta;
   return Uint8Array.of(...meta, Mark.services, ...meta.length + rest.length < META_BYTES_MAX ? rest : []);
 }

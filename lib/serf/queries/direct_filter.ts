@@ -25,7 +25,8 @@ export class DirectFilter {
 
   /** Remembers the query if it is new. @param ageMs the time from the start of the query until this copy was sent. */
   record(from: Address, id: number, ageMs: number): DirectVerdict {
-    const key = `${from} ${id}`, nowMs = this.#clock.nowMs();
+    const key = `${from} ${id}`;
+    const nowMs = this.#clock.nowMs();
     if (this.#arrivals.has(key)) return "duplicate";
     if (ageMs > 0 && nowMs - ageMs < this.#sinceMs) return "unsure";
     this.#arrivals.set(key, nowMs);

@@ -169,7 +169,8 @@ export class QueryCollector {
    */
   onResponse(response: QueryResponseMessage): void {
     const { lTime, id, from, flags, payload } = response;
-    const key = keyOf(response), running = this.#running.get(key);
+    const key = keyOf(response);
+    const running = this.#running.get(key);
     // These messages have the bit `ack`, but count as one only if the query has requested acks.
     const isNotice = (flags & (ResponseFlag.receipt | ResponseFlag.announcement)) !== 0;
     if (running === undefined) {

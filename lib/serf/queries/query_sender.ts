@@ -160,7 +160,8 @@ export class QuerySender {
   #encode(query: QueryMessage, bytesAllowed: number): Uint8Array {
     const { broadcasts } = this.#engine;
     encodeQuery(this.#writer.reset().byte(MessageType.user), query);
-    const bytes = this.#writer.length - 1, bytesMax = Math.min(bytesAllowed, LONG_MESSAGE_BYTES_MAX);
+    const bytes = this.#writer.length - 1;
+    const bytesMax = Math.min(bytesAllowed, LONG_MESSAGE_BYTES_MAX);
     if (bytes > bytesMax) throw new SizeLimitError(`query exceeds limit of ${bytesMax} bytes`);
     // HashiCorp's agents would queue a long query for gossip, and keep it for ever because it fits into no packet.
     if (broadcasts.isLong(bytes)) {

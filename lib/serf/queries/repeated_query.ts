@@ -78,7 +78,8 @@ export class RepeatedQuery {
   #repeat(): void {
     const { timeoutMs } = this.#options;
     const repeat = this.#running.length;
-    const at = REPEATS_AT[repeat - 1]!, next = REPEATS_AT[repeat] ?? 1;
+    const at = REPEATS_AT[repeat - 1]!;
+    const next = REPEATS_AT[repeat] ?? 1;
     const filterNodes = fitting([...this.#missing]);
     // Move these members to the end. The next repeat then starts with the members that did not fit into this query.
     for (const name of filterNodes) {

@@ -91,7 +91,8 @@ export class ResponseSender {
    */
   send(target: ResponseTarget, flags: number, payload: Uint8Array | null): void {
     this.#encode(target, flags, payload);
-    const bytes = this.#message.length - 1, bytesMax = this.bytesMaxFor(target);
+    const bytes = this.#message.length - 1;
+    const bytesMax = this.bytesMaxFor(target);
     const isResponse = flags === 0;
     if (bytes > bytesMax) throw new SizeLimitError(`response exceeds limit of ${bytesMax} bytes`);
     if (this.#hasGone(target)) return isResponse ? this.#onUnsent(target, ASKER_GONE_TEXT) : undefined;

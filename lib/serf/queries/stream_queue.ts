@@ -65,7 +65,8 @@ export class StreamQueue {
 
   /** @returns false if too many messages wait. Then the parcel is not called. */
   add(parcel: Parcel): boolean {
-    const key = `${parcel.to}`, bytes = Math.max(parcel.bytes, MESSAGE_BYTES_MIN);
+    const key = `${parcel.to}`;
+    const bytes = Math.max(parcel.bytes, MESSAGE_BYTES_MIN);
     const link = this.#links.get(key) ?? { key, waiting: [], open: 0, bytes: 0 };
     if (link.bytes + bytes > WAITING_BYTES_MAX - this.#bytes) return false;
     this.#links.set(key, link);

@@ -133,7 +133,8 @@ export class Snapshot {
 
   onMemberEvent(event: MemberEvent): void {
     if (this.#hasLeft || this.#isStopped) return;
-    const { alive } = this.#state, isNew = alive.size === 0;
+    const { alive } = this.#state;
+    const isNew = alive.size === 0;
     for (const { name, ip, port } of event.members) {
       if (!isRecordable(name)) continue;
       if (event.type === "member-join") {

@@ -103,8 +103,10 @@ export function compactText(state: SnapshotState, hasLeft: boolean): string {
 export function isSnapshot(bytes: Uint8Array): boolean {
   let hasOtherText = false;
   for (let start = 0; start < bytes.length;) {
-    const newline = bytes.indexOf(NEWLINE, start), end = newline < 0 ? bytes.length : newline;
-    const line = lineAt(bytes, start, end), zero = line.indexOf("\0");
+    const newline = bytes.indexOf(NEWLINE, start);
+    const end = newline < 0 ? bytes.length : newline;
+    const line = lineAt(bytes, start, end);
+    const zero = line.indexOf("\0");
     if (ENTRY.test(line)) return true;
     const isCutEntry = zero >= 0 ? beginsEntry(line.slice(0, zero)) : newline < 0 && beginsEntry(line);
     hasOtherText ||= !isCutEntry && !line.startsWith("#") && line.trim() !== "";
@@ -120,7 +122,8 @@ function beginsEntry(text: string): boolean {
 /** Reads the content of a snapshot file. Malformed lines are skipped. */
 export function replaySnapshot(bytes: Uint8Array, options: ReplayOptions): ReplayedSnapshot {
   const state: SnapshotState = { alive: new Map(), clock: 0n, eventClock: 0n, queryClock: 0n };
-  let start = 0, hasLeft = false;
+  let start = 0;
+  let hasLeft = false;
   for (;;) {
     const end = bytes.indexOf(NEWLINE, start);
     if (end < 0) break;

@@ -78,9 +78,9 @@ export class FleetHost extends FakePlatform {
   }
 
   override runScript(text: string, { input, env, onOutput }: ScriptOptions): Promise<ScriptResult> {
-    const nowMs = this.clock.nowMs(),
-      last = this.runs.at(-1),
-      payload = new TextDecoder().decode(input).trim();
+    const nowMs = this.clock.nowMs();
+    const last = this.runs.at(-1);
+    const payload = new TextDecoder().decode(input).trim();
     const result = (isOk: boolean) => ({
       failure: isOk ? undefined : "exit status 3",
       inputFailure: undefined,

@@ -44,7 +44,8 @@ class DeployRun {
   }
 
   async play(): Promise<void> {
-    const { fleet } = this, { faults } = fleet.network;
+    const { fleet } = this;
+    const { faults } = fleet.network;
     await fleet.start();
     for (let step = 0; step < STEPS; step++) {
       const host = this.#pick(fleet.hosts);
@@ -103,7 +104,9 @@ class DeployRun {
       "event",
       "delete",
     ]);
-    const payload = `v${++this.#version}`, { agent } = host, ignore = () => {};
+    const payload = `v${++this.#version}`;
+    const { agent } = host;
+    const ignore = () => {};
     this.#tell(`${host.name}: ${kind} ${payload}`);
     if (kind === "event") agent.userEvent("deploy", bytesOf(payload), true);
     else if (kind === "event -retain") {
@@ -118,7 +121,9 @@ class DeployRun {
   }
 
   async #disturb(host: FleetHost): Promise<void> {
-    const { fleet } = this, { faults } = fleet.network, other = this.#pick(fleet.hosts);
+    const { fleet } = this;
+    const { faults } = fleet.network;
+    const other = this.#pick(fleet.hosts);
     const actions: Record<string, () => unknown> = {
       "stops": () => host.agent.shutdown(),
       "loses power": () => host.cutPower(),
@@ -161,7 +166,8 @@ class DeployRun {
     );
     if (new Set(tables).size > 1) this.breaches.push(`tables: ${tables.join(" ")}`);
     for (const host of this.fleet.hosts) {
-      const { agent, name, payloads } = host, [value] = agent.deployments.retained.list();
+      const { agent, name, payloads } = host;
+      const [value] = agent.deployments.retained.list();
       const isDrained = agent.serf.localMember().copies![0]!.state === "drained";
       if (isDrained !== this.#drained.has(host)) {
         this.breaches.push(`drain: ${name} is ${isDrained ? "" : "not "}drained`);
@@ -178,8 +184,8 @@ class DeployRun {
     const runs = this.lives.flatMap(({ host, runs }) =>
       runs.filter((run) => run.payload === payload).map((run) => ({ host, ...run }))
     );
-    const { results, end } = rollout.progress(0),
-      paced = runs.filter(({ atMs }) => !end!.isRetained || atMs <= endMs);
+    const { results, end } = rollout.progress(0);
+    const paced = runs.filter(({ atMs }) => !end!.isRetained || atMs <= endMs);
     const atWork = paced.map(({ atMs }) =>
       paced.filter((other) => other.atMs <= atMs && atMs < other.atMs + other.ms).length
     );
@@ -204,7 +210,8 @@ class DeployRun {
 
   /** No clock has made a retained value unbeatable. */
   async #checkLastValue(): Promise<void> {
-    const { fleet } = this, payload = `v${++this.#version}`;
+    const { fleet } = this;
+    const payload = `v${++this.#version}`;
     for (const host of fleet.hosts) host.behave = () => ({ ms: 10, outcome: "works" });
     await fleet.finish(await fleet.plan(this.#pick(fleet.hosts), payload, { retain: true, batch: "100%" }));
     await fleet.pass(3_000);

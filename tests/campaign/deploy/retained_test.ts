@@ -96,7 +96,8 @@ Deno.test("A deleted value does not come back with a host, and a wrong clock doe
 });
 
 Deno.test("Names and payloads have limits, and of two full tables the newest values stay", async () => {
-  const fleet = new Fleet(2), [a, b] = fleet.hosts as [FleetHost, FleetHost];
+  const fleet = new Fleet(2);
+  const [a, b] = fleet.hosts as [FleetHost, FleetHost];
   for (const host of fleet.hosts) {
     host.config = { snapshotPath: "/s", userEventSizeLimit: 9_216 };
     await host.start();
@@ -130,7 +131,9 @@ Deno.test("A damaged file loses only its damaged values, and the key 'retained' 
 });
 
 Deno.test("Malformed requests and entries of another member change nothing", async () => {
-  const [fleet, a, b] = await startFleet(2), { serf } = a.agent, place = { stamp: 5, log: 1, number: 0 };
+  const [fleet, a, b] = await startFleet(2);
+  const { serf } = a.agent;
+  const place = { stamp: 5, log: 1, number: 0 };
   const good = { name: "deploy", payload: "eA==", lTime: "1", place, from: "h0", atMs: 1, isDeleted: false };
   const changes = [{ payload: "?" }, { lTime: "x" }, { name: "x".repeat(300) }, {
     place: { ...place, stamp: -1 },
@@ -156,9 +159,9 @@ Deno.test("Malformed requests and entries of another member change nothing", asy
 
 Deno.test("Hosts that start together do not take each other's tables for that of the cluster", async () => {
   for (let seed = 1; seed <= 5; seed++) {
-    const fleet = await new Fleet(8, seed).start(6),
-      [a] = fleet.hosts as [FleetHost],
-      late = fleet.hosts.slice(3);
+    const fleet = await new Fleet(8, seed).start(6);
+    const [a] = fleet.hosts as [FleetHost];
+    const late = fleet.hosts.slice(3);
     for (const host of fleet.hosts.slice(3, 6)) {
       await fleet.until(host.agent.leave()).then(() => host.agent.shutdown());
     }

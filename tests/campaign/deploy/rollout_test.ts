@@ -10,7 +10,8 @@ type Four = [FleetHost, FleetHost, FleetHost, FleetHost];
 
 /** `h0` leads the roll-outs, and has no handler. */
 async function startFleet(change: (hosts: Four) => void = () => {}): Promise<[Fleet, ...Four]> {
-  const fleet = new Fleet(4), hosts = fleet.hosts as Four;
+  const fleet = new Fleet(4);
+  const hosts = fleet.hosts as Four;
   hosts[0].config = {};
   change(hosts);
   return [await fleet.start(), ...hosts];
@@ -72,7 +73,8 @@ Deno.test("A failure stops a roll-out, also with exit code 0, and hosts that fai
 });
 
 Deno.test("The plan names a service whose healthy hosts can all be drained together", async () => {
-  const fleet = new Fleet(3), [h0, h1, h2] = fleet.hosts;
+  const fleet = new Fleet(3);
+  const [h0, h1, h2] = fleet.hosts;
   h2!.config = { ...h2!.config, eventHandlers: [{ command: "deploy", events: ["user:deploy"] }] };
   await fleet.start();
   const interrupted = async (options = {}) => (await fleet.plan(h0!, "v1", options)).plan.interrupted;
@@ -102,8 +104,8 @@ Deno.test("The progress says why a host waits, and a long deployment is not a sl
 });
 
 Deno.test("Only the named services are drained and checked, and the drain of an operator stays", async () => {
-  const standby = { tags: { primary: "" }, command: "check", may_fail: true },
-    other = { tags: { cache: "" }, command: "true" };
+  const standby = { tags: { primary: "" }, command: "check", may_fail: true };
+  const other = { tags: { cache: "" }, command: "true" };
   const [fleet, leader, h1, h2, h3] = await startFleet(([, h1, h2, h3]) => {
     Object.assign(handled(h1, { ...HANDLER, services: ["web"] }), { checks: [CHECK, other] });
     h2.config = { ...h2.config, checks: [CHECK, standby] };

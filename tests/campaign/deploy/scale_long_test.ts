@@ -4,15 +4,16 @@ import { Fleet } from "./fleet.ts";
 
 /** @returns the time of a roll-out with ten hosts at a time, and the bytes of its requests and their replies. */
 async function measure(size: number): Promise<{ seconds: number; bytes: number }> {
-  const fleet = new Fleet(size), leader = fleet.hosts[0]!;
+  const fleet = new Fleet(size);
+  const leader = fleet.hosts[0]!;
   for (const host of fleet.hosts) {
     host.config = { eventHandlers: [{ command: "deploy", events: ["user:deploy"] }] };
   }
   await fleet.start();
   while (leader.agent.serf.memberlist.aliveCount < size) await fleet.pass(1_000);
-  const { extension } = leader.agent.serf,
-    ask = extension.ask.bind(extension),
-    beganMs = leader.clock.nowMs();
+  const { extension } = leader.agent.serf;
+  const ask = extension.ask.bind(extension);
+  const beganMs = leader.clock.nowMs();
   let bytes = 0;
   extension.ask = (member, request, done) =>
     ask(member, request, (reply) => (bytes += request.length + (reply?.length ?? 0), done(reply)));
@@ -31,8 +32,8 @@ async function measure(size: number): Promise<{ seconds: number; bytes: number }
 }
 
 Deno.test("the time and the traffic of a roll-out grow linearly", async () => {
-  const size = Number(Deno.env.get("DEPLOY_MEMBERS") ?? 300),
-    small = await measure(size / 10),
-    large = await measure(size);
+  const size = Number(Deno.env.get("DEPLOY_MEMBERS") ?? 300);
+  const small = await measure(size / 10);
+  const large = await measure(size);
   ok(large.seconds < 11 * small.seconds && large.bytes < 11 * small.bytes);
 });

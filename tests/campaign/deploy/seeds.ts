@@ -9,7 +9,8 @@ export function testSeeds(defaults: string): void {
   ];
   Deno.test(`roll-outs and retained values keep their promises under random faults, seeds ${first}+${count}`, async () => {
     const failed: string[] = [];
-    let runs = 0, results = 0;
+    let runs = 0;
+    let results = 0;
     for (let seed = first; seed < first + count; seed++) {
       const result = await runDeployments(seed);
       runs += result.runs;

@@ -3,7 +3,8 @@ import { LinkEffects } from "../../../lab/doctor/link_effects.ts";
 import { Faults } from "../../../lib/sim/faults.ts";
 
 Deno.test("LinkEffects adds up the effects of several faults, also on the links of later hosts", () => {
-  const faults = new Faults(), links = new LinkEffects(faults);
+  const faults = new Faults();
+  const links = new LinkEffects(faults);
   const read = (from: string, to: string) => {
     const { lossRatio, latencyMs, datagramBytesMax } = faults.conditions(
       faults.indexOf(from),

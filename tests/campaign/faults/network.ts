@@ -38,7 +38,8 @@ function changingCondition(
 /** @returns the hosts of two different members, running or not. */
 function drawLink(world: CampaignWorld, below: (bound: number) => number): [string, string] | undefined {
   const { nodes } = world.cluster;
-  const from = below(nodes.length), step = 1 + below(Math.max(1, nodes.length - 1));
+  const from = below(nodes.length);
+  const step = 1 + below(Math.max(1, nodes.length - 1));
   const to = (from + step) % nodes.length;
   return from === to ? undefined : [nodes[from]!.host, nodes[to]!.host];
 }

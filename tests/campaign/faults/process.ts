@@ -76,7 +76,8 @@ const makeFreeze = delaying(8_000, (_world, random) => {
 });
 
 const makeBusy = delaying(10_000, (world, random) => {
-  const busyMs = drawMs(random, 0.5, 30), lastsMs = drawMs(random, 1_000, 20_000);
+  const busyMs = drawMs(random, 0.5, 30);
+  const lastsMs = drawMs(random, 1_000, 20_000);
   return ({ process }) => {
     process.busyMs = busyMs;
     world.later(lastsMs, () => process.busyMs = 0);
@@ -106,7 +107,8 @@ const makeRestart: MakeFault = (world, random) => ({
     const member = world.pick(random, world.cluster.running);
     const isRolling = random.below(6) === 0;
     const isPlanned = random.below(2) === 0;
-    const downMs = drawMs(random, 100, RESTART_MAX_MS), pauseMs = drawMs(random, 100, RESTART_MAX_MS);
+    const downMs = drawMs(random, 100, RESTART_MAX_MS);
+    const pauseMs = drawMs(random, 100, RESTART_MAX_MS);
     if (member === undefined) return false;
     const end = isPlanned ? (stopped: Member) => world.shutdown(stopped) : undefined;
     (isRolling ? world.cluster.running : [member]).forEach((each, index) => {

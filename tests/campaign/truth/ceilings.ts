@@ -29,7 +29,8 @@ const FALSE_ALARM = 1e-4;
 
 /** The lowest number that `trials` trials with this probability exceed no more often than `FALSE_ALARM`. */
 export function ceilingOf(trials: number, probability: number): number {
-  let ceiling = 0, exactly = (1 - probability) ** trials;
+  let ceiling = 0;
+  let exactly = (1 - probability) ** trials;
   for (let above = 1 - exactly; above > FALSE_ALARM; above -= exactly) {
     exactly *= (trials - ceiling) / ++ceiling * probability / (1 - probability);
   }

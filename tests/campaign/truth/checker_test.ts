@@ -14,7 +14,8 @@ type Line = readonly [atMs: number, what: "is" | "reported by" | "listed as", ho
 
 /** Replays a history. @returns the time and the kind of each fault. */
 function faultsOf(history: readonly Line[], endMs: number): string[] {
-  let nowMs = 0, revision = 0;
+  let nowMs = 0;
+  let revision = 0;
   let entry = UNKNOWN;
   const list: MemberList = {
     observer: "observer",

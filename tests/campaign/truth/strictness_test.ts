@@ -77,7 +77,8 @@ Deno.test("truth: a join for a member that is gone is wrong after 10 s in a list
 
 Deno.test("truth: a cut does not excuse an old join, but the observer's own pause does", () => {
   const joinAfter = (kind: "cut" | "pause") => {
-    const pair = new Pair(), end = pair.record.disturb(kind, ["o"]);
+    const pair = new Pair();
+    const end = pair.record.disturb(kind, ["o"]);
     pair.wait(1).is("crashed").wait(20);
     end();
     return pair.reports("member-join");

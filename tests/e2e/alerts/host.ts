@@ -98,7 +98,8 @@ export class Host {
   }
 
   #boot(): Run {
-    const network = this.#network, process = new SimProcess(network.clock);
+    const network = this.#network;
+    const process = new SimProcess(network.clock);
     // promtool counts its time from the Unix epoch.
     process.wallSkewMs = network.clock.nowMs() - network.clock.wallMs();
     const run: Run = {

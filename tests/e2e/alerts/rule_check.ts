@@ -35,7 +35,8 @@ export function testAlerts(situation: Situation): void {
 
 function ruleTest({ series, nowMs }: ScrapedCluster, { alerts }: Situation): object {
   // The answers to the last scrape can be missing.
-  const last = Math.floor(nowMs / SCRAPE_MS) - 1, interval = `${SCRAPE_MS}ms`;
+  const last = Math.floor(nowMs / SCRAPE_MS) - 1;
+  const interval = `${SCRAPE_MS}ms`;
   const samples = alerts.map((alert) => alert.split(" ")).map(([name, where]) => {
     return { labels: `{alertname="${name}"${where === undefined ? "" : `, where="${where}"`}}`, value: 1 };
   });

@@ -4,7 +4,8 @@ import { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import { settle } from "../../unit/agent/fake_platform.ts";
 import { Host } from "./host.ts";
 
-export const SECOND = 1_000, MINUTE = 60_000;
+export const SECOND = 1_000;
+export const MINUTE = 60_000;
 export const SCRAPE_MS = 30 * SECOND;
 /** The agents start this late, so that the time 0, which means never, is long ago. */
 const BEGIN_MS = 60 * MINUTE;

@@ -291,7 +291,8 @@ export const HEALTHY: readonly Situation[] = [
 
 /** Lets c miss an event. For `lengthMs`, it then gets datagrams, but cannot fetch the event over TCP. */
 async function missEvent(cluster: ScrapedCluster, lengthMs: number): Promise<void> {
-  const { faults } = cluster.network, address = `${cluster.c.address}`;
+  const { faults } = cluster.network;
+  const address = `${cluster.c.address}`;
   faults.cut(ANY_HOST, address);
   await cluster.repeat(1, 1.5 * SECOND, () => cluster.sendEvent("deploy"));
   faults.repair(ANY_HOST, address, CutKind.datagrams);

@@ -4,17 +4,17 @@ const FLOAT = new Float64Array(1);
 const FLOAT_BITS = new Uint32Array(FLOAT.buffer);
 /** The weight of each value in addition to its characters or bytes: approximately its memory in bytes. */
 const VALUE_WEIGHT = 8;
-const UNDEFINED = 1,
-  NULL = 2,
-  TRUE = 3,
-  FALSE = 4,
-  NUMBER = 5,
-  BIGINT = 6,
-  TEXT = 7,
-  BYTES = 8,
-  LIST = 9,
-  MAP = 10,
-  RECORD = 11;
+const UNDEFINED = 1;
+const NULL = 2;
+const TRUE = 3;
+const FALSE = 4;
+const NUMBER = 5;
+const BIGINT = 6;
+const TEXT = 7;
+const BYTES = 8;
+const LIST = 9;
+const MAP = 10;
+const RECORD = 11;
 
 /**
  * The hash depends on the order of lists and Maps, but not on the order of the keys of records. Views of `input` must
@@ -85,7 +85,8 @@ export class Digest {
   }
 
   #bytes(bytes: Uint8Array): number {
-    const from = bytes.byteOffset, to = from + bytes.length;
+    const from = bytes.byteOffset;
+    const to = from + bytes.length;
     // An empty view can have any offset, because it shows no bytes.
     if (bytes.buffer === this.#input && bytes.length > 0 && (from < this.#start || to > this.#end)) {
       throw new Error(

@@ -145,7 +145,8 @@ interface Verdict {
 }
 
 async function judge(target: Target, subject: Subject, input: Uint8Array, poison: number): Promise<Verdict> {
-  const start = MARGIN, end = MARGIN + input.length;
+  const start = MARGIN;
+  const end = MARGIN + input.length;
   const bytes = new Uint8Array(input.length + 2 * MARGIN).fill(poison);
   bytes.set(input, start);
   let value: unknown;

@@ -145,7 +145,8 @@ export class Mutator {
 
   /** Overwrites 1, 2 or 4 bytes with a false length, in big-endian order. */
   #writeFalseLength(): void {
-    const at = this.#somewhere(), size = 1 << this.#random.below(3);
+    const at = this.#somewhere();
+    const size = 1 << this.#random.below(3);
     const lie = FALSE_LENGTHS[this.#random.below(FALSE_LENGTHS.length)]!;
     const value = lie < 0 ? this.#length - at - size + 1 : lie;
     for (let i = 0; i < size && at + i < this.#length; i++) {

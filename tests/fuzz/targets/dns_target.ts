@@ -49,7 +49,8 @@ export const DNS_TARGET: Target = {
       decode(bytes, start, end) {
         const request = bytes.subarray(start, end);
         if (!isQuery(request)) throw new WireError("no query");
-        let reply, limited;
+        let reply;
+        let limited;
         try {
           limited = responder.answer(request, OPTIONS, request.length).bytes.length;
           reply = responder.answer(request, OPTIONS, BYTES_MAX);

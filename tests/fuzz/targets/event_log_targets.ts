@@ -103,7 +103,8 @@ const files: Target = {
   refusals: [],
   begin: () => ({
     decode(input, start, end) {
-      const snapshot = new SimDisk(), positions = new SimDisk();
+      const snapshot = new SimDisk();
+      const positions = new SimDisk();
       snapshot.content = encodeText("alive: n0 10.0.0.1:7946\n");
       positions.content = input.slice(start, end);
       const cluster = new SerfCluster(

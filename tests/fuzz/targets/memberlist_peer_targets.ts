@@ -139,7 +139,8 @@ function packetSubject(): Subject {
       const world = worlds[way]!;
       const packet = input.subarray(Math.min(end, start + 1), end);
       world.memberlist.onPacket(SENDER, wrap(way, packet, random));
-      const sent = world.transport.take().length, received = world.delegate.userMessages.splice(0);
+      const sent = world.transport.take().length;
+      const received = world.delegate.userMessages.splice(0);
       if (sent > PACKETS_SENT_MAX) throw new Error(`${sent} packets were sent in response to one`);
       const expected = expectedMessages(way, packet);
       if (new Digest(received).hash !== new Digest(expected).hash) {

@@ -164,7 +164,8 @@ const pushPulls = family(
   [
     written((writer) => {
       messages.encodePushPullHeader(writer, { join: true, nodes: 1, userStateLen: 2 });
-      const addr = Uint8Array.of(127, 0, 0, 1), six = Uint8Array.of(1, 5, 2, 2, 5, 5);
+      const addr = Uint8Array.of(127, 0, 0, 1);
+      const six = Uint8Array.of(1, 5, 2, 2, 5, 5);
       messages.encodePushPullNode(writer, {
         name: "n",
         addr,

@@ -253,7 +253,8 @@ const coordinates = family(
 );
 
 /** Maximum size of a datagram of Serf, and of a response to a query. */
-const PACKET_BYTES_MAX = 65_507, ANSWER_BYTES_MAX = 1024;
+const PACKET_BYTES_MAX = 65_507;
+const ANSWER_BYTES_MAX = 1024;
 
 /** True for this member's own responses. The size limit does not apply to responses that it relays for others. */
 function isOurAnswer(message: Uint8Array): boolean {

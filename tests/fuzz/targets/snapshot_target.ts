@@ -19,7 +19,8 @@ interface Contents {
 }
 
 function contentsOf(bytes: Uint8Array, rejoinAfterLeave: boolean): Contents {
-  let warnings = 0, leaves = 0;
+  let warnings = 0;
+  let leaves = 0;
   const context = { rejoinAfterLeave, warn: () => warnings++, onLeave: () => leaves++ };
   const { state, isClean } = replaySnapshot(bytes, context);
   const alive = [...state.alive].map(([name, address]) => [name, `${address}`] as const);
@@ -36,7 +37,8 @@ function expectedContents(bytes: Uint8Array, rejoinAfterLeave: boolean): Content
   const torn = lines.pop();
   let alive: (readonly [name: string, address: string])[] = [];
   let clocks = [0n, 0n, 0n];
-  let warnings = 0, leaves = 0;
+  let warnings = 0;
+  let leaves = 0;
   for (const line of lines.map((each) => each.replace(/^\0+/, ""))) {
     if (/\0|^#|^coordinate: /.test(line)) continue;
     if (line === "leave") {

@@ -8,12 +8,14 @@ import { toHex } from "../../golden/sample.ts";
 
 /** Limit for the messages that a receiver handles in one datagram. */
 export const MESSAGES_MAX = 512;
-const DEPTH_MAX = 8, INFLATED_BYTES_MAX = 65_536;
+const DEPTH_MAX = 8;
+const INFLATED_BYTES_MAX = 65_536;
 
 /** The user messages of a datagram without label and encryption. */
 export function userMessagesIn(packet: Uint8Array): Uint8Array[] {
   const received: Uint8Array[] = [];
-  let messagesLeft = MESSAGES_MAX, inflatableBytes = INFLATED_BYTES_MAX;
+  let messagesLeft = MESSAGES_MAX;
+  let inflatableBytes = INFLATED_BYTES_MAX;
 
   const inflate = (message: Uint8Array): Uint8Array => {
     const allowance = inflatableBytes;

@@ -307,7 +307,8 @@ export const TIMED_FAILED_LINES: readonly CommandLine[] = to(HOSTS.a, [
 ]);
 
 /** The key of the encrypted agent, and a second key. */
-export const KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=", OTHER_KEY = "AAECAwQFBgcICQoLDA0ODw==";
+export const KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
+export const OTHER_KEY = "AAECAwQFBgcICQoLDA0ODw==";
 
 /** Lines that give the same result when repeated. */
 export const KEY_LINES: readonly CommandLine[] = to(

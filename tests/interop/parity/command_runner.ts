@@ -14,7 +14,8 @@ export interface CommandLine {
 }
 
 /** The networks of the two clusters. The command lines are written with the addresses of the other program's cluster. */
-const THEIR_NET = "127.0.30.", OUR_NET = "127.0.31.";
+const THEIR_NET = "127.0.30.";
+const OUR_NET = "127.0.31.";
 
 /** Converts an address of the other program's cluster to one of ours. */
 export function toOurAddresses(text: string): string {

@@ -107,7 +107,8 @@ function compareQuestions(programs: Programs): Promise<void> {
 /** Compares the queries that print what arrives before their timeout. Only for the full tier. */
 export function compareTimedQueries(programs: Programs): Promise<void> {
   return withClusters(programs, async (begin) => {
-    const a = await beginResponder(programs.theirs, begin), parity = new CommandParity(programs);
+    const a = await beginResponder(programs.theirs, begin);
+    const parity = new CommandParity(programs);
     await parity.compare(lines.TIMED_LINES);
     await addFailedMember(programs.theirs, begin, a);
     await parity.compare(lines.TIMED_FAILED_LINES);

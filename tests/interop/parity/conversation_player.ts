@@ -98,8 +98,8 @@ class Connection {
 
   /** All that came before the reply to the last request. Without that reply, the agent has closed the connection. */
   transcript(logLines: RegExp | undefined): Transcript {
-    const records = recordsOf(this.#values),
-      end = records.findIndex((record) => record.includes(`"Seq":${LAST_SEQ}}`));
+    const records = recordsOf(this.#values);
+    const end = records.findIndex((record) => record.includes(`"Seq":${LAST_SEQ}}`));
     return end < 0 ? [...inOrder(records, logLines), "(closed)"] : inOrder(records.slice(0, end), logLines);
   }
 

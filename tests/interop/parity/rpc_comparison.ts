@@ -14,7 +14,8 @@ import { PATIENT_PROFILE } from "./clusters.ts";
 
 /** The agents' addresses. Those of HashiCorp's agents are also in the golden file. */
 const LAST_BYTES = { open: 4, locked: 5, keyed: 6 } as const;
-const THEIR_NET = "127.0.20", OUR_NET = "127.0.21";
+const THEIR_NET = "127.0.20";
+const OUR_NET = "127.0.21";
 const PORT = 46305;
 
 /** @param onPurpose the names of the conversations that must differ, and the reasons. */

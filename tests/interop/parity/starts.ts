@@ -201,7 +201,8 @@ export const GOOD: readonly AgentCase[] = [
   steps(flags(), JOIN_REPORTED),
 ];
 
-export const INT: Step = { signal: "SIGINT" }, TERM: Step = { signal: "SIGTERM" };
+export const INT: Step = { signal: "SIGINT" };
+export const TERM: Step = { signal: "SIGTERM" };
 export const HUP: Step = { signal: "SIGHUP" };
 
 export const LEFT: Step = { until: "shutdown complete" };

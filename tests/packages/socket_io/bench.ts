@@ -42,7 +42,8 @@ const COLUMNS: Readonly<Record<string, (figures: Figures) => string | number>> =
 async function measure({ processes, send }: Servers, load: Load): Promise<Figures> {
   const cpuUs = async () =>
     (await Promise.all(processes.map(({ pid }) => cpuMicros(pid)))).reduce((a, b) => a + b);
-  const beforeUs = await cpuUs(), result = await send(load);
+  const beforeUs = await cpuUs();
+  const result = await send(load);
   if (faults(result) > 0) Deno.exitCode = 1;
   return { ...result, cpuUs: await cpuUs() - beforeUs, seconds: load.seconds };
 }

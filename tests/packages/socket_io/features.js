@@ -12,7 +12,8 @@ import { createAdapter } from "./adapter.js";
 
 const LIMIT_MS = 60_000;
 const HOST = "127.20.77.9";
-const errors = [], clients = [];
+const errors = [];
+const clients = [];
 
 async function until(condition) {
   for (const endMs = Date.now() + LIMIT_MS; !await condition(); await sleep(20)) {
@@ -22,7 +23,8 @@ async function until(condition) {
 
 async function startServer(name, join) {
   const options = { name, bind: `${HOST}:0`, join, tags: { "socket.io": "yes" }, messageBytesMax: 9216 };
-  const member = await Member.start(options), http = createServer().listen(0, HOST);
+  const member = await Member.start(options);
+  const http = createServer().listen(0, HOST);
   const io = new Server(http, { adapter: createAdapter(member, (error) => errors.push(error)) });
   io.of("/admin");
   await once(http, "listening");
@@ -37,8 +39,11 @@ async function startClient(url) {
   return client;
 }
 
-const a = await startServer("a", []), join = [`${HOST}:${a.member.port}`];
-const b = await startServer("b", join), c = await startServer("c", join), servers = [a, b, c];
+const a = await startServer("a", []);
+const join = [`${HOST}:${a.member.port}`];
+const b = await startServer("b", join);
+const c = await startServer("c", join);
+const servers = [a, b, c];
 const bystander = await Member.start({ name: "bystander", bind: `${HOST}:0`, join });
 for (const { member } of servers) await until(async () => (await member.members()).length === 4);
 const [atA, atB, atC] = await Promise.all(servers.map(({ url }) => startClient(url)));

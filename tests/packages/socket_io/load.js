@@ -16,7 +16,8 @@ const { perSecond, bytes, senders, seconds } = JSON.parse(load);
 const total = perSecond * seconds;
 const clients = hosts.map((host) => io(`http://${host}:8080`, { transports: ["websocket"] }));
 const result = { deliveries: total * clients.length, repeated: 0, reordered: 0, delaysMs: [] };
-let missing = result.deliveries, lastMs = 0;
+let missing = result.deliveries;
+let lastMs = 0;
 
 /** Waits until each client hears all others. The servers can still be joining. */
 async function meet() {
@@ -31,11 +32,13 @@ async function meet() {
 }
 
 function count(client, receiver) {
-  const seen = new Set(), highest = new Array(senders).fill(-1);
+  const seen = new Set();
+  const highest = new Array(senders).fill(-1);
   client.on("chat", (line) => {
     if (typeof line !== "string" || line.length !== bytes) return;
     lastMs = performance.now();
-    const [number, sentMs] = line.split(" ", 2).map(Number), sender = number % senders;
+    const [number, sentMs] = line.split(" ", 2).map(Number);
+    const sender = number % senders;
     if (seen.has(number)) return result.repeated++;
     seen.add(number);
     missing--;

@@ -166,8 +166,8 @@ Deno.test("Agent.create() restores tags and keys from their files", async () => 
 Deno.test("Agent.join() contacts other agents, also with a 24-byte key", async () => {
   for (const encryptKey of ["", KEY24]) {
     const network = new SimNetwork(new SimClock(), 1);
-    const a = await create({ ...A, encryptKey }, { network }),
-      b = await create({ ...B, encryptKey }, { network });
+    const a = await create({ ...A, encryptKey }, { network });
+    const b = await create({ ...B, encryptKey }, { network });
     equal(await inTime(b.platform, b.agent.join(["10.1.0.1"], false)), 1);
     deepEqual(b.agent.members().map((member) => member.name), ["b", "a"]);
     ok(b.lines.includes("[INFO] agent: joining: [10.1.0.1] replay: false"));
@@ -243,7 +243,8 @@ Deno.test("Agent reports a join that reaches only itself as failed, until it mee
 
 Deno.test("Agent delivers member events as one event, after a second without a newer one", async () => {
   const network = new SimNetwork(new SimClock(), 1);
-  const a = await create(A, { network }), b = await create(B, { network });
+  const a = await create(A, { network });
+  const b = await create(B, { network });
   const events: MemberEvent[] = [];
   const stop = a.agent.onEvent((event) => events.push(event as MemberEvent));
   await inTime(b.platform, b.agent.join(["10.1.0.1"], false));
@@ -263,7 +264,8 @@ Deno.test("Agent delivers member events as one event, after a second without a n
 
 Deno.test("Agent.leave() delivers the events that are being coalesced, and other members report a leave", async () => {
   const network = new SimNetwork(new SimClock(), 1);
-  const a = await create(A, { network }), b = await create(B, { network });
+  const a = await create(A, { network });
+  const b = await create(B, { network });
   await inTime(b.platform, b.agent.join(["10.1.0.1"], false));
   await pass(a.platform, 2_000);
   await inTime(b.platform, b.agent.leave());
@@ -279,7 +281,8 @@ Deno.test("Agent.leave() delivers the events that are being coalesced, and other
 
 Deno.test("Agent.leave(): a second call waits for the same leave", async () => {
   const network = new SimNetwork(new SimClock(), 1);
-  const a = await create(A, { network }), b = await create(B, { network });
+  const a = await create(A, { network });
+  const b = await create(B, { network });
   await inTime(b.platform, b.agent.join(["10.1.0.1"], false));
   const leaves = [b.agent.leave(), b.agent.leave()];
   await inTime(b.platform, Promise.all(leaves).then(() => {}));
@@ -291,7 +294,8 @@ Deno.test("Agent.leave(): a second call waits for the same leave", async () => {
 
 Deno.test("Agent.forceLeave() marks a failed member as left", async () => {
   const network = new SimNetwork(new SimClock(), 1);
-  const a = await create(A, { network }), b = await create(B, { network });
+  const a = await create(A, { network });
+  const b = await create(B, { network });
   await inTime(b.platform, b.agent.join(["10.1.0.1"], false));
   b.agent.shutdown();
   await pass(a.platform, 20_000);

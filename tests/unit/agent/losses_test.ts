@@ -50,7 +50,8 @@ class Host {
 
   /** Follows the events with the library. The list gets the names of the messages, and `gap` for each gap. */
   async follow(): Promise<string[]> {
-    const client = await inTime(this.platform, connectClient({}, this.platform)), seen: string[] = [];
+    const client = await inTime(this.platform, connectClient({}, this.platform));
+    const seen: string[] = [];
     void (async () => {
       for await (const event of client.events()) {
         if (event.type === "user") seen.push(event.name);
@@ -63,7 +64,8 @@ class Host {
 
   /** Follows the events as the client of another program does. The list gets the types of the records. */
   async followPlainly(filter: string, wantsGaps = false): Promise<unknown[]> {
-    const client = await RpcClient.connect(this.platform, "127.0.0.1:7373", ""), seen: unknown[] = [];
+    const client = await RpcClient.connect(this.platform, "127.0.0.1:7373", "");
+    const seen: unknown[] = [];
     await inTime(
       this.platform,
       client.stream(filter, (record) => seen.push(record.get("Event")), { wantsGaps }),
@@ -98,8 +100,10 @@ class Host {
 }
 
 async function cluster(config: object = {}) {
-  const network = new SimNetwork(new SimClock(), 1), limit = { user_event_size_limit: 9_216 };
-  const a = await Host.start(network, "a", 1, limit), b = await Host.start(network, "b", 2, limit);
+  const network = new SimNetwork(new SimClock(), 1);
+  const limit = { user_event_size_limit: 9_216 };
+  const a = await Host.start(network, "a", 1, limit);
+  const b = await Host.start(network, "b", 2, limit);
   const c = await Host.start(network, "c", 3, { ...limit, ...config });
   const run = (ms: number) => pass(a.platform, ms);
   await run(5_000);
@@ -122,7 +126,8 @@ Deno.test("losses: all series exist before the first loss", async () => {
 });
 
 Deno.test("losses: missed events are in metrics, history and findings, until they arrive late", async () => {
-  const world = await cluster(), { a, c, run, faults } = world;
+  const world = await cluster();
+  const { a, c, run, faults } = world;
   await missTwo(world);
   deepEqual(await c.raised(), [
     "serf_user_events_missed_total 2",
@@ -144,16 +149,20 @@ Deno.test("losses: missed events are in metrics, history and findings, until the
 });
 
 Deno.test("losses: a Client sees the gap of its agent, and other RPC clients see no new record", async () => {
-  const world = await cluster(), { c } = world;
-  const seen = await c.follow(), plain = await c.followPlainly("*");
-  const named = await c.followPlainly("user:lost", true),
-    members = await c.followPlainly("member-join", true);
+  const world = await cluster();
+  const { c } = world;
+  const seen = await c.follow();
+  const plain = await c.followPlainly("*");
+  const named = await c.followPlainly("user:lost", true);
+  const members = await c.followPlainly("member-join", true);
   await missTwo(world);
   deepEqual([seen, plain, named, members], [["gap", "after"], ["user"], ["gap"], []]);
 });
 
 Deno.test("losses: a Client that reads too slowly sees each gap at its place, and the agent counts the events", async () => {
-  const { a, c, run } = await cluster(), seen = await c.follow(), plain = await c.followPlainly("user");
+  const { a, c, run } = await cluster();
+  const seen = await c.follow();
+  const plain = await c.followPlainly("user");
   for (const round of ["first", "second"]) {
     for (const connection of c.connections) connection.isFetching = false;
     a.send(round, 900, 1_500);

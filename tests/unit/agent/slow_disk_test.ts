@@ -8,7 +8,8 @@ import { LogLevel } from "../../../lib/base/ports.ts";
 import { FakePlatform, inTime, pass } from "./fake_platform.ts";
 
 async function create(flags: CommandLine) {
-  const platform = new FakePlatform({}), lines: string[] = [];
+  const platform = new FakePlatform({});
+  const lines: string[] = [];
   const settings = readSettings({ nodeName: "a", bind: "10.1.0.1", ...flags }, platform, () => {});
   const logger = new AgentLogger(platform.clock, LogLevel.warn, (line) => lines.push(line));
   logger.openGate();
@@ -34,7 +35,8 @@ Deno.test("Changes of tags wait for the disk in order, and more than 64 are refu
 
 Deno.test("An agent logs a slow snapshot once, remembers it, and waits 5 s for it at its end", async () => {
   const { agent, platform, lines } = await create({ snapshotPath: "/s" });
-  const disk = platform.disks.get("/s")!, slow = () => agent.reporter.report().slowWrites;
+  const disk = platform.disks.get("/s")!;
+  const slow = () => agent.reporter.report().slowWrites;
   await pass(platform, 1_000);
   disk.stall();
   agent.userEvent("deploy", null, false);

@@ -16,7 +16,8 @@ Deno.test("containsAt() finds a part at its offset, and nothing beyond the end",
 });
 
 Deno.test("slotOf() spreads similar byte strings and similar seeds over all slots", () => {
-  const byBytes = new Set<number>(), bySeed = new Set<number>();
+  const byBytes = new Set<number>();
+  const bySeed = new Set<number>();
   for (let i = 0; i < 1024; i++) {
     byBytes.add(slotOf(Uint8Array.of(10, 0, i >> 8, i & 255), 7946, 256));
     bySeed.add(slotOf(Uint8Array.of(127, 0, 0, 1), i, 256));

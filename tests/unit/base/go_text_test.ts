@@ -27,7 +27,8 @@ Deno.test("goTrim() removes Unicode white space from both ends, including U+0085
 Deno.test("compareBytewise() orders like the UTF-8 bytes", () => {
   const encoder = new TextEncoder();
   const byBytes = (a: string, b: string) => {
-    const left = encoder.encode(a), right = encoder.encode(b);
+    const left = encoder.encode(a);
+    const right = encoder.encode(b);
     for (let i = 0; i < Math.min(left.length, right.length); i++) {
       if (left[i] !== right[i]) return left[i]! - right[i]!;
     }

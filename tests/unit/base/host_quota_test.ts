@@ -34,7 +34,8 @@ Deno.test("HostQuota: one host can use everything until another host needs a par
 
 Deno.test("HostQuota: a new holder of the largest host evicts another holder of that host", () => {
   const quota = new HostQuota<Holder>(10);
-  const holders = fill(quota, "a", 7), other = fill(quota, "b", 3);
+  const holders = fill(quota, "a", 7);
+  const other = fill(quota, "b", 3);
   fill(quota, "a", 1);
   deepEqual([remaining(holders), remaining(other)], [6, 3]);
 });
@@ -49,7 +50,8 @@ Deno.test("HostQuota: many hosts with one holder each cannot exclude a new host"
 
 Deno.test("HostQuota: a request that would give its host the largest share is refused", () => {
   const quota = new HostQuota<Holder>(100);
-  const small = new Holder("a"), large = new Holder("b");
+  const small = new Holder("a");
+  const large = new Holder("b");
   ok(quota.set(small, 30));
   ok(quota.set(large, 40));
   equal(quota.set(large, 71), false);

@@ -5,7 +5,8 @@ import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { RecordingLogger } from "../memberlist/fakes.ts";
 
 Deno.test("LogLimiter.log() passes a burst, then a steady rate, and reports suppressed lines", () => {
-  const clock = new SimClock(), logger = new RecordingLogger();
+  const clock = new SimClock();
+  const logger = new RecordingLogger();
   const limiter = new LogLimiter(clock, logger, 3, 2);
   for (let i = 0; i < 10; i++) limiter.log(LogLevel.warn, `line ${i}`);
   deepEqual(logger.lines, ["WARN line 0", "WARN line 1", "WARN line 2"]);
@@ -19,7 +20,8 @@ Deno.test("LogLimiter.log() passes a burst, then a steady rate, and reports supp
 });
 
 Deno.test("LogLimiter never passes more lines at once than its burst, even after a long pause", () => {
-  const clock = new SimClock(), logger = new RecordingLogger();
+  const clock = new SimClock();
+  const logger = new RecordingLogger();
   const limiter = new LogLimiter(clock, logger, 2, 1);
   clock.runFor(3_600_000);
   for (let i = 0; i < 5; i++) limiter.log(LogLevel.info, "x");
@@ -27,7 +29,8 @@ Deno.test("LogLimiter never passes more lines at once than its burst, even after
 });
 
 Deno.test("LogLimiter.admits() does not reduce the number of lines that log() passes, and counts suppressed lines", () => {
-  const clock = new SimClock(), logger = new RecordingLogger();
+  const clock = new SimClock();
+  const logger = new RecordingLogger();
   const limiter = new LogLimiter(clock, logger, 1, 1);
   equal(limiter.admits(LogLevel.info), true);
   equal(limiter.admits(LogLevel.info), true);
@@ -37,7 +40,8 @@ Deno.test("LogLimiter.admits() does not reduce the number of lines that log() pa
 });
 
 Deno.test("LogLimiter: debug and trace lines do not displace others", () => {
-  const clock = new SimClock(), logger = new RecordingLogger();
+  const clock = new SimClock();
+  const logger = new RecordingLogger();
   const limiter = new LogLimiter(clock, logger, 2, 1);
   for (let i = 0; i < 5; i++) limiter.log(LogLevel.debug, "detail");
   limiter.log(LogLevel.trace, "detail");
@@ -48,7 +52,8 @@ Deno.test("LogLimiter: debug and trace lines do not displace others", () => {
 });
 
 Deno.test("LogLimiter neither logs nor counts lines of a disabled level", () => {
-  const clock = new SimClock(), logger = new RecordingLogger();
+  const clock = new SimClock();
+  const logger = new RecordingLogger();
   logger.level = LogLevel.warn;
   const limiter = new LogLimiter(clock, logger, 1, 1);
   for (let i = 0; i < 5; i++) limiter.log(LogLevel.debug, "x");
@@ -58,14 +63,16 @@ Deno.test("LogLimiter neither logs nor counts lines of a disabled level", () => 
 });
 
 Deno.test("LogLimiter cuts very long lines", () => {
-  const clock = new SimClock(), logger = new RecordingLogger();
+  const clock = new SimClock();
+  const logger = new RecordingLogger();
   const limiter = new LogLimiter(clock, logger, 1, 1);
   limiter.log(LogLevel.warn, "x".repeat(60_000));
   equal(logger.lines[0], `WARN ${"x".repeat(8192)}...`);
 });
 
 Deno.test("LogLimiter thins a lasting flood out, counts each line, and passes all again below its rate", () => {
-  const clock = new SimClock(), logger = new RecordingLogger();
+  const clock = new SimClock();
+  const logger = new RecordingLogger();
   const limiter = new LogLimiter(clock, logger, 100, 10, { thinsOut: true });
   const linesAt = (perSecond: number, seconds: number) => {
     const before = logger.lines.length;

@@ -5,7 +5,8 @@ import { SimClock } from "../../../lib/sim/sim_clock.ts";
 Deno.test("PacedWork pauses after 5 ms of work, and not between short tasks", () => {
   for (const [taskMs, tasksBeforePause] of [[0, 20], [2, 3], [100, 1]] as const) {
     const clock = new SimClock();
-    let nowMs = 0, tasks = 0;
+    let nowMs = 0;
+    let tasks = 0;
     const work = new PacedWork(
       { nowMs: () => nowMs, arm: clock.arm.bind(clock) },
       (workedMs) => workedMs < 5 ? 0 : 5,

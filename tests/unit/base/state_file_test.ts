@@ -9,8 +9,12 @@ const encode = (text: string) => new TextEncoder().encode(text);
 
 /** A number in a file. Each line has a value, and the last complete line counts. */
 function counter(bytesMax = 1_000) {
-  const clock = new SimClock(), process = new SimProcess(clock), disk = new SimDisk(), storage = disk.open();
-  const writes: string[] = [], state = { value: 0 };
+  const clock = new SimClock();
+  const process = new SimProcess(clock);
+  const disk = new SimDisk();
+  const storage = disk.open();
+  const writes: string[] = [];
+  const state = { value: 0 };
   const file = new StateFile(process, storage, {
     flushMs: 500,
     content: () => encode(`${state.value}\n`),

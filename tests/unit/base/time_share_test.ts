@@ -2,7 +2,8 @@ import { equal, ok, throws } from "../../support/assert.ts";
 import { TimeShare } from "../../../lib/base/time_share.ts";
 
 Deno.test("TimeShare: on average, work takes no more than its share of the time", () => {
-  let nowMs = 0, workedMs = 0;
+  let nowMs = 0;
+  let workedMs = 0;
   const share = new TimeShare({ nowMs: () => nowMs }, 0.05, 200);
   while (nowMs < 100_000) {
     if (share.waitMs > 0) nowMs += 10;

@@ -55,7 +55,8 @@ Deno.test("StreamShare.resize(): small buffers are always allowed; a large one e
   const scene = new Scene({ ...LIMITS, openMax: 10 });
   const attackers = [scene.open("10.0.0.1"), scene.open("10.0.0.1")];
   for (const share of attackers) ok(share.resize(250));
-  const small = scene.open("10.0.0.2"), large = scene.open("10.0.0.3");
+  const small = scene.open("10.0.0.2");
+  const large = scene.open("10.0.0.3");
   ok(small.resize(100));
   equal(scene.budget.largeBuffers.total, 500);
   deepEqual(scene.evicted, []);
@@ -70,7 +71,9 @@ Deno.test("StreamShare.resize(): small buffers are always allowed; a large one e
 Deno.test("StreamShare.close(): the stream no longer counts as open, but its write counts until it ends", () => {
   const scene = new Scene({ ...LIMITS, openMax: 10 });
   const { budget } = scene;
-  const first = scene.open("10.0.0.1"), second = scene.open("10.0.0.1"), third = scene.open("10.0.0.1");
+  const first = scene.open("10.0.0.1");
+  const second = scene.open("10.0.0.1");
+  const third = scene.open("10.0.0.1");
   ok(first.resize(200));
   ok(first.beginWrite(1e6));
   first.close();

@@ -133,7 +133,9 @@ Deno.test("join ignores empty addresses, as from empty variables", async () => {
 });
 
 Deno.test("commands that change something wait for an agent that was started at the same time", async () => {
-  const agent = new FakeAgent(), { fake } = agent, { listener } = fake;
+  const agent = new FakeAgent();
+  const { fake } = agent;
+  const { listener } = fake;
   fake.listener = undefined;
   const { code, out, ms } = await runInTime(fake, ["tags", "-set", "a=b"], (ms) => {
     if (ms >= 300) fake.listener = listener;
@@ -535,7 +537,8 @@ Deno.test("rtt connects before it counts its arguments", async () => {
 
 Deno.test("keygen prints 32 random bytes, different each time, and ignores its arguments", async () => {
   const fake = new FakePlatform();
-  const first = (await run(fake, "keygen")).out, second = (await run(fake, "keygen", "-x", "y")).out;
+  const first = (await run(fake, "keygen")).out;
+  const second = (await run(fake, "keygen", "-x", "y")).out;
   match(first, /^[A-Za-z0-9+/]{43}=\n$/);
   equal(atob(first.trim()).length, 32);
   ok(first !== second && second.length === first.length);

@@ -62,7 +62,8 @@ Deno.test("ui: another token of the agent allows a visitor to read, and no more,
     }
     return command === "report" ? { body: { Report: JSON.stringify(fakeReport("a")) } } : undefined;
   });
-  const served = serverOf(agent), code = runCli(["ui", "-rpc-auth=own"], agent.fake.platform);
+  const served = serverOf(agent);
+  const code = runCli(["ui", "-rpc-auth=own"], agent.fake.platform);
   const answer = await served;
   const statusOf = async (token: string, path = "report", body?: string) => {
     const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };

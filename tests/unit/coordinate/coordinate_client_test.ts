@@ -32,7 +32,8 @@ Deno.test("freshCoordinate() is at the origin, with the maximum error and the mi
 });
 
 Deno.test("distanceSeconds() adds heights and adjustments, but ignores adjustments that make the sum negative", () => {
-  const a = at([3, 4], 1), b = at([0, 0], 2);
+  const a = at([3, 4], 1);
+  const b = at([0, 0], 2);
   equal(rawDistanceSeconds(a, b), 8);
   equal(distanceSeconds(a, b), 8);
   equal(distanceSeconds(at([3, 4], 1, 0.5), at([], 2, -0.25)), 8.25);
@@ -107,11 +108,13 @@ Deno.test("CoordinateClient.update() computes one step as protocol.md D.12 defin
   const subject = new CoordinateClient(options, new SeededRandom(1));
   const other = at([0.003, 0.004], 1e-5, 0, 0.5);
   subject.update("x", 0.02, other);
-  const distance = 0.00502, gain = 0.25 * 1.5 / 2;
+  const distance = 0.00502;
+  const gain = 0.25 * 1.5 / 2;
   const force = gain * (0.02 - distance);
   const height = (2e-5) * force / 0.005 + 1e-5;
   const error = gain * (0.02 - distance) / 0.02 + 1.5 * (1 - gain);
-  const x = -0.6 * force, y = -0.8 * force;
+  const x = -0.6 * force;
+  const y = -0.8 * force;
   const raw = Math.hypot(0.003 - x, 0.004 - y) + height + 1e-5;
   const adjustment = (0.02 - raw) / 40;
   const toOrigin = Math.hypot(x, y) + height + 1e-5 + adjustment;
@@ -166,7 +169,8 @@ Deno.test("CoordinateClient.update() refuses invalid samples, and changes nothin
 
 Deno.test("CoordinateClient.update() filters the round trips of each node separately", () => {
   const other = at([0.01]);
-  const subject = client(), steady = client();
+  const subject = client();
+  const steady = client();
   for (let i = 0; i < 2; i++) {
     subject.update("a", 0.01, other);
     steady.update("a", 0.01, other);

@@ -130,10 +130,13 @@ Deno.test("serf reload needs the role admin", async () => {
 Deno.test("a client whose reload revokes its token gets this reply, and no other", async () => {
   for (const [config, token] of [[{ rpc_auth: "old" }, "old"], [{}, ""]] as const) {
     await using host = new Host(config);
-    const { platform } = host, client = await host.connect(token), bystander = await host.connect(token);
+    const { platform } = host;
+    const client = await host.connect(token);
+    const bystander = await host.connect(token);
     await pass(platform, 100);
     host.write({ rpc_auth: "new" });
-    const reload = client.reload(), keys = rejects(client.listKeys(), /client closed/);
+    const reload = client.reload();
+    const keys = rejects(client.listKeys(), /client closed/);
     deepEqual(await inTime(platform, reload), { faults: [], notes: [] });
     await inTime(platform, Promise.all([keys, client.closed, bystander.closed]));
     equal((await host.reload("-rpc-auth=new")).code, 0);
@@ -142,7 +145,8 @@ Deno.test("a client whose reload revokes its token gets this reply, and no other
 
 Deno.test("reloads run one at a time, and those that wait share one", async () => {
   await using host = new Host({});
-  const { platform } = host, lookup = Promise.withResolvers<string[]>();
+  const { platform } = host;
+  const lookup = Promise.withResolvers<string[]>();
   await pass(platform, 100);
   platform.resolveHost = () => lookup.promise;
   host.write({ advertise: "slow", tags: { x: "1" } });

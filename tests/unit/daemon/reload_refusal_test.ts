@@ -9,7 +9,8 @@ import { FakePlatform, inTime, pass } from "../agent/fake_platform.ts";
 /** The text of files by their paths. Undefined removes a file. */
 type Change = Readonly<Record<string, string | undefined>>;
 
-const TOKEN = '{"rpc_auth":"secret"}', NETWORKS = '{"allowed_networks":["10.0.0.0/8"]}';
+const TOKEN = '{"rpc_auth":"secret"}';
+const NETWORKS = '{"allowed_networks":["10.0.0.0/8"]}';
 const REFUSED = "==> The agent keeps its old configuration\n";
 
 /**

@@ -142,8 +142,8 @@ Deno.test("dns: allowed_networks applies to other hosts, over UDP and TCP, also 
   }
   deepEqual(world.logger.lines, []);
   for (let i = 0; i < 100; i++) equal(world.send("10.2.0.1"), undefined);
-  const refused = await world.connect("[fd00::1]", framed(QUERY)),
-    allowed = await world.connect("10.1.2.3", framed(QUERY));
+  const refused = await world.connect("[fd00::1]", framed(QUERY));
+  const allowed = await world.connect("10.1.2.3", framed(QUERY));
   deepEqual([refused.isClosed, refused.replies, allowed.isClosed, allowed.replies], [true, [], false, [2]]);
   equal(world.server.counters.dropped.network, 101);
   deepEqual(
@@ -212,7 +212,8 @@ Deno.test("dns: an agent that is about to join does not deny names, for at most 
 });
 
 Deno.test("dns: over TCP, queries can come in pieces and together, and a bad one ends the connection", async () => {
-  const world = new World(new FakeMembers().addService(3)), query = framed(QUERY);
+  const world = new World(new FakeMembers().addService(3));
+  const query = framed(QUERY);
   const pieces = await world.connect("127.0.0.1", ...Array.from(query, (byte) => Uint8Array.of(byte)));
   const together = await world.connect(
     "127.0.0.1",
@@ -229,7 +230,8 @@ Deno.test("dns: over TCP, queries can come in pieces and together, and a bad one
 });
 
 Deno.test("dns: slow clients lose their connections, and one host cannot take all of them", async () => {
-  const world = new World(new FakeMembers().addService(1)), query = framed(QUERY);
+  const world = new World(new FakeMembers().addService(1));
+  const query = framed(QUERY);
   const [busy, slow, deaf] = [
     await world.connect("10.0.0.2"),
     await world.connect("10.0.0.3"),
@@ -251,10 +253,10 @@ Deno.test("dns: slow clients lose their connections, and one host cannot take al
 });
 
 Deno.test("dns: an internal error ends one connection, and not the agent", async () => {
-  const members = new FakeMembers().addService(1),
-    world = new World(members),
-    { memberlist } = members,
-    { node } = memberlist;
+  const members = new FakeMembers().addService(1);
+  const world = new World(members);
+  const { memberlist } = members;
+  const { node } = memberlist;
   memberlist.node = () => {
     throw new Error("a bug");
   };
@@ -265,7 +267,8 @@ Deno.test("dns: an internal error ends one connection, and not the agent", async
 });
 
 Deno.test("dns: queries over TCP wait while the agent's other work is overdue", async () => {
-  const world = new World(new FakeMembers().addService(1)), turn = Promise.withResolvers<void>();
+  const world = new World(new FakeMembers().addService(1));
+  const turn = Promise.withResolvers<void>();
   world.turn = turn.promise;
   const connection = await world.connect("127.0.0.1", framed(QUERY));
   deepEqual(connection.replies, []);

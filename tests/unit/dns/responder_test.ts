@@ -111,7 +111,8 @@ Deno.test("dns: names and values match byte for byte, and no two of them become 
   equal(find(`${"x".repeat(63)}.long.tag.serf`), "NXDOMAIN");
   equal(find("long.service.serf"), "127.0.0.1");
   equal(find("empty.service.serf"), "127.0.0.1");
-  const invalid = encodeQuery("?.raw.tag.serf").with(13, 0xff), reply = raw(invalid);
+  const invalid = encodeQuery("?.raw.tag.serf").with(13, 0xff);
+  const reply = raw(invalid);
   deepEqual(reply.slice(12, invalid.length), invalid.slice(12));
   equal(outcomeOf(decodeReply(reply)), "127.0.0.2");
   // A dot inside of a label separates nothing.
@@ -202,7 +203,8 @@ Deno.test("dns: a malformed query gets FORMERR, and a later version of EDNS gets
 });
 
 Deno.test("dns: suspected members are the answer only if nobody else remains, and others than live ones never", () => {
-  const members = shop(), { find } = serve(members);
+  const members = shop();
+  const { find } = serve(members);
   members.suspected.add("web1");
   equal(find("web.service.serf"), "127.0.0.2");
   equal(find("_web._tcp.serf", "SRV"), "web2.node.serf:9090");
@@ -232,7 +234,8 @@ Deno.test("dns: every order of the answer is equally likely, and members on one 
 });
 
 Deno.test("dns: a reply fits the limits of client and server, and is marked as truncated only if a record is missing", () => {
-  const members = new FakeMembers(), { raw } = serve(members);
+  const members = new FakeMembers();
+  const { raw } = serve(members);
   const limits = [[undefined, 1232, 512], [100, 1232, 512], [700, 1232, 700], [4096, 1232, 1232], [
     512,
     undefined,
@@ -246,7 +249,8 @@ Deno.test("dns: a reply fits the limits of client and server, and is marked as t
           encodeQuery(name, type, udpPayloadSize ? { udpPayloadSize } : undefined),
           serverBytes,
         );
-        const reply = decodeReply(bytes), what = `${count} ${type} in ${bytesMax}`;
+        const reply = decodeReply(bytes);
+        const what = `${count} ${type} in ${bytesMax}`;
         ok(bytes.length <= bytesMax!, what);
         equal(reply.flag_tc, new Set(answersOf(reply)).size < count, what);
         ok(!reply.flag_tc || bytes.length > bytesMax! - 40, what);
@@ -271,7 +275,8 @@ Deno.test("dns: a service that is too large even for TCP has a truncated answer,
 });
 
 Deno.test("dns: a full zone leaves out new members, and takes them in when there is room", () => {
-  const members = new FakeMembers().addService(10), { find, zone } = serve(members, { entriesMax: 50 });
+  const members = new FakeMembers().addService(10);
+  const { find, zone } = serve(members, { entriesMax: 50 });
   equal(find("web0.node.serf"), "127.1.0.0");
   equal(find("web9.node.serf"), "NXDOMAIN");
   ok(zone.leftOut > 0);
@@ -295,7 +300,8 @@ Deno.test("dns: after any changes of the members, the answers are those of a new
     );
   fc.assert(
     fc.property(fc.array(change), (changes) => {
-      const members = new FakeMembers(), old = serve(members);
+      const members = new FakeMembers();
+      const old = serve(members);
       for (const [name, ip, tags, status] of changes) {
         if (status === null) members.erase(name);
         else members.set(name, ip, tags, status);

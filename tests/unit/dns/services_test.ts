@@ -29,7 +29,8 @@ function farm(): FakeMembers {
 }
 
 Deno.test("dns: SRV has each port of a tag, also under the names that Consul has", () => {
-  const { find } = serve(farm()), all = "a.node.serf:5001 a.node.serf:5002 b.node.serf:80 c.node.serf:80";
+  const { find } = serve(farm());
+  const all = "a.node.serf:5001 a.node.serf:5002 b.node.serf:80 c.node.serf:80";
   for (const name of ["_web._tcp", "web.service", "_web._tcp.service"]) equal(find(name, "SRV"), all, name);
   equal(find("web.service"), "127.0.0.1 127.0.0.2 127.0.0.3");
   deepEqual([find("_tcp.service"), find("_web._tcp.service")], ["NOERROR", "NOERROR"]);
@@ -37,7 +38,8 @@ Deno.test("dns: SRV has each port of a tag, also under the names that Consul has
 });
 
 Deno.test("dns: further labels select by the values of tags, unless the whole name has an answer", () => {
-  const members = farm(), { find } = serve(members);
+  const members = farm();
+  const { find } = serve(members);
   equal(find("prod.web.service"), "127.0.0.1 127.0.0.2");
   for (const name of ["east.prod.web.service", "prod.east.prod.web.service"]) equal(find(name), "127.0.0.1");
   for (const name of ["test.web.service", "_web._test.service"]) equal(find(name, "SRV"), "c.node.serf:80");
@@ -51,7 +53,8 @@ Deno.test("dns: further labels select by the values of tags, unless the whole na
 });
 
 Deno.test("dns: all weights are 1 until a copy has its own", () => {
-  const members = farm(), { ask } = serve(members);
+  const members = farm();
+  const { ask } = serve(members);
   const weights = () =>
     ask("_web._tcp", "SRV").answers.map(({ data }) => (data as { weight: number }).weight).sort();
   deepEqual(weights(), [1, 1, 1, 1]);
@@ -65,7 +68,8 @@ Deno.test("dns: all weights are 1 until a copy has its own", () => {
 });
 
 Deno.test("dns: the fallback has the failing copies of live members, and only if none passes", () => {
-  const members = new FakeMembers(), { find } = serve(members, true);
+  const members = new FakeMembers();
+  const { find } = serve(members, true);
   for (const [i, state] of (["failing", "drained", "unknown", "standby"] as const).entries()) {
     members.set(state, `127.0.0.${i + 1}`, { env: "prod" }, "alive", [copy(state)]);
   }

@@ -46,7 +46,8 @@ Deno.test("diagnose() names the host that all broken links share, for a wrong ne
 
 Deno.test("diagnose() advises to open a port only on links on which the other protocol works", () => {
   const isCd = (a: string, b: string) => a + b === "cd";
-  const dead = cut(isCd), noDatagrams = cut((a, b) => isCd(a, b) || a + b === "gh");
+  const dead = cut(isCd);
+  const noDatagrams = cut((a, b) => isCd(a, b) || a + b === "gh");
   const findings = findingsOf({ ...noDatagrams, tcp: dead.tcp! });
   deepEqual(codes(findings), ["link-blocked cd", "link-blocked gh"]);
   deepEqual(findings.map(({ advice }) => advice.startsWith("Open UDP port 7946")), [false, true]);
@@ -105,7 +106,8 @@ Deno.test("diagnose() finds a limit of UDP that one check has used up, but not i
     const withLoss = (report: AgentReport): AgentReport => ({
       ...report,
       checks: report.checks.map((check) => {
-        const { udpMs: _, ...silent } = check, ends = [report.name, check.to] as const;
+        const { udpMs: _, ...silent } = check;
+        const ends = [report.name, check.to] as const;
         return !ends.includes("c") || isAnswered(...ends) ? check : { ...silent, udpBytes: 0 };
       }),
     });
@@ -154,7 +156,8 @@ Deno.test("diagnose() finds the host with a wrong clock, and the one with other 
 });
 
 Deno.test("diagnose() blames no clock if nobody knows which one is right", () => {
-  const late = { writtenAtMs: NOW_MS + HOUR_MS }, later = { writtenAtMs: NOW_MS + 2 * HOUR_MS };
+  const late = { writtenAtMs: NOW_MS + HOUR_MS };
+  const later = { writtenAtMs: NOW_MS + 2 * HOUR_MS };
   const textOf = (names: string, reports: NonNullable<Faults["reports"]>) =>
     diagnose(factsOf(names, "a", { reports })).map(({ text }) => text);
   deepEqual(textOf("abcd", { c: late, d: late }), ["The clocks of a, b, c and d differ by up to 60 min."]);

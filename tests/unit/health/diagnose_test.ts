@@ -46,7 +46,8 @@ Deno.test("diagnose() names the direction of blocked TCP, from healthy members a
 Deno.test("diagnose() takes a firewall that passes only replies for possible, if the host can open connections", () => {
   const mentionsReplies = (direction: "in" | "both") => {
     const faults = { tcp: noTcp("c", direction) };
-    const facts = factsOf(NAMES, "a", faults), others = [...facts.others, factsOf(NAMES, "c", faults).self];
+    const facts = factsOf(NAMES, "a", faults);
+    const others = [...facts.others, factsOf(NAMES, "c", faults).self];
     return diagnose({ ...facts, others }).map(({ code, text }) => [code, /only replies/.test(text)]);
   };
   deepEqual(mentionsReplies("in"), [["tcp-inbound-blocked", true]]);

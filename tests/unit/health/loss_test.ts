@@ -359,8 +359,8 @@ Deno.test("diagnose() tells a saturated link from a wrong MTU", () => {
     deepEqual(codes(diagnose(facts)), ["packet-loss c"]);
     match(diagnose(facts)[0]!.text, /probably saturated/);
   }
-  const [near] = diagnose(limitedAtC(ALMOST_EVEN, 0.5)),
-    [far] = diagnose(limitedAtC({ ...ALMOST_EVEN, d: 1_000 }, 50));
+  const [near] = diagnose(limitedAtC(ALMOST_EVEN, 0.5));
+  const [far] = diagnose(limitedAtC({ ...ALMOST_EVEN, d: 1_000 }, 50));
   deepEqual(codes([near!, far!]), ["large-packets-dropped c", "large-packets-dropped c"]);
   match(near!.advice, /^Set the option packet_size to 576 on all agents/);
   match(far!.advice, /^First check whether the link is saturated/);

@@ -16,10 +16,10 @@ const withKey = (acceptsUnencrypted: boolean, sendsUnencrypted: boolean): Part =
   encryption: { acceptsUnencrypted, sendsUnencrypted },
 });
 /** The steps of access.md, "Encrypt a running cluster". */
-const NO_KEY: Part = {},
-  STEP_1 = withKey(true, true),
-  STEP_2 = withKey(true, false),
-  STEP_3 = withKey(false, false);
+const NO_KEY: Part = {};
+const STEP_1 = withKey(true, true);
+const STEP_2 = withKey(true, false);
+const STEP_3 = withKey(false, false);
 /** An agent of a version without the field `encryption`. */
 const OLDER: Part = { keys: ["1"] };
 

@@ -5,7 +5,8 @@ import { factsOf } from "./fake_network.ts";
 
 Deno.test("Traffic adds up a storm over the end of a minute, and stays small with many senders", () => {
   let nowMs = 59_000;
-  const traffic = new Traffic({ nowMs: () => nowMs }, "queries"), storm = () => traffic.storm(String);
+  const traffic = new Traffic({ nowMs: () => nowMs }, "queries");
+  const storm = () => traffic.storm(String);
   for (let i = 0; i < 999; i++) traffic.add("b", "load");
   equal(storm(), undefined);
   nowMs = 61_000;
@@ -26,7 +27,8 @@ Deno.test("the finding about a long queue names the sender and the event, as far
     }] as const;
     return examine(factsOf("abc", "a", { reports: { a: { queues: { events: 2_000 } }, b: { storms } } }));
   };
-  const { findings: [known], notes } = examineWith("c"), [unknown] = examineWith("").findings;
+  const { findings: [known], notes } = examineWith("c");
+  const [unknown] = examineWith("").findings;
   match(known!.text, / c sent 5000 of them, such as "deploy"\.$/);
   match(known!.advice, / on c that sends these events/);
   deepEqual(notes, []);

@@ -45,8 +45,8 @@ Deno.test("HTTP limits: a body may have 64 KiB", async () => {
 
 Deno.test("HTTP limits: the 65th event stream replaces the first, and HEAD opens none", async () => {
   await withServer({}, async ({ port, url }, source) => {
-    const first = eventsOf(await fetch(`${url}/v1/events`)),
-      second = eventsOf(await fetch(`${url}/v1/events`));
+    const first = eventsOf(await fetch(`${url}/v1/events`));
+    const second = eventsOf(await fetch(`${url}/v1/events`));
     const others = await Promise.all(Array.from({ length: 62 }, () => fetch(`${url}/v1/events`)));
     for (let i = 0; i < 3; i++) equal((await send(port, "HEAD /v1/events")).status, 200);
     source.emit({ atMs: 1, event: "member-join", members: [] });
@@ -154,7 +154,8 @@ Deno.test("HTTP limits: an idle connection makes room for the next, a busy one d
 Deno.test("HTTP limits: an answer that is too large with the unread ones disconnects the slowest client", async () => {
   // More than the buffers of both sockets.
   const bytes = 32 * 1024 * 1024;
-  const body = new Uint8Array(bytes), headers = { "content-length": `${bytes}` };
+  const body = new Uint8Array(bytes);
+  const headers = { "content-length": `${bytes}` };
   const { listener, connect } = listen(8, () => Promise.resolve(new Response(body, { headers })), 2 * bytes);
   const clients: Deno.Conn[] = [];
   for (let i = 0; i < 3; i++) {

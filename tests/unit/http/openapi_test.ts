@@ -27,7 +27,8 @@ Deno.test("every JSON answer matches its schema in the OpenAPI document", async 
     );
     equal(routes.length, 11);
     for (const { path, schema } of routes) {
-      const query = path === "/v1/targets" ? "port=1" : "", name = path.includes("services") ? "role" : "a";
+      const query = path === "/v1/targets" ? "port=1" : "";
+      const name = path.includes("services") ? "role" : "a";
       const answer = await (await fetch(`${url}${path.replace("{name}", name)}?${query}`)).json();
       equal(faultOf(schema!, answer, path), undefined);
     }

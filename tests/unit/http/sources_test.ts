@@ -74,7 +74,8 @@ Deno.test("HTTP sources: both give the history of a period", async () => {
 });
 
 Deno.test("HTTP sources: an agent without a history says so, and its connection is lost only once", async () => {
-  const commands = SERVED_COMMANDS as Map<string, ServedCommand>, known = commands.get("history")!;
+  const commands = SERVED_COMMANDS as Map<string, ServedCommand>;
+  const known = commands.get("history")!;
   commands.delete("history");
   try {
     const platform = createPlatform();
@@ -193,10 +194,12 @@ Deno.test("HTTP sources: over RPC, the next request connects again after the age
 });
 
 Deno.test("HTTP sources: an agent of HashiCorp is asked for what it knows", async () => {
-  const commands = SERVED_COMMANDS as Map<string, ServedCommand>, known = [...commands];
+  const commands = SERVED_COMMANDS as Map<string, ServedCommand>;
+  const known = [...commands];
   for (const name of ["report", "diagnose"]) commands.delete(name);
   try {
-    const platform = createPlatform(), backend = new FakeBackend();
+    const platform = createPlatform();
+    const backend = new FakeBackend();
     const { server, address } = serve(backend);
     const diagnosis = { writtenAtMs: 1, findings: [], links: {} };
     const source = new RpcSource(() => RpcClient.connect(platform, address, ""), CLOCK, {

@@ -3,7 +3,8 @@ import { Answers } from "../../../lib/library/answers.ts";
 import { FakePlatform } from "../agent/fake_platform.ts";
 
 Deno.test("Answers: if a program never finishes its answers, the log and the asker learn why there are no more", () => {
-  const lines: string[] = [], reasons: string[] = [];
+  const lines: string[] = [];
+  const reasons: string[] = [];
   const logger = { enabled: () => true, log: (_: number, text: string) => void lines.push(text) };
   const answers = new Answers(new FakePlatform().clock, logger);
   answers.add("load", () => new Promise(() => {}));

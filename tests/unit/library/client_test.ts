@@ -100,7 +100,8 @@ Deno.test("Client: a stream shows each member of a coalesced event, and messages
 });
 
 Deno.test("Client: after a restart of the agent, streams and answers continue", async () => {
-  const agent = new Agent(), lines: string[] = [];
+  const agent = new Agent();
+  const lines: string[] = [];
   const client = await agent.connect({ log: (level, text) => lines.push(`${level} ${text}`) });
   const events = client.events();
   await events.next();
@@ -121,7 +122,8 @@ Deno.test("Client: after a restart of the agent, streams and answers continue", 
     "warn library: No agent answers at 127.0.0.1:7373",
     "info library: The agent answers again",
   ]);
-  const { query, calls } = fakeQuery("load"), other = fakeQuery("other");
+  const { query, calls } = fakeQuery("load");
+  const other = fakeQuery("other");
   agent.backend.emit(query);
   agent.backend.emit(other.query);
   await settle();
@@ -267,7 +269,8 @@ Deno.test("Client: setTags() replaces the tags of the agent", async () => {
 });
 
 Deno.test("Client: setTags() does not try to remove the tags of the agent's checks", async () => {
-  const agent = new Agent(), stats = { ...agent.backend.stats(), check_tags: { old: "1" } };
+  const agent = new Agent();
+  const stats = { ...agent.backend.stats(), check_tags: { old: "1" } };
   agent.backend.stats = () => stats;
   const client = await agent.connect();
   await client.setTags({});
@@ -276,7 +279,8 @@ Deno.test("Client: setTags() does not try to remove the tags of the agent's chec
 });
 
 Deno.test("Client: of two calls of setTags() at the same time, the last one counts", async () => {
-  const agent = new Agent(), tags = new Map<string, string>();
+  const agent = new Agent();
+  const tags = new Map<string, string>();
   agent.backend.setTags = (set, remove) => {
     for (const key of remove) tags.delete(key);
     for (const [key, value] of set) tags.set(key, value);

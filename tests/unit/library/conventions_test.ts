@@ -13,10 +13,11 @@ const KEYS = ["MDEyMzQ1Njc4OWFiY2RlZg==", "ZmVkY2JhOTg3NjU0MzIxMA=="] as const;
 const reasonOf = (call: Promise<unknown>) => call.then(() => "no error", (error) => error);
 
 testBoth("a call with an aborted signal throws its reason, and has no effect", async (world) => {
-  const a = await world.start("a"),
-    b = await world.start("b"),
-    options = { signal: AbortSignal.abort("why") };
-  const events = await world.follow(b), asked: string[] = [];
+  const a = await world.start("a");
+  const b = await world.start("b");
+  const options = { signal: AbortSignal.abort("why") };
+  const events = await world.follow(b);
+  const asked: string[] = [];
   b.answer("q", ({ name }) => void asked.push(name));
   const calls = [
     a.members(options),
@@ -40,8 +41,11 @@ testBoth("a call with an aborted signal throws its reason, and has no effect", a
 testBoth(
   "a signal ends the calls that wait, and those that wait for their turn are not sent",
   async (world) => {
-    const a = await world.start("a"), b = await world.start("b"), controller = new AbortController();
-    const options = { signal: controller.signal }, other = await world.follow(a);
+    const a = await world.start("a");
+    const b = await world.start("b");
+    const controller = new AbortController();
+    const options = { signal: controller.signal };
+    const other = await world.follow(a);
     let runs = 0;
     b.answer("slow", () => (runs++, new Promise(() => {})));
     const calls = [
@@ -60,8 +64,12 @@ testBoth(
 );
 
 Deno.test("Client: a signal ends the wait for an agent that is away, and nothing is sent later", async () => {
-  const world = new World("Client"), a = await world.start("a"), controller = new AbortController();
-  const options = { signal: controller.signal }, events = await world.follow(a), asked: string[] = [];
+  const world = new World("Client");
+  const a = await world.start("a");
+  const controller = new AbortController();
+  const options = { signal: controller.signal };
+  const events = await world.follow(a);
+  const asked: string[] = [];
   world.agents.get("a")!.onEvent(({ type }) => void (type === "query" && asked.push(type)));
   world.connections[0]!.close();
   await world.pass(50);
@@ -77,8 +85,10 @@ Deno.test("Client: a signal ends the wait for an agent that is away, and nothing
 });
 
 Deno.test("Member: a signal ends a start and a leave, and frees the port", async () => {
-  const world = new World("Member"), controller = new AbortController();
-  const a = await world.start("a") as Member, b = await world.start("b") as Member;
+  const world = new World("Member");
+  const controller = new AbortController();
+  const a = await world.start("a") as Member;
+  const b = await world.start("b") as Member;
   const leaving = reasonOf(b.leave({ signal: controller.signal }));
   world.platform.network.faults.cut(ANY_HOST, "10.0.0.1:7946");
   const options = { name: "c", bind: "10.0.0.7", join: ["10.0.0.1"], signal: controller.signal };
@@ -92,7 +102,8 @@ Deno.test("Member: a signal ends a start and a leave, and frees the port", async
 });
 
 testBoth("await using ends it, and its calls then have the code SERF_CLOSED", async (world) => {
-  const a = await world.start("a"), b = await world.start("b");
+  const a = await world.start("a");
+  const b = await world.start("b");
   equal(b.name, "b");
   await world.wait(b[Symbol.asyncDispose]());
   await world.wait(b[Symbol.asyncDispose]());
@@ -113,13 +124,15 @@ testBoth("await using ends it, and its calls then have the code SERF_CLOSED", as
 });
 
 Deno.test("Member: in a test network, await using does not wait for the time to pass", async () => {
-  const network = new TestNetwork(), [a, b] = await network.start("a", "b");
+  const network = new TestNetwork();
+  const [a, b] = await network.start("a", "b");
   await b[Symbol.asyncDispose]();
   await network.until(async () => (await a.stats()).alone?.reason === "left");
 });
 
 testBoth("tags and queries that are too large have a code, and wrong arguments have none", async (world) => {
-  const a = await world.start("a"), long = "x".repeat(2_000);
+  const a = await world.start("a");
+  const long = "x".repeat(2_000);
   const calls = [a.setTags({ long }), (async () => await a.query("q", long).next())(), a.emit(7 as never)];
   const errors = await world.wait(Promise.all(calls.map(reasonOf)));
   deepEqual(errors.map((error) => error instanceof SerfError && error.code), [
@@ -132,8 +145,11 @@ testBoth("tags and queries that are too large have a code, and wrong arguments h
 });
 
 Deno.test("Member: a pause in which it can have failed is a gap, and a shorter one is none", async () => {
-  const world = new World("Member"), a = await world.start("a"), events = await world.follow(a);
-  const { simClock } = world.platform, now = simClock.nowMs.bind(simClock);
+  const world = new World("Member");
+  const a = await world.start("a");
+  const events = await world.follow(a);
+  const { simClock } = world.platform;
+  const now = simClock.nowMs.bind(simClock);
   for (const [pauseMs, gaps] of [[3_000, 0], [7_000, 1]] as const) {
     // The program finds that the time has jumped.
     simClock.nowMs = () => now() + pauseMs;
@@ -146,7 +162,8 @@ Deno.test("Member: a pause in which it can have failed is a gap, and a shorter o
 });
 
 testBoth("stats() counts the members and what the program has done", async (world) => {
-  const a = await world.start("a"), b = await world.start("b");
+  const a = await world.start("a");
+  const b = await world.start("b");
   await world.follow(a);
   a.answer("q", ({ text }) => text || Promise.reject(new Error("empty")));
   await world.wait(Promise.all([a.emit("x"), b.emit("y"), Array.fromAsync(a.query("q", "1"))]));
@@ -182,7 +199,8 @@ testBoth("stats() says why a member is alone", async ({ kind }) => {
     [{ label: "x" }, { label: "y" }, kind === "Member" ? "label" : "no-contact", "rejected"],
   ] as const;
   for (const [first, second, ...reasons] of pairs) {
-    const world = new World(kind), both = [await world.start("a", first), await world.start("b", second)];
+    const world = new World(kind);
+    const both = [await world.start("a", first), await world.start("b", second)];
     const stats = await world.wait(Promise.all(both.map((each) => each.stats())));
     deepEqual(
       stats.map(({ alone }) => alone?.reason),
@@ -190,7 +208,8 @@ testBoth("stats() says why a member is alone", async ({ kind }) => {
       JSON.stringify(stats.map(({ alone }) => alone)),
     );
   }
-  const world = new World(kind), a = await world.start("a");
+  const world = new World(kind);
+  const a = await world.start("a");
   const why = async (cluster = a) => (await world.wait(cluster.stats())).alone?.reason;
   equal(await why(), "no-contact");
   await world.wait((await world.start("b", {}, "Member") as Member).leave());

@@ -19,8 +19,11 @@ Deno.test("Member: without Deno's permission for the network, the error names th
 });
 
 Deno.test("A bug in a timer or after a write is printed at a bounded rate, and does not end the program", async () => {
-  const platform = await hostPlatform(), { error } = console, lines: string[] = [];
-  const path = await Deno.makeTempFile(), storage = await platform.openStorage(path);
+  const platform = await hostPlatform();
+  const { error } = console;
+  const lines: string[] = [];
+  const path = await Deno.makeTempFile();
+  const storage = await platform.openStorage(path);
   const fail = (text: string) => () => {
     throw new Error(text);
   };

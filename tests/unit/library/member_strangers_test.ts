@@ -8,8 +8,10 @@ import { VirtualTime } from "../../../lib/testing/virtual_time.ts";
 
 /** The members `a` and `b` have formed a cluster, and crashed. Only `b` has a snapshot. */
 async function afterOutage() {
-  const world = new SimWorld(1, "ipv4", false), time = new VirtualTime(world.clock);
-  const first = new Machine(world, "a", 0), second = new Machine(world, "b", 1);
+  const world = new SimWorld(1, "ipv4", false);
+  const time = new VirtualTime(world.clock);
+  const first = new Machine(world, "a", 0);
+  const second = new Machine(world, "b", 1);
   const start = async (machine: Machine, options: MemberOptions) => {
     const starting = startMember({ log: () => {}, ...options }, machine.boot());
     await time.run(5_000);

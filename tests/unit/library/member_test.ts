@@ -18,7 +18,8 @@ function newNetwork(world: FakeWorld = {}) {
 
 async function pairOf(options: MemberOptions = {}) {
   const { platform, start } = newNetwork();
-  const a = await start("a", "10.0.0.1", options), b = await start("b", "10.0.0.2", { join: ["10.0.0.1"] });
+  const a = await start("a", "10.0.0.1", options);
+  const b = await start("b", "10.0.0.2", { join: ["10.0.0.1"] });
   equal((await a.members()).length, 2);
   return { platform, start, a, b };
 }
@@ -69,7 +70,8 @@ Deno.test("Member: after too many unread events, a stream continues with the pre
 });
 
 Deno.test("Member: programs can start in any order, and names are resolved again", async () => {
-  const hosts: Record<string, string[]> = {}, lines: string[] = [];
+  const hosts: Record<string, string[]> = {};
+  const lines: string[] = [];
   const { platform, start } = newNetwork({ hosts });
   const log = (level: string, text: string) => void lines.push(`${level} ${text}`);
   const early = await start("early", "10.0.0.1", { join: ["seed"], log });
@@ -83,7 +85,8 @@ Deno.test("Member: programs can start in any order, and names are resolved again
 
 /** Returns the lines that `run` prints with `console.error`. */
 async function printedBy(run: () => Promise<void>): Promise<string[]> {
-  const { error } = console, lines: string[] = [];
+  const { error } = console;
+  const lines: string[] = [];
   console.error = (line) => lines.push(line);
   await run().then(settle).finally(() => console.error = error);
   return lines;
@@ -117,7 +120,8 @@ Deno.test("Member: without a log, a rejected join is printed once, also if the m
 });
 
 Deno.test("Member: without a log, a snapshot that is another file is printed, and the file stays", async () => {
-  const { platform, start } = newNetwork(), disk = new SimDisk();
+  const { platform, start } = newNetwork();
+  const disk = new SimDisk();
   disk.content = new TextEncoder().encode("{}");
   platform.disks.set("/package.json", disk);
   const lines = await printedBy(async () => {
@@ -161,7 +165,8 @@ Deno.test("Member: an answer that is too long is printed at both ends, but a lat
 });
 
 Deno.test("Member: an answer that throws is printed, unless the program has a log", async () => {
-  const logged: string[] = [], log: Log = (level, text) => void logged.push(`${level} ${text}`);
+  const logged: string[] = [];
+  const log: Log = (level, text) => void logged.push(`${level} ${text}`);
   const lines = await printedBy(async () => {
     for (const options of [{}, { log }]) {
       const { platform, a, b } = await pairOf(options);
@@ -188,7 +193,8 @@ Deno.test("Member: a join that ends after the member announces no further attemp
 Deno.test("Member: queries end at once when all have answered or declined", async () => {
   const { platform, a, b } = await pairOf({ log: () => {} });
   const ask = async (name: string) => {
-    const startMs = platform.clock.nowMs(), answers: string[] = [];
+    const startMs = platform.clock.nowMs();
+    const answers: string[] = [];
     const asked = (async () => {
       for await (const { from, text } of a.query(name, "x", { timeoutMs: 10_000 })) {
         answers.push(`${from} ${text}`);
@@ -422,8 +428,10 @@ async function readUntil(platform: FakePlatform, events: AsyncIterator<ClusterEv
 }
 
 Deno.test("Member: a gap is marked before the later messages of its sender", async () => {
-  const { platform, start, a, b } = await pairOf(), c = await start("c", "10.0.0.3", { join: ["10.0.0.1"] });
-  const { faults } = platform.network, events = c.events();
+  const { platform, start, a, b } = await pairOf();
+  const c = await start("c", "10.0.0.3", { join: ["10.0.0.1"] });
+  const { faults } = platform.network;
+  const events = c.events();
   await inTime(platform, a.emit("before"));
   await pass(platform, 1_000);
   faults.cut(ANY_HOST, "10.0.0.3:7946");
@@ -448,7 +456,8 @@ Deno.test("Member: after a restart with a snapshot, the first stream has the mes
   await pass(platform, 5_000);
   const again = await start("a", "10.0.0.1", { snapshot: "/a" });
   await pass(platform, 3_000);
-  const first = again.events(), second = again.events();
+  const first = again.events();
+  const second = again.events();
   await inTime(platform, b.emit("end"));
   // The earlier run has not read "old".
   deepEqual(await readUntil(platform, first, "end"), ["gap", "meanwhile", "end"]);

@@ -15,7 +15,8 @@ async function pair() {
 }
 
 Deno.test("Member: a refused query is not sent, because HashiCorp's agents would run it", async () => {
-  const { platform, a } = await pair(), { network } = platform;
+  const { platform, a } = await pair();
+  const { network } = platform;
   const transmit = network.transmit.bind(network);
   let sent = "";
   network.transmit = (from, to, bytes, heldMs) => {
@@ -31,7 +32,8 @@ Deno.test("Member: a refused query is not sent, because HashiCorp's agents would
 
 Deno.test("Member: a query that waits for its check keeps its payload, and ends at a close", async () => {
   const { platform, a } = await pair();
-  const payload = new TextEncoder().encode("v1"), options = { tags: { role: "^web$" } };
+  const payload = new TextEncoder().encode("v1");
+  const options = { tags: { role: "^web$" } };
   const answers = a.query("deploy", payload, options);
   payload.fill(0);
   equal((await inTime(platform, answers.next())).value?.text, "v1");

@@ -12,7 +12,9 @@ const times = <T>(count: number, make: (index: number) => T) =>
   Array.from({ length: count }, (_, i) => make(i));
 
 testBoth("a request returns the answer of one member, with 60 KB in both directions", async (world) => {
-  const a = await world.start("a"), b = await world.start("b"), c = await world.start("c");
+  const a = await world.start("a");
+  const b = await world.start("b");
+  const c = await world.start("c");
   for (const each of [a, b, c]) each.answer("echo", ({ from, text }) => `${from}${text.slice(1)}`);
   await world.pass(500);
   for (const to of ["b", "a"]) {
@@ -25,7 +27,8 @@ testBoth("a request returns the answer of one member, with 60 KB in both directi
 });
 
 testBoth("the error of a request says at once why there is no answer", async (world) => {
-  const a = await world.start("a"), b = await world.start("b");
+  const a = await world.start("a");
+  const b = await world.start("b");
   b.answer("throws", () => Promise.reject(new RangeError("response exceeds limit\nof mine")));
   b.answer("number", () => 7 as never);
   b.answer("nothing", () => undefined);
@@ -53,7 +56,8 @@ testBoth("the error of a request says at once why there is no answer", async (wo
 });
 
 testBoth("a request whose handler may have run ends with a timeout, or with the close", async (world) => {
-  const a = await world.start("a"), b = await world.start("b");
+  const a = await world.start("a");
+  const b = await world.start("b");
   b.answer("slow", never);
   await world.pass(500);
   equal(await world.wait(codeOf(a.request("b", "slow", "", { timeoutMs: 900 })), 1_000), "SERF_TIMEOUT");
@@ -74,11 +78,14 @@ testBoth("a request whose handler may have run ends with a timeout, or with the 
 });
 
 testBoth("with lost and doubled packets, each request runs once and is answered", async (world) => {
-  const a = await world.start("a"), b = await world.start("b"), runs: string[] = [];
+  const a = await world.start("a");
+  const b = await world.start("b");
+  const runs: string[] = [];
   b.answer("count", ({ text }) => (runs.push(text.trim()), text.trim()));
   await world.pass(500);
   world.platform.network.faults.setEverywhere({ lossRatio: 0.15, duplicateRatio: 0.1 });
-  const texts = times(100, String), options = { timeoutMs: 30_000 };
+  const texts = times(100, String);
+  const options = { timeoutMs: 30_000 };
   const calls = texts.map((text, i) => a.request("b", "count", text.padEnd(i % 10 ? 0 : 5_000), options));
   const declined = times(30, () => codeOf(a.request("b", "other", "", options)));
   deepEqual((await world.wait(Promise.all(calls), 40_000)).map(({ text }) => text), texts);
@@ -97,8 +104,8 @@ testBoth("1 000 queries at once are all answered", async (world) => {
 });
 
 testBoth("the queries of a burst get all answers, although packets are lost", async (world) => {
-  const all = [await world.start("a"), await world.start("b"), await world.start("c")],
-    options = { timeoutMs: 30_000 };
+  const all = [await world.start("a"), await world.start("b"), await world.start("c")];
+  const options = { timeoutMs: 30_000 };
   let runs = 0;
   for (const each of all.slice(1)) each.answer("count", () => `${++runs}`);
   await world.pass(1_000);
@@ -114,7 +121,9 @@ testBoth("the queries of a burst get all answers, although packets are lost", as
 testBoth(
   "slow requests delay neither requests to another member nor those that their handlers make",
   async (world) => {
-    const a = await world.start("a"), b = await world.start("b"), c = await world.start("c");
+    const a = await world.start("a");
+    const b = await world.start("b");
+    const c = await world.start("c");
     b.answer("slow", never);
     c.answer("outer", async () => (await c.request("a", "inner")).text);
     a.answer("inner", async () => (await a.request("c", "last")).text);
@@ -160,7 +169,8 @@ Deno.test("a burst whose loops end before the acks does not wait for them", asyn
 });
 
 testBoth("a query ends at once if the answers return undefined or throw", async (world) => {
-  const a = await world.start("a"), b = await world.start("b");
+  const a = await world.start("a");
+  const b = await world.start("b");
   a.answer("q", () => undefined);
   b.answer("q", () => Promise.reject(new Error("no")));
   await world.pass(500);
@@ -169,7 +179,9 @@ testBoth("a query ends at once if the answers return undefined or throw", async 
 });
 
 Deno.test("Client: one slow request is answered, although 1 100 others have passed it", async () => {
-  const world = new World("Client"), a = await world.start("a", {}, "Member"), b = await world.start("b");
+  const world = new World("Client");
+  const a = await world.start("a", {}, "Member");
+  const b = await world.start("b");
   const { promise, resolve } = Promise.withResolvers<string>();
   b.answer("work", ({ text }) => text === "slow" ? promise : text);
   await world.pass(500);
@@ -180,7 +192,8 @@ Deno.test("Client: one slow request is answered, although 1 100 others have pass
 });
 
 Deno.test("Client: a request ends if the agent is frozen, or if the connection breaks", async () => {
-  const world = new World("Client"), a = await world.start("a");
+  const world = new World("Client");
+  const a = await world.start("a");
   await world.start("b");
   world.platform.network.faults.cut(ANY_HOST, "10.0.0.2:7946");
   const broken = codeOf(a.request("b", "x"));
@@ -193,7 +206,8 @@ Deno.test("Client: a request ends if the agent is frozen, or if the connection b
 });
 
 Deno.test("Member: a request to the script of an agent says what the script has done", async () => {
-  const world = new World("Member"), a = await world.start("a");
+  const world = new World("Member");
+  const a = await world.start("a");
   const { platform } = await world.startAgent("b", { event_handlers: ["query:run=script"] });
   const run = async (output: string, failure?: string) => {
     const result = a.request("b", "run").then(({ text }) => text, ({ code }) => code);

@@ -4,7 +4,8 @@ import { deepEqual, match, ok, rejects } from "../../support/assert.ts";
 import { testBoth, World } from "./world.ts";
 
 testBoth("messages and questions name their sender, also the own ones", async (world) => {
-  const a = await world.start("a"), b = await world.start("b or c");
+  const a = await world.start("a");
+  const b = await world.start("b or c");
   b.answer("who", ({ from }) => from);
   const events = await world.follow(b);
   await world.wait(a.emit("x").then(() => world.pass(500)).then(() => b.emit("y")));
@@ -15,8 +16,10 @@ testBoth("messages and questions name their sender, also the own ones", async (w
 });
 
 testBoth("an option allows messages of 9 KB, and the error names it", async (world) => {
-  const a = await world.start("a", { messageBytesMax: 9216 }), b = await world.start("b");
-  const events = await world.follow(b), text = "x".repeat(9170 - "big".length);
+  const a = await world.start("a", { messageBytesMax: 9216 });
+  const b = await world.start("b");
+  const events = await world.follow(b);
+  const text = "x".repeat(9170 - "big".length);
   await world.wait(a.emit("big", text));
   await world.pass(500);
   deepEqual(events.flatMap((event) => event.type === "user" ? [event.text] : []), [text]);

@@ -10,7 +10,8 @@ async function start(platform: FakePlatform) {
     platform,
     startMember({ name: "a", bind: "10.0.0.1", snapshot: "/a" }, platform),
   );
-  const events = member.events(), { value } = await events.next();
+  const events = member.events();
+  const { value } = await events.next();
   equal(value.type, "members");
   return { platform, member, events, afterGap: value.afterGap as boolean };
 }
@@ -70,7 +71,8 @@ const ENDS: Record<string, [afterGap: boolean, beforeClose: (run: Run) => Promis
 
 for (const [name, [afterGap, beforeClose]] of Object.entries(ENDS)) {
   Deno.test(`Member: afterGap is ${afterGap} after a restart if ${name}`, async () => {
-    const platform = new FakePlatform(), first = await start(platform);
+    const platform = new FakePlatform();
+    const first = await start(platform);
     await beforeClose(first);
     await close(platform, first.member);
     const second = await start(platform);

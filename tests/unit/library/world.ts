@@ -27,7 +27,8 @@ export class World {
 
   /** Starts an agent on the next host, from 10.0.0.1 on. It joins the first one. */
   async startAgent(name: string, options: object): Promise<{ agent: Agent; platform: FakePlatform }> {
-    const { bind, join } = this.#nextHost(), config = JSON.stringify({ node_name: name, bind, ...options });
+    const { bind, join } = this.#nextHost();
+    const config = JSON.stringify({ node_name: name, bind, ...options });
     const platform = new FakePlatform({ network: this.platform.network, files: { "/serf.json": config } });
     const settings = readSettings({ configPaths: ["/serf.json"] }, platform, () => {});
     const agent = await Agent.create(await resolveConfig(settings, platform, () => {}), platform);

@@ -207,7 +207,8 @@ export class RecordingDelegate implements MemberlistDelegate {
 export function createEngine(
   table: NodeTable,
 ): MemberlistEngine & { clock: SimClock; transport: FakeTransport } {
-  const clock = new SimClock(), logger = new RecordingLogger();
+  const clock = new SimClock();
+  const logger = new RecordingLogger();
   const versions = sharedVersions(SERF_VSN);
   const address = Address.fromHost("127.0.0.1", 7946);
   const local = new NodeState("me", address, NodeStatus.dead, 0, { versions });

@@ -283,7 +283,8 @@ Deno.test("updateMeta() announces unchanged metadata too, but without an update 
 Deno.test("updateMeta() also ends when another call of updateMeta() replaces its message", () => {
   const world = new World({ options: { ...QUIET.options, gossipIntervalMs: 60_000 } });
   world.addNode("other", 2);
-  const first = outcomes(), second = outcomes();
+  const first = outcomes();
+  const second = outcomes();
   world.updateMeta(first.done);
   world.updateMeta(second.done);
   world.runFor(0);

@@ -131,7 +131,8 @@ Deno.test({
   name: "onSignal() calls its listener until it is stopped",
   ignore: Deno.build.os === "windows",
   fn: async () => {
-    let first = 0, second = 0;
+    let first = 0;
+    let second = 0;
     const stopFirst = onSignal("SIGHUP", () => first++);
     const stopSecond = onSignal("SIGHUP", () => second++);
     Deno.kill(Deno.pid, "SIGHUP");

@@ -111,8 +111,10 @@ export async function until(predicate: () => boolean, what: string): Promise<voi
 
 /** A listener that never accepts, and whose queue is full. The system ignores further connections. */
 export async function fullListener(hostname: string): Promise<{ readonly port: number } & Disposable> {
-  const listener = Deno.listen({ hostname, port: 0, ...{ tcpBacklog: 1 } }), { port } = listener.addr;
-  const queued: Deno.TcpConn[] = [], stop = new AbortController();
+  const listener = Deno.listen({ hostname, port: 0, ...{ tcpBacklog: 1 } });
+  const { port } = listener.addr;
+  const queued: Deno.TcpConn[] = [];
+  const stop = new AbortController();
   // In this table, 02 is the state of a connection whose first packet has no answer.
   const ignored = `:${port.toString(16).toUpperCase().padStart(4, "0")} 02 `;
   const isFull = () => Deno.readTextFileSync("/proc/net/tcp").includes(ignored);

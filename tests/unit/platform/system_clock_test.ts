@@ -54,7 +54,8 @@ Deno.test("SystemClock moves its wake-up only when the earliest deadline becomes
 Deno.test("SystemClock delays its wake-up when the earliest timer is disarmed", () => {
   using system = new FakeSystem();
   const clock = new SystemClock(new FaultHook());
-  const probe = new Timer(() => {}), later = new Timer(() => {});
+  const probe = new Timer(() => {});
+  const later = new Timer(() => {});
   clock.arm(later, 60_000);
   clock.arm(probe, 20);
   equal(system.timeouts, 2);
@@ -80,7 +81,8 @@ Deno.test("SystemClock has no system timer when nothing is armed", () => {
 Deno.test("SystemClock reports an error of a timer, and fires the others", () => {
   using system = new FakeSystem();
   const faults = new FaultHook();
-  const reported: unknown[] = [], fired: string[] = [];
+  const reported: unknown[] = [];
+  const fired: string[] = [];
   faults.listen((error) => reported.push(error));
   const clock = new SystemClock(faults);
   const fault = new Error("bug");

@@ -36,7 +36,9 @@ Deno.test("SystemRandom.below() accepts only bounds from 1 to 2^32", () => {
 
 Deno.test("SystemRandom.uniform() covers [0, 1) evenly", () => {
   const random = new SystemRandom(device);
-  let sum = 0, least = 1, most = 0;
+  let sum = 0;
+  let least = 1;
+  let most = 0;
   for (let i = 0; i < 20_000; i++) {
     const value = random.uniform();
     sum += value;

@@ -122,7 +122,8 @@ testWorkaround(
   "relay() in lib/platform/net/tls_stream.ts",
   "cannot close a connection during its TLS handshake",
   async () => {
-    const [client, server] = await connect(), bytes = new Uint8Array(16_384);
+    const [client, server] = await connect();
+    const bytes = new Uint8Array(16_384);
     const secure = await Deno.startTls(client, { hostname: "localhost" });
     const handshake = secure.handshake().catch(() => {});
     await server.read(bytes);

@@ -19,7 +19,9 @@ Deno.test("chooseEvicted() prefers unauthenticated clients, but keeps some of th
 });
 
 Deno.test("chooseEvicted() prefers idle clients, then the one with the oldest request", () => {
-  const busy = client(false, true), idle = client(false, false), newer = client(false, false);
+  const busy = client(false, true);
+  const idle = client(false, false);
+  const newer = client(false, false);
   equal(chooseEvicted([newer, busy, idle], 1), idle);
   equal(chooseEvicted([client(false, true), busy], 1), busy);
 });

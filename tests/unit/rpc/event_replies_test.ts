@@ -2,7 +2,8 @@ import { deepEqual, equal } from "../../support/assert.ts";
 import { EventReplies } from "../../../lib/rpc/event_replies.ts";
 
 Deno.test("EventReplies: replies keep the order of the requests, and those that are ready share a write", async () => {
-  const writes: string[] = [], sends: (() => void)[] = [];
+  const writes: string[] = [];
+  const sends: (() => void)[] = [];
   const replies = new EventReplies((batch) =>
     writes.push(batch.map(({ seq, error }) => `${seq}${error}`).join())
   );

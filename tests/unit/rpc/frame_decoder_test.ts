@@ -23,7 +23,8 @@ function framesOf(chunks: readonly Uint8Array[], limit = LIMIT): Uint8Array[] {
 
 function cut(bytes: Uint8Array, sizes: readonly number[]): Uint8Array[] {
   const chunks: Uint8Array[] = [];
-  for (let at = 0, i = 0; at < bytes.length; i++) {
+  let at = 0;
+  for (let i = 0; at < bytes.length; i++) {
     const end = Math.min(bytes.length, at + sizes[i % sizes.length]!);
     chunks.push(bytes.subarray(at, end));
     at = end;
@@ -111,7 +112,9 @@ Deno.test("FrameDecoder takes linear time for a sender of single bytes", () => {
   ]);
   const decoder = new FrameDecoder();
   const one = new Uint8Array(1);
-  let found = 0, moved = 0, last = decoder.bytes;
+  let found = 0;
+  let moved = 0;
+  let last = decoder.bytes;
   for (const byte of value) {
     one[0] = byte;
     decoder.push(one);

@@ -59,7 +59,8 @@ Deno.test("RpcSession: event passes its arguments to the agent, and reports erro
 });
 
 Deno.test("RpcSession: the reply to event follows the first send, and other commands wait for it", async () => {
-  const talk = await Conversation.begun(), sends: (() => void)[] = [];
+  const talk = await Conversation.begun();
+  const sends: (() => void)[] = [];
   talk.backend.userEvent = (_name, _payload, _coalesce, onSent) => void sends.push(onSent);
   const chunk = Uint8Array.of(...event(2, "a"), ...event(3, "b"), ...stream(4, "user"), ...event(5, "c"));
   deepEqual(values(await talk.say(chunk)), []);
@@ -72,7 +73,8 @@ Deno.test("RpcSession: the reply to event follows the first send, and other comm
 });
 
 Deno.test("RpcSession: a client that sends more events at once than its stream holds receives them all", async () => {
-  const talk = await Conversation.begun(), count = 2_000;
+  const talk = await Conversation.begun();
+  const count = 2_000;
   talk.backend.userEvent = (name, payload, coalesce, onSent) => {
     talk.backend.emit({ type: "user", lTime: 1n, name, payload, coalesce });
     onSent();

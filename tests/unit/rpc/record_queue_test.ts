@@ -5,7 +5,8 @@ const source = (seq: number): RecordSource => ({ seq, queued: 0, isStopped: fals
 
 Deno.test("RecordQueue is first in, first out for all sources together", () => {
   const queue = new RecordQueue();
-  const a = source(1), b = source(2);
+  const a = source(1);
+  const b = source(2);
   for (let i = 0; i < 100; i++) queue.push(i % 3 === 0 ? b : a, `line ${i}`);
   for (let i = 0; i < 100; i++) {
     const record = queue.shift()!;
@@ -17,7 +18,8 @@ Deno.test("RecordQueue is first in, first out for all sources together", () => {
 
 Deno.test("RecordQueue accepts 512 records per source", () => {
   const queue = new RecordQueue();
-  const full = source(1), other = source(2);
+  const full = source(1);
+  const other = source(2);
   for (let i = 0; i < QUEUED_RECORDS_MAX; i++) {
     ok(queue.hasRoom(full, "x"));
     queue.push(full, "x");
@@ -44,7 +46,8 @@ Deno.test("RecordQueue accepts five mebibytes, and a single record of any size",
 
 Deno.test("RecordQueue skips the records of a stopped source", () => {
   const queue = new RecordQueue();
-  const stopped = source(1), other = source(2);
+  const stopped = source(1);
+  const other = source(2);
   queue.push(stopped, "a");
   queue.push(other, "b");
   queue.push(stopped, "c");

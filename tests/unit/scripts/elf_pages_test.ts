@@ -3,7 +3,8 @@ import { equal, throws } from "../../support/assert.ts";
 import { ARM64_LINUX, largePageRuntime } from "../../../scripts/executable/arm64_runtime.ts";
 import { endAtLargePage } from "../../../scripts/executable/elf_pages.ts";
 
-const LOAD = 1, NOTE = 4;
+const LOAD = 1;
+const NOTE = 4;
 
 /** An ELF64 file that has only a header and program headers. */
 function elf(segments: readonly { type: number; start: number; bytes: number }[]): Uint8Array {

@@ -152,7 +152,8 @@ Deno.test({
   ignore: !HAS_DPKG,
   fn: async () => {
     const target = "aarch64-unknown-linux-gnu";
-    const directory = await Deno.makeTempDir(), umask = Deno.umask();
+    const directory = await Deno.makeTempDir();
+    const umask = Deno.umask();
     try {
       await Deno.writeTextFile(`${directory}/binary`, "x");
       const files = await readReleaseFiles(ROOT, target, `${directory}/binary`);

@@ -16,7 +16,8 @@ const SOURCES = quickSources();
 
 Deno.test("the quick tier has no sleep, no real time, no short deadline and no repeated attempt", () => {
   const found = [...SOURCES].flatMap(([file, source]) => {
-    const texts = violationsIn(file, source).map(({ text }) => text), [count = 0] = EXCEPTIONS[file] ?? [];
+    const texts = violationsIn(file, source).map(({ text }) => text);
+    const [count = 0] = EXCEPTIONS[file] ?? [];
     return texts.length < count ? [`${file}: remove its exception`] : texts.length > count ? texts : [];
   });
   deepEqual(found, [], "Mend these places, or move their tests to a file *_long_test.ts.");

@@ -19,8 +19,8 @@ Deno.test("copies come back whole or not at all, and never change the tags", () 
         selector: ({ service, value }) => `${service}=${value}`,
       }),
       (copies) => {
-        const tags = new Map([["role", "x"], ...tagsOf(copies.slice(0, 3))]),
-          meta = encodeMeta(tags, 5, copies);
+        const tags = new Map([["role", "x"], ...tagsOf(copies.slice(0, 3))]);
+        const meta = encodeMeta(tags, 5, copies);
         ok(meta.length <= 512);
         deepEqual(decodeTags(meta), tags);
         deepEqual(readCopies(meta) ?? copies, copies);

@@ -3,7 +3,8 @@ import { Keyring } from "../../../lib/memberlist/network/keyring.ts";
 import type { Serf } from "../../../lib/serf/serf.ts";
 import { formedCluster, serfCluster, untilAllSee } from "./serf_world.ts";
 
-const MINUTE = 60_000, HOUR = 3_600_000;
+const MINUTE = 60_000;
+const HOUR = 3_600_000;
 
 function tags(serf: Serf, name: string): Record<string, string> {
   return Object.fromEntries(serf.member(name)!.tags);

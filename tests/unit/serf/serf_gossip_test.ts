@@ -169,7 +169,8 @@ function makeTrouble(cluster: SimCluster<SerfLife>, random: SeededRandom): void 
 }
 
 Deno.test("Serf: after random faults all running nodes see each other alive, and agree on left and failed members", () => {
-  let failures = 0, leaves = 0;
+  let failures = 0;
+  let leaves = 0;
   for (let seed = 1; seed <= 8; seed++) {
     const cluster = formedCluster(5, () => ({}), seed);
     cluster.world.faults.setEverywhere({ lossRatio: 0.1 });

@@ -32,7 +32,8 @@ Deno.test("Checker finds an incarnation that decreased", () => {
 Deno.test("Checker compares a record with the one that it has replaced", () => {
   const cluster = memberlistCluster({ seed: 1, size: 3 });
   cluster.form();
-  const { memberlist } = cluster.node(0), state = memberlist.node("n1")!;
+  const { memberlist } = cluster.node(0);
+  const state = memberlist.node("n1")!;
   throws(
     () => cluster.checker!.check(cluster.node(0), [{ ...state, incarnation: 0 } as LocalNode]),
     /0@1 to 0@0/,

@@ -63,7 +63,8 @@ Deno.test("crashAndDetect() waits for the first detection or for all detections"
     cluster.world.faults.setEverywhere({ latencyMs: 100 });
     return crashAndDetect(cluster, cluster.node(2), { eventType: "leave", until, limitMs: 60_000 });
   };
-  const all = detect("all"), first = detect("first");
+  const all = detect("all");
+  const first = detect("first");
   equal(all.members, 7);
   equal(all.timesMs.length, 7);
   ok(all.timesMs[0]! >= 2500, `${all.timesMs}`);

@@ -276,7 +276,8 @@ Deno.test("SimExchange delivers the request in pieces and the reply to the opene
 Deno.test("SimExchange reports a peer that closes without a reply, and 'sent' when none is expected", () => {
   const { clock, a, b } = world();
   b.sink.reply = null;
-  const closed = new Outcome(), sent = new Outcome(false);
+  const closed = new Outcome();
+  const sent = new Outcome(false);
   a.transport.openExchange(b.address, Uint8Array.of(1, 5), 1000, closed);
   a.transport.openExchange(b.address, Uint8Array.of(1, 6), 1000, sent);
   clock.runFor(100);
@@ -287,7 +288,8 @@ Deno.test("SimExchange reports a peer that closes without a reply, and 'sent' wh
 Deno.test("SimExchange is refused without a listener, and times out when segments are dropped", () => {
   const { clock, network, a, b } = world();
   b.transport.close();
-  const refused = new Outcome(), cut = new Outcome();
+  const refused = new Outcome();
+  const cut = new Outcome();
   a.transport.openExchange(b.address, Uint8Array.of(1, 5), 1000, refused);
   clock.runFor(100);
   deepEqual(refused.results, ["refused dial tcp 10.0.0.2:7946: connect: connection refused"]);

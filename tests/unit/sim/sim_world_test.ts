@@ -60,7 +60,8 @@ Deno.test("Faults.setLink() is for one direction, until clearLink()", () => {
 });
 
 Deno.test("SimWorld.address() gives each machine its own address, for IPv4 and IPv6", () => {
-  const four = new SimWorld(1), six = new SimWorld(1, "ipv6");
+  const four = new SimWorld(1);
+  const six = new SimWorld(1, "ipv6");
   equal(four.address(0).toString(), "10.0.0.1:7946");
   equal(four.address(9999).toString(), "10.0.39.16:7946");
   equal(six.address(0).toString(), "[fd00::1]:7946");

@@ -42,12 +42,15 @@ const QUIET: Readonly<Record<string, Case>> = {
 
 Deno.test("a test network names the call that waits while no time passes, and no other call", async () => {
   const start = async ([name, test]: [string, Case]) => {
-    const network = new TestNetwork(), [member] = await network.start(name, "other");
+    const network = new TestNetwork();
+    const [member] = await network.start(name, "other");
     return () => test(member, network);
   };
   const quiet = await Promise.all(Object.entries(QUIET).map(start));
   const hanging = await Promise.all(Object.entries(HANGING).map(([name, [, test]]) => start([name, test])));
-  const { error } = console, lines: string[] = [], printed = Promise.withResolvers<void>();
+  const { error } = console;
+  const lines: string[] = [];
+  const printed = Promise.withResolvers<void>();
   console.error = (line) => lines.push(line) === hanging.length && printed.resolve();
   try {
     // Their hints would come first.

@@ -47,7 +47,8 @@ Deno.test("findSites() sees one site in a cluster on one network", () => {
 Deno.test("mappedMembers() leaves out members that left, and loses no failed member", () => {
   const { coordinates, report } = exampleCluster(12, 1e12);
   const members = new Map(report.members.map((member) => [member.name, member]));
-  const failed = "web-nyc-08", { placed, unplacedFailed } = mappedMembers(coordinates, members);
+  const failed = "web-nyc-08";
+  const { placed, unplacedFailed } = mappedMembers(coordinates, members);
   deepEqual([...members.keys()].filter((name) => !placed.some((one) => one.name === name)), [
     "worker-nyc-11",
   ]);

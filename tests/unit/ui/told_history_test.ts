@@ -3,7 +3,8 @@ import type { Activity } from "../../../ui/activity.ts";
 import { withHistory } from "../../../ui/told_history.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
-const NOW_MS = 1e12, MINUTE_MS = 60_000;
+const NOW_MS = 1e12;
+const MINUTE_MS = 60_000;
 
 function incident(minutesAgo: number, kind: Incident["kind"], about: string, seenBy = ["a", "c"]): Incident {
   return { atMs: NOW_MS - minutesAgo * MINUTE_MS, kind, about, detail: "", seenBy, witnesses: 3 };
@@ -77,7 +78,8 @@ Deno.test("withHistory() shows the user events from before the page was opened, 
     ...incident(minutesAgo, "user-event", "x"),
     count,
   });
-  const history = historyOf([events(30, 5_000), events(5, 3)]), received = [entry("event", 5)];
+  const history = historyOf([events(30, 5_000), events(5, 3)]);
+  const received = [entry("event", 5)];
   const counts = (list: readonly Activity[]) =>
     list.map(({ kind, names, count }) => `${kind} ${names} ${count}`);
   const list = told(received, history);

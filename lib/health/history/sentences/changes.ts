@@ -46,7 +46,8 @@ function likenessOf(change: Incident): unknown {
 }
 
 function tell(changes: readonly Incident[], addition: string): Sentence {
-  const first = changes[0]!, { kind, detail, seenBy, witnesses } = first;
+  const first = changes[0]!;
+  const { kind, detail, seenBy, witnesses } = first;
   const what = WORDINGS[kind]!([...new Set(changes.map(subjectOf))], detail);
   const text = isCertain(first)
     ? what

@@ -35,8 +35,11 @@ function isFailure({ kind }: Incident): boolean {
 
 /** @param same the entries about one check of one agent, the oldest first. */
 function checkText(same: readonly Incident[], timeText: TimeText): string {
-  const first = same[0]!, check = `The check \`${first.about}\``, where = `on ${subjectOf(first)}`;
-  const failed = same.filter(isFailure), passed = same.filter((each) => !isFailure(each));
+  const first = same[0]!;
+  const check = `The check \`${first.about}\``;
+  const where = `on ${subjectOf(first)}`;
+  const failed = same.filter(isFailure);
+  const passed = same.filter((each) => !isFailure(each));
   if (failed.length === 0) return `${check} passed again ${where}.`;
   const text = isFailure(first)
     ? `${check} failed ${where}${timesText(failed, timeText)}${reasonText(failed)}`

@@ -16,13 +16,15 @@ import {
 const NAMES_MAX = 12;
 
 export function tellEvents(incidents: readonly Incident[], timeText: TimeText): Sentence[] {
-  const events = incidents.filter(isEvent), named = events.filter(({ detail }) => detail !== OTHER_NAMES);
+  const events = incidents.filter(isEvent);
+  const named = events.filter(({ detail }) => detail !== OTHER_NAMES);
   const names = new Set([...new Set(named.map(({ about }) => about).reverse())].slice(0, NAMES_MAX));
   const isShown = ({ about, detail }: Incident) => detail !== OTHER_NAMES && names.has(about);
   const sentences = seriesOf(events.filter(isShown), ({ about }) => about).map((same) =>
     sentenceOf(same, `The user event \`${same[0]!.about}\` arrived${timesText(same, timeText)}.`, false)
   );
-  const others = events.filter((event) => !isShown(event)), count = countOf(others);
+  const others = events.filter((event) => !isShown(event));
+  const count = countOf(others);
   if (count === 0) return sentences;
   const text = count === 1
     ? "One more user event arrived, whose name is left out."

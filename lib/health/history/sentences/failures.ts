@@ -57,7 +57,8 @@ export function tellFailures(
 function returnsOf(
   incidents: readonly Incident[],
 ): { readonly backs: ReadonlyMap<Incident, Incident>; readonly earlyReturns: readonly Incident[] } {
-  const backs = new Map<Incident, Incident>(), earlyReturns: Incident[] = [];
+  const backs = new Map<Incident, Incident>();
+  const earlyReturns: Incident[] = [];
   const open = new Map<string, Incident[]>();
   for (const incident of incidents) {
     const { kind, about } = incident;
@@ -81,7 +82,8 @@ function runningTest(
     subjectOf,
   );
   return (failure) => {
-    const { about, atMs } = failure, back = backs.get(failure);
+    const { about, atMs } = failure;
+    const back = backs.get(failure);
     const witness = witnesses.find(({ name }) => name === about);
     return back?.kind === "returned" && witness !== undefined &&
       witness.beginMs - witness.clockAheadMs <= atMs &&
@@ -94,7 +96,8 @@ function tellUnreachable(
   backs: ReadonlyMap<Incident, Incident>,
   timeText: TimeText,
 ): Sentence {
-  const first = same[0]!, returns = same.map((failure) => backs.get(failure)!);
+  const first = same[0]!;
+  const returns = same.map((failure) => backs.get(failure)!);
   const time = same.length === 1
     ? ` for ${durationText(returns[0]!.atMs - first.atMs)}`
     : timesText(same, timeText);
@@ -156,7 +159,8 @@ function tellDoubts(failures: readonly Incident[], timeText: TimeText): Sentence
     ...seriesOf(aboutOne, ({ about }) => about),
   ];
   return groups.map((same) => {
-    const reporters = same.flatMap(({ seenBy }) => seenBy), names = same.map(subjectOf);
+    const reporters = same.flatMap(({ seenBy }) => seenBy);
+    const names = same.map(subjectOf);
     const witnesses = same.reduce((most, { witnesses }) => Math.max(most, witnesses), 0);
     const who = 2 * new Set(reporters).size > witnesses
       ? `A few of ${witnesses} members at a time`

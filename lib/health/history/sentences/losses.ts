@@ -33,8 +33,10 @@ export function droppedRecordsText(same: readonly Incident[], timeText: TimeText
 
 /** Several agents can lose the same event, so their counts are not added. */
 function lossText(same: readonly Incident[], verb: string, link: string, timeText: TimeText): string {
-  const { kind, atMs } = same[0]!, counts = [...Map.groupBy(same, subjectOf).values()].map(countOf);
-  const most = Math.max(...counts), upTo = most === Math.min(...counts) ? "" : "up to ";
+  const { kind, atMs } = same[0]!;
+  const counts = [...Map.groupBy(same, subjectOf).values()].map(countOf);
+  const most = Math.max(...counts);
+  const upTo = most === Math.min(...counts) ? "" : "up to ";
   const what = `${counts.length > 1 ? "each " : ""}${verb} ${upTo}${lostText(kind as LossKind, most)}`;
   const until = endOf(same) - atMs < 1_000 ? "" : ` ${untilText(same, timeText)}`;
   return `${agentsText(same.map(subjectOf))} ${what}${fromText(same, link)}${until}`;

@@ -13,7 +13,8 @@ export interface Outage {
 export function outagesOf(incidents: readonly Incident[]): ReadonlyMap<string, readonly Outage[]> {
   const outages = new Map<string, Outage[]>();
   for (const incident of incidents) {
-    const { kind, about } = incident, last = outages.get(about)?.at(-1);
+    const { kind, about } = incident;
+    const last = outages.get(about)?.at(-1);
     const open = last?.back === undefined ? last : undefined;
     if (isAlive(kind) && open !== undefined) open.back = incident;
     if (kind !== "failed" && kind !== "left") continue;

@@ -74,7 +74,8 @@ function factsOf(incidents: readonly Incident[], splits: readonly Split[]): Fact
 function isToldOtherwise(same: readonly Incident[], facts: ReadonlyMap<string, readonly Fact[]>): boolean {
   const { about: code, detail: text, atMs } = same[0]!;
   if (!Object.hasOwn(SAME_AS, code)) return false;
-  const words = ` ${text.replace(/[,.:](?= |$)/g, "")} `, endMs = endOf(same) + LEARNING_MS;
+  const words = ` ${text.replace(/[,.:](?= |$)/g, "")} `;
+  const endMs = endOf(same) + LEARNING_MS;
   return SAME_AS[code as FindingCode]!.some((kind) =>
     facts.get(kind)?.some((fact) =>
       fact.lastMs >= atMs - LOOK_BACK_MS && fact.atMs <= endMs && words.includes(` ${fact.name} `) &&
@@ -85,8 +86,10 @@ function isToldOtherwise(same: readonly Incident[], facts: ReadonlyMap<string, r
 
 /** @param same all entries about one finding, the oldest first. */
 function problemText(same: readonly Incident[], timeText: TimeText): string {
-  const { atMs, detail } = same[0]!, doctor = `\`serf doctor\` on ${namesText(same.map(subjectOf))}`;
-  const found = same.filter(isFound), solved = same.filter((each) => !isFound(each));
+  const { atMs, detail } = same[0]!;
+  const doctor = `\`serf doctor\` on ${namesText(same.map(subjectOf))}`;
+  const found = same.filter(isFound);
+  const solved = same.filter((each) => !isFound(each));
   if (found.length === 0) return `${doctor} no longer found: ${clause(detail)}.`;
   const times = Math.max(...Map.groupBy(found, subjectOf).values().map(countOf));
   const isOver = endOf(solved) >= endOf(found);

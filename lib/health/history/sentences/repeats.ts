@@ -24,8 +24,10 @@ type Wording = (same: readonly Incident[], timeText: TimeText) => string;
 const WORDINGS: Readonly<Partial<Record<EntryKind, Wording>>> = {
   "handler-failed": (same, timeText) => {
     // Early versions write down one failure in a minute, and do not count the others.
-    const times = timesText(same, timeText), isExact = same.every(({ count }) => count !== undefined);
-    const where = namesText(same.map(subjectOf)), atLeast = isExact || times === "" ? "" : " at least";
+    const times = timesText(same, timeText);
+    const isExact = same.every(({ count }) => count !== undefined);
+    const where = namesText(same.map(subjectOf));
+    const atLeast = isExact || times === "" ? "" : " at least";
     return `The event handler \`${same[0]!.about}\` failed on ${where}${atLeast}${times}${reasonText(same)}`;
   },
   "reload-failed": (same, timeText) =>

@@ -41,7 +41,8 @@ const ROUNDS_MAX = 2;
 export function tellRestarts(incidents: readonly Incident[], timeText: TimeText): Told {
   const all = restartsOf(incidents).sort((a, b) => a.atMs - b.atMs);
   const isShort = ({ atMs, lastMs, end }: Restart) => lastMs - atMs <= AWAY_MS_MAX[end];
-  const short = all.filter(isShort), crashes = short.filter(({ end }) => end === "unexpected");
+  const short = all.filter(isShort);
+  const crashes = short.filter(({ end }) => end === "unexpected");
   const crashSeries = seriesOf(crashes, ({ name }) => name);
   const sentences = [
     ...crashSeries.filter((same) => same.length > 1),
@@ -101,7 +102,8 @@ function obviousParts({ incidents }: Restart): Incident[] {
 function groupRestarts(restarts: readonly Restart[]): Restart[][] {
   const isLoop = (same: readonly Restart[]) =>
     same.length > ROUNDS_MAX && same.at(-1)!.atMs - same[0]!.atMs <= same.length * BREAK_MS;
-  const loops = seriesOf(restarts, ({ name }) => name).filter(isLoop), looping = new Set(loops.flat());
+  const loops = seriesOf(restarts, ({ name }) => name).filter(isLoop);
+  const looping = new Set(loops.flat());
   const rounds: Restart[][] = [];
   for (const restart of restarts.filter((restart) => !looping.has(restart))) {
     const round = rounds.at(-1) ?? [];
@@ -115,7 +117,8 @@ function groupRestarts(restarts: readonly Restart[]): Restart[][] {
 }
 
 function tellCrashes(group: readonly Restart[], timeText: TimeText): Sentence {
-  const { name, atMs, lastMs } = group[0]!, isOne = group.length === 1;
+  const { name, atMs, lastMs } = group[0]!;
+  const isOne = group.length === 1;
   if (name === group[1]?.name) {
     const times = `${group.length} times ${untilText(group, timeText)}`;
     return sentenceOf(group, `ended unexpectedly ${times}, and started again each time`, true);
@@ -128,7 +131,8 @@ function tellCrashes(group: readonly Restart[], timeText: TimeText): Sentence {
 }
 
 function tellOrderly(group: readonly Restart[], timeText: TimeText): Sentence {
-  const { name, atMs, lastMs } = group[0]!, until = untilText(group, timeText);
+  const { name, atMs, lastMs } = group[0]!;
+  const until = untilText(group, timeText);
   if (group.length === 1) {
     return sentenceOf(group, `restarted, which took ${durationText(lastMs - atMs)}`, false);
   }

@@ -52,9 +52,11 @@ export function seriesOf<T extends Span>(items: readonly T[], keyOf: (item: T) =
 
 /** Groups the items that have the same key and began at almost the same time. @param items in any order. */
 export function togetherOf<T extends Span>(items: readonly T[], keyOf: (item: T) => unknown): T[][] {
-  const groups: T[][] = [], newest = new Map<string, T[]>();
+  const groups: T[][] = [];
+  const newest = new Map<string, T[]>();
   for (const item of items.toSorted((a, b) => a.atMs - b.atMs)) {
-    const key = JSON.stringify(keyOf(item)), open = newest.get(key);
+    const key = JSON.stringify(keyOf(item));
+    const open = newest.get(key);
     if (open !== undefined && item.atMs - open[0]!.atMs <= TOGETHER_MS) open.push(item);
     else newest.set(key, groups[groups.push([item]) - 1]!);
   }

@@ -7,7 +7,8 @@ export function tellSplits(splits: readonly Split[], timeText: TimeText): Senten
   const spans = splits.map((split) => ({ ...split, lastMs: split.endMs ?? split.atMs }));
   return seriesOf(spans, ({ sides, endMs }) => [loneMember(sides) ?? sides, endMs === undefined]).map(
     (same) => {
-      const { atMs, endMs, sides } = same[0]!, lone = loneMember(sides);
+      const { atMs, endMs, sides } = same[0]!;
+      const lone = loneMember(sides);
       const longest = durationText(Math.max(...same.map(({ atMs, lastMs }) => lastMs - atMs)));
       const time = endMs === undefined
         ? "until the end of this period"

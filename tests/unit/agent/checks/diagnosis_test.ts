@@ -12,7 +12,8 @@ const status = ({ agent }: Host, width = 80) => statusText(agent.reporter.report
 
 /** Starts `a`, whose check `web` has failed for a minute, and `b`, which has no checks. */
 async function startPair(): Promise<[Host, Host]> {
-  const a = new Host(), b = new Host({ network: a.network });
+  const a = new Host();
+  const b = new Host({ network: a.network });
   a.failing.add("web");
   await a.start({ checks: [DB, WEB] });
   await b.start({ nodeName: "b", bind: "10.1.0.2" });
@@ -87,7 +88,8 @@ Deno.test("A check that flaps says so, and has one sentence in the history", asy
 });
 
 Deno.test("The largest checks fit into a report for another agent, and their names stay text", async () => {
-  const host = new Host(), tags = { ["\x1b".repeat(240)]: "x".repeat(240) };
+  const host = new Host();
+  const tags = { ["\x1b".repeat(240)]: "x".repeat(240) };
   const checks = Array.from(
     { length: 64 },
     (_, i) => ({ ...WEB, tags, name: `${i}\x1b[2J"\n`.padEnd(64, "\0") }),

@@ -7,7 +7,9 @@ import { FakePlatform, inTime } from "../fake_platform.ts";
 
 /** @param pieces what each read returns. Afterwards, the server keeps the connection open and silent. */
 async function ask(pieces: Iterable<string | null>, http = "http://127.0.0.1/") {
-  const platform = new FakePlatform(), next = pieces[Symbol.iterator](), sent: unknown[] = [];
+  const platform = new FakePlatform();
+  const next = pieces[Symbol.iterator]();
+  const sent: unknown[] = [];
   let isClosed = false;
   const connection = {
     read() {

@@ -4,7 +4,8 @@ import type { ScriptResult } from "../../../../lib/platform/platform.ts";
 import { pass } from "../fake_platform.ts";
 import { DB, ended, Host, WEB } from "./host.ts";
 
-const ROLE = new Map([["role", "x"]]), NONE = new Map<string, string>();
+const ROLE = new Map([["role", "x"]]);
+const NONE = new Map<string, string>();
 
 Deno.test("The first result of a check counts at once, later changes need two in a row", async () => {
   const host = new Host();
@@ -32,11 +33,13 @@ Deno.test("'threshold' says how many results change a check", async () => {
 });
 
 Deno.test("Other members follow the tags, and steady results cause no gossip", async () => {
-  const host = new Host(), other = new Host({ network: host.network });
+  const host = new Host();
+  const other = new Host({ network: host.network });
   await host.start({ checks: [WEB] });
   const peer = await other.start({ nodeName: "b", bind: "10.1.0.2" });
   await ended(host, peer.join(["10.1.0.1"], false));
-  const { local } = host.agent.serf.memberlist, { incarnation } = local;
+  const { local } = host.agent.serf.memberlist;
+  const { incarnation } = local;
   await pass(host, 10_000);
   deepEqual([peer.serf.member("a")!.tags.get("web"), local.incarnation], ["8080", incarnation]);
   host.failing.add("web");
@@ -117,7 +120,8 @@ Deno.test("serf tags keeps the tags of checks, refuses a clash by name, and leav
 });
 
 Deno.test("A check that changes while the tags file is written is not undone", async () => {
-  const host = new Host(), disk = Promise.withResolvers<void>();
+  const host = new Host();
+  const disk = Promise.withResolvers<void>();
   const agent = await host.start({ checks: [WEB], tagsFile: "/tags" });
   await host.after(0);
   host.files.stall = disk.promise;
@@ -130,7 +134,8 @@ Deno.test("A check that changes while the tags file is written is not undone", a
 });
 
 Deno.test("A reload adds, changes and removes checks, and takes no healthy service out", async () => {
-  const host = new Host(), web = new Map([["web", "8080"]]);
+  const host = new Host();
+  const web = new Map([["web", "8080"]]);
   const agent = await host.start({ tags: web });
   // The tag moves from `tags` to a check, which has no result yet.
   host.hanging.add("web").add("db");
@@ -163,7 +168,8 @@ Deno.test("A reload keeps the present tags of a check that gains a tag, or that 
 
 Deno.test("With a snapshot, an agent starts with the last results; without one, it waits for the first", async () => {
   for (const [snapshotPath, expected] of [["/s", "web"], ["", ""]] as const) {
-    const host = new Host(), moved = { ...WEB, name: "moved", tags: { api: "1" } };
+    const host = new Host();
+    const moved = { ...WEB, name: "moved", tags: { api: "1" } };
     host.failing.add("db");
     await host.start({ checks: [WEB, DB, moved], snapshotPath });
     equal(await host.after(1_000), "api web");
@@ -178,7 +184,8 @@ Deno.test("With a snapshot, an agent starts with the last results; without one, 
 });
 
 Deno.test("A drain removes the tags of checks, survives a reload and a restart, and ends with new results", async () => {
-  const host = new Host(), flags = { checks: [WEB, DB], tags: ROLE, snapshotPath: "/s" };
+  const host = new Host();
+  const flags = { checks: [WEB, DB], tags: ROLE, snapshotPath: "/s" };
   await host.start(flags);
   await host.after(0);
   deepEqual(await ended(host, host.agent.tags.drain(true)), []);
@@ -216,7 +223,8 @@ Deno.test("A drain says when it cannot last, and a later drain wins over its end
 });
 
 Deno.test("A drain that cannot be saved says so, and is saved when the disk has room again", async () => {
-  const host = new Host(), flags = { checks: [WEB], snapshotPath: "/s" };
+  const host = new Host();
+  const flags = { checks: [WEB], snapshotPath: "/s" };
   const { tags } = await host.start(flags);
   await host.after(1_000);
   const disk = host.disks.get("/s.checks")!;

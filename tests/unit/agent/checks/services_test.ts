@@ -76,7 +76,8 @@ Deno.test("Other members see failing, drained and new copies, ask for reasons, a
 });
 
 Deno.test("A change of a state alone is no member-update", async () => {
-  const [a, b] = await cluster([WEB], []) as [Host, Host], updates: string[] = [];
+  const [a, b] = await cluster([WEB], []) as [Host, Host];
+  const updates: string[] = [];
   a.failing.add("web");
   await overview(b);
   for (const { agent } of [a, b]) agent.onEvent(({ type }) => updates.push(type));
@@ -95,7 +96,8 @@ Deno.test("If the states do not fit beside the tags, the passing copies are stil
 });
 
 Deno.test("A drain of a service or a copy leaves the others, survives a restart, and ends alone", async () => {
-  const checks = [...COPIES, DB], [a] = await cluster(checks) as [Host];
+  const checks = [...COPIES, DB];
+  const [a] = await cluster(checks) as [Host];
   await drain(a, true, "web=5002");
   deepEqual(a.tags, { db: "5432", web: "5001;5003" });
   await drain(a, true, "db");

@@ -162,7 +162,8 @@ Deno.test("chooseAdvertised() chooses no address outside the private ranges, but
     // Some clusters give pods addresses of this reserved block.
     ["240.10.0.4", "-advertise=240.10.0.4"],
   ] as const;
-  const bind = { host: "0.0.0.0", port: 7000 }, bound = Address.fromHost("0.0.0.0", 7000);
+  const bind = { host: "0.0.0.0", port: 7000 };
+  const bound = Address.fromHost("0.0.0.0", 7000);
   for (const [host, flag] of cases) {
     const interfaces = [...useless, at("tun0", "12.0.0.1", 8), at("eth0", host, 24)];
     const platform = new FakePlatform({ interfaces, defaultInterface: "eth0" });
@@ -178,7 +179,8 @@ Deno.test("chooseAdvertised() chooses no address outside the private ranges, but
 });
 
 Deno.test("chooseAdvertised() warns if the default route is unknown and several interfaces have a private address", async () => {
-  const a = at("a", "10.0.0.1", 8), b = at("b", "192.168.4.1", 16);
+  const a = at("a", "10.0.0.1", 8);
+  const b = at("b", "192.168.4.1", 16);
   const fault = "ip: permission denied";
   const cases:
     readonly (readonly [InterfaceAddress[], routeFault: string | undefined, warnings: string[]])[] = [
@@ -192,7 +194,8 @@ Deno.test("chooseAdvertised() warns if the default route is unknown and several 
     ];
   for (const [interfaces, routeFault, expected] of cases) {
     const platform = new FakePlatform({ interfaces, defaultInterface: "a", ...routeFault && { routeFault } });
-    const warnings: string[] = [], bind = { host: "0.0.0.0", port: 7946 };
+    const warnings: string[] = [];
+    const bind = { host: "0.0.0.0", port: 7946 };
     const bound = Address.fromHost("0.0.0.0", 7946);
     await chooseAdvertised({ bind, advertise: undefined }, bound, platform, (text) => warnings.push(text));
     deepEqual(warnings, expected);

@@ -97,7 +97,8 @@ Deno.test("decodeConfig() reports wrong keys and types as HashiCorp's agent", ()
 
 Deno.test("decodeConfig() reports a value of the wrong type, however deeply it is nested", () => {
   const depth = 9_000;
-  const lists = "[".repeat(depth) + "]".repeat(depth), maps = '{"a":'.repeat(depth) + "1" + "}".repeat(depth);
+  const lists = "[".repeat(depth) + "]".repeat(depth);
+  const maps = '{"a":'.repeat(depth) + "1" + "}".repeat(depth);
   const shownMaps = "map[a:".repeat(depth) + "1" + "]".repeat(depth);
   const message = (type: string, value: string) =>
     `1 error(s) decoding:\n\n${typed("role", "string", type, value)}`;
@@ -218,7 +219,8 @@ Deno.test("readConfigPaths() names a configuration that it does not read because
     [{ "/d/a.json": "{}", "/d/a.json.dpkg-old": "{}", "/d/README.txt": "" }, []],
   ];
   for (const [contents, warnings] of cases) {
-    const notices: string[] = [], platform = new FakePlatform({ files: contents });
+    const notices: string[] = [];
+    const platform = new FakePlatform({ files: contents });
     readConfigPaths(["/d"], platform.files, (text) => notices.push(text));
     deepEqual(notices, warnings.map((text) => `Warning: ${text}`));
     const findings = (await checkFiles(["/d"], platform)).findings.map(({ file, text }) =>
@@ -236,7 +238,8 @@ Deno.test("readConfigPaths() does not warn of a directory that has only the pack
 
 Deno.test("readConfigPaths() reads each file once, because it can be a pipe", () => {
   const files = new FakeFiles({ "/d/a.serf": '{"node_name":"a"}', "/d/b.json": "{}", "/c": "{}" });
-  const read: string[] = [], readText = files.readText.bind(files);
+  const read: string[] = [];
+  const readText = files.readText.bind(files);
   files.readText = (path) => {
     read.push(path);
     return readText(path);

@@ -57,7 +57,8 @@ Deno.test("localShare() changes the choice only for the events of a member that 
   const before = views(NAMES);
   const after = views(NAMES, (cluster) => cluster.set("web0", { status: MemberStatus.failed }));
   for (let lTime = 1; lTime <= 100; lTime++) {
-    const [old] = chosen(userEvent("e", "", lTime), before), [now] = chosen(userEvent("e", "", lTime), after);
+    const [old] = chosen(userEvent("e", "", lTime), before);
+    const [now] = chosen(userEvent("e", "", lTime), after);
     ok(old === "web0" ? now !== undefined : now === old);
   }
 });
@@ -84,7 +85,8 @@ Deno.test("localShare(): a member that joins does not handle the joins of older 
   NAMES.forEach((name, index) => {
     const event = memberEvent("member-join", member(name));
     // Members that joined before receive the event at once. Members that join later receive it at their own join.
-    const older = clusters.slice(0, index + 1), younger = clusters.slice(index + 1);
+    const older = clusters.slice(0, index + 1);
+    const younger = clusters.slice(index + 1);
     equal(chosen(event, older).length, 1, name);
     deepEqual(chosen(event, younger), [], name);
   });
@@ -104,7 +106,8 @@ Deno.test("localShare(): exactly one other member handles the return of a failed
 });
 
 Deno.test("localShare(): the oldest candidate handles the join of a member that is older or has no known time", () => {
-  const balancers = ["lb1", "lb2", "lb3"], tags = { role: "lb" };
+  const balancers = ["lb1", "lb2", "lb3"];
+  const tags = { role: "lb" };
   const clusters = views(balancers, (cluster) => {
     balancers.forEach((name, index) => cluster.set(name, { tags, statusTime: 5 + index }));
     cluster.set("old", { statusTime: 2 }).set("unknown", { statusTime: 0 });

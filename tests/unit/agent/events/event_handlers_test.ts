@@ -128,7 +128,8 @@ Deno.test("EventHandlers logs the output of a script, and its failure", async ()
 });
 
 Deno.test("EventHandlers responds with the output of background processes, and runs the next event meanwhile", async () => {
-  const fixture = new Fixture("x"), answers: string[] = [];
+  const fixture = new Fixture("x");
+  const answers: string[] = [];
   const query = queryEvent("load", (payload) => answers.push(new TextDecoder().decode(payload)));
   const { promise, resolve } = Promise.withResolvers<void>();
   fixture.handlers.onEvent(query);
@@ -146,7 +147,8 @@ Deno.test("EventHandlers responds with the output of background processes, and r
 });
 
 Deno.test("EventHandlers responds after a second without output if a daemon keeps the output open", async () => {
-  const fixture = new Fixture("x"), answers: string[] = [];
+  const fixture = new Fixture("x");
+  const answers: string[] = [];
   const respond = (payload: Uint8Array) => answers.push(new TextDecoder().decode(payload));
   fixture.handlers.onEvent({ ...queryEvent("load", respond), deadlineMs: 15_000 });
   fixture.script.print("started");

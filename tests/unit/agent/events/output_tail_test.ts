@@ -17,7 +17,8 @@ Deno.test("OutputTail.bytes() is the end of all chunks together, whatever their 
 });
 
 Deno.test("OutputTail.write() copies the bytes", () => {
-  const tail = new OutputTail(4), chunk = new Uint8Array([1, 2]);
+  const tail = new OutputTail(4);
+  const chunk = new Uint8Array([1, 2]);
   tail.write(chunk);
   chunk.fill(9);
   const first = tail.bytes();

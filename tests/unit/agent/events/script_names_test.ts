@@ -7,10 +7,12 @@ import { FakeCluster } from "./fake_cluster.ts";
 import { userEvent } from "./handler_events.ts";
 
 Deno.test("a handler has one name everywhere, also while a reload removes it", async () => {
-  const platform = new FakePlatform(), logger = { enabled: () => false, log: () => {} };
+  const platform = new FakePlatform();
+  const logger = { enabled: () => false, log: () => {} };
   const configured = ["user:good=sh good", "user:bad=sh bad"].map(parseEventHandler);
   const handlers = new EventHandlers(configured, new FakeCluster("me"), platform, logger);
-  const failed: string[] = [], dropped: string[] = [];
+  const failed: string[] = [];
+  const dropped: string[] = [];
   handlers.onFailure = (command) => failed.push(command);
   handlers.dropped.onDropped = ({ command }) => dropped.push(command);
   const fail = async () => {

@@ -31,7 +31,8 @@ class Life {
     resumes = true,
   ): Promise<Life> {
     const file = { event_handlers: handlers, snapshot_path: disks ? "/s" : "", user_event_size_limit: 9_216 };
-    const platform = new FakePlatform({ files: { "/c.json": JSON.stringify(file) } }), lines: string[] = [];
+    const platform = new FakePlatform({ files: { "/c.json": JSON.stringify(file) } });
+    const lines: string[] = [];
     // Each start needs another id for its log.
     Object.assign(platform, { random: new SeededRandom(++starts, "platform") });
     for (const [path, disk] of disks ?? []) platform.disks.set(path, disk);
@@ -198,7 +199,8 @@ Deno.test("an agent whose services do not start keeps the saved events", async (
 });
 
 Deno.test("each script continues at its own place, also after the file was written anew", async () => {
-  const handlers = [...X, "user=x --other"], first = await Life.start(handlers);
+  const handlers = [...X, "user=x --other"];
+  const first = await Life.start(handlers);
   const payloads = numbers(60).map((number) => number.padStart(5_000, "0"));
   await first.send(payloads);
   ok(first.disk.replacements > 1);
@@ -239,7 +241,8 @@ for (
   Deno.test(`a restart with ${what} drops the saved runs, and says so once`, async () => {
     const first = await Life.start(X);
     await first.send(numbers(3));
-    const disks = first.kill(), positions = disks.get("/s.events")!;
+    const disks = first.kill();
+    const positions = disks.get("/s.events")!;
     disks.get("/s")!.replace(encodeText(snapshot!));
     const text = new TextDecoder().decode(positions.content);
     positions.replace(encodeText(text.replace('"node":"a"', `"node":"${node}"`)));
@@ -315,7 +318,8 @@ Deno.test("above 16 MiB, the longest queue loses its oldest runs, and few log li
   await life.send(["first", "second"], false, "small");
   await life.send(numbers(2_000).map((number) => number.padStart(9_000, "0")));
   await pass(life.platform, 10_000);
-  const dropped = life.drops.length, inputs = await life.drain();
+  const dropped = life.drops.length;
+  const inputs = await life.drain();
   ok(dropped > 2_000 - 16 * 1024 * 1024 / 9_000 && dropped < 300, `${dropped}`);
   ok(inputs.includes("second"));
   deepEqual(
@@ -329,7 +333,8 @@ Deno.test("above 16 MiB, the longest queue loses its oldest runs, and few log li
 });
 
 Deno.test("a record keeps every byte of an event, and damaged records are counted", () => {
-  const name = decodeText(Uint8Array.of(0, 10, 0xff, 0xc3, 0xa9), 0, 5), id = { log: 1, number: 2, stamp: 3 };
+  const name = decodeText(Uint8Array.of(0, 10, 0xff, 0xc3, 0xa9), 0, 5);
+  const id = { log: 1, number: 2, stamp: 3 };
   const waiting = [null, new Uint8Array(0), Uint8Array.of(0, 255)].map((payload, key) => {
     const event = { type: "user", lTime: 2n ** 64n - 1n, name, payload, coalesce: true, id } as const;
     return { key, event, sender: "b", script: { hash: "h", command: "x" }, isHeld: false };

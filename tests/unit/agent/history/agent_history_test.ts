@@ -34,7 +34,9 @@ const finding = (code: Finding["code"], text: string): Finding => ({
 });
 
 Deno.test("AgentHistory: a file of something else is neither changed nor quoted in the log", async () => {
-  const platform = new FakePlatform({}), disk = new SimDisk(), lines: string[] = [];
+  const platform = new FakePlatform({});
+  const disk = new SimDisk();
+  const lines: string[] = [];
   disk.content = encodeText("T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s=\n");
   platform.disks.set("/key", disk);
   const logger = { enabled: () => true, log: (_: unknown, text: string) => lines.push(text) };
@@ -149,7 +151,8 @@ Deno.test("AgentHistory: an agent that crashes at once is known to have ended un
 });
 
 Deno.test("AgentHistory: a diagnosis that ran out of time does not end a finding", () => {
-  const { history } = create(), found = [finding("packet-loss", "b loses packets.")];
+  const { history } = create();
+  const found = [finding("packet-loss", "b loses packets.")];
   history.onDiagnosis(found);
   history.onDiagnosis([], true);
   deepEqual(kindsOf(history), ["problem packet-loss"]);

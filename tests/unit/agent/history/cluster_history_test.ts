@@ -14,11 +14,13 @@ import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { SimDisk } from "../../../../lib/sim/sim_storage.ts";
 
 const SILENT = { enabled: () => true, log: () => {} };
-const MINUTE = 60_000, DAY = 1_440 * MINUTE;
+const MINUTE = 60_000;
+const DAY = 1_440 * MINUTE;
 
 /** Creates the histories of the agents n0, n1 and so on. `ask` asks n0. */
 function cluster(size: number) {
-  const clock = new SimClock(), beginMs = clock.wallMs();
+  const clock = new SimClock();
+  const beginMs = clock.wallMs();
   const agents = Array.from(
     { length: size },
     (_, i) => new AgentHistory(clock, `n${i}`, new Journal(clock, SILENT)),
@@ -56,7 +58,8 @@ const memberEvent = (type: string, name: string) =>
   ({ type, members: [{ name, ip: new Uint8Array(4), port: 1 }] }) as unknown as SerfEvent;
 
 Deno.test("history: handlers, short pauses and events in each minute of a day do not hide a long pause", async () => {
-  const { clock, agents, ask } = cluster(2), busy = agents[1]!;
+  const { clock, agents, ask } = cluster(2);
+  const busy = agents[1]!;
   for (let minute = 0; minute < 1_440; minute++) {
     for (const command of ["a", "b", "c"]) busy.onHandlerFailure(command, "exit status 1");
     busy.onStall(minute === 100 ? 45_000 : 1_000 + minute);
@@ -127,7 +130,8 @@ Deno.test("history: the history of one member has its split, and a period that e
 });
 
 Deno.test("history: the end of a finding is written down even if the agent has restarted since it was found", () => {
-  const clock = new SimClock(), disk = new SimDisk();
+  const clock = new SimClock();
+  const disk = new SimDisk();
   const start = () =>
     new AgentHistory(clock, "a", new Journal(clock, SILENT, { storage: disk.open(), node: "a" }));
   const finding = { code: "clock-wrong", text: "The clock of b is 3 h ahead." } as Finding;

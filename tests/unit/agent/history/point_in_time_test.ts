@@ -85,8 +85,8 @@ Deno.test("periodOf(): a time without a day takes its day from the other end", (
       [undefined, "2026-12-21", "20T00:00", "21T00:00"],
       [undefined, undefined, "23T12:00", "24T12:00"],
     ];
-    const nowMs = Date.parse("2026-12-24T12:00Z"),
-      text = (ms: number) => new Date(ms).toISOString().slice(8, 16);
+    const nowMs = Date.parse("2026-12-24T12:00Z");
+    const text = (ms: number) => new Date(ms).toISOString().slice(8, 16);
     for (const [since, until, ...expected] of cases) {
       const { beginMs, endMs } = periodOf(since, until, nowMs);
       deepEqual([text(beginMs), text(endMs)], expected, `${since} to ${until}`);

@@ -11,7 +11,8 @@ const REFUSED = new JoinError([{ text: "Failed to join x: refused", cause: new E
 
 /** Runs the loop of a member that reaches others until {@linkcode world.isAlone} is set. */
 function looping(pauseMaxMs = 30_000) {
-  const clock = new SimClock(), logger = new RecordingLogger();
+  const clock = new SimClock();
+  const logger = new RecordingLogger();
   const world: { isAlone: boolean; outcome: JoinResult | Error } = { isAlone: false, outcome: REFUSED };
   const joins: { atMs: number; replay: boolean }[] = [];
   const memberlist = {

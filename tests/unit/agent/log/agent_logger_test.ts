@@ -91,7 +91,8 @@ Deno.test("AgentLogger: neither a name nor a handler's output can forge a line i
 });
 
 Deno.test("AgentLogger: two agents of one process have separate logs", () => {
-  const first = logger(), second = logger();
+  const first = logger();
+  const second = logger();
   first.log.openGate();
   second.log.openGate();
   second.log.log(LogLevel.info, "agent: mine");

@@ -10,7 +10,8 @@ function output(isJournal: boolean) {
 }
 
 Deno.test("AgentOutput: a terminal gets times, and the journal gets priorities instead", () => {
-  const terminal = output(false).output, journal = output(true).output;
+  const terminal = output(false).output;
+  const journal = output(true).output;
   match(
     terminal.logLine(0, LogLevel.warn, "agent: x"),
     /^ {4}\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d \[WARN\] agent: x\n$/,
@@ -21,7 +22,8 @@ Deno.test("AgentOutput: a terminal gets times, and the journal gets priorities i
 });
 
 Deno.test("AgentOutput: messages have priorities in the journal", () => {
-  const terminal = output(false), journal = output(true);
+  const terminal = output(false);
+  const journal = output(true);
   for (const { output } of [terminal, journal]) {
     output.say("Reloading configuration...");
     output.say("Invalid a\nb", LogLevel.error);

@@ -6,8 +6,11 @@ import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 
 Deno.test("RequestLog: a later monitor gets the same lines at each level, although the payload was reused", () => {
   for (const level of [LogLevel.debug, LogLevel.info]) {
-    const clock = new SimClock(), logger = new AgentLogger(clock, level, () => {}), lines: string[] = [];
-    const log = new RequestLog(clock, logger), payload = Uint8Array.of(0x76, 0xff, 0x0a);
+    const clock = new SimClock();
+    const logger = new AgentLogger(clock, level, () => {});
+    const lines: string[] = [];
+    const log = new RequestLog(clock, logger);
+    const payload = Uint8Array.of(0x76, 0xff, 0x0a);
     log.onEvent("a\x1b", payload, false);
     log.onQuery("long", new Uint8Array(2_000).fill(0x78));
     payload.fill(0);

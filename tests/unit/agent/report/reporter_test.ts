@@ -20,7 +20,8 @@ Deno.test("Reporter has the right age of each event after the wall clock was set
 });
 
 function loneAgent() {
-  const { cluster, reporters } = reportingCluster(1, 1), reporter = reporters.get("n0")!;
+  const { cluster, reporters } = reportingCluster(1, 1);
+  const reporter = reporters.get("n0")!;
   const findings = () => diagnose({ self: reporter.report(), others: [], answeredBy: {} });
   return { cluster, reporter, findings };
 }

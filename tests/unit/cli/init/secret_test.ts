@@ -26,7 +26,9 @@ Deno.test("a secret can have quotes, other text and line breaks", () => {
 
 Deno.test("each cut, each lost character and each changed one is noticed", () => {
   for (let at = 0; at < SECRET.length; at++) {
-    const before = SECRET.slice(0, at), after = SECRET.slice(at + 1), other = SECRET[at] === "2" ? "3" : "2";
+    const before = SECRET.slice(0, at);
+    const after = SECRET.slice(at + 1);
+    const other = SECRET[at] === "2" ? "3" : "2";
     for (const text of [before, after, before + after, before + other + after]) {
       throws(() => decodeSecret(text), { name: "CommandFailure" }, text);
     }

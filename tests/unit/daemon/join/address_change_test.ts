@@ -9,8 +9,8 @@ const BRIDGE = { interfaceName: "docker0", host: "172.17.0.1", prefixLength: 16 
 
 async function withPeers() {
   const site = new Site();
-  const a = await site.agent("a", PEERS[0]!),
-    b = await site.agent("b", PEERS[1]!, { startJoin: [PEERS[0]!] });
+  const a = await site.agent("a", PEERS[0]!);
+  const b = await site.agent("b", PEERS[1]!, { startJoin: [PEERS[0]!] });
   /** How `a` and `b` list the member `c`. */
   const views = () =>
     [a, b].map(({ agent }) =>
@@ -20,7 +20,8 @@ async function withPeers() {
 }
 
 async function threeAgents(flags: CommandLine = {}) {
-  const peers = await withPeers(), c = await peers.site.agent("c", OLD, { startJoin: [PEERS[0]!], ...flags });
+  const peers = await withPeers();
+  const c = await peers.site.agent("c", OLD, { startJoin: [PEERS[0]!], ...flags });
   await peers.site.run(10);
   const advertised = () => c.agent.serf.localMember().address.host;
   return { ...peers, c, advertised };
@@ -49,7 +50,8 @@ for (const flags of [{}, { interfaceName: "eth0" }]) {
 }
 
 Deno.test("an agent keeps an address that returns within 10 s, or that still is on an interface", async () => {
-  const { site, c, advertised } = await threeAgents(), [own] = c.host.addresses;
+  const { site, c, advertised } = await threeAgents();
+  const [own] = c.host.addresses;
   const other = { ...own!, host: "10.1.0.77", prefixLength: 8 };
   for (const addresses of [[other], [other, own!], [other], [other, { ...own!, interfaceName: "br0" }]]) {
     c.host.addresses = addresses;

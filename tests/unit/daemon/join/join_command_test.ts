@@ -9,7 +9,8 @@ import { eventually, PATIENCE_MS } from "../../../../lab/agents.ts";
 
 /** Creates a command. Its processes have ended when a promise of `addresses()` settles. */
 function joinCommand(text: string) {
-  const clock = new SimClock(), logger = new RecordingLogger();
+  const clock = new SimClock();
+  const logger = new RecordingLogger();
   const world = { runs: 0, hasPrinted: false };
   const platform = {
     clock,

@@ -10,7 +10,8 @@ const SEEDS = ["10.1.0.1", "10.1.0.3"];
 
 /** Boots `a` and `b` in one rack, and `c` and `d` in the other, while the link between the racks is down. */
 async function twoRacks(flags: CommandLine, downS: number) {
-  const site = new Site(), agents: SiteAgent[] = [];
+  const site = new Site();
+  const agents: SiteAgent[] = [];
   site.dns["seeds"] = SEEDS;
   site.split(...RACKS);
   for (const [i, ip] of RACKS.flat().entries()) agents.push(await site.agent("abcd"[i]!, ip, flags));
@@ -62,7 +63,8 @@ Deno.test("with keep_joining false, the racks stay apart, and the doctor also lo
 });
 
 Deno.test("the doctor names a member of the library in another cluster, but no agent with another label", async () => {
-  const site = new Site(), retryJoin = ["10.1.0.1", "10.1.0.3", "10.1.0.4"];
+  const site = new Site();
+  const retryJoin = ["10.1.0.1", "10.1.0.3", "10.1.0.4"];
   const a = await site.agent("a", "10.1.0.1", { retryJoin, keepJoining: false });
   await site.agent("b", "10.1.0.2", { retryJoin, keepJoining: false });
   await site.run(15);
@@ -74,7 +76,8 @@ Deno.test("the doctor names a member of the library in another cluster, but no a
 });
 
 Deno.test("pairs of pods that DNS gave only a part of the addresses merge, and lose no event", async () => {
-  const site = new Site(), pods = [];
+  const site = new Site();
+  const pods = [];
   for (let i = 0; i < 6; i++) {
     site.dns["pods"] = [`10.1.0.${i - i % 2 + 1}`];
     pods.push(await site.agent(`pod-${i}`, `10.1.0.${i + 1}`, { retryJoin: ["pods"] }));
@@ -108,7 +111,8 @@ Deno.test("two workers find their server by name, after it has returned at a new
 });
 
 Deno.test("members with the same command share its runs, and another takes over when the first one has ended", async () => {
-  const site = new Site(), agents = [];
+  const site = new Site();
+  const agents = [];
   site.dns["cloud"] = site.dns["other"] = ["10.1.0.1"];
   // Every other member has another command, which its neighbours by name cannot run for it.
   for (let i = 1; i <= 12; i++) {
@@ -141,7 +145,8 @@ Deno.test("a cluster merges although DNS fails for the member that searches for 
 });
 
 Deno.test("a search joins no member again, and no stranger at an IP address that has answered", async () => {
-  const site = new Site(), flags = { retryJoin: ["seeds", "10.1.0.3"] };
+  const site = new Site();
+  const flags = { retryJoin: ["seeds", "10.1.0.3"] };
   site.dns["seeds"] = ["10.1.0.1", "10.1.0.2"];
   const seed = await site.agent("seed", "10.1.0.3");
   const a = await site.agent("a", "10.1.0.1", flags);
@@ -170,7 +175,8 @@ Deno.test("a search joins no stranger at the IP address of a former member, also
 });
 
 Deno.test("a search finds a successor at the address of a member that an earlier search has found", async () => {
-  const site = new Site(), ips = Array.from({ length: 10 }, (_, i) => `10.1.0.${i + 2}`);
+  const site = new Site();
+  const ips = Array.from({ length: 10 }, (_, i) => `10.1.0.${i + 2}`);
   site.dns["all"] = ["10.1.0.1"];
   const first = await site.agent("a", "10.1.0.1", { retryJoin: ["all"] });
   await site.agent("b", "10.1.0.99", { startJoin: ["10.1.0.1"] });
@@ -191,7 +197,8 @@ Deno.test("a search finds a successor at the address of a member that an earlier
 
 for (const keepJoining of [undefined, false]) {
   Deno.test(`members of the library with keepJoining ${keepJoining} in two racks`, async () => {
-    const site = new Site(), members = [];
+    const site = new Site();
+    const members = [];
     site.dns["far"] = ["10.1.0.3"];
     site.split(...RACKS);
     for (const [i, ip] of RACKS.flat().entries()) {
@@ -242,7 +249,9 @@ Deno.test("an address is tried again while DNS is still silent, and the name is 
 });
 
 Deno.test("systemd and a program of the library do not wait for a silent DNS server", async () => {
-  const site = siteWithSilentName(), host = new Host(site, "10.1.0.2"), told: string[] = [];
+  const site = siteWithSilentName();
+  const host = new Host(site, "10.1.0.2");
+  const told: string[] = [];
   await site.agent("server", "10.1.0.1");
   host.environment["NOTIFY_SOCKET"] = "/run/notify";
   host.datagrams.set("/run/notify", told);

@@ -36,7 +36,8 @@ export class Site {
 
   /** Runs `serf agent` on a new host. */
   async agent(nodeName: string, ip: string, flags: CommandLine = {}, host = new Host(this, ip)) {
-    const { create } = Agent, created = Promise.withResolvers<Agent>();
+    const { create } = Agent;
+    const created = Promise.withResolvers<Agent>();
     // runAgent() keeps its agent to itself.
     Agent.create = async (...args) => {
       const agent = await create(...args);
@@ -56,7 +57,8 @@ export class Site {
     ip: string,
     options: MemberOptions = {},
   ): Promise<{ member: Member; host: Host }> {
-    const host = new Host(this, ip), starting = startMember({ name, log: () => {}, ...options }, host);
+    const host = new Host(this, ip);
+    const starting = startMember({ name, log: () => {}, ...options }, host);
     await this.run(3.2);
     return { member: await starting, host };
   }

@@ -96,7 +96,8 @@ Deno.test({
     };
     const specs = Array.from({ length: 300 }, (_, i) => i % 2 === 0 ? `/none/${i}` : `/bin/sh ${i}`);
     const settings = readSettingsOf("/c", JSON.stringify({ event_handlers: specs }), []);
-    const found = await findCommandFaults(settings, counting), logger = new RecordingLogger();
+    const found = await findCommandFaults(settings, counting);
+    const logger = new RecordingLogger();
     await warnOfHandlers(specs.map(parseEventHandler), new Map(), counting, logger);
     deepEqual([shells, found.length, logger.lines.length], [2, 150, 150]);
     deepEqual([found[149]!.key, found[149]!.text.split(" ")[0]], ["event_handlers[298]", "/none/298"]);

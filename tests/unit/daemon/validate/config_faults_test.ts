@@ -212,7 +212,9 @@ Deno.test("checkFiles() names the cause of ordinary slips, and the cure", async 
 });
 
 Deno.test("checkFiles() warns of files that the user of the service cannot use, with a command that corrects it", async () => {
-  const path = "/etc/serf/c.json", token = "/srv/token", keyring = "/var/lib/serf/keyring.json";
+  const path = "/etc/serf/c.json";
+  const token = "/srv/token";
+  const keyring = "/var/lib/serf/keyring.json";
   const platform = new FakePlatform({
     files: {
       [path]: `{"rpc_auth_file":"${token}","keyring_file":"${keyring}"}`,

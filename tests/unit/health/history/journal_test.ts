@@ -189,7 +189,8 @@ Deno.test("Journal: a renamed node takes its file over with a warning, and a fil
 const countsOf = (journal: Journal) => journal.between(0, Infinity).map(({ count }) => count ?? 0);
 
 Deno.test("Tally: repeats share an entry for an hour, until a break, and their count survives a crash", () => {
-  const { clock, journal, open } = setUp(), tally = new Tally(clock, journal);
+  const { clock, journal, open } = setUp();
+  const tally = new Tally(clock, journal);
   for (const minutes of [...Array(89).fill(1), 11, 0]) {
     tally.count("handler-failed", "go", "exit status 1");
     clock.runFor(minutes * 60_000);
@@ -199,7 +200,8 @@ Deno.test("Tally: repeats share an entry for an hour, until a break, and their c
 });
 
 Deno.test("Tally: 5 000 user events a second cause six writes a minute, and are all counted", () => {
-  const { clock, disk, journal, open } = setUp(), tally = new Tally(clock, journal);
+  const { clock, disk, journal, open } = setUp();
+  const tally = new Tally(clock, journal);
   for (let second = 0; second < 60; second++) {
     for (let i = 0; i < 5_000; i++) tally.countEvent("deploy");
     clock.runFor(1_000);
@@ -210,7 +212,8 @@ Deno.test("Tally: 5 000 user events a second cause six writes a minute, and are 
 });
 
 Deno.test("Tally: user events with ever new names keep their share, and push no failure out", () => {
-  const { clock, journal, open } = setUp(), tally = new Tally(clock, journal);
+  const { clock, journal, open } = setUp();
+  const tally = new Tally(clock, journal);
   journal.add("failed", "a");
   for (let minute = 0; minute < 720; minute++) {
     for (let i = 0; i < 20; i++) tally.countEvent(`${minute} ${i} ${"x".repeat(300)}`);

@@ -2,8 +2,10 @@
 import { deepEqual } from "../../../support/assert.ts";
 import { at, lost, MINUTE, SECOND, tell, witness } from "./witnesses.ts";
 
-const FROM = 10 * MINUTE, TO = FROM + 24 * SECOND;
-const LEFT = ["a", "b", "c"], RIGHT = ["x", "y", "z"];
+const FROM = 10 * MINUTE;
+const TO = FROM + 24 * SECOND;
+const LEFT = ["a", "b", "c"];
+const RIGHT = ["x", "y", "z"];
 
 /** The witnesses of a split. @param more returns further entries of a witness. */
 function split(sides: readonly string[][], more: (name: string) => ReturnType<typeof lost> = () => []) {

@@ -215,7 +215,8 @@ Deno.test("history: a move is not dated too early if all witnesses have just sta
       at(MINUTE - 24_000, "joined", "c", "10.0.0.3:7946"),
       ...then,
     ]);
-  const move = at(MINUTE + 5_000, "moved", "c", "10.0.0.9:7946"), failure = at(MINUTE, "failed", "c");
+  const move = at(MINUTE + 5_000, "moved", "c", "10.0.0.9:7946");
+  const failure = at(MINUTE, "failed", "c");
   // The third witness has learned of the member only after its move.
   const late = witness("d", [
     at(MINUTE + 2_000, "started"),

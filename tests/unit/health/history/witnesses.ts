@@ -4,7 +4,8 @@ import { mergeHistories } from "../../../../lib/health/history/merge.ts";
 import type { Witness } from "../../../../lib/health/history/reports.ts";
 import { tellHistory } from "../../../../lib/health/history/story.ts";
 
-export const SECOND = 1_000, MINUTE = 60_000;
+export const SECOND = 1_000;
+export const MINUTE = 60_000;
 
 /** @param entries in any order. */
 export function witness(name: string, entries: readonly Entry[], more: Partial<Witness> = {}): Witness {

@@ -36,7 +36,8 @@ function hold({ sink }: OpenedExchange): FakeStream {
 
 /** Holds all streams that are opened from now on. */
 function holdAll(world: World): { names: string[]; streams: FakeStream[] } {
-  const names: string[] = [], streams: FakeStream[] = [];
+  const names: string[] = [];
+  const streams: FakeStream[] = [];
   world.transport.onOpened = (exchange) => {
     names.push(askedBy(exchange));
     world.clock.arm(new Timer(() => streams.push(hold(exchange))), 1);

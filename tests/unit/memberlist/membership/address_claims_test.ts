@@ -6,7 +6,8 @@ import { Address } from "../../../../lib/base/address.ts";
 import { ack, alive, compound, dead, failExchange, nack, suspect, World } from "../fakes.ts";
 
 const NEW = Uint8Array.of(127, 0, 0, 3);
-const OLD_ADDRESS = "127.0.0.2:7946", NEW_ADDRESS = "127.0.0.3:7946";
+const OLD_ADDRESS = "127.0.0.2:7946";
+const NEW_ADDRESS = "127.0.0.3:7946";
 
 /** Creates a member that knows `other` at 127.0.0.2 with incarnation 5, and does nothing by itself. */
 function createWorld(options = {}): World {

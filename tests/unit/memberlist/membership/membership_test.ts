@@ -173,7 +173,8 @@ Deno.test("alive: names and metadata of more than 512 bytes are malformed", () =
 });
 
 Deno.test("messages about a node with the longest name and metadata fit into a packet", () => {
-  const name = "\u00e9".repeat(256), accuser = "n".repeat(512);
+  const name = "\u00e9".repeat(256);
+  const accuser = "n".repeat(512);
   const keyring = new Keyring([new Uint8Array(32)]);
   const world = new World(WITHOUT_REFUTABLE_DEATHS);
   const sealed = new World({ keyring, options: { probeIntervalMs: 1e9, refutableDeaths: false } });

@@ -56,7 +56,8 @@ Deno.test("a node that was silent returns with its last incarnation, but not wit
 });
 
 Deno.test("Tombstones does not take the other side of a partition from a push/pull", () => {
-  const tombstones = new Tombstones(), names = Array.from({ length: 500 }, (_, i) => `n${i}`);
+  const tombstones = new Tombstones();
+  const names = Array.from({ length: 500 }, (_, i) => `n${i}`);
   for (const name of names) tombstones.onListed(name, 1, false);
   equal(names.filter((name) => tombstones.of(name) > 0).length, 32);
 });

@@ -6,7 +6,8 @@ import { encodeUserFrame } from "../../../../lib/memberlist/network/user_stream.
 import { Label } from "../../../../lib/wire/label.ts";
 
 Deno.test("encodeUserFrame() does not compress, even if compression is on", () => {
-  const random = new SeededRandom(1, "frames"), message = new Uint8Array(5_000);
+  const random = new SeededRandom(1, "frames");
+  const message = new Uint8Array(5_000);
   const frames = new StreamFrames({ label: new Label(""), compression: true, keyring: undefined, random });
   const frame = encodeUserFrame(frames, message, "reply");
   equal(frame[0], MessageType.user);

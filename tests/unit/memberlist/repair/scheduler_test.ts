@@ -11,7 +11,8 @@ import { createEngine } from "../fakes.ts";
 /** A scheduler whose push/pulls end at once, and whose pings wait for the test. A port stands for a node. */
 function fixture() {
   const engine = createEngine(new NodeTable(new SeededRandom(1)));
-  const pings: PingEnd[] = [], exchanged: number[] = [];
+  const pings: PingEnd[] = [];
+  const exchanged: number[] = [];
   const scheduler = new RepairScheduler(
     engine,
     { ping: (_target, _options, done) => void pings.push(done) },

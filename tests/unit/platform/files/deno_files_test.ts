@@ -20,7 +20,8 @@ function modeOf(path: string): number {
 
 Deno.test("DenoFiles throws errors with Go's texts", async () => {
   await inDirectory(async (directory) => {
-    const missing = `${directory}/missing`, file = `${directory}/file`;
+    const missing = `${directory}/missing`;
+    const file = `${directory}/file`;
     Deno.writeTextFileSync(file, "x");
     throws(() => files.readText(missing), { message: `open ${missing}: no such file or directory` });
     throws(() => files.readText(directory), { message: `read ${directory}: is a directory` });
@@ -56,7 +57,8 @@ Deno.test("DenoFiles throws errors with Go's texts", async () => {
 
 Deno.test("DenoFiles.refusePipes() lets readText() read only regular files", async () => {
   await inDirectory((directory) => {
-    const guarded = new DenoFiles(), link = `${directory}/link`;
+    const guarded = new DenoFiles();
+    const link = `${directory}/link`;
     equal(guarded.readText("/dev/null"), "");
     guarded.refusePipes();
     throws(() => guarded.readText("/dev/null"), { message: "open /dev/null: not a regular file" });
@@ -70,7 +72,8 @@ Deno.test("DenoFiles.refusePipes() lets readText() read only regular files", asy
 
 Deno.test("DenoFiles.readText() reads 8 MiB, and refuses a longer or an endless file by its name", () =>
   inDirectory((directory) => {
-    const path = `${directory}/file`, text = "0123456789abcdef".repeat(512 * 1024);
+    const path = `${directory}/file`;
+    const text = "0123456789abcdef".repeat(512 * 1024);
     Deno.writeTextFileSync(path, text);
     equal(files.readText(path) === text, true);
     Deno.writeTextFileSync(path, " ", { append: true });
@@ -81,7 +84,8 @@ Deno.test("DenoFiles.readText() reads 8 MiB, and refuses a longer or an endless 
 
 Deno.test("DenoFiles.readText() reads text as Windows' programs save it", async () => {
   await inDirectory((directory) => {
-    const path = `${directory}/file`, text = '{"node_name":"\u00e9\u{1f600}"}';
+    const path = `${directory}/file`;
+    const text = '{"node_name":"\u00e9\u{1f600}"}';
     const units = Array.from({ length: text.length + 1 }, (_, i) => `\ufeff${text}`.charCodeAt(i));
     const little = Uint8Array.from(units.flatMap((unit) => [unit & 0xff, unit >> 8]));
     const big = Uint8Array.from(units.flatMap((unit) => [unit >> 8, unit & 0xff]));

@@ -72,7 +72,9 @@ Deno.test({
   ignore: Deno.uid() !== 0,
   fn: () =>
     withDirectory(async (directory) => {
-      const path = `${directory}/snapshot`, fs = process.getBuiltinModule("node:fs"), { fchown } = fs;
+      const path = `${directory}/snapshot`;
+      const fs = process.getBuiltinModule("node:fs");
+      const { fchown } = fs;
       Deno.writeTextFileSync(path, "old\n");
       Deno.chownSync(path, 12_345, 12_345);
       const refuse = (_file: number, _uid: number, _gid: number, done: (error: Error) => void) =>
@@ -127,7 +129,8 @@ Deno.test("A replacement of a storage creates a file that was removed meanwhile"
 
 Deno.test("A new storage has the requested mode, also after a replacement", () =>
   withDirectory(async (directory) => {
-    const path = `${directory}/events`, storage = await openDenoStorage(path, { mode: 0o600 });
+    const path = `${directory}/events`;
+    const storage = await openDenoStorage(path, { mode: 0o600 });
     equal(modeOf(path), 0o600);
     Deno.removeSync(path);
     await write(storage, "replace", bytes("new\n"));
@@ -148,7 +151,8 @@ Deno.test("openDenoStorage() does not read a file above the limit", () =>
 
 Deno.test("openDenoStorage() waits for the last writes of this process to the same file", () =>
   withDirectory(async (directory) => {
-    const path = `${directory}/snapshot`, first = await openDenoStorage(path, { isExclusive: true });
+    const path = `${directory}/snapshot`;
+    const first = await openDenoStorage(path, { isExclusive: true });
     first.write("replace", bytes("one\n"), () => first.write("sync", bytes("two\n"), () => first.close()));
     const second = await openDenoStorage(path, { isExclusive: true });
     second.close();

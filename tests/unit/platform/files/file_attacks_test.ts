@@ -27,7 +27,8 @@ function testAttack(name: string, run: (scene: AttackScene) => Promise<void>): v
 async function withScene(run: (scene: AttackScene) => Promise<void>): Promise<void> {
   const root = Deno.makeTempDirSync();
   Deno.chmodSync(root, 0o755);
-  const directory = `${root}/user`, victim = `${root}/victim`;
+  const directory = `${root}/user`;
+  const victim = `${root}/victim`;
   Deno.mkdirSync(directory);
   Deno.chownSync(directory, USER, USER);
   Deno.writeTextFileSync(victim, "secret", { mode: 0o600 });

@@ -6,7 +6,9 @@ Deno.test({
   // Only root can find it out.
   ignore: Deno.build.os === "windows" || Deno.uid() !== 0,
   fn: () => {
-    const files = new DenoFiles(), directory = Deno.makeTempDirSync(), path = `${directory}/file`;
+    const files = new DenoFiles();
+    const directory = Deno.makeTempDirSync();
+    const path = `${directory}/file`;
     const uses = (...modes: number[]) => {
       Deno.chmodSync(directory, modes[0]!);
       Deno.chmodSync(path, modes[1]!);
@@ -32,7 +34,8 @@ Deno.test({
   name: "DenoFiles.isAllowed() works in a directory that the other user cannot enter, such as /root",
   ignore: Deno.build.os === "windows" || Deno.uid() !== 0,
   fn: () => {
-    const before = Deno.cwd(), directory = Deno.makeTempDirSync();
+    const before = Deno.cwd();
+    const directory = Deno.makeTempDirSync();
     try {
       Deno.chdir(directory);
       equal(new DenoFiles().isAllowed("nobody", "read", "/etc/passwd"), true);
@@ -47,7 +50,9 @@ Deno.test({
   name: "DenoFiles.isAllowed() does not refuse a user who can have access through an additional group",
   ignore: Deno.build.os === "windows" || Deno.uid() !== 0,
   fn: () => {
-    const files = new DenoFiles(), path = Deno.makeTempFileSync({ dir: "/tmp" }), { readTextFileSync } = Deno;
+    const files = new DenoFiles();
+    const path = Deno.makeTempFileSync({ dir: "/tmp" });
+    const { readTextFileSync } = Deno;
     Deno.readTextFileSync = (file) =>
       file === "/etc/group" ? "root:x:0:\nssl-cert:x:110:postgres,nobody\n" : readTextFileSync(file);
     try {
@@ -63,7 +68,8 @@ Deno.test({
 });
 
 Deno.test("DenoFiles.absolutePath() starts at the root directory", () => {
-  const files = new DenoFiles(), here = Deno.cwd();
+  const files = new DenoFiles();
+  const here = Deno.cwd();
   equal(files.absolutePath("./x/../a.json"), `${here}${Deno.build.os === "windows" ? "\\" : "/"}a.json`);
   if (Deno.build.os !== "windows") equal(files.absolutePath("/etc//serf/./a.json"), "/etc/serf/a.json");
 });

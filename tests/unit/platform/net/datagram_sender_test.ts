@@ -37,7 +37,8 @@ Deno.test({
   name: "openUnixDatagrams() works when the directory for temporary files cannot be written",
   ignore: Deno.build.os !== "linux",
   fn: async () => {
-    const folder = Deno.makeTempDirSync(), path = `${folder}/notify`;
+    const folder = Deno.makeTempDirSync();
+    const path = `${folder}/notify`;
     const receiver = Deno.listenDatagram({ transport: "unixpacket", path });
     const module = new URL("../../../../lib/platform/net/datagram_sender.ts", import.meta.url);
     const script = `import { openUnixDatagrams } from "${module}";
@@ -57,7 +58,8 @@ Deno.test({
 });
 
 Deno.test("openUnixDatagrams() also works with a stream socket, and reconnects", async () => {
-  const folder = Deno.makeTempDirSync(), path = `${folder}/log`;
+  const folder = Deno.makeTempDirSync();
+  const path = `${folder}/log`;
   const read = async (connection: Deno.Conn, length: number) => {
     const bytes = new Uint8Array(length);
     for (let at = 0; at < length;) at += (await connection.read(bytes.subarray(at)))!;
@@ -91,7 +93,8 @@ Deno.test("openUnixDatagrams() reports that nothing listens at the path", async 
     rejects(openUnixDatagrams(path), { name: "TransportError", message: `dial unixgram ${path}: ${cause}` });
   await fails("/nowhere/log", "no such file or directory");
   await fails("/etc/hostname", "not a socket");
-  const folder = Deno.makeTempDirSync(), path = `${folder}/log`;
+  const folder = Deno.makeTempDirSync();
+  const path = `${folder}/log`;
   Deno.listenDatagram({ transport: "unixpacket", path }).close();
   await fails(path, "connection refused");
   Deno.removeSync(folder, { recursive: true });

@@ -14,7 +14,8 @@ Deno.test("bindService(): timers fire although datagrams keep waiting, and no da
     await client.send(Uint8Array.of(i), { transport: "udp", hostname: bound.host, port: bound.port });
   }
   const all = Promise.withResolvers<void>();
-  let handled = 0, handledAtTimer: Promise<number> | undefined;
+  let handled = 0;
+  let handledAtTimer: Promise<number> | undefined;
   datagrams.start({
     onPacket() {
       handledAtTimer ??= pause(1).then(() => handled);

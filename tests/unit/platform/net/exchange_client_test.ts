@@ -44,7 +44,8 @@ class Scene {
 
   /** Opens an exchange, waits until the peer has received its first bytes, and checks that it fails at its deadline. */
   async timeOut(request: Uint8Array): Promise<Outcome> {
-    const { begun } = this, outcome = this.open(request, 100);
+    const { begun } = this;
+    const outcome = this.open(request, 100);
     await until(() => this.begun > begun, "the request");
     this.clock.runFor(99);
     await nextTurn();
@@ -82,7 +83,9 @@ const PATH = `127\\.0\\.0\\.1:\\d+->127\\.0\\.10\\.70:\\d+`;
 
 Deno.test("ExchangeClient: a connection attempt without an answer times out", async () => {
   using listener = await fullListener(HOST);
-  const scene = new Scene(never), peer = Address.fromHost(HOST, listener.port), outcome = new Outcome();
+  const scene = new Scene(never);
+  const peer = Address.fromHost(HOST, listener.port);
+  const outcome = new Outcome();
   try {
     scene.client.open(peer, message(1), 100, outcome);
     scene.clock.runFor(99);
@@ -160,7 +163,8 @@ Deno.test("ExchangeClient: an exchange with a slow reply fails at the deadline o
   const accepted = Promise.withResolvers<Deno.TcpConn>();
   const scene = new Scene((conn) => Promise.resolve(accepted.resolve(conn)));
   try {
-    const outcome = scene.open(message(1), 120), conn = await accepted.promise;
+    const outcome = scene.open(message(1), 120);
+    const conn = await accepted.promise;
     for (let i = 0; i < 12; i++) {
       await conn.write(message(1).subarray(i, i + 1));
       await nextTurn();
@@ -222,7 +226,8 @@ Deno.test("ExchangeClient: exchanges beyond the limits fail with a local error",
     await conn.write(message(60));
   }, limits);
   try {
-    const first = scene.open(message(1), 2000), second = scene.open(message(1), 2000);
+    const first = scene.open(message(1), 2000);
+    const second = scene.open(message(1), 2000);
     const third = scene.open(message(1), 2000);
     await first.settled;
     equal(first.error?.message, `dial tcp ${scene.peer}: too many open exchanges`);
@@ -239,7 +244,8 @@ Deno.test("ExchangeClient: exchanges beyond the limits fail with a local error",
 });
 
 Deno.test("ExchangeClient: if no reply is expected, the exchange ends when the request was sent", async () => {
-  let received = 0, hasEnded = false;
+  let received = 0;
+  let hasEnded = false;
   const scene = new Scene(async (conn) => {
     const buffer = new Uint8Array(65_536);
     for (let count; (count = await conn.read(buffer)) !== null;) received += count;

@@ -83,7 +83,8 @@ Deno.test("ExchangeServer pauses between long requests, so that timers and packe
 
 Deno.test("ExchangeServer answers a request that arrives in small parts, if it is complete before the deadline", async () => {
   const world = new World("127.0.10.53", 250);
-  const patient = await world.dial(), slow = await world.dial();
+  const patient = await world.dial();
+  const slow = await world.dial();
   try {
     await until(() => world.transport.counters.streamsAccepted === 2, "both streams");
     const request = message(1);
@@ -176,7 +177,8 @@ Deno.test("ExchangeServer: peers that never read their replies do not exclude ot
     await nextTurn();
     ok(budget.largeWrites.total === 0 || budget.largeWrites.total === 4, `${budget.largeWrites.total}`);
     equal(budget.largeBuffers.total, 0);
-    const refused = counters.streamsRefused, stranded = budget.largeWrites.total;
+    const refused = counters.streamsRefused;
+    const stranded = budget.largeWrites.total;
     equal((await readToEnd(await dial(message(3)))).count, 3000);
     // A host with stranded streams only gets small replies.
     const large = await readToEnd(await dial(message(20)));
@@ -261,7 +263,8 @@ Deno.test("ExchangeServer refuses to send a reply that exceeds the limits", asyn
 
 Deno.test("ExchangeServer reports an error of the sink, closes that stream and serves the next", async () => {
   const world = new World("127.0.10.56");
-  const conn = await world.dial(), next = await world.dial();
+  const conn = await world.dial();
+  const next = await world.dial();
   try {
     const bug = new Error("bug");
     world.sink.answer = () => {
@@ -281,7 +284,8 @@ Deno.test("ExchangeServer reports an error of the sink, closes that stream and s
 
 Deno.test("ExchangeServer.close() ends all streams without calling the sink", async () => {
   const world = new World("127.0.10.57");
-  const idle = await world.dial(), reading = await world.dial();
+  const idle = await world.dial();
+  const reading = await world.dial();
   try {
     await reading.write(message(5).subarray(0, 100));
     await until(() => world.transport.counters.streamsAccepted === 2, "both streams");

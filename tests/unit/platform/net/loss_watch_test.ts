@@ -26,7 +26,8 @@ for (const host of ["127.0.101.40", "::1", "0.0.0.0"]) {
       const settingBytes = Number(await Deno.readTextFile("/proc/sys/net/core/rmem_max"));
       // Linux's usual setting of 212 992 bytes has room for 512 packets, the usual buffer for 256.
       const count = settingBytes >= 2 << 20 ? 1000 : 500;
-      const faults = new FaultHook(), sink = new EchoSink();
+      const faults = new FaultHook();
+      const sink = new EchoSink();
       const transport = new DenoTransport(host, 0, { tcpTimeoutMs: 1000 }, new SystemClock(faults), faults);
       const hostname = host === "0.0.0.0" ? "127.0.0.1" : host;
       // The transport reads nothing yet, as during a pause of the process.

@@ -12,7 +12,8 @@ Deno.test("SendQueue returns the added bytes in order, for any sizes of reads an
       (steps) => {
         const queue = new SendQueue(pool);
         const scratch = new Uint8Array(150_000);
-        let added = 0, taken = 0;
+        let added = 0;
+        let taken = 0;
         const take = (count: number) => {
           const front = queue.front();
           const size = Math.min(count, front.length);
@@ -56,7 +57,8 @@ Deno.test("SendQueue uses the same memory blocks for the next large reply, also 
     }
     return blocks;
   };
-  const first = new SendQueue(pool), second = new SendQueue(pool);
+  const first = new SendQueue(pool);
+  const second = new SendQueue(pool);
   first.add(new Uint8Array(139_000));
   const known = blocksOf(first);
   equal(known.size, 3);

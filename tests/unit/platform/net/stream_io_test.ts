@@ -54,7 +54,8 @@ Deno.test("MessageBuffer reads at most 64 KiB at a time", async () => {
 Deno.test("acceptNext() pauses after an error, except if the peer has already reset the connection", async () => {
   for (const [code, pauses] of [["ENOTCONN", false], ["ECONNABORTED", false], ["EMFILE", true]] as const) {
     const conn = {} as Deno.Conn;
-    let failures = 3, isTimeOver = false;
+    let failures = 3;
+    let isTimeOver = false;
     const accept = () =>
       failures-- > 0 ? Promise.reject(Object.assign(new Error(code), { code })) : Promise.resolve(conn);
     // The timer fires only if acceptNext() waits for another timer.

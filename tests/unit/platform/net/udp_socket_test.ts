@@ -65,7 +65,8 @@ Deno.test("UdpSocket drops and counts datagrams when too many sends are in progr
 });
 
 Deno.test("UdpSocket.send() refuses datagrams that it can never send", () => {
-  const v4 = Address.fromHost("127.0.0.1", 1), v6 = Address.fromHost("::1", 1);
+  const v4 = Address.fromHost("127.0.0.1", 1);
+  const v6 = Address.fromHost("::1", 1);
   const of = (reach: "v4" | "v6" | "dual") => {
     const fake = new FakeConn();
     return { fake, socket: new UdpSocket(fake.conn, reach, new TransportCounters()) };
@@ -105,7 +106,8 @@ Deno.test("UdpSocket continues after failed receives, without a busy loop", asyn
 });
 
 Deno.test("UdpSocket transfers datagrams of 0 and 65507 bytes in both directions", async () => {
-  const a = new World("127.0.10.30"), b = new World("127.0.10.31");
+  const a = new World("127.0.10.30");
+  const b = new World("127.0.10.31");
   try {
     for (const length of [0, 65_507]) {
       const bytes = new Uint8Array(length).map((_, i) => i % 251);
@@ -122,7 +124,8 @@ Deno.test("UdpSocket transfers datagrams of 0 and 65507 bytes in both directions
 });
 
 Deno.test("UdpSocket returns the same Address object for all packets of a sender", async () => {
-  const a = new World("127.0.10.32"), b = new World("127.0.10.33");
+  const a = new World("127.0.10.32");
+  const b = new World("127.0.10.33");
   try {
     for (let i = 0; i < 3; i++) a.transport.sendPacket(b.transport.bound, Uint8Array.of(i));
     await until(() => b.sink.packets.length === 3, "three packets");
@@ -141,7 +144,9 @@ Deno.test("UdpSocket reports the right sender for each packet of a flood with fo
   // There are many more senders than slots in the cache, so that they replace each other. Each sender sends two
   // consecutive packets.
   const hostOf = (i: number) => `10.${i >> 16}.${i >> 8 & 255}.${i & 255}`;
-  let count = 0, wrong = 0, known = 0;
+  let count = 0;
+  let wrong = 0;
+  let known = 0;
   let last: Address | undefined;
   fake.receive = () => {
     const i = count++ >> 1;
@@ -167,7 +172,9 @@ Deno.test("UdpSocket reports the right sender for each packet of a flood with fo
 });
 
 Deno.test("DenoTransport: a wildcard address serves IPv4 and IPv6 peers, with plain addresses", async () => {
-  const wild = new World("0.0.0.0"), v4 = new World("127.0.10.34"), v6 = new World("::1");
+  const wild = new World("0.0.0.0");
+  const v4 = new World("127.0.10.34");
+  const v6 = new World("::1");
   try {
     const { port } = wild.transport.bound;
     equal(wild.transport.bound.toString(), `0.0.0.0:${port}`);
@@ -184,7 +191,8 @@ Deno.test("DenoTransport: a wildcard address serves IPv4 and IPv6 peers, with pl
 });
 
 Deno.test("UdpSocket reports an error of a packet's handler, and delivers the next packet", async () => {
-  const a = new World("127.0.10.36"), b = new World("127.0.10.37");
+  const a = new World("127.0.10.36");
+  const b = new World("127.0.10.37");
   try {
     b.sink.onPacketHook = () => {
       throw new Error("bug");

@@ -164,7 +164,8 @@ testShell("runScript() names the Windows line ends of a script that the shell do
 });
 
 testShell("runScript() passes the output of background processes until they close it", async () => {
-  const chunks: string[] = [], directory = await Deno.makeTempDir();
+  const chunks: string[] = [];
+  const directory = await Deno.makeTempDir();
   const { outputEnd } = await runScript(`(until [ -e ${directory}/go ]; do sleep 0.02; done; echo late) &`, {
     env: {},
     input: new Uint8Array(),

@@ -23,7 +23,8 @@ class FakeOutput {
 }
 
 Deno.test("DenoUi writes all of each text, synchronously and in order", () => {
-  const out = new FakeOutput(3), err = new FakeOutput();
+  const out = new FakeOutput(3);
+  const err = new FakeOutput();
   const ui = new DenoUi(out, err);
   ui.out("one\ntwo\n");
   ui.out("");
@@ -35,7 +36,8 @@ Deno.test("DenoUi writes all of each text, synchronously and in order", () => {
 });
 
 Deno.test("DenoUi discards further text for an output without a reader, not for the other one", () => {
-  const out = new FakeOutput(), err = new FakeOutput();
+  const out = new FakeOutput();
+  const err = new FakeOutput();
   const ui = new DenoUi(out, err);
   out.failures.push(new Deno.errors.BrokenPipe("Broken pipe (os error 32)"));
   ui.out("lost");
@@ -48,7 +50,8 @@ Deno.test("DenoUi discards further text for an output without a reader, not for 
 
 Deno.test("DenoUi.exitCode() is 141 after a reader has closed the pipe, and only then", () => {
   const broken = () => new Deno.errors.BrokenPipe("Broken pipe (os error 32)");
-  const out = new FakeOutput(), err = new FakeOutput();
+  const out = new FakeOutput();
+  const err = new FakeOutput();
   const ui = new DenoUi(out, err);
   equal(ui.exitCode(1), 1);
   // As with `serf members >&-`: the output never had a reader.
@@ -103,7 +106,8 @@ Deno.test("DenoUi writes bytes that are not UTF-8 unchanged", () => {
 });
 
 Deno.test("DenoUi.queueOut() makes standard output non-blocking, and flush() waits for it", async () => {
-  const out = new FakeOutput(), err = new FakeOutput();
+  const out = new FakeOutput();
+  const err = new FakeOutput();
   const ui = new DenoUi(out, err);
   ui.out("direct\n");
   ui.queueOut();

@@ -62,7 +62,8 @@ Deno.test("readHidden() takes a paste with line breaks, shows none of it, and al
       ["the line is longer than 20 bytes", "x".repeat(50)],
     ]
   ) {
-    const seen: unknown[] = [], note = (what: unknown) => void seen.push(what);
+    const seen: unknown[] = [];
+    const note = (what: unknown) => void seen.push(what);
     const line = readHidden("Key: ", 20, { ...inputOf(...chunks), setRaw: note }, note);
     equal(await line.catch(({ message }) => message), expected);
     deepEqual(seen, [true, "Key: ", false, "\n"]);

@@ -16,7 +16,8 @@ function keys(isTerminal: boolean, texts: string[], modes: boolean[]): KeyInput 
 }
 
 Deno.test("openScreen() passes on keys and the end of the terminal, and restores everything once", async () => {
-  const modes: boolean[] = [], received: (string | null)[] = [];
+  const modes: boolean[] = [];
+  const received: (string | null)[] = [];
   let output = "";
   const close = openScreen(
     (text) => void (output += text),
@@ -32,7 +33,8 @@ Deno.test("openScreen() passes on keys and the end of the terminal, and restores
 });
 
 Deno.test("openScreen() does not read an input that is no terminal, such as /dev/null", async () => {
-  const modes: boolean[] = [], received: (string | null)[] = [];
+  const modes: boolean[] = [];
+  const received: (string | null)[] = [];
   openScreen(() => {}, (text) => void received.push(text), keys(false, ["q"], modes))();
   await nextTurn();
   deepEqual([modes, received], [[], []]);

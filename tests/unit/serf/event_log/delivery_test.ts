@@ -8,7 +8,8 @@ import { makeEngine } from "../parts.ts";
 
 /** Delivers one event of each of `count` logs, which become ready in the reverse order of their Lamport times. */
 function deliverLogs(count: number): { logs: number[]; looks: number } {
-  const delivery = new Delivery(makeEngine(), new NewestEvents()), logs: number[] = [];
+  const delivery = new Delivery(makeEngine(), new NewestEvents());
+  const logs: number[] = [];
   let looks = 0;
   class WatchedLog extends SenderLog {
     override get next(): LoggedEvent | undefined {
@@ -18,7 +19,9 @@ function deliverLogs(count: number): { logs: number[]; looks: number } {
   }
   delivery.onTaken = ({ id }) => logs.push(id);
   for (let id = count; id > 0; id--) {
-    const sent = { atMs: 0, lTime: BigInt(id) }, log = new WatchedLog(id, sent), writer = new MsgpackWriter();
+    const sent = { atMs: 0, lTime: BigInt(id) };
+    const log = new WatchedLog(id, sent);
+    const writer = new MsgpackWriter();
     const number = { log: id, number: 1, stamp: 0 };
     encodeUserEvent(writer, { lTime: sent.lTime, name: "e", payload: null, coalesce: false, id: number });
     log.add({ ...sent, number: 1, message: writer.view(), isGossiped: false, isDone: false }, 0);

@@ -20,7 +20,8 @@ const arrivals = fc.array(fc.integer({ min: 1, max: 40 }), { maxLength: 80 });
 
 Deno.test("a log delivers each event once and in order, whatever the order of arrival", () => {
   fc.assert(fc.property(arrivals, (numbers) => {
-    const log = createLog(), all = Array.from({ length: 40 }, (_, i) => i + 1);
+    const log = createLog();
+    const all = Array.from({ length: 40 }, (_, i) => i + 1);
     deepEqual([...numbers, ...all].flatMap((number) => add(log, number) ? takeAll(log) : []), all);
     deepEqual(log.gaps, []);
   }));
@@ -32,7 +33,8 @@ Deno.test("a log delivers the lowest waiting event next, also after late events 
     size: "max",
   });
   fc.assert(fc.property(steps, (steps) => {
-    const log = createLog(), waiting = new Set<number>();
+    const log = createLog();
+    const waiting = new Set<number>();
     for (const step of steps) {
       if (step === "drop") log.drop(Math.ceil(log.firstWaiting / 2));
       else if (step !== "take") add(log, step) && waiting.add(step);
@@ -45,7 +47,8 @@ Deno.test("a log delivers the lowest waiting event next, also after late events 
 
 Deno.test("a restored log lacks exactly the events that were not delivered", () => {
   fc.assert(fc.property(arrivals, arrivals, (early, late) => {
-    const log = createLog(), restored = createLog();
+    const log = createLog();
+    const restored = createLog();
     for (const number of early) add(log, number);
     for (const gap of log.gaps) gap.isReported = true;
     const delivered = takeAll(log);

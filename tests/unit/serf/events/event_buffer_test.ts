@@ -172,6 +172,7 @@ Deno.test("EventBuffer: recording an event takes the same time in a slot of thou
       }
     });
   };
-  const smallMs = costOf(64), largeMs = costOf(4096);
+  const smallMs = costOf(64);
+  const largeMs = costOf(4096);
   equal(largeMs <= 5 * smallMs, true, `${largeMs} ms against ${smallMs} ms`);
 });

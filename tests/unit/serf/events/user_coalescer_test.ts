@@ -94,7 +94,8 @@ Deno.test("UserCoalescer delivers numbered events in the order of sending, also 
 });
 
 Deno.test("UserCoalescer delivers early at 4 MiB, which replaced events do not count for", () => {
-  const f = fixture(), payload = "x".repeat(64 * 1024);
+  const f = fixture();
+  const payload = "x".repeat(64 * 1024);
   for (let i = 1; i <= 100; i++) f.tell("same", i, true, payload);
   for (let i = 1; i <= 62; i++) f.tell(`e${i}`, i, true, payload);
   deepEqual(f.heard, []);

@@ -82,7 +82,8 @@ Deno.test("D.8: an alive member that has left according to a peer is leaving, un
 });
 
 Deno.test("D.8: a member that left is no longer sent as left once its next join message is known", () => {
-  const one = partsFixture(["a"]), other = partsFixture(["a"]);
+  const one = partsFixture(["a"]);
+  const other = partsFixture(["a"]);
   one.intents.onLeave(5n, "a", false);
   one.nodeEvents.onLeave(goneNode("a", NodeStatus.left));
   one.intents.onJoin(6n, "a");
@@ -121,7 +122,8 @@ Deno.test("D.8: the stale LeftMembers of HashiCorp's agents do not turn a crash 
 });
 
 Deno.test("D.8: beside HashiCorp's agents, a member that has returned can still leave again, or be forced to", () => {
-  const missed = afterReturn(), forced = afterReturn();
+  const missed = afterReturn();
+  const forced = afterReturn();
   for (const f of [missed, forced]) f.nodeEvents.onLeave(goneNode("a", NodeStatus.dead));
   missed.nodeEvents.onListedLeft("a", 2);
   learnLeaves(missed, stateOf({ leftMembers: ["a"], statusLTimes: new Map([["a", 10n]]) }));
@@ -152,7 +154,8 @@ Deno.test("D.8: a leave that this side of a partition has missed is gossiped onc
 
 Deno.test("D.8: a failed member that leaves or has left according to a peer is left here, with the peer's status time", () => {
   for (const hasLeft of [false, true]) {
-    const one = partsFixture(["a"]), other = partsFixture(["a"]);
+    const one = partsFixture(["a"]);
+    const other = partsFixture(["a"]);
     one.intents.onLeave(5n, "a", false);
     if (hasLeft) one.table.setStatus(one.table.get("a")!, MemberStatus.left);
     other.intents.onJoin(4n, "a");
@@ -164,7 +167,8 @@ Deno.test("D.8: a failed member that leaves or has left according to a peer is l
 });
 
 Deno.test("D.8: a member that returned and then failed stays failed, even if a peer has missed its return", () => {
-  const one = partsFixture(["a"]), other = partsFixture(["a"]);
+  const one = partsFixture(["a"]);
+  const other = partsFixture(["a"]);
   one.intents.onLeave(5n, "a", false);
   one.table.setStatus(one.table.get("a")!, MemberStatus.left);
   other.intents.onJoin(6n, "a");
@@ -178,7 +182,8 @@ Deno.test("D.8: a member that returned and then failed stays failed, even if a p
 });
 
 Deno.test("D.8: a member that left here is failed if a peer has seen its return and its failure", () => {
-  const one = partsFixture(["a"]), other = partsFixture(["a"]);
+  const one = partsFixture(["a"]);
+  const other = partsFixture(["a"]);
   one.intents.onJoin(6n, "a");
   one.table.setStatus(one.table.get("a")!, MemberStatus.failed);
   other.intents.onLeave(7n, "a", false);

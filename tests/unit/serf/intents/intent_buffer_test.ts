@@ -31,7 +31,8 @@ Deno.test("IntentBuffer keeps an intent for the timeout, and never for three tim
   for (const arrivalMs of [1, 999, 1_000, 1_999]) {
     for (const stepMs of [100, 1_900, 10_000]) {
       for (const [ageMs, lTime] of [[TIMEOUT_MS - 1, 5n], [3 * TIMEOUT_MS, undefined]] as const) {
-        const buffer = create(), endMs = arrivalMs + ageMs;
+        const buffer = create();
+        const endMs = arrivalMs + ageMs;
         buffer.upsert("first", 1n, 0);
         buffer.upsert("a", 5n, arrivalMs);
         for (let ms = arrivalMs + stepMs; ms < endMs; ms += stepMs) buffer.take("other", ms);

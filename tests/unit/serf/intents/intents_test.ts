@@ -10,7 +10,8 @@ import { makeEngine } from "../parts.ts";
 const { alive, leaving, left, failed } = MemberStatus;
 
 function fixture() {
-  const clock = new SimClock(), logger = new RecordingLogger();
+  const clock = new SimClock();
+  const logger = new RecordingLogger();
   const events: MemberEvent[] = [];
   const calls: string[] = [];
   const engine = makeEngine({
@@ -174,7 +175,8 @@ Deno.test("D.3: the local node's own leave makes it leaving, and it never erases
 });
 
 Deno.test("D.3: a leave of the local node is later than its status time at a peer, which a push/pull has raised by one", () => {
-  const peer = fixture(), local = fixture();
+  const peer = fixture();
+  const local = fixture();
   for (const { memberClock } of [peer, local]) memberClock.witness(4n);
   // The record of the local node at the peer.
   const member = peer.add("a", alive, 4);

@@ -12,8 +12,10 @@ const INTERVAL = 30_000;
 
 /** A member in a cluster of `size` alive members. */
 function fixture(size: number) {
-  const clock = new SimClock(), logger = new RecordingLogger();
-  const reported: (Doubt & { atMs: number })[] = [], suspected: string[] = [];
+  const clock = new SimClock();
+  const logger = new RecordingLogger();
+  const reported: (Doubt & { atMs: number })[] = [];
+  const suspected: string[] = [];
   const engine = makeEngine({
     ports: { clock, logger },
     options: { reconnectIntervalMs: INTERVAL },
@@ -22,7 +24,8 @@ function fixture(size: number) {
       suspect: (name) => void suspected.push(name),
     },
   });
-  const { table } = engine, doubts = new MemberDoubts(engine);
+  const { table } = engine;
+  const doubts = new MemberDoubts(engine);
   table.onGone = () => doubts.onFailed();
   let port = 1;
   const add = (name: string, status: MemberStatus, at = port++) =>

@@ -4,7 +4,8 @@ import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { RecordingLogger } from "../fakes.ts";
 
 function create() {
-  const clock = new SimClock(), logger = new RecordingLogger();
+  const clock = new SimClock();
+  const logger = new RecordingLogger();
   return { clock, logger, log: new MemberLog(clock, logger) };
 }
 

@@ -50,7 +50,8 @@ Deno.test("D.12: a returned copy of the local coordinate does not change", () =>
 });
 
 Deno.test("D.12: several nodes in one process each send their own coordinate", () => {
-  const a = fixture().coordinates, b = fixture().coordinates;
+  const a = fixture().coordinates;
+  const b = fixture().coordinates;
   const ownOfA = a.payload().slice();
   b.onPing("a", 10, ownOfA);
   const ownOfB = b.payload().slice();

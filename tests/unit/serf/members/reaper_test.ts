@@ -8,7 +8,8 @@ import { makeNode } from "../fakes.ts";
 import { makeEngine } from "../parts.ts";
 
 const { alive, left, failed } = MemberStatus;
-const SECOND = 1000, HOUR = 3_600_000;
+const SECOND = 1000;
+const HOUR = 3_600_000;
 
 function fixture(reconnectTimeoutByTag: readonly TagTimeout[] = []) {
   const clock = new SimClock();

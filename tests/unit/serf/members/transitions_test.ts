@@ -20,7 +20,8 @@ Deno.test("the status follows from the liveness and the latest intent, in any or
     }
     f.clock.runFor(HELD_MS);
     const { isLeave, lTime } = all.reduce((a, b) => a.lTime > b.lTime ? a : b);
-    const gone = isLeave || hasLeft ? "left" : "failed", live = isLeave ? "leaving" : "alive";
+    const gone = isLeave || hasLeft ? "left" : "failed";
+    const live = isLeave ? "leaving" : "alive";
     const { lastIntent, statusTime } = f.table.get("a")!;
     equal(f.view()["a"], deathAt < all.length ? gone : live);
     deepEqual([lastIntent, statusTime], [isLeave ? "leave" : "join", lTime]);

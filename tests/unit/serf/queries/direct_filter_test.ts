@@ -3,10 +3,12 @@ import { Address } from "../../../../lib/base/address.ts";
 import { DirectFilter } from "../../../../lib/serf/queries/direct_filter.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 
-const A = Address.fromHost("127.0.0.1", 7946), B = Address.fromHost("127.0.0.1", 7947);
+const A = Address.fromHost("127.0.0.1", 7946);
+const B = Address.fromHost("127.0.0.1", 7947);
 
 Deno.test("DirectFilter tells queries apart by sender and ID, and is unsure of those from before its start", () => {
-  const clock = new SimClock(), filter = new DirectFilter(clock);
+  const clock = new SimClock();
+  const filter = new DirectFilter(clock);
   clock.runFor(500);
   equal(filter.record(A, 1, 400), "new");
   equal(filter.record(A, 1, 0), "duplicate");
@@ -15,7 +17,8 @@ Deno.test("DirectFilter tells queries apart by sender and ID, and is unsure of t
 });
 
 Deno.test("DirectFilter never takes a query that it has forgotten for a new one", () => {
-  const clock = new SimClock(), filter = new DirectFilter(clock);
+  const clock = new SimClock();
+  const filter = new DirectFilter(clock);
   clock.runFor(10_000);
   for (let id = 0; id <= 16_384; id++) filter.record(A, id, 0);
   clock.runFor(3_000);

@@ -64,7 +64,8 @@ Deno.test("queries: if 600 members answer a query at the same time, no ack or re
   const origin = cluster.node(0);
   // The time to read one packet. Other packets wait in the socket's buffer, and are dropped if the buffer is full.
   origin.process.busyMs = 0.05;
-  let acks = 0, answers = 0;
+  let acks = 0;
+  let answers = 0;
   const params = {
     filterNodes: [],
     filterTags: new Map(),
