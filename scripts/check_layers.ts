@@ -14,6 +14,8 @@ import { ROOT } from "./root.ts";
 /** The layers of the core, from the lowest to the highest. All code in them must be synchronous. */
 const ENGINE = ["base", "wire", "health", "coordinate", "memberlist", "serf"];
 const CORE = [...ENGINE, "sim"];
+/** The agent, and the layers of its parts. */
+const AGENT = ["support", "services", "deploy", "agent"];
 
 /** The layers that each layer may import, besides itself. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
@@ -27,13 +29,16 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   dns: ["base", "memberlist", "serf"],
   platform: ["base"],
   access: ["base"],
-  agent: [...ENGINE, "access"],
-  rpc: [...ENGINE, "access", "agent"],
-  http: ["base", "wire", "health", "coordinate", "serf", "dns", "access", "agent", "rpc"],
-  library: [...ENGINE, "agent", "rpc"],
-  testing: [...CORE, "agent", "library"],
-  daemon: ["base", "wire", "serf", "dns", "access", "agent", "rpc", "http"],
-  cli: [...ENGINE, "access", "agent", "rpc", "http", "daemon"],
+  support: ENGINE,
+  services: [...ENGINE, "support"],
+  deploy: [...ENGINE, "support"],
+  agent: [...ENGINE, "access", ...AGENT],
+  rpc: [...ENGINE, "access", ...AGENT],
+  http: ["base", "wire", "health", "coordinate", "serf", "dns", "access", ...AGENT, "rpc"],
+  library: [...ENGINE, ...AGENT, "rpc"],
+  testing: [...CORE, ...AGENT, "library"],
+  daemon: ["base", "wire", "serf", "dns", "access", ...AGENT, "rpc", "http"],
+  cli: [...ENGINE, "access", ...AGENT, "rpc", "http", "daemon"],
 };
 
 /** The folders of the project. Each may import those before it, but none after it. */
@@ -81,7 +86,7 @@ const BANNED_EVERYWHERE: readonly (readonly [RegExp, string])[] = [
 const PACKAGES: Readonly<Record<string, RegExp>> = {
   "@noble/ciphers": /^lib\/wire\/aes192\.ts$/,
   "dns-packet": /^lib\/daemon\//,
-  "re2js": /^lib\/(rpc|agent|serf)\//,
+  "re2js": /^lib\/support\/regex\//,
 };
 const { imports: VERSIONS } = JSON.parse(await Deno.readTextFile(`${ROOT}/deno.json`)) as {
   imports: Readonly<Record<string, string>>;

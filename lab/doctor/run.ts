@@ -1,5 +1,5 @@
 /** One run of the doctor's campaign: a cluster with faults, one diagnosis, and the verdict. It depends on its seed only. */
-import { runDiagnosis } from "../../lib/agent/report/run_diagnosis.ts";
+import { runDiagnosis } from "../../lib/agent/diagnosis/run_diagnosis.ts";
 import { shuffle } from "../../lib/base/sampling.ts";
 import type { Finding } from "../../lib/health/finding.ts";
 import { hostOf } from "../../lib/health/text.ts";

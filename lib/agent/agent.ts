@@ -18,11 +18,11 @@ import { AgentMetrics, type AgentReadings } from "./metrics/agent_metrics.ts";
 import { type AgentStats, AgentStatsReport } from "./agent_stats.ts";
 import { type StartedSerf, startSerf } from "./agent_start.ts";
 import type { AgentTags } from "./agent_tags.ts";
-import { DiskWatch } from "./disk_watch.ts";
+import { DiskWatch } from "../support/disk_watch.ts";
 import { AgentHistory } from "./history/agent_history.ts";
 import type { HistoryPeriod } from "./history/history_exchange.ts";
-import { EventHandlers } from "./events/event_handlers.ts";
-import { type EventListener, EventOutlet } from "./events/event_outlet.ts";
+import { EventHandlers } from "./handlers/event_handlers.ts";
+import { type EventListener, EventOutlet } from "./event_outlet.ts";
 import type { Diagnosis } from "../health/finding.ts";
 import type { ClusterHistory } from "../health/history/schema.ts";
 import { MemberHistory } from "../health/member_history.ts";
@@ -34,10 +34,10 @@ import { answerListQuestion } from "./join/shared_search.ts";
 import { joinFaultText } from "./join_fault.ts";
 import { type Invitation, invitationOf } from "./invitation.ts";
 import { Losses } from "./losses.ts";
-import { countTraffic, Reporter } from "./report/reporter.ts";
+import { countTraffic, Reporter } from "./diagnosis/reporter.ts";
 import { Deployments } from "./rollout/deployments.ts";
-import { finished, waitAtMost } from "./timing.ts";
-import { Turns } from "./turns.ts";
+import { finished, waitAtMost } from "../support/timing.ts";
+import { Turns } from "../support/turns.ts";
 
 /**
  * A new report waits at most this time for the program versions of other members. Versions that arrive later are in the
@@ -320,7 +320,7 @@ export class Agent {
 
   /** Lists the services of the cluster. @param name of one service, with the reasons of its failures; "" for all. */
   async services(name: string): Promise<Services> {
-    const { findServices } = await import("./report/find_services.ts");
+    const { findServices } = await import("./diagnosis/find_services.ts");
     const { reporter } = this;
     return await findServices(await this.#reportTurns.take(() => reporter.report()), reporter.peers, name);
   }
@@ -400,7 +400,7 @@ export class Agent {
 
   async #diagnose(all: boolean): Promise<Diagnosis> {
     // Loaded on demand, because most agents never run a diagnosis.
-    const { diagnoseAgent } = await import("./report/agent_diagnosis.ts");
+    const { diagnoseAgent } = await import("./diagnosis/agent_diagnosis.ts");
     const diagnosis = await diagnoseAgent(this, this.#platform, all);
     this.lastDiagnosis = diagnosis;
     if (!this.#isShutDown) this.history.onDiagnosis(diagnosis.findings, diagnosis.isIncomplete);

@@ -6,17 +6,17 @@ import { type Logger, LogLevel } from "../base/ports.ts";
 import { type ServiceCopy, tagsOf } from "../base/service_copy.ts";
 import type { Files, Platform } from "../platform/platform.ts";
 import type { Serf } from "../serf/serf.ts";
-import type { CheckSpec, Tags } from "./checks/check_spec.ts";
-import type { ChecksOwner, ServiceChecks } from "./checks/service_checks.ts";
+import type { CheckSpec, Tags } from "../services/check_spec.ts";
+import type { ChecksOwner, ServiceChecks } from "../services/service_checks.ts";
 import type { AgentConfig } from "./config/agent_config.ts";
-import type { DiskWatch } from "./disk_watch.ts";
+import type { DiskWatch } from "../support/disk_watch.ts";
 import { checkTagsLength, writeTagsFile } from "./tags_file.ts";
-import { finished } from "./timing.ts";
+import { finished } from "../support/timing.ts";
 
 type TagsConfig = Pick<AgentConfig, "protocol" | "tagsFile" | "snapshotPath">;
 
 /** Loaded on demand, because most agents have no checks. */
-const loadChecks = () => import("./checks/service_checks.ts");
+const loadChecks = () => import("../services/service_checks.ts");
 
 /** @throws {ConfigError} if a check is invalid, or if its tags do not go with the agent's own tags. */
 export async function readChecks(

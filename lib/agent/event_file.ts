@@ -3,7 +3,7 @@ import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import { isUsableSnapshot } from "../serf/snapshot/snapshot.ts";
-import type { DiskWatch } from "./disk_watch.ts";
+import type { DiskWatch } from "../support/disk_watch.ts";
 
 export interface SnapshotFiles {
   readonly storage: Storage | undefined;

@@ -5,8 +5,8 @@ import { TimeShare } from "../base/time_share.ts";
 import { hasExtension } from "../serf/extension.ts";
 import type { Serf } from "../serf/serf.ts";
 import { encodeText } from "../wire/text.ts";
-import { parseJson } from "./report/report_exchange.ts";
-import { waitAtMost } from "./timing.ts";
+import { parseJson } from "./diagnosis/report_exchange.ts";
+import { waitAtMost } from "../support/timing.ts";
 
 /** A member without an answer after this time counts as silent. */
 const ANSWER_MS = 5_000;

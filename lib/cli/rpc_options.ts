@@ -1,6 +1,6 @@
 /** Flags and functions for commands that connect to an agent over RPC. */
 import { readSecretFile } from "../access/secret_file.ts";
-import { sleep } from "../agent/timing.ts";
+import { sleep } from "../support/timing.ts";
 import { errorText } from "../base/error_text.ts";
 import type { Platform } from "../platform/platform.ts";
 import { RpcClient } from "../rpc/rpc_client.ts";

@@ -1,13 +1,13 @@
 /** Controls a running agent: its signals, reloads and regular diagnoses. See interfaces.md 2.11 and 2.12. */
 import type { AgentSettings } from "../agent/config/agent_config.ts";
-import { waitAtMost } from "../agent/timing.ts";
+import { waitAtMost } from "../support/timing.ts";
 import { diagnoseRegularly } from "./regular_diagnosis.ts";
 import { serveReloads } from "./reload_socket.ts";
 import { Reloader } from "./reloader.ts";
 import { SIGNAL_TEXTS, type SignalWatch } from "./signals.ts";
 import { errorText } from "../base/error_text.ts";
 import { Timer } from "../base/timer_heap.ts";
-import type { AgentProcess } from "./services.ts";
+import type { AgentProcess } from "./listeners.ts";
 
 /** The time limit for a graceful leave. After this time, the agent exits even if it has not left. */
 const GRACEFUL_TIMEOUT_MS = 3_000;

@@ -2,7 +2,7 @@
 import { faultText } from "../base/error_text.ts";
 import { LogLevel } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
-import type { AgentProcess } from "./services.ts";
+import type { AgentProcess } from "./listeners.ts";
 
 /** The first diagnosis begins at most this long after the start. Earlier, it could see a join that is still running. */
 const FIRST_MS_MAX = 60_000;

@@ -4,7 +4,7 @@ import type { Agent } from "../agent/agent.ts";
 import { setVerification } from "../agent/agent_keys.ts";
 import { serfOptions } from "../agent/agent_start.ts";
 import type { AgentSettings } from "../agent/config/agent_config.ts";
-import { ConfigError, orExplain } from "../agent/config/config_error.ts";
+import { ConfigError, orExplain } from "../support/config_error.ts";
 import { DEFAULTS, OPTION_ENTRIES } from "../agent/config/config_layer.ts";
 import { resolveLiveOptions } from "../agent/config/live_options.ts";
 import { checkStart } from "./validate/start_check.ts";

@@ -7,7 +7,7 @@ import { AccessTokens } from "../access/access_tokens.ts";
 import { errorText } from "../base/error_text.ts";
 import { LogLevel } from "../base/ports.ts";
 import { RpcServer } from "../rpc/rpc_server.ts";
-import type { AgentProcess } from "./services.ts";
+import type { AgentProcess } from "./listeners.ts";
 
 const OWNER_ONLY = 0o600;
 const CLIENTS_MAX = 4;

@@ -1,11 +1,11 @@
 /** Reloads the configuration of a running agent. See interfaces.md 2.12. */
 import type { AgentSettings, ReloadResult } from "../agent/config/agent_config.ts";
-import { ConfigError } from "../agent/config/config_error.ts";
+import { ConfigError } from "../support/config_error.ts";
 import { readSettings, requireLogLevel } from "../agent/config/config_validate.ts";
 import { errorText } from "../base/error_text.ts";
 import { LogLevel } from "../base/ports.ts";
 import { checkLosses, checkReload, reloadSerf, restartKeys } from "./reload.ts";
-import type { AgentProcess } from "./services.ts";
+import type { AgentProcess } from "./listeners.ts";
 import { warnOfHandlers } from "./validate/command_faults.ts";
 import { configFailure } from "./validate/config_failure.ts";
 

@@ -4,7 +4,7 @@ import type { CommandLine } from "../agent/config/agent_config.ts";
 import { AgentLogger } from "../agent/log/agent_logger.ts";
 import { AgentOutput } from "../agent/log/agent_output.ts";
 import { bannerText } from "./banner.ts";
-import { ConfigError } from "../agent/config/config_error.ts";
+import { ConfigError } from "../support/config_error.ts";
 import {
   readSettings,
   requireLogFormat,
@@ -36,7 +36,7 @@ import {
   startMdns,
   startRpc,
   waitForHandlers,
-} from "./services.ts";
+} from "./listeners.ts";
 
 /** The exit code for a faulty configuration under a service manager: EX_CONFIG in sysexits.h. */
 export const FAULTY_CONFIGURATION = 78;

@@ -5,7 +5,7 @@ import { Timer } from "../base/timer_heap.ts";
 import type { DatagramSender, Platform } from "../platform/platform.ts";
 import { type ListedMember, MemberStatus } from "../serf/members/member.ts";
 import { encodeText } from "../wire/text.ts";
-import { waitAtMost } from "../agent/timing.ts";
+import { waitAtMost } from "../support/timing.ts";
 
 /** The time limit for sending the last message to systemd. After this time, the agent exits anyway. */
 const CLOSE_MS = 500;

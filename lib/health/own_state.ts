@@ -1,10 +1,10 @@
 /** Describes the state of the agent that has written a report, for the summary of `serf status`. */
-import { lostEvents } from "./checks/lost_events.ts";
-import { pauses } from "./checks/pauses.ts";
-import { handlers, reloads, snapshots } from "./checks/processes.ts";
-import { queues } from "./checks/queues.ts";
-import { failingChecks } from "./checks/services.ts";
-import { slowDisks } from "./checks/slow_disks.ts";
+import { lostEvents } from "./rules/lost_events.ts";
+import { pauses } from "./rules/pauses.ts";
+import { handlers, reloads, snapshots } from "./rules/processes.ts";
+import { queues } from "./rules/queues.ts";
+import { failingChecks } from "./rules/services.ts";
+import { slowDisks } from "./rules/slow_disks.ts";
 import type { Finding } from "./finding.ts";
 import type { AgentReport } from "./report.ts";
 import { ReportIndex } from "./report_index.ts";

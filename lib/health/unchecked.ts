@@ -1,5 +1,5 @@
 /** Says what a diagnosis could not check, so that "No problems found" does not promise more than is known. */
-import { uncheckedEncryption } from "./checks/open_encryption.ts";
+import { uncheckedEncryption } from "./rules/open_encryption.ts";
 import type { Diagnosis, Facts, Finding } from "./finding.ts";
 import { listNames } from "./text.ts";
 

@@ -1,6 +1,6 @@
 /** Connects the HTTP server of an agent with the agent. Both run in the same process. */
-import { FilterCheck } from "../agent/regex/filter_check.ts";
-import { Turns } from "../agent/turns.ts";
+import { FilterCheck } from "../support/regex/filter_check.ts";
+import { Turns } from "../support/turns.ts";
 import { ipText, joinHostPort } from "../base/address.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { encodeBase64 } from "../base/go_base64.ts";

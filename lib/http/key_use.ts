@@ -1,4 +1,4 @@
-import { keyFingerprint } from "../agent/report/key_fingerprint.ts";
+import { keyFingerprint } from "../agent/diagnosis/key_fingerprint.ts";
 import { decodeGoBase64 } from "../base/go_base64.ts";
 import type { AgentReport } from "../health/report.ts";
 import type { KeyRequestResult } from "../rpc/key_result.ts";

@@ -1,5 +1,5 @@
 /** Keeps a connection to an agent open: connects again when it has ended. */
-import { waitAtMost } from "../agent/timing.ts";
+import { waitAtMost } from "../support/timing.ts";
 import { errorText } from "../base/error_text.ts";
 import { Timer } from "../base/timer_heap.ts";
 import { CLIENT_CLOSED, RpcClient } from "../rpc/rpc_client.ts";

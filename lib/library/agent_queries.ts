@@ -1,6 +1,6 @@
 /** Sends the queries and requests of a client through its agent. */
-import { FilterCheck } from "../agent/regex/filter_check.ts";
-import { CLIENT_LIMITS } from "../agent/regex/re2_engine.ts";
+import { FilterCheck } from "../support/regex/filter_check.ts";
+import { CLIENT_LIMITS } from "../support/regex/re2_engine.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
 import type { QueryRecord } from "../rpc/messages.ts";
 import type { AgentLink } from "./agent_link.ts";

@@ -1,11 +1,11 @@
 /** A member of a cluster in the user's program. */
-import type { DiskWatch } from "../agent/disk_watch.ts";
-import { sourceOf } from "../agent/events/event_source.ts";
+import type { DiskWatch } from "../support/disk_watch.ts";
+import { sourceOf } from "../agent/handlers/event_source.ts";
 import { PeerCalls } from "../agent/peer_calls.ts";
 import { RetainedValues } from "../agent/retained/retained_values.ts";
-import { FilterCheck } from "../agent/regex/filter_check.ts";
-import { isLiteral } from "../agent/regex/re2_engine.ts";
-import { finished, sleep } from "../agent/timing.ts";
+import { FilterCheck } from "../support/regex/filter_check.ts";
+import { isLiteral } from "../support/regex/re2_engine.ts";
+import { finished, sleep } from "../support/timing.ts";
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { suspicionMinMs } from "../memberlist/formulas.ts";

@@ -4,7 +4,7 @@ import { choosePrivate, DEFAULT_PORT, isWildcard } from "../agent/config/address
 import { type AddressChoice, type Contact, contact } from "../agent/contact.ts";
 import { type JoiningMember, JoinLoop } from "../agent/join/join_loop.ts";
 import { joinFaultText } from "../agent/join_fault.ts";
-import { waitAtMost } from "../agent/timing.ts";
+import { waitAtMost } from "../support/timing.ts";
 import type { Address } from "../base/address.ts";
 import { JoinError, type JoinFailure, TransportError, WireError } from "../base/errors.ts";
 import { LogLimiter } from "../base/log_limiter.ts";

@@ -6,10 +6,10 @@ import {
   resolveAdvertised,
   resolveHostPort,
 } from "../agent/config/address_choice.ts";
-import { DiskWatch } from "../agent/disk_watch.ts";
+import { DiskWatch } from "../support/disk_watch.ts";
 import { withEventFile } from "../agent/event_file.ts";
 import { logLoss } from "../agent/packet_loss.ts";
-import { Re2Matcher } from "../agent/regex/re2_matcher.ts";
+import { Re2Matcher } from "../support/regex/re2_matcher.ts";
 import type { Address } from "../base/address.ts";
 import { parseIp } from "../base/address.ts";
 import { errorText } from "../base/error_text.ts";

@@ -5,7 +5,7 @@
  * An expression without special characters matches only a value with the same text. All other expressions are RE2.
  * Their size and their processor time are limited. If they have used too much time, requests with RE2 expressions wait.
  */
-import { CLIENT_LIMITS, ExpressionBudget, isLiteral } from "../agent/regex/re2_engine.ts";
+import { CLIENT_LIMITS, ExpressionBudget, isLiteral } from "../support/regex/re2_engine.ts";
 import { errorText } from "../base/error_text.ts";
 import type { Clock } from "../base/ports.ts";
 import type { Steps } from "../base/sliced_work.ts";

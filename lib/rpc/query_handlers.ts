@@ -1,5 +1,5 @@
 /** Handles the RPC commands about user events, queries and keys. */
-import { isLiteral } from "../agent/regex/re2_engine.ts";
+import { isLiteral } from "../support/regex/re2_engine.ts";
 import { errorText } from "../base/error_text.ts";
 import type { KeyResult } from "../serf/keys/key_manager.ts";
 import type { Seq } from "./headers.ts";

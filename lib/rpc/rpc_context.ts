@@ -1,7 +1,7 @@
 /** The objects that all connections of an RPC server share. */
 import type { AccessTokens } from "../access/access_tokens.ts";
 import { AuditLog } from "../access/audit_log.ts";
-import { FilterCheck } from "../agent/regex/filter_check.ts";
+import { FilterCheck } from "../support/regex/filter_check.ts";
 import type { Metric } from "../base/metrics.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";

@@ -5,10 +5,10 @@
  * A handler encodes the reply in one step, so no event or log line can get between its parts.
  */
 import { errorText } from "../base/error_text.ts";
-import { parseEventFilters } from "../agent/events/event_filter.ts";
+import { parseEventFilters } from "../agent/handlers/event_filter.ts";
 import { parseLogLevel } from "../agent/log/log_format.ts";
-import { sleep } from "../agent/timing.ts";
-import { loadRe2 } from "../agent/regex/re2_engine.ts";
+import { sleep } from "../support/timing.ts";
+import { loadRe2 } from "../support/regex/re2_engine.ts";
 import { runToEnd } from "../base/sliced_work.ts";
 import type { ListedMember } from "../serf/members/member.ts";
 import { DEPLOY_HANDLERS } from "./deploy_handlers.ts";

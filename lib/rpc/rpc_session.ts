@@ -23,7 +23,7 @@
 import type { AccessToken } from "../access/access_tokens.ts";
 import { refusalText } from "../access/audit_log.ts";
 import { roleAllows } from "../access/roles.ts";
-import { waitAtMost } from "../agent/timing.ts";
+import { waitAtMost } from "../support/timing.ts";
 import { WireError } from "../base/errors.ts";
 import { errorText } from "../base/error_text.ts";
 import type { StreamConnection } from "../platform/platform.ts";

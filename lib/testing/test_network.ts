@@ -1,5 +1,5 @@
 /** A simulated network for the tests of programs that use the library. */
-import { loadRe2 } from "../agent/regex/re2_engine.ts";
+import { loadRe2 } from "../support/regex/re2_engine.ts";
 import { type Member, startMember } from "../library/member.ts";
 import type { MemberOptions } from "../library/member_options.ts";
 import { checkOptions } from "../library/option_checks.ts";

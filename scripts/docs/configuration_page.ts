@@ -3,8 +3,8 @@ import type { AgentOption, OptionType } from "../../lib/agent/config/agent_optio
 import { OPTION_GROUPS } from "../../lib/agent/config/agent_options.ts";
 import { formatGoDuration } from "../../lib/base/go_duration.ts";
 import { HANDLER_KEYS } from "../../lib/agent/config/handler_spec.ts";
-import type { ObjectKeys } from "../../lib/agent/config/object_keys.ts";
-import { CHECK_KEYS } from "../../lib/agent/checks/check_spec.ts";
+import type { ObjectKeys } from "../../lib/support/object_keys.ts";
+import { CHECK_KEYS } from "../../lib/services/check_spec.ts";
 import { GENERATED } from "./command_docs.ts";
 import { GROUP_NOTES, OPTION_NOTES } from "./configuration_notes.ts";
 

@@ -1,6 +1,6 @@
 /** What handlers and RPC streams receive after a crash, and how soon: Serf's events pass through the agent's outlet. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { EventOutlet } from "../../lib/agent/events/event_outlet.ts";
+import { EventOutlet } from "../../lib/agent/event_outlet.ts";
 import { serfCluster } from "../unit/serf/serf_world.ts";
 
 interface Delivery {

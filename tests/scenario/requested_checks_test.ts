@@ -1,8 +1,8 @@
 /** Link checks and reports that other hosts request: they cost the agent and third hosts little. */
 import { reporterOf } from "../support/reporting_cluster.ts";
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { decodeReport, encodeRequest } from "../../lib/agent/report/report_exchange.ts";
-import type { Reporter } from "../../lib/agent/report/reporter.ts";
+import { decodeReport, encodeRequest } from "../../lib/agent/diagnosis/report_exchange.ts";
+import type { Reporter } from "../../lib/agent/diagnosis/reporter.ts";
 import type { AgentReport } from "../../lib/health/report.ts";
 import { MemberHistory } from "../../lib/health/member_history.ts";
 import { encodeAlive } from "../../lib/memberlist/messages/messages.ts";

@@ -1,5 +1,5 @@
 /** Simulated clusters with agent reports. */
-import { countTraffic, Reporter } from "../../lib/agent/report/reporter.ts";
+import { countTraffic, Reporter } from "../../lib/agent/diagnosis/reporter.ts";
 import type { Clock } from "../../lib/base/ports.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import type { SerfLife } from "../../lib/sim/serf_life.ts";

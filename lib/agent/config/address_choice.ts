@@ -3,7 +3,7 @@ import { Address, ipText, isV4Mapped, joinHostPort, parseIp, toV4Mapped } from "
 import { lacksPort, parsePort, splitHostPort } from "../../base/host_port.ts";
 import type { InterfaceAddress, Platform } from "../../platform/platform.ts";
 import type { AgentConfig, AgentSettings, HostPort } from "./agent_config.ts";
-import { ConfigError, orExplain, orExplainAsync } from "./config_error.ts";
+import { ConfigError, orExplain, orExplainAsync } from "../../support/config_error.ts";
 import { isForwardable, isLinkLocal, isLoopback, isPrivate } from "../../base/special_addresses.ts";
 import { errorText } from "../../base/error_text.ts";
 

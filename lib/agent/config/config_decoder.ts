@@ -3,7 +3,7 @@ import { parseGoDuration } from "../../base/go_duration.ts";
 import { compareBytewise, goQuote } from "../../base/go_text.ts";
 import type { OptionType } from "./agent_option.ts";
 import type { OptionField } from "./agent_options.ts";
-import { ConfigError } from "./config_error.ts";
+import { ConfigError } from "../../support/config_error.ts";
 import { type ConfigLayer, type ConfigValue, OPTION_ENTRIES } from "./config_layer.ts";
 import { errorText } from "../../base/error_text.ts";
 import { goKindName, goTypeName, goValueText } from "../../base/go_format.ts";

@@ -2,7 +2,7 @@
 import { errorText } from "../../base/error_text.ts";
 import type { Files } from "../../platform/platform.ts";
 import { decodeConfig } from "./config_decoder.ts";
-import { ConfigFileError, toConfigError } from "./config_error.ts";
+import { ConfigFileError, toConfigError } from "../../support/config_error.ts";
 import { type ConfigLayer, mergeLayers } from "./config_layer.ts";
 import { findDroppedText } from "./dropped_text.ts";
 import { hasSecret, isWorldReadable, readableSecretText } from "./secrets.ts";

@@ -9,7 +9,7 @@ import { type ProfileName, PROFILES } from "../../memberlist/options.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { AgentConfig, AgentSettings, CommandLine } from "./agent_config.ts";
 import { chooseBind, resolveAdvertised } from "./address_choice.ts";
-import { ConfigError, orExplain, orExplainAsync } from "./config_error.ts";
+import { ConfigError, orExplain, orExplainAsync } from "../../support/config_error.ts";
 import { readConfigPaths } from "./config_file.ts";
 import { type ConfigValues, DEFAULTS, mergeLayers, OPTION_ENTRIES } from "./config_layer.ts";
 import { findHandlerSlip, parseEventHandler } from "./handler_spec.ts";

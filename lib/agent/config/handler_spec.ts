@@ -6,9 +6,9 @@ import {
   type EventFilter,
   parseEventFilter,
   parseEventFilters,
-} from "../events/event_filter.ts";
-import type { EventHandler } from "../events/event_handler.ts";
-import { ConfigError } from "./config_error.ts";
+} from "../handlers/event_filter.ts";
+import type { EventHandler } from "../handlers/event_handler.ts";
+import { ConfigError } from "../../support/config_error.ts";
 import {
   booleanOf,
   check,
@@ -17,7 +17,7 @@ import {
   type ObjectKeys,
   readObject,
   unknownText,
-} from "./object_keys.ts";
+} from "../../support/object_keys.ts";
 
 /**
  * An event handler in the configuration: `[FILTERS=]SCRIPT`, or an object with the keys of {@linkcode HANDLER_KEYS}.

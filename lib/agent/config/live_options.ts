@@ -3,7 +3,7 @@ import { formatGoDuration } from "../../base/go_duration.ts";
 import { parseNetwork } from "../../base/ip_network.ts";
 import { type ProfileName, PROFILES, type Timings } from "../../memberlist/options.ts";
 import type { AgentSettings, LiveOptions } from "./agent_config.ts";
-import { ConfigError } from "./config_error.ts";
+import { ConfigError } from "../../support/config_error.ts";
 
 /**
  * Returns the options that a reload can change. Timings that are not configured come from the profile.

@@ -4,7 +4,7 @@ import type { Files, Platform } from "../../platform/platform.ts";
 import { AccessTokens } from "../../access/access_tokens.ts";
 import type { Role } from "../../access/roles.ts";
 import { readSecretFile } from "../../access/secret_file.ts";
-import { ConfigError, orExplain } from "./config_error.ts";
+import { ConfigError, orExplain } from "../../support/config_error.ts";
 import { type ConfigLayer, type ConfigValues, OPTION_ENTRIES } from "./config_layer.ts";
 
 /** The options with tokens. The validated configuration has {@linkcode Secrets.access} instead. */

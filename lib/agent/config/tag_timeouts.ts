@@ -1,7 +1,7 @@
 /** The option `reconnect_timeout_by_tag`, such as `{"role=pod": "5m"}`. */
 import { parseGoDuration } from "../../base/go_duration.ts";
 import type { TagTimeout } from "../../serf/options.ts";
-import { ConfigError } from "./config_error.ts";
+import { ConfigError } from "../../support/config_error.ts";
 
 /** Matches `TAG=VALUE`. A space at an end of the tag or the value is a slip: no member would match. */
 const RULE = /^(?! )([^=]*[^= ])=(?! )(.*)(?<! )$/s;

@@ -18,8 +18,8 @@ import { durationText } from "../../health/text.ts";
 import type { SkipCause } from "../../serf/event_log/event_log.ts";
 import type { SerfEvent } from "../../serf/events.ts";
 import type { AgentConfig } from "../config/agent_config.ts";
-import type { DiskWatch } from "../disk_watch.ts";
-import { parseJson } from "../report/report_exchange.ts";
+import type { DiskWatch } from "../../support/disk_watch.ts";
+import { parseJson } from "../diagnosis/report_exchange.ts";
 import {
   encodeHistoryPart,
   type HistoryPart,

@@ -8,7 +8,7 @@ import { LEARNING_MS, type Witness } from "../../health/history/reports.ts";
 import type { ClusterHistory, Happenings, Incident } from "../../health/history/schema.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { Serf } from "../../serf/serf.ts";
-import { parseJson } from "../report/report_exchange.ts";
+import { parseJson } from "../diagnosis/report_exchange.ts";
 import type { AgentHistory } from "./agent_history.ts";
 import { encodeHistoryRequest, type HistoryPeriod, witnessOf } from "./history_exchange.ts";
 

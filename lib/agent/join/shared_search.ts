@@ -8,8 +8,8 @@ import { MemberStatus } from "../../serf/members/member.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { encodeText } from "../../wire/text.ts";
 import type { AgentConfig } from "../config/agent_config.ts";
-import { keyFingerprint } from "../report/key_fingerprint.ts";
-import { parseJson } from "../report/report_exchange.ts";
+import { keyFingerprint } from "../diagnosis/key_fingerprint.ts";
+import { parseJson } from "../diagnosis/report_exchange.ts";
 import { isName } from "./join_loop.ts";
 
 /** The number of random members that are asked before a search, after the last deputy and the nearest name. */

@@ -2,8 +2,8 @@
 import { type Clock, LogLevel } from "../../base/ports.ts";
 import type { DatagramSender, Platform } from "../../platform/platform.ts";
 import { encodeText } from "../../wire/text.ts";
-import { ConfigError } from "../config/config_error.ts";
-import { waitAtMost } from "../timing.ts";
+import { ConfigError } from "../../support/config_error.ts";
+import { waitAtMost } from "../../support/timing.ts";
 
 /** The possible paths of the syslog daemon's socket. */
 const PATHS = ["/dev/log", "/var/run/syslog", "/var/run/log"] as const;

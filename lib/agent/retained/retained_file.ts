@@ -4,7 +4,7 @@ import { errorText } from "../../base/error_text.ts";
 import { type Clock, type Logger, LogLevel, type Storage } from "../../base/ports.ts";
 import { faultOf } from "../../base/schema.ts";
 import { StateFile } from "../../base/state_file.ts";
-import { finished } from "../timing.ts";
+import { finished } from "../../support/timing.ts";
 import { ENTRY, type Entry, isValidEntry } from "./entry.ts";
 
 const HEADER = "serf-retained 1\n";

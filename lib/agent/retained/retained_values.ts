@@ -10,7 +10,7 @@ import type { Platform } from "../../platform/platform.ts";
 import { hasExtension } from "../../serf/extension.ts";
 import type { Serf } from "../../serf/serf.ts";
 import type { PeerCalls } from "../peer_calls.ts";
-import { waitAtMost } from "../timing.ts";
+import { waitAtMost } from "../../support/timing.ts";
 import { createEntry, type Entry, NAME_BYTES_MAX, payloadText, type PlacedEvent } from "./entry.ts";
 import { RetainedFile } from "./retained_file.ts";
 import { RetainedSync } from "./retained_sync.ts";

@@ -3,7 +3,7 @@ import { type Logger, LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Serf } from "../../serf/serf.ts";
-import type { Hold } from "../checks/service_checks.ts";
+import type { Hold } from "../../services/service_checks.ts";
 import { type Entry, eventOf } from "../retained/entry.ts";
 import { SYNC_MS } from "../retained/retained_sync.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";

@@ -4,11 +4,11 @@ import type { Clock } from "../../base/ports.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { UserEvent } from "../../serf/events.ts";
 import type { AgentTags } from "../agent_tags.ts";
-import type { NewResult } from "../checks/service_checks.ts";
-import type { EventHandler } from "../events/event_handler.ts";
-import type { EventHandlers } from "../events/event_handlers.ts";
-import type { RunEnd } from "../events/script_queue.ts";
-import { sleep, waitAtMost } from "../timing.ts";
+import type { NewResult } from "../../services/service_checks.ts";
+import type { EventHandler } from "../handlers/event_handler.ts";
+import type { EventHandlers } from "../handlers/event_handlers.ts";
+import type { RunEnd } from "../handlers/script_queue.ts";
+import { sleep, waitAtMost } from "../../support/timing.ts";
 import type { RunState } from "./rollout_calls.ts";
 import type { Claim, RunRecords } from "./run_records.ts";
 

@@ -13,7 +13,7 @@ import type { Serf } from "../../serf/serf.ts";
 import type { PeerCalls } from "../peer_calls.ts";
 import { payloadText, type PlacedEvent } from "../retained/entry.ts";
 import { checkDeployable, type RetainedValues } from "../retained/retained_values.ts";
-import { sleep } from "../timing.ts";
+import { sleep } from "../../support/timing.ts";
 import { CHECK_MS } from "./host_run.ts";
 import { PLAN, type RunState, START, STATUS } from "./rollout_calls.ts";
 import { amountOf, planRollout, type Selection } from "./rollout_plan.ts";

@@ -7,8 +7,8 @@ import { MemberStatus } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
 import type { Serf } from "../../serf/serf.ts";
 import type { PeerCalls } from "../peer_calls.ts";
-import { FilterCheck } from "../regex/filter_check.ts";
-import { Re2Matcher } from "../regex/re2_matcher.ts";
+import { FilterCheck } from "../../support/regex/filter_check.ts";
+import { Re2Matcher } from "../../support/regex/re2_matcher.ts";
 import { isValidPlace } from "../retained/entry.ts";
 import { PLAN } from "./rollout_calls.ts";
 

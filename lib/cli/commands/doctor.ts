@@ -1,4 +1,4 @@
-import { sleep } from "../../agent/timing.ts";
+import { sleep } from "../../support/timing.ts";
 import { diagnoseWithoutLinks } from "../../health/diagnose.ts";
 import type { Diagnosis } from "../../health/finding.ts";
 import type { AgentReport } from "../../health/report.ts";

@@ -1,12 +1,12 @@
-import { allTagsOf } from "../../agent/checks/copies.ts";
+import { allTagsOf } from "../../services/copies.ts";
 import { readChecks } from "../../agent/agent_tags.ts";
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
-import { ConfigError, toConfigError } from "../../agent/config/config_error.ts";
+import { ConfigError, toConfigError } from "../../support/config_error.ts";
 import { readSettings } from "../../agent/config/config_validate.ts";
-import { type EventHandler, handlersFor, hasTags } from "../../agent/events/event_handler.ts";
-import { sampleEvent } from "../../agent/events/sample_event.ts";
-import { scriptEnvironment, scriptInput, type TaggedNode } from "../../agent/events/script_input.ts";
-import { runScriptFor } from "../../agent/events/script_runner.ts";
+import { type EventHandler, handlersFor, hasTags } from "../../agent/handlers/event_handler.ts";
+import { sampleEvent } from "../../agent/handlers/sample_event.ts";
+import { scriptEnvironment, scriptInput, type TaggedNode } from "../../agent/handlers/script_input.ts";
+import { runScriptFor } from "../../agent/handlers/script_runner.ts";
 import { LOG_LEVEL_NAMES } from "../../agent/log/log_format.ts";
 import { readTagsFile } from "../../agent/tags_file.ts";
 import type { LogLevel } from "../../base/ports.ts";

@@ -1,4 +1,4 @@
-import { sleep } from "../../agent/timing.ts";
+import { sleep } from "../../support/timing.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { encodeBase64 } from "../../base/go_base64.ts";
 import { printableLine } from "../../base/printable.ts";

@@ -1,5 +1,5 @@
 /** `serf status -watch`: asks the agent at regular intervals, and connects again after a restart of the agent. */
-import { sleep } from "../../agent/timing.ts";
+import { sleep } from "../../support/timing.ts";
 import { errorText } from "../../base/error_text.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { Diagnosis } from "../../health/finding.ts";

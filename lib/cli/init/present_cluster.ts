@@ -2,7 +2,7 @@
 import { readSecretFile } from "../../access/secret_file.ts";
 import type { ConfigValues } from "../../agent/config/config_layer.ts";
 import { readKeyringFile } from "../../agent/keyring_file.ts";
-import { keyFingerprint } from "../../agent/report/key_fingerprint.ts";
+import { keyFingerprint } from "../../agent/diagnosis/key_fingerprint.ts";
 import { attempt } from "../../base/attempt.ts";
 import { encodeText } from "../../base/byte_text.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";

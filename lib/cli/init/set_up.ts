@@ -9,7 +9,7 @@ import {
   OPTION_ENTRIES,
 } from "../../agent/config/config_layer.ts";
 import type { Invitation } from "../../agent/invitation.ts";
-import { keyFingerprint } from "../../agent/report/key_fingerprint.ts";
+import { keyFingerprint } from "../../agent/diagnosis/key_fingerprint.ts";
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";

@@ -1,7 +1,7 @@
 /** Tries the key of an invitation at its addresses. A ping over TCP does that without joining. */
 import { createKeyring } from "../../agent/gossip_keys.ts";
 import type { Invitation } from "../../agent/invitation.ts";
-import { waitAtMost } from "../../agent/timing.ts";
+import { waitAtMost } from "../../support/timing.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { errorText } from "../../base/error_text.ts";
 import { TransportError, WireError } from "../../base/errors.ts";

@@ -3,7 +3,7 @@ import { type AddressMoves, AddressWatch } from "../../agent/address_watch.ts";
 import { chooseBind, choosePrivate, isWildcard } from "../../agent/config/address_choice.ts";
 import { type JoiningMember, JoinLoop, type JoinPlan } from "../../agent/join/join_loop.ts";
 import { SharedSearch } from "../../agent/join/shared_search.ts";
-import type { AgentProcess } from "../services.ts";
+import type { AgentProcess } from "../listeners.ts";
 import { JoinCommand } from "./join_command.ts";
 import { RetryJoin } from "./retry_join.ts";
 import { StartJoins } from "./start_joins.ts";

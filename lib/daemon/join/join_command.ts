@@ -1,9 +1,9 @@
 /** The option `join_command`: a command that prints the addresses of agents to join. See interfaces.md 2.13. */
-import { explainFailure, lastLineOf } from "../../agent/events/last_line.ts";
-import { OutputTail } from "../../agent/events/output_tail.ts";
-import { nameScripts } from "../../agent/events/script_names.ts";
-import { cutOffText, type ScriptPlatform } from "../../agent/events/script_runner.ts";
-import { waitAtMost } from "../../agent/timing.ts";
+import { explainFailure, lastLineOf } from "../../support/last_line.ts";
+import { OutputTail } from "../../support/output_tail.ts";
+import { nameScripts } from "../../agent/handlers/script_names.ts";
+import { cutOffText, type ScriptPlatform } from "../../agent/handlers/script_runner.ts";
+import { waitAtMost } from "../../support/timing.ts";
 import { encodeText } from "../../base/byte_text.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { errorText } from "../../base/error_text.ts";

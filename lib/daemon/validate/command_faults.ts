@@ -1,10 +1,10 @@
 /** Finds scripts that the shell cannot start, before an event or a join needs them. */
 import { shellCommand } from "../../base/shell_command.ts";
 import { type HandlerSpec, parseEventHandler } from "../../agent/config/handler_spec.ts";
-import { type EventHandler, hasTags } from "../../agent/events/event_handler.ts";
-import { parseEventFilters } from "../../agent/events/event_filter.ts";
-import { programOf } from "../../agent/events/script_names.ts";
-import { waitAtMost } from "../../agent/timing.ts";
+import { type EventHandler, hasTags } from "../../agent/handlers/event_handler.ts";
+import { parseEventFilters } from "../../agent/handlers/event_filter.ts";
+import { programOf } from "../../agent/handlers/script_names.ts";
+import { waitAtMost } from "../../support/timing.ts";
 import { attempt } from "../../base/attempt.ts";
 import { encodeText } from "../../base/byte_text.ts";
 import type { JsonObject } from "../../base/go_json.ts";

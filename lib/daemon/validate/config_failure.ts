@@ -1,5 +1,5 @@
 import type { CommandLine } from "../../agent/config/agent_config.ts";
-import type { ConfigError } from "../../agent/config/config_error.ts";
+import type { ConfigError } from "../../support/config_error.ts";
 import { joinAdvice } from "../../agent/join_fault.ts";
 import type { Platform } from "../../platform/platform.ts";
 

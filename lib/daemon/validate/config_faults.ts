@@ -4,7 +4,7 @@ import { shellCommand } from "../../base/shell_command.ts";
 import { printableLine } from "../../base/printable.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { AGENT_OPTIONS } from "../../agent/config/agent_options.ts";
-import { ConfigError, ConfigFileError } from "../../agent/config/config_error.ts";
+import { ConfigError, ConfigFileError } from "../../support/config_error.ts";
 import { readConfigFiles } from "../../agent/config/config_file.ts";
 import { DEFAULTS, mergeLayers } from "../../agent/config/config_layer.ts";
 import { checkValues } from "../../agent/config/config_validate.ts";

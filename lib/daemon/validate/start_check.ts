@@ -5,7 +5,7 @@ import { checkSerf } from "../../agent/agent_start.ts";
 import { facilityNumber } from "../../agent/log/syslog.ts";
 import { checkAdvertised, resolveListenAddress } from "../../agent/config/address_choice.ts";
 import type { AgentSettings, CommandLine } from "../../agent/config/agent_config.ts";
-import { ConfigError, orExplainAsync } from "../../agent/config/config_error.ts";
+import { ConfigError, orExplainAsync } from "../../support/config_error.ts";
 import { readSettings, resolveConfig } from "../../agent/config/config_validate.ts";
 
 /** Matches errors about a file that cannot be read. It can be there later, for example after a mount. */

@@ -15,7 +15,7 @@ import { nextTurn } from "../../../lab/waiting.ts";
 import { FakePlatform, pass } from "../../unit/agent/fake_platform.ts";
 
 // An agent loads these modules on demand. The first `import()` of a module takes real time, and time is virtual here.
-await import("../../../lib/agent/checks/service_checks.ts");
+await import("../../../lib/services/service_checks.ts");
 await import("../../../lib/agent/history/cluster_history.ts");
 await import("../../../lib/agent/rollout/rollout.ts");
 

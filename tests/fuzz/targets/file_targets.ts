@@ -1,7 +1,7 @@
 /** Targets for files: several JSON formats, and the snapshot from snapshot_target.ts. */
 import fc from "fast-check";
 import { decodeConfig } from "../../../lib/agent/config/config_decoder.ts";
-import { ConfigError } from "../../../lib/agent/config/config_error.ts";
+import { ConfigError } from "../../../lib/support/config_error.ts";
 import { decodeFirstValue, decodeWholeText, GoJsonError } from "../../../lib/base/go_json.ts";
 import { readKeyringFile, writeKeyringFile } from "../../../lib/agent/keyring_file.ts";
 import { readTagsFile, writeTagsFile } from "../../../lib/agent/tags_file.ts";

@@ -7,8 +7,8 @@ import {
   endpointsIn,
   serviceName,
 } from "../../../lib/daemon/join/mdns_packets.ts";
-import { loadRe2 } from "../../../lib/agent/regex/re2_engine.ts";
-import { Re2Matcher } from "../../../lib/agent/regex/re2_matcher.ts";
+import { loadRe2 } from "../../../lib/support/regex/re2_engine.ts";
+import { Re2Matcher } from "../../../lib/support/regex/re2_matcher.ts";
 import { Address } from "../../../lib/base/address.ts";
 import { runToEnd } from "../../../lib/base/sliced_work.ts";
 import { MemberFilter } from "../../../lib/rpc/member_filter.ts";

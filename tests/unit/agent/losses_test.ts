@@ -17,7 +17,7 @@ import { FakePlatform, inTime, pass } from "./fake_platform.ts";
 
 // An agent loads these modules on demand. The first `import()` of a module takes real time, and time is virtual here.
 await import("../../../lib/agent/history/cluster_history.ts");
-await import("../../../lib/agent/report/agent_diagnosis.ts");
+await import("../../../lib/agent/diagnosis/agent_diagnosis.ts");
 
 const HOUR_MS = 3_600_000;
 

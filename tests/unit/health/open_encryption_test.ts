@@ -1,7 +1,7 @@
 /** A change to encryption that was not finished. */
-import { decodeReport, encodeReport } from "../../../lib/agent/report/report_exchange.ts";
+import { decodeReport, encodeReport } from "../../../lib/agent/diagnosis/report_exchange.ts";
 import { summaryOf } from "../../../lib/cli/health/status_text.ts";
-import { uncheckedEncryption } from "../../../lib/health/checks/open_encryption.ts";
+import { uncheckedEncryption } from "../../../lib/health/rules/open_encryption.ts";
 import { diagnose } from "../../../lib/health/diagnose.ts";
 import type { AgentReport } from "../../../lib/health/report.ts";
 import { reportMetrics } from "../../../lib/http/report_metrics.ts";

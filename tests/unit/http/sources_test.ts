@@ -3,7 +3,7 @@ import { AccessTokens } from "../../../lib/access/access_tokens.ts";
 import { deepEqual, equal, rejects } from "../../support/assert.ts";
 import type { Timer } from "../../../lib/base/timer_heap.ts";
 import { createPlatform } from "../../../lib/platform/deno_platform.ts";
-import { keyFingerprint } from "../../../lib/agent/report/key_fingerprint.ts";
+import { keyFingerprint } from "../../../lib/agent/diagnosis/key_fingerprint.ts";
 import { emptyCoordinate } from "../../../lib/coordinate/coordinate.ts";
 import { AgentSource } from "../../../lib/http/agent_source.ts";
 import type { ClusterSource, QueryResult, SourceEvent } from "../../../lib/http/cluster_source.ts";

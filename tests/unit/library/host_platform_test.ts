@@ -1,5 +1,5 @@
 import { equal, match, ok, rejects } from "../../support/assert.ts";
-import { sleep } from "../../../lib/agent/timing.ts";
+import { sleep } from "../../../lib/support/timing.ts";
 import { Timer } from "../../../lib/base/timer_heap.ts";
 import { hostPlatform } from "../../../lib/library/host_platform.ts";
 import { Member } from "../../../lib/library/member.ts";

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match, ok, rejects, throws } from "../../support/assert.ts";
 import type { ClusterEvent, QueryOptions } from "../../../lib/library/cluster.ts";
-import { loadRe2 } from "../../../lib/agent/regex/re2_engine.ts";
+import { loadRe2 } from "../../../lib/support/regex/re2_engine.ts";
 import { WAITING_EVENTS_MAX } from "../../../lib/library/event_streams.ts";
 import { type Member, startMember } from "../../../lib/library/member.ts";
 import type { Log, MemberOptions } from "../../../lib/library/member_options.ts";

@@ -1,6 +1,6 @@
 /** A query with a regular expression is sent only after the check of that expression. */
 import { deepEqual, equal, rejects } from "../../support/assert.ts";
-import { loadRe2 } from "../../../lib/agent/regex/re2_engine.ts";
+import { loadRe2 } from "../../../lib/support/regex/re2_engine.ts";
 import { startMember } from "../../../lib/library/member.ts";
 import { FakePlatform, inTime } from "../agent/fake_platform.ts";
 

@@ -1,6 +1,6 @@
 import { deepEqual, equal, ok, throws } from "../../support/assert.ts";
 import { runToEnd } from "../../../lib/base/sliced_work.ts";
-import { loadRe2 } from "../../../lib/agent/regex/re2_engine.ts";
+import { loadRe2 } from "../../../lib/support/regex/re2_engine.ts";
 import { isLiteralRequest, MemberFilter } from "../../../lib/rpc/member_filter.ts";
 import { RpcError } from "../../../lib/rpc/rpc_error.ts";
 import { MemberStatus } from "../../../lib/serf/members/member.ts";

@@ -1,6 +1,6 @@
 /** What an agent writes down, and what it tells others. */
 import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
-import { DiskWatch } from "../../../../lib/agent/disk_watch.ts";
+import { DiskWatch } from "../../../../lib/support/disk_watch.ts";
 import { AgentHistory } from "../../../../lib/agent/history/agent_history.ts";
 import { findClusterHistory } from "../../../../lib/agent/history/cluster_history.ts";
 import { witnessOf } from "../../../../lib/agent/history/history_exchange.ts";

@@ -10,7 +10,7 @@ import { SignalWatch } from "../../../../lib/daemon/signals.ts";
 import { type Member, startMember } from "../../../../lib/library/member.ts";
 import type { MemberOptions } from "../../../../lib/library/member_options.ts";
 import type { GossipTransport, InterfaceAddress, ScriptOptions } from "../../../../lib/platform/platform.ts";
-import { sleep } from "../../../../lib/agent/timing.ts";
+import { sleep } from "../../../../lib/support/timing.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { SimNetwork, type SimTransport } from "../../../../lib/sim/sim_network.ts";
 import { FakePlatform, settle } from "../../agent/fake_platform.ts";

@@ -1,6 +1,6 @@
 /** What a user reads about values that people often type wrongly. */
 import { deepEqual, equal } from "../../../support/assert.ts";
-import { ConfigError } from "../../../../lib/agent/config/config_error.ts";
+import { ConfigError } from "../../../../lib/support/config_error.ts";
 import { configFailure } from "../../../../lib/daemon/validate/config_failure.ts";
 import { checkFiles, findingText } from "../../../../lib/daemon/validate/config_faults.ts";
 import { FakePlatform } from "../../agent/fake_platform.ts";

@@ -1,0 +1,77 @@
+/** The diagnosis of an agent: that of its cluster, and a look at the addresses of `retry_join` for another cluster. */
+import type { Address } from "../../base/address.ts";
+import { type Outsider, separateClusters } from "../../health/rules/separate_clusters.ts";
+import type { Diagnosis } from "../../health/finding.ts";
+import type { GossipTransport, Platform } from "../../platform/platform.ts";
+import type { Serf } from "../../serf/serf.ts";
+import type { AgentConfig } from "../config/agent_config.ts";
+import { outsiderFilter } from "../join/outsiders.ts";
+import { resolveJoinAddress } from "../resolver.ts";
+import { waitAtMost } from "../../support/timing.ts";
+import { reportFrom } from "./peers.ts";
+import { encodeRequest } from "./report_exchange.ts";
+import { type DiagnosingAgent, runDiagnosis } from "./run_diagnosis.ts";
+
+/** The time for names and answers together. The rest of a diagnosis takes at least as long. */
+const LOOK_MS = 1_800;
+/** The maximum number of addresses that are asked. */
+const ADDRESSES_MAX = 32;
+/** The maximum number of names that are tried at an agent that tells none. In larger clusters, it is not reported. */
+const GUESSES_MAX = 32;
+
+/** The parts of the agent that a diagnosis needs. */
+interface AgentParts {
+  readonly config: AgentConfig;
+  readonly serf: Serf;
+  readonly transport: GossipTransport;
+  readonly reporter: DiagnosingAgent;
+}
+
+/** See {@linkcode runDiagnosis}. */
+export async function diagnoseAgent(agent: AgentParts, platform: Platform, all: boolean): Promise<Diagnosis> {
+  const [diagnosis, outsiders] = await Promise.all([
+    runDiagnosis(agent.reporter, platform, all),
+    findOutsiders(agent, platform),
+  ]);
+  return {
+    ...diagnosis,
+    findings: [...diagnosis.findings, ...separateClusters(agent.config.nodeName, outsiders)],
+  };
+}
+
+/** Asks the addresses of `retry_join` that no running member has. It sends no state, so it joins nobody. */
+async function findOutsiders(
+  { serf, config, transport }: AgentParts,
+  platform: Platform,
+): Promise<Outsider[]> {
+  const options = { defaultPort: transport.bound.port, family: config.preferFamily };
+  const isOutsider = outsiderFilter(serf);
+  const found: Outsider[] = [];
+  let room = ADDRESSES_MAX;
+  const look = async (text: string) => {
+    const addresses = await resolveJoinAddress(text, options, platform).catch(() => []);
+    await Promise.all(
+      addresses.filter((to) => isOutsider(to) && room-- > 0).map(async (to) => {
+        const outsider = await outsiderAt(serf, to);
+        if (outsider !== undefined) found.push(outsider);
+      }),
+    );
+  };
+  await waitAtMost(platform.clock, Promise.all(config.retryJoin.map(look)), LOOK_MS);
+  return found.toSorted((a, b) => a.address < b.address ? -1 : 1);
+}
+
+/** A member can have a second address, so its name decides. */
+async function outsiderAt(serf: Serf, address: Address): Promise<Outsider | undefined> {
+  const ask = (name: string) =>
+    reportFrom((done) => serf.memberlist.ask({ name, address }, encodeRequest([]), LOOK_MS, done));
+  const report = await ask("");
+  if (report === null || report !== undefined && serf.memberlist.liveNode(report.name)) return undefined;
+  if (report === undefined) {
+    // HashiCorp's agents and the library send no report, but they answer only a ping with their own name.
+    const live = serf.members().filter(({ name }) => serf.memberlist.liveNode(name) !== undefined);
+    if (live.length > GUESSES_MAX) return undefined;
+    for (const { name } of live) if (await ask(name) !== null) return undefined;
+  }
+  return { address: String(address), report };
+}

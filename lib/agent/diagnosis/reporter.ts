@@ -1,0 +1,245 @@
+/** Creates the report of an agent: its data about the cluster and about itself. */
+import { ipText, joinHostPort } from "../../base/address.ts";
+import { JoinError, type JoinFailure } from "../../base/errors.ts";
+import { Histogram } from "../../base/histogram.ts";
+import type { Clock } from "../../base/ports.ts";
+import { wallMsAt } from "../../base/wall_time.ts";
+import type { FailedRun } from "../../health/deployments.ts";
+import type { LossReport } from "../../health/loss_report.ts";
+import type { MemberHistory } from "../../health/member_history.ts";
+import { reasonText } from "../../health/reason_text.ts";
+import {
+  type AgentReport,
+  type Join,
+  type JoinFault,
+  type MemberReport,
+  type Standstill,
+  STANDSTILL_MEMORY_MS,
+  STANDSTILLS_MAX,
+} from "../../health/report.ts";
+import type { SlowWrite } from "../../health/slow_write.ts";
+import { MEMBER_STATUS_NAMES } from "../../serf/members/member.ts";
+import type { MemberRecord } from "../../serf/members/member_table.ts";
+import type { SerfEvent } from "../../serf/events.ts";
+import type { Serf } from "../../serf/serf.ts";
+import { RELEASE } from "../../version.ts";
+import type { EventHandlers } from "../handlers/event_handlers.ts";
+import { joinFaultText } from "../join_fault.ts";
+import { keyFingerprint } from "./key_fingerprint.ts";
+import { Peers } from "./peers.ts";
+import { decodeRequest, encodeReport } from "./report_exchange.ts";
+import { RequestedChecks } from "./requested_checks.ts";
+
+/** The upper limits, in milliseconds, of the ranges in which pauses of the process are counted. */
+const PAUSE_LIMITS = [1_000, 5_000, 30_000];
+
+export interface ReportSources {
+  readonly clock: Clock;
+  readonly serf: Serf;
+  readonly history: MemberHistory;
+  readonly handlers: Pick<EventHandlers, "reports">;
+  /** The path of the snapshot file; "" if there is none. */
+  readonly snapshotPath: string;
+  readonly slowWrites?: () => SlowWrite[];
+  readonly serviceChecks?: () =>
+    | Pick<AgentReport, "serviceChecks" | "drainedAtMs" | "drains" | "isHeld">
+    | undefined;
+  readonly failedRuns?: () => FailedRun[];
+  readonly losses?: () => LossReport[];
+  /** What the agent remembers of its earlier runs. */
+  readonly past?: { readonly restartedAtMs: number[] };
+}
+
+/** Counts a user event or a query for the reports. Call it before events are coalesced, which would hide a storm. */
+export function countTraffic(history: MemberHistory, event: SerfEvent): void {
+  if (event.type === "user") history.events.add(event.id?.log ?? "", event.name);
+  else if (event.type === "query") history.queries.add(event.sourceNode, event.name);
+}
+
+/** Creates reports about this agent and its cluster. */
+export class Reporter {
+  readonly peers: Peers;
+  /** The lengths of all periods in which the process did not run. */
+  readonly pauseMs = new Histogram(PAUSE_LIMITS);
+  readonly #sources: ReportSources;
+  readonly #requestedChecks: RequestedChecks;
+  /** The start of the agent. This time, and `atMs` in the next two fields, are milliseconds of the monotonic clock. */
+  readonly #startedMs: number;
+  // The newest first. At most STANDSTILLS_MAX entries.
+  readonly #standstills: Standstill[] = [];
+  #joinFault: JoinFault | undefined = undefined;
+  #joined: Join | undefined = undefined;
+  /** A time of the monotonic clock. Undefined unless the last reload has failed. */
+  #reloadFailedMs: number | undefined = undefined;
+  #hasMet = false;
+  /** True after a join has contacted a member. */
+  hasJoined = false;
+
+  constructor(sources: ReportSources) {
+    this.peers = new Peers(sources.serf, sources.history);
+    this.#requestedChecks = new RequestedChecks(sources.serf, this.peers, sources.clock);
+    this.#sources = sources;
+    this.#startedMs = sources.clock.nowMs();
+    sources.history.setVersion(sources.serf.localMember().name, RELEASE);
+  }
+
+  /** When the agent was started, in milliseconds since the Unix epoch. */
+  get startedAtMs(): number {
+    return wallMsAt(this.#sources.clock, this.#startedMs);
+  }
+
+  /** Stores a period in which the process did not run. The period has just ended. */
+  onStall(lengthMs: number): void {
+    this.pauseMs.record(lengthMs);
+    const pauses = this.#standstills;
+    const nowMs = this.#sources.clock.nowMs();
+    pauses.unshift({ atMs: nowMs, lengthMs: Math.round(lengthMs) });
+    if (pauses.length <= STANDSTILLS_MAX) return;
+    // The oldest pause is removed, unless it is recent and the longest. Many short pauses must not hide a long one.
+    const oldest = pauses.at(-1)!;
+    const isKept = nowMs - oldest.atMs <= STANDSTILL_MEMORY_MS &&
+      pauses.every((pause) => pause === oldest || pause.lengthMs < oldest.lengthMs);
+    pauses.splice(isKept ? -2 : -1, 1);
+  }
+
+  /** Stores the result of a reload. @param isApplied false if the agent has kept its old configuration. */
+  onReload(isApplied: boolean): void {
+    this.#reloadFailedMs = isApplied ? undefined : this.#sources.clock.nowMs();
+  }
+
+  /** A join can take many seconds. If it repeats one that has failed, that reason says more, and stays. */
+  onJoinBegun(addresses: readonly string[]): void {
+    const isRepeated = this.#joinFault?.addresses.join() === addresses.slice(0, 8).join();
+    if (!isRepeated) this.onJoin(addresses, "no answer yet");
+  }
+
+  /**
+   * Stores the result of a join.
+   * @param error the reason why no member was contacted; "" if the join succeeded.
+   */
+  onJoin(addresses: readonly string[], error: string): void {
+    this.hasJoined ||= error === "";
+    const join = { addresses: addresses.slice(0, 8), atMs: this.#sources.clock.nowMs() };
+    this.#joinFault = error === "" ? undefined : { ...join, error };
+    if (error === "") this.#joined = join;
+  }
+
+  /**
+   * Stores the latest reason why an agent has never met another member. Call this method after each attempt to join, also
+   * after one that has succeeded: it can have reached only the agent's own address.
+   */
+  onAddressesFailed(failures: readonly JoinFailure[]): void {
+    if (failures.length === 0 || this.#hasMet || !this.#isAlone()) return;
+    const error = joinFaultText(new JoinError(failures));
+    const addresses = this.#joinFault?.addresses ?? [];
+    this.#joinFault = { addresses, atMs: this.#sources.clock.nowMs(), error };
+  }
+
+  /** After the agent has met another member, a failed join no longer explains why it is alone. */
+  onEvent({ type }: SerfEvent): void {
+    if (type !== "member-join" || this.#isAlone()) return;
+    this.#hasMet = true;
+    this.#joinFault = undefined;
+  }
+
+  #isAlone(): boolean {
+    return this.#sources.serf.memberlist.aliveCount <= 1;
+  }
+
+  /**
+   * Answers another agent's request for a report, and starts the requested link checks. @param request valid only
+   * during the call.
+   */
+  answer(request: Uint8Array): Uint8Array {
+    const { serf } = this.#sources;
+    this.#requestedChecks.begin(decodeRequest(request));
+    // The report has only the members with a link check. In a large cluster, a report about all members would take so
+    // long that the agent's acks would be late.
+    const checked = this.peers.results().map(({ to }) => serf.member(to)).filter((one) => one !== undefined);
+    return encodeReport(this.#reportAbout(checked));
+  }
+
+  /** Creates a report about all members. */
+  report(): AgentReport {
+    return this.#reportAbout(this.#sources.serf.members());
+  }
+
+  #reportAbout(members: readonly MemberRecord[]): AgentReport {
+    const { clock, serf, history, handlers, snapshotPath, past } = this.#sources;
+    const { memberlist, snapshotFault } = serf;
+    const { keyring } = memberlist;
+    const slowWrites = this.#sources.slowWrites?.() ?? [];
+    const losses = this.#sources.losses?.() ?? [];
+    const failedRuns = this.#sources.failedRuns?.() ?? [];
+    const storms = [history.events, history.queries].flatMap((traffic) =>
+      traffic.storm((log) => serf.events.senderOf(log)) ?? []
+    );
+    const dated = <T extends { readonly atMs: number }>(entry: T) => ({
+      ...entry,
+      atMs: wallMsAt(clock, entry.atMs),
+    });
+    return {
+      name: serf.localMember().name,
+      address: memberlist.local.address.toString(),
+      version: RELEASE,
+      startedAtMs: this.startedAtMs,
+      writtenAtMs: clock.wallMs(),
+      ...(past !== undefined && { restartedAtMs: past.restartedAtMs }),
+      healthScore: memberlist.healthScore,
+      probeTimeoutMs: memberlist.probeTimeoutMs,
+      aliveCount: memberlist.aliveCount,
+      keys: keyring?.list().map(keyFingerprint) ?? [],
+      ...(keyring !== undefined && {
+        encryption: {
+          acceptsUnencrypted: !keyring.verifyIncoming,
+          sendsUnencrypted: !keyring.verifyOutgoing,
+        },
+      }),
+      standstills: this.#standstills.map(dated),
+      undecryptable: history.undecryptable,
+      nameConflicts: history.nameConflicts,
+      queues: this.#queues(),
+      ...(storms.length > 0 && { storms }),
+      ...(losses.length > 0 && { losses }),
+      handlers: handlers.reports(),
+      ...(failedRuns.length > 0 && { failedRuns }),
+      ...this.#sources.serviceChecks?.(),
+      ...(snapshotPath !== "" && {
+        snapshot: {
+          path: snapshotPath,
+          error: snapshotFault?.text ?? "",
+          failedAtMs: snapshotFault?.atMs ?? 0,
+        },
+      }),
+      ...(slowWrites.length > 0 && { slowWrites }),
+      ...(this.#reloadFailedMs !== undefined && { reloadFailedAtMs: wallMsAt(clock, this.#reloadFailedMs) }),
+      ...(this.#joinFault !== undefined && { joinFault: dated(this.#joinFault) }),
+      ...(this.#joined !== undefined && { joined: dated(this.#joined) }),
+      members: members.map((member) => this.#memberReport(member)),
+      checks: this.peers.results(),
+      pings: history.pings,
+    };
+  }
+
+  #queues(): Record<string, number> {
+    const { intentQueue, eventQueue, queryQueue } = this.#sources.serf.sizes;
+    const { broadcasts } = this.#sources.serf.memberlist.sizes;
+    return { members: broadcasts, intents: intentQueue, events: eventQueue, queries: queryQueue };
+  }
+
+  #memberReport(member: MemberRecord): MemberReport {
+    const status = MEMBER_STATUS_NAMES[member.status];
+    const reason = reasonText(status, member.reason);
+    const { copies } = member;
+    return {
+      name: member.name,
+      address: joinHostPort(member.ip.length === 0 ? "" : ipText(member.ip), member.port),
+      status,
+      ...(reason !== "" && { reason }),
+      tags: Object.fromEntries(member.tags),
+      ...(copies !== undefined && { copies }),
+      protocol: member.versions.dCur,
+      ...this.#sources.history.of(member.name),
+    };
+  }
+}

@@ -1,0 +1,79 @@
+/** Coalesces and logs Serf's events, and passes them to handlers and streams. See handlers.md. */
+import { LogLimiter } from "../base/log_limiter.ts";
+import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
+import type { SerfEvent, UserEvent } from "../serf/events.ts";
+import { MemberCoalescer } from "../serf/events/member_coalescer.ts";
+import { UserCoalescer } from "../serf/events/user_coalescer.ts";
+
+/** The maximum number of log lines about events: in a short time, and per second on average. */
+const LINES_BURST = 1_000;
+const LINES_PER_SECOND = 10;
+
+/** Receives all events of an agent. Member events and user events are already coalesced. */
+export type EventListener = (event: SerfEvent) => void;
+
+/** Passes Serf's events to listeners. Coalesces member events and user events first. Never delays queries. */
+export class EventOutlet {
+  /** Called when a user event begins to wait to be coalesced, and when it no longer waits. */
+  onHeld: (event: UserEvent, isHeld: boolean) => void = () => {};
+  readonly #log: LogLimiter;
+  readonly #members: MemberCoalescer;
+  readonly #users: UserCoalescer;
+  // At most one listener for each part of the agent that uses events, such as the RPC server.
+  readonly #listeners = new Set<EventListener>();
+  /** Undefined until {@linkcode close}. */
+  #onUndelivered: ((event: UserEvent) => void) | undefined = undefined;
+
+  constructor(clock: Clock, logger: Logger) {
+    this.#log = new LogLimiter(clock, logger, LINES_BURST, LINES_PER_SECOND, { thinsOut: true });
+    this.#members = new MemberCoalescer(clock, (event) => this.#deliver(event));
+    this.#users = new UserCoalescer(clock, (event) => this.#deliver(event));
+    this.#users.onHeld = (event, isHeld) => this.onHeld(event, isHeld);
+  }
+
+  get listenerCount(): number {
+    return this.#listeners.size;
+  }
+
+  /** Calls `listener` for every later event. @returns a function that removes the listener. */
+  subscribe(listener: EventListener): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  onEvent(event: SerfEvent): void {
+    if (event.type === "user") this.#users.onEvent(event);
+    else if (event.type === "query") this.#deliver(event);
+    else this.#members.onEvent(event);
+  }
+
+  /** Immediately delivers the events that wait to be coalesced. */
+  flush(): void {
+    this.#members.deliverNow();
+    this.#users.deliverNow();
+  }
+
+  /**
+   * Delivers no more events to the listeners.
+   * @param onUndelivered gets the user events that wait to be coalesced. Member events are dropped.
+   */
+  close(onUndelivered: (event: UserEvent) => void): void {
+    this.#onUndelivered = onUndelivered;
+    this.flush();
+  }
+
+  #deliver(event: SerfEvent): void {
+    if (this.#onUndelivered !== undefined) {
+      if (event.type === "user") this.#onUndelivered(event);
+      return;
+    }
+    this.#log.log(LogLevel.info, `agent: Received event: ${describeEvent(event)}`);
+    for (const listener of [...this.#listeners]) listener(event);
+  }
+}
+
+/** Returns a text such as `member-join`, `user-event: NAME` or `query: NAME`. */
+function describeEvent(event: SerfEvent): string {
+  if (event.type === "user") return `user-event: ${event.name}`;
+  return event.type === "query" ? `query: ${event.name}` : event.type;
+}

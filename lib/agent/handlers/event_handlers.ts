@@ -1,0 +1,407 @@
+/** Runs scripts when events arrive. See handlers.md. */
+import { type MetricsSink, NO_METRICS } from "../../base/metrics.ts";
+import { LogLimiter } from "../../base/log_limiter.ts";
+import { type Logger, LogLevel } from "../../base/ports.ts";
+import type { HandlerReport } from "../../health/report.ts";
+import type { EventReports } from "../../serf/event_log/event_log.ts";
+import type { SerfEvent, UserEvent } from "../../serf/events.ts";
+import { type Candidates, localShare } from "./chosen_member.ts";
+import { type DroppedRun, DroppedRuns } from "./dropped_runs.ts";
+import { explainFailure, lastLinesOf } from "../../support/last_line.ts";
+import { SavedEvents, type SavedNotes } from "./saved_events.ts";
+import { hashScript, type SavedEvent } from "./saved_records.ts";
+import { commandOf, nameScripts } from "./script_names.ts";
+import { ScriptQueue, type ScriptRun } from "./script_queue.ts";
+import { type EventHandler, handlersFor, hasTags } from "./event_handler.ts";
+import { runScriptFor, type ScriptPlatform } from "./script_runner.ts";
+import { ScriptHistory } from "./script_history.ts";
+
+/**
+ * The maximum memory of the runs that wait, for all scripts together. Above it, the longest queue loses its oldest run.
+ * The file of positions can have 2.7 times the size of its events, and must stay below STORAGE_BYTES_MAX.
+ */
+const WAITING_BYTES_MAX = 16 * 1024 * 1024;
+
+/** The maximum number of log lines about runs of scripts: in a short time, and per second on average. */
+const RUN_LINES_BURST = 1_000;
+const RUN_LINES_PER_SECOND = 10;
+
+const DROP_TEXTS: Readonly<Record<DroppedRun["cause"], string>> = {
+  removed: "a reload has removed the handler",
+  ended: "the agent is ending",
+  full: "too many events wait for the handler",
+  discarded: "its file was discarded",
+};
+
+/** The number of lines of output that a watcher can get. */
+const LINES_MAX = 10;
+
+/** What handlers use of the log of user events. */
+export type HandledLog = Pick<EventReports, "journal" | "senderOf">;
+
+/** Chooses which of the matching handlers run for a user event. */
+export interface RunGate {
+  /** @param isRestored true for a run that was admitted before a restart. */
+  admit(
+    event: UserEvent,
+    handlers: readonly EventHandler[],
+    isRestored: boolean,
+  ): Pick<ScriptRun, "handler" | "watcher">[];
+}
+
+const NO_EVENT_LOG: HandledLog = { journal: undefined, senderOf: () => "" };
+
+/**
+ * Runs the scripts in the background. Different scripts can run at the same time. One script handles one event after
+ * another, oldest first. With the option `parallel`, it can handle several events at the same time.
+ */
+export class EventHandlers {
+  readonly dropped: DroppedRuns;
+  gate: RunGate = { admit: (_, handlers) => handlers.map((handler) => ({ handler })) };
+  /** Called after {@linkcode replace}. */
+  onReplaced: () => void = () => {};
+  readonly #cluster: Candidates;
+  readonly #eventLog: HandledLog;
+  readonly #platform: ScriptPlatform;
+  readonly #logger: Logger;
+  readonly #runLines: LogLimiter;
+  readonly #metrics: MetricsSink;
+  /** Undefined without a snapshot. */
+  readonly #saved: SavedEvents | undefined;
+  // The saved events that wait to be coalesced. The coalescer bounds their number.
+  readonly #held = new Map<UserEvent, SavedEvent>();
+  // One entry for each handler in the configuration.
+  #handlers: readonly EventHandler[];
+  /** The names of their scripts. */
+  #names: ReadonlyMap<string, string>;
+  #stats: Readonly<Record<string, string>> | undefined;
+  // One entry for each script with runs that have not ended.
+  readonly #queues = new Map<string, ScriptQueue>();
+  // One entry for each configured script that has run at least once.
+  readonly #histories = new Map<string, ScriptHistory>();
+  // The runs that have not ended. At most `parallel` runs for each script.
+  readonly #runs = new Set<Promise<void>>();
+  #isClosed = false;
+  #isStopped = false;
+
+  constructor(
+    handlers: readonly EventHandler[],
+    cluster: Candidates,
+    platform: ScriptPlatform,
+    logger: Logger,
+    metrics: MetricsSink = NO_METRICS,
+    eventLog: HandledLog = NO_EVENT_LOG,
+  ) {
+    this.#metrics = metrics;
+    this.#handlers = handlers;
+    this.#names = nameScripts(handlers.map(({ script }) => script));
+    this.#cluster = cluster;
+    this.#platform = platform;
+    this.#runLines = new LogLimiter(platform.clock, logger, RUN_LINES_BURST, RUN_LINES_PER_SECOND);
+    this.#logger = logger;
+    this.#eventLog = eventLog;
+    this.#saved = eventLog.journal && new SavedEvents(eventLog.journal, platform.clock, logger);
+    this.dropped = new DroppedRuns(platform.clock, logger, metrics);
+  }
+
+  /** Called when a handler has failed. @param command its name, as in {@linkcode names}. */
+  onFailure: (command: string, failure: string) => void = () => {};
+
+  get configured(): readonly EventHandler[] {
+    return this.#handlers;
+  }
+
+  /** Undefined without a snapshot. */
+  get notes(): SavedNotes | undefined {
+    return this.#saved?.notes;
+  }
+
+  /** The handlers that would run here for a user event with this name, each once. @param more further tags of this host. */
+  matching(name: string, more: ReadonlyMap<string, string> = new Map()): EventHandler[] {
+    const handlers = handlersFor(
+      { type: "user", name, lTime: 0n, payload: null, coalesce: true },
+      this.#handlers,
+    );
+    const self = { tags: new Map([...this.#cluster.localMember().tags, ...more]) };
+    return [...new Set(handlers)].filter(({ tags }) => hasTags(self, tags));
+  }
+
+  /**
+   * Queues the runs that waited at the end of the earlier run. Call this method once, before the first event. They start
+   * at {@linkcode resume}.
+   * @returns the events that waited to be coalesced.
+   */
+  restore(): UserEvent[] {
+    const held: UserEvent[] = [];
+    const hashes = new Map(this.#handlers.map(({ script }) => [script, hashScript(script)]));
+    const self = this.#cluster.localMember();
+    for (const saved of this.#saved?.all() ?? []) {
+      const { event, script, sender, isHeld } = saved;
+      const matching = handlersFor(event, this.#handlers);
+      const handlers = matching.filter((handler) => !isHeld && hashes.get(handler.script) === script.hash);
+      // The tags have chosen this member before the restart. Now they only choose among handlers with one script.
+      const handler = handlers.find(({ tags }) => hasTags(self, tags)) ?? handlers[0];
+      if (handler !== undefined) {
+        this.#queueOf(handler.script).isPaused = true;
+        this.#enqueue({ ...this.gate.admit(event, [handler], true)[0]!, event, saved });
+        continue;
+      }
+      this.#saved?.remove(saved);
+      if (isHeld && matching.length > 0) held.push(event);
+      else this.dropped.add(script.command, sender, "removed");
+    }
+    for (const { script, sender } of this.#saved?.discarded() ?? []) {
+      this.dropped.add(script.command, sender, "discarded");
+    }
+    this.dropped.tell();
+    return held;
+  }
+
+  /** Starts the restored runs. Call this method when the agent answers RPC requests, which handlers often send. */
+  resume(): void {
+    for (const queue of this.#queues.values()) {
+      if (!queue.isPaused) continue;
+      this.#logWaiting(queue, "from before the restart");
+      queue.isPaused = false;
+      this.#startWaiting(queue);
+    }
+  }
+
+  /** Saves an event while it waits to be coalesced, because Serf will not deliver it again. */
+  onHeld(event: UserEvent, isHeld: boolean): void {
+    if (this.#saved === undefined) return;
+    const saved = this.#held.get(event);
+    if (saved !== undefined) this.#saved.remove(saved);
+    this.#held.delete(event);
+    const [handler] = isHeld ? handlersFor(event, this.#handlers) : [];
+    if (handler === undefined) return;
+    const { script } = handler;
+    this.#held.set(event, this.#saved.add(event, this.#senderOf(event), script, this.#nameOf(script), true));
+  }
+
+  /** Runs each script once for each of its filters that matches the event. Does not wait for the scripts. */
+  onEvent(event: SerfEvent): void {
+    if (this.#isStopped || this.#isClosed && event.type !== "user") return;
+    const accepting = handlersFor(event, this.#handlers);
+    if (accepting.length === 0) return;
+    const matching = accepting.filter(({ tags }) => hasTags(this.#cluster.localMember(), tags));
+    const runs = event.type === "user"
+      ? this.gate.admit(event, matching, false)
+      : matching.map((handler) => ({ handler }));
+    for (const run of runs) {
+      const { once, tags, script } = run.handler;
+      const share = once ? localShare(event, tags, this.#cluster) : event;
+      if (share === undefined) continue;
+      if (share.type === "query") share.claim();
+      const saved = share.type === "user"
+        ? this.#saved?.add(share, this.#senderOf(share), script, this.#nameOf(script))
+        : undefined;
+      this.#enqueue({ ...run, event: share, saved });
+    }
+  }
+
+  /** Queues a run that does not outlast this process. */
+  add(run: ScriptRun): void {
+    if (this.#isClosed) this.#drop(run, "ended");
+    else this.#enqueue(run);
+  }
+
+  /** Asks the watchers of the waiting runs again. */
+  startAll(): void {
+    for (const queue of this.#queues.values()) this.#startWaiting(queue);
+  }
+
+  /**
+   * Replaces all handlers. Running scripts continue. Events that wait for a removed script are dropped. For other
+   * waiting events, the script runs with the new options. If the handler's filters have changed, it runs with the old
+   * options.
+   */
+  replace(handlers: readonly EventHandler[]): void {
+    this.#handlers = handlers;
+    this.#names = nameScripts(handlers.map(({ script }) => script));
+    this.#stats = undefined;
+    const isRemoved = (script: string) => !handlers.some((handler) => handler.script === script);
+    for (const [script, queue] of this.#queues) {
+      queue.name = this.#nameOf(script);
+      queue.undoStarts();
+      if (isRemoved(script)) queue.takeAll().forEach((run) => this.#drop(run, "removed"));
+      for (const run of queue.waiting) {
+        run.handler = handlers.find((handler) => haveSameFilters(handler, run.handler)) ?? run.handler;
+      }
+      this.#startWaiting(queue);
+      if (queue.isIdle) this.#queues.delete(script);
+    }
+    this.dropped.tell();
+    for (const script of this.#histories.keys()) if (isRemoved(script)) this.#histories.delete(script);
+    this.onReplaced();
+  }
+
+  /** Returns the names of all configured scripts, as {@linkcode reports} has them. */
+  names(): string[] {
+    return [...this.#names.values()];
+  }
+
+  /** Returns statistics about each configured script that has run at least once. */
+  reports(): HandlerReport[] {
+    return Array.from(this.#histories, ([script, history]) => {
+      return history.report(this.#nameOf(script), this.#queues.get(script)?.waiting.length ?? 0);
+    });
+  }
+
+  /**
+   * Describes the handlers for `serf info`. Each key is a filter, such as `user:deploy`. Its value names the scripts
+   * with this filter. The method returns the same object until {@linkcode replace} is called.
+   */
+  stats(): Readonly<Record<string, string>> {
+    return this.#stats ??= this.#describe();
+  }
+
+  /** Starts no more scripts. Running scripts continue, and user events are still queued. Idempotent. */
+  close(): void {
+    this.#isClosed = true;
+    for (const queue of this.#queues.values()) {
+      queue.undoStarts();
+      // Members that have asked must not wait for this one.
+      for (const run of queue.takeAll()) {
+        if (run.event.type === "user") queue.add(run);
+        else this.#drop(run, "ended");
+      }
+    }
+  }
+
+  /** Also drops the runs that are not saved, and ignores the results of running scripts. Idempotent. */
+  stop(): void {
+    this.close();
+    this.#isStopped = true;
+    for (const queue of this.#queues.values()) {
+      if (this.#saved !== undefined) this.#logWaiting(queue, "saved for the next start");
+      for (const run of queue.takeAll()) if (run.saved === undefined) this.#drop(run, "ended");
+    }
+    this.dropped.tell();
+  }
+
+  get runningCount(): number {
+    return this.#runs.size;
+  }
+
+  /** Resolves when all running scripts have ended. Does not wait for scripts that start after the call. */
+  async ended(): Promise<void> {
+    await Promise.all(this.#runs);
+  }
+
+  #describe(): Record<string, string> {
+    const scripts = new Map<string, string[]>();
+    for (const { script, filters } of this.#handlers) {
+      for (const { kind, name } of filters) {
+        const key = `${kind}:${name}`;
+        scripts.set(key, [...scripts.get(key) ?? [], script]);
+      }
+    }
+    return Object.fromEntries(Array.from(scripts, ([key, texts]) => [key, texts.join(", ")]));
+  }
+
+  #nameOf(script: string): string {
+    return this.#names.get(script) ?? this.#queues.get(script)?.name ?? commandOf(script);
+  }
+
+  #queueOf(script: string): ScriptQueue {
+    const queue = this.#queues.get(script) ?? new ScriptQueue(this.#nameOf(script));
+    this.#queues.set(script, queue);
+    return queue;
+  }
+
+  #enqueue(run: ScriptRun): void {
+    const queue = this.#queueOf(run.handler.script);
+    queue.add(run);
+    this.#startWaiting(queue);
+    const queues = [...this.#queues.values()];
+    while (queues.reduce((sum, { bytes }) => sum + bytes, 0) > WAITING_BYTES_MAX) {
+      this.#drop(queues.reduce((a, b) => b.bytes > a.bytes ? b : a).take(), "full");
+      this.dropped.tellSoon();
+    }
+  }
+
+  #drop({ handler, event, saved, watcher }: ScriptRun, cause: DroppedRun["cause"]): void {
+    watcher?.onEnd({ failure: DROP_TEXTS[cause], lines: () => [] });
+    releaseQuery(event);
+    if (saved !== undefined) this.#saved?.remove(saved);
+    this.dropped.add(this.#nameOf(handler.script), saved?.sender || this.#senderOf(event), cause);
+  }
+
+  #senderOf(event: SerfEvent): string {
+    if (event.type === "query") return event.sourceNode;
+    return event.type === "user" && event.id !== undefined ? this.#eventLog.senderOf(event.id.log) : "";
+  }
+
+  #logWaiting({ name, waiting }: ScriptQueue, what: string): void {
+    const count = waiting.filter(({ saved }) => saved !== undefined).length;
+    if (count === 0) return;
+    this.#logger.log(LogLevel.info, `agent: User events that wait for '${name}', ${what}: ${count}`);
+  }
+
+  /** Starts the script for waiting events, oldest first, until `parallel` processes of the script are running. */
+  #startWaiting(queue: ScriptQueue): void {
+    while (!this.#isClosed && queue.canStart) {
+      const turn = queue.waiting[0]!.watcher?.turn() ?? "start";
+      if (turn === "wait") return;
+      const run = queue.take();
+      const start = { run, undo: () => {} };
+      if (turn === "skip") {
+        if (run.saved !== undefined) this.#saved?.remove(run.saved);
+        continue;
+      }
+      run.watcher?.onStart();
+      if (this.#saved === undefined || run.event.type !== "user") this.#launch(run, queue);
+      else {
+        queue.starting.push(start);
+        start.undo = this.#saved.begin(run.saved, queue.name, () => {
+          // The disk can refuse a later write before it answers an earlier one. The runs keep their order.
+          const ready = queue.starting.splice(0, queue.starting.indexOf(start) + 1);
+          for (const each of ready) this.#launch(each.run, queue);
+        });
+      }
+    }
+  }
+
+  #launch(run: ScriptRun, queue: ScriptQueue): void {
+    const ended = this.#run(run, queue).finally(() => this.#runs.delete(ended));
+    this.#runs.add(ended);
+  }
+
+  async #run({ handler, event, watcher, tags, isDeployment }: ScriptRun, queue: ScriptQueue): Promise<void> {
+    const { script } = handler;
+    const history = this.#histories.get(script) ?? new ScriptHistory(this.#platform.clock);
+    this.#histories.set(script, history);
+    const start = history.onStart(isDeployment);
+    queue.running++;
+    const self = this.#cluster.localMember();
+    const { failure, lastLine, output, answered } = await runScriptFor(
+      event,
+      handler,
+      tags === undefined ? self : { name: self.name, tags: new Map([...self.tags, ...tags]) },
+      this.#platform,
+      this.#runLines,
+      () => this.#isStopped,
+    );
+    void answered.then(() => releaseQuery(event));
+    queue.running--;
+    this.#metrics.sample(`agent.invoke.${script}`, history.onEnd(start, failure, lastLine));
+    if (failure !== "") this.onFailure(queue.name, failure);
+    watcher?.onEnd({
+      failure: failure && explainFailure(failure, output.bytes(), script),
+      lines: () => lastLinesOf(output.bytes(), script, LINES_MAX),
+    });
+    this.#startWaiting(queue);
+    if (queue.isIdle) this.#queues.delete(script);
+  }
+}
+
+/** True if two handlers run the same script at the same events. Their other options can differ. */
+function haveSameFilters(a: EventHandler, b: EventHandler): boolean {
+  return a.script === b.script && JSON.stringify(a.filters) === JSON.stringify(b.filters);
+}
+
+/** If the event is a query, tells Serf that this script will not respond. Has no effect after a response. */
+function releaseQuery(event: SerfEvent): void {
+  if (event.type === "query") event.release();
+}

@@ -1,0 +1,196 @@
+/** Runs one script for one event. See handlers.md. */
+import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
+import { Timer } from "../../base/timer_heap.ts";
+import { errorText } from "../../base/error_text.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { formatGoDuration } from "../../base/go_duration.ts";
+import type { SerfEvent } from "../../serf/events.ts";
+import { decodeText } from "../../wire/text.ts";
+import type { EventHandler } from "./event_handler.ts";
+import { LONG_MESSAGE_BYTES_MAX } from "../../serf/options.ts";
+import { RequestFault } from "../../serf/queries/request_faults.ts";
+import { explainFailure, lastLineOf } from "../../support/last_line.ts";
+import { nameScripts } from "./script_names.ts";
+import { OutputTail } from "../../support/output_tail.ts";
+import { scriptEnvironment, scriptInput, type TaggedNode } from "./script_input.ts";
+
+/**
+ * The maximum size of a script's output in bytes. If the output is longer, only the end is kept. The limit for queries
+ * is higher.
+ */
+const OUTPUT_BYTES_MAX = 8_192;
+/** After this time, a warning about the slow script is logged. The script continues. */
+const SLOW_MS = 1_000;
+
+export type ScriptPlatform = Pick<Platform, "clock" | "runScript">;
+
+type Log = (level: LogLevel, text: string, lines?: string) => void;
+
+/** The result of {@linkcode runScriptFor}. */
+export interface ScriptOutcome {
+  /** The reason of a failure, such as `exit status 3`; "" for success. */
+  readonly failure: string;
+  /** The last line that the script printed before it failed; "" if it printed nothing, or has succeeded. */
+  readonly lastLine: string;
+  /** The end of what it has printed so far, also on standard error. */
+  readonly output: OutputTail;
+  /**
+   * Resolves when the output was logged and, for a query, sent. If background processes of the script still write, this
+   * is later than the end of the script.
+   */
+  readonly answered: Promise<void>;
+}
+
+/**
+ * The maximum time in which the agent reads the output of background processes after the end of a script. For a query,
+ * it also ends {@linkcode ANSWER_MARGIN_MS} before the deadline.
+ */
+const LATE_OUTPUT_MS = 10_000;
+/** The time that a response needs to the node that asked. */
+const ANSWER_MARGIN_MS = 250;
+/** If there is output, and no more of it for this time, it is complete. Daemons keep the output open for ever. */
+const QUIET_MS = 1_000;
+
+/**
+ * Runs the script of a handler for `event`. If the event is a query and the script succeeds, its output is the
+ * response.
+ *
+ * @param isStopped returns true after the agent has stopped. The result of the script is then neither logged nor sent.
+ * @param abort the caller can end the script with `abort.abort(error)`. The error is then logged.
+ * @returns the result, when the script has ended. The promise never rejects, because errors are logged.
+ */
+export async function runScriptFor(
+  event: SerfEvent,
+  { script, timeoutMs }: Pick<EventHandler, "script" | "timeoutMs">,
+  self: TaggedNode,
+  platform: ScriptPlatform,
+  logger: Logger,
+  isStopped: () => boolean,
+  abort = new AbortController(),
+): Promise<ScriptOutcome> {
+  const log = (level: LogLevel, text: string, lines?: string) => {
+    if (!isStopped()) logger.log(level, text, lines);
+  };
+  const slow = new Timer(() => {
+    log(LogLevel.warn, `agent: Script '${script}' slow, execution exceeding ${SLOW_MS / 1_000}s`);
+  });
+  const timeout = new Timer(() => {
+    abort.abort(new Error(`ended after its timeout of ${formatGoDuration(timeoutMs)}`));
+  });
+  const output = new OutputTail(event.type === "query" ? LONG_MESSAGE_BYTES_MAX : OUTPUT_BYTES_MAX);
+  platform.clock.arm(slow, SLOW_MS);
+  if (timeoutMs > 0) platform.clock.arm(timeout, timeoutMs);
+  const fail = (failure: string) =>
+    log(LogLevel.error, `agent: Error invoking script '${script}': ${failure}`);
+  let failure: string;
+  let outputEnd: Promise<void> | undefined;
+  try {
+    const result = await platform.runScript(script, {
+      env: scriptEnvironment(event, self),
+      input: scriptInput(event),
+      onOutput: (chunk) => output.write(chunk),
+      abort: abort.signal,
+    });
+    if (result.inputFailure !== undefined) {
+      log(LogLevel.error, `Error writing payload: ${result.inputFailure}`);
+    }
+    if (result.cutOff !== undefined) log(LogLevel.warn, cutOffText(result.cutOff));
+    outputEnd = result.outputEnd;
+    failure = abort.signal.aborted ? errorText(abort.signal.reason) : result.failure ?? "";
+  } catch (error) {
+    fail(errorText(error));
+    explainSilence(event, errorText(error));
+    return { failure: errorText(error), lastLine: "", output, answered: Promise.resolve() };
+  } finally {
+    platform.clock.disarm(slow);
+    platform.clock.disarm(timeout);
+  }
+  const finish = () => {
+    const bytes = reportOutput(script, event, output, log);
+    if (failure !== "" || output.total === 0) explainSilence(event, failure);
+    if (failure !== "") {
+      fail(abort.signal.aborted ? failure : explainFailure(failure, output.bytes(), script));
+    } else if (bytes !== undefined && !isStopped()) respond(event, bytes, log);
+    else if (event.type === "query" && output.total > LONG_MESSAGE_BYTES_MAX) {
+      event.reportUnsent?.(`its handler printed more than ${LONG_MESSAGE_BYTES_MAX} bytes`);
+    }
+  };
+  if (outputEnd === undefined || failure !== "") {
+    finish();
+    const lastLine = failure === "" ? "" : lastLineOf(output.bytes(), script);
+    return { failure, lastLine, output, answered: Promise.resolve() };
+  }
+  return {
+    failure,
+    lastLine: "",
+    output,
+    answered: untilComplete(outputEnd, output, event, platform.clock).then(finish),
+  };
+}
+
+/** Tells the sender of a request why it gets no response. @param failure "" if the script has succeeded. */
+function explainSilence(event: SerfEvent, failure: string): void {
+  if (event.type !== "query" || !event.isRequest) return;
+  event.reportUnsent?.(failure === "" ? RequestFault.declined : `${RequestFault.failed}: ${failure}`);
+}
+
+/** The warning about a background process that has lost its output. See `cutOff` in lib/platform/platform.ts. */
+export function cutOffText(script: string): string {
+  const name = nameScripts([script]).get(script);
+  return `agent: Closed the output of a background process of '${name}', because too many keep theirs open. Redirect their output`;
+}
+
+/** Waits until the output has ended, or is complete for another reason. */
+function untilComplete(
+  outputEnd: Promise<void>,
+  output: OutputTail,
+  event: SerfEvent,
+  clock: Clock,
+): Promise<void> {
+  const leftMs = event.type === "query"
+    ? event.deadlineMs - ANSWER_MARGIN_MS - clock.nowMs()
+    : LATE_OUTPUT_MS;
+  const endMs = clock.nowMs() + Math.max(0, Math.min(leftMs, LATE_OUTPUT_MS));
+  return new Promise((resolve) => {
+    let total = output.total;
+    const timer = new Timer(() => {
+      const isQuiet = total > 0 && output.total === total;
+      total = output.total;
+      if (isQuiet || clock.nowMs() >= endMs) resolve();
+      else wait();
+    });
+    const wait = () => clock.arm(timer, Math.min(QUIET_MS, endMs - clock.nowMs()));
+    wait();
+    void outputEnd.then(() => {
+      clock.disarm(timer);
+      resolve();
+    });
+  });
+}
+
+/** Logs the output of a script. @returns the output; undefined if it is empty or too long for a response. */
+function reportOutput(
+  script: string,
+  event: SerfEvent,
+  output: OutputTail,
+  log: Log,
+): Uint8Array | undefined {
+  const bytes = output.bytes();
+  const isWhole = output.total === bytes.length;
+  if (!isWhole) {
+    const result = event.type === "query" ? "too many for a response" : `truncated to ${bytes.length}`;
+    log(LogLevel.warn, `agent: Script '${script}' generated ${output.total} bytes of output, ${result}`);
+  }
+  log(LogLevel.debug, `agent: Event '${event.type}' script output: `, decodeText(bytes, 0, bytes.length));
+  return isWhole && bytes.length > 0 ? bytes : undefined;
+}
+
+function respond(event: SerfEvent, output: Uint8Array, log: Log): void {
+  if (event.type !== "query") return;
+  try {
+    event.respond(output);
+  } catch (error) {
+    const cause = `failed to respond to key query: ${errorText(error)}`;
+    log(LogLevel.warn, `agent: Failed to respond to query 'query: ${event.name}': ${cause}`);
+  }
+}

@@ -1,0 +1,102 @@
+/** The file beside the snapshot that has the last results of the checks, and the drains. */
+import { attempt } from "../base/attempt.ts";
+import { errorText } from "../base/error_text.ts";
+import { type Logger, LogLevel } from "../base/ports.ts";
+import { listOf, NUMBER, objectOf, type Of, repair } from "../base/schema.ts";
+import { StateFile } from "../base/state_file.ts";
+import { Timer } from "../base/timer_heap.ts";
+import { DRAIN, SERVICE_CHECK } from "../health/service_checks.ts";
+import type { Platform } from "../platform/platform.ts";
+import type { DiskWatch } from "../support/disk_watch.ts";
+
+const REPORTED = { serviceChecks: listOf(SERVICE_CHECK), drainedAtMs: NUMBER, drains: listOf(DRAIN) };
+/** `savedAt` has the wall clock and the time since the boot. Version 1.2.0 does not write it. */
+const SAVED = objectOf({ ...REPORTED, savedAt: listOf(NUMBER) }, ["drainedAtMs", "drains", "savedAt"]);
+/** The part of an agent's report that is about checks. */
+export type ChecksReport = Omit<Of<typeof SAVED>, "savedAt"> & { readonly isHeld?: boolean };
+
+/** The file is written this often, so that its age tells how long an agent was away after a crash. */
+const HEARTBEAT_MS = 60_000;
+/** Older results say nothing about a service. */
+const AGE_MAX_MS = 90_000;
+/** Both clocks have advanced equally unless the host has booted. The time since the boot is known in whole seconds. */
+const CLOCKS_DIFFER_MS = 5_000;
+
+export type FileHost = Pick<Platform, "clock" | "uptimeMs">;
+
+export class CheckFile {
+  /** What the file had when it was opened. It has the results only if nothing but the agent has restarted since. */
+  saved: ChecksReport = { serviceChecks: [] };
+  readonly #host: FileHost;
+  readonly #heartbeat = new Timer(() => this.save());
+  #hasLeft = false;
+  readonly #logger: Logger;
+  #file: StateFile | undefined = undefined;
+  /** Why the file could not be opened, or why the last write has failed. */
+  #fault: Error | undefined = undefined;
+
+  constructor(host: FileHost, logger: Logger) {
+    this.#host = host;
+    this.#logger = logger;
+  }
+
+  /** A failure is logged, and does not prevent the start. @param current returns what to write. */
+  async open(path: string, disk: Pick<DiskWatch, "open">, current: () => ChecksReport) {
+    const storage = await disk.open(path, { mode: 0o600 }).catch((error) => this.#onWritten(error));
+    if (storage === undefined) return;
+    const json = storage.size === 0
+      ? {}
+      : attempt(() => JSON.parse(new TextDecoder().decode(storage.read())));
+    if (json === undefined) {
+      const text = `agent: ${path} is damaged, so the last results of the checks are lost, and so is a drain`;
+      this.#logger.log(LogLevel.warn, text);
+    }
+    const { savedAt, ...saved } = repair(SAVED, json);
+    this.saved = savedAt === undefined || this.#isRecent(savedAt) ? saved : { ...saved, serviceChecks: [] };
+    this.#file = new StateFile(this.#host.clock, storage, {
+      flushMs: 0,
+      content: () =>
+        new TextEncoder().encode(
+          `${JSON.stringify({ ...current(), savedAt: this.#hasLeft ? [] : this.#now() })}\n`,
+        ),
+      bytesMax: () => Infinity,
+      onWritten: (_mode, error) => this.#onWritten(error),
+    });
+  }
+
+  /** Replaces the file. After a failure, it is tried again. @param done receives the error of the first attempt. */
+  save(done?: (error?: Error) => void): void {
+    if (this.#file === undefined) return done?.(this.#fault);
+    this.#host.clock.arm(this.#heartbeat, HEARTBEAT_MS);
+    this.#file.outdate();
+    this.#file.flush();
+    if (done !== undefined) this.#file.sync(done);
+  }
+
+  /** @param hasLeft true after a leave. The host is about to stop then, or to be changed. */
+  close(hasLeft: boolean): void {
+    this.#hasLeft = hasLeft;
+    if (this.#heartbeat.armed) this.save();
+    this.#host.clock.disarm(this.#heartbeat);
+    this.#file?.close();
+    this.#file = undefined;
+  }
+
+  #now(): [wallMs: number, uptimeMs: number] {
+    return [Math.round(this.#host.clock.wallMs()), this.#host.uptimeMs()];
+  }
+
+  #isRecent([wallMs = NaN, uptimeMs = NaN]: readonly number[]): boolean {
+    const [wallNowMs, uptimeNowMs] = this.#now();
+    const ageMs = uptimeNowMs - uptimeMs;
+    return ageMs >= 0 && ageMs <= AGE_MAX_MS && Math.abs(wallNowMs - wallMs - ageMs) <= CLOCKS_DIFFER_MS;
+  }
+
+  #onWritten(error: Error | undefined): undefined {
+    if (error !== undefined && this.#fault === undefined) {
+      const text = `The results of the checks and a drain do not survive a restart: ${errorText(error)}`;
+      this.#logger.log(LogLevel.warn, `agent: ${text}. Make the directory of the snapshot writable`);
+    }
+    this.#fault = error;
+  }
+}

@@ -1,0 +1,74 @@
+/** Runs one check again and again. */
+import { formatGoDuration } from "../base/go_duration.ts";
+import { Timer } from "../base/timer_heap.ts";
+import type { CheckSpec } from "./check_spec.ts";
+import { probe, type ProbePlatform } from "./probes.ts";
+
+/**
+ * Each run has a result after its timeout at the latest. At most one probe runs at a time: if a probe cannot be ended, for
+ * example because it waits for a lost disk, the next runs wait for it, and fail by their timeouts.
+ */
+export class CheckRunner {
+  readonly #spec: CheckSpec;
+  readonly #platform: ProbePlatform;
+  readonly #onResult: (failure: string) => void;
+  /** Ends the present run, or begins the next one. */
+  readonly #timer = new Timer(() => {
+    if (this.#run === undefined) this.#begin();
+    else this.#end(`no result within ${formatGoDuration(this.#spec.timeoutMs)}`);
+  });
+  /** The run that has no result yet. */
+  #run: AbortController | undefined = undefined;
+  #beganMs = 0;
+  #isProbing = false;
+  #nextResult: PromiseWithResolvers<void> | undefined = undefined;
+
+  /** @param onResult receives the reason of a failure, or "". */
+  constructor(spec: CheckSpec, platform: ProbePlatform, onResult: (failure: string) => void) {
+    this.#spec = spec;
+    this.#platform = platform;
+    this.#onResult = onResult;
+  }
+
+  /** Begins a new run in place of the present one. Resolves after its result, or at {@linkcode stop}. */
+  runNow(): Promise<void> {
+    this.#begin();
+    return (this.#nextResult ??= Promise.withResolvers()).promise;
+  }
+
+  stop(): void {
+    this.#platform.clock.disarm(this.#timer);
+    this.#run?.abort();
+    this.#nextResult?.resolve();
+    this.#run = this.#nextResult = undefined;
+  }
+
+  #begin(): void {
+    const { clock } = this.#platform;
+    this.#run?.abort();
+    this.#run = new AbortController();
+    this.#beganMs = clock.nowMs();
+    clock.arm(this.#timer, this.#spec.timeoutMs);
+    void this.#probe();
+  }
+
+  async #probe(): Promise<void> {
+    while (this.#run !== undefined && !this.#isProbing) {
+      const run = this.#run;
+      this.#isProbing = true;
+      const failure = await probe(this.#spec, this.#platform, run.signal);
+      this.#isProbing = false;
+      if (run !== this.#run) continue;
+      // The probe has ended, so nothing is left to abort.
+      this.#run = undefined;
+      this.#end(failure);
+    }
+  }
+
+  #end(failure: string): void {
+    const { clock } = this.#platform;
+    this.stop();
+    clock.arm(this.#timer, Math.max(0, this.#beganMs + this.#spec.intervalMs - clock.nowMs()));
+    this.#onResult(failure);
+  }
+}

@@ -1,0 +1,237 @@
+/** A check in the configuration. See checks.md. */
+import { attempt } from "../base/attempt.ts";
+import { isObject, type JsonObject } from "../base/go_json.ts";
+import { parsePort, splitHostPort, withLoopback } from "../base/host_port.ts";
+import { WEIGHT_MAX } from "../base/service_copy.ts";
+import type { Files } from "../platform/platform.ts";
+import { ConfigError, orExplain } from "../support/config_error.ts";
+import {
+  booleanOf,
+  check,
+  countOf,
+  durationOf,
+  type ObjectKeys,
+  readObject,
+} from "../support/object_keys.ts";
+
+export type Tags = ReadonlyMap<string, string>;
+
+export interface CheckSpec {
+  /** Unique among the checks of an agent. */
+  readonly name: string;
+  readonly tags: Tags;
+  readonly kind: typeof KINDS[number];
+  /** The URL, the address or the command. It can contain secrets, so no message quotes it. */
+  readonly target: string;
+  readonly intervalMs: number;
+  readonly timeoutMs: number;
+  readonly threshold: number;
+  readonly weight: number | undefined;
+  readonly mayFail: boolean;
+  /** The values can be secrets. */
+  readonly headers: Readonly<Record<string, string>>;
+  readonly skipsVerify: boolean;
+  /** The next three are "" if they are not set. */
+  readonly serverName: string;
+  readonly caFile: string;
+  /** The content of `caFile`. */
+  readonly authorities: string;
+}
+
+const KINDS = ["http", "tcp", "command"] as const;
+/** Each check needs a socket or a process while it runs. */
+const CHECKS_MAX = 64;
+const NAME_LENGTH_MAX = 64;
+const THRESHOLD_MAX = 100;
+/** RFC 9110, 5.1. The excluded headers would change how the request ends. */
+const HEADER_NAME = /^(?!(?:connection|content-length|transfer-encoding)$)[\w!#$%&'*+.^`|~-]+$/i;
+
+const DEFAULTS: CheckSpec = {
+  name: "",
+  tags: new Map(),
+  kind: "command",
+  target: "",
+  intervalMs: 5_000,
+  timeoutMs: 2_000,
+  threshold: 2,
+  weight: undefined,
+  mayFail: false,
+  headers: {},
+  skipsVerify: false,
+  serverName: "",
+  caFile: "",
+  authorities: "",
+};
+
+/** The keys of a check, in the order of docs/configuration.md. */
+export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
+  tags: {
+    type: "object of strings",
+    about: "The tags that exist only while the check passes. Required.",
+    read(value) {
+      const tags = isObject(value) ? Object.entries(value) : [];
+      const isValid = tags.length > 0 && tags.every(([key, tag]) => key !== "" && typeof tag === "string");
+      check(isValid, 'an object of strings, such as {"web": "8080"}');
+      return { tags: new Map(tags as [string, string][]) };
+    },
+  },
+  http: {
+    type: "string",
+    about:
+      "A URL that begins with 'http://' or 'https://'. The check passes if a GET has a status from 200 to 299.",
+    read(value) {
+      const url = typeof value === "string" && /^https?:\/\//i.test(value) ? URL.parse(value) : null;
+      check(url !== null && url.port !== "0", 'a URL such as "http://127.0.0.1:8080/health"');
+      return { kind: "http", target: url.href };
+    },
+  },
+  tcp: {
+    type: "string",
+    about: "An address 'host:port'. The check passes if it accepts a connection.",
+    read(value) {
+      const target = typeof value === "string" && !/[\s/]/.test(value) ? withLoopback(value) : "";
+      const port = attempt(() => parsePort(splitHostPort(target).port)) ?? 0;
+      check(port > 0, 'an address such as "127.0.0.1:5432"');
+      return { kind: "tcp", target };
+    },
+  },
+  command: {
+    type: "string",
+    about: "A shell command. The check passes if its exit code is 0.",
+    read(value) {
+      check(typeof value === "string" && value.trim() !== "", 'a string such as "pg_isready -q"');
+      return { kind: "command", target: value };
+    },
+  },
+  name: {
+    type: "string",
+    about: "The name of the check in messages and metrics. The default is made of the names of its tags.",
+    read(value) {
+      const isValid = typeof value === "string" && value.length <= NAME_LENGTH_MAX;
+      check(isValid, `a string of at most ${NAME_LENGTH_MAX} characters`);
+      return { name: value };
+    },
+  },
+  interval: {
+    type: "duration",
+    about:
+      "The time from the start of one run to the start of the next, from 100ms to 24h. The default is 5s.",
+    read: (value) => ({ intervalMs: durationOf(value, "100ms", "24h") }),
+  },
+  timeout: {
+    type: "duration",
+    about: "A run fails if it has no result after this time, from 10ms to 5m. The default is 2s.",
+    read: (value) => ({ timeoutMs: durationOf(value, "10ms", "5m") }),
+  },
+  threshold: {
+    type: "integer",
+    about:
+      `How many results in a row change the state of the check, from 1 to ${THRESHOLD_MAX}. The default is 2.`,
+    read: (value) => ({ threshold: countOf(value, THRESHOLD_MAX) }),
+  },
+  weight: {
+    type: "integer",
+    about:
+      `The share of the requests for this copy in SRV records, from 1 to ${WEIGHT_MAX}. The default is 100.`,
+    read: (value) => ({ weight: countOf(value, WEIGHT_MAX) }),
+  },
+  may_fail: {
+    type: "boolean",
+    about: "If true, it is normal that the check fails, as for 'is the primary'. Nobody is warned of that.",
+    read: (value) => ({ mayFail: booleanOf(value) }),
+  },
+  headers: {
+    type: "object of strings",
+    about: "Headers of the HTTP request, such as 'Host' or 'Authorization'. Their values are secrets.",
+    read(value) {
+      check(isObject(value), 'an object of strings, such as {"Host": "shop.example.com"}');
+      for (const [name, text] of Object.entries(value)) {
+        check(
+          HEADER_NAME.test(name),
+          "an object with names of headers, other than Connection and those about a body",
+        );
+        check(
+          typeof text === "string" && !/\p{Cc}/u.test(text),
+          `an object with one line of text for '${name}'`,
+        );
+      }
+      return { headers: value as Record<string, string> };
+    },
+  },
+  tls_skip_verify: {
+    type: "boolean",
+    about: "If true, an 'https://' check does not verify the name and the authority of the certificate.",
+    read: (value) => ({ skipsVerify: booleanOf(value) }),
+  },
+  tls_server_name: {
+    type: "string",
+    about:
+      "The name that the check asks the server for, and that its certificate must have. The default is the URL's.",
+    read(value) {
+      check(typeof value === "string" && /^[\w.-]{1,253}$/.test(value), 'a name such as "shop.example.com"');
+      return { serverName: value };
+    },
+  },
+  tls_ca_file: {
+    type: "string",
+    about:
+      "A PEM file with the authorities that the check trusts, in place of the usual ones. A reload reads it again.",
+    read(value) {
+      check(typeof value === "string" && value !== "", "the path of a file");
+      return { caFile: value };
+    },
+  },
+};
+
+/** @throws {ConfigError} `Invalid check: unknown key 'intervall'. Did you mean 'interval'?` */
+export function parseChecks(objects: readonly JsonObject[], files: Pick<Files, "readText">): CheckSpec[] {
+  if (objects.length > CHECKS_MAX) throw new ConfigError(`An agent can have at most ${CHECKS_MAX} checks`);
+  const specs = objects.map((object) => withAuthorities(parseCheck(object), files));
+  const taken = new Set<string>();
+  for (const { name } of specs) {
+    if (taken.has(name)) throw new ConfigError(`Two checks have the name '${name}'. Rename one of them`);
+    if (name !== "") taken.add(name);
+  }
+  return specs.map((spec) => {
+    if (spec.name !== "") return spec;
+    const stem = [...spec.tags.keys()].join(",").slice(0, NAME_LENGTH_MAX);
+    let name = stem;
+    for (let number = 2; taken.has(name); number++) name = `${stem} #${number}`;
+    taken.add(name);
+    return { ...spec, name };
+  });
+}
+
+function parseCheck(object: JsonObject): CheckSpec {
+  const spec = readObject(object, CHECK_KEYS, DEFAULTS, "Invalid check");
+  const given = Object.keys(object).filter((key) => object[key] !== null).map((key) => key.toLowerCase());
+  if (spec.tags.size === 0) {
+    throw new ConfigError(
+      `Invalid check: 'tags' is missing. Name the tags that it guards, such as {"web": "8080"}`,
+    );
+  }
+  if (KINDS.filter((kind) => given.includes(kind)).length !== 1) {
+    throw new ConfigError("Invalid check: it needs exactly one of 'http', 'tcp' and 'command'");
+  }
+  if (spec.skipsVerify && spec.kind !== "http") {
+    throw new ConfigError(
+      "Invalid check: 'tls_skip_verify' needs 'http' with a URL that begins with https://",
+    );
+  }
+  if (given.includes("headers") && spec.kind !== "http") {
+    throw new ConfigError("Invalid check: 'headers' needs 'http'");
+  }
+  if (spec.serverName + spec.caFile !== "" && !spec.target.startsWith("https:")) {
+    throw new ConfigError(
+      "Invalid check: 'tls_server_name' and 'tls_ca_file' need a URL that begins with https://",
+    );
+  }
+  return spec;
+}
+
+function withAuthorities(spec: CheckSpec, files: Pick<Files, "readText">): CheckSpec {
+  if (spec.caFile === "") return spec;
+  const authorities = orExplain("Invalid check: 'tls_ca_file'", () => files.readText(spec.caFile));
+  if (authorities.includes("-----BEGIN CERTIFICATE-----")) return { ...spec, authorities };
+  throw new ConfigError(`Invalid check: 'tls_ca_file': ${spec.caFile} has no certificate in the format PEM`);
+}

@@ -1,0 +1,71 @@
+/** Decides from the results of a check whether its tags exist. */
+import type { CheckStatus } from "../health/service_checks.ts";
+
+/** A check flaps if it has begun to fail this often in {@linkcode FLAP_MEMORY_MS}. */
+const FLAP_FALLS = 3;
+const FLAP_MEMORY_MS = 600_000;
+/** A check that flaps must pass for this time. Each further fall doubles the time, up to 160 s. */
+const FIRST_DELAY_MS = 5_000;
+const FALLS_MAX = FLAP_FALLS + 5;
+
+/** All times are those of the monotonic clock. */
+export class CheckState {
+  status: CheckStatus;
+  /** When the status last changed. */
+  sinceMs: number;
+  /** The reason of the last failed run; "" while the status is not `failing`. */
+  reason: string;
+  /** The numbers of all runs and of the failed runs. */
+  runs = 0;
+  failures = 0;
+  /** How many results in a row contradict the status, and the time of the first one. */
+  #streak = 0;
+  #streakMs = 0;
+  /** When the check began to fail, the newest first. At most FALLS_MAX entries. */
+  #fallsMs: number[] = [];
+  #isFirst = true;
+
+  /** The arguments say what counts until the first result. */
+  constructor(status: CheckStatus, sinceMs: number, reason = "") {
+    this.status = status;
+    this.sinceMs = sinceMs;
+    this.reason = reason;
+  }
+
+  /** How long a failing check must pass before its tags return; 0 unless it flaps. */
+  get delayMs(): number {
+    const excess = this.#fallsMs.length - FLAP_FALLS;
+    return this.status !== "failing" || excess < 0 ? 0 : FIRST_DELAY_MS * 2 ** excess;
+  }
+
+  /** Forgets the flapping, and lets the next result count at once. */
+  reset(): void {
+    this.#isFirst = true;
+    this.#fallsMs = [];
+  }
+
+  /** @param failure "" if the run has passed. @returns true if the status has changed. */
+  onResult(failure: string, threshold: number, nowMs: number): boolean {
+    const status = failure === "" ? "passing" : "failing";
+    const isFirst = this.#isFirst;
+    this.#isFirst = false;
+    this.runs++;
+    if (status === "failing") this.failures++;
+    if (status === this.status) {
+      this.#streak = 0;
+      this.reason = failure;
+      return false;
+    }
+    if (this.#streak++ === 0) this.#streakMs = nowMs;
+    if (!isFirst && (this.#streak < threshold || nowMs - this.#streakMs < this.delayMs)) return false;
+    if (!isFirst && status === "failing") {
+      const recent = this.#fallsMs.filter((fallMs) => nowMs - fallMs < FLAP_MEMORY_MS);
+      this.#fallsMs = [nowMs, ...recent].slice(0, FALLS_MAX);
+    }
+    this.status = status;
+    this.sinceMs = nowMs;
+    this.reason = failure;
+    this.#streak = 0;
+    return true;
+  }
+}

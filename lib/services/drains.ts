@@ -1,0 +1,72 @@
+/** The drains of an agent: those that operators have begun, and the holds of roll-outs, which a restart ends. */
+import type { Clock } from "../base/ports.ts";
+import { wallMsAt } from "../base/wall_time.ts";
+import type { ChecksReport } from "./check_file.ts";
+import { copyName } from "./copies.ts";
+
+/** The target that stands for all services. Other targets are a service such as `web`, or a copy such as `web=5001`. */
+export const ALL = "";
+
+/** True if a target includes this copy. */
+export function covers(target: string, service: string, value: string): boolean {
+  return target === ALL || target === service || target === copyName(service, value);
+}
+
+export class Drains {
+  /** The targets of each hold. */
+  readonly holds = new Set<readonly string[]>();
+  readonly #clock: Clock;
+  /** When each drain began, by the monotonic clock. Only services and copies that were configured then can be targets. */
+  readonly #sinceMs = new Map<string, number>();
+
+  constructor(clock: Clock, { drainedAtMs, drains = [] }: Partial<ChecksReport>) {
+    this.#clock = clock;
+    for (const { target, sinceMs } of [{ target: ALL, sinceMs: drainedAtMs }, ...drains]) {
+      if (sinceMs !== undefined) {
+        this.#sinceMs.set(target, clock.nowMs() - Math.max(0, clock.wallMs() - sinceMs));
+      }
+    }
+  }
+
+  get targets(): string[] {
+    return [...this.#sinceMs.keys()];
+  }
+
+  isHeld(service: string, value: string): boolean {
+    return this.holds.values().some((targets) => targets.some((target) => covers(target, service, value)));
+  }
+
+  /** True if an operator has drained this copy. */
+  covers(service: string, value: string): boolean {
+    return this.#sinceMs.keys().some((target) => covers(target, service, value));
+  }
+
+  /** The drains that `serf drain -off` ends: that of the target, and those within it. */
+  within(target: string): string[] {
+    return this.targets.filter((other) =>
+      target === ALL || other === target || other.startsWith(`${target}=`)
+    );
+  }
+
+  /** @returns false if this drain exists already. */
+  begin(target: string): boolean {
+    if (this.#sinceMs.has(target)) return false;
+    this.#sinceMs.set(target, this.#clock.nowMs());
+    return true;
+  }
+
+  /** @returns false if there is no such drain. */
+  end(target: string): boolean {
+    return this.#sinceMs.delete(target);
+  }
+
+  report(): Pick<ChecksReport, "drainedAtMs" | "drains"> {
+    const all = Array.from(
+      this.#sinceMs,
+      ([target, atMs]) => ({ target, sinceMs: wallMsAt(this.#clock, atMs) }),
+    );
+    const whole = all.find(({ target }) => target === ALL);
+    const drains = all.filter((drain) => drain !== whole);
+    return { ...whole && { drainedAtMs: whole.sinceMs }, ...drains.length > 0 && { drains } };
+  }
+}

@@ -1,0 +1,115 @@
+/** Runs a check once. */
+import { encodeText } from "../base/byte_text.ts";
+import { NO_BYTES } from "../base/bytes.ts";
+import { errorText } from "../base/error_text.ts";
+import { parsePort, splitHostPort } from "../base/host_port.ts";
+import type { ClientStream, Platform } from "../platform/platform.ts";
+import { explainFailure } from "../support/last_line.ts";
+import { OutputTail } from "../support/output_tail.ts";
+import { waitAtMost } from "../support/timing.ts";
+import type { CheckSpec } from "./check_spec.ts";
+
+export type ProbePlatform = Pick<Platform, "clock" | "dialStream" | "startTls" | "runScript">;
+
+/** The end of a command's output that is kept, for its last line. */
+const OUTPUT_BYTES_MAX = 2_048;
+/** The limit for all that a server sends before its final status, and again for what is read after it. */
+const ANSWER_BYTES_MAX = 65_536;
+/** An error about a certificate can list all names in it. */
+const REASON_LENGTH_MAX = 200;
+/** The longest wait for the rest of an answer. */
+const REST_MS = 100;
+
+/** Matches interim answers such as `103 Early Hints`, which come before the status. See RFC 9110, 15.2. */
+const INTERIM = /^(?:HTTP\/1\.[01] 1(?!01)\d\d\b[^\n]*\n(?:[^\r\n][^\n]*\n)*\r?\n)+/;
+const STATUS = /^HTTP\/1\.[01] (\d{3})[ \r\n]/;
+
+/**
+ * @param canceled closes the connection, or ends the processes of the command.
+ * @returns why the check has failed, without a secret of its target; "" if it has passed. Never rejects.
+ */
+export function probe(spec: CheckSpec, platform: ProbePlatform, canceled: AbortSignal): Promise<string> {
+  return PROBES[spec.kind](spec, platform, canceled).catch((error) =>
+    errorText(error).slice(0, REASON_LENGTH_MAX)
+  );
+}
+
+const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
+  async tcp({ target, timeoutMs }, platform, canceled) {
+    const { host, port } = splitHostPort(target);
+    (await platform.dialStream(host, parsePort(port), timeoutMs, canceled)).close();
+    return "";
+  },
+
+  async command({ target }, platform, abort) {
+    const output = new OutputTail(OUTPUT_BYTES_MAX);
+    const onOutput = (chunk: Uint8Array) => output.write(chunk);
+    const { failure } = await platform.runScript(target, { env: {}, input: NO_BYTES, onOutput, abort });
+    return failure === undefined ? "" : explainFailure(failure, output.bytes(), target);
+  },
+
+  // `fetch` does not fit. It obeys HTTP_PROXY, refuses some ports, and cannot accept every certificate.
+  async http({ target, timeoutMs, headers, skipsVerify, serverName, authorities }, platform, canceled) {
+    const url = new URL(target);
+    const host = url.hostname.replace(/^\[|\]$/g, "");
+    const isTls = url.protocol === "https:";
+    const port = Number(url.port || (isTls ? 443 : 80));
+    const connection = await platform.dialStream(host, port, timeoutMs, canceled);
+    canceled.addEventListener("abort", () => connection.close());
+    let stream: ClientStream = connection;
+    try {
+      canceled.throwIfAborted();
+      if (isTls) {
+        stream = await platform.startTls(connection, { host: serverName || host, skipsVerify, authorities });
+      }
+      stream.write(requestFor(url, headers));
+      const status = await readStatus(stream);
+      // A connection that is closed with unread bytes is reset, and many servers log that.
+      await waitAtMost(platform.clock, skipRest(stream).catch(() => {}), Math.min(REST_MS, timeoutMs / 4));
+      if (status >= 200 && status < 300) return "";
+      return `HTTP status ${status}${status >= 300 && status < 400 ? ": a check follows no redirect" : ""}`;
+    } finally {
+      stream.close();
+    }
+  },
+};
+
+function requestFor(
+  { host, pathname, search, username, password }: URL,
+  own: CheckSpec["headers"],
+): Uint8Array {
+  // A URL has only ASCII. btoa() takes one character for each byte.
+  const user = `${username}:${password}`
+    .replace(/%([0-9a-f]{2})/gi, (_, hex) => String.fromCharCode(parseInt(hex, 16)));
+  const usual = {
+    "Host": host,
+    "User-Agent": "serf-check",
+    "Accept": "*/*",
+    "Connection": "close",
+    ...user !== ":" && { Authorization: `Basic ${btoa(user)}` },
+  };
+  const lines = new Map(
+    [usual, own].flatMap(Object.entries).map(([name, value]) => [name.toLowerCase(), `${name}: ${value}`]),
+  );
+  return encodeText([`GET ${pathname}${search} HTTP/1.1`, ...lines.values(), "\r\n"].join("\r\n"));
+}
+
+/** @throws {Error} if the server sends no status. */
+async function readStatus(stream: ClientStream): Promise<number> {
+  const decoder = new TextDecoder();
+  let text = "";
+  for (let total = 0; total <= ANSWER_BYTES_MAX;) {
+    const bytes = await stream.read();
+    if (bytes === null) throw new Error("the connection was closed without an answer");
+    total += bytes.length;
+    text = (text + decoder.decode(bytes)).replace(INTERIM, "");
+    const status = Number(STATUS.exec(text)?.[1]);
+    if (status >= 200 || status === 101) return status;
+    if (!"HTTP/1.".startsWith(text.slice(0, 7)) || Number.isNaN(status) && text.includes("\n")) break;
+  }
+  throw new Error("the answer is not HTTP/1");
+}
+
+async function skipRest(stream: ClientStream): Promise<void> {
+  for (let total = 0; total <= ANSWER_BYTES_MAX;) total += (await stream.read())?.length ?? Infinity;
+}

@@ -1,0 +1,371 @@
+/** The checks of an agent, and its drains. They decide the states of its services. See checks.md. */
+import { errorText } from "../base/error_text.ts";
+import { type Logger, LogLevel } from "../base/ports.ts";
+import { portsOf, type ServiceCopy, tagsOf } from "../base/service_copy.ts";
+import { wallMsAt } from "../base/wall_time.ts";
+import { type CheckChange, flapText, HOLD_TEXT, type ServiceCheck } from "../health/service_checks.ts";
+import type { DiskWatch } from "../support/disk_watch.ts";
+import { CheckFile, type ChecksReport, type FileHost } from "./check_file.ts";
+import { CheckRunner } from "./check_runner.ts";
+import type { CheckSpec, Tags } from "./check_spec.ts";
+import { CheckState } from "./check_state.ts";
+import { allTagsOf, copiesOf, requireRoom } from "./copies.ts";
+import { ALL, covers, Drains } from "./drains.ts";
+import type { ProbePlatform } from "./probes.ts";
+import { finished } from "../support/timing.ts";
+
+export { parseChecks } from "./check_spec.ts";
+export { requireRoom } from "./copies.ts";
+
+export interface ChecksOwner {
+  readonly platform: ProbePlatform & FileHost;
+  readonly disk: Pick<DiskWatch, "open">;
+  readonly logger: Logger;
+  /** Gossips {@linkcode ServiceChecks.copies} and their tags. Resolves when they are sent. */
+  publish(): Promise<void>;
+  /** Writes a change into the history. @param name of the check, or the target of the drain. */
+  record(change: CheckChange, name: string, reason: string): void;
+}
+
+export interface Hold {
+  readonly hasCopies: boolean;
+  /** The tags that the services have when they pass. */
+  readonly tags: Tags;
+  /** Like the result of `release`, it resolves when the change is sent. */
+  readonly sent: Promise<void>;
+  release(): Promise<void>;
+}
+
+export interface NewResult {
+  readonly name: string;
+  /** "" if the check has passed. */
+  readonly failure: string;
+  readonly threshold: number;
+}
+
+interface Check {
+  readonly spec: CheckSpec;
+  readonly state: CheckState;
+  readonly runner: CheckRunner;
+}
+
+export class ServiceChecks {
+  readonly #owner: ChecksOwner;
+  readonly #file: CheckFile | undefined;
+  readonly #drains: Drains;
+  #checks: readonly Check[] = [];
+  /** The tags of the agent at the last reload. A check without a result does not take them away. */
+  #atReload: Tags = new Map();
+  /** For each call that ends drains and waits for new results: the targets that were drained again meanwhile. */
+  readonly #endings = new Set<string[]>();
+  #isRunning = false;
+
+  /**
+   * Restores the drains, and the last results of `specs`. Runs no check before {@linkcode start}.
+   * @param snapshotPath "" if nothing is saved.
+   */
+  static async open(owner: ChecksOwner, snapshotPath: string, specs: readonly CheckSpec[]) {
+    const { clock } = owner.platform;
+    const file = snapshotPath === "" ? undefined : new CheckFile(owner.platform, owner.logger);
+    await file?.open(`${snapshotPath}.checks`, owner.disk, () => checks.report());
+    const checks: ServiceChecks = new ServiceChecks(owner, file);
+    const { serviceChecks = [] } = file?.saved ?? {};
+    const monotonic = (atMs: number) => clock.nowMs() - Math.max(0, clock.wallMs() - atMs);
+    checks.#checks = specs.map((spec) => {
+      const last = serviceChecks.find(({ name, tags }) =>
+        name === spec.name && hasAll(new Map(Object.entries(tags)), spec.tags)
+      );
+      const isKnown = last?.status === "passing" || last?.status === "failing";
+      const state = isKnown ? new CheckState(last.status, monotonic(last.sinceMs), last.reason) : undefined;
+      return checks.#create(spec, state ?? new CheckState("unknown", clock.nowMs()));
+    });
+    return checks;
+  }
+
+  private constructor(owner: ChecksOwner, file: CheckFile | undefined) {
+    this.#owner = owner;
+    this.#file = file;
+    this.#drains = new Drains(owner.platform.clock, file?.saved ?? {});
+  }
+
+  get specs(): CheckSpec[] {
+    return this.#checks.map(({ spec }) => spec);
+  }
+
+  /** The tags of all checks, also those that do not exist now. */
+  get configuredTags(): Record<string, string> {
+    return Object.fromEntries(allTagsOf(this.specs));
+  }
+
+  get copies(): ServiceCopy[] {
+    return copiesOf(this.specs, (index, service, value) => {
+      const { spec, state: { status } } = this.#checks[index]!;
+      const before = this.#atReload.get(service);
+      if (this.#drains.covers(service, value) || this.#drains.isHeld(service, value)) return "drained";
+      if (status !== "unknown") return status === "failing" && spec.mayFail ? "standby" : status;
+      return before === value || portsOf(before ?? "").includes(Number(value)) ? "passing" : "unknown";
+    });
+  }
+
+  start(): void {
+    this.#isRunning = true;
+    for (const target of this.#drains.targets) {
+      const text = target === ALL
+        ? "This agent is still drained. 'serf drain -off' gives the tags of its checks back"
+        : `The service ${target} is still drained. 'serf drain -off ${target}' ends that`;
+      this.#log(LogLevel.warn, text);
+    }
+    if (this.#checks.length > 0) this.#file?.save();
+    for (const { runner } of this.#checks) void runner.runNow();
+  }
+
+  stop(hasLeft = false): void {
+    this.#isRunning = false;
+    for (const { runner } of this.#checks) runner.stop();
+    this.#file?.close(hasLeft);
+  }
+
+  /** @throws {Error} if a check has one of the tags. */
+  refuse(keys: readonly string[]): void {
+    for (const { name, tags } of this.specs) {
+      const key = keys.find((each) => tags.has(each));
+      if (key === undefined) continue;
+      throw new Error(
+        `The tag '${key}' belongs to the check '${name}'. Change the check in the configuration, or use 'serf drain'`,
+      );
+    }
+  }
+
+  /** @throws {ConfigError} if the other tags of the agent leave no room for those of the checks. */
+  requireRoom(own: Tags, protocol: number, specs: readonly CheckSpec[] = this.specs): void {
+    requireRoom(specs, own, protocol);
+  }
+
+  /**
+   * Takes the checks of a reload. An unchanged check is not disturbed. Any other runs at once, and until its first result,
+   * its tags stay as they are. The caller publishes the tags.
+   * @param present all tags that the agent has now.
+   */
+  replace(specs: readonly CheckSpec[], present: Tags): void {
+    const old = this.#checks;
+    const nowMs = this.#owner.platform.clock.nowMs();
+    this.#atReload = present;
+    this.#checks = specs.map((spec) => {
+      const before = old.find((check) => check.spec.name === spec.name && hasAll(check.spec.tags, spec.tags));
+      if (before !== undefined && textOf(before.spec) === textOf(spec)) return before;
+      before?.state.reset();
+      return this.#create(spec, before?.state ?? new CheckState("unknown", nowMs));
+    });
+    for (const check of old) if (!this.#checks.includes(check)) check.runner.stop();
+    for (const check of this.#checks) if (this.#isRunning && !old.includes(check)) void check.runner.runNow();
+    this.#file?.save();
+  }
+
+  /**
+   * Begins or ends drains. Resolves when the tags are sent and the drains are saved.
+   * @param targets services and copies; none for all.
+   * @returns what the user should know.
+   * @throws {Error} that says whether the agent is drained.
+   */
+  async drain(isOn: boolean, targets: readonly string[] = []): Promise<string[]> {
+    const unknown = targets.find((target) =>
+      target === ALL ||
+      this.#guarding([target]).length === 0 && (isOn || this.#drains.within(target).length === 0)
+    );
+    if (unknown !== undefined) {
+      const known = [...allTagsOf(this.specs)].map(([key, value]) => `${key}=${value}`).join(", ");
+      throw new Error(`This agent has no service '${unknown}'. Its checks have the tags ${known}`);
+    }
+    const named = targets.length === 0 ? [ALL] : targets;
+    if (isOn) this.#begin(named);
+    else await this.#end(named.flatMap((target) => this.#drains.within(target)));
+    const fail = (what: string) => (error: unknown) => {
+      throw new Error(`The drain has ${isOn ? "begun" : "ended"}, but ${what}: ${errorText(error)}`);
+    };
+    await Promise.all([
+      this.#owner.publish().catch(fail("other members may not know it yet")),
+      this.#save().catch(fail("a restart would undo that")),
+    ]);
+    if (isOn) {
+      return this.#file === undefined ? ["The agent has no snapshot, so a restart ends the drain"] : [];
+    }
+    const rest = this.#drains.targets.filter((target) => this.#guarding([target], named).length > 0);
+    return [
+      ...this.#guarding(named).some(({ spec }) => this.#isHeld(spec)) ? [HOLD_TEXT] : [],
+      ...rest.map((target) =>
+        `The drain of ${target || "all services"} goes on. 'serf drain -off' ends all drains`
+      ),
+      ...this.#guarding(named).filter(({ state, spec }) => state.status === "failing" && !spec.mayFail)
+        .map(({ spec, state }) => `The check '${spec.name}' fails, so its tags stay away: ${state.reason}`),
+    ];
+  }
+
+  has(service: string): boolean {
+    return this.#guarding([service]).length > 0;
+  }
+
+  /** True if a check of these services fails, and is not excused. */
+  isFailing(targets: readonly string[]): boolean {
+    return this.#checks.some(({ spec, state }) => state.status === "failing" && this.#counts(spec, targets));
+  }
+
+  /** The names of the tags that the agent has now, and would lack during a drain of these services. */
+  tagsLostBy(targets: readonly string[]): string[] {
+    const { copies } = this;
+    const kept = tagsOf(
+      copies.filter(({ service, value }) => !targets.some((target) => covers(target, service, value))),
+    );
+    return [...tagsOf(copies).keys()].filter((service) => !kept.has(service));
+  }
+
+  /** Takes services out until `release` is called. Other holds and the drains of operators are not affected. */
+  hold(services: readonly string[]): Hold {
+    const targets = [...services];
+    const publish = () => this.#owner.publish().catch(() => {});
+    const checks = this.#guarding(targets);
+    this.#drains.holds.add(targets);
+    const release = () => {
+      this.#drains.holds.delete(targets);
+      for (const { spec, state } of this.#guarding(targets)) {
+        if (this.#isRunning && state.status === "failing" && !this.#isExcused(spec) && !this.#isHeld(spec)) {
+          this.#owner.record("check-failed", spec.name, state.reason);
+        }
+      }
+      return publish();
+    };
+    return {
+      hasCopies: checks.length > 0,
+      tags: allTagsOf(checks.map(({ spec }) => spec)),
+      sent: publish(),
+      release,
+    };
+  }
+
+  /** Runs the checks of these services at once, and lets their results count. @returns those that are not excused. */
+  async runAnew(targets: readonly string[]): Promise<NewResult[]> {
+    const results = await Promise.all(
+      this.#guarding(targets).map(async ({ spec, state, runner }) => {
+        const { runs } = state;
+        state.reset();
+        if (this.#isRunning) await runner.runNow();
+        const failure = state.runs === runs
+          ? "a reload or the end of the agent has stopped it"
+          : state.reason;
+        return this.#counts(spec, targets) ? [{ name: spec.name, failure, threshold: spec.threshold }] : [];
+      }),
+    );
+    return results.flat();
+  }
+
+  report(): ChecksReport {
+    const { clock } = this.#owner.platform;
+    const serviceChecks = this.#checks.map(({ spec, state }): ServiceCheck => {
+      const { name, kind, tags } = spec;
+      const { status, reason, delayMs, runs, failures } = state;
+      const sinceMs = wallMsAt(clock, state.sinceMs);
+      const isExcused = this.#isExcused(spec) || this.#isHeld(spec);
+      const facts = { status, sinceMs, reason, delayMs, runs, failures, ...isExcused && { isExcused } };
+      return { name, kind, tags: Object.fromEntries(tags), ...facts };
+    });
+    const isHeld = this.specs.some((spec) => this.#isHeld(spec));
+    return { serviceChecks, ...this.#drains.report(), ...isHeld && { isHeld } };
+  }
+
+  #isExcused({ mayFail, tags }: CheckSpec): boolean {
+    return mayFail || [...tags].every((tag) => this.#drains.covers(...tag));
+  }
+
+  /** True if the check must pass for one of these services. */
+  #counts({ mayFail, tags }: CheckSpec, targets: readonly string[]): boolean {
+    return !mayFail &&
+      [...tags].some((tag) =>
+        !this.#drains.covers(...tag) && targets.some((target) => covers(target, ...tag))
+      );
+  }
+
+  #isHeld({ tags }: CheckSpec): boolean {
+    return [...tags].some((tag) => this.#drains.isHeld(...tag));
+  }
+
+  /** The checks of the copies that a target of each list includes. */
+  #guarding(...lists: (readonly string[])[]): Check[] {
+    return this.#checks.filter(({ spec }) =>
+      [...spec.tags].some((tag) => lists.every((targets) => targets.some((target) => covers(target, ...tag))))
+    );
+  }
+
+  #begin(targets: readonly string[]): void {
+    for (const again of this.#endings) again.push(...targets);
+    for (const target of targets.filter((target) => this.#drains.begin(target))) {
+      this.#log(
+        LogLevel.info,
+        target === ALL ? "Drained: the tags of all checks are removed" : `Drained: ${target}`,
+      );
+      this.#owner.record("drained", target, "");
+    }
+  }
+
+  /** A service is often restarted during a drain. So only a new result shows whether it is ready. */
+  async #end(targets: readonly string[]): Promise<void> {
+    const again: string[] = [];
+    this.#endings.add(again);
+    await this.runAnew(targets);
+    this.#endings.delete(again);
+    if (!this.#isRunning) throw new Error("The agent is shutting down, and stays drained");
+    if (targets.some((target) => again.includes(target))) {
+      throw new Error("Another drain has begun meanwhile, so the agent stays drained");
+    }
+    for (const target of targets.filter((target) => this.#drains.end(target))) {
+      this.#log(LogLevel.info, `The drain ${target === ALL ? "" : `of ${target} `}has ended`);
+      this.#owner.record("undrained", target, "");
+    }
+  }
+
+  #create(spec: CheckSpec, state: CheckState): Check {
+    const { platform } = this.#owner;
+    const runner = new CheckRunner(spec, platform, (failure) => {
+      const before = state.status;
+      if (state.onResult(failure, spec.threshold, platform.clock.nowMs())) {
+        this.#onChange(spec, state, before);
+      }
+    });
+    return { spec, state, runner };
+  }
+
+  #onChange(
+    spec: CheckSpec,
+    { status, reason, delayMs }: CheckState,
+    before: CheckState["status"],
+  ): void {
+    // A service is expected to be down for a moment in a roll-out.
+    const { name, mayFail } = spec;
+    const record = this.#isHeld(spec) ? () => {} : this.#owner.record;
+    if (status === "failing") {
+      const flaps = delayMs === 0 ? "" : `. ${flapText(delayMs)}`;
+      this.#log(mayFail ? LogLevel.info : LogLevel.warn, `The check '${name}' fails: ${reason}${flaps}`);
+      if (!mayFail || before === "passing") record("check-failed", name, reason);
+    } else {
+      this.#log(LogLevel.info, `The check '${name}' passes`);
+      if (before === "failing") record("check-passed", name, "");
+    }
+    // If the gossip is late, the next push/pull carries the tags. After a leave, nobody needs them.
+    this.#owner.publish().catch(() => {});
+    this.#file?.save();
+  }
+
+  #save(): Promise<void> {
+    return finished((done) => this.#file === undefined ? done() : this.#file.save(done));
+  }
+
+  #log(level: LogLevel, text: string): void {
+    this.#owner.logger.log(level, `agent: ${text}`);
+  }
+}
+
+function hasAll(tags: Tags, wanted: Tags): boolean {
+  return [...wanted].every(([key, value]) => tags.get(key) === value);
+}
+
+function textOf(spec: CheckSpec): string {
+  return JSON.stringify({ ...spec, tags: [...spec.tags] });
+}

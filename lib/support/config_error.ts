@@ -1,0 +1,45 @@
+/** Errors that users can correct by a change of the configuration or of the system. */
+
+import { AssertionError } from "../base/assert.ts";
+import { errorText } from "../base/error_text.ts";
+
+/**
+ * An invalid configuration, or a failed start. The message is the complete line for the user, without the leading
+ * `==> `.
+ */
+export class ConfigError extends Error {
+  override readonly name = "ConfigError";
+}
+
+/** A configuration file that cannot be read or decoded. Flags cannot correct this. */
+export class ConfigFileError extends ConfigError {}
+
+/** Returns the result of `action`. @throws {ConfigError} if it fails: `PREFIX: CAUSE`, see {@linkcode toConfigError}. */
+export function orExplain<T>(prefix: string, action: () => T): T {
+  try {
+    return action();
+  } catch (error) {
+    throw toConfigError(prefix, error);
+  }
+}
+
+/** Like {@linkcode orExplain}, for an action that takes time. */
+export async function orExplainAsync<T>(prefix: string, action: () => Promise<T>): Promise<T> {
+  try {
+    return await action();
+  } catch (error) {
+    throw toConfigError(prefix, error);
+  }
+}
+
+/**
+ * Converts an error to one with a message for the user.
+ * @param prefix the text before the original message; "" for none.
+ * @throws {Error} `error` itself if the error is a bug of this program.
+ */
+export function toConfigError(prefix: string, error: unknown): ConfigError {
+  if (error instanceof AssertionError || error instanceof TypeError) throw error;
+  return new ConfigError(prefix === "" ? errorText(error) : `${prefix}: ${errorText(error)}`, {
+    cause: error,
+  });
+}

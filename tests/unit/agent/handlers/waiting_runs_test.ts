@@ -1,0 +1,352 @@
+/** Events that wait for a handler: their bound, and what becomes of them at the end of an agent. */
+import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
+import { Agent } from "../../../../lib/agent/agent.ts";
+import { readSettings, resolveConfig } from "../../../../lib/agent/config/config_validate.ts";
+import { type HandlerSpec, parseEventHandler } from "../../../../lib/agent/config/handler_spec.ts";
+import type { DroppedRun } from "../../../../lib/agent/handlers/dropped_runs.ts";
+import { decodeRecords, encodeWaiting } from "../../../../lib/agent/handlers/saved_records.ts";
+import { AgentLogger } from "../../../../lib/agent/log/agent_logger.ts";
+import { LogLevel } from "../../../../lib/base/ports.ts";
+import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
+import { SimDisk } from "../../../../lib/sim/sim_storage.ts";
+import { decodeText, encodeText } from "../../../../lib/wire/text.ts";
+import { FakePlatform, inTime, pass, settle } from "../fake_platform.ts";
+
+type Disks = ReadonlyMap<string, SimDisk>;
+
+let starts = 0;
+
+/** One run of an agent with the name `a`, from its start to its end. */
+class Life {
+  readonly drops: DroppedRun[] = [];
+
+  private constructor(readonly agent: Agent, readonly platform: FakePlatform, readonly lines: string[]) {
+    agent.handlers.dropped.onDropped = (run) => this.drops.push(run);
+  }
+
+  /** @param disks null for an agent without a snapshot. */
+  static async start(
+    handlers: HandlerSpec[],
+    disks: Disks | null = new Map(),
+    resumes = true,
+  ): Promise<Life> {
+    const file = { event_handlers: handlers, snapshot_path: disks ? "/s" : "", user_event_size_limit: 9_216 };
+    const platform = new FakePlatform({ files: { "/c.json": JSON.stringify(file) } });
+    const lines: string[] = [];
+    // Each start needs another id for its log.
+    Object.assign(platform, { random: new SeededRandom(++starts, "platform") });
+    for (const [path, disk] of disks ?? []) platform.disks.set(path, disk);
+    const settings = readSettings(
+      { nodeName: "a", bind: "10.1.0.1", configPaths: ["/c.json"] },
+      platform,
+      () => {},
+    );
+    const logger = new AgentLogger(platform.clock, LogLevel.info, () => {});
+    logger.ring.subscribe(LogLevel.info, (line) => lines.push(line.slice("2026/11/23 03:44:02 ".length)));
+    const agent = await Agent.create(await resolveConfig(settings, platform, () => {}), platform, logger);
+    if (resumes) agent.handlers.resume();
+    await pass(platform, 50);
+    return new Life(agent, platform, lines);
+  }
+
+  get disk(): SimDisk {
+    return this.platform.disks.get("/s.events")!;
+  }
+
+  /** The inputs of the running scripts. */
+  get running(): string[] {
+    return this.platform.scripts.map(({ input }) => input.trim());
+  }
+
+  async send(payloads: readonly string[], coalesce = false, name = "deploy"): Promise<void> {
+    for (const payload of payloads) this.agent.userEvent(name, encodeText(payload), coalesce);
+    await pass(this.platform, 50 + payloads.length / 10);
+  }
+
+  /** Ends each run until none is left. @returns their inputs. */
+  async drain(): Promise<string[]> {
+    const inputs: string[] = [];
+    await pass(this.platform, 1_500);
+    while (this.running.length > 0) {
+      inputs.push(this.running[0]!);
+      this.platform.scripts[0]!.end();
+      await settle();
+      this.platform.simClock.runFor(1);
+    }
+    return inputs;
+  }
+
+  stop(): Disks {
+    this.agent.shutdown();
+    return this.platform.disks;
+  }
+
+  /** What a kill leaves on the disks; with `isPowerCut`, the files have only what was synced. */
+  kill(isPowerCut = false): Disks {
+    return new Map(Array.from(this.platform.disks, ([path, { content, syncedBytes }]) => {
+      const disk = new SimDisk();
+      disk.replace(isPowerCut ? content.subarray(0, syncedBytes) : content);
+      return [path, disk];
+    }));
+  }
+
+  async leave(): Promise<Disks> {
+    await inTime(this.platform, this.agent.leave());
+    return this.stop();
+  }
+
+  logged(pattern: RegExp): string[] {
+    return this.lines.filter((line) => pattern.test(line));
+  }
+}
+
+const X = ["user=x --token=SECRET"];
+const numbers = (count: number, first = 0) => Array.from({ length: count }, (_, i) => `${first + i}`);
+
+for (const end of ["stop", "kill", "leave"] as const) {
+  Deno.test(`after a ${end}, waiting events run once and before newer ones, and a begun run is not repeated`, async () => {
+    const first = await Life.start(X);
+    await first.send(numbers(10));
+    deepEqual(first.running, ["0"]);
+    const second = await Life.start(X, await first[end]());
+    deepEqual(second.running, ["1"]);
+    await second.send(["10"]);
+    const third = await Life.start(X, await second[end]());
+    deepEqual(await third.drain(), numbers(9, 2));
+    deepEqual(await (await Life.start(X, await third[end]())).drain(), []);
+    deepEqual([...first.drops, ...second.drops], []);
+    equal(third.logged(/User events that wait for 'x', from before the restart: 9$/).length, 1);
+  });
+
+  Deno.test(`after a ${end}, the newest event that waited to be coalesced runs, after the older runs`, async () => {
+    const first = await Life.start(X);
+    for (const version of ["v1", "v2"]) {
+      await first.send([version], true);
+      await pass(first.platform, 1_100);
+    }
+    await first.send(["v3", "v4"], true);
+    const second = await Life.start(X, await first[end]());
+    const third = await Life.start(X, await second[end]());
+    deepEqual([first.running, second.running, await third.drain()], [["v1"], ["v2"], ["v4"]]);
+    deepEqual(await (await Life.start(X, await third[end]())).drain(), []);
+  });
+}
+
+Deno.test("a saved event keeps the name of its handler, which another configuration does not have", async () => {
+  const first = await Life.start(["user:other=sh good", "user:deploy=sh bad"]);
+  await first.send(numbers(2));
+  const second = await Life.start(["user:other=sh good"], first.stop());
+  equal(second.logged(/Dropped 1 run of 'sh #2'/).length, 1);
+});
+
+Deno.test("a run starts when its start would survive a power failure", async () => {
+  const life = await Life.start(X);
+  await life.send(["0", "1", "2"]);
+  life.disk.stall();
+  life.platform.scripts[0]!.end();
+  await pass(life.platform, 4_900);
+  deepEqual(life.running, []);
+  deepEqual(await (await Life.start(X, life.kill(true))).drain(), ["1", "2"]);
+  life.disk.resume();
+  deepEqual(life.running, ["1"]);
+  deepEqual(await (await Life.start(X, life.kill(true))).drain(), ["2"]);
+  await pass(life.platform, 200);
+  deepEqual(life.logged(/is not saved/), []);
+});
+
+Deno.test("a run waits 5 s for a stalled disk, and not for a full one, and the log says so", async () => {
+  const life = await Life.start([{ command: "x", events: ["user"], parallel: 2 }]);
+  life.disk.stall();
+  await life.send(["0", "1", "2"]);
+  await pass(life.platform, 5_000);
+  deepEqual(life.running, ["0", "1"]);
+  match(life.logged(/is not saved/)[0]!, /\[WARN\] agent: 'x' starts, .* has not answered for 5s/);
+  life.disk.resume();
+  deepEqual(life.running, ["0", "1"]);
+  life.disk.capacityBytes = 0;
+  life.platform.scripts[0]!.end();
+  await pass(life.platform, 50);
+  deepEqual(life.running, ["1", "2"]);
+  match(life.logged(/is not saved/).at(-1)!, /no space left on device/);
+});
+
+Deno.test("a run that waits for the disk at the end of the agent runs after the restart", async () => {
+  const life = await Life.start(X);
+  life.disk.stall();
+  await life.send(["0", "1"]);
+  life.stop();
+  life.disk.resume();
+  await pass(life.platform, 6_000);
+  deepEqual(life.running, []);
+  deepEqual(await (await Life.start(X, life.platform.disks)).drain(), ["0", "1"]);
+});
+
+Deno.test("events that arrive while the agent waits for its last handlers run after the restart", async () => {
+  const life = await Life.start(X);
+  life.agent.handlers.close();
+  await life.send(["0"]);
+  deepEqual(life.running, []);
+  deepEqual(await (await Life.start(X, life.stop())).drain(), ["0"]);
+  equal(life.logged(/User events that wait for 'x', saved for the next start: 1$/).length, 1);
+});
+
+Deno.test("an agent whose services do not start keeps the saved events", async () => {
+  const first = await Life.start(X);
+  await first.send(["0", "1"]);
+  const second = await Life.start(X, first.stop(), false);
+  deepEqual(await second.drain(), []);
+  deepEqual(await (await Life.start(X, second.stop())).drain(), ["1"]);
+});
+
+Deno.test("each script continues at its own place, also after the file was written anew", async () => {
+  const handlers = [...X, "user=x --other"];
+  const first = await Life.start(handlers);
+  const payloads = numbers(60).map((number) => number.padStart(5_000, "0"));
+  await first.send(payloads);
+  ok(first.disk.replacements > 1);
+  first.platform.scripts[1]!.end();
+  await pass(first.platform, 50);
+  ok(!new TextDecoder().decode(first.disk.content).includes("SECRET"));
+  const second = await Life.start(handlers, first.kill());
+  deepEqual(second.platform.scripts.map(({ text, input }) => `${text} ${Number(input)}`).sort(), [
+    "x --other 2",
+    "x --token=SECRET 1",
+  ]);
+  equal((await second.drain()).length, 59 + 58);
+});
+
+Deno.test("no file of events is created beside a file that is not a snapshot", async () => {
+  const disk = new SimDisk();
+  disk.replace(encodeText("{}"));
+  const life = await Life.start(X, new Map([["/s", disk]]));
+  await life.send(["0"]);
+  deepEqual([life.running, life.stop().has("/s.events")], [["0"], false]);
+  equal(life.logged(/The snapshot is not used/).length, 1);
+});
+
+Deno.test("the saved runs survive a power failure that empties the snapshot", async () => {
+  const first = await Life.start(X);
+  await first.send(numbers(3));
+  const disks = first.kill();
+  disks.get("/s")!.replace(encodeText(""));
+  deepEqual(await (await Life.start(X, disks)).drain(), ["1", "2"]);
+});
+
+for (
+  const [what, snapshot, node] of [
+    ["a new snapshot and the file of another host", "", "template"],
+    ["a snapshot that is ahead", "alive: a 10.1.0.1:7946\nevent-clock: 99\n", "a"],
+  ]
+) {
+  Deno.test(`a restart with ${what} drops the saved runs, and says so once`, async () => {
+    const first = await Life.start(X);
+    await first.send(numbers(3));
+    const disks = first.kill();
+    const positions = disks.get("/s.events")!;
+    disks.get("/s")!.replace(encodeText(snapshot!));
+    const text = new TextDecoder().decode(positions.content);
+    positions.replace(encodeText(text.replace('"node":"a"', `"node":"${node}"`)));
+    const second = await Life.start(X, disks);
+    deepEqual(await second.drain(), []);
+    match(
+      second.logged(/Dropped/).join(),
+      /^\[WARN\] agent: Dropped 2 runs of 'x' for events of a: the snapshot is new/,
+    );
+    deepEqual((await Life.start(X, second.stop())).logged(/Dropped/), []);
+  });
+}
+
+Deno.test("a restart without the handler drops its runs, and says so once", async () => {
+  for (const handlers of [[], ["user=x --token=OTHER"], ["user:backup=x --token=SECRET"]]) {
+    const first = await Life.start(X);
+    await first.send(numbers(3));
+    const second = await Life.start(handlers, first.stop());
+    deepEqual(await second.drain(), []);
+    deepEqual(second.logged(/Dropped/), [
+      "[WARN] agent: Dropped 2 runs of 'x' for events of a: the handler is no longer configured",
+    ]);
+    deepEqual(await (await Life.start(X, second.stop())).drain(), []);
+  }
+});
+
+Deno.test("a restart without a handler for an event that waited to be coalesced says so", async () => {
+  const first = await Life.start(X);
+  await first.send(["v1", "v2"], true);
+  const second = await Life.start([], first.stop());
+  equal(second.logged(/Dropped 1 run of 'x' for events of a: the handler is no longer/).length, 1);
+});
+
+Deno.test("a reload without the handler drops its runs, and says so", async () => {
+  const life = await Life.start(X);
+  await life.send(numbers(2));
+  life.agent.handlers.replace([parseEventHandler("user=y")]);
+  deepEqual(life.drops, [{ sender: "a", command: "x", count: 1, cause: "removed" }]);
+  equal(life.logged(/Dropped 1 run of 'x' for events of a/).length, 1);
+  deepEqual(await (await Life.start(X, life.stop())).drain(), []);
+});
+
+Deno.test("a reload also reaches the run whose start waits for the disk", async () => {
+  for (const [handler, runs] of [["user=y", []], [X[0]!, ["0", "1"]]] as const) {
+    const life = await Life.start(X);
+    life.disk.stall();
+    await life.send(numbers(2));
+    life.agent.handlers.replace([parseEventHandler(handler)]);
+    life.disk.resume();
+    deepEqual([await life.drain(), life.drops.length], [runs, 2 - runs.length]);
+    deepEqual(life.agent.handlers.reports().map(({ command }) => command), runs.length > 0 ? ["x"] : []);
+    deepEqual(await (await Life.start(X, life.stop())).drain(), []);
+  }
+});
+
+Deno.test("an end without a snapshot counts the runs that waited, also those that waited to be coalesced", async () => {
+  const life = await Life.start(X, null);
+  await life.send(numbers(10));
+  await life.send(["v1", "v2"], true);
+  life.stop();
+  deepEqual(life.drops, Array(10).fill({ sender: "a", command: "x", count: 1, cause: "ended" }));
+  match(life.lines.at(-2)!, /^\[WARN\] agent: Dropped 10 runs of 'x' for events of a: the agent ends/);
+});
+
+Deno.test("thousands of small events wait for a handler, and all run", async () => {
+  const life = await Life.start(X, null);
+  await life.send(numbers(3_000));
+  deepEqual(await life.drain(), numbers(3_000));
+});
+
+Deno.test("above 16 MiB, the longest queue loses its oldest runs, and few log lines count them all", async () => {
+  const life = await Life.start(["user:small=y", "user:deploy=x"], null);
+  await life.send(["first", "second"], false, "small");
+  await life.send(numbers(2_000).map((number) => number.padStart(9_000, "0")));
+  await pass(life.platform, 10_000);
+  const dropped = life.drops.length;
+  const inputs = await life.drain();
+  ok(dropped > 2_000 - 16 * 1024 * 1024 / 9_000 && dropped < 300, `${dropped}`);
+  ok(inputs.includes("second"));
+  deepEqual(
+    inputs.map(Number).filter((number) => number > 0),
+    numbers(1_999 - dropped, 1 + dropped).map(Number),
+  );
+  deepEqual(life.logged(/Dropped .* does not keep up/).map((line) => Number(/\d+/.exec(line))), [
+    1,
+    dropped - 1,
+  ]);
+});
+
+Deno.test("a record keeps every byte of an event, and damaged records are counted", () => {
+  const name = decodeText(Uint8Array.of(0, 10, 0xff, 0xc3, 0xa9), 0, 5);
+  const id = { log: 1, number: 2, stamp: 3 };
+  const waiting = [null, new Uint8Array(0), Uint8Array.of(0, 255)].map((payload, key) => {
+    const event = { type: "user", lTime: 2n ** 64n - 1n, name, payload, coalesce: true, id } as const;
+    return { key, event, sender: "b", script: { hash: "h", command: "x" }, isHeld: false };
+  });
+  const records = JSON.parse(JSON.stringify(waiting.map(encodeWaiting)));
+  const damaged = [
+    null,
+    1,
+    "x",
+    [],
+    { done: "0" },
+    ...Object.keys(records[0]).map((key) => ({ ...records[0], [key]: {} })),
+  ];
+  deepEqual(decodeRecords([...damaged, ...records]), { waiting, malformed: damaged.length });
+});

@@ -1,0 +1,263 @@
+/** The tags of checks, and the drain, with whole agents in virtual time. */
+import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
+import type { ScriptResult } from "../../../lib/platform/platform.ts";
+import { pass } from "../agent/fake_platform.ts";
+import { DB, ended, Host, WEB } from "./host.ts";
+
+const ROLE = new Map([["role", "x"]]);
+const NONE = new Map<string, string>();
+
+Deno.test("The first result of a check counts at once, later changes need two in a row", async () => {
+  const host = new Host();
+  host.failing.add("db");
+  await host.start({ checks: [WEB, DB], tags: ROLE });
+  equal(await host.after(0), "role web");
+  // Failures that alternate with passes change nothing.
+  for (let i = 0; i < 3; i++) {
+    host.failing.add("web");
+    equal(await host.after(1_000), "role web");
+    host.failing.delete("web");
+    equal(await host.after(1_000), "role web");
+  }
+  host.failing.add("web").delete("db");
+  deepEqual([await host.after(1_000), await host.after(1_000)], ["role web", "db role"]);
+  match(host.log.join(""), /\[WARN\] agent: The check 'web' fails: exit status 1\n/);
+});
+
+Deno.test("'threshold' says how many results change a check", async () => {
+  const host = new Host();
+  await host.start({ checks: [{ ...WEB, threshold: 1 }, { ...DB, threshold: 3 }] });
+  equal(await host.after(0), "db web");
+  host.failing.add("web").add("db");
+  deepEqual([await host.after(1_000), await host.after(1_000), await host.after(1_000)], ["db", "db", ""]);
+});
+
+Deno.test("Other members follow the tags, and steady results cause no gossip", async () => {
+  const host = new Host();
+  const other = new Host({ network: host.network });
+  await host.start({ checks: [WEB] });
+  const peer = await other.start({ nodeName: "b", bind: "10.1.0.2" });
+  await ended(host, peer.join(["10.1.0.1"], false));
+  const { local } = host.agent.serf.memberlist;
+  const { incarnation } = local;
+  await pass(host, 10_000);
+  deepEqual([peer.serf.member("a")!.tags.get("web"), local.incarnation], ["8080", incarnation]);
+  host.failing.add("web");
+  await pass(host, 2_500);
+  equal(peer.serf.member("a")!.tags.size, 0);
+  equal(peer.tags.checks, undefined);
+});
+
+Deno.test("Flapping delays the return of the tags, never their removal, and is forgotten", async () => {
+  const host = new Host();
+  await host.start({ checks: [WEB] });
+  const cycle = async () => {
+    host.failing.add("web");
+    equal(await host.after(2_000), "");
+    host.failing.clear();
+    let seconds = 1;
+    while (await host.after(1_000) === "") seconds++;
+    return seconds;
+  };
+  await host.after(0);
+  const returns = [];
+  for (let i = 0; i < 9; i++) returns.push(await cycle());
+  deepEqual(returns, [2, 2, 6, 11, 21, 41, 81, 161, 161]);
+  await host.after(600_000);
+  equal(await cycle(), 2);
+});
+
+Deno.test("A tag of several checks needs all of them", async () => {
+  const host = new Host();
+  host.failing.add("db");
+  await host.start({ checks: [{ ...WEB, tags: { web: "8080", up: "" } }, { ...DB, tags: { web: "8080" } }] });
+  equal(await host.after(0), "up");
+  host.failing.clear();
+  equal(await host.after(2_000), "up web");
+});
+
+Deno.test("A command is ended at its timeout; one that cannot be ended fails, and is not started again", async () => {
+  const host = new Host();
+  await host.start({ checks: [{ ...WEB, timeout: "300ms" }] });
+  await host.after(0);
+  host.hanging.add("web");
+  equal(await host.after(2_400), "");
+  equal(host.scripts.length, 0);
+  match(host.log.join(""), /fails: no result within 300ms\n/);
+  host.hanging.clear();
+  equal(await host.after(2_000), "web");
+
+  const stuck = Promise.withResolvers<ScriptResult>();
+  let starts = 0;
+  host.runScript = () => (starts++, stuck.promise);
+  deepEqual([await host.after(10_000), starts], ["", 1]);
+  stuck.resolve({ failure: undefined, inputFailure: undefined });
+  equal(await host.after(2_000), "web");
+});
+
+Deno.test("A shutdown ends the running command, and starts no other", async () => {
+  const host = new Host();
+  host.hanging.add("web");
+  (await host.start({ checks: [WEB, DB] })).shutdown();
+  await pass(host, 5_000);
+  deepEqual([host.scripts.length, host.runs], [0, ["web", "db"]]);
+});
+
+Deno.test("serf tags keeps the tags of checks, refuses a clash by name, and leaves room for them", async () => {
+  const host = new Host();
+  host.failing.add("db");
+  const agent = await host.start({ checks: [WEB, DB], tagsFile: "/tags" });
+  await host.after(0);
+  await ended(host, agent.setTags(ROLE, []));
+  await rejects(agent.setTags(new Map([["db", "1"]]), []), /The tag 'db' belongs to the check 'db'/);
+  await rejects(agent.setTags(NONE, ["role", "web"]), /The tag 'web' belongs to the check 'web'/);
+  // This tag would fit beside the present ones.
+  await rejects(agent.setTags(new Map([["x", "x".repeat(485)]]), []), /have 516 bytes, and the limit is 512/);
+  deepEqual(host.tags, { role: "x", web: "8080" });
+  deepEqual(JSON.parse(host.files.readText("/tags")), { role: "x" });
+  await ended(host, agent.tags.reload(NONE, [WEB]));
+  deepEqual([host.tags, host.files.writes.length], [{ role: "x", web: "8080" }, 1]);
+});
+
+Deno.test("A check that changes while the tags file is written is not undone", async () => {
+  const host = new Host();
+  const disk = Promise.withResolvers<void>();
+  const agent = await host.start({ checks: [WEB], tagsFile: "/tags" });
+  await host.after(0);
+  host.files.stall = disk.promise;
+  const change = agent.setTags(ROLE, []);
+  host.failing.add("web");
+  equal(await host.after(2_000), "");
+  disk.resolve();
+  await ended(host, change);
+  deepEqual(host.tags, { role: "x" });
+});
+
+Deno.test("A reload adds, changes and removes checks, and takes no healthy service out", async () => {
+  const host = new Host();
+  const web = new Map([["web", "8080"]]);
+  const agent = await host.start({ tags: web });
+  // The tag moves from `tags` to a check, which has no result yet.
+  host.hanging.add("web").add("db");
+  await ended(host, agent.tags.reload(ROLE, [WEB, DB]));
+  equal(await host.after(0), "role web");
+  host.hanging.clear();
+  for (const script of [...host.scripts]) script.end();
+  equal(await host.after(0), "db role web");
+  await ended(host, agent.tags.reload(ROLE, [DB, WEB]));
+  deepEqual([await host.after(0), host.runs.length], ["db role web", 2]);
+  // The first result of a changed check counts at once.
+  host.failing.add("other");
+  await ended(host, agent.tags.reload(ROLE, [{ ...WEB, command: "other" }]));
+  equal(await host.after(0), "role");
+  await ended(host, agent.tags.reload(web, []));
+  deepEqual([await host.after(5_000), host.runs], ["web", ["web", "db", "other"]]);
+});
+
+Deno.test("A reload keeps the present tags of a check that gains a tag, or that shares one with a new check", async () => {
+  const host = new Host();
+  const agent = await host.start({ checks: [WEB, DB] });
+  await host.after(0);
+  host.hanging.add("web").add("disk");
+  const wider = { ...WEB, tags: { web: "8080", api: "" } };
+  await ended(host, agent.tags.reload(NONE, [wider, DB, { ...DB, command: "disk" }]));
+  equal(await host.after(0), "db web");
+  for (const script of [...host.scripts]) script.end(script.text === "disk" ? "exit status 1" : undefined);
+  equal(await host.after(0), "api web");
+});
+
+Deno.test("With a snapshot, an agent starts with the last results; without one, it waits for the first", async () => {
+  for (const [snapshotPath, expected] of [["/s", "web"], ["", ""]] as const) {
+    const host = new Host();
+    const moved = { ...WEB, name: "moved", tags: { api: "1" } };
+    host.failing.add("db");
+    await host.start({ checks: [WEB, DB, moved], snapshotPath });
+    equal(await host.after(1_000), "api web");
+    host.agent.shutdown();
+    host.hanging.add("web").add("db");
+    await host.start({ checks: [WEB, DB, { ...moved, tags: { api: "2" } }], snapshotPath });
+    // Not even the first member event lacks the tag.
+    equal(Object.keys(host.tags).join(), expected);
+    for (const script of [...host.scripts]) script.end(script.text === "web" ? "exit status 1" : undefined);
+    equal(await host.after(0), "db");
+  }
+});
+
+Deno.test("A drain removes the tags of checks, survives a reload and a restart, and ends with new results", async () => {
+  const host = new Host();
+  const flags = { checks: [WEB, DB], tags: ROLE, snapshotPath: "/s" };
+  await host.start(flags);
+  await host.after(0);
+  deepEqual(await ended(host, host.agent.tags.drain(true)), []);
+  await ended(host, host.agent.tags.reload(ROLE, [{ ...WEB, interval: "2s" }, DB]));
+  equal(await host.after(5_000), "role");
+  host.agent.shutdown();
+  await host.start(flags);
+  deepEqual([host.tags, await host.after(5_000)], [{ role: "x" }, "role"]);
+  ok(host.log.some((line) => line.includes("still drained")));
+  // No regular run has seen this failure yet.
+  host.failing.add("db");
+  deepEqual(await ended(host, host.agent.tags.drain(false)), [
+    "The check 'db' fails, so its tags stay away: exit status 1",
+  ]);
+  equal(await host.after(0), "role web");
+  host.agent.shutdown();
+  await host.start(flags);
+  deepEqual(host.tags, { role: "x", web: "8080" });
+});
+
+Deno.test("A drain says when it cannot last, and a later drain wins over its end", async () => {
+  const host = new Host();
+  const { tags } = await host.start({});
+  await rejects(tags.drain(true), /This agent has no checks/);
+  deepEqual(await ended(host, tags.drain(false)), []);
+  await ended(host, tags.reload(NONE, [WEB]));
+  deepEqual(await ended(host, tags.drain(true)), ["The agent has no snapshot, so a restart ends the drain"]);
+  host.hanging.add("web");
+  const end = tags.drain(false);
+  await host.after(0);
+  await ended(host, tags.drain(true));
+  host.scripts[0]!.end();
+  await rejects(end, /Another drain has begun meanwhile/);
+  equal(await host.after(0), "");
+});
+
+Deno.test("A drain that cannot be saved says so, and is saved when the disk has room again", async () => {
+  const host = new Host();
+  const flags = { checks: [WEB], snapshotPath: "/s" };
+  const { tags } = await host.start(flags);
+  await host.after(1_000);
+  const disk = host.disks.get("/s.checks")!;
+  disk.capacityBytes = 0;
+  await rejects(
+    ended(host, tags.drain(true)),
+    /The drain has begun, but a restart would undo that: .*no space/,
+  );
+  equal(await host.after(0), "");
+  disk.capacityBytes = Infinity;
+  await host.after(31_000);
+  equal(host.log.filter((line) => line.includes("do not survive a restart")).length, 1);
+  match(new TextDecoder().decode(disk.open().read()), /"drainedAtMs"/);
+});
+
+Deno.test("A damaged file of results does not prevent the start", async () => {
+  for (
+    const text of ['{"serviceChecks": [{"na', "null", '{"serviceChecks": [7, {"name": "web", "tags": 1}]}']
+  ) {
+    const host = new Host();
+    (await host.openStorage("/s.checks")).write("replace", new TextEncoder().encode(text), () => {});
+    await host.start({ checks: [WEB], snapshotPath: "/s" });
+    equal(await host.after(0), "web");
+    equal(host.log.some((line) => line.includes("/s.checks is damaged")), text.endsWith("na"));
+  }
+});
+
+Deno.test("After a leave, checks change no tag, and a drain is refused", async () => {
+  const host = new Host();
+  const agent = await host.start({ checks: [WEB] });
+  await host.after(0);
+  await ended(host, agent.leave());
+  host.failing.add("web");
+  equal(await host.after(3_000), "web");
+  await rejects(agent.tags.drain(true), /after Leave or Shutdown/);
+});
