@@ -6,7 +6,12 @@ import { existsSync } from "node:fs";
 import { ROOT } from "./root.ts";
 
 /** The commits of the releases, by version. Add each release. */
-export const RELEASES = { "1.0.0": "4c16cf3f", "1.1.0": "783bbd45", "1.2.0": "e85d6fe8" } as const;
+export const RELEASES = {
+  "1.0.0": "4c16cf3f",
+  "1.1.0": "783bbd45",
+  "1.2.0": "e85d6fe8",
+  "1.3.0": "b7d53ae0",
+} as const;
 
 /** The commit of the latest release. */
 export const RELEASED_COMMIT: string = Object.values(RELEASES).at(-1)!;

@@ -5,7 +5,7 @@ import type { AgentCase } from "../interop/parity/start_runner.ts";
 export const CORRECTIONS: Differences = {
   commands: [...RUNS.commands, [
     "The list of commands has new ones.",
-    /^ {4}(?:init|retained|rollout|services) +[A-Z].*\n/gm,
+    /^ {4}deployed +[A-Z].*\n/gm,
     "",
   ]],
   starts: [...RUNS.starts],
