@@ -29,7 +29,8 @@ export class Address {
     const slot = slotOf(ip, port, INTERN_SLOTS);
     const known = interned[slot];
     if (known !== undefined && known.port === port && bytesEqual(known.ip, ip)) return known;
-    return interned[slot] = new Address(slab.copy(ip), ipText(ip), port);
+    interned[slot] = new Address(slab.copy(ip), ipText(ip), port);
+    return interned[slot];
   }
 
   /** Creates an address from the text of an IP, such as `10.0.0.1` or `::1`. @throws {OptionError} for other text. */
@@ -45,7 +46,8 @@ export class Address {
 
   /** `127.0.0.1:7946` or `[::1]:7946`. */
   toString(): string {
-    return this.#text ??= joinHostPort(this.host, this.port);
+    this.#text ??= joinHostPort(this.host, this.port);
+    return this.#text;
   }
 
   /** True if both addresses are the same endpoint. `10.0.0.1` equals `::ffff:10.0.0.1`. */
@@ -98,7 +100,8 @@ function isMappedFormOf(mapped: Uint8Array, v4: Uint8Array): boolean {
 export function toV4Mapped(ip: Uint8Array): Uint8Array {
   if (ip.length !== 4) return ip;
   const mapped = new Uint8Array(16);
-  mapped[10] = mapped[11] = 0xff;
+  mapped[10] = 0xff;
+  mapped[11] = 0xff;
   mapped.set(ip, 12);
   return mapped;
 }

@@ -60,5 +60,8 @@ export function readUint(bytes: Uint8Array, at: number, length: number): number 
 
 /** Writes a big-endian number of `length` bytes. @param value at most 2^53-1. */
 export function writeUint(bytes: Uint8Array, at: number, length: number, value: number): void {
-  for (let i = length - 1; i >= 0; i--, value = Math.floor(value / 256)) bytes[at + i] = value % 256;
+  for (let i = length - 1; i >= 0; i--) {
+    bytes[at + i] = value % 256;
+    value = Math.floor(value / 256);
+  }
 }

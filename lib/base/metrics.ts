@@ -44,5 +44,9 @@ export const NO_METRICS: MetricsSink = {
 export function prefixing(prefix: string): (name: string) => string {
   let last = "";
   let whole = prefix;
-  return (name) => name === last ? whole : whole = prefix + (last = name);
+  return (name) => {
+    if (name !== last) whole = prefix + name;
+    last = name;
+    return whole;
+  };
 }

@@ -3,5 +3,8 @@
 /** Returns a function that calls `make` the first time and returns the same value each time. */
 export function once<T extends object>(make: () => T): () => T {
   let value: T | undefined;
-  return () => value ??= make();
+  return () => {
+    value ??= make();
+    return value;
+  };
 }

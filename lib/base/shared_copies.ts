@@ -23,6 +23,7 @@ export class SharedCopies {
     const slot = slotOf(bytes, bytes.length, this.#slots.length);
     const known = this.#slots[slot];
     if (known !== undefined && bytesEqual(known, bytes)) return known;
-    return this.#slots[slot] = this.#slab.copy(bytes);
+    this.#slots[slot] = this.#slab.copy(bytes);
+    return this.#slots[slot];
   }
 }

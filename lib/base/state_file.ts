@@ -76,7 +76,8 @@ export class StateFile {
   /** Begins the next write as soon as possible, also if the last one has just failed. */
   flush(): void {
     if (this.#isClosed) return;
-    this.#nextFlushMs = this.#nextReplaceMs = -Infinity;
+    this.#nextFlushMs = -Infinity;
+    this.#nextReplaceMs = -Infinity;
     this.#continue();
   }
 
@@ -147,8 +148,10 @@ export class StateFile {
   }
 
   #onSuccess(mode: WriteMode, length: number): void {
-    if (mode === "replace") this.#fileBytes = this.#replacedBytes = length;
-    else this.#fileBytes += length;
+    if (mode === "replace") {
+      this.#fileBytes = length;
+      this.#replacedBytes = length;
+    } else this.#fileBytes += length;
   }
 
   /** @param records what the file lacked before the write; undefined if it was outdated. */

@@ -123,7 +123,10 @@ export function expand(name: string): string {
 /** A name and all names above it: `a.b.tag`, `b.tag` and `tag`. */
 export function* withAncestors(name: string): Generator<string> {
   let at = 0;
-  do yield name.slice(at); while ((at = name.indexOf(".", at) + 1) > 0);
+  do {
+    yield name.slice(at);
+    at = name.indexOf(".", at) + 1;
+  } while (at > 0);
 }
 
 function labelsOf(text: string): string {

@@ -116,10 +116,12 @@ function findEdns(message: Uint8Array, at: number): Edns | undefined {
 
 /** @returns the offset after the name, which ends with an empty label or with a compression pointer. */
 function skipName(message: Uint8Array, at: number): number {
-  for (let length; (length = numberAt(message, at++, 1)) > 0; at += length) {
-    if (length > LABEL_BYTES_MAX) return at + 1;
+  while (true) {
+    const length = numberAt(message, at, 1);
+    if (length === 0) return at + 1;
+    if (length > LABEL_BYTES_MAX) return at + 2;
+    at += 1 + length;
   }
-  return at;
 }
 
 function numberAt(message: Uint8Array, at: number, length: number): number {

@@ -39,6 +39,8 @@ export class ReplyBudget {
 
   #of(ip: Uint8Array): TokenBucket {
     const rate = HOST_BYTES_PER_SECOND;
-    return this.#hosts[slotOf(ip, 0, HOST_SLOTS)] ??= new TokenBucket(rate, rate, this.#clock.nowMs());
+    const slot = slotOf(ip, 0, HOST_SLOTS);
+    this.#hosts[slot] ??= new TokenBucket(rate, rate, this.#clock.nowMs());
+    return this.#hosts[slot];
   }
 }

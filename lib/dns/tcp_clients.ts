@@ -43,7 +43,9 @@ export class TcpClients {
 
   /** Accepts clients until {@linkcode close}. */
   async run(): Promise<void> {
-    for (let next; (next = await this.#sockets.listener.accept()) !== null;) {
+    while (true) {
+      const next = await this.#sockets.listener.accept();
+      if (next === null) return;
       this.#serve(next).catch(this.#service.onFault);
     }
   }
@@ -68,7 +70,7 @@ export class TcpClients {
     try {
       this.#clock.arm(idle, IDLE_MS);
       for await (const request of requestsOf(connection, onEvicted)) {
-        for (let turn; (turn = this.#sockets.overdueTurn()) !== undefined;) await turn;
+        for (let turn = this.#sockets.overdueTurn(); turn; turn = this.#sockets.overdueTurn()) await turn;
         // A reload can have changed the allowed networks.
         const reply = this.#service.admits(from) ? this.#service.answer(request) : undefined;
         if (reply === undefined || connection.isClosed) break;

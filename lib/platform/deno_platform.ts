@@ -1,4 +1,5 @@
 /** Builds the {@linkcode Platform} that uses Deno's functions. */
+import { once } from "../base/once.ts";
 import { SystemClock } from "./system_clock.ts";
 import { DenoFiles } from "./files/deno_files.ts";
 import { defaultRoute } from "./default_route.ts";
@@ -16,7 +17,7 @@ import { listenStream } from "./net/deno_stream.ts";
 import { DenoUi } from "./terminal/deno_ui.ts";
 import { FaultHook } from "./faults.ts";
 import { readPayload, readSecretLine } from "./terminal/input.ts";
-import type { Platform, SocketLimits } from "./platform.ts";
+import type { Platform } from "./platform.ts";
 
 /**
  * Builds the platform. Modules that most commands do not need are loaded at their first use, so that these commands
@@ -25,12 +26,11 @@ import type { Platform, SocketLimits } from "./platform.ts";
 export function createPlatform(): Platform {
   const faults = new FaultHook();
   const clock = new SystemClock(faults);
-  let limits: Promise<SocketLimits> | undefined;
   const findLimits = async () => {
     const { raiseOpenFiles, shareFiles } = await import("./process/open_files.ts");
     return shareFiles(await raiseOpenFiles());
   };
-  const socketLimits = () => limits ??= findLimits();
+  const socketLimits = once(findLimits);
   return {
     ...createPorts(clock, faults, async () => (await socketLimits()).gossipStreams),
     ui: new DenoUi(),
@@ -68,6 +68,8 @@ export function createPlatform(): Platform {
       (await import("./net/deno_multicast.ts")).openMulticast(options, onPacket, faults),
     onSignal,
     onFault: (listener) => faults.listen(listener),
-    onStall: (listener) => void (clock.onStall = listener),
+    onStall: (listener) => {
+      clock.onStall = listener;
+    },
   };
 }

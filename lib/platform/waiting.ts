@@ -7,7 +7,9 @@ export function pause(ms: number): Promise<void> {
 /** Returns the result of `promise`, or `late` if there is no result after `limitMs`. */
 export async function within<T>(limitMs: number, promise: Promise<T>, late: T): Promise<T> {
   let timer: ReturnType<typeof setTimeout> | undefined;
-  const limit = new Promise<T>((resolve) => timer = setTimeout(() => resolve(late), limitMs));
+  const limit = new Promise<T>((resolve) => {
+    timer = setTimeout(() => resolve(late), limitMs);
+  });
   const value = await Promise.race([promise, limit]);
   clearTimeout(timer);
   return value;

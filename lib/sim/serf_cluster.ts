@@ -20,7 +20,8 @@ export class SerfCluster extends SimCluster<SerfLife> {
       return new SerfLife(node, ports, { ...chosen, onEvent });
     });
     if (this.checker === undefined) return;
-    const checker = this.serfChecker = new SerfChecker(this.nodes);
+    const checker = new SerfChecker(this.nodes);
+    this.serfChecker = checker;
     this.checker.also((observer) => checker.check(observer));
   }
 

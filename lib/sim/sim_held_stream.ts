@@ -88,7 +88,8 @@ export class SimStreamEnd implements ExchangeStream, HeldStream, OpenConnection 
   forget(resets: ResetEnds): void {
     if (!this.#isOpen || this.#isForgotten) return;
     this.#world.counters.streamsForgotten++;
-    this.#isForgotten = this.#far.#isForgotten = true;
+    this.#isForgotten = true;
+    this.#far.#isForgotten = true;
     if (resets !== "none") this.#far.#send("closed", 0);
     if (resets === "both") this.#send("closed", 0);
   }

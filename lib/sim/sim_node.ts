@@ -141,7 +141,8 @@ export class SimNode<L extends SimLife> {
     assert(this.#life === undefined, `${this.name} runs already`);
     this.#restoreNetwork();
     this.#restoreNetwork = () => {};
-    const process = this.#process = new SimProcess(this.#world.clock);
+    const process = new SimProcess(this.#world.clock);
+    this.#process = process;
     process.onHandledListener = this.#onHandled;
     const stream = this.#lives === 0 ? this.#stream : `${this.#stream}#${this.#lives}`;
     this.#lives++;
@@ -206,11 +207,12 @@ export class SimNode<L extends SimLife> {
    */
   beginSlow(schedule: SlowSchedule): void {
     this.endSlow();
-    const timer = this.#slow = new Timer(() => {
+    const timer = new Timer(() => {
       if (schedule.timersRun === true) this.#process.delayPacketsFor(schedule.blockedMs);
       else this.#process.blockFor(schedule.blockedMs);
       this.#world.clock.arm(timer, schedule.blockedMs + schedule.runningMs);
     });
+    this.#slow = timer;
     this.#world.clock.arm(timer, 0);
   }
 

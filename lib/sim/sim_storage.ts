@@ -31,7 +31,8 @@ export class SimDisk {
   /** Opens the file for a new process. Objects from earlier calls can no longer write. */
   open(): SimStorage {
     this.isBehind = false;
-    return this.#owner = new SimStorage(this);
+    this.#owner = new SimStorage(this);
+    return this.#owner;
   }
 
   /**
@@ -121,7 +122,9 @@ export class SimDisk {
   repair(): void {
     this.capacityBytes = Infinity;
     this.tornAt = 1;
-    this.failsToSync = this.failsToWrite = this.failsToReplace = false;
+    this.failsToSync = false;
+    this.failsToWrite = false;
+    this.failsToReplace = false;
     this.resume();
   }
 

@@ -33,7 +33,8 @@ export class Machine {
    */
   boot(onBound: () => void = () => {}): LibraryPlatform {
     this.crash();
-    const process = this.#process = new SimProcess(this.#world.clock);
+    const process = new SimProcess(this.#world.clock);
+    this.#process = process;
     return {
       clock: process,
       isTimeVirtual: true,
@@ -59,7 +60,8 @@ export class Machine {
   crash(): void {
     this.#process?.kill();
     this.#transport?.close();
-    this.#process = this.#transport = undefined;
+    this.#process = undefined;
+    this.#transport = undefined;
     // The old process can no longer write, and loses what it has not written yet.
     for (const disk of this.#disks.values()) disk.open();
   }

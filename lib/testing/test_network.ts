@@ -183,7 +183,8 @@ export class TestNetwork {
       starting = startMember(options, seat.machine.boot(resolve));
       starting.catch(reject);
     });
-    return seat.member = this.#hint.watch(await this.#until(starting!, START_MS));
+    seat.member = this.#hint.watch(await this.#until(starting!, START_MS));
+    return seat.member;
   }
 
   /** Waits until the members `names` and all that they can reach know each other. */

@@ -50,7 +50,9 @@ export class VirtualTime {
 
   async #settled<T>(value: T | PromiseLike<T>, endMs: number, late: () => Error): Promise<T> {
     let isPending = true;
-    const end = () => isPending = false;
+    const end = () => {
+      isPending = false;
+    };
     const promise = Promise.resolve(value);
     promise.then(end, end);
     await promisesRun();

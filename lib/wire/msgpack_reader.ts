@@ -320,7 +320,10 @@ export class MsgpackReader {
       if (cursor.isMap) {
         const length = this.#text();
         const field = fields.find(this.#bytes, this.#textStart, this.#textStart + length, cursor.field);
-        if (field >= 0) return cursor.field = field;
+        if (field >= 0) {
+          cursor.field = field;
+          return field;
+        }
       } else if (++cursor.field < fields.names.length) return cursor.field;
       this.skip();
     }

@@ -47,7 +47,8 @@ export function decodeText(bytes: Uint8Array, start: number, end: number): strin
     internTable[slot ^ 1] = known;
   }
   // For short texts, this is faster than a call of TextDecoder.
-  return internTable[slot] = String.fromCharCode(...bytes.subarray(start, end));
+  internTable[slot] = String.fromCharCode(...bytes.subarray(start, end));
+  return internTable[slot];
 }
 
 /**

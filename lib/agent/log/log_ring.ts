@@ -43,7 +43,8 @@ export class LogRing {
     // The loop uses a copy, because a listener can add or remove subscribers.
     for (const subscriber of [...this.#subscribers]) {
       if (level >= subscriber.level && this.#subscribers.has(subscriber)) {
-        subscriber.listener(line ??= lineOf(entry));
+        line ??= lineOf(entry);
+        subscriber.listener(line);
       }
     }
   }

@@ -59,7 +59,9 @@ class Aggregate implements Metric {
   }
 
   reset(): void {
-    this.count = this.sum = this.squares = 0;
+    this.count = 0;
+    this.sum = 0;
+    this.squares = 0;
     this.min = Infinity;
     this.max = -Infinity;
   }
@@ -122,7 +124,8 @@ export class MemoryMetrics {
     let aggregate = known.get(key);
     if (aggregate === undefined) {
       if (!this.#takeRoom(key)) return;
-      known.set(key, aggregate = new Aggregate(this.#onTime, false));
+      aggregate = new Aggregate(this.#onTime, false);
+      known.set(key, aggregate);
     }
     aggregate.record(value);
   }

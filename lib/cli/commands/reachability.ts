@@ -81,7 +81,8 @@ class Acks {
     this.#isVerbose = isVerbose;
     this.#out = out;
     this.#nowMs = nowMs;
-    this.#beginMs = this.#lastMs = nowMs();
+    this.#lastMs = nowMs();
+    this.#beginMs = this.#lastMs;
   }
 
   onAck(from: string): void {

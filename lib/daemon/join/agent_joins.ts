@@ -20,7 +20,8 @@ export class AgentJoins {
    * @param onGivenUp called when `retry_max_attempts` are used up.
    */
   constructor(process: AgentProcess, onGivenUp: () => void) {
-    const { agent, config, logger, platform } = this.#process = process;
+    const { agent, config, logger, platform } = process;
+    this.#process = process;
     if (config.joinCommand !== "") this.#command = new JoinCommand(config.joinCommand, platform, logger);
     if (config.retryJoin.length > 0 || this.#command !== undefined) {
       this.#retry = new RetryJoin(agent, platform.clock, onGivenUp);

@@ -56,9 +56,14 @@ export class JoinCommand {
    *   contain the message.
    */
   async addresses(): Promise<readonly string[]> {
-    const run = this.#running ??= this.#run().finally(() => this.#running = undefined);
+    this.#running ??= this.#run().finally(() => {
+      this.#running = undefined;
+    });
     let addresses: readonly string[] | undefined;
-    await waitAtMost(this.#platform.clock, run.then((found) => addresses = found), WAIT_MS);
+    const run = this.#running.then((found) => {
+      addresses = found;
+    });
+    await waitAtMost(this.#platform.clock, run, WAIT_MS);
     if (this.#isStopped) throw new Error("join_command was stopped");
     if (addresses === undefined) throw new Error("join_command does not end");
     if (addresses.length === 0) throw new Error("join_command printed no address");
@@ -74,7 +79,8 @@ export class JoinCommand {
   async #run(): Promise<readonly string[]> {
     if (this.#isStopped) return [];
     const { clock } = this.#platform;
-    const abort = this.#abort = new AbortController();
+    const abort = new AbortController();
+    this.#abort = abort;
     const timer = new Timer(() => {
       abort.abort(new Error(`ended after its timeout of ${formatGoDuration(TIMEOUT_MS)}`));
     });

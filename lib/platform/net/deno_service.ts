@@ -47,7 +47,9 @@ function watchTurns(turnMs: number): ServiceSockets["overdueTurn"] {
   return () => {
     if (turn === undefined) {
       dueMs = performance.now() + turnMs;
-      turn = pause(turnMs).then(() => turn = undefined);
+      turn = pause(turnMs).then(() => {
+        turn = undefined;
+      });
     }
     return performance.now() > dueMs ? turn : undefined;
   };

@@ -26,7 +26,9 @@ export class QueuedConnection implements StreamConnection {
   #onDrained: (() => void) | undefined = undefined;
   #broken = false;
   #onClosed: () => void = () => {};
-  readonly #closed = new Promise<void>((resolve) => this.#onClosed = resolve);
+  readonly #closed = new Promise<void>((resolve) => {
+    this.#onClosed = resolve;
+  });
 
   /** @param pool provides the memory blocks of the send queue. */
   constructor(conn: Connection, remote: string, pool: BlockPool) {
@@ -75,7 +77,10 @@ export class QueuedConnection implements StreamConnection {
 
   drained(): Promise<void> {
     if (!this.#writing) return Promise.resolve();
-    return this.#drained ??= new Promise((resolve) => this.#onDrained = resolve);
+    this.#drained ??= new Promise((resolve) => {
+      this.#onDrained = resolve;
+    });
+    return this.#drained;
   }
 
   close(): void {
@@ -116,6 +121,7 @@ export class QueuedConnection implements StreamConnection {
   #endWriting(): void {
     this.#writing = false;
     this.#onDrained?.();
-    this.#drained = this.#onDrained = undefined;
+    this.#drained = undefined;
+    this.#onDrained = undefined;
   }
 }

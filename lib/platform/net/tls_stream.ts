@@ -71,8 +71,11 @@ function fail(cause: unknown): never {
  * @param remote the address of that client. Every user of this host can connect to the listener, too.
  */
 async function relay(listener: StreamListener, remote: string, connection: StreamConnection): Promise<void> {
-  let inner;
-  while ((inner = await listener.accept()) !== null && inner.remote !== remote) inner.close();
+  let inner = await listener.accept();
+  while (inner !== null && inner.remote !== remote) {
+    inner.close();
+    inner = await listener.accept();
+  }
   listener.close();
   if (inner === null) return;
   void pass(inner, connection);
@@ -82,6 +85,9 @@ async function relay(listener: StreamListener, remote: string, connection: Strea
 }
 
 async function pass(from: StreamConnection, to: StreamConnection): Promise<void> {
-  for (let bytes; (bytes = await from.read()) !== null; await to.drained()) to.write(bytes);
+  for (let bytes = await from.read(); bytes !== null; bytes = await from.read()) {
+    to.write(bytes);
+    await to.drained();
+  }
   to.close();
 }

@@ -127,7 +127,8 @@ class SenderCache {
     const known = this.#addresses[slot];
     if (known !== undefined && known.port === port && this.#hosts[slot] === host) return known;
     this.#hosts[slot] = host;
-    return this.#addresses[slot] = Address.fromHost(host, port);
+    this.#addresses[slot] = Address.fromHost(host, port);
+    return this.#addresses[slot];
   }
 }
 

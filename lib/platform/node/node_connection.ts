@@ -42,7 +42,9 @@ export class NodeConnection implements TcpConnection {
       }
       if (this.#socket.readableEnded) return null;
       if (this.#socket.destroyed) throw this.#fault ?? new Error("the connection is closed");
-      await new Promise<void>((resolve) => this.#wake = resolve);
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
     }
   }
 

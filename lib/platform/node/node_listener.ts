@@ -34,7 +34,9 @@ export class NodeListener implements TcpListener {
   accept(): Promise<NodeConnection | null> {
     const next = this.#isClosed ? null : this.#waiting.shift();
     if (next !== undefined) return Promise.resolve(next);
-    return new Promise((resolve) => this.#accept = resolve);
+    return new Promise((resolve) => {
+      this.#accept = resolve;
+    });
   }
 
   close(): void {

@@ -40,7 +40,9 @@ export async function runScript(script: string, options: ScriptOptions): Promise
     ...hasErrorPipe ? [[child.stderr, onErrorOutput ?? onOutput] as const] : [],
   ]);
   let groupEnd = Promise.resolve();
-  const onAbort = () => void (groupEnd = endProcessGroup(child.pid));
+  const onAbort = () => {
+    groupEnd = endProcessGroup(child.pid);
+  };
   options.abort?.addEventListener("abort", onAbort);
   if (options.abort?.aborted === true) onAbort();
   const status = await child.status;

@@ -24,7 +24,8 @@ export class DenoUi implements Ui {
   constructor(out: StandardOutput = Deno.stdout, err: SyncWriter & AsyncWriter = Deno.stderr) {
     this.#stdout = out;
     this.#stderr = err;
-    this.#out = this.#direct = new DirectOutput(out);
+    this.#direct = new DirectOutput(out);
+    this.#out = this.#direct;
     this.#err = new DirectOutput(err);
   }
 
@@ -39,7 +40,8 @@ export class DenoUi implements Ui {
   }
 
   queueOut(): void {
-    this.#out = this.#queued ??= new QueuedOutput(this.#stdout);
+    this.#queued ??= new QueuedOutput(this.#stdout);
+    this.#out = this.#queued;
     this.#queuedErr ??= new QueuedOutput(this.#stderr);
   }
 
@@ -75,7 +77,8 @@ export class DenoUi implements Ui {
   }
 
   openScreen(onInput: (text: string | null) => void): () => void {
-    return this.#closeScreen = openScreen((text) => this.out(text), onInput);
+    this.#closeScreen = openScreen((text) => this.out(text), onInput);
+    return this.#closeScreen;
   }
 
   exitCode(code: number): number {

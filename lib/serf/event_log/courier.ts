@@ -79,7 +79,8 @@ export class Courier {
 
   /** @param done called once, after the first send of the event, or at {@linkcode stop}. */
   add(log: SenderLog, event: LoggedEvent, isGossiped: boolean, done: () => void): void {
-    const parcel = { log, event, isGossiped, end: this.#added += sizeOf(event), done };
+    this.#added += sizeOf(event);
+    const parcel = { log, event, isGossiped, end: this.#added, done };
     this.#unconfirmed.push(parcel);
     this.#fresh.push(parcel);
     this.#unanswered.push(parcel);
@@ -166,7 +167,8 @@ export class Courier {
     let bytes = 0;
     for (let i = first; i < parcels.length && events.length < EVENTS_MAX; i++) {
       const { event } = parcels[i]!;
-      if (!fits(bytes += sizeOf(event))) break;
+      bytes += sizeOf(event);
+      if (!fits(bytes)) break;
       events.push({ ageMs: nowMs - event.atMs, message: event.message });
     }
     return events;

@@ -77,7 +77,8 @@ export class EventLog {
   readonly #parts: LogParts;
 
   constructor(engine: SerfEngine) {
-    const parts = this.#parts = createLogParts(engine);
+    const parts = createLogParts(engine);
+    this.#parts = parts;
     this.#engine = engine;
     this.intake = new EventIntake(engine, parts);
     this.sender = new EventSender(engine, parts, this.intake);
@@ -104,10 +105,11 @@ export class EventLog {
     if (storage === undefined) eventStorage?.close();
     if (recovery === undefined) return;
     const toSnapshot = (lTime: LamportTime) => recovery.onEventTime(lTime);
-    const file = this.#file = storage &&
-      new PositionFile(this.#engine, this.#parts, storage, earlier, toSnapshot);
+    const file = storage && new PositionFile(this.#engine, this.#parts, storage, earlier, toSnapshot);
+    this.#file = file;
     this.#saveTime = file ? (lTime) => file.onTime(lTime) : toSnapshot;
-    this.intake.onSkipped = gaps.onReported = (log) => file?.onLog(log);
+    gaps.onReported = (log) => file?.onLog(log);
+    this.intake.onSkipped = gaps.onReported;
     floor.onChanged = () => {
       this.#saveTime(floor.skippedTime);
       file?.outdate();

@@ -67,7 +67,8 @@ export class Fetcher {
 
   /** Fetches soon. @param isAnnounced true if a member is known to have the missing events. */
   hurry(isAnnounced: boolean): void {
-    const nowMs = this.#newsMs = this.#engine.clock.nowMs();
+    const nowMs = this.#engine.clock.nowMs();
+    this.#newsMs = nowMs;
     if (this.#awaited !== undefined) this.#armAt(this.#lastMs + this.#patienceMs);
     else this.#armAt((isAnnounced ? this.#lastMs : nowMs) + GAP_MS);
   }
@@ -130,8 +131,10 @@ export class Fetcher {
   #send(member: MemberRecord, request: Partial<LogMessage>): void {
     const { clock, metrics } = this.#engine;
     const { name } = member;
-    this.#running.add(this.#awaited = name);
-    const sentMs = this.#lastMs = clock.nowMs();
+    this.#awaited = name;
+    this.#running.add(name);
+    const sentMs = clock.nowMs();
+    this.#lastMs = sentMs;
     metrics.counter("serf.user_events.fetches", 1);
     this.#parts.peers.request(member, request, (reply) => {
       this.#running.delete(name);

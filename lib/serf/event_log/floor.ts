@@ -64,9 +64,8 @@ export class Floor implements FloorState {
   get ringTime(): LamportTime | undefined {
     const { eventClock, options } = this.#engine;
     const time = this.#ringTime;
-    return this.#ringTime = time !== undefined && eventClock.age(time) < options.eventBuffer
-      ? time
-      : undefined;
+    if (time !== undefined && eventClock.age(time) >= options.eventBuffer) this.#ringTime = undefined;
+    return this.#ringTime;
   }
 
   /** True while the rings of others can have events that the logs skip, but that this node is owed as copies. */
@@ -91,8 +90,11 @@ export class Floor implements FloorState {
   /** Call this method at the start. @param earlierTime the highest Lamport time that the files of this node know. */
   start(earlierTime: LamportTime): void {
     this.#engine.eventClock.witness(earlierTime);
-    this.atMs = this.earliestMs = this.#engine.clock.nowMs();
-    this.lTime = this.#ringTime = this.earlierTime = earlierTime;
+    this.earliestMs = this.#engine.clock.nowMs();
+    this.atMs = this.earliestMs;
+    this.lTime = earlierTime;
+    this.#ringTime = earlierTime;
+    this.earlierTime = earlierTime;
   }
 
   /** Continues a membership. Without a file of positions, its floor is the start. */

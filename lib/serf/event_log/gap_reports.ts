@@ -108,7 +108,8 @@ export class GapReports {
 
   #tell(log: SenderLog, count: number): void {
     const { clock, metrics } = this.#engine;
-    const sender = log.reportedAs = this.#parts.peers.senderOf(log);
+    const sender = this.#parts.peers.senderOf(log);
+    log.reportedAs = sender;
     const { missed = 0, late = 0 } = this.missed.get(sender) ?? {};
     setNewest(this.missed, sender, { missed: missed + count, late, atMs: clock.wallMs() }, SENDERS_MAX);
     metrics.counter("serf.user_events.missed", count);

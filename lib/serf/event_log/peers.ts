@@ -52,7 +52,9 @@ export class Peers {
   senderOf(log: SenderLog): string {
     if (log.sender !== undefined) return log.sender;
     const names = this.#engine.table.all.map(({ name }) => name).filter((name) => isWrittenBy(log.id, name));
-    return names.length === 0 ? "" : log.sender = names.slice(0, 3).join(" or ");
+    if (names.length === 0) return "";
+    log.sender = names.slice(0, 3).join(" or ");
+    return log.sender;
   }
 
   /** Encodes a message to the member `to`. @returns Serf's type byte and the body, valid until the next call. */

@@ -74,7 +74,8 @@ export class PositionFile implements EventJournal {
     earlier: EarlierRun,
     onSaved: (lTime: LamportTime) => void,
   ) {
-    const { clock } = this.#engine = engine;
+    const { clock } = engine;
+    this.#engine = engine;
     this.#parts = parts;
     this.#onSaved = onSaved;
     this.restored = earlier.records;
@@ -156,13 +157,15 @@ export class PositionFile implements EventJournal {
     clock.disarm(this.#turnEnd);
     clock.arm(this.#heartbeat, HEARTBEAT_MS);
     if (Math.abs(offsetMs - this.#wallOffsetMs) > STEP_MS) {
-      this.#wallOffsetMs = this.#fileOffsetMs = offsetMs;
+      this.#wallOffsetMs = offsetMs;
+      this.#fileOffsetMs = offsetMs;
       this.#isOutdated = true;
     }
     const line = this.#line(this.#logs, this.#names, this.#copies, this.#records.splice(0));
     for (const changes of [this.#logs, this.#names, this.#copies]) changes.clear();
     if (this.#isOutdated) this.#file.outdate();
-    this.#isOutdated = this.#isSynced = false;
+    this.#isOutdated = false;
+    this.#isSynced = false;
     this.#file.append(encodeText(`${JSON.stringify(line)}\n`));
     for (const done of this.#syncs.splice(0)) this.#file.sync(done);
     if (!this.#syncPause.armed) this.#syncChanges();
@@ -173,7 +176,8 @@ export class PositionFile implements EventJournal {
     this.#engine.clock.arm(this.#syncPause, SYNC_MS);
     if (this.#isSyncing) return;
     const lTime = this.#clock;
-    this.#isSyncing = this.#isSynced = true;
+    this.#isSyncing = true;
+    this.#isSynced = true;
     this.#file.sync(() => {
       this.#isSyncing = false;
       this.#onSaved(lTime);

@@ -136,7 +136,8 @@ export class SenderLog {
   /** Copies the message of an event that will be stored. A buffer for each would take more time and memory. */
   copy(message: Uint8Array): Uint8Array {
     if (this.events.length < SHARING_MIN) return new Uint8Array(message);
-    return (this.#slab ??= new Slab(CHUNK_BYTES)).copy(message);
+    this.#slab ??= new Slab(CHUNK_BYTES);
+    return this.#slab.copy(message);
   }
 
   /** Stores an event that the log {@linkcode lacks}. @returns false if the log has too many gaps for it. */
@@ -211,7 +212,8 @@ export class SenderLog {
       if (gap.from < from) this.gaps.push({ ...gap, to: Math.min(gap.to, from - 1) });
       if (gap.to > to) this.gaps.push({ ...gap, from: Math.max(gap.from, to + 1) });
     }
-    this.head = this.#base = Math.max(this.head, to);
+    this.#base = Math.max(this.head, to);
+    this.head = this.#base;
     this.#baseMoment = this.last;
   }
 

@@ -79,8 +79,10 @@ export class Spreader {
     const isOwn = source === "own";
     this.#isFirstHand ||= source !== "other";
     if (this.#logs.has(log)) return;
-    if (isOwn) this.#logs = new Set([this.#own = log, ...this.#logs]);
-    else this.#logs.add(log);
+    if (isOwn) {
+      this.#own = log;
+      this.#logs = new Set([log, ...this.#logs]);
+    } else this.#logs.add(log);
     this.#arm(isOwn ? OWN_GAP_MS : this.#engine.options.memberlist.gossipIntervalMs);
   }
 
