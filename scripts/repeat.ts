@@ -27,7 +27,7 @@ function variables(file: string): string {
 /** @param output of `deno test --parallel`. */
 export function repeatParallel(output: string): string[] {
   return Array.from(output.matchAll(FAILED_IN_PARALLEL), ([, file, name]) => {
-    return `${variables(file!)}deno test -A --filter ${quoted(name!)} ${file}`;
+    return `${variables(file!)}deno test -A --no-check --filter ${quoted(name!)} ${file}`;
   });
 }
 

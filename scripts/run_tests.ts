@@ -52,7 +52,7 @@ async function runFile(
   filter: string | undefined,
 ): Promise<FileResult> {
   const startMs = performance.now();
-  // `deno task check` checks the types once for all files. `--quiet` would hide the agents' logs that a failed test prints.
+  // `--quiet` would hide the agents' logs that a failed test prints.
   const test = [
     Deno.execPath(),
     "test",

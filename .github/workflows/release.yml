@@ -38,7 +38,7 @@ jobs:
         run: npx -y deno@2.9.6 task release "$TARGET"
       - name: Test the engine
         run: >
-          npx -y deno@2.9.6 test --quiet --parallel --allow-all --ignore='tests/**/*_long_test.ts'
+          npx -y deno@2.9.6 test --no-check --quiet --parallel --allow-all --ignore='tests/**/*_long_test.ts'
           tests/golden tests/scenario tests/unit/{base,wire,memberlist,serf}
       - name: An agent starts, answers and leaves
         run: |

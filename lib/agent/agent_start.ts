@@ -4,11 +4,9 @@ import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import type { MetricsSink } from "../base/metrics.ts";
 import { errorText } from "../base/error_text.ts";
 import { isInNetworks } from "../base/ip_network.ts";
-import type { Keyring } from "../memberlist/network/keyring.ts";
-import type { GossipTransport, Platform } from "../platform/platform.ts";
+import type { Platform } from "../platform/platform.ts";
 import type { SerfEvent } from "../serf/events.ts";
 import { resolveSerfOptions, type SerfOptions } from "../serf/options.ts";
-import { Serf } from "../serf/serf.ts";
 import type { SerfPorts } from "../serf/serf_ports.ts";
 import { setVerification } from "./agent_keys.ts";
 import { AgentTags, readChecks } from "./agent_tags.ts";
@@ -18,11 +16,10 @@ import type { AgentOption } from "./config/agent_option.ts";
 import { AGENT_OPTIONS } from "./config/agent_options.ts";
 import { orExplain, orExplainAsync, toConfigError } from "../support/config_error.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
-import { withEventFile } from "./event_file.ts";
+import { type DeployFiles, withMemberFiles } from "./member_files.ts";
 import { readKeyringFile, writeKeyringFile } from "./keyring_file.ts";
-import { Re2Matcher } from "../support/regex/re2_matcher.ts";
-import { createKeyring, supportAes192Soon } from "./gossip_keys.ts";
-import { logLoss } from "./packet_loss.ts";
+import { createKeyring } from "./gossip_keys.ts";
+import { type LaunchedSerf, launchSerf, type SerfLaunch } from "./serf_launch.ts";
 import { readTagsFile } from "./tags_file.ts";
 
 /** Receives notifications from Serf. */
@@ -31,12 +28,9 @@ export interface SerfListener extends Pick<SerfPorts, "observer" | "onReportRequ
   readonly onEvent: (event: SerfEvent) => void;
 }
 
-export interface StartedSerf {
-  readonly serf: Serf;
-  readonly transport: GossipTransport;
+export interface StartedSerf extends LaunchedSerf, DeployFiles {
   /** Its checks do not run yet. */
   readonly tags: AgentTags;
-  readonly retainedStorage: Storage | undefined;
 }
 
 /**
@@ -50,7 +44,7 @@ export async function startSerf(
   logger: Logger,
   metrics: MetricsSink,
   disk: DiskWatch,
-  listener: SerfListener,
+  { onEvent, ...callbacks }: SerfListener,
 ): Promise<StartedSerf> {
   const { tags: own, keys } = orExplain(
     "Failed to setup the Serf agent",
@@ -63,34 +57,26 @@ export async function startSerf(
   logger.log(LogLevel.info, "agent: Serf agent starting");
   return await orExplainAsync("Failed to start the Serf agent: Error creating Serf", async () => {
     const options = serfOptions(config, own);
-    const { storage, eventStorage, retainedStorage, isUsable } = await withEventFile(
-      await openSnapshot(config, disk),
-      disk,
-      logger,
-    );
-    const tags = new AgentTags(
-      own,
-      isUsable ? config : { ...config, snapshotPath: "" },
-      platform,
-      disk,
-      logger,
-    );
-    try {
-      await tags.restore(checks);
-      const keyring = await createKeyring(keys);
-      if (keyring !== undefined) setVerification(keyring, config, logger);
-      const files = { storage, eventStorage, saveKeys: keySaver(config, platform, disk) };
-      const first = { ...options, tags: tags.all, copies: tags.copies };
-      return {
-        tags,
-        retainedStorage,
-        ...await bindAndStart(config, first, keyring, files, platform, logger, metrics, listener),
-      };
-    } catch (error) {
-      tags.stop();
-      for (const each of [storage, eventStorage, retainedStorage]) each?.close();
-      throw error;
-    }
+    return await withMemberFiles(await openSnapshot(config, disk), disk, logger, async (files) => {
+      const tagsConfig = files.isUsable ? config : { ...config, snapshotPath: "" };
+      const tags = new AgentTags(own, tagsConfig, platform, disk, logger);
+      try {
+        await tags.restore(checks);
+        const keyring = await createKeyring(keys);
+        if (keyring !== undefined) setVerification(keyring, config, logger);
+        const launch: SerfLaunch = {
+          ...launchSteps(config, platform, logger),
+          options: { ...options, tags: tags.all, copies: tags.copies },
+          keyring,
+          ports: { ...files.forSerf, ...callbacks, metrics, saveKeys: keySaver(config, platform, disk) },
+          onEvent,
+        };
+        return { tags, ...files.forDeploy, ...await launchSerf(launch, platform, logger) };
+      } catch (error) {
+        tags.stop();
+        throw error;
+      }
+    });
   });
 }
 
@@ -209,78 +195,38 @@ function keySaver(
   };
 }
 
-async function bindAndStart(
+/** The log lines and errors are those of HashiCorp's agent. */
+function launchSteps(
   config: AgentConfig,
-  options: SerfOptions,
-  keyring: Keyring | undefined,
-  files: Pick<SerfPorts, "storage" | "eventStorage" | "saveKeys">,
   platform: Platform,
   logger: Logger,
-  metrics: MetricsSink,
-  { onEvent, ...callbacks }: SerfListener,
-): Promise<Pick<StartedSerf, "serf" | "transport">> {
-  const transport = await bind(config, options.memberlist.tcpTimeoutMs, platform, logger);
-  try {
-    if (config.bind.port === 0) {
-      logger.log(LogLevel.debug, `memberlist: Using dynamic bind port ${transport.bound.port}`);
-    }
-    const address = await orExplainAsync(
-      "Failed to create memberlist",
-      () =>
-        chooseAdvertised(config, transport.bound, platform, (text) => {
-          logger.log(LogLevel.warn, `agent: ${text}`);
-        }),
-    );
-    const { allowedNetworks } = config.live;
-    if (allowedNetworks.length > 0 && !isInNetworks(allowedNetworks, address.ip)) {
-      const advice = "Members with the same list refuse this agent";
-      logger.log(
-        LogLevel.warn,
-        `agent: The advertised address ${address} is not in allowed_networks. ${advice}`,
+): Pick<SerfLaunch, "bind" | "identify" | "explainBind" | "explainSnapshot"> {
+  const warn = (text: string) => logger.log(LogLevel.warn, `agent: ${text}`);
+  return {
+    bind: config.bind,
+    async identify(bound) {
+      if (config.bind.port === 0) {
+        logger.log(LogLevel.debug, `memberlist: Using dynamic bind port ${bound.port}`);
+      }
+      const address = await orExplainAsync(
+        "Failed to create memberlist",
+        () => chooseAdvertised(config, bound, platform, warn),
       );
-    }
-    const { clock, random } = platform;
-    const ports: SerfPorts = {
-      clock,
-      random,
-      transport,
-      logger,
-      metrics,
-      regex: new Re2Matcher(clock),
-      ...files,
-      ...callbacks,
-    };
-    const endpoint = { address, bindPort: transport.bound.port };
-    const serf = orExplain(
-      "Failed to setup snapshot",
-      () => new Serf(options, endpoint, ports, onEvent, keyring),
-    );
-    serf.start();
-    transport.start(serf.memberlist);
-    if (keyring !== undefined) supportAes192Soon(keyring, logger);
-    return { serf, transport };
-  } catch (error) {
-    transport.close();
-    throw error;
-  }
-}
-
-async function bind(
-  config: AgentConfig,
-  tcpTimeoutMs: number,
-  platform: Platform,
-  logger: Logger,
-): Promise<GossipTransport> {
-  const host = config.bind.host === "" ? "0.0.0.0" : config.bind.host;
-  try {
-    const onPacketsLost = logLoss(logger);
-    return await platform.bindGossip(host, config.bind.port, { tcpTimeoutMs, onPacketsLost });
-  } catch (error) {
-    const protocol = errorText(error).startsWith("listen udp") ? "UDP" : "TCP";
-    throw toConfigError(
-      "Failed to create memberlist: Could not set up network transport: failed to obtain an address: " +
-        `Failed to start ${protocol} listener on "${host}" port ${config.bind.port}`,
-      error,
-    );
-  }
+      const { allowedNetworks } = config.live;
+      if (allowedNetworks.length > 0 && !isInNetworks(allowedNetworks, address.ip)) {
+        const advice = "Members with the same list refuse this agent";
+        warn(`The advertised address ${address} is not in allowed_networks. ${advice}`);
+      }
+      return { name: config.nodeName, address };
+    },
+    explainBind(error, host) {
+      const protocol = errorText(error).startsWith("listen udp") ? "UDP" : "TCP";
+      return toConfigError(
+        "Failed to create memberlist: Could not set up network transport: failed to obtain an address: " +
+          `Failed to start ${protocol} listener on "${host}" port ${config.bind.port}`,
+        error,
+      );
+    },
+    explainSnapshot: (error) => toConfigError("Failed to setup snapshot", error),
+  };
 }

@@ -1,5 +1,5 @@
-/** Starts Serf for a member in the user's program. `lib/agent/agent_start.ts` does the same for an agent. */
-import { createKeyring, supportAes192Soon } from "../agent/gossip_keys.ts";
+/** Starts Serf for a member in the user's program. */
+import { createKeyring } from "../agent/gossip_keys.ts";
 import {
   chooseAdvertised,
   DEFAULT_PORT,
@@ -7,29 +7,24 @@ import {
   resolveHostPort,
 } from "../agent/config/address_choice.ts";
 import { DiskWatch } from "../support/disk_watch.ts";
-import { withEventFile } from "../agent/event_file.ts";
-import { logLoss } from "../agent/packet_loss.ts";
-import { Re2Matcher } from "../support/regex/re2_matcher.ts";
+import { type DeployFiles, withMemberFiles } from "../agent/member_files.ts";
+import { type LaunchedSerf, launchSerf, type SerfLaunch } from "../agent/serf_launch.ts";
 import type { Address } from "../base/address.ts";
 import { parseIp } from "../base/address.ts";
 import { errorText } from "../base/error_text.ts";
-import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
+import { type Logger, LogLevel } from "../base/ports.ts";
 import { isForwardable, isPrivate } from "../base/special_addresses.ts";
 import type { GossipTransport } from "../platform/platform.ts";
 import type { SerfEvent } from "../serf/events.ts";
 import type { SerfOptions } from "../serf/options.ts";
-import { Serf } from "../serf/serf.ts";
 import { SerfError } from "./errors.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
 import type { MemberOptions } from "./member_options.ts";
 import { decodeKeys, toSerfOptions } from "./option_checks.ts";
 
-export interface OpenedMember {
-  readonly serf: Serf;
-  readonly transport: GossipTransport;
+export interface OpenedMember extends LaunchedSerf, DeployFiles {
   readonly disk: DiskWatch;
   readonly options: SerfOptions;
-  readonly retainedStorage: Storage | undefined;
   /** Resolves when Serf has joined a member in its snapshot, or has none left to try. */
   readonly rejoined: Promise<void>;
 }
@@ -54,52 +49,39 @@ export async function openMember(
   const snapshot = options.snapshot === undefined
     ? undefined
     : await explained("snapshot", () => disk.open(options.snapshot!));
-  const { storage, eventStorage, retainedStorage } = await withEventFile(snapshot, disk, logger);
-  let transport: GossipTransport | undefined;
-  try {
-    const { tcpTimeoutMs } = serfOptions.memberlist;
-    const gossipOptions = { tcpTimeoutMs, onPacketsLost: logLoss(logger) };
-    transport = await explained(
-      "bind",
-      () => platform.bindGossip(bind.host === "" ? "0.0.0.0" : bind.host, bind.port, gossipOptions),
-    );
-    const address = await explained(
-      "advertise",
-      () => advertised(options, bind, transport!, platform, logger),
-    );
-    const { clock, random } = platform;
-    const ports = { clock, random, transport, logger, storage, eventStorage, regex: new Re2Matcher(clock) };
-    const serf = new Serf(
-      options.name === undefined ? withPortInName(serfOptions, transport.bound.port) : serfOptions,
-      { address, bindPort: transport.bound.port },
-      { ...ports, onSelfShutdown: () => listener.onSelfShutdown() },
-      (event) => listener.onEvent(event),
+  let onRejoined!: () => void;
+  const rejoined = new Promise<void>((resolve) => {
+    onRejoined = resolve;
+  });
+  return await withMemberFiles(snapshot, disk, logger, async (files) => {
+    const { name } = serfOptions.memberlist;
+    const launch: SerfLaunch = {
+      options: serfOptions,
+      bind,
       keyring,
-    );
-    let onRejoined!: () => void;
-    const rejoined = new Promise<void>((resolve) => onRejoined = resolve);
-    serf.start(onRejoined);
-    transport.start(serf.memberlist);
-    if (keyring !== undefined) supportAes192Soon(keyring, logger);
-    return { serf, transport, disk, options: serfOptions, rejoined, retainedStorage };
-  } catch (error) {
-    transport?.close();
-    for (const each of [storage, eventStorage, retainedStorage]) each?.close();
-    throw error;
-  }
+      ports: { ...files.forSerf, onSelfShutdown: () => listener.onSelfShutdown() },
+      identify: async (bound) => ({
+        name: options.name === undefined ? withPort(name, bound.port) : name,
+        address: await explained("advertise", () => advertised(options, bind, bound, platform, logger)),
+      }),
+      explainBind: (error) => startError("bind", error),
+      onEvent: (event) => listener.onEvent(event),
+      onRejoined,
+    };
+    const launched = await launchSerf(launch, platform, logger);
+    return { ...launched, ...files.forDeploy, disk, options: serfOptions, rejoined };
+  });
 }
 
 /** An agent on this host, and a member with the default port, have the host's name. Others with it could not join them. */
-function withPortInName(options: SerfOptions, port: number): SerfOptions {
-  if (port === DEFAULT_PORT) return options;
-  const { memberlist } = options;
-  return { ...options, memberlist: { ...memberlist, name: `${memberlist.name}-${port}` } };
+function withPort(name: string, port: number): string {
+  return port === DEFAULT_PORT ? name : `${name}-${port}`;
 }
 
 async function advertised(
   options: MemberOptions,
   bind: { readonly host: string; readonly port: number },
-  transport: GossipTransport,
+  bound: GossipTransport["bound"],
   platform: LibraryPlatform,
   logger: Logger,
 ): Promise<Address> {
@@ -113,9 +95,11 @@ async function advertised(
   let isGuess = false;
   const address = await chooseAdvertised(
     { bind, advertise },
-    transport.bound,
+    bound,
     { interfaces, defaultRoute },
-    () => isGuess = true,
+    () => {
+      isGuess = true;
+    },
     (host) => `advertise: "${host}"`,
   );
   if (isGuess) {
@@ -138,12 +122,14 @@ async function explained<T>(option: keyof MemberOptions, action: () => Promise<T
   try {
     return await action();
   } catch (error) {
-    const text = errorText(missingPermission(error) ?? error);
-    const advice = text.endsWith("address already in use")
-      ? `. "${option}" with port 0 takes a free port`
-      : "";
-    throw new SerfError("SERF_START_FAILED", `${option}: ${text}${advice}`, { cause: error });
+    throw startError(option, error);
   }
+}
+
+function startError(option: keyof MemberOptions, error: unknown): SerfError {
+  const text = errorText(missingPermission(error) ?? error);
+  const advice = text.endsWith("address already in use") ? `. "${option}" with port 0 takes a free port` : "";
+  return new SerfError("SERF_START_FAILED", `${option}: ${text}${advice}`, { cause: error });
 }
 
 /** Deno's own error names the flag that the program needs. The ports replace it with "permission denied". */

@@ -2,35 +2,48 @@
 import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
+import type { SerfPorts } from "../serf/serf_ports.ts";
 import { isUsableSnapshot } from "../serf/snapshot/snapshot.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
 
-export interface SnapshotFiles {
-  readonly storage: Storage | undefined;
-  readonly eventStorage: Storage | undefined;
+/** The files that are not Serf's own. The owner of a started member closes them. */
+export interface DeployFiles {
   readonly retainedStorage: Storage | undefined;
+}
+
+export interface MemberFiles {
+  readonly forSerf: Pick<SerfPorts, "storage" | "eventStorage">;
+  readonly forDeploy: DeployFiles;
+  /** False if there is no snapshot, or if its path names another kind of file. */
   readonly isUsable: boolean;
 }
 
 /**
- * Creates nothing beside a file that is not a snapshot, because its path is a mistake.
- * @returns the files for Serf. `storage` replaces `snapshot`, whose content can be read only once.
+ * Gives the files to `start`, and closes all of them if that fails. Creates nothing beside a file that is not a snapshot,
+ * because its path is a mistake.
  */
-export async function withEventFile(
+export async function withMemberFiles<T>(
   snapshot: Storage | undefined,
   disk: DiskWatch,
   logger: Logger,
-): Promise<SnapshotFiles> {
+  start: (files: MemberFiles) => Promise<T>,
+): Promise<T> {
+  // The content of a storage can be read only once, and Serf needs it too.
   const unread = snapshot === undefined ? [] : [snapshot.read()];
   const isUsable = snapshot !== undefined && isUsableSnapshot(snapshot, unread[0]!);
   const open = (suffix: string, loss: string) =>
     isUsable ? openBeside(snapshot.path + suffix, loss, disk, logger) : undefined;
-  return {
+  const forSerf = {
     storage: snapshot && { ...snapshot, read: () => unread.pop() ?? NO_BYTES },
     eventStorage: await open(".events", "The positions of user events"),
-    retainedStorage: await open(".retained", "Retained values"),
-    isUsable,
   };
+  const forDeploy = { retainedStorage: await open(".retained", "Retained values") };
+  try {
+    return await start({ forSerf, forDeploy, isUsable });
+  } catch (error) {
+    for (const file of Object.values({ ...forSerf, ...forDeploy })) file?.close();
+    throw error;
+  }
 }
 
 /** A failure does not prevent the start, because earlier versions need only the snapshot itself. */
