@@ -15,7 +15,7 @@ import { ROOT } from "./root.ts";
 const ENGINE = ["base", "wire", "health", "coordinate", "memberlist", "serf"];
 const CORE = [...ENGINE, "sim"];
 /** The agent, and the layers of its parts. */
-const AGENT = ["support", "services", "deploy", "agent"];
+const AGENT = ["support", "services", "handlers", "deploy", "agent"];
 
 /** The layers that each layer may import, besides itself. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
@@ -31,7 +31,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   access: ["base"],
   support: ENGINE,
   services: [...ENGINE, "support"],
-  deploy: [...ENGINE, "support"],
+  handlers: [...ENGINE, "support"],
+  deploy: [...ENGINE, "support", "services", "handlers"],
   agent: [...ENGINE, "access", ...AGENT],
   rpc: [...ENGINE, "access", ...AGENT],
   http: ["base", "wire", "health", "coordinate", "serf", "dns", "access", ...AGENT, "rpc"],

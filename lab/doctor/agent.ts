@@ -1,6 +1,6 @@
 /** What an agent adds to Serf, as far as the doctor reads it: reports, event handlers, and joins when it is alone. */
 import { AgentHistory } from "../../lib/agent/history/agent_history.ts";
-import { EventHandlers } from "../../lib/agent/handlers/event_handlers.ts";
+import { EventHandlers } from "../../lib/handlers/event_handlers.ts";
 import { Reporter } from "../../lib/agent/diagnosis/reporter.ts";
 import { JoinLoop } from "../../lib/agent/join/join_loop.ts";
 import type { Address } from "../../lib/base/address.ts";

@@ -21,7 +21,7 @@ import type { AgentTags } from "./agent_tags.ts";
 import { DiskWatch } from "../support/disk_watch.ts";
 import { AgentHistory } from "./history/agent_history.ts";
 import type { HistoryPeriod } from "./history/history_exchange.ts";
-import { EventHandlers } from "./handlers/event_handlers.ts";
+import { EventHandlers } from "../handlers/event_handlers.ts";
 import { type EventListener, EventOutlet } from "./event_outlet.ts";
 import type { Diagnosis } from "../health/finding.ts";
 import type { ClusterHistory } from "../health/history/schema.ts";

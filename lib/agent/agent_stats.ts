@@ -1,7 +1,7 @@
 /** The statistics that `serf info` prints. See interfaces.md 1.7. */
 import type { RuntimeInfo } from "../platform/platform.ts";
 import type { Serf } from "../serf/serf.ts";
-import type { EventHandlers } from "./handlers/event_handlers.ts";
+import type { EventHandlers } from "../handlers/event_handlers.ts";
 
 export type StatsSection = Readonly<Record<string, string>>;
 

@@ -5,7 +5,7 @@ import { ARRIVED_LATE } from "../health/history/entry.ts";
 import type { LossKind, LossReport } from "../health/loss_report.ts";
 import type { EventReports } from "../serf/event_log/event_log.ts";
 import type { SerfEvent } from "../serf/events.ts";
-import type { DroppedRun, DroppedRuns } from "./handlers/dropped_runs.ts";
+import type { DroppedRun, DroppedRuns } from "../handlers/dropped_runs.ts";
 import type { AgentHistory } from "./history/agent_history.ts";
 
 /** A series of losses ends after a break of this length. Lost events do not return, so somebody must have time to look. */

@@ -1,6 +1,6 @@
 /** Metrics that an agent has about itself: counters, findings, restarts, open files, memory and processor time. */
 import type { Agent } from "../agent/agent.ts";
-import { EVENT_KINDS } from "../agent/handlers/event_filter.ts";
+import { EVENT_KINDS } from "../handlers/event_filter.ts";
 import type { DnsCounters } from "../dns/dns_server.ts";
 import type { OpenFiles, Platform } from "../platform/platform.ts";
 import { lossMetrics } from "./loss_metrics.ts";

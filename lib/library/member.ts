@@ -1,6 +1,6 @@
 /** A member of a cluster in the user's program. */
 import type { DiskWatch } from "../support/disk_watch.ts";
-import { sourceOf } from "../agent/handlers/event_source.ts";
+import { sourceOf } from "../handlers/event_source.ts";
 import { PeerCalls } from "../agent/peer_calls.ts";
 import { RetainedValues } from "../agent/retained/retained_values.ts";
 import { FilterCheck } from "../support/regex/filter_check.ts";

@@ -1,8 +1,8 @@
 /**
  * The RPC command `stream`: sends coalesced member and user events to clients, and queries that the clients can answer.
  */
-import { acceptsEvent, type EventFilter } from "../agent/handlers/event_filter.ts";
-import { sourceOf } from "../agent/handlers/event_source.ts";
+import { acceptsEvent, type EventFilter } from "../handlers/event_filter.ts";
+import { sourceOf } from "../handlers/event_source.ts";
 import { Slab } from "../base/slab.ts";
 import type { QueryEvent, SerfEvent, UserEvent } from "../serf/events.ts";
 import type { MemberEvent } from "../serf/members/member.ts";

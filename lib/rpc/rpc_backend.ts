@@ -2,7 +2,7 @@
 import type { ClusterHistory } from "../health/history/schema.ts";
 import type { ReloadResult } from "../agent/config/agent_config.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
-import type { Senders } from "../agent/handlers/event_source.ts";
+import type { Senders } from "../handlers/event_source.ts";
 import type { Invitation } from "../agent/invitation.ts";
 import type { Losses } from "../agent/losses.ts";
 import type { Coordinate } from "../coordinate/coordinate.ts";

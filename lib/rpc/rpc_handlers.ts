@@ -5,7 +5,7 @@
  * A handler encodes the reply in one step, so no event or log line can get between its parts.
  */
 import { errorText } from "../base/error_text.ts";
-import { parseEventFilters } from "../agent/handlers/event_filter.ts";
+import { parseEventFilters } from "../handlers/event_filter.ts";
 import { parseLogLevel } from "../agent/log/log_format.ts";
 import { sleep } from "../support/timing.ts";
 import { loadRe2 } from "../support/regex/re2_engine.ts";

@@ -5,7 +5,7 @@ import type { MemberlistOptions, ProfileName, Timings } from "../../memberlist/o
 import type { ConfigLayer, ConfigValues } from "./config_layer.ts";
 import type { LogFormat } from "../log/log_format.ts";
 import type { TagTimeout } from "../../serf/options.ts";
-import type { EventHandler } from "../handlers/event_handler.ts";
+import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { Secrets, TokenField } from "./secrets.ts";
 
 /**

@@ -6,8 +6,8 @@ import {
   type EventFilter,
   parseEventFilter,
   parseEventFilters,
-} from "../handlers/event_filter.ts";
-import type { EventHandler } from "../handlers/event_handler.ts";
+} from "../../handlers/event_filter.ts";
+import type { EventHandler } from "../../handlers/event_handler.ts";
 import { ConfigError } from "../../support/config_error.ts";
 import {
   booleanOf,

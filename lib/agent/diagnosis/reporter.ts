@@ -23,7 +23,7 @@ import type { MemberRecord } from "../../serf/members/member_table.ts";
 import type { SerfEvent } from "../../serf/events.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { RELEASE } from "../../version.ts";
-import type { EventHandlers } from "../handlers/event_handlers.ts";
+import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import { joinFaultText } from "../join_fault.ts";
 import { keyFingerprint } from "./key_fingerprint.ts";
 import { Peers } from "./peers.ts";

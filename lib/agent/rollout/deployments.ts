@@ -6,7 +6,7 @@ import type { Platform } from "../../platform/platform.ts";
 import type { SerfEvent } from "../../serf/events.ts";
 import type { Serf } from "../../serf/serf.ts";
 import type { AgentTags } from "../agent_tags.ts";
-import type { EventHandlers } from "../handlers/event_handlers.ts";
+import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import { PeerCalls } from "../peer_calls.ts";
 import { RetainedValues } from "../retained/retained_values.ts";
 import { CatchUp } from "./catch_up.ts";

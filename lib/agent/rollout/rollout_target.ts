@@ -2,7 +2,7 @@
 import { type Logger, LogLevel } from "../../base/ports.ts";
 import type { Of } from "../../base/schema.ts";
 import type { Serf } from "../../serf/serf.ts";
-import { namesEvent } from "../handlers/event_handler.ts";
+import { namesEvent } from "../../handlers/event_handler.ts";
 import type { PeerCalls } from "../peer_calls.ts";
 import { eventOf, isValidEvent, isValidPlace, keyOf } from "../retained/entry.ts";
 import { drainedBy, type HostParts, HostRun, servicesOf } from "./host_run.ts";

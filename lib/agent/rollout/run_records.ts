@@ -3,7 +3,7 @@ import type { Clock } from "../../base/ports.ts";
 import { FLAG, NUMBER, objectOf, type Of, repair, TEXT } from "../../base/schema.ts";
 import type { FailedRun } from "../../health/deployments.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import type { SavedNotes } from "../handlers/saved_events.ts";
+import type { SavedNotes } from "../../handlers/saved_events.ts";
 import { isValidPlace, PLACE, type Place } from "../retained/entry.ts";
 
 const NAMES_MAX = 4_096;

@@ -1,8 +1,8 @@
 /** The option `join_command`: a command that prints the addresses of agents to join. See interfaces.md 2.13. */
 import { explainFailure, lastLineOf } from "../../support/last_line.ts";
 import { OutputTail } from "../../support/output_tail.ts";
-import { nameScripts } from "../../agent/handlers/script_names.ts";
-import { cutOffText, type ScriptPlatform } from "../../agent/handlers/script_runner.ts";
+import { nameScripts } from "../../handlers/script_names.ts";
+import { cutOffText, type ScriptPlatform } from "../../handlers/script_runner.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { encodeText } from "../../base/byte_text.ts";
 import { NO_BYTES } from "../../base/bytes.ts";

@@ -1,6 +1,6 @@
 /** Gives advice about invalid settings. Their error texts, often those of HashiCorp's agent, contain no advice. */
 import type { OptionField } from "../../agent/config/agent_options.ts";
-import { EVENT_KINDS, parseEventFilter } from "../../agent/handlers/event_filter.ts";
+import { EVENT_KINDS, parseEventFilter } from "../../handlers/event_filter.ts";
 import { nearestWord } from "../../base/spelling.ts";
 
 /** Values of the lists and objects that people often write in another form. */

@@ -1,9 +1,9 @@
 /** Finds scripts that the shell cannot start, before an event or a join needs them. */
 import { shellCommand } from "../../base/shell_command.ts";
 import { type HandlerSpec, parseEventHandler } from "../../agent/config/handler_spec.ts";
-import { type EventHandler, hasTags } from "../../agent/handlers/event_handler.ts";
-import { parseEventFilters } from "../../agent/handlers/event_filter.ts";
-import { programOf } from "../../agent/handlers/script_names.ts";
+import { type EventHandler, hasTags } from "../../handlers/event_handler.ts";
+import { parseEventFilters } from "../../handlers/event_filter.ts";
+import { programOf } from "../../handlers/script_names.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { attempt } from "../../base/attempt.ts";
 import { encodeText } from "../../base/byte_text.ts";

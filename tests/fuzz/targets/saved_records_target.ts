@@ -5,7 +5,7 @@ import {
   encodeWaiting,
   hashScript,
   type SavedEvent,
-} from "../../../lib/agent/handlers/saved_records.ts";
+} from "../../../lib/handlers/saved_records.ts";
 import { encodeText } from "../../../lib/base/byte_text.ts";
 import type { Target } from "../support/target.ts";
 

@@ -1,10 +1,10 @@
 /** Most log lines and error messages are those of HashiCorp's agent 0.9.4. */
-import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
-import { type HandlerSpec, parseEventHandler } from "../../../../lib/agent/config/handler_spec.ts";
-import { EventHandlers } from "../../../../lib/agent/handlers/event_handlers.ts";
-import { StateError } from "../../../../lib/base/errors.ts";
-import { LogLevel } from "../../../../lib/base/ports.ts";
-import { FakePlatform, type FakeScript, pass, settle } from "../fake_platform.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { type HandlerSpec, parseEventHandler } from "../../../lib/agent/config/handler_spec.ts";
+import { EventHandlers } from "../../../lib/handlers/event_handlers.ts";
+import { StateError } from "../../../lib/base/errors.ts";
+import { LogLevel } from "../../../lib/base/ports.ts";
+import { FakePlatform, type FakeScript, pass, settle } from "../agent/fake_platform.ts";
 import { FakeCluster } from "./fake_cluster.ts";
 import { member, memberEvent, queryEvent, userEvent } from "./handler_events.ts";
 

@@ -1,17 +1,17 @@
 /** Runs one script for one event. See handlers.md. */
-import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
-import { Timer } from "../../base/timer_heap.ts";
-import { errorText } from "../../base/error_text.ts";
-import type { Platform } from "../../platform/platform.ts";
-import { formatGoDuration } from "../../base/go_duration.ts";
-import type { SerfEvent } from "../../serf/events.ts";
-import { decodeText } from "../../wire/text.ts";
+import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
+import { Timer } from "../base/timer_heap.ts";
+import { errorText } from "../base/error_text.ts";
+import type { Platform } from "../platform/platform.ts";
+import { formatGoDuration } from "../base/go_duration.ts";
+import type { SerfEvent } from "../serf/events.ts";
+import { decodeText } from "../wire/text.ts";
 import type { EventHandler } from "./event_handler.ts";
-import { LONG_MESSAGE_BYTES_MAX } from "../../serf/options.ts";
-import { RequestFault } from "../../serf/queries/request_faults.ts";
-import { explainFailure, lastLineOf } from "../../support/last_line.ts";
+import { LONG_MESSAGE_BYTES_MAX } from "../serf/options.ts";
+import { RequestFault } from "../serf/queries/request_faults.ts";
+import { explainFailure, lastLineOf } from "../support/last_line.ts";
 import { nameScripts } from "./script_names.ts";
-import { OutputTail } from "../../support/output_tail.ts";
+import { OutputTail } from "../support/output_tail.ts";
 import { scriptEnvironment, scriptInput, type TaggedNode } from "./script_input.ts";
 
 /**

@@ -1,9 +1,9 @@
 /** Keeps the user events that wait for handlers on the disk, so that they run after a restart. See handlers.md. */
-import { LogLimiter } from "../../base/log_limiter.ts";
-import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
-import { Timer } from "../../base/timer_heap.ts";
-import type { EventJournal } from "../../serf/event_log/position_file.ts";
-import type { UserEvent } from "../../serf/events.ts";
+import { LogLimiter } from "../base/log_limiter.ts";
+import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
+import { Timer } from "../base/timer_heap.ts";
+import type { EventJournal } from "../serf/event_log/position_file.ts";
+import type { UserEvent } from "../serf/events.ts";
 import {
   decodeNotes,
   decodeRecords,

@@ -7,9 +7,9 @@
  * the handler, or none.
  */
 import { createHash } from "node:crypto";
-import type { SerfEvent } from "../../serf/events.ts";
-import type { LamportTime } from "../../serf/lamport/lamport_clock.ts";
-import { type ListedMember, MemberStatus } from "../../serf/members/member.ts";
+import type { SerfEvent } from "../serf/events.ts";
+import type { LamportTime } from "../serf/lamport/lamport_clock.ts";
+import { type ListedMember, MemberStatus } from "../serf/members/member.ts";
 import { hasTags } from "./event_handler.ts";
 
 /** A member that can be chosen to run a handler. */

@@ -1,5 +1,5 @@
 /** A configured event handler. See handlers.md. */
-import type { SerfEvent } from "../../serf/events.ts";
+import type { SerfEvent } from "../serf/events.ts";
 import { acceptsEvent, type EventFilter } from "./event_filter.ts";
 import type { TaggedNode } from "./script_input.ts";
 

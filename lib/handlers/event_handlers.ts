@@ -1,13 +1,13 @@
 /** Runs scripts when events arrive. See handlers.md. */
-import { type MetricsSink, NO_METRICS } from "../../base/metrics.ts";
-import { LogLimiter } from "../../base/log_limiter.ts";
-import { type Logger, LogLevel } from "../../base/ports.ts";
-import type { HandlerReport } from "../../health/report.ts";
-import type { EventReports } from "../../serf/event_log/event_log.ts";
-import type { SerfEvent, UserEvent } from "../../serf/events.ts";
+import { type MetricsSink, NO_METRICS } from "../base/metrics.ts";
+import { LogLimiter } from "../base/log_limiter.ts";
+import { type Logger, LogLevel } from "../base/ports.ts";
+import type { HandlerReport } from "../health/report.ts";
+import type { EventReports } from "../serf/event_log/event_log.ts";
+import type { SerfEvent, UserEvent } from "../serf/events.ts";
 import { type Candidates, localShare } from "./chosen_member.ts";
 import { type DroppedRun, DroppedRuns } from "./dropped_runs.ts";
-import { explainFailure, lastLinesOf } from "../../support/last_line.ts";
+import { explainFailure, lastLinesOf } from "../support/last_line.ts";
 import { SavedEvents, type SavedNotes } from "./saved_events.ts";
 import { hashScript, type SavedEvent } from "./saved_records.ts";
 import { commandOf, nameScripts } from "./script_names.ts";

@@ -1,13 +1,13 @@
 /** Creates events for the tests of event handlers. */
-import { parseIp } from "../../../../lib/base/address.ts";
-import type { QueryEvent, UserEvent } from "../../../../lib/serf/events.ts";
+import { parseIp } from "../../../lib/base/address.ts";
+import type { QueryEvent, UserEvent } from "../../../lib/serf/events.ts";
 import {
   type ListedMember,
   type MemberEvent,
   type MemberEventType,
   MemberStatus,
-} from "../../../../lib/serf/members/member.ts";
-import { encodeText } from "../../../../lib/wire/text.ts";
+} from "../../../lib/serf/members/member.ts";
+import { encodeText } from "../../../lib/wire/text.ts";
 
 export function member(name: string, ip = "10.0.0.1", tags: Record<string, string> = {}): ListedMember {
   return {

@@ -1,9 +1,9 @@
 /** The environment and the standard input of a script. See handlers.md. */
-import { ipText } from "../../base/address.ts";
-import { NO_BYTES } from "../../base/bytes.ts";
-import { encodeText } from "../../base/byte_text.ts";
-import type { SerfEvent } from "../../serf/events.ts";
-import type { ListedMember } from "../../serf/members/member.ts";
+import { ipText } from "../base/address.ts";
+import { NO_BYTES } from "../base/bytes.ts";
+import { encodeText } from "../base/byte_text.ts";
+import type { SerfEvent } from "../serf/events.ts";
+import type { ListedMember } from "../serf/members/member.ts";
 
 /** The data about the local node that scripts receive. */
 export interface TaggedNode {

@@ -1,7 +1,7 @@
 /** Creates an event with which `serf handlers test` runs a handler, without a cluster. */
-import { encodeText } from "../../base/byte_text.ts";
-import type { SerfEvent } from "../../serf/events.ts";
-import { MemberStatus } from "../../serf/members/member.ts";
+import { encodeText } from "../base/byte_text.ts";
+import type { SerfEvent } from "../serf/events.ts";
+import { MemberStatus } from "../serf/members/member.ts";
 import { parseEventFilter } from "./event_filter.ts";
 import type { TaggedNode } from "./script_input.ts";
 

@@ -1,8 +1,8 @@
 /** The records of waiting user events in the file of positions. See interfaces.md 5. */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
-import type { UserEvent } from "../../serf/events.ts";
-import { decodeText, encodeText } from "../../wire/text.ts";
+import type { UserEvent } from "../serf/events.ts";
+import { decodeText, encodeText } from "../wire/text.ts";
 
 /** The script that an event waits for. The file lacks its arguments, which can contain secrets. */
 export interface SavedScript {

@@ -1,6 +1,6 @@
 /** Tells programs who has sent a user event or a query. */
-import type { EventReports } from "../../serf/event_log/event_log.ts";
-import type { QueryEvent, UserEvent } from "../../serf/events.ts";
+import type { EventReports } from "../serf/event_log/event_log.ts";
+import type { QueryEvent, UserEvent } from "../serf/events.ts";
 
 /** The part of Serf that knows the senders. */
 export interface Senders {

@@ -1,8 +1,8 @@
 /** Two handlers with the same program have the same two names in reports, in the history and among the dropped runs. */
-import { parseEventHandler } from "../../../../lib/agent/config/handler_spec.ts";
-import { EventHandlers } from "../../../../lib/agent/handlers/event_handlers.ts";
-import { deepEqual } from "../../../support/assert.ts";
-import { FakePlatform, settle } from "../fake_platform.ts";
+import { parseEventHandler } from "../../../lib/agent/config/handler_spec.ts";
+import { EventHandlers } from "../../../lib/handlers/event_handlers.ts";
+import { deepEqual } from "../../support/assert.ts";
+import { FakePlatform, settle } from "../agent/fake_platform.ts";
 import { FakeCluster } from "./fake_cluster.ts";
 import { userEvent } from "./handler_events.ts";
 

@@ -1,5 +1,5 @@
 /** The runs of one script that have not ended. */
-import type { SerfEvent } from "../../serf/events.ts";
+import type { SerfEvent } from "../serf/events.ts";
 import type { EventHandler } from "./event_handler.ts";
 import type { SavedEvent } from "./saved_records.ts";
 

@@ -1,7 +1,7 @@
 /** Counts and logs the runs of handlers that were dropped. See handlers.md. */
-import type { MetricsSink } from "../../base/metrics.ts";
-import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
-import { Timer } from "../../base/timer_heap.ts";
+import type { MetricsSink } from "../base/metrics.ts";
+import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
+import { Timer } from "../base/timer_heap.ts";
 
 /** The maximum number of senders that a log line names. */
 const NAMED_MAX = 3;

@@ -1,7 +1,7 @@
-import { deepEqual, equal, ok } from "../../../support/assert.ts";
-import { localShare } from "../../../../lib/agent/handlers/chosen_member.ts";
-import type { SerfEvent } from "../../../../lib/serf/events.ts";
-import { MemberStatus } from "../../../../lib/serf/members/member.ts";
+import { deepEqual, equal, ok } from "../../support/assert.ts";
+import { localShare } from "../../../lib/handlers/chosen_member.ts";
+import type { SerfEvent } from "../../../lib/serf/events.ts";
+import { MemberStatus } from "../../../lib/serf/members/member.ts";
 import { FakeCluster } from "./fake_cluster.ts";
 import { member, memberEvent, queryEvent, userEvent } from "./handler_events.ts";
 

@@ -1,6 +1,6 @@
 /** The members that event handlers see. */
-import type { Candidate, Candidates } from "../../../../lib/agent/handlers/chosen_member.ts";
-import { MemberStatus } from "../../../../lib/serf/members/member.ts";
+import type { Candidate, Candidates } from "../../../lib/handlers/chosen_member.ts";
+import { MemberStatus } from "../../../lib/serf/members/member.ts";
 
 /** A cluster that a test changes. At the start the local node is its only member. */
 export class FakeCluster implements Candidates {

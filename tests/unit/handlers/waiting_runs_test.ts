@@ -1,16 +1,16 @@
 /** Events that wait for a handler: their bound, and what becomes of them at the end of an agent. */
-import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
-import { Agent } from "../../../../lib/agent/agent.ts";
-import { readSettings, resolveConfig } from "../../../../lib/agent/config/config_validate.ts";
-import { type HandlerSpec, parseEventHandler } from "../../../../lib/agent/config/handler_spec.ts";
-import type { DroppedRun } from "../../../../lib/agent/handlers/dropped_runs.ts";
-import { decodeRecords, encodeWaiting } from "../../../../lib/agent/handlers/saved_records.ts";
-import { AgentLogger } from "../../../../lib/agent/log/agent_logger.ts";
-import { LogLevel } from "../../../../lib/base/ports.ts";
-import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
-import { SimDisk } from "../../../../lib/sim/sim_storage.ts";
-import { decodeText, encodeText } from "../../../../lib/wire/text.ts";
-import { FakePlatform, inTime, pass, settle } from "../fake_platform.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { Agent } from "../../../lib/agent/agent.ts";
+import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
+import { type HandlerSpec, parseEventHandler } from "../../../lib/agent/config/handler_spec.ts";
+import type { DroppedRun } from "../../../lib/handlers/dropped_runs.ts";
+import { decodeRecords, encodeWaiting } from "../../../lib/handlers/saved_records.ts";
+import { AgentLogger } from "../../../lib/agent/log/agent_logger.ts";
+import { LogLevel } from "../../../lib/base/ports.ts";
+import { SeededRandom } from "../../../lib/base/seeded_random.ts";
+import { SimDisk } from "../../../lib/sim/sim_storage.ts";
+import { decodeText, encodeText } from "../../../lib/wire/text.ts";
+import { FakePlatform, inTime, pass, settle } from "../agent/fake_platform.ts";
 
 type Disks = ReadonlyMap<string, SimDisk>;
 

@@ -3,8 +3,8 @@
  * `member-leave`, `member-failed`, `member-update`, `member-reap`, `user`, `user:NAME`, `query`, `query:NAME`
  * (handlers.md).
  */
-import type { SerfEvent } from "../../serf/events.ts";
-import type { MemberEventType } from "../../serf/members/member.ts";
+import type { SerfEvent } from "../serf/events.ts";
+import type { MemberEventType } from "../serf/members/member.ts";
 
 /** The type of events that a filter selects. `*` selects all events. */
 export type EventKind = MemberEventType | "user" | "query" | "*";

@@ -1,8 +1,8 @@
 /** Scripts receive the same environment and input as from HashiCorp's agent 0.9.4. */
-import { deepEqual, equal } from "../../../support/assert.ts";
-import { scriptEnvironment, scriptInput } from "../../../../lib/agent/handlers/script_input.ts";
-import type { SerfEvent } from "../../../../lib/serf/events.ts";
-import { decodeText } from "../../../../lib/wire/text.ts";
+import { deepEqual, equal } from "../../support/assert.ts";
+import { scriptEnvironment, scriptInput } from "../../../lib/handlers/script_input.ts";
+import type { SerfEvent } from "../../../lib/serf/events.ts";
+import { decodeText } from "../../../lib/wire/text.ts";
 import { member, memberEvent, queryEvent, userEvent } from "./handler_events.ts";
 
 const BARE = { name: "me", tags: new Map<string, string>() };

@@ -1,7 +1,7 @@
 /** Counts the runs of one script, and measures how long they take. */
-import type { Clock } from "../../base/ports.ts";
-import { wallMsAt } from "../../base/wall_time.ts";
-import type { HandlerReport } from "../../health/report.ts";
+import type { Clock } from "../base/ports.ts";
+import { wallMsAt } from "../base/wall_time.ts";
+import type { HandlerReport } from "../health/report.ts";
 
 /** When a script was started, in milliseconds of the monotonic clock. */
 export interface ScriptStart {

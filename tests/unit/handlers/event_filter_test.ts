@@ -1,5 +1,5 @@
-import { deepEqual, equal } from "../../../support/assert.ts";
-import { acceptsEvent, parseEventFilters } from "../../../../lib/agent/handlers/event_filter.ts";
+import { deepEqual, equal } from "../../support/assert.ts";
+import { acceptsEvent, parseEventFilters } from "../../../lib/handlers/event_filter.ts";
 
 Deno.test("parseEventFilters() accepts a comma list; an empty one matches all events", () => {
   deepEqual(parseEventFilters(""), [{ kind: "*", name: "" }]);
