@@ -34,16 +34,10 @@ import { answerListQuestion } from "./join/shared_search.ts";
 import { joinFaultText } from "./join_fault.ts";
 import { type Invitation, invitationOf } from "./invitation.ts";
 import { Losses } from "./losses.ts";
-import { countTraffic, Reporter } from "./diagnosis/reporter.ts";
+import { Inquiries } from "./diagnosis/inquiries.ts";
+import { countTraffic, type Reporter } from "./diagnosis/reporter.ts";
 import { Deployments } from "./rollout/deployments.ts";
-import { finished, waitAtMost } from "../support/timing.ts";
-import { Turns } from "../support/turns.ts";
-
-/**
- * A new report waits at most this time for the program versions of other members. Versions that arrive later are in the
- * next report.
- */
-const VERSIONS_MS = 300;
+import { finished } from "../support/timing.ts";
 
 /**
  * The states of an agent, and the methods that change them:
@@ -76,6 +70,7 @@ export class Agent {
   readonly tags: AgentTags;
   /** Creates reports about this agent and its cluster. */
   readonly reporter: Reporter;
+  readonly inquiries: Inquiries;
   /** What happened to this agent and to the members that it sees. */
   readonly history: AgentHistory;
   /** The writes to the files. The last ones continue after {@linkcode shutdown}. */
@@ -86,11 +81,8 @@ export class Agent {
   readonly #outlet: EventOutlet;
   readonly #requests: RequestLog;
   readonly #stats: AgentStatsReport;
-  readonly #reportTurns: Turns;
   readonly #finish: () => void;
   #leaving: Promise<void> | undefined;
-  /** The running diagnoses: at most one for each value of the parameter `all`. */
-  readonly #diagnoses = new Map<boolean, Promise<Diagnosis>>();
   #isShutDown = false;
 
   /**
@@ -151,20 +143,10 @@ export class Agent {
     this.metrics = metrics;
     this.handlers = new EventHandlers(config.eventHandlers, serf, platform, logger, metrics, serf.events);
     this.losses = new Losses(platform.clock, serf.events, this.handlers.dropped, history);
-    this.reporter = new Reporter({
-      clock: platform.clock,
-      serf,
-      history: observed,
-      handlers: this.handlers,
-      snapshotPath: config.snapshotPath,
-      slowWrites: () => disk.slowWrites(platform.ui.waitingMs),
-      serviceChecks: () => tags.checks?.report(),
-      failedRuns: () => this.deployments.failures,
-      losses: () => this.losses.recent(),
-      past: history,
-    });
     this.history = history;
     this.disk = disk;
+    this.inquiries = new Inquiries(this, platform, observed);
+    this.reporter = this.inquiries.reporter;
     history.onStart();
     serf.events.onSkipped = (cause) => history.onEventsSkipped(cause);
     this.handlers.onFailure = (command, failure) => history.onHandlerFailure(command, failure);
@@ -190,7 +172,6 @@ export class Agent {
       this.deployments.onEvent(event);
     });
     this.#stats = new AgentStatsReport(serf, this.handlers, platform.runtime, () => this.#activities());
-    this.#reportTurns = new Turns(platform.clock);
     this.#finish = resolve;
     metrics.start(() => ({ activities: this.#activities(), queues: this.#queues() }));
     outlet.onHeld = (event, isHeld) => this.handlers.onHeld(event, isHeld);
@@ -269,7 +250,10 @@ export class Agent {
    * A second call during a leave returns the promise of the first call.
    */
   leave(): Promise<void> {
-    return this.#leaving ??= this.#leave().finally(() => this.#leaving = undefined);
+    this.#leaving ??= this.#leave().finally(() => {
+      this.#leaving = undefined;
+    });
+    return this.#leaving;
   }
 
   async #leave(): Promise<void> {
@@ -309,41 +293,25 @@ export class Agent {
     return checks === undefined ? stats : { ...stats, check_tags: checks.configuredTags };
   }
 
-  /**
-   * Returns the data that this agent has about the cluster and about itself. First asks the members that it has not yet
-   * asked for their version. If several callers wait, their reports are created one after another.
-   */
-  async report(): Promise<AgentReport> {
-    await waitAtMost(this.#platform.clock, this.reporter.peers.learnVersions(), VERSIONS_MS);
-    return await this.#reportTurns.take(() => this.reporter.report());
+  report(): Promise<AgentReport> {
+    return this.inquiries.report();
   }
 
-  /** Lists the services of the cluster. @param name of one service, with the reasons of its failures; "" for all. */
-  async services(name: string): Promise<Services> {
-    const { findServices } = await import("./diagnosis/find_services.ts");
-    const { reporter } = this;
-    return await findServices(await this.#reportTurns.take(() => reporter.report()), reporter.peers, name);
+  services(name: string): Promise<Services> {
+    return this.inquiries.services(name);
   }
 
-  /**
-   * Searches for problems in the cluster. Chooses some members, and asks several of them to check their links to the
-   * other chosen members. Usually takes 2 to 6 s. A call during the same diagnosis returns its result.
-   * @param all true: each asked member checks its links to all chosen members. false: only a few of these links.
-   */
   diagnose(all: boolean): Promise<Diagnosis> {
-    const running = this.#diagnoses.get(all) ??
-      this.#diagnose(all).finally(() => this.#diagnoses.delete(all));
-    this.#diagnoses.set(all, running);
-    return running;
+    return this.inquiries.diagnose(all);
   }
 
-  /** Finds out what happened in the cluster. Asks several other members. Takes at most 4 s. */
-  async findHistory(period: HistoryPeriod): Promise<ClusterHistory> {
-    // Loaded on demand, because most agents are never asked.
-    const { findClusterHistory } = await import("./history/cluster_history.ts");
-    // Merging long histories takes 0.1 s.
-    const inTurn = <T>(work: () => T) => this.#reportTurns.take(work);
-    return await findClusterHistory(this.history, this.serf, this.#platform, period, inTurn);
+  findHistory(period: HistoryPeriod): Promise<ClusterHistory> {
+    return this.inquiries.findHistory(period);
+  }
+
+  /** See {@linkcode Inquiries.startFault}. */
+  startFault(): Promise<string> {
+    return this.inquiries.startFault();
   }
 
   /** A member's network coordinate; undefined if the node or its coordinate is unknown. */
@@ -396,15 +364,6 @@ export class Agent {
     this.history.onStop();
     this.#log(LogLevel.info, "shutdown complete");
     this.#finish();
-  }
-
-  async #diagnose(all: boolean): Promise<Diagnosis> {
-    // Loaded on demand, because most agents never run a diagnosis.
-    const { diagnoseAgent } = await import("./diagnosis/agent_diagnosis.ts");
-    const diagnosis = await diagnoseAgent(this, this.#platform, all);
-    this.lastDiagnosis = diagnosis;
-    if (!this.#isShutDown) this.history.onDiagnosis(diagnosis.findings, diagnosis.isIncomplete);
-    return diagnosis;
   }
 
   /** Called after Serf has stopped itself, because this node lost the vote about its name. See protocol.md D.10. */

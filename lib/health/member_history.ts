@@ -85,8 +85,8 @@ export class MemberHistory implements MemberObserver {
   }
 
   onStatus(member: string, status: MemberStatusName): void {
-    let record = this.#records.get(member);
-    if (record === undefined) this.#records.set(member, record = new MemberRecord());
+    const record = this.#records.get(member) ?? new MemberRecord();
+    this.#records.set(member, record);
     if (status === "alive") record.version = undefined;
     if (status === "failed" || status === "left") this.#pings.forget(member);
     if (status === "failed") problemsOf(record).failures++;
@@ -267,5 +267,6 @@ export class MemberHistory implements MemberObserver {
 }
 
 function problemsOf(record: MemberRecord): Problems {
-  return record.problems ??= new Problems();
+  record.problems ??= new Problems();
+  return record.problems;
 }

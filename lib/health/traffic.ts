@@ -60,13 +60,15 @@ export class Traffic {
     const index = this.#index();
     let window = this.#windows.at(-1);
     if (window?.index !== index) {
-      this.#windows = [...this.#windows.slice(-1), window = { index, count: 0, senders: new Map() }];
+      window = { index, count: 0, senders: new Map() };
+      this.#windows = [...this.#windows.slice(-1), window];
     }
     window.count++;
     let sent = window.senders.get(sender);
     if (sent === undefined) {
       if (window.senders.size >= SENDERS_MAX) return;
-      window.senders.set(sender, sent = { count: 0, example: name, lead: 0 });
+      sent = { count: 0, example: name, lead: 0 };
+      window.senders.set(sender, sent);
     }
     if (sent.lead === 0) sent.example = name;
     sent.lead += sent.example === name ? 1 : -1;

@@ -24,7 +24,8 @@ export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
   const nodeEvents = new NodeEvents(engine);
   const intents = new Intents(engine, nodeEvents, doubts);
   const eventLog = new EventLog(engine);
-  const extension = engine.coordinates.trailer = new Extension(engine, eventLog, SUMMARY_BYTES);
+  const extension = new Extension(engine, eventLog, SUMMARY_BYTES);
+  engine.coordinates.trailer = extension;
   const states = new StateExchange(engine, intents, eventLog);
   const responder = new QueryResponder(engine);
   const router = new MessageRouter(engine, intents, responder, eventLog, extension);

@@ -33,14 +33,16 @@ export class CheckRunner {
   /** Begins a new run in place of the present one. Resolves after its result, or at {@linkcode stop}. */
   runNow(): Promise<void> {
     this.#begin();
-    return (this.#nextResult ??= Promise.withResolvers()).promise;
+    this.#nextResult ??= Promise.withResolvers();
+    return this.#nextResult.promise;
   }
 
   stop(): void {
     this.#platform.clock.disarm(this.#timer);
     this.#run?.abort();
     this.#nextResult?.resolve();
-    this.#run = this.#nextResult = undefined;
+    this.#run = undefined;
+    this.#nextResult = undefined;
   }
 
   #begin(): void {

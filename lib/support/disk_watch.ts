@@ -99,11 +99,14 @@ export class DiskWatch {
    * first: the system can keep a process until its disk answers.
    */
   finish(): Promise<void> {
-    return this.#finished ??= this.#beganMs.size === 0 ? Promise.resolve() : this.#wait();
+    this.#finished ??= this.#beganMs.size === 0 ? Promise.resolve() : this.#wait();
+    return this.#finished;
   }
 
   async #wait(): Promise<void> {
-    await waitAtMost(this.#clock, new Promise<void>((resolve) => this.#onIdle = resolve), FINISH_MS);
+    const idle = Promise.withResolvers<void>();
+    this.#onIdle = idle.resolve;
+    await waitAtMost(this.#clock, idle.promise, FINISH_MS);
     for (const path of this.#beganMs.keys()) {
       const text = `The last changes of ${path} can be lost: its disk has not answered for ${
         durationText(FINISH_MS)

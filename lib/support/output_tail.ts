@@ -18,7 +18,8 @@ export class OutputTail {
 
   /** Appends a copy of the bytes. */
   write(chunk: Uint8Array): void {
-    const ring = this.#ring ??= new Uint8Array(this.#capacity);
+    this.#ring ??= new Uint8Array(this.#capacity);
+    const ring = this.#ring;
     const kept = chunk.subarray(Math.max(0, chunk.length - this.#capacity));
     const at = (this.#total + chunk.length - kept.length) % this.#capacity;
     const first = kept.subarray(0, this.#capacity - at);

@@ -8,12 +8,13 @@ export async function waitAtMost(
   work: Promise<unknown>,
   limitMs: number,
 ): Promise<void> {
-  let timer: Timer | undefined;
-  const tooLate = new Promise<void>((resolve) => clock.arm(timer = new Timer(resolve), limitMs));
+  const { promise: tooLate, resolve } = Promise.withResolvers<void>();
+  const timer = new Timer(resolve);
+  clock.arm(timer, limitMs);
   try {
     await Promise.race([work, tooLate]);
   } finally {
-    clock.disarm(timer!);
+    clock.disarm(timer);
   }
 }
 

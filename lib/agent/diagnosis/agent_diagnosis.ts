@@ -20,7 +20,7 @@ const ADDRESSES_MAX = 32;
 const GUESSES_MAX = 32;
 
 /** The parts of the agent that a diagnosis needs. */
-interface AgentParts {
+export interface AgentParts {
   readonly config: AgentConfig;
   readonly serf: Serf;
   readonly transport: GossipTransport;

@@ -121,7 +121,8 @@ async function collectFacts(
     const reports = await Promise.all(helpers.map((name) => agent.peers.askFor(name, check(name))));
     const answers = reports.filter((report) => report !== undefined).map(newPart);
     helpers = answers.map(({ name }) => name);
-    return progress.others = answers;
+    progress.others = answers;
+    return answers;
   };
 
   const sample = (helper: string) => {

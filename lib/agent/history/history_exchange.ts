@@ -4,6 +4,7 @@ import { isEvent, limitEvents } from "../../health/history/event_share.ts";
 import type { Witness } from "../../health/history/reports.ts";
 import { ANSWER_BYTES_MAX } from "../../memberlist/messages/messages.ts";
 import { encodeText } from "../../wire/text.ts";
+import { fittingCount } from "../../base/fitting_count.ts";
 
 /** The maximum length of an answer without its entries. */
 const OVERHEAD_BYTES = 160;
@@ -62,10 +63,8 @@ export function limitPart(part: HistoryPart): HistoryPart {
   for (let max = EVENTS_MAX / 2; max >= 2 && eventBytes(entries) > EVENT_BYTES_MAX; max /= 2) {
     entries = limitEvents(entries, max);
   }
-  let bytes = ANSWER_BYTES_MAX - OVERHEAD_BYTES;
-  const first =
-    entries.findLastIndex((entry, i) => (bytes -= bytesOf(entry)) < 0 || i < entries.length - ENTRIES_MAX) +
-    1;
+  const newest = entries.slice(-ENTRIES_MAX).reverse();
+  const first = entries.length - fittingCount(newest, ANSWER_BYTES_MAX - OVERHEAD_BYTES, bytesOf);
   if (first === 0) return { ...part, entries };
   return { ...part, beginMs: entries[first]!.atMs, isCut: true, entries: entries.slice(first) };
 }

@@ -135,8 +135,8 @@ class Watch {
   }
 
   async #nextReport(): Promise<AgentReport> {
-    const client = this.#client ??= await connectToAgent(this.#context);
-    return await this.#ask(client, this.#questions.report, REPORT_MS_MAX);
+    this.#client ??= await connectToAgent(this.#context);
+    return await this.#ask(this.#client, this.#questions.report, REPORT_MS_MAX);
   }
 
   /** Asks the agent. Without an answer after `limitMs`, closes the connection, so that the request fails. */

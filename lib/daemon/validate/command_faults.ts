@@ -123,7 +123,9 @@ async function checkScripts(paths: readonly string[], platform: Shell): Promise<
   const decoder = new TextDecoder();
   const input = encodeText(`${paths.join("\n")}\n`);
   let text = "";
-  const onOutput = (chunk: Uint8Array) => void (text += decoder.decode(chunk, { stream: true }));
+  const onOutput = (chunk: Uint8Array) => {
+    text += decoder.decode(chunk, { stream: true });
+  };
   // Without a shell, each run reports that itself.
   const run = platform.runScript(CHECK, { env: {}, input, onOutput }).catch(() => {});
   await waitAtMost(platform.clock, run, WAIT_MS);

@@ -4,6 +4,7 @@
  * grows, the entry is written again, and its last line is valid.
  */
 import { type Entry, fromArray, toArray } from "./entry.ts";
+import { fittingCount } from "../../base/fitting_count.ts";
 
 export const FORMAT_LINE = "serf-history 1\n";
 
@@ -28,8 +29,8 @@ export function encodeEntry(entry: Entry): Uint8Array {
 /** Returns a file with the newest entries that fit into `bytesMax`. */
 export function encodeHistoryFile(node: string, entries: readonly Entry[], bytesMax: number): Uint8Array {
   const lines = entries.map(lineOf);
-  let bytes = bytesMax;
-  const first = lines.findLastIndex((line) => (bytes -= encoder.encode(line).length) < 0) + 1;
+  const first = lines.length -
+    fittingCount(lines.toReversed(), bytesMax, (line) => encoder.encode(line).length);
   return encoder.encode(`${FORMAT_LINE}${JSON.stringify({ node })}\n${lines.slice(first).join("")}`);
 }
 

@@ -85,7 +85,11 @@ function groupsOf(reports: readonly Report[], explained: ReadonlySet<Report>): G
     // What a witness reports later cannot belong to an incident before its previous report.
     if (index > (previous.get(view) ?? -1) && fits(report, groups[index]!, isOutdated)) {
       groups[index]!.push(report);
-    } else newest.set(topic, index = groups.push([report]) - 1);
+    } else {
+      index = groups.length;
+      groups.push([report]);
+      newest.set(topic, index);
+    }
     previous.set(view, index);
   }
   return groups;

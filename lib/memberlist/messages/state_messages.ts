@@ -133,7 +133,8 @@ export function sharedVersions(vsn: Uint8Array): Readonly<NodeVersions> {
   const known = shared[slot];
   if (known !== undefined && containsAt(versionBytes(known, scratch), bytes, 0)) return known;
   const [pMin = 0, pMax = 0, pCur = 0, dMin = 0, dMax = 0, dCur = 0] = bytes;
-  return shared[slot] = { pMin, pMax, pCur, dMin, dMax, dCur };
+  shared[slot] = { pMin, pMax, pCur, dMin, dMax, dCur };
+  return shared[slot];
 }
 
 const scratch = new Uint8Array(VERSION_BYTES);

@@ -235,7 +235,8 @@ export class PacketSender implements BroadcastSink {
     const keyring = this.#keyring?.verifyOutgoing ? this.#keyring : undefined;
     const { header, bytes: aad } = this.#label;
     if (keyring === undefined) {
-      buffer.set(header, start -= header.length);
+      start -= header.length;
+      buffer.set(header, start);
       return buffer.subarray(start, end);
     }
     const size = header.length + end - start + CIPHER_OVERHEAD_BYTES;

@@ -83,7 +83,8 @@ export class PushPull {
   #mergingBytes = 0;
 
   constructor(parts: Parts, review: TableReview) {
-    const { engine, membership, frames } = this.#parts = parts;
+    const { engine, membership, frames } = parts;
+    this.#parts = parts;
     this.#engine = engine;
     this.#membership = membership;
     this.#frames = frames;

@@ -69,7 +69,10 @@ export class CatchUp implements TableReview {
   get isResuming(): boolean {
     const { clock, options: { probeIntervalMs, probeTimeoutMs } } = this.#engine;
     const nowMs = clock.nowMs();
-    if (nowMs - this.#tickMs > PAUSE_INTERVALS * probeIntervalMs) this.#tickMs = this.#resumedMs = nowMs;
+    if (nowMs - this.#tickMs > PAUSE_INTERVALS * probeIntervalMs) {
+      this.#tickMs = nowMs;
+      this.#resumedMs = nowMs;
+    }
     return nowMs - this.#resumedMs < probeTimeoutMs;
   }
 

@@ -74,7 +74,8 @@ class Tier {
     else before.after = after;
     if (after === undefined) this.last = before;
     else after.before = before;
-    entry.before = entry.after = undefined;
+    entry.before = undefined;
+    entry.after = undefined;
   }
 }
 

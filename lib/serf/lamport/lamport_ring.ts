@@ -78,7 +78,10 @@ export class LamportRing<Entry> {
     const index = this.#indexOf(lTime);
     const present = this.#slots[index];
     if (present !== undefined && present.lTime === lTime) return present;
-    if (present === undefined) return this.#slots[index] = { lTime, entries: [] };
+    if (present === undefined) {
+      this.#slots[index] = { lTime, entries: [] };
+      return this.#slots[index];
+    }
     this.#onDropped(present);
     present.lTime = lTime;
     present.entries = [];

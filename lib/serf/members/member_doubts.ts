@@ -141,7 +141,10 @@ export class MemberDoubts {
   #doubtLeaving(): void {
     const { memberlist, random, table } = this.#engine;
     const leaving = table.all.filter(({ status }) => status === MemberStatus.leaving);
-    if (leaving.length === 0) return void (this.#leavingPauseMs = LEAVING_MS);
+    if (leaving.length === 0) {
+      this.#leavingPauseMs = LEAVING_MS;
+      return;
+    }
     this.#leavingPauseMs = Math.min(2 * this.#leavingPauseMs, LEAVING_PAUSE_MS_MAX);
     this.onLeaving();
     const about = leaving[random.below(leaving.length)]!;

@@ -78,7 +78,10 @@ export class MemberLog {
   #group(kind: string, name: string): void {
     if (this.#groups.size === 0) this.#clock.arm(this.#timer, GROUP_MS);
     let group = this.#groups.get(kind);
-    if (group === undefined) this.#groups.set(kind, group = { counts: new Map(), chars: 0 });
+    if (group === undefined) {
+      group = { counts: new Map(), chars: 0 };
+      this.#groups.set(kind, group);
+    }
     const count = group.counts.get(name) ?? 0;
     group.counts.set(name, count + 1);
     if (count === 0) group.chars += name.length + SEPARATOR.length;

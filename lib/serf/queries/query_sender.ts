@@ -176,7 +176,8 @@ export class QuerySender {
   #nextId(isDirect: boolean): number {
     const { random } = this.#engine;
     if (!isDirect) return random.below(ID_BOUND);
-    return this.#directId = ((this.#directId ?? random.below(ID_BOUND)) + 1) % ID_BOUND;
+    this.#directId = ((this.#directId ?? random.below(ID_BOUND)) + 1) % ID_BOUND;
+    return this.#directId;
   }
 
   #compose(name: string, payload: Uint8Array | null, params: QueryParams, isDirect: boolean): QueryMessage {

@@ -5,6 +5,7 @@ import { Timer } from "../../base/timer_heap.ts";
 import { encodeText } from "../../wire/text.ts";
 import type { RunningQuery } from "./query_collector.ts";
 import { QUERY_DEFAULTS, type QueryParams, type QuerySender } from "./query_sender.ts";
+import { fittingCount } from "../../base/fitting_count.ts";
 
 /** The query, and the callbacks for its result. */
 export interface RepeatedQueryOptions {
@@ -112,7 +113,5 @@ export class RepeatedQuery {
 
 /** Returns the start of the list: as many names as fit into one repeated query. */
 function fitting(names: readonly string[]): string[] {
-  let bytes = 0;
-  const end = names.findIndex((name) => (bytes += encodeText(name).length) > NAMES_BYTES_MAX);
-  return end < 0 ? [...names] : names.slice(0, end);
+  return names.slice(0, fittingCount(names, NAMES_BYTES_MAX, (name) => encodeText(name).length));
 }

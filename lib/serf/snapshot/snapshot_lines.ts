@@ -176,7 +176,9 @@ function replayLeave(state: SnapshotState, options: ReplayOptions): void {
   options.onLeave();
   if (options.rejoinAfterLeave) return;
   state.alive.clear();
-  state.clock = state.eventClock = state.queryClock = 0n;
+  state.clock = 0n;
+  state.eventClock = 0n;
+  state.queryClock = 0n;
 }
 
 function replayAlive(line: string, value: string, state: SnapshotState, options: ReplayOptions): void {

@@ -1,0 +1,124 @@
+/** Answers what people ask an agent about its cluster: its report, the services, a diagnosis and the history. */
+import type { Diagnosis } from "../../health/finding.ts";
+import type { ClusterHistory } from "../../health/history/schema.ts";
+import type { MemberHistory } from "../../health/member_history.ts";
+import type { NextStart } from "../../health/next_start.ts";
+import type { AgentReport } from "../../health/report.ts";
+import type { Services } from "../../health/services.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { waitAtMost } from "../../support/timing.ts";
+import { Turns } from "../../support/turns.ts";
+import type { DiskWatch } from "../../support/disk_watch.ts";
+import type { AgentTags } from "../agent_tags.ts";
+import type { EventHandlers } from "../handlers/event_handlers.ts";
+import type { AgentHistory } from "../history/agent_history.ts";
+import type { Losses } from "../losses.ts";
+import type { FailedRun } from "../../health/deployments.ts";
+import type { AgentParts } from "./agent_diagnosis.ts";
+import type { HistoryPeriod } from "../history/history_exchange.ts";
+import { PacedTrial } from "./paced_trial.ts";
+import { Reporter } from "./reporter.ts";
+
+/**
+ * A new report waits at most this time for the program versions of other members. Versions that arrive later are in the
+ * next report.
+ */
+const VERSIONS_MS = 300;
+
+/** The parts of the agent that the answers come from. */
+interface AskedAgent extends AgentParts {
+  readonly deployments: { readonly failures: FailedRun[] };
+  readonly disk: DiskWatch;
+  readonly handlers: EventHandlers;
+  readonly history: AgentHistory;
+  readonly losses: Losses;
+  readonly tags: AgentTags;
+  lastDiagnosis: Diagnosis | undefined;
+}
+
+/** The code for the answers is loaded on demand, because most agents are never asked. */
+export class Inquiries {
+  /** Tries what a start would do. The code that has read the configuration sets this function. */
+  tryStart = (): Promise<NextStart | undefined> => Promise.resolve(undefined);
+  /** Its result is undefined if the configuration cannot be read a second time. */
+  readonly nextStart: PacedTrial<NextStart | undefined>;
+  readonly reporter: Reporter;
+  readonly #agent: AskedAgent;
+  readonly #platform: Platform;
+  readonly #turns: Turns;
+  /** The running diagnoses: at most one for each value of the parameter `all`. */
+  readonly #diagnoses = new Map<boolean, Promise<Diagnosis>>();
+
+  constructor(agent: AskedAgent, platform: Platform, observed: MemberHistory) {
+    const { clock } = platform;
+    this.#agent = agent;
+    this.#platform = platform;
+    this.#turns = new Turns(clock);
+    this.nextStart = new PacedTrial(clock, () => this.tryStart());
+    this.reporter = new Reporter({
+      clock,
+      serf: agent.serf,
+      history: observed,
+      handlers: agent.handlers,
+      snapshotPath: agent.config.snapshotPath,
+      slowWrites: () => agent.disk.slowWrites(platform.ui.waitingMs),
+      serviceChecks: () => agent.tags.checks?.report(),
+      failedRuns: () => agent.deployments.failures,
+      losses: () => agent.losses.recent(),
+      past: agent.history,
+    });
+  }
+
+  /**
+   * Returns the data that this agent has about the cluster and about itself. First asks the members that it has not yet
+   * asked for their version. If several callers wait, their reports are created one after another.
+   */
+  async report(): Promise<AgentReport> {
+    await waitAtMost(this.#platform.clock, this.reporter.peers.learnVersions(), VERSIONS_MS);
+    return await this.#turns.take(() => this.reporter.report());
+  }
+
+  /** Lists the services of the cluster. @param name of one service, with the reasons of its failures; "" for all. */
+  async services(name: string): Promise<Services> {
+    const { findServices } = await import("./find_services.ts");
+    const { reporter } = this;
+    return await findServices(await this.#turns.take(() => reporter.report()), reporter.peers, name);
+  }
+
+  /**
+   * Searches for problems in the cluster. Chooses some members, and asks several of them to test their links to the
+   * other chosen members. Usually takes 2 to 6 s. A call during the same diagnosis returns its result.
+   * @param all true: each asked member tests its links to all chosen members. false: only a few of these links.
+   */
+  diagnose(all: boolean): Promise<Diagnosis> {
+    const running = this.#diagnoses.get(all) ??
+      this.#diagnose(all).finally(() => this.#diagnoses.delete(all));
+    this.#diagnoses.set(all, running);
+    return running;
+  }
+
+  /** Finds out what happened in the cluster. Asks several other members. Takes at most 4 s. */
+  async findHistory(period: HistoryPeriod): Promise<ClusterHistory> {
+    const { findClusterHistory } = await import("../history/cluster_history.ts");
+    const { history, serf } = this.#agent;
+    // Merging long histories takes 0.1 s.
+    const inTurn = <T>(work: () => T) => this.#turns.take(work);
+    return await findClusterHistory(history, serf, this.#platform, period, inTurn);
+  }
+
+  /** Tries now whether the agent would return after a restart. @returns why not, without secrets; "" if it would. */
+  async startFault(): Promise<string> {
+    return (await this.nextStart.run())?.fault?.text ?? "";
+  }
+
+  async #diagnose(all: boolean): Promise<Diagnosis> {
+    const { diagnoseAgent } = await import("./agent_diagnosis.ts");
+    const agent = this.#agent;
+    const diagnosis = await diagnoseAgent(agent, this.#platform, all);
+    agent.lastDiagnosis = diagnosis;
+    if (agent.serf.state !== "shutdown") {
+      agent.history.onDiagnosis(diagnosis.findings, diagnosis.isIncomplete);
+    }
+    return diagnosis;
+  }
+}

@@ -1,0 +1,49 @@
+/** A test that an agent makes of itself when it is asked. Every member can ask, so the rate is bounded. */
+import type { Clock } from "../../base/ports.ts";
+import { sleep } from "../../support/timing.ts";
+
+/** The least time between the starts of two runs. A diagnosis collects the result 1.8 s after its request. */
+const PAUSE_MS = 1_000;
+/** A result is reported for as long as a diagnosis can take. */
+const VALID_MS = 10_000;
+
+export class PacedTrial<Result> {
+  readonly #clock: Clock;
+  readonly #attempt: () => Promise<Result>;
+  #beganMs = -Infinity;
+  #result: Result | undefined = undefined;
+  /** Resolves when all requested runs have ended. */
+  #idle: Promise<unknown> = Promise.resolve();
+  /** The run that has not begun yet. All further requests share it. */
+  #waiting: Promise<Result> | undefined = undefined;
+
+  constructor(clock: Clock, attempt: () => Promise<Result>) {
+    this.#clock = clock;
+    this.#attempt = attempt;
+  }
+
+  /** The result of the last run that has ended, unless it is old. */
+  get recent(): Result | undefined {
+    return this.#clock.nowMs() - this.#beganMs <= VALID_MS ? this.#result : undefined;
+  }
+
+  /** Resolves with the result of a run that begins after this call. */
+  run(): Promise<Result> {
+    if (this.#waiting !== undefined) return this.#waiting;
+    this.#waiting = this.#idle.then(() => this.#runAfterPause());
+    // The caller receives the error.
+    this.#idle = this.#waiting.catch(() => {});
+    return this.#waiting;
+  }
+
+  async #runAfterPause(): Promise<Result> {
+    const pauseMs = this.#beganMs + PAUSE_MS - this.#clock.nowMs();
+    if (pauseMs > 0) await sleep(this.#clock, pauseMs);
+    this.#waiting = undefined;
+    // An old result must not become recent because a run begins.
+    this.#result = this.recent;
+    this.#beganMs = this.#clock.nowMs();
+    this.#result = await this.#attempt();
+    return this.#result;
+  }
+}

@@ -1,0 +1,17 @@
+/** The part of an agent's report about what its next start would do. No text quotes a value that can be secret. */
+import { described, listOf, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
+
+const START_FAULT = objectOf({
+  kind: oneOf("file", "key", "label", "address", "configuration"),
+  text: described(TEXT, "Such as '/etc/serf/web.json:3 is not valid'."),
+});
+
+export const NEXT_START = objectOf({
+  fault: described(START_FAULT, "Why the agent would not return to its cluster. Missing if it would."),
+  toReload: described(listOf(TEXT), "The options that were edited, and wait for a reload."),
+  toRestart: described(listOf(TEXT), "The options that were edited, and wait for a restart."),
+  keys: described(listOf(TEXT), "Fingerprints of the keys that the agent would have."),
+}, ["fault"]);
+
+export type StartFault = Of<typeof START_FAULT>;
+export type NextStart = Of<typeof NEXT_START>;
