@@ -87,7 +87,8 @@ export class AgentControl {
   /** Reloads in the background, so that further signals are handled. Tells the service manager when the last reload ends. */
   #beginReload(): void {
     const { service } = this.#process;
-    const reload = this.#lastReload = service.reloading().then(() => this.#reloader.reload());
+    const reload = service.reloading().then(() => this.#reloader.reload());
+    this.#lastReload = reload;
     reload.then(() => {
       if (this.#lastReload === reload) service.ready();
     }, this.#end.reject);

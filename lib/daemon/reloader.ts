@@ -34,10 +34,11 @@ export class Reloader {
    */
   reload(): Promise<ReloadResult> {
     if (this.#waiting !== undefined) return this.#waiting;
-    const result = this.#waiting = this.#free.then(() => {
+    const result = this.#free.then(() => {
       this.#waiting = undefined;
       return this.#run();
     });
+    this.#waiting = result;
     // The caller receives the error.
     this.#free = result.catch(() => {});
     return result;

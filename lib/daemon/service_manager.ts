@@ -23,7 +23,8 @@ export class ServiceManager {
     socket: DatagramSender | undefined,
     watchdogMs: number,
   ) {
-    const { clock } = this.#platform = platform;
+    const { clock } = platform;
+    this.#platform = platform;
     this.#socket = socket;
     this.#watchdog = new Timer(() => {
       this.#send("WATCHDOG=1");

@@ -70,7 +70,9 @@ export class SignalWatch {
       this.#waiting.delete(first);
       return Promise.resolve(first);
     }
-    return new Promise((resolve) => this.#taker = resolve);
+    return new Promise((resolve) => {
+      this.#taker = resolve;
+    });
   }
 
   /** Resolves at the next SIGINT or SIGTERM. A SIGHUP during this time is ignored. */

@@ -209,7 +209,9 @@ function shared<T>(clock: Pick<Clock, "nowMs">, make: () => Promise<T>): () => P
     const fresh = make();
     madeAtMs = clock.nowMs();
     result = fresh;
-    fresh.catch(() => result = undefined);
+    fresh.catch(() => {
+      result = undefined;
+    });
     return fresh;
   };
 }

@@ -167,11 +167,14 @@ export class RpcSource implements ClusterSource {
   }
 
   #client(): Promise<RpcClient> {
-    return this.#connection ??= this.#open();
+    this.#connection ??= this.#open();
+    return this.#connection;
   }
 
   async #open(): Promise<RpcClient> {
-    const forget = () => void (this.#connection = undefined);
+    const forget = () => {
+      this.#connection = undefined;
+    };
     try {
       const client = await this.#connect();
       await client.accepted;

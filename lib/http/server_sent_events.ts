@@ -31,7 +31,9 @@ export class ServerSentEvents {
     this.#drop = drop;
     this.#onEnd = onEnd;
     const body = new ReadableStream<Uint8Array>({
-      start: (controller) => void (this.#controller = controller),
+      start: (controller) => {
+        this.#controller = controller;
+      },
       cancel: () => this.#end(),
     }, { highWaterMark: WAITING_BYTES_MAX, size: (chunk) => chunk.length });
     // The client receives the headers of the answer only together with a first message.

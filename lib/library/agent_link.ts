@@ -150,7 +150,9 @@ export class AgentLink {
   }
 
   #expectChange(): void {
-    this.#changed = new Promise((resolve) => this.#resolveChanged = resolve);
+    this.#changed = new Promise((resolve) => {
+      this.#resolveChanged = resolve;
+    });
   }
 
   async #renew(first: RpcClient): Promise<void> {
@@ -174,7 +176,8 @@ export class AgentLink {
   async #reconnect(): Promise<RpcClient | undefined> {
     for (let pauseMs = PAUSE_MS_FIRST;; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
       await new Promise<void>((resolve) => {
-        this.#platform.clock.arm(this.#wake = new Timer(resolve), pauseMs);
+        this.#wake = new Timer(resolve);
+        this.#platform.clock.arm(this.#wake, pauseMs);
       });
       try {
         return await this.#connect();

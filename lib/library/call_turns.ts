@@ -95,7 +95,11 @@ export class CallTurns {
       weight = Math.max(weight, least);
       this.#clock.arm(freshness, holdMs);
     };
-    return { cancel, hold, onArrived: () => freshness.onTimer(), end: () => (cancel(), freshness.onTimer()) };
+    const end = () => {
+      cancel();
+      freshness.onTimer();
+    };
+    return { cancel, hold, onArrived: () => freshness.onTimer(), end };
   }
 
   /** Begins the calls whose turn it is. */

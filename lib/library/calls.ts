@@ -76,10 +76,16 @@ export class Calls {
     let refusal: unknown;
     let stop = () => {};
     const answers = new AsyncQueue<Answer>(() => stop());
-    if (this.#closed !== undefined) return answers.end(this.#closed), answers;
+    if (this.#closed !== undefined) {
+      answers.end(this.#closed);
+      return answers;
+    }
     stop = this.#begin({ name, payload: keptPayload(payload), params }, signal, {
       // Serf passes at most one answer of each member.
-      onAnswer: (answer) => (answers.push(answer), false),
+      onAnswer: (answer) => {
+        answers.push(answer);
+        return false;
+      },
       onEnd: (end) => {
         if (!("error" in end)) return answers.end();
         if (signal?.aborted) answers.clear();
@@ -106,9 +112,13 @@ export class Calls {
       let silence: Timer | undefined;
       this.#begin({ name, payload: keptPayload(payload), params }, signal, {
         onSent: (results) => {
-          this.#clock.arm(silence = new Timer(() => results.onDone()), params.timeoutMs + AGENT_GRACE_MS);
+          silence = new Timer(() => results.onDone());
+          this.#clock.arm(silence, params.timeoutMs + AGENT_GRACE_MS);
         },
-        onAnswer: (arrived) => (answer = arrived.from === member ? arrived : undefined) !== undefined,
+        onAnswer: (arrived) => {
+          answer = arrived.from === member ? arrived : undefined;
+          return answer !== undefined;
+        },
         onEnd: (end) => {
           if (silence !== undefined) this.#clock.disarm(silence);
           if (answer !== undefined) return resolve(answer);
@@ -157,8 +167,14 @@ export class Calls {
           results.onDone();
         }
       },
-      onDone: (lost) => (finish({ lost }), turn.end()),
-      onError: (error) => (finish({ error: coded(error, isRequest ? SIZE_ADVICE : "") }), turn.end()),
+      onDone: (lost) => {
+        finish({ lost });
+        turn.end();
+      },
+      onError: (error) => {
+        finish({ error: coded(error, isRequest ? SIZE_ADVICE : "") });
+        turn.end();
+      },
     };
     const turn = this.turns.add(loadOf(call.name, call.payload, call.params), (others) => {
       isSent = true;

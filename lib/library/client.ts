@@ -226,8 +226,10 @@ export class Client implements ExtendedCluster, RetainingCluster {
     const forget = () => this.#settingTags.delete(set);
     let setting: Promise<void> | undefined;
     // After an abort, the agent can still be setting the tags.
-    await this.#call(options, (client) => setting = replaceTags(client, set, unread))
-      .finally(() => void Promise.resolve(setting).then(forget, forget));
+    await this.#call(options, (client) => {
+      setting = replaceTags(client, set, unread);
+      return setting;
+    }).finally(() => void Promise.resolve(setting).then(forget, forget));
   }
 
   stats(options?: CallOptions): Promise<Stats> {

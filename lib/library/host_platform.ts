@@ -13,13 +13,14 @@ let platform: Promise<LibraryPlatform> | undefined;
 
 /** The platform of this process. All members and clients share it. */
 export function hostPlatform(): Promise<LibraryPlatform> {
-  return platform ??= load().then((loaded) => {
+  platform ??= load().then((loaded) => {
     // An error in a timer or a socket is a bug of the library, which input from the network can trigger. It must not end the
     // program. The members and clients share the timers, so the line goes to none of their logs.
     const lines = new LogLimiter(loaded.clock, createLogger(), FAULT_LINES_BURST, FAULT_LINES_PER_SECOND);
     loaded.onFault((error) => lines.log(LogLevel.error, `library: internal error: ${faultText(error)}`));
     return loaded;
   });
+  return platform;
 }
 
 async function load(): Promise<LibraryPlatform & Pick<Platform, "onFault">> {

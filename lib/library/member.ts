@@ -155,7 +155,9 @@ export class Member implements ExtendedCluster, RetainingCluster {
     const host = { get: () => serf.memberlist.local.address.host, enumerable: true, configurable: true };
     Object.defineProperty(this, "host", host);
     this.port = address.port;
-    this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
+    this.closed = new Promise((resolve) => {
+      this.#resolveClosed = resolve;
+    });
     this.#serf = serf;
     this.#transport = transport;
     this.#disk = disk;
@@ -299,7 +301,11 @@ export class Member implements ExtendedCluster, RetainingCluster {
   leave(options: CallOptions | undefined): Promise<void>;
   leave(): Promise<void>;
   leave(options?: CallOptions): Promise<void> {
-    return abortable(options, () => this.#leaving ??= this.#leave()).catch((error) => {
+    const leaveOnce = () => {
+      this.#leaving ??= this.#leave();
+      return this.#leaving;
+    };
+    return abortable(options, leaveOnce).catch((error) => {
       if (options?.signal?.aborted) this.close();
       throw error;
     });
@@ -370,9 +376,9 @@ export class Member implements ExtendedCluster, RetainingCluster {
     if ([...params.filterTags.values()].every(isLiteral)) return send();
     let running: RunningQuery | undefined;
     // The check comes first, because HashiCorp's agents would run a query whose filter is too large for this member.
-    this.#expressions.check(params.filterTags).then(() => results.isOver || (running = send())).catch(
-      results.onError,
-    );
+    this.#expressions.check(params.filterTags).then(() => {
+      if (!results.isOver) running = send();
+    }).catch(results.onError);
     return { cancel: () => running?.cancel() };
   }
 

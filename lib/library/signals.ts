@@ -54,7 +54,8 @@ export function abortable<T>(
       reject(reason);
       undo(running);
     });
-    running.then((value) => (forget(), resolve(value)), (error) => (forget(), reject(error)));
+    running.then(forget, forget);
+    running.then(resolve, reject);
   });
 }
 

@@ -101,11 +101,15 @@ export class EventHub {
     let dropped = 0;
     for (const stream of this.#streams) {
       if (!stream.filters.some((filter) => acceptsEvent(filter, event))) continue;
-      const isTaken = event.type === "query"
-        ? this.#offerQuery(stream, event)
-        : event.type === "user" && stream.extras.wantsSenders
-        ? stream.offer(withSender ??= this.#encoded(event, sourceOf(this.#backend.serf, event)))
-        : stream.offer(plain ??= this.#encoded(event));
+      let isTaken: boolean;
+      if (event.type === "query") isTaken = this.#offerQuery(stream, event);
+      else if (event.type === "user" && stream.extras.wantsSenders) {
+        withSender ??= this.#encoded(event, sourceOf(this.#backend.serf, event));
+        isTaken = stream.offer(withSender);
+      } else {
+        plain ??= this.#encoded(event);
+        isTaken = stream.offer(plain);
+      }
       if (!isTaken) dropped++;
     }
     if (dropped > 0) this.#backend.losses.onStreamDrop(event, dropped);

@@ -82,7 +82,8 @@ export class FrameDecoder {
    */
   next(bytesMax: number): boolean {
     if (!this.#isOpen) {
-      this.start = this.#measured = this.end;
+      this.start = this.end;
+      this.#measured = this.end;
       this.#unmeasured = 1;
       this.#isOpen = true;
     }

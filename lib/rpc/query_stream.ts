@@ -83,7 +83,8 @@ export class QueryStream implements RecordSource, QuerySink {
     };
     const waitMs = this.#lastResultMs + DONE_GAP_MS - this.#clock.nowMs();
     if (this.progress !== undefined || waitMs <= 0) return finish();
-    this.#clock.arm(this.#doneTimer = new Timer(finish), waitMs);
+    this.#doneTimer = new Timer(finish);
+    this.#clock.arm(this.#doneTimer, waitMs);
   }
 
   #offer(record: QueryRecord): void {

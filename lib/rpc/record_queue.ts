@@ -86,7 +86,8 @@ export class RecordQueue {
 
   clear(): void {
     this.#records = [];
-    this.#head = this.#bytes = 0;
+    this.#head = 0;
+    this.#bytes = 0;
   }
 
   /** Frees the records that {@linkcode shift} has returned, if they are at least half of the array or all of it. */

@@ -74,9 +74,9 @@ export class RpcClient {
    * entry remains after `stop`, because more records can arrive.
    */
   readonly #streams = new Map<Seq, Decode<void>>();
-  #onClosed: () => void = () => {};
+  readonly #closing = Promise.withResolvers<void>();
   /** Resolves when either side has closed the connection. */
-  readonly closed: Promise<void> = new Promise((resolve) => this.#onClosed = resolve);
+  readonly closed: Promise<void> = this.#closing.promise;
   #lastSeq = 0;
   /** The number of the last request that belongs to the login. */
   #loginSeq: Seq = 0;
@@ -327,7 +327,7 @@ export class RpcClient {
     this.#connection.close();
     for (const pending of this.#pending.values()) pending.reject(cause);
     this.#pending.clear();
-    this.#onClosed();
+    this.#closing.resolve();
   }
 
   async #logIn(authKey: string, clock: Clock): Promise<void> {

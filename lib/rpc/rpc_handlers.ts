@@ -227,8 +227,11 @@ async function drain(
   targets: readonly string[],
 ): Promise<void> {
   let notes: readonly string[] = [];
-  const error = await outcomeOf(
-    session.context.backend.tags.drain(!isOff, targets).then((all) => void (notes = all)),
-  );
+  let error = "";
+  try {
+    notes = await session.context.backend.tags.drain(!isOff, targets);
+  } catch (cause) {
+    error = errorText(cause);
+  }
   session.resume(() => RPC_COMMANDS.drain.reply.write(session.reply(seq, error), notes));
 }

@@ -290,9 +290,9 @@ export class RpcSession implements BudgetedClient, EvictableClient {
       if (chunk === null) return this.#onEndOfStream();
       this.onBytes(chunk);
       // Also after the session was closed, wait for the current request, because its error must be caught.
-      while (
-        (this.#pending ??= this.eventReplies.idle) !== undefined || (this.isOpen && this.outbox.isFull)
-      ) {
+      for (;;) {
+        this.#pending ??= this.eventReplies.idle;
+        if (this.#pending === undefined && !(this.isOpen && this.outbox.isFull)) break;
         await this.#waitUntilFree();
         this.outbox.compose(this.#handleRequests);
       }

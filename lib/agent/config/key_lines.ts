@@ -76,7 +76,10 @@ export class KeyLines {
         container.index++;
         container.expectsKey = !container.isList;
       } else if (token !== ":") {
-        if (container?.isList === true) this.#add(name = `${container.name}.${container.index}`, line);
+        if (container?.isList === true) {
+          name = `${container.name}.${container.index}`;
+          this.#add(name, line);
+        }
         if (token === "{" || token === "[") {
           const keys = new Map<string, KeyPlace>();
           if (container === undefined) this.#outer = keys;

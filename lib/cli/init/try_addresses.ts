@@ -63,7 +63,9 @@ async function ping(address: string, frames: StreamFrames, platform: Platform): 
   encodePing(writer, createPing());
   connection.write(frames.encode(writer.view(), "request"));
   let fault: string | undefined = FAULTS.silent;
-  const judged = readReply(connection, frames).then((reply) => void (fault = faultOf(reply, frames)));
+  const judged = readReply(connection, frames).then((reply) => {
+    fault = faultOf(reply, frames);
+  });
   await waitAtMost(platform.clock, judged, TIMEOUT_MS);
   connection.close();
   return fault;

@@ -117,13 +117,14 @@ export class FileStorage implements Storage {
   async #open(): Promise<OpenFile> {
     const disk = this.#disk;
     const target = this.#target();
-    return this.#file = await orStorageError("open", this.path, async () => {
+    this.#file = await orStorageError("open", this.path, async () => {
       const present = await lstatOrUndefined(disk, target);
       if (present === undefined) return await createFile(disk, target, this.#options.mode ?? CREATED_MODE);
       // Opening a pipe can block. Reading a device can continue forever.
       if (!present.isFile && !present.isDirectory) throw new Error("not a regular file");
       return await openNamed(disk, target, { read: true, append: true });
     });
+    return this.#file;
   }
 
   /** @returns false if another process has the lock. Without locks, as in Node.js, in Deno 2.4 and on some file systems, true. */
