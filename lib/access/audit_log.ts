@@ -2,7 +2,7 @@
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
 import type { AccessToken } from "./access_tokens.ts";
-import { roleFor } from "./roles.ts";
+import type { Role } from "./roles.ts";
 
 /** Writes the log lines that begin with `agent.audit:`. Commands and refused requests have separate rate limits. */
 export class AuditLog {
@@ -15,18 +15,16 @@ export class AuditLog {
   }
 
   /**
-   * Logs a command that needs the role `admin`, and ignores other commands. Call this method before the command runs,
-   * because `leave` ends the agent.
-   * @param flag follows the name of the command, such as ` -off`.
+   * Call this method before the command runs, because `leave` ends the agent.
+   * @param text such as `drain -off`.
    */
-  onCommand(command: string, token: AccessToken, remote: string, flag: string): void {
-    if (roleFor(command) !== "admin") return;
-    this.#commands.log(LogLevel.info, `agent.audit: ${command}${flag} by ${clientText(token, remote)}`);
+  onCommand(text: string, token: AccessToken, remote: string): void {
+    this.#commands.log(LogLevel.info, `agent.audit: ${text} by ${clientText(token, remote)}`);
   }
 
   /** Logs that a client sent a command that its role does not allow. */
-  onRefused(command: string, token: AccessToken, remote: string): void {
-    const text = `${clientText(token, remote)}: ${neededRoleText(command)}`;
+  onRefused(command: string, needed: Role, token: AccessToken, remote: string): void {
+    const text = `${clientText(token, remote)}: ${neededRoleText(command, needed)}`;
     this.#refusals.log(LogLevel.warn, `agent.audit: Refused ${text}`);
   }
 
@@ -37,12 +35,12 @@ export class AuditLog {
 }
 
 /** The error text for a command that the client's role does not allow. */
-export function refusalText(command: string, { name, role }: AccessToken): string {
-  return `Permission denied: ${neededRoleText(command)}. The role of '${name}' is ${role}`;
+export function refusalText(command: string, needed: Role, { name, role }: AccessToken): string {
+  return `Permission denied: ${neededRoleText(command, needed)}. The role of '${name}' is ${role}`;
 }
 
-function neededRoleText(command: string): string {
-  return `${command} needs a token with the role ${roleFor(command)}`;
+function neededRoleText(command: string, needed: Role): string {
+  return `${command} needs a token with the role ${needed}`;
 }
 
 function clientText({ name }: AccessToken, remote: string): string {

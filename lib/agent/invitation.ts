@@ -1,5 +1,6 @@
 /** What a new host needs to join a cluster. `serf init` passes it from host to host as one secret. */
 import { encodeBase64 } from "../base/go_base64.ts";
+import { listOf, objectOf, type Of, TEXT } from "../base/schema.ts";
 import { MemberStatus } from "../serf/members/member.ts";
 import type { Serf } from "../serf/serf.ts";
 import type { AgentConfig } from "./config/agent_config.ts";
@@ -7,15 +8,16 @@ import type { AgentConfig } from "./config/agent_config.ts";
 /** With more addresses, the secret would be hard to paste. A host needs only one that answers. */
 const ADDRESSES_MAX = 3;
 
-export interface Invitation {
+export const INVITATION = objectOf({
   /** The primary key, in base64. */
-  readonly key: string;
-  readonly profile: string;
+  key: TEXT,
+  profile: TEXT,
   /** "" for none. */
-  readonly label: string;
+  label: TEXT,
   /** Those of members, each with its port. */
-  readonly addresses: readonly string[];
-}
+  addresses: listOf(TEXT),
+});
+export type Invitation = Of<typeof INVITATION>;
 
 /**
  * Returns the present key, and the addresses of this member and of other live ones.

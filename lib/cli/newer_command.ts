@@ -1,15 +1,14 @@
-import { errorText } from "../base/error_text.ts";
-import { RpcErrorText } from "../rpc/rpc_error.ts";
+import { isUnsupported } from "../rpc/rpc_error.ts";
 import { orFail } from "./command.ts";
 
-/** Like {@linkcode orFail}, for an RPC command that agents have since version 1.3.0. */
+/** Like {@linkcode orFail}, for an RPC command that older agents lack. */
 export function orFailIfOlder<T>(prefix: string, work: Promise<T>): Promise<T> {
   return orFail(
     prefix,
     work.catch((cause) => {
-      if (errorText(cause) !== RpcErrorText.unsupportedCommand) throw cause;
+      if (!isUnsupported(cause)) throw cause;
       throw new Error(
-        "this agent is older than 1.3.0, and has done nothing. Ask another one with -rpc-addr",
+        `this agent is older than ${cause.since}, and has done nothing. Ask another one with -rpc-addr`,
         { cause },
       );
     }),

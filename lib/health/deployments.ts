@@ -1,5 +1,6 @@
 /** What agents tell their clients about roll-outs and retained values. See deploy.md. */
-import { described, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
+import { FAILURE, OUTPUT_LINES } from "../base/guest_view.ts";
+import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { listNames } from "./text.ts";
 
 const RETAINED_VALUE = objectOf({
@@ -12,52 +13,59 @@ export const RETAINED = objectOf({ values: listOf(RETAINED_VALUE) });
 export type RetainedValue = Of<typeof RETAINED_VALUE>;
 
 /** The last run of a retained event on a host, which has failed. */
-export const FAILED_RUN = objectOf({ name: TEXT, atMs: NUMBER, failure: TEXT });
+export const FAILED_RUN = objectOf({ name: TEXT, atMs: NUMBER, failure: FAILURE });
 export type FailedRun = Of<typeof FAILED_RUN>;
 
-export interface RolloutPlan {
+const NAMES = listOf(TEXT);
+
+export const ROLLOUT_PLAN = objectOf({
   /** In the order in which they start. */
-  readonly targets: readonly string[];
+  targets: NAMES,
   /** The targets with a check that fails already. */
-  readonly failing: readonly string[];
-  readonly batch: number;
+  failing: NAMES,
+  batch: NUMBER,
   /** The services whose healthy hosts all fit into one batch, and are drained. */
-  readonly interrupted: readonly string[];
+  interrupted: NAMES,
   /** The selected members that cannot take part. */
-  readonly down: readonly string[];
-  readonly silent: readonly string[];
-  readonly older: readonly string[];
-  readonly left: readonly string[];
+  down: NAMES,
+  silent: NAMES,
+  older: NAMES,
+  left: NAMES,
   /** The members with a matching handler that does not run, because it has `once`. */
-  readonly withOnce: readonly string[];
-}
+  withOnce: NAMES,
+});
+export type RolloutPlan = Of<typeof ROLLOUT_PLAN>;
 
 /** The steps of a run on a host. */
 export const STEPS = ["draining", "running", "checking"] as const;
 
-export interface HostResult {
-  readonly member: string;
-  readonly status: "ok" | "failed" | "unknown";
-  readonly durationMs: number;
+const HOST_RESULT = objectOf({
+  member: TEXT,
+  status: oneOf("ok", "failed", "unknown"),
+  durationMs: NUMBER,
   /** "" if the status is `ok`. */
-  readonly failure: string;
+  failure: FAILURE,
   /** The last lines that the handlers have printed. */
-  readonly output: readonly string[];
-}
+  output: OUTPUT_LINES,
+});
+export type HostResult = Of<typeof HOST_RESULT>;
 
-export interface RolloutProgress {
+const RUNNING_HOST = objectOf({
+  member: TEXT,
+  step: TEXT,
+  /** In the step `checking`, why the host still waits; else "". */
+  failure: FAILURE,
+  durationMs: NUMBER,
+});
+
+export const ROLLOUT_PROGRESS = objectOf({
   /** In the order of their ends. The list only grows, so a client asks for the rest of it. */
-  readonly results: readonly HostResult[];
-  readonly running: readonly {
-    readonly member: string;
-    readonly step: string;
-    /** In the step `checking`, why the host still waits; else "". */
-    readonly failure: string;
-    readonly durationMs: number;
-  }[];
+  results: listOf(HOST_RESULT),
+  running: listOf(RUNNING_HOST),
   /** Missing until the end. */
-  readonly end?: { readonly isRetained: boolean; readonly retainFault: string };
-}
+  end: objectOf({ isRetained: FLAG, retainFault: TEXT }),
+}, ["end"]);
+export type RolloutProgress = Of<typeof ROLLOUT_PROGRESS>;
 
 /** Such as `Stopped: 1 ok, 1 failed, 5 not started. Down: web9`. */
 export function rolloutSummary(plan: RolloutPlan, results: readonly HostResult[]): string {

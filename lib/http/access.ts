@@ -11,8 +11,9 @@
  */
 import type { AccessToken, AccessTokens } from "../access/access_tokens.ts";
 import { type AuditLog, refusalText } from "../access/audit_log.ts";
-import { roleAllows } from "../access/roles.ts";
+import { roleIncludes } from "../access/roles.ts";
 import { parseIp } from "../base/address.ts";
+import { RPC_COMMANDS } from "../rpc/commands.ts";
 import { HttpError } from "./http_error.ts";
 import type { Route } from "./route.ts";
 
@@ -38,7 +39,7 @@ export interface AccessRules {
 export function checkAccess(
   headers: Headers,
   { access, names, audit }: AccessRules,
-  { isPublic, isProbe, command = "" }: Pick<Route, "isPublic" | "isProbe" | "command">,
+  { isPublic, isProbe, command }: Pick<Route, "isPublic" | "isProbe" | "command">,
   remote: string,
 ): AccessToken | undefined {
   const host = headers.get("host") ?? "";
@@ -61,9 +62,11 @@ export function checkAccess(
     if (sent !== "") audit?.onWrongToken(remote);
     throw new HttpError(401, "Send the header 'Authorization: Bearer TOKEN' with a token of the agent.");
   }
-  if (!roleAllows(token.role, command)) {
-    audit?.onRefused(command, token, remote);
-    throw new HttpError(403, `${refusalText(command, token)}.`);
+  const needed = command === undefined ? "admin" : RPC_COMMANDS[command].role;
+  if (!roleIncludes(token.role, needed)) {
+    const name = command ?? "this route";
+    audit?.onRefused(name, needed, token, remote);
+    throw new HttpError(403, `${refusalText(name, needed, token)}.`);
   }
   return token;
 }

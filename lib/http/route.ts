@@ -1,6 +1,7 @@
 import type { Schema } from "../base/schema.ts";
 import type { Diagnosis } from "../health/finding.ts";
 import type { ClusterHistory } from "../health/history/schema.ts";
+import type { RpcCommand } from "../rpc/commands.ts";
 import type { ClusterSource, KeyUse } from "./cluster_source.ts";
 import { HttpError } from "./http_error.ts";
 import type { Fields } from "./request_body.ts";
@@ -61,7 +62,7 @@ export interface Route {
    * missing, the client needs the role `admin`. Public routes do not use this field, because their clients need no
    * role.
    */
-  readonly command?: string;
+  readonly command?: RpcCommand;
   /** The parameters in the path and after the `?`, with their meaning. */
   readonly parameters?: Readonly<Record<string, string>>;
   readonly body?: Schema;

@@ -9,7 +9,7 @@ import type { ClusterHistory } from "../health/history/schema.ts";
 import type { AgentReport } from "../health/report.ts";
 import { type Services, servicesOf } from "../health/services.ts";
 import type { EventRecord, RpcClient } from "../rpc/rpc_client.ts";
-import { RpcError, RpcErrorText } from "../rpc/rpc_error.ts";
+import { isUnsupported } from "../rpc/rpc_error.ts";
 import type {
   ClusterSource,
   KeyUse,
@@ -185,10 +185,6 @@ export class RpcSource implements ClusterSource {
       throw error;
     }
   }
-}
-
-function isUnsupported(error: unknown): boolean {
-  return error instanceof RpcError && error.message === RpcErrorText.unsupportedCommand;
 }
 
 /** Converts an event that the RPC command `stream` has sent. */

@@ -1,5 +1,5 @@
 /**
- * The bodies of all requests, replies and records of the RPC protocol (interfaces.md 3.3, 3.4). The second name of each
+ * The records of the RPC protocol, and the longer bodies of commands.ts (interfaces.md 3.3, 3.4). The second name of each
  * field is that in Go. A missing field is 0, false or empty.
  *
  * Decoded payloads are valid only until the received bytes are overwritten.
@@ -28,7 +28,7 @@ import {
 /** The version of the RPC protocol. There is only one. */
 export const RPC_VERSION = 1;
 
-const version: Codec<number> = {
+export const version: Codec<number> = {
   ...int,
   read(reader) {
     const at = reader.position;
@@ -49,7 +49,7 @@ const duration: Codec<number | bigint> = {
 };
 
 /** A coordinate, or undefined if it is not known. Then all numbers are 0, and the vector is nil. */
-const coordinate: Codec<Coordinate | undefined> = {
+export const coordinate: Codec<Coordinate | undefined> = {
   none: emptyCoordinate,
   read: (reader) => decodeCoordinate(reader),
   write(writer, value) {
@@ -79,7 +79,7 @@ const MEMBER = record({
 /** A member in the reply of an agent. */
 export type RpcMember = Of<typeof MEMBER>;
 /** Agents encode this reply with member_encoding.ts, which is faster. */
-const MEMBERS = single("Members", list(MEMBER));
+export const MEMBERS = single("Members", list(MEMBER));
 
 const keyCounts = map(int);
 const keyReply = (keys: typeof keyCounts) =>
@@ -94,178 +94,67 @@ const keyReply = (keys: typeof keyCounts) =>
     responseCount: ["NumResp", int],
   });
 /** The reply to a request that changes keys. Its map of keys is nil. */
-const KEY_CHANGE = { request: single("Key", text), reply: keyReply({ ...keyCounts, write: (w) => w.nil() }) };
+export const KEY_CHANGE = {
+  request: single("Key", text),
+  reply: keyReply({ ...keyCounts, write: (w) => w.nil() }),
+};
+export const KEY_LIST = keyReply(keyCounts);
 /** The reply to a request about keys. */
 export type KeyReply = Of<typeof KEY_CHANGE.reply>;
 
-/** The bodies that belong to a command. Some commands have no request body, and some have no reply body. */
-export interface Bodies {
-  readonly request?: Codec<unknown>;
-  /**
-   * The body of a successful reply. A reply with an error has a body, too, except for the errors of `isBodiless`
-   * (rpc_error.ts).
-   */
-  readonly reply?: Codec<unknown>;
-}
-
-const RESULT = single("Result", text);
-
-/** All RPC commands. The roles that allow each command are in roles.ts. */
-export const RPC_COMMANDS = {
-  "handshake": { request: single("Version", version) },
-  "auth": { request: single("AuthKey", text) },
-  "members": { reply: MEMBERS },
-  "members-filtered": {
-    request: record({
-      /** An expression for the value of each tag, by the name of the tag. A missing tag counts as "". */
-      tags: ["Tags", map(text)],
-      /** The expression for the status, such as `alive`; "" accepts every status. */
-      status: ["Status", text],
-      /** The expression for the name; "" accepts every name. */
-      name: ["Name", text],
-    }),
-    reply: MEMBERS,
-  },
-  "join": {
-    request: record({ addresses: ["Existing", list(text)], replay: ["Replay", flag] }),
-    /** The number of contacted addresses. */
-    reply: single("Num", int),
-  },
-  "leave": {},
-  "force-leave": { request: record({ node: ["Node", text], prune: ["Prune", flag] }) },
-  "tags": { request: record({ set: ["Tags", map(text)], remove: ["DeleteTags", list(text)] }) },
-  /** Statistics by section, then by name. Agents encode this reply with stats_encoding.ts. */
-  "stats": { reply: map(map(text)) },
-  "get-coordinate": {
-    request: single("Node", text),
-    reply: record({ coordinate: ["Coord", coordinate], isKnown: ["Ok", flag] }),
-  },
-  "stream": {
-    request: record({
-      /** Event types, separated by commas; "" for all events. */
-      types: ["Type", text],
-      /** True if the client wants a GAP_RECORD where events are missing. HashiCorp's agents do not know this field. */
-      wantsGaps: ["Gaps", optional(flag)],
-      /** True if the client wants the field `From` in user events and queries. HashiCorp's agents do not know this field. */
-      wantsSenders: ["Senders", optional(flag)],
-      /** True if the client wants the field `Request` in queries. HashiCorp's agents do not know this field. */
-      wantsRequests: ["Requests", optional(flag)],
-    }),
-  },
-  /** The log level, in upper or lower case. */
-  "monitor": { request: single("LogLevel", text) },
-  /** The number of the request that started the stream or monitor. */
-  "stop": { request: single("Stop", uint64OrBig) },
-  "event": {
-    request: record({ name: ["Name", text], payload: ["Payload", payload], coalesce: ["Coalesce", flag] }),
-  },
-  "query": {
-    request: record({
-      filterNodes: ["FilterNodes", list(text)],
-      filterTags: ["FilterTags", map(text)],
-      requestAck: ["RequestAck", flag],
-      relayFactor: ["RelayFactor", uint(0xff)],
-      /** If 0, the agent's default is used. If negative, the query ends immediately. */
-      timeoutNs: ["Timeout", duration],
-      name: ["Name", text],
-      payload: ["Payload", payload],
-      /**
-       * True if the client also wants records of two more types: `asked` with the names of the members that the query
-       * is for, and `decline` for each member that will not respond. HashiCorp's agents do not know this field.
-       */
-      progress: ["Progress", optional(flag)],
-      /** True for a request to one member. If there is no response, `done` has the reason in `lost`, if it is known. */
-      isRequest: ["Request", optional(flag)],
-      /** True if the client sends many queries at once, and paces them. HashiCorp's agents do not know this field. */
-      isBurst: ["Burst", optional(flag)],
-    }),
-  },
-  "respond": {
-    request: record({
-      /** The identifier that the agent sent with the query. */
-      id: ["ID", uint64OrBig],
-      payload: ["Payload", bytes],
-      /** If present, the client will not respond. The text is the reason for the sender of a request, or "". */
-      decline: ["Decline", optional(text)],
-    }),
-  },
-  "install-key": KEY_CHANGE,
-  "use-key": KEY_CHANGE,
-  "remove-key": KEY_CHANGE,
-  "list-keys": { reply: keyReply(keyCounts) },
-  /** A refused reload has an error, and its reasons in `faults`. HashiCorp's agents do not have this command. */
-  "reload": { reply: record({ faults: ["Faults", list(text)], notes: ["Notes", list(text)] }) },
-  /** True ends the drain. The reply has lines for the user. HashiCorp's agents do not have this command. */
-  "drain": { request: single("Off", flag), reply: single("Notes", list(text)) },
-  /** Like `drain`, for single services and copies. An older agent would ignore a further field of `drain`. */
-  "drain-services": {
-    request: record({ isOff: ["Off", flag], targets: ["Services", list(text)] }),
-    reply: single("Notes", list(text)),
-  },
-  /** The name of a service, or "" for all. The reply has Services in JSON. */
-  "services": { request: single("Name", text), reply: single("Services", text) },
-  /** Plans a roll-out. This reply and those of the next four commands have JSON: here a RolloutPlan. */
-  "rollout": {
-    request: record({
-      name: ["Name", text],
-      payload: ["Payload", payload],
-      filterNodes: ["FilterNodes", list(text)],
-      filterTags: ["FilterTags", map(text)],
-      batch: ["Batch", text],
-      maxFailures: ["MaxFailures", text],
-      checkMs: ["CheckTimeout", int],
-      retain: ["Retain", flag],
-    }),
-    reply: RESULT,
-  },
-  /** Starts, follows or stops the roll-out that this client has planned. The reply is a RolloutProgress. */
-  "rollout-progress": { request: record({ known: ["Known", int], stop: ["Stop", flag] }), reply: RESULT },
-  "retained": { reply: RESULT },
-  /** A command of its own, because an older agent would ignore a further field of `event`. */
-  "retain": { request: record({ name: ["Name", text], payload: ["Payload", payload] }), reply: RESULT },
-  /** The reply is false if there is no such value. */
-  "retained-delete": { request: single("Name", text), reply: RESULT },
-  /** The reply is an Invitation, which has the key. */
-  "invitation": { reply: RESULT },
-  /** An AgentReport in JSON. HashiCorp's agents do not have this command. */
-  "report": { reply: single("Report", text) },
-  /**
-   * True to check many links between members, false to check only a few. The reply is a Diagnosis in JSON. HashiCorp's
-   * agents do not have this command.
-   */
-  "diagnose": { request: single("All", flag), reply: single("Diagnosis", text) },
-  /**
-   * The ages of the oldest and of the newest wanted entry, in milliseconds, a member or "", and whether the client
-   * skips incidents of a kind that it does not know. The reply is a ClusterHistory in JSON.
-   * HashiCorp's agents do not have this command.
-   */
-  "history": {
-    request: record({
-      beginAgeMs: ["Begin", int],
-      endAgeMs: ["End", int],
-      member: ["Member", text],
-      skipsUnknown: ["SkipsUnknown", flag],
-    }),
-    reply: single("History", text),
-  },
-} satisfies Readonly<Record<string, Bodies>>;
-
-export type RpcCommand = keyof typeof RPC_COMMANDS;
-type BodyOf<Name extends RpcCommand, Part extends keyof Bodies> = (typeof RPC_COMMANDS)[Name] extends
-  Readonly<Record<Part, Codec<infer T>>> ? T : undefined;
-/** The body of a command's request; undefined if it has none. */
-export type RequestOf<Name extends RpcCommand> = BodyOf<Name, "request">;
-/** The body of a command's reply; undefined if it has none. */
-export type ReplyOf<Name extends RpcCommand> = BodyOf<Name, "reply">;
-
 /** RE2 expressions that a member must match. */
-export type MembersFilter = RequestOf<"members-filtered">;
+export const MEMBERS_FILTER = record({
+  /** An expression for the value of each tag, by the name of the tag. A missing tag counts as "". */
+  tags: ["Tags", map(text)],
+  /** The expression for the status, such as `alive`; "" accepts every status. */
+  status: ["Status", text],
+  /** The expression for the name; "" accepts every name. */
+  name: ["Name", text],
+});
+export type MembersFilter = Of<typeof MEMBERS_FILTER>;
 
+export const STREAM = record({
+  /** Event types, separated by commas; "" for all events. */
+  types: ["Type", text],
+  /** True if the client wants a GAP_RECORD where events are missing. HashiCorp's agents do not know this field. */
+  wantsGaps: ["Gaps", optional(flag)],
+  /** True if the client wants the field `From` in user events and queries. HashiCorp's agents do not know this field. */
+  wantsSenders: ["Senders", optional(flag)],
+  /** True if the client wants the field `Request` in queries. HashiCorp's agents do not know this field. */
+  wantsRequests: ["Requests", optional(flag)],
+});
 /** What a client wants in a stream, beyond that which HashiCorp's agents send. */
-export type StreamExtras = Omit<RequestOf<"stream">, "types">;
+export type StreamExtras = Omit<Of<typeof STREAM>, "types">;
 
+export const RESPONSE = record({
+  /** The identifier that the agent sent with the query. */
+  id: ["ID", uint64OrBig],
+  payload: ["Payload", bytes],
+  /** If present, the client will not respond. The text is the reason for the sender of a request, or "". */
+  decline: ["Decline", optional(text)],
+});
+
+export const QUERY = record({
+  filterNodes: ["FilterNodes", list(text)],
+  filterTags: ["FilterTags", map(text)],
+  requestAck: ["RequestAck", flag],
+  relayFactor: ["RelayFactor", uint(0xff)],
+  /** If 0, the agent's default is used. If negative, the query ends immediately. */
+  timeoutNs: ["Timeout", duration],
+  name: ["Name", text],
+  payload: ["Payload", payload],
+  /**
+   * True if the client also wants records of two more types: `asked` with the names of the members that the query
+   * is for, and `decline` for each member that will not respond. HashiCorp's agents do not know this field.
+   */
+  progress: ["Progress", optional(flag)],
+  /** True for a request to one member. If there is no response, `done` has the reason in `lost`, if it is known. */
+  isRequest: ["Request", optional(flag)],
+  /** True if the client sends many queries at once, and paces them. HashiCorp's agents do not know this field. */
+  isBurst: ["Burst", optional(flag)],
+});
 /** A query without its timeout. */
-export type RpcQuery = Omit<RequestOf<"query">, "timeoutNs">;
+export type RpcQuery = Omit<Of<typeof QUERY>, "timeoutNs">;
 
 /** A query that every agent acknowledges. No event handlers run for this query. */
 export const PING_ALL: RpcQuery = {

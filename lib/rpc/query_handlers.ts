@@ -3,12 +3,14 @@ import { isLiteral } from "../support/regex/re2_engine.ts";
 import { errorText } from "../base/error_text.ts";
 import type { KeyResult } from "../serf/keys/key_manager.ts";
 import type { Seq } from "./headers.ts";
-import { type KeyReply, type RequestOf, RPC_COMMANDS } from "./messages.ts";
+import { type RequestOf, RPC_COMMANDS } from "./commands.ts";
+import type { KeyReply } from "./messages.ts";
 import { QueryStream } from "./query_stream.ts";
 import type { KeyCommands } from "./rpc_backend.ts";
 import { RpcErrorText } from "./rpc_error.ts";
-import type { Handlers, RpcSession } from "./rpc_session.ts";
+import type { RpcSession } from "./rpc_session.ts";
 import { REASON_LENGTH_MAX } from "../serf/queries/request_faults.ts";
+import type { Handlers } from "./served_commands.ts";
 
 /** The maximum number of unfinished queries per connection. HashiCorp's agents have no limit. */
 const QUERIES_MAX = 512;

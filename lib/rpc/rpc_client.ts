@@ -9,13 +9,7 @@ import { unixPath } from "../base/host_port.ts";
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { Coordinate } from "../coordinate/coordinate.ts";
-import type { Diagnosis } from "../health/finding.ts";
-import type { ClusterHistory } from "../health/history/schema.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
-import type { Invitation } from "../agent/invitation.ts";
-import type { RetainedValue, RolloutPlan, RolloutProgress } from "../health/deployments.ts";
-import type { Services } from "../health/services.ts";
-import type { AgentReport } from "../health/report.ts";
 import type { Platform, StreamConnection } from "../platform/platform.ts";
 import { MsgpackReader } from "../wire/msgpack_reader.ts";
 import { MsgpackWriter } from "../wire/msgpack_writer.ts";
@@ -24,16 +18,20 @@ import { FrameDecoder } from "./frame_decoder.ts";
 import { decodeResponseHeader, encodeRequestHeader, type ResponseHeader, type Seq } from "./headers.ts";
 import { type KeyRequestResult, keyResult } from "./key_result.ts";
 import {
-  type Bodies,
+  type CommandSpec,
+  type JsonCommand,
+  type ReplyOf,
+  type RequestOf,
+  type ResultOf,
+  RPC_COMMANDS,
+  type RpcCommand,
+} from "./commands.ts";
+import {
   LOG_RECORD,
   type MembersFilter,
   QUERY_RECORD,
   type QueryRecord,
-  type ReplyOf,
-  type RequestOf,
-  RPC_COMMANDS,
   RPC_VERSION,
-  type RpcCommand,
   type RpcMember,
   type RpcQuery,
   type StreamExtras,
@@ -55,8 +53,7 @@ type Decode<T> = (reader: MsgpackReader, bytes: Uint8Array) => T;
 
 /** A request that the agent has not answered yet. */
 interface Pending {
-  /** Decodes the body of the reply; undefined if the reply has no body. */
-  readonly decode: Decode<unknown> | undefined;
+  readonly spec: CommandSpec;
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: Error) => void;
 }
@@ -117,6 +114,19 @@ export class RpcClient {
     return new RpcClient(await dial(platform, address, canceled), authKey, platform.clock);
   }
 
+  /**
+   * Sends a command that replies with JSON.
+   * @throws {RpcError} `Unsupported command` if the agent is older or HashiCorp's. It then closes the connection.
+   */
+  async ask<Name extends JsonCommand>(command: Name, request: RequestOf<Name>): Promise<ResultOf<Name>> {
+    const [text, schema, { decodeResult }] = await Promise.all([
+      this.#call(command, request),
+      RPC_COMMANDS[command].result(),
+      import("./json_result.ts"),
+    ]);
+    return decodeResult(command, schema, text as string) as ResultOf<Name>;
+  }
+
   /** Returns all members, in the order of the agent's reply. */
   members(): Promise<readonly RpcMember[]> {
     return this.#call("members", undefined);
@@ -171,17 +181,17 @@ export class RpcClient {
   }
 
   /** Asks the members, and starts nothing. */
-  async planRollout(request: RequestOf<"rollout">): Promise<RolloutPlan> {
-    return JSON.parse(await this.#call("rollout", request));
+  planRollout(request: RequestOf<"rollout">): Promise<ResultOf<"rollout">> {
+    return this.ask("rollout", request);
   }
 
   /** The first call starts the planned roll-out. @param known the number of results that the caller has. */
-  async rolloutProgress(known: number, stop: boolean): Promise<RolloutProgress> {
-    return JSON.parse(await this.#call("rollout-progress", { known, stop }));
+  rolloutProgress(known: number, stop: boolean): Promise<ResultOf<"rollout-progress">> {
+    return this.ask("rollout-progress", { known, stop });
   }
 
-  async retained(): Promise<RetainedValue[]> {
-    return JSON.parse(await this.#call("retained", undefined)).values;
+  async retained(): Promise<ResultOf<"retained">["values"]> {
+    return (await this.ask("retained", undefined)).values;
   }
 
   /** Sends a coalescing event, and retains it. */
@@ -190,17 +200,17 @@ export class RpcClient {
   }
 
   /** @returns false if there is no such value. */
-  async deleteRetained(name: string): Promise<boolean> {
-    return JSON.parse(await this.#call("retained-delete", name));
+  deleteRetained(name: string): Promise<ResultOf<"retained-delete">> {
+    return this.ask("retained-delete", name);
   }
 
-  async invitation(): Promise<Invitation> {
-    return JSON.parse(await this.#call("invitation", undefined));
+  invitation(): Promise<ResultOf<"invitation">> {
+    return this.ask("invitation", undefined);
   }
 
   /** @param name of one service; "" for all. */
-  async services(name: string): Promise<Services> {
-    return JSON.parse(await this.#call("services", name));
+  services(name: string): Promise<ResultOf<"services">> {
+    return this.ask("services", name);
   }
 
   /** Returns the agent's statistics: sections of names and values. */
@@ -208,29 +218,22 @@ export class RpcClient {
     return this.#call("stats", undefined);
   }
 
-  /**
-   * Returns what the agent knows about the cluster and about itself.
-   * @throws {RpcError} `Unsupported command` if the agent is HashiCorp's. The agent then closes the connection.
-   */
-  async report(): Promise<AgentReport> {
-    return JSON.parse(await this.#call("report", undefined));
+  /** Returns what the agent knows about the cluster and about itself. */
+  report(): Promise<ResultOf<"report">> {
+    return this.ask("report", undefined);
   }
 
   /**
    * Searches for problems in the cluster. Takes at most 10 s.
    * @param all true to check many links between members, false to check only a few.
-   * @throws {RpcError} `Unsupported command` if the agent is HashiCorp's. The agent then closes the connection.
    */
-  async diagnose(all: boolean): Promise<Diagnosis> {
-    return JSON.parse(await this.#call("diagnose", all));
+  diagnose(all: boolean): Promise<ResultOf<"diagnose">> {
+    return this.ask("diagnose", all);
   }
 
-  /**
-   * Finds out what happened in the cluster. Takes at most 1.5 s.
-   * @throws {RpcError} `Unsupported command` if the agent is HashiCorp's. The agent then closes the connection.
-   */
-  async history(period: HistoryPeriod): Promise<ClusterHistory> {
-    return JSON.parse(await this.#call("history", { ...period, skipsUnknown: true }));
+  /** Finds out what happened in the cluster. Takes at most 1.5 s. */
+  history(period: HistoryPeriod): Promise<ResultOf<"history">> {
+    return this.ask("history", { ...period, skipsUnknown: true });
   }
 
   /** @returns the network coordinate of a node; undefined if the agent does not know it. */
@@ -361,16 +364,12 @@ export class RpcClient {
   #call<Name extends RpcCommand>(command: Name, request: RequestOf<Name>): Promise<ReplyOf<Name>> {
     if (this.#isClosed) return Promise.reject(clientClosed());
     const seq = ++this.#lastSeq;
-    const bodies: Bodies = RPC_COMMANDS[command];
+    const spec: CommandSpec = RPC_COMMANDS[command];
     const writer = this.#writer.reset();
     encodeRequestHeader(writer, command, seq);
-    bodies.request?.write(writer, request);
+    spec.request?.write(writer, request);
     return new Promise((resolve, reject) => {
-      this.#pending.set(seq, {
-        decode: bodies.reply?.read,
-        resolve: resolve as (value: unknown) => void,
-        reject,
-      });
+      this.#pending.set(seq, { spec, resolve: resolve as (value: unknown) => void, reject });
       this.#connection.write(writer.view());
     });
   }
@@ -401,14 +400,14 @@ export class RpcClient {
     decodeResponseHeader(this.#body(), header);
     const pending = this.#pending.get(header.seq);
     if (pending === undefined) return true; // a record
-    if (pending.decode !== undefined && !isBodiless(header.error)) return true;
+    if (pending.spec.reply !== undefined && !isBodiless(header.error)) return true;
     this.#settle(header, pending, undefined);
     return false;
   }
 
   #onBody(header: ResponseHeader): boolean {
     const pending = this.#pending.get(header.seq);
-    const decode = pending?.decode ?? this.#streams.get(header.seq);
+    const decode: Decode<unknown> | undefined = pending?.spec.reply?.read ?? this.#streams.get(header.seq);
     if (decode === undefined) throw new RpcError("reply without a request");
     const value = decode(this.#body(), this.#decoder.bytes);
     if (pending !== undefined) this.#settle(header, pending, value);
@@ -420,7 +419,7 @@ export class RpcClient {
     if (header.error === "") pending.resolve(value);
     else {
       this.#streams.delete(header.seq);
-      pending.reject(Object.assign(new RpcError(header.error), { reply: value }));
+      pending.reject(Object.assign(new RpcError(header.error), { reply: value, since: pending.spec.since }));
       // After a failed login, the connection is closed immediately, so that replies to later requests are not used.
       if (header.seq <= this.#loginSeq) this.close();
     }

@@ -8,6 +8,8 @@ export class RpcError extends Error {
   override readonly name = "RpcError";
   /** The body of the agent's reply, if the reply has one. */
   reply: unknown = undefined;
+  /** The first version that has the command; undefined if all agents have it. */
+  since: string | undefined = undefined;
 }
 
 /** The fixed error texts of the protocol. Clients can compare errors with them (interfaces.md 3.2). */
@@ -32,4 +34,9 @@ export const RpcErrorText = {
 export function isBodiless(error: string): boolean {
   return error === RpcErrorText.authRequired || error === RpcErrorText.handshakeRequired ||
     error === RpcErrorText.unsupportedCommand;
+}
+
+/** True if the agent does not know the command. It then closes the connection. */
+export function isUnsupported(error: unknown): error is RpcError {
+  return error instanceof RpcError && error.message === RpcErrorText.unsupportedCommand;
 }

@@ -16,11 +16,13 @@ import { EventStream } from "./event_stream.ts";
 import type { Seq } from "./headers.ts";
 import { LogStream } from "./log_stream.ts";
 import { isLiteralRequest } from "./member_filter.ts";
-import { type MembersFilter, RPC_COMMANDS, RPC_VERSION, type RpcCommand } from "./messages.ts";
+import { RPC_COMMANDS } from "./commands.ts";
+import { type MembersFilter, RPC_VERSION } from "./messages.ts";
 import { QUERY_HANDLERS } from "./query_handlers.ts";
-import { replyWithJson, REPORT_HANDLERS } from "./report_handlers.ts";
+import { REPORT_HANDLERS } from "./report_handlers.ts";
 import { RpcErrorText } from "./rpc_error.ts";
-import type { Handlers, RpcSession, ServedCommand } from "./rpc_session.ts";
+import type { RpcSession, ServedCommand } from "./rpc_session.ts";
+import { type Handlers, servedCommands } from "./served_commands.ts";
 
 /** The maximum number of event streams per connection. HashiCorp's agents have no limit. */
 const STREAMS_MAX = 1024;
@@ -99,13 +101,7 @@ const HANDLERS: Handlers = {
   drain: (session, seq, isOff) => drain(session, seq, isOff, []),
   "drain-services": (session, seq, { isOff, targets }) => drain(session, seq, isOff, targets),
 
-  invitation: (session, seq) =>
-    replyWithJson(
-      session,
-      seq,
-      RPC_COMMANDS.invitation.reply,
-      () => Promise.resolve(session.context.backend.invitation()),
-    ),
+  invitation: ({ context }) => context.backend.invitation(),
 
   reload: (session, seq) =>
     session.replyBeforeRevocation(async () => {
@@ -123,7 +119,10 @@ const HANDLERS: Handlers = {
   stats(session, seq) {
     const { backend, stats } = session.context;
     const all = backend.stats();
-    stats.encode(session.reply(seq, ""), session.isAdmin ? all : { ...all, event_handlers: NO_HANDLERS });
+    stats.encode(
+      session.reply(seq, ""),
+      session.hasRole("admin") ? all : { ...all, event_handlers: NO_HANDLERS },
+    );
   },
 
   "get-coordinate"(session, seq, node) {
@@ -145,7 +144,7 @@ const HANDLERS: Handlers = {
         filters,
         outbox,
         pendingQueries,
-        session.allows("respond"),
+        session.hasRole(RPC_COMMANDS.respond.role),
         extras,
       );
       session.streams.set(seq, stream);
@@ -178,12 +177,7 @@ const HANDLERS: Handlers = {
 };
 
 /** All RPC commands, by name. */
-export const SERVED_COMMANDS: ReadonlyMap<string, ServedCommand> = new Map(
-  Object.entries(RPC_COMMANDS).map(([name, bodies]) => [
-    name,
-    { ...bodies, handle: HANDLERS[name as RpcCommand] },
-  ]),
-);
+export const SERVED_COMMANDS: ReadonlyMap<string, ServedCommand> = servedCommands(HANDLERS);
 
 /**
  * Replies with the members that match regular expressions. The agent can do other work during the search. If an

@@ -3,7 +3,7 @@ import type { AccessTokens } from "../access/access_tokens.ts";
 import type { Clock } from "../base/ports.ts";
 import type { StreamConnection, StreamListener } from "../platform/platform.ts";
 import { chooseEvicted } from "./client_eviction.ts";
-import type { RpcCommand } from "./messages.ts";
+import type { RpcCommand } from "./commands.ts";
 import type { RpcBackend } from "./rpc_backend.ts";
 import { RpcContext, type RpcCounters } from "./rpc_context.ts";
 import { SERVED_COMMANDS } from "./rpc_handlers.ts";

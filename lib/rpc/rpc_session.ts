@@ -22,7 +22,7 @@
  */
 import type { AccessToken } from "../access/access_tokens.ts";
 import { refusalText } from "../access/audit_log.ts";
-import { roleAllows } from "../access/roles.ts";
+import { type Role, roleIncludes } from "../access/roles.ts";
 import { waitAtMost } from "../support/timing.ts";
 import { WireError } from "../base/errors.ts";
 import { errorText } from "../base/error_text.ts";
@@ -36,7 +36,7 @@ import type { EventStream } from "./event_stream.ts";
 import { FrameDecoder } from "./frame_decoder.ts";
 import type { LogStream } from "./log_stream.ts";
 import { decodeRequestHeader, encodeResponseHeader, type RequestHeader, type Seq } from "./headers.ts";
-import type { Bodies, RequestOf, RpcCommand } from "./messages.ts";
+import type { CommandSpec } from "./commands.ts";
 import { Outbox } from "./outbox.ts";
 import { PendingQueries } from "./pending_queries.ts";
 import type { QueryStream } from "./query_stream.ts";
@@ -54,21 +54,8 @@ type SessionState = "new" | "unauthenticated" | "ready" | "closing" | "closed";
 /** The kind of the next value that the client sends. */
 type Expected = "header" | "body" | "ignored body";
 
-/**
- * The handlers of all commands. A handler receives the decoded request, and sends the reply. It is not called for a
- * malformed request, so such a request changes nothing. The session handles the next request after the handler has
- * returned, or after its promise has resolved.
- */
-export type Handlers = {
-  readonly [Name in RpcCommand]: (
-    session: RpcSession,
-    seq: Seq,
-    request: RequestOf<Name>,
-  ) => void | Promise<void>;
-};
-
 /** A command with its handler. */
-export interface ServedCommand extends Bodies {
+export interface ServedCommand extends CommandSpec {
   handle(session: RpcSession, seq: Seq, request: unknown): void | Promise<void>;
 }
 
@@ -265,14 +252,9 @@ export class RpcSession implements BudgetedClient, EvictableClient {
     await waitAtMost(this.context.clock, this.#connection.drained(), LINGER_MS);
   }
 
-  /** True if the client's token has the role `admin`, or if the agent has no tokens. */
-  get isAdmin(): boolean {
-    return this.#token?.role === "admin";
-  }
-
-  /** True if the role of the client's token allows the command. */
-  allows(command: string): boolean {
-    return this.#token !== undefined && roleAllows(this.#token.role, command);
+  /** True if the client has this role or a higher one. */
+  hasRole(needed: Role): boolean {
+    return this.#token !== undefined && roleIncludes(this.#token.role, needed);
   }
 
   /**
@@ -361,8 +343,9 @@ export class RpcSession implements BudgetedClient, EvictableClient {
       if (command?.request !== undefined) this.#expected = "ignored body";
     } else if (command === undefined) {
       this.#refuse(seq, RpcErrorText.unsupportedCommand, `command '${name}' not recognized`);
-    } else if (this.#token !== undefined && !this.allows(name)) {
-      this.#deny(command, this.#token);
+    } else if (this.#token !== undefined && !this.hasRole(command.role)) {
+      this.#deny(command, command.role);
+      if (command.request !== undefined) this.#expected = "ignored body";
     } else {
       this.#expected = "body";
       this.#command = command;
@@ -373,21 +356,23 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   #handle(command: ServedCommand): void {
     const { command: name, seq } = this.#header;
     const request = command.request?.read(this.context.reader);
-    const isOff = name === "drain-services" ? (request as RequestOf<typeof name>).isOff : request === true;
-    const flag = name.startsWith("drain") && isOff ? " -off" : "";
-    if (this.#token !== undefined) this.context.audit.onCommand(name, this.#token, this.remote, flag);
-    const pending = command.handle(this, seq, request);
-    if (pending !== undefined) this.#pending = pending;
+    const needed = command.roleOf?.(request);
+    if (needed !== undefined && !this.hasRole(needed)) this.#deny(command, needed);
+    else {
+      const audited = command.audit?.(request) ?? (command.role === "admin" ? name : undefined);
+      if (audited !== undefined) this.context.audit.onCommand(audited, this.#token!, this.remote);
+      const pending = command.handle(this, seq, request);
+      if (pending !== undefined) this.#pending = pending;
+    }
     this.#expected = "header";
   }
 
   /** Refuses a command that the client's role does not allow. */
-  #deny(command: ServedCommand, token: AccessToken): void {
+  #deny(command: ServedCommand, needed: Role): void {
     const { command: name, seq } = this.#header;
-    this.context.audit.onRefused(name, token, this.remote);
-    const reply = this.reply(seq, refusalText(name, token));
+    this.context.audit.onRefused(name, needed, this.#token!, this.remote);
+    const reply = this.reply(seq, refusalText(name, needed, this.#token!));
     if (command.reply !== undefined) reply.mapHeader(0);
-    if (command.request !== undefined) this.#expected = "ignored body";
   }
 
   /** Replies with an error. The connection is closed after the reply is sent. */

@@ -2,7 +2,7 @@
 import { deepEqual, equal } from "../support/assert.ts";
 import { fakeMember } from "../unit/rpc/fake_backend.ts";
 import { encodeResponseHeader } from "../../lib/rpc/headers.ts";
-import { RPC_COMMANDS } from "../../lib/rpc/messages.ts";
+import { RPC_COMMANDS } from "../../lib/rpc/commands.ts";
 import { Conversation, encoded } from "../unit/rpc/conversation.ts";
 import golden from "./rpc_conversations.json" with { type: "json" };
 

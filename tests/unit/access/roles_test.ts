@@ -1,10 +1,10 @@
 import { deepEqual, equal } from "../../support/assert.ts";
-import { type Role, roleAllows, roleFor } from "../../../lib/access/roles.ts";
-import { RPC_COMMANDS } from "../../../lib/rpc/messages.ts";
+import { type Role, roleIncludes, ROLES } from "../../../lib/access/roles.ts";
+import { RPC_COMMANDS } from "../../../lib/rpc/commands.ts";
 
 /** Every command of the RPC protocol. A new command fails this test until its role is written here. */
 const EXPECTED: Readonly<Record<Role, readonly string[]>> = {
-  read: [
+  guest: [
     "auth",
     "diagnose",
     "get-coordinate",
@@ -12,7 +12,6 @@ const EXPECTED: Readonly<Record<Role, readonly string[]>> = {
     "history",
     "members",
     "members-filtered",
-    "monitor",
     "report",
     "retained",
     "rollout-progress",
@@ -21,6 +20,7 @@ const EXPECTED: Readonly<Record<Role, readonly string[]>> = {
     "stop",
     "stream",
   ],
+  read: ["monitor"],
   write: ["event", "query", "respond", "retain", "retained-delete", "rollout"],
   admin: [
     "drain",
@@ -38,16 +38,16 @@ const EXPECTED: Readonly<Record<Role, readonly string[]>> = {
   ],
 };
 
-Deno.test("roleFor() returns the lowest role for every command of the RPC protocol", () => {
-  const found: Record<Role, string[]> = { read: [], write: [], admin: [] };
-  for (const command of Object.keys(RPC_COMMANDS).sort()) found[roleFor(command)].push(command);
-  deepEqual(found, EXPECTED);
-  equal(roleFor("a command of the future"), "admin");
+Deno.test("every command of the RPC protocol has the expected role", () => {
+  const found: Record<Role, string[]> = { guest: [], read: [], write: [], admin: [] };
+  for (const [name, { role }] of Object.entries(RPC_COMMANDS)) found[role].push(name);
+  for (const role of ROLES) deepEqual(found[role].sort(), EXPECTED[role]);
 });
 
-Deno.test("roleAllows(): each role includes the rights of the roles before it", () => {
-  const allowed = (role: Role) => ["members", "event", "leave"].map((command) => roleAllows(role, command));
-  deepEqual(allowed("read"), [true, false, false]);
-  deepEqual(allowed("write"), [true, true, false]);
-  deepEqual(allowed("admin"), [true, true, true]);
+Deno.test("roleIncludes(): each role includes the rights of the roles before it", () => {
+  const included = (role: Role) => ROLES.filter((needed) => roleIncludes(role, needed)).join(" ");
+  equal(included("guest"), "guest");
+  equal(included("read"), "guest read");
+  equal(included("write"), "guest read write");
+  equal(included("admin"), "guest read write admin");
 });

@@ -2,11 +2,12 @@
 import { deepEqual, equal, ok, rejects } from "../../support/assert.ts";
 import { AccessTokens } from "../../../lib/access/access_tokens.ts";
 import { AuditLog } from "../../../lib/access/audit_log.ts";
-import { type Role, roleFor } from "../../../lib/access/roles.ts";
+import type { Role } from "../../../lib/access/roles.ts";
 import { ROUTES } from "../../../lib/http/routes.ts";
 import { RecordingLogger } from "../../support/recording_logger.ts";
 import { FakeClock } from "../rpc/fake_backend.ts";
 import { HOST, send, withServer } from "./http_client.ts";
+import { RPC_COMMANDS } from "../../../lib/rpc/commands.ts";
 
 const TOKEN = { Authorization: "Bearer secret" };
 const JSON_TYPE = { "Content-Type": "application/json" };
@@ -121,7 +122,7 @@ Deno.test("HTTP access: a request that a page can send without a preflight chang
 
 Deno.test("HTTP access: every route has a role, and routes that send something need more than 'read'", () => {
   const routes = (role: Role) =>
-    ROUTES.filter(({ isPublic, command = "" }) => isPublic !== true && roleFor(command) === role);
+    ROUTES.filter(({ isPublic, command }) => isPublic !== true && RPC_COMMANDS[command!].role === role);
   deepEqual(routes("write").map(({ method, path }) => `${method} ${path}`), [
     "POST /v1/events",
     "POST /v1/queries",
@@ -129,7 +130,7 @@ Deno.test("HTTP access: every route has a role, and routes that send something n
     "DELETE /v1/retained/{name}",
   ]);
   deepEqual(routes("admin"), []);
-  ok(routes("read").every(({ method }) => method === "GET"));
+  ok(routes("guest").every(({ method }) => method === "GET"));
 });
 
 Deno.test("HTTP access: the role of the token decides, and refusals are logged", async () => {

@@ -5,7 +5,12 @@ import { SERVED_COMMANDS } from "../../../lib/rpc/rpc_handlers.ts";
 import { RpcSession } from "../../../lib/rpc/rpc_session.ts";
 import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
 import { encodeRequestHeader, type Seq } from "../../../lib/rpc/headers.ts";
-import { type Bodies, type RequestOf, RPC_COMMANDS, type RpcCommand } from "../../../lib/rpc/messages.ts";
+import {
+  type CommandSpec,
+  type RequestOf,
+  RPC_COMMANDS,
+  type RpcCommand,
+} from "../../../lib/rpc/commands.ts";
 import { FakeBackend, FakeClock } from "./fake_backend.ts";
 import { FakeConnection } from "./fake_stream.ts";
 
@@ -67,7 +72,7 @@ export function request(command: string, seq: Seq, body?: (writer: MsgpackWriter
 
 /** Encodes a valid request with a body. */
 export function command<Name extends RpcCommand>(name: Name, seq: Seq, body: RequestOf<Name>): Uint8Array {
-  return request(name, seq, (writer) => (RPC_COMMANDS[name] as Bodies).request!.write(writer, body));
+  return request(name, seq, (writer) => (RPC_COMMANDS[name] as CommandSpec).request!.write(writer, body));
 }
 
 /** @returns the bytes that `write` writes. */

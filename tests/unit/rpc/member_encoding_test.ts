@@ -1,7 +1,7 @@
 import { deepEqual, equal, notDeepEqual } from "../../support/assert.ts";
 import { decode } from "@msgpack/msgpack";
 import { MemberEncoder } from "../../../lib/rpc/member_encoding.ts";
-import { RPC_COMMANDS } from "../../../lib/rpc/messages.ts";
+import { RPC_COMMANDS } from "../../../lib/rpc/commands.ts";
 import { type ListedMember, MemberStatus } from "../../../lib/serf/members/member.ts";
 import { MsgpackReader } from "../../../lib/wire/msgpack_reader.ts";
 import { encoded } from "./conversation.ts";

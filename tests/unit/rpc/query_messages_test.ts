@@ -1,6 +1,7 @@
 import { deepEqual, equal, throws } from "../../support/assert.ts";
 import { WireError } from "../../../lib/base/errors.ts";
-import { QUERY_RECORD, RPC_COMMANDS } from "../../../lib/rpc/messages.ts";
+import { RPC_COMMANDS } from "../../../lib/rpc/commands.ts";
+import { QUERY_RECORD } from "../../../lib/rpc/messages.ts";
 import { MsgpackReader } from "../../../lib/wire/msgpack_reader.ts";
 import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
 

@@ -2,7 +2,7 @@ import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { decodeMulti } from "@msgpack/msgpack";
 import { LogLevel } from "../../../lib/base/ports.ts";
 import { encodeResponseHeader } from "../../../lib/rpc/headers.ts";
-import { RPC_COMMANDS } from "../../../lib/rpc/messages.ts";
+import { RPC_COMMANDS } from "../../../lib/rpc/commands.ts";
 import { EARLY_REQUEST_BYTES_MAX, REQUEST_BYTES_MAX } from "../../../lib/rpc/rpc_session.ts";
 import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
 import { authRequest, command, Conversation, encoded, HANDSHAKE, request, settle } from "./conversation.ts";

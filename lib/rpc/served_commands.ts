@@ -1,0 +1,56 @@
+/** Joins the table of commands with their handlers. */
+import { errorText } from "../base/error_text.ts";
+import { guestView } from "../base/guest_view.ts";
+import {
+  type CommandSpec,
+  type JsonCommand,
+  type RequestOf,
+  type ResultOf,
+  RPC_COMMANDS,
+  type RpcCommand,
+} from "./commands.ts";
+import type { Seq } from "./headers.ts";
+import type { RpcSession, ServedCommand } from "./rpc_session.ts";
+
+/** Sends its reply itself. */
+type Handler<Request> = (session: RpcSession, seq: Seq, request: Request) => void | Promise<void>;
+/** Returns its result. If it throws, the client receives the text of the error. */
+type JsonHandler<Request, Result> = (session: RpcSession, request: Request) => Result | Promise<Result>;
+
+/**
+ * The handlers of all commands. A handler is not called for a malformed or refused request, so such a request changes
+ * nothing. The session handles the next request after the handler has returned, or after its promise has resolved.
+ */
+export type Handlers = {
+  readonly [Name in RpcCommand]: Name extends JsonCommand ? JsonHandler<RequestOf<Name>, ResultOf<Name>>
+    : Handler<RequestOf<Name>>;
+};
+
+export function servedCommands(handlers: Handlers): ReadonlyMap<string, ServedCommand> {
+  const served = new Map<string, ServedCommand>();
+  for (const [name, spec] of Object.entries<CommandSpec>(RPC_COMMANDS)) {
+    const handler = handlers[name as RpcCommand];
+    const handle = spec.result === undefined
+      ? handler
+      : replyingWithJson(spec, handler as JsonHandler<unknown, unknown>);
+    served.set(name, { ...spec, handle: handle as Handler<unknown> });
+  }
+  return served;
+}
+
+function replyingWithJson(
+  { reply, result }: CommandSpec,
+  handler: JsonHandler<unknown, unknown>,
+): Handler<unknown> {
+  return async (session, seq, request) => {
+    let text = "";
+    let error = "";
+    try {
+      const value = await handler(session, request);
+      text = JSON.stringify(session.hasRole("read") ? value : guestView(await result!(), value));
+    } catch (cause) {
+      error = errorText(cause);
+    }
+    session.resume(() => reply!.write(session.reply(seq, error), text));
+  };
+}
