@@ -26,13 +26,13 @@ import { queues, quietStorms } from "./rules/queues.ts";
 import type { Facts, Finding } from "./finding.ts";
 import type { AgentReport } from "./report.ts";
 
-type Check = (facts: ReportIndex) => Finding[];
+type Rule = (facts: ReportIndex) => Finding[];
 
 /**
- * The checks whose findings can explain unanswered pings, in the order in which they run. A check can add a member to
- * {@linkcode ReportIndex.skippedMembers}. Some later checks then skip this member.
+ * The rules whose findings can explain unanswered pings, in the order in which they run. A rule can add a member to
+ * {@linkcode ReportIndex.skippedMembers}. Some later rules then skip this member.
  */
-const LINK_CHECKS: readonly Check[] = [
+const LINK_RULES: readonly Rule[] = [
   localFaults,
   wrongKeys,
   nameConflicts,
@@ -50,8 +50,8 @@ const LINK_CHECKS: readonly Check[] = [
   slowNetwork,
 ];
 
-/** The checks that run after them. */
-const OTHER_CHECKS: readonly Check[] = [
+/** The rules that run after them. */
+const OTHER_RULES: readonly Rule[] = [
   openEncryption,
   joins,
   snapshots,
@@ -80,8 +80,8 @@ export function diagnose(facts: Facts): Finding[] {
 export function examine(facts: Facts): { findings: Finding[]; notes: string[]; drained: string[] } {
   const all = new ReportIndex(facts);
   const drained = drains(all);
-  const aboutLinks = LINK_CHECKS.flatMap((check) => check(all));
-  const findings = [...aboutLinks, ...OTHER_CHECKS.flatMap((check) => check(all))];
+  const aboutLinks = LINK_RULES.flatMap((rule) => rule(all));
+  const findings = [...aboutLinks, ...OTHER_RULES.flatMap((rule) => rule(all))];
   return {
     findings: [
       ...findings.filter(({ severity }) => severity === "error"),
@@ -98,11 +98,11 @@ export function examine(facts: Facts): { findings: Finding[]; notes: string[]; d
 }
 
 /**
- * Like {@linkcode diagnose}, for a diagnosis that could not test the links between members. It ignores the link checks in
+ * Like {@linkcode diagnose}, for a diagnosis that could not test the links between members. It ignores the link tests in
  * the reports, and reports each failed member without a cause.
  */
 export function diagnoseWithoutLinks(self: AgentReport, others: readonly AgentReport[] = []): Finding[] {
-  const withoutChecks = (report: AgentReport) => ({ ...report, checks: [] });
-  const facts = { self: withoutChecks(self), others: others.map(withoutChecks), answeredBy: {} };
+  const withoutTests = (report: AgentReport) => ({ ...report, checks: [] });
+  const facts = { self: withoutTests(self), others: others.map(withoutTests), answeredBy: {} };
   return [...failedMembers(self), ...diagnose(facts)];
 }

@@ -10,7 +10,7 @@ import {
   type Schema,
   TEXT,
 } from "../base/schema.ts";
-import { type AgentReport, LINK_CHECK, TIME } from "./report.ts";
+import { type AgentReport, LINK_TEST, TIME } from "./report.ts";
 
 /**
  * The codes of all findings. docs/troubleshooting.md describes them. Do not change a code, because monitoring systems can
@@ -84,7 +84,7 @@ export type Finding = Of<typeof FINDING>;
 
 /**
  * The input of a diagnosis. The fields `checks` and `heardAtMs` of all reports contain only data that was collected
- * during the diagnosis. There are two exceptions: a successful check can be up to a second older, and `heardAtMs` of a
+ * during the diagnosis. There are two exceptions: a successful test can be up to a second older, and `heardAtMs` of a
  * failed member can be any time since its failure.
  */
 export interface Facts {
@@ -101,7 +101,7 @@ export const DIAGNOSIS = objectOf({
   /** The errors first. Empty for a healthy cluster. */
   findings: listOf(FINDING),
   /** `serf doctor -all` shows them as a table. */
-  links: described(mapOf(listOf(LINK_CHECK)), "The checked links, by the name of the checking agent."),
+  links: described(mapOf(listOf(LINK_TEST)), "The checked links, by the name of the checking agent."),
   /** Undefined if everything was checked. */
   unchecked: described(TEXT, "What could not be checked, and why."),
   /** Undefined if there are none. A note blames nobody, and does not change the exit code of `serf doctor`. */

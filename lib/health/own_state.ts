@@ -10,8 +10,8 @@ import type { AgentReport } from "./report.ts";
 import { ReportIndex } from "./report_index.ts";
 import { listNames } from "./text.ts";
 
-/** The checks that need only an agent's own report, each with the words that follow the agent's name. */
-const PROBLEMS: readonly (readonly [check: (facts: ReportIndex) => Finding[], words: string])[] = [
+/** The rules that need only an agent's own report, each with the words that follow the agent's name. */
+const PROBLEMS: readonly (readonly [rule: (facts: ReportIndex) => Finding[], words: string])[] = [
   [snapshots, "cannot write its snapshot"],
   [reloads, "could not reload its configuration"],
   [slowDisks, "has waited for its disk"],
@@ -25,11 +25,11 @@ const PROBLEMS: readonly (readonly [check: (facts: ReportIndex) => Finding[], wo
 /** Returns a sentence such as `web-1 is healthy.` It says so only if the report shows no problem of the agent. */
 export function ownStateOf(report: AgentReport): string {
   const { name, healthScore } = report;
-  // These checks do not read the member list, which can be long.
+  // These rules do not read the member list, which can be long.
   const facts = new ReportIndex({ self: { ...report, members: [] }, others: [], answeredBy: {} });
   const problems = [
     ...solitudeOf(report),
-    ...PROBLEMS.filter(([check]) => check(facts).length > 0).map(([, words]) => words),
+    ...PROBLEMS.filter(([rule]) => rule(facts).length > 0).map(([, words]) => words),
   ];
   const score = healthScore === 0 ? [] : [`has the health score ${healthScore} (0 is healthy)`];
   if (problems.length > 0) return `${name} ${listNames([...problems, ...score])}: run 'serf doctor'.`;

@@ -58,7 +58,7 @@ export const MEMBER = objectOf({
 }, ["reason", "copies", "returnedAtMs", "roundTripMs", "roundTripMaxMs"]);
 
 /** The result of pings from an agent to another member, in several sizes over UDP, and over TCP. */
-export const LINK_CHECK = objectOf({
+export const LINK_TEST = objectOf({
   to: described(TEXT, "The name of the member."),
   /** The address to which the pings went. */
   address: ADDRESS,
@@ -211,7 +211,7 @@ export const REPORT = objectOf({
    */
   members: listOf(MEMBER),
   /** The results of the last pings to other members, one for each pinged member. At most 128. */
-  checks: listOf(LINK_CHECK),
+  checks: listOf(LINK_TEST),
   /** Undefined in the reports of versions without this field. At most 256 pings. */
   pings: described(listOf(PINGS), "Which pings of the last 3 minutes were answered, by member."),
 }, [
@@ -234,7 +234,7 @@ export const REPORT = objectOf({
 
 export type AgentReport = Of<typeof REPORT>;
 export type MemberReport = Of<typeof MEMBER>;
-export type LinkCheck = Of<typeof LINK_CHECK>;
+export type LinkTest = Of<typeof LINK_TEST>;
 export type PingReport = Of<typeof PINGS>;
 export type Accuser = Of<typeof ACCUSER>;
 export type Standstill = Of<typeof STANDSTILL>;

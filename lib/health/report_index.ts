@@ -1,46 +1,46 @@
-/** Searches the reports of all agents for data that the files in `checks/` need. */
+/** Searches the reports of all agents for data that the files in `rules/` need. */
 import type { Facts } from "./finding.ts";
 import type { LinkState } from "./culprits.ts";
 import { median } from "./median.ts";
 import { type PingedLink, pingedLinksOf } from "./pinged_links.ts";
-import type { AgentReport, LinkCheck, MemberReport } from "./report.ts";
+import type { AgentReport, LinkTest, MemberReport } from "./report.ts";
 
-/** With this many checks in each direction, random loss makes only one direction fail in at most one of 8 000 diagnoses. */
-const ONE_WAY_CHECKS_MIN = 7;
+/** With this many tests in each direction, random loss makes only one direction fail in at most one of 8 000 diagnoses. */
+const ONE_WAY_TESTS_MIN = 7;
 /** The shortest time after which Linux sends a lost packet of a TCP connection again. */
 const RESEND_MS = 180;
 
 /** The result of pings from the agent `from` to another member. */
-export interface CheckedLink extends LinkCheck {
+export interface TestedLink extends LinkTest {
   readonly from: string;
   /** The round-trip time of the ping over UDP. If that got no answer, the median round-trip time of all links. */
   readonly roundTripMs: number;
 }
 
-export function isRefused({ tcpError }: LinkCheck): boolean {
+export function isRefused({ tcpError }: LinkTest): boolean {
   return /refused/.test(tcpError);
 }
 
 /** True if the ping over TCP, or the pings of some size over UDP, got no answer. */
-export function isFaulty(check: LinkCheck): boolean {
-  return check.tcpMs === undefined || losesUdp(check);
+export function isFaulty(test: LinkTest): boolean {
+  return test.tcpMs === undefined || losesUdp(test);
 }
 
 /** True if the pings of some size over UDP got no answer. */
-export function losesUdp({ udpMs, udpBytes, udpBytesMax }: LinkCheck): boolean {
+export function losesUdp({ udpMs, udpBytes, udpBytesMax }: LinkTest): boolean {
   return udpMs === undefined || udpBytes < udpBytesMax;
 }
 
 /** True if the ping over TCP got no answer, or got it only after a packet was sent again. */
-export function losesTcp(check: CheckedLink): boolean {
-  return check.tcpMs === undefined || hasResent(check);
+export function losesTcp(test: TestedLink): boolean {
+  return test.tcpMs === undefined || hasResent(test);
 }
 
 /**
  * True if a TCP connection took much longer than its two round trips. Either one of its packets was lost and sent again,
  * or one of its hosts is busy.
  */
-export function hasResent({ roundTripMs, tcpMs = 0 }: CheckedLink): boolean {
+export function hasResent({ roundTripMs, tcpMs = 0 }: TestedLink): boolean {
   return tcpMs > 2 * roundTripMs + RESEND_MS;
 }
 
@@ -48,19 +48,19 @@ export class ReportIndex {
   /** The reports of all agents. The first one is from the agent that runs the diagnosis. */
   readonly reports: readonly AgentReport[];
   /** The results of all pings between members, from all reports. */
-  readonly checks: readonly CheckedLink[];
+  readonly tests: readonly TestedLink[];
   /** The pings of the regular probes of the last 3 minutes. */
   readonly pingedLinks: readonly PingedLink[];
-  /** Members with a known problem that can explain failed pings. Some functions in `checks/` ignore these members. */
+  /** Members with a known problem that can explain failed pings. Some functions in `rules/` ignore these members. */
   readonly skippedMembers = new Set<string>();
   /**
-   * Members that lose packets. The loss explains a failed check of their links, so that does not prove a blocked port.
+   * Members that lose packets. The loss explains a failed test of their links, so that does not prove a blocked port.
    */
   readonly lossyMembers = new Set<string>();
-  /** Members whose firewall limits UDP. The limit explains their lost UDP packets, so other checks ignore these. */
+  /** Members whose firewall limits UDP. The limit explains their lost UDP packets, so other rules ignore these. */
   readonly limitedMembers = new Set<string>();
-  /** Failed checks whose cause is a fault of the checking host. {@linkcode unexplainedChecks} leaves them out. */
-  readonly explainedChecks = new Set<CheckedLink>();
+  /** Failed tests whose cause is a fault of the testing host. {@linkcode unexplainedTests} leaves them out. */
+  readonly explainedTests = new Set<TestedLink>();
   /** Links that are certainly broken, although both ends reach other members. A link can be listed once for each protocol. */
   readonly brokenLinks: LinkState[] = [];
   readonly #members: ReadonlyMap<string, MemberReport>;
@@ -71,10 +71,12 @@ export class ReportIndex {
     this.#members = new Map(facts.self.members.map((member) => [member.name, member]));
     this.#reportsByName = new Map(this.reports.map((report) => [report.name, report]));
     this.pingedLinks = pingedLinksOf(this.reports);
-    const typicalMs = median(this.reports.flatMap(({ checks }) => checks.flatMap(({ udpMs = [] }) => udpMs)));
-    this.checks = this.reports.flatMap(({ name, checks }) =>
-      checks.filter(({ to }) => to !== name).map((check) => {
-        return { ...check, from: name, roundTripMs: check.udpMs ?? typicalMs };
+    const typicalMs = median(
+      this.reports.flatMap(({ checks: tests }) => tests.flatMap(({ udpMs = [] }) => udpMs)),
+    );
+    this.tests = this.reports.flatMap(({ name, checks: tests }) =>
+      tests.filter(({ to }) => to !== name).map((test) => {
+        return { ...test, from: name, roundTripMs: test.udpMs ?? typicalMs };
       })
     );
   }
@@ -104,27 +106,27 @@ export class ReportIndex {
 
   /** True if the host of a member refuses connections to the member's port: the host runs, but not the agent. */
   isRefusing(name: string): boolean {
-    return this.checks.some((check) => check.to === name && isRefused(check));
+    return this.tests.some((test) => test.to === name && isRefused(test));
   }
 
   /** Returns the results of pings, except those from or to members in {@linkcode skippedMembers}. */
-  unexplainedChecks(): readonly CheckedLink[] {
-    return this.checks.filter((check) =>
-      !this.skippedMembers.has(check.from) && !this.skippedMembers.has(check.to) &&
-      !this.explainedChecks.has(check)
+  unexplainedTests(): readonly TestedLink[] {
+    return this.tests.filter((test) =>
+      !this.skippedMembers.has(test.from) && !this.skippedMembers.has(test.to) &&
+      !this.explainedTests.has(test)
     );
   }
 
-  /** Like {@linkcode unexplainedChecks}, but also leaves out the failed checks from or to members that lose packets. */
-  steadyChecks(isOk: (check: CheckedLink) => boolean): readonly CheckedLink[] {
-    const checks = this.unexplainedChecks();
-    const lossy = new Set([...this.lossyMembers].filter((name) => !failsOneWay(checks, name, isOk)));
-    return checks.filter((check) => isOk(check) || !lossy.has(check.from) && !lossy.has(check.to));
+  /** Like {@linkcode unexplainedTests}, but also leaves out the failed tests from or to members that lose packets. */
+  steadyTests(isOk: (test: TestedLink) => boolean): readonly TestedLink[] {
+    const tests = this.unexplainedTests();
+    const lossy = new Set([...this.lossyMembers].filter((name) => !failsOneWay(tests, name, isOk)));
+    return tests.filter((test) => isOk(test) || !lossy.has(test.from) && !lossy.has(test.to));
   }
 
-  /** Returns the result of {@linkcode unexplainedChecks} as links. @param isOk decides whether a link is good. */
-  links(isOk: (check: CheckedLink) => boolean): readonly LinkState[] {
-    return this.unexplainedChecks().map((check) => ({ from: check.from, to: check.to, isOk: isOk(check) }));
+  /** Returns the result of {@linkcode unexplainedTests} as links. @param isOk decides whether a link is good. */
+  links(isOk: (test: TestedLink) => boolean): readonly LinkState[] {
+    return this.unexplainedTests().map((test) => ({ from: test.from, to: test.to, isOk: isOk(test) }));
   }
 
   /** The agents that have received a UDP ping from the member `name` during the diagnosis, or since it has failed. */
@@ -144,17 +146,17 @@ export class ReportIndex {
 }
 
 /**
- * True if all checks of a member fail in one direction and pass in the other. Random loss cannot explain that, because
- * each check needs packets in both directions.
+ * True if all tests of a member fail in one direction and pass in the other. Random loss cannot explain that, because
+ * each test needs packets in both directions.
  */
 function failsOneWay(
-  checks: readonly CheckedLink[],
+  tests: readonly TestedLink[],
   name: string,
-  isOk: (check: CheckedLink) => boolean,
+  isOk: (test: TestedLink) => boolean,
 ): boolean {
-  const inbound = checks.filter(({ to }) => to === name);
-  const outbound = checks.filter(({ from }) => from === name);
-  return Math.min(inbound.length, outbound.length) >= ONE_WAY_CHECKS_MIN &&
+  const inbound = tests.filter(({ to }) => to === name);
+  const outbound = tests.filter(({ from }) => from === name);
+  return Math.min(inbound.length, outbound.length) >= ONE_WAY_TESTS_MIN &&
     (inbound.every(isOk) && !outbound.some(isOk) || outbound.every(isOk) && !inbound.some(isOk));
 }
 

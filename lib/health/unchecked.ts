@@ -38,7 +38,7 @@ export function uncheckedAgents(
 /** Adds a sentence to `unchecked` if an older version than `version` has made the diagnosis. */
 export function withAgeWarning(diagnosis: Diagnosis, version: string): Diagnosis {
   if (!isOlder(diagnosis.version ?? "", version)) return diagnosis;
-  // Versions that do not name themselves in a diagnosis lack these checks.
+  // Versions that do not name themselves in a diagnosis lack these rules.
   const examples = diagnosis.version === undefined
     ? ", such as unenforced encryption, slow disks and failed reloads"
     : "";

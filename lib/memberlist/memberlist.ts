@@ -40,7 +40,7 @@ import { PingResponder } from "./detector/ping_responder.ts";
 import { Prober } from "./detector/prober.ts";
 import { PushPull } from "./push_pull/push_pull.ts";
 import { StreamFrames } from "./network/stream_frames.ts";
-import { LinkChecks } from "./diagnosis/link_checks.ts";
+import { LinkTests } from "./diagnosis/link_tests.ts";
 import { SlowLinks } from "./diagnosis/slow_links.ts";
 import { Pinger } from "./ping/pinger.ts";
 import { pingOverTcp, type PingTarget } from "./ping/stream_ping.ts";
@@ -66,14 +66,14 @@ export interface LocalEndpoint {
  *                   +---------------stop--------------^
  * ```
  * In the state `left`, the node still answers other members and gossips. In the states `new` and `stopped`, all input
- * is ignored. But {@linkcode ask} and {@linkcode linkChecks} send messages in every state.
+ * is ignored. But {@linkcode ask} and {@linkcode linkTests} send messages in every state.
  */
 export class Memberlist implements TransportSink {
   /** The keys of an encrypted cluster; undefined without encryption. A change applies to the next packet. */
   readonly keyring: Keyring | undefined;
   /** Pings a node by name, outside of the budget for repairs. */
   readonly pinger: Pick<Pinger, "ping">;
-  readonly linkChecks: LinkChecks;
+  readonly linkTests: LinkTests;
   readonly #repairs: RepairScheduler;
   readonly #engine: MemberlistEngine & { delegate: MemberlistDelegate };
   readonly #parts: Parts;
@@ -124,7 +124,7 @@ export class Memberlist implements TransportSink {
     this.#receiver = new PacketReceiver(engine, label, keyring, membership, responder, this.#deathWatch);
     this.#waits = new BroadcastWaits(clock);
     this.#addressClaims = new AddressClaims(parts, () => doubts.onBehind("moved"));
-    this.linkChecks = new LinkChecks(parts);
+    this.linkTests = new LinkTests(parts);
     this.#prober = new Prober(parts, [this.#deathWatch.streams, catchUp, new SlowLinks(engine)]);
     this.#gossiper = new Gossiper(engine, sender);
     this.#longGossiper = new LongGossiper(engine, frames);
@@ -178,7 +178,7 @@ export class Memberlist implements TransportSink {
     this.#addressClaims.stop();
     this.#repairs.stop();
     this.#parts.pinger.stop();
-    this.linkChecks.stop();
+    this.linkTests.stop();
     this.#gossiper.stop();
     this.#longGossiper.stop();
     this.#pushPull.stop();

@@ -6,7 +6,7 @@ import type { Coordinate } from "../coordinate/coordinate.ts";
 import { META_BYTES_MAX } from "../memberlist/state/node_state.ts";
 import type { JoinResult } from "../memberlist/push_pull/joiner.ts";
 import { addressOf, type Partner } from "../memberlist/push_pull/partner.ts";
-import type { LinkCheckEnd } from "../memberlist/diagnosis/link_checks.ts";
+import type { LinkTestEnd } from "../memberlist/diagnosis/link_tests.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
 import { type LocalEndpoint, Memberlist } from "../memberlist/memberlist.ts";
 import { createEngine, type OwnedEngine, type SerfState } from "./engine.ts";
@@ -47,7 +47,7 @@ export interface SerfSizes {
  * ```
  * An invalid call throws an error, and changes nothing. All other results go to the callback `done`, which is called
  * once. This can happen before the method returns. Exception: a shutdown can end {@linkcode ask} and
- * {@linkcode checkLink} without a call of `done`.
+ * {@linkcode testLink} without a call of `done`.
  *
  * The callback `onEvent` must not change anything in Serf before it returns.
  */
@@ -352,12 +352,12 @@ export class Serf {
    * Sends pings of several sizes to a member, to find out which packets arrive. Takes at most about 1.5 seconds
    * and `slackMs`.
    * @param done called once, but not after a shutdown. Receives undefined if 64 other members are already being
-   *   checked.
+   *   tested.
    * @param slackMs additional time for each ping over TCP.
    * @throws {StateError} for an unknown member, and after shutdown.
    */
-  checkLink(name: string, done: LinkCheckEnd, slackMs = 0): void {
-    this.memberlist.linkChecks.begin(this.#knownMember(name), done, slackMs);
+  testLink(name: string, done: LinkTestEnd, slackMs = 0): void {
+    this.memberlist.linkTests.begin(this.#knownMember(name), done, slackMs);
   }
 
   /**

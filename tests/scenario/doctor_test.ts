@@ -148,7 +148,7 @@ Deno.test("cluster: a diagnosis that cannot finish in time returns what the repo
     slackMs: 0,
     askFor: reporter.peers.askFor.bind(reporter.peers),
     whoAnswersFor: reporter.peers.whoAnswersFor.bind(reporter.peers),
-    checkLinks: () => new Promise<void>(() => {}),
+    testLinks: () => new Promise<void>(() => {}),
   };
   const beginMs = cluster.world.clock.nowMs();
   const { findings, isIncomplete } = await diagnosisOf(

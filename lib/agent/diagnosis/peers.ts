@@ -1,17 +1,17 @@
 /** Measures links to other members, and asks their agents for reports. */
 import { setNewest } from "../../base/newest_entries.ts";
 import type { MemberHistory } from "../../health/member_history.ts";
-import type { AgentReport, LinkCheck } from "../../health/report.ts";
+import type { AgentReport, LinkTest } from "../../health/report.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { decodeReport, encodeRequest } from "./report_exchange.ts";
 
-/** The maximum number of links that one call of {@linkcode Peers.checkLinks} checks. */
-const LINK_CHECKS_MAX = 32;
+/** The maximum number of links that one call of {@linkcode Peers.testLinks} tests. */
+const LINK_TESTS_MAX = 32;
 /**
  * The maximum number of stored results. A diagnosis reads its results after a few seconds. In the meantime, this agent
- * can check links for other agents. So there is space for the results of several calls.
+ * can test links for other agents. So there is space for the results of several calls.
  */
-const RESULTS_MAX = 4 * LINK_CHECKS_MAX;
+const RESULTS_MAX = 4 * LINK_TESTS_MAX;
 /** The maximum number of members that one call of {@linkcode Peers.learnVersions} asks for their program version. */
 const VERSIONS_MAX = 64;
 /**
@@ -19,7 +19,7 @@ const VERSIONS_MAX = 64;
  * Peers.slackMs} is added.
  */
 const REPORT_MS = 1_500;
-/** Checks and requests have time for two round trips of this length, which TCP needs. */
+/** Tests and requests have time for two round trips of this length, which TCP needs. */
 const ROUND_TRIP_MS = 500;
 /** With more time for slower networks, a diagnosis could take longer than the 9.5 s of `serf doctor`. */
 const ROUND_TRIP_MS_MAX = 800;
@@ -28,7 +28,7 @@ export class Peers {
   readonly #serf: Serf;
   readonly #history: MemberHistory;
   // At most RESULTS_MAX entries; the oldest is removed first.
-  readonly #results = new Map<string, LinkCheck>();
+  readonly #results = new Map<string, LinkTest>();
 
   constructor(serf: Serf, history: MemberHistory) {
     this.#serf = serf;
@@ -36,7 +36,7 @@ export class Peers {
   }
 
   /**
-   * The additional time of requests and checks on a slow network, in milliseconds. Otherwise, all TCP would seem to be
+   * The additional time of requests and tests on a slow network, in milliseconds. Otherwise, all TCP would seem to be
    * blocked there.
    */
   get slackMs(): number {
@@ -44,21 +44,21 @@ export class Peers {
     return 2 * Math.max(0, roundTripMs - ROUND_TRIP_MS);
   }
 
-  /** The last link check for each member, the oldest first. */
-  results(): LinkCheck[] {
+  /** The last link test for each member, the oldest first. */
+  results(): LinkTest[] {
     return [...this.#results.values()];
   }
 
   /**
-   * Checks whether packets reach these members over UDP and TCP. Ignores unknown names and the local node. Resolves
+   * Tests whether packets reach these members over UDP and TCP. Ignores unknown names and the local node. Resolves
    * after the last result.
    */
-  async checkLinks(names: readonly string[]): Promise<void> {
+  async testLinks(names: readonly string[]): Promise<void> {
     const { slackMs } = this;
     await Promise.all(
-      names.filter((name) => this.#isOther(name)).slice(0, LINK_CHECKS_MAX).map((name) =>
+      names.filter((name) => this.#isOther(name)).slice(0, LINK_TESTS_MAX).map((name) =>
         new Promise<void>((resolve) => {
-          this.#serf.checkLink(name, (result) => {
+          this.#serf.testLink(name, (result) => {
             if (result !== undefined) this.#keep(result);
             resolve();
           }, slackMs);
@@ -69,13 +69,13 @@ export class Peers {
 
   /**
    * Requests a report from another agent.
-   * @param check the other agent checks its links to these members after its answer. Its next report has the results.
+   * @param test the other agent tests its links to these members after its answer. Its next report has the results.
    * @returns undefined if the member is unknown or sends no report.
    */
-  async askFor(name: string, check: readonly string[]): Promise<AgentReport | undefined> {
+  async askFor(name: string, test: readonly string[]): Promise<AgentReport | undefined> {
     if (!this.#isOther(name)) return undefined;
     const limitMs = REPORT_MS + this.slackMs;
-    const report = await reportFrom((done) => this.#serf.ask(name, encodeRequest(check), limitMs, done));
+    const report = await reportFrom((done) => this.#serf.ask(name, encodeRequest(test), limitMs, done));
     if (report === null) this.#history.askLater(name);
     else this.#history.setVersion(name, report?.version ?? "");
     return report ? { ...report, name } : undefined;
@@ -102,7 +102,7 @@ export class Peers {
     return name !== this.#serf.localMember().name && this.#serf.member(name) !== undefined;
   }
 
-  #keep(result: LinkCheck): void {
+  #keep(result: LinkTest): void {
     setNewest(this.#results, result.to, result, RESULTS_MAX);
   }
 }

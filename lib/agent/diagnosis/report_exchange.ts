@@ -11,14 +11,14 @@ const FAILING_MAX = 16;
 
 /**
  * Encodes a request for a report.
- * @param check the receiver of the request checks its links to these members. The end of a long list is left out.
+ * @param check the receiver of the request tests its links to these members. The end of a long list is left out.
  */
 export function encodeRequest(check: readonly string[]): Uint8Array {
   const bytes = encodeText(JSON.stringify({ check }));
   return bytes.length <= ASK_BYTES_MAX ? bytes : encodeRequest(check.slice(0, check.length >> 1));
 }
 
-/** Returns the members to which this agent must check its links; an empty list for an invalid request. */
+/** Returns the members to which this agent must test its links; an empty list for an invalid request. */
 export function decodeRequest(bytes: Uint8Array): readonly string[] {
   const request = parseJson(bytes) as { check?: unknown } | null | undefined;
   const names = request?.check;
@@ -39,7 +39,7 @@ export function encodeReport(report: AgentReport): Uint8Array {
 
 /**
  * Encodes a report. Removes the first half of its long lists until the report fits into a message.
- * The newest link checks, which a diagnosis needs, are at the end of their list.
+ * The newest link tests, which a diagnosis needs, are at the end of their list.
  * @returns no bytes if the report never fits.
  */
 function encodeWithin(report: AgentReport): Uint8Array {

@@ -28,7 +28,7 @@ import { joinFaultText } from "../join_fault.ts";
 import { keyFingerprint } from "./key_fingerprint.ts";
 import { Peers } from "./peers.ts";
 import { decodeRequest, encodeReport } from "./report_exchange.ts";
-import { RequestedChecks } from "./requested_checks.ts";
+import { RequestedTests } from "./requested_tests.ts";
 
 /** The upper limits, in milliseconds, of the ranges in which pauses of the process are counted. */
 const PAUSE_LIMITS = [1_000, 5_000, 30_000];
@@ -62,7 +62,7 @@ export class Reporter {
   /** The lengths of all periods in which the process did not run. */
   readonly pauseMs = new Histogram(PAUSE_LIMITS);
   readonly #sources: ReportSources;
-  readonly #requestedChecks: RequestedChecks;
+  readonly #requestedTests: RequestedTests;
   /** The start of the agent. This time, and `atMs` in the next two fields, are milliseconds of the monotonic clock. */
   readonly #startedMs: number;
   // The newest first. At most STANDSTILLS_MAX entries.
@@ -77,7 +77,7 @@ export class Reporter {
 
   constructor(sources: ReportSources) {
     this.peers = new Peers(sources.serf, sources.history);
-    this.#requestedChecks = new RequestedChecks(sources.serf, this.peers, sources.clock);
+    this.#requestedTests = new RequestedTests(sources.serf, this.peers, sources.clock);
     this.#sources = sources;
     this.#startedMs = sources.clock.nowMs();
     sources.history.setVersion(sources.serf.localMember().name, RELEASE);
@@ -147,16 +147,16 @@ export class Reporter {
   }
 
   /**
-   * Answers another agent's request for a report, and starts the requested link checks. @param request valid only
+   * Answers another agent's request for a report, and starts the requested link tests. @param request valid only
    * during the call.
    */
   answer(request: Uint8Array): Uint8Array {
     const { serf } = this.#sources;
-    this.#requestedChecks.begin(decodeRequest(request));
-    // The report has only the members with a link check. In a large cluster, a report about all members would take so
+    this.#requestedTests.begin(decodeRequest(request));
+    // The report has only the members with a link test. In a large cluster, a report about all members would take so
     // long that the agent's acks would be late.
-    const checked = this.peers.results().map(({ to }) => serf.member(to)).filter((one) => one !== undefined);
-    return encodeReport(this.#reportAbout(checked));
+    const tested = this.peers.results().map(({ to }) => serf.member(to)).filter((one) => one !== undefined);
+    return encodeReport(this.#reportAbout(tested));
   }
 
   /** Creates a report about all members. */

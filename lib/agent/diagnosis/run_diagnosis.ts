@@ -2,10 +2,10 @@
  * Searches for problems in the cluster with the help of other agents. The steps:
  *
  * ```
- * 0 s     This agent checks its links to other members. It asks other agents to check some of their links.
+ * 0 s     This agent tests its links to other members. It asks other agents to test some of their links.
  * 1.8 s   This agent requests the results. If all links work, the diagnosis is complete.
- *         Else all agents check their failed links again, and their links to the members with the most failures.
- * 3.6 s   This agent requests the results of the second check.
+ *         Else all agents test their failed links again, and their links to the members with the most failures.
+ * 3.6 s   This agent requests the results of the second test.
  * 9.0 s   If slow hosts have delayed these steps until now, the diagnosis ends with the reports that have arrived.
  * ```
  */
@@ -13,31 +13,31 @@ import { shuffle } from "../../base/sampling.ts";
 import type { Clock, Random } from "../../base/ports.ts";
 import { diagnoseWithoutLinks, examine } from "../../health/diagnose.ts";
 import type { Diagnosis, Facts } from "../../health/finding.ts";
-import type { AgentReport, LinkCheck, MemberReport } from "../../health/report.ts";
+import type { AgentReport, LinkTest, MemberReport } from "../../health/report.ts";
 import { isFaulty } from "../../health/report_index.ts";
 import { troubleOf } from "../../health/trouble.ts";
 import { uncheckedAgents } from "../../health/unchecked.ts";
 import { RELEASE } from "../../version.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
 import type { Peers } from "./peers.ts";
-import { REPEAT_MS } from "./requested_checks.ts";
+import { REPEAT_MS } from "./requested_tests.ts";
 
-/** The maximum number of members to which links are checked. */
+/** The maximum number of members to which links are tested. */
 const TARGETS_MAX = 32;
-/** The maximum number of members that are asked to check links. */
+/** The maximum number of members that are asked to test links. */
 const HELPERS_MAX = 16;
 /**
- * The number of links that each asked member checks in the first check, unless the caller wants all links. So all links
- * of a cluster with up to 11 members are checked. More pings at once would fill the socket of a paused process.
+ * The number of links that each asked member tests in the first test, unless the caller wants all links. So all links
+ * of a cluster with up to 11 members are tested. More pings at once would fill the socket of a paused process.
  */
 const LINKS_PER_HELPER = 10;
 /**
- * The maximum number of members to which all agents check their links in the second check. The search for another agent
+ * The maximum number of members to which all agents test their links in the second test. The search for another agent
  * at the address of an unreachable member has the same limit.
  */
 const SUSPECTS_MAX = 8;
-/** The time to wait for the results of link checks. A check takes at most 1.5 s. {@linkcode Peers.slackMs} is added. */
-const CHECK_MS = 1_800;
+/** The time to wait for the results of link tests. A test takes at most 1.5 s. {@linkcode Peers.slackMs} is added. */
+const TEST_MS = 1_800;
 /** The time limit of a diagnosis. `serf doctor` waits half a second longer. */
 const LIMIT_MS = 9_000;
 
@@ -47,7 +47,7 @@ const UNDERWAY_MS = 3_000;
 /** The functions of the local agent that a diagnosis needs. */
 export interface DiagnosingAgent {
   report(): AgentReport;
-  readonly peers: Pick<Peers, "checkLinks" | "askFor" | "whoAnswersFor" | "slackMs">;
+  readonly peers: Pick<Peers, "testLinks" | "askFor" | "whoAnswersFor" | "slackMs">;
 }
 
 interface Ports {
@@ -64,9 +64,9 @@ interface Progress {
 }
 
 /**
- * Searches for problems in the cluster. Chooses some members, and asks several of them to check their links to the
+ * Searches for problems in the cluster. Chooses some members, and asks several of them to test their links to the
  * other chosen members.
- * @param all true: each asked member checks its links to all chosen members. false: only {@linkcode LINKS_PER_HELPER}
+ * @param all true: each asked member tests its links to all chosen members. false: only {@linkcode LINKS_PER_HELPER}
  *   links.
  */
 export async function runDiagnosis(
@@ -87,7 +87,7 @@ export async function runDiagnosis(
   }
   const { findings, notes, drained } = examine(facts);
   const unchecked = uncheckedAgents(facts, findings);
-  const links = Object.fromEntries([facts.self, ...others].map(({ name, checks }) => [name, checks]));
+  const links = Object.fromEntries([facts.self, ...others].map(({ name, checks: tests }) => [name, tests]));
   return {
     ...head,
     findings,
@@ -106,7 +106,7 @@ async function collectFacts(
   progress: Progress,
 ): Promise<void> {
   const beginMs = clock.nowMs();
-  const checkMs = CHECK_MS + agent.peers.slackMs;
+  const testMs = TEST_MS + agent.peers.slackMs;
   const known = agent.report();
   const self = known.name;
   const chosen = chooseTargets(known, random);
@@ -117,8 +117,8 @@ async function collectFacts(
   const ownReport = () => newPart(agent.report());
   const alive = chosen.filter(({ status }) => status === "alive").map(({ name }) => name);
   let helpers = alive.slice(0, HELPERS_MAX);
-  const askAll = async (check: (helper: string) => readonly string[]) => {
-    const reports = await Promise.all(helpers.map((name) => agent.peers.askFor(name, check(name))));
+  const askAll = async (test: (helper: string) => readonly string[]) => {
+    const reports = await Promise.all(helpers.map((name) => agent.peers.askFor(name, test(name))));
     const answers = reports.filter((report) => report !== undefined).map(newPart);
     helpers = answers.map(({ name }) => name);
     progress.others = answers;
@@ -130,14 +130,14 @@ async function collectFacts(
     if (!all) shuffle(others, random);
     return [self, ...others].slice(0, all ? TARGETS_MAX : LINKS_PER_HELPER);
   };
-  await Promise.all([sleep(clock, checkMs), agent.peers.checkLinks(targets), askAll(sample)]);
+  await Promise.all([sleep(clock, testMs), agent.peers.testLinks(targets), askAll(sample)]);
   let others = await askAll(() => []);
   let answeredBy: Record<string, string> = {};
   const first = [ownReport(), ...others];
-  const checkedMs = clock.nowMs() - beginMs;
+  const testedMs = clock.nowMs() - beginMs;
   const failed = failedLinksOf(first);
   if (failed.size > 0) {
-    // There is a fault. Checks from before this diagnosis no longer count, because they can be older than the fault.
+    // There is a fault. Tests from before this diagnosis no longer count, because they can be older than the fault.
     graceMs = 0;
     const suspects = suspectsOf(failed);
     // A member with blocked UDP counts as failed, but its agent can still be asked over TCP. Other agents may have
@@ -148,23 +148,23 @@ async function collectFacts(
     helpers = [...helpers, ...reachable.slice(0, SUSPECTS_MAX).map(({ to }) => to)];
     const again = (name: string) => [...new Set([self, ...failed.get(name) ?? [], ...suspects])];
     await Promise.all([
-      sleep(clock, checkMs),
-      agent.peers.checkLinks(again(self)),
+      sleep(clock, testMs),
+      agent.peers.testLinks(again(self)),
       askAll(again),
     ]);
     [others, answeredBy] = await Promise.all([askAll(() => []), findAnswerers(agent, ownReport())]);
   }
-  const [own, ...helped] = [ownReport(), ...others].map((report) => withBestChecks(report, first, checkedMs));
+  const [own, ...helped] = [ownReport(), ...others].map((report) => withBestTests(report, first, testedMs));
   progress.facts = { self: own!, others: helped, answeredBy };
 }
 
 /**
- * Removes the data that does not belong to this diagnosis: older link checks and pings, and checks of links to members
+ * Removes the data that does not belong to this diagnosis: older link tests and pings, and tests of links to members
  * that are not in `names`. Keeps pings of failed members: a host that hears nobody soon takes all others for failed, and
  * sends them no more pings.
  * @param names the members of this diagnosis.
  * @param elapsedMs the time since the start of this diagnosis.
- * @param graceMs a successful check is kept if it was made at most this time before the diagnosis began.
+ * @param graceMs a successful test is kept if it was made at most this time before the diagnosis began.
  */
 function newPartOf(
   report: AgentReport,
@@ -173,45 +173,45 @@ function newPartOf(
   graceMs: number,
 ): AgentReport {
   const isNew = (atMs: number) => report.writtenAtMs - atMs <= elapsedMs;
-  // An agent does not repeat a check within a second. So a successful check can be up to one second older.
-  const isValid = (check: LinkCheck) => isNew(isFaulty(check) ? check.atMs : check.atMs + graceMs);
+  // An agent does not repeat a test within a second. So a successful test can be up to one second older.
+  const isValid = (test: LinkTest) => isNew(isFaulty(test) ? test.atMs : test.atMs + graceMs);
   const isHeard = ({ status, statusAtMs, heardAtMs }: MemberReport) =>
     isNew(heardAtMs) || status === "failed" && heardAtMs - statusAtMs > UNDERWAY_MS;
   return {
     ...report,
-    checks: report.checks.filter((check) => names.has(check.to) && isValid(check)),
+    checks: report.checks.filter((test) => names.has(test.to) && isValid(test)),
     members: report.members.map((member) => isHeard(member) ? member : { ...member, heardAtMs: 0 }),
   };
 }
 
 /**
- * Combines the two checks of each link into the better result. A link that has passed once is not blocked, because a
+ * Combines the two tests of each link into the better result. A link that has passed once is not blocked, because a
  * single failure can be a lost packet.
- * @param earlier the reports after the first check.
- * @param elapsedMs the time from the start of the diagnosis to these reports. Older checks do not count.
+ * @param earlier the reports after the first test.
+ * @param elapsedMs the time from the start of the diagnosis to these reports. Older tests do not count.
  */
-function withBestChecks(
+function withBestTests(
   report: AgentReport,
   earlier: readonly AgentReport[],
   elapsedMs: number,
 ): AgentReport {
   const first = earlier.find(({ name }) => name === report.name);
   const before = first?.checks.filter(({ atMs }) => first.writtenAtMs - atMs <= elapsedMs) ?? [];
-  const checks = report.checks.map((check) => {
-    const other = before.find(({ to, address }) => to === check.to && address === check.address);
-    return other === undefined ? check : bestOf(check, other);
+  const tests = report.checks.map((test) => {
+    const other = before.find(({ to, address }) => to === test.to && address === test.address);
+    return other === undefined ? test : bestOf(test, other);
   });
-  return { ...report, checks };
+  return { ...report, checks: tests };
 }
 
-function bestOf(check: LinkCheck, earlier: LinkCheck): LinkCheck {
-  const { udpMs = earlier.udpMs, tcpMs = earlier.tcpMs } = check;
+function bestOf(test: LinkTest, earlier: LinkTest): LinkTest {
+  const { udpMs = earlier.udpMs, tcpMs = earlier.tcpMs } = test;
   return {
-    ...check,
+    ...test,
     ...(udpMs !== undefined && { udpMs }),
     ...(tcpMs !== undefined && { tcpMs, tcpError: "" }),
-    udpBytes: Math.max(check.udpBytes, earlier.udpBytes),
-    udpBytesMax: Math.max(check.udpBytesMax, earlier.udpBytesMax),
+    udpBytes: Math.max(test.udpBytes, earlier.udpBytes),
+    udpBytesMax: Math.max(test.udpBytesMax, earlier.udpBytesMax),
   };
 }
 
@@ -232,13 +232,13 @@ function chooseTargets({ name, members, writtenAtMs }: AgentReport, random: Rand
 }
 
 /**
- * Maps the name of each agent to the members to which its link check failed, or regular pings of the last minute were
+ * Maps the name of each agent to the members to which its link test failed, or regular pings of the last minute were
  * lost. Agents without such members are missing.
  */
 function failedLinksOf(reports: readonly AgentReport[]): ReadonlyMap<string, readonly string[]> {
-  const links = reports.map(({ name, checks, pings = [] }) => {
+  const links = reports.map(({ name, checks: tests, pings = [] }) => {
     const lossy = pings.filter(({ lostAgoS }) => lostAgoS.filter((ageS) => ageS < 60).length > 1);
-    return [name, [...new Set([...checks.filter(isFaulty), ...lossy].map(({ to }) => to))]] as const;
+    return [name, [...new Set([...tests.filter(isFaulty), ...lossy].map(({ to }) => to))]] as const;
   });
   return new Map(links.filter(([, failed]) => failed.length > 0));
 }
@@ -255,9 +255,9 @@ function suspectsOf(failed: ReadonlyMap<string, readonly string[]>): string[] {
 /** Maps the name of each unreachable member to the name of another agent that answers at its address. */
 async function findAnswerers(
   agent: DiagnosingAgent,
-  { checks }: AgentReport,
+  { checks: tests }: AgentReport,
 ): Promise<Record<string, string>> {
-  const silent = checks.filter(({ udpMs, tcpMs }) => udpMs === undefined && tcpMs === undefined);
+  const silent = tests.filter(({ udpMs, tcpMs }) => udpMs === undefined && tcpMs === undefined);
   const answers = await Promise.all(
     silent.slice(0, SUSPECTS_MAX).map(async ({ to }) => {
       return [to, await agent.peers.whoAnswersFor(to)] as const;

@@ -1,7 +1,7 @@
 /** Formats the output of `serf doctor`. */
 import { printableLine } from "../../base/printable.ts";
 import type { Diagnosis, Finding } from "../../health/finding.ts";
-import type { LinkCheck } from "../../health/report.ts";
+import type { LinkTest } from "../../health/report.ts";
 import { isAllClear, verdictOf } from "../../health/verdict.ts";
 import { type Paint, wrapAdvice, wrapText } from "../paint.ts";
 
@@ -56,17 +56,17 @@ function findingText(
 
 /** Shows which members can reach each other, as a table with a row and a column for each member. */
 export function linksText({ links }: Diagnosis): string {
-  const rows = Object.entries(links).filter(([, checks]) => checks.length > 0);
-  const names = [...new Set(rows.flatMap(([from, checks]) => [from, ...checks.map(({ to }) => to)]))].sort();
+  const rows = Object.entries(links).filter(([, tests]) => tests.length > 0);
+  const names = [...new Set(rows.flatMap(([from, tests]) => [from, ...tests.map(({ to }) => to)]))].sort();
   if (rows.length === 0) return "\nNo links were checked.\n";
   const numberWidth = String(names.length).length;
   const nameWidth = Math.max(4, ...names.map((name) => printableLine(name).length));
   const numbers = names.map((_, i) => String(i + 1).padStart(numberWidth));
   const lines = names.flatMap((from, i) => {
-    const checks = links[from];
-    const cells = names.map((to) => (from === to ? "\\" : cellOf(checks, to)).padStart(numberWidth));
+    const tests = links[from];
+    const cells = names.map((to) => (from === to ? "\\" : cellOf(tests, to)).padStart(numberWidth));
     return `${numbers[i]} ${printableLine(from).padEnd(nameWidth)}  ${
-      checks === undefined ? "(no report)" : cells.join(" ")
+      tests === undefined ? "(no report)" : cells.join(" ")
     }`;
   });
   const title = `${" ".repeat(numberWidth + 1)}${"from".padEnd(nameWidth)}  ${numbers.join(" ")}`;
@@ -75,10 +75,10 @@ export function linksText({ links }: Diagnosis): string {
   return `\n${legend}\n${title}\n${lines.map((line) => line.trimEnd()).join("\n")}\n`;
 }
 
-function cellOf(checks: readonly LinkCheck[] | undefined, to: string): string {
-  const check = checks?.find((one) => one.to === to);
-  if (check === undefined) return " ";
-  const hasUdp = check.udpMs !== undefined;
-  const hasTcp = check.tcpMs !== undefined;
+function cellOf(tests: readonly LinkTest[] | undefined, to: string): string {
+  const test = tests?.find((one) => one.to === to);
+  if (test === undefined) return " ";
+  const hasUdp = test.udpMs !== undefined;
+  const hasTcp = test.tcpMs !== undefined;
   return hasUdp ? hasTcp ? "+" : "u" : hasTcp ? "t" : "-";
 }

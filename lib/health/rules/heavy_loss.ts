@@ -2,36 +2,36 @@
  * Finds hosts that lose a large part of their packets. The pings of the regular probes do not show this, because the other
  * members often declare such a host failed, and then forget their pings to it.
  */
-import { type CheckedLink, losesTcp, losesUdp, type ReportIndex } from "../report_index.ts";
+import { losesTcp, losesUdp, type ReportIndex, type TestedLink } from "../report_index.ts";
 import { findCulprits } from "../culprits.ts";
 import type { Finding } from "../finding.ts";
 import { answersLate } from "./late_answers.ts";
 import { lossAdvice } from "./loss.ts";
 
 /**
- * Each check notes the largest packet that has passed. Loss counts as random only if the checks show at least this many
+ * Each test notes the largest packet that has passed. Loss counts as random only if the tests show at least this many
  * different sizes. With a firewall or a wrong MTU, the size is always the same.
  */
 const LIMITS_MIN = 2;
 
-/** Later checks ignore the hosts that this one finds, because the loss explains all their failed links. */
+/** Later rules ignore the hosts that this one finds, because the loss explains all their failed links. */
 export function heavyLoss(facts: ReportIndex): Finding[] {
-  const links = facts.links((check) => !losesUdp(check) && !losesTcp(check));
+  const links = facts.links((test) => !losesUdp(test) && !losesTcp(test));
   // If most links lose packets, the cause is the network between all members.
   if (links.filter(({ isOk }) => isOk).length < links.length / 2) return [];
   return [...findCulprits(links).culprits.keys()].flatMap((name) => {
-    const checks = facts.unexplainedChecks().filter(({ from, to }) => from === name || to === name);
-    if (!isErratic(checks, name) || answersLate(facts, name)) return [];
+    const tests = facts.unexplainedTests().filter(({ from, to }) => from === name || to === name);
+    if (!isErratic(tests, name) || answersLate(facts, name)) return [];
     facts.skippedMembers.add(name);
     return {
       code: "packet-loss",
       severity: "warning",
       text: `Many packets to and from ${facts.describe(name)} are lost.`,
       evidence: [
-        `Of ${checks.length} checks between ${name} and others, ${
-          checks.filter(losesUdp).length
+        `Of ${tests.length} checks between ${name} and others, ${
+          tests.filter(losesUdp).length
         } lost packets over UDP, ` +
-        `and ${checks.filter(losesTcp).length} over TCP.`,
+        `and ${tests.filter(losesTcp).length} over TCP.`,
       ],
       advice: lossAdvice([name]),
       members: [name],
@@ -40,10 +40,10 @@ export function heavyLoss(facts: ReportIndex): Finding[] {
 }
 
 /** True if packets are lost at random, both over UDP and over TCP. */
-function isErratic(checks: readonly CheckedLink[], name: string): boolean {
-  const partial = checks.filter((check) => losesUdp(check) && check.udpBytes > 0);
+function isErratic(tests: readonly TestedLink[], name: string): boolean {
+  const partial = tests.filter((test) => losesUdp(test) && test.udpBytes > 0);
   const limits = new Set(partial.map(({ udpBytes }) => udpBytes));
-  const directions = [checks.filter(({ to }) => to === name), checks.filter(({ from }) => from === name)];
+  const directions = [tests.filter(({ to }) => to === name), tests.filter(({ from }) => from === name)];
   return limits.size >= LIMITS_MIN && directions.some((oneWay) => {
     // A firewall stops all connections at the same step: either when they connect ("dial"), or when they read.
     const steps = new Set(oneWay.filter(losesTcp).map(({ tcpError }) => tcpError.split(" ")[0]));

@@ -7,7 +7,7 @@ import type { UndecryptableSender } from "../report.ts";
 import { durationText, hostOf, listNames } from "../text.ts";
 
 /**
- * The maximum age of the undecryptable packets that this check uses. The sender of an older packet may have the right
+ * The maximum age of the undecryptable packets that this rule uses. The sender of an older packet may have the right
  * key now. A host that still has a wrong key usually sends new packets every 30 s, because it tries to join.
  */
 const RECENT_MS = 90_000;
@@ -24,7 +24,7 @@ export function wrongKeys(facts: ReportIndex): Finding[] {
   const refusals = refusalsOf(facts);
   if (refusals.length === 0) return [];
   // Members that answer each other have the same key.
-  const good: LinkState[] = facts.checks.filter(({ udpMs, tcpMs }) =>
+  const good: LinkState[] = facts.tests.filter(({ udpMs, tcpMs }) =>
     udpMs !== undefined || tcpMs !== undefined
   )
     .map(({ from, to }) => ({ from, to, isOk: true }));

@@ -11,17 +11,19 @@ const UNEVEN_MIN = 2;
 /**
  * True if the last answer of this member was late for at least a quarter of the other agents, and the delays vary. Packet
  * loss cannot be the cause, because it does not delay the answers that arrive. Distance cannot be the cause either,
- * because it would delay the checks of this diagnosis by the same time.
+ * because it would delay the tests of this diagnosis by the same time.
  */
 export function answersLate(facts: ReportIndex, name: string): boolean {
-  const answers = facts.reports.filter((report) => report.name !== name).flatMap(({ members, checks }) => {
-    const { roundTripMs } = members.find((member) => member.name === name) ?? {};
-    if (roundTripMs === undefined) return [];
-    const check = checks.find(({ to }) => to === name);
-    // A connection needs two round trips. A check without any answer has waited for 1.5 s.
-    const nowMs = check === undefined ? roundTripMs : check.udpMs ?? (check.tcpMs ?? Infinity) / 2;
-    return [{ isLate: roundTripMs > LATE_MS, isUneven: Math.abs(roundTripMs - nowMs) > JITTER_MS }];
-  });
+  const answers = facts.reports.filter((report) => report.name !== name).flatMap(
+    ({ members, checks: tests }) => {
+      const { roundTripMs } = members.find((member) => member.name === name) ?? {};
+      if (roundTripMs === undefined) return [];
+      const test = tests.find(({ to }) => to === name);
+      // A connection needs two round trips. A test without any answer has waited for 1.5 s.
+      const nowMs = test === undefined ? roundTripMs : test.udpMs ?? (test.tcpMs ?? Infinity) / 2;
+      return [{ isLate: roundTripMs > LATE_MS, isUneven: Math.abs(roundTripMs - nowMs) > JITTER_MS }];
+    },
+  );
   const late = answers.filter(({ isLate }) => isLate);
   const uneven = late.filter(({ isUneven }) => isUneven);
   return late.length >= answers.length / 4 && uneven.length >= Math.max(UNEVEN_MIN, late.length / 3);

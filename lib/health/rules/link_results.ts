@@ -1,13 +1,13 @@
-/** Reads and describes the results of link checks, for the checks that look for blocked links. */
+/** Reads and describes the results of link tests, for the rules that look for blocked links. */
 import type { Finding } from "../finding.ts";
-import type { CheckedLink, ReportIndex } from "../report_index.ts";
+import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { durationText, listNames } from "../text.ts";
 
-export const overUdp = ({ udpMs }: CheckedLink): boolean => udpMs !== undefined;
-export const overTcp = ({ tcpMs }: CheckedLink): boolean => tcpMs !== undefined;
-export const overAny = (check: CheckedLink): boolean => overUdp(check) || overTcp(check);
+export const overUdp = ({ udpMs }: TestedLink): boolean => udpMs !== undefined;
+export const overTcp = ({ tcpMs }: TestedLink): boolean => tcpMs !== undefined;
+export const overAny = (test: TestedLink): boolean => overUdp(test) || overTcp(test);
 /** True if the host has accepted the TCP connection, but the agent has not answered. */
-export const isUnanswered = ({ tcpError }: CheckedLink): boolean => /^(read|EOF|i\/o)/.test(tcpError);
+export const isUnanswered = ({ tcpError }: TestedLink): boolean => /^(read|EOF|i\/o)/.test(tcpError);
 
 export function stuckProcess(facts: ReportIndex, name: string, evidence: readonly string[]): Finding {
   return {
@@ -26,13 +26,13 @@ export function stuckProcess(facts: ReportIndex, name: string, evidence: readonl
  * Describes the results of pings to the member `name`. One sentence names all agents that had the same result.
  * @param by the agent that sent the pings; undefined for all agents.
  */
-export function checkEvidence(facts: ReportIndex, name: string, by?: string): string[] {
-  const checks = facts.checks.filter(({ from, to }) => to === name && (by === undefined || from === by));
-  const byResult = Map.groupBy(checks, ({ address, udpMs, tcpMs, tcpError }) => {
+export function testEvidence(facts: ReportIndex, name: string, by?: string): string[] {
+  const tests = facts.tests.filter(({ from, to }) => to === name && (by === undefined || from === by));
+  const byResult = Map.groupBy(tests, ({ address, udpMs, tcpMs, tcpError }) => {
     const udp = udpMs === undefined ? "no answer" : `answer in ${durationText(udpMs)}`;
     const tcp = tcpMs === undefined ? tcpError : `answer in ${durationText(tcpMs)}`;
     return `pinged ${name} at ${address}. UDP: ${udp}. TCP: ${tcp}.`;
   });
-  return Array.from(byResult, ([result, checks]) => `${listNames(checks.map(({ from }) => from))} ${result}`)
+  return Array.from(byResult, ([result, tests]) => `${listNames(tests.map(({ from }) => from))} ${result}`)
     .slice(0, 3);
 }

@@ -1,9 +1,9 @@
 /** Finds members that can be reached over only one protocol, or in only one direction. */
 import { advise } from "../advice.ts";
-import type { CheckedLink, ReportIndex } from "../report_index.ts";
+import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { type Culprits, findCulprits, findOneWayCulprits, type LinkState } from "../culprits.ts";
 import type { Finding } from "../finding.ts";
-import { checkEvidence, isUnanswered, overTcp, overUdp, stuckProcess } from "./link_results.ts";
+import { isUnanswered, overTcp, overUdp, stuckProcess, testEvidence } from "./link_results.ts";
 import { FILES_ADVICE } from "./local_faults.ts";
 import { silentByChance } from "./silence.ts";
 import { median } from "../median.ts";
@@ -26,7 +26,7 @@ function noFiles(facts: ReportIndex, name: string): Finding {
     text: `The agent on ${
       facts.describe(name)
     } answers over UDP, but does not answer TCP connections: it probably has no file descriptors left.`,
-    evidence: checkEvidence(facts, name),
+    evidence: testEvidence(facts, name),
     advice: FILES_ADVICE,
     members: [name],
   };
@@ -36,11 +36,9 @@ function noFiles(facts: ReportIndex, name: string): Finding {
 export function blockedUdp(facts: ReportIndex): Finding[] {
   const unproven = silentByChance(facts);
   const isLimited = (name: string) => facts.limitedMembers.has(name);
-  const links = facts.unexplainedChecks()
-    .filter((check) =>
-      overUdp(check) || !unproven.has(check) && !isLimited(check.from) && !isLimited(check.to)
-    )
-    .map((check) => ({ from: check.from, to: check.to, isOk: overUdp(check) }));
+  const links = facts.unexplainedTests()
+    .filter((test) => overUdp(test) || !unproven.has(test) && !isLimited(test.from) && !isLimited(test.to))
+    .map((test) => ({ from: test.from, to: test.to, isOk: overUdp(test) }));
   const { culprits } = findCulprits(links);
   // A host with a good link is not blocked. Then only its failed links are reported.
   const blocked = [...culprits].filter(([name]) =>
@@ -59,11 +57,11 @@ export function blockedUdp(facts: ReportIndex): Finding[] {
  * datagram only if the host has just sent one to that member. {@linkcode blockedTcp} reports such a host.
  */
 function receivesOnlyReplies(facts: ReportIndex, name: string): boolean {
-  const checks = facts.unexplainedChecks().filter(({ to }) => to === name);
+  const tests = facts.unexplainedTests().filter(({ to }) => to === name);
   // This list is empty if the request for the host's report has not arrived.
-  const own = facts.checks.filter(({ from }) => from === name);
-  return !facts.lossyMembers.has(name) && checks.some(overUdp) && !checks.every(overUdp) &&
-    checks.every(({ tcpMs, tcpError }) => tcpMs === undefined && tcpError.includes("i/o timeout")) &&
+  const own = facts.tests.filter(({ from }) => from === name);
+  return !facts.lossyMembers.has(name) && tests.some(overUdp) && !tests.every(overUdp) &&
+    tests.every(({ tcpMs, tcpError }) => tcpMs === undefined && tcpError.includes("i/o timeout")) &&
     (own.length === 0 || own.some(({ tcpMs }) => tcpMs !== undefined));
 }
 
@@ -102,28 +100,28 @@ function blockedHost(facts: ReportIndex, name: string, peers: readonly string[])
 
 /** Finds members that cannot open or accept connections. Adds other failed links to {@linkcode ReportIndex.brokenLinks}. */
 export function blockedTcp(facts: ReportIndex): Finding[] {
-  const slow = slowestAnswers(facts.checks);
+  const slow = slowestAnswers(facts.tests);
   // On the way to such a slow member, one lost packet is enough for a timeout. So a single failed link proves nothing.
   const isHalfAsSlow = (name: string) => (slow.get(name) ?? 0) >= TCP_ROUND_TRIP_MS_MAX / 2;
   // If the whole network is slow, agents give TCP more time. So slowness excuses a timeout only on a link that is slower
   // than those on which connections succeed.
-  const connectedMs = median(facts.checks.filter(overTcp).map(({ roundTripMs }) => roundTripMs));
-  const isTooSlow = ({ to, udpMs = slow.get(to) ?? 0 }: CheckedLink) =>
+  const connectedMs = median(facts.tests.filter(overTcp).map(({ roundTripMs }) => roundTripMs));
+  const isTooSlow = ({ to, udpMs = slow.get(to) ?? 0 }: TestedLink) =>
     udpMs >= Math.max(TCP_ROUND_TRIP_MS_MAX, EVENNESS * connectedMs);
-  const isOk = (check: CheckedLink) =>
-    overTcp(check) || check.tcpError.includes("i/o timeout") && isTooSlow(check);
-  const links = facts.steadyChecks(isOk).map((check) => ({
-    from: check.from,
-    to: check.to,
-    isOk: isOk(check),
+  const isOk = (test: TestedLink) =>
+    overTcp(test) || test.tcpError.includes("i/o timeout") && isTooSlow(test);
+  const links = facts.steadyTests(isOk).map((test) => ({
+    from: test.from,
+    to: test.to,
+    isOk: isOk(test),
   }));
   const culprits = findOneWayCulprits(links);
   // A host is not blocked in a direction in which one connection was made. That includes a connection that was accepted,
   // but not answered.
-  const checks = facts.unexplainedChecks();
-  const accepting = new Set(checks.filter(overTcp).map(({ to }) => to));
+  const tests = facts.unexplainedTests();
+  const accepting = new Set(tests.filter(overTcp).map(({ to }) => to));
   const opening = new Set(
-    checks.filter((check) => overTcp(check) || isUnanswered(check)).map(({ from }) => from),
+    tests.filter((test) => overTcp(test) || isUnanswered(test)).map(({ from }) => from),
   );
   const without = (names: Culprits, good: ReadonlySet<string>) =>
     new Map([...names].filter(([name]) => !good.has(name)));
@@ -132,16 +130,16 @@ export function blockedTcp(facts: ReportIndex): Finding[] {
   const rest = links.filter(({ from, to, isOk }) => !isOk && !inbound.has(to) && !outbound.has(from));
   // If a host accepted the connection, its port is open. So such a link is not reported as blocked.
   const wasAccepted = ({ from, to }: LinkState) =>
-    facts.checks.some((check) => check.from === from && check.to === to && isUnanswered(check));
+    facts.tests.some((test) => test.from === from && test.to === to && isUnanswered(test));
   facts.brokenLinks.push(...rest.filter((link) => !isHalfAsSlow(link.to) && !wasAccepted(link)));
   return [
     ...Array.from(inbound.keys(), (name) => {
-      const own = facts.checks.filter(({ to }) => to === name);
+      const own = facts.tests.filter(({ to }) => to === name);
       // If most agents get an answer over UDP at once, the process runs.
       const prompt = own.filter(({ udpMs = Infinity }) => udpMs < PROMPT_MS);
       if (own.every(isUnanswered) && prompt.length > own.length / 2) return noFiles(facts, name);
       return own.some(isUnanswered)
-        ? stuckProcess(facts, name, checkEvidence(facts, name))
+        ? stuckProcess(facts, name, testEvidence(facts, name))
         : closedForTcp(facts, name, !outbound.has(name));
     }),
     ...Array.from(outbound, ([name, peers]) => cannotConnect(facts, name, peers)),
@@ -149,9 +147,9 @@ export function blockedTcp(facts: ReportIndex): Finding[] {
 }
 
 /** The longest round trip over UDP to each member, in milliseconds. */
-function slowestAnswers(checks: readonly CheckedLink[]): ReadonlyMap<string, number> {
+function slowestAnswers(tests: readonly TestedLink[]): ReadonlyMap<string, number> {
   const slowest = new Map<string, number>();
-  for (const { to, udpMs = 0 } of checks) slowest.set(to, Math.max(slowest.get(to) ?? 0, udpMs));
+  for (const { to, udpMs = 0 } of tests) slowest.set(to, Math.max(slowest.get(to) ?? 0, udpMs));
   return slowest;
 }
 
@@ -169,7 +167,7 @@ function closedForTcp(facts: ReportIndex, name: string, canConnect: boolean): Fi
     text: canConnect
       ? `${host} accepts no TCP connections on port ${port}: ${cause}.`
       : `${host} accepts no TCP connections on port ${port}.`,
-    evidence: checkEvidence(facts, name),
+    evidence: testEvidence(facts, name),
     advice: canConnect
       ? advise`Open port ${port} for inbound TCP and UDP in the firewall of ${name}. If it passes only replies, UDP works only ` +
         "with members that this host has just pinged."
@@ -184,7 +182,7 @@ function cannotConnect(facts: ReportIndex, name: string, peers: readonly string[
     code: "tcp-outbound-blocked",
     severity: "error",
     text: `${facts.describe(name)} cannot open TCP connections to port ${port} of other members.`,
-    evidence: peers.slice(0, 3).flatMap((to) => checkEvidence(facts, to, name)),
+    evidence: peers.slice(0, 3).flatMap((to) => testEvidence(facts, to, name)),
     advice: advise`Open TCP port ${port} for outbound connections in the firewall of ${name}.`,
     members: [name],
   };

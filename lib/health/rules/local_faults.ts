@@ -1,5 +1,5 @@
-/** Finds hosts whose own operating system refuses to send or to connect. The errors of their checks name the cause. */
-import type { CheckedLink, ReportIndex } from "../report_index.ts";
+/** Finds hosts whose own operating system refuses to send or to connect. The errors of their tests name the cause. */
+import type { ReportIndex, TestedLink } from "../report_index.ts";
 import type { Finding, FindingCode } from "../finding.ts";
 import { listNames } from "../text.ts";
 
@@ -32,19 +32,19 @@ const FAULTS: readonly LocalFault[] = [
   },
 ];
 
-/** The checks that failed because of these faults say nothing about the other member. So later checks ignore them. */
+/** The tests that failed because of these faults say nothing about the other member. So later rules ignore them. */
 export function localFaults(facts: ReportIndex): Finding[] {
   const nowhere = membersWithoutRoute(facts);
   return FAULTS.flatMap(({ code, pattern, text, advice }) => {
-    const failed = facts.checks.filter(({ to, tcpError }) => pattern.test(tcpError) && !nowhere.has(to));
-    return Array.from(Map.groupBy(failed, ({ from }) => from), ([name, checks]): Finding => {
-      for (const check of checks) facts.explainedChecks.add(check);
-      if (code === "route-missing" && isMostOf(checks, facts, name)) facts.skippedMembers.add(name);
+    const failed = facts.tests.filter(({ to, tcpError }) => pattern.test(tcpError) && !nowhere.has(to));
+    return Array.from(Map.groupBy(failed, ({ from }) => from), ([name, tests]): Finding => {
+      for (const test of tests) facts.explainedTests.add(test);
+      if (code === "route-missing" && isMostOf(tests, facts, name)) facts.skippedMembers.add(name);
       return {
         code,
         severity: "error",
-        text: text(facts.describe(name), listNames(checks.map(({ to }) => to))),
-        evidence: checks.slice(0, 3).map(({ to, tcpError }) => `${name} pinged ${to}: ${tcpError}.`),
+        text: text(facts.describe(name), listNames(tests.map(({ to }) => to))),
+        evidence: tests.slice(0, 3).map(({ to, tcpError }) => `${name} pinged ${to}: ${tcpError}.`),
         advice,
         members: [name],
       };
@@ -53,15 +53,15 @@ export function localFaults(facts: ReportIndex): Finding[] {
 }
 
 /** If several agents have no route to a member, and none reaches it, then the member's address is wrong. */
-function membersWithoutRoute({ checks }: ReportIndex): ReadonlySet<string> {
+function membersWithoutRoute({ tests }: ReportIndex): ReadonlySet<string> {
   const reached = new Set(
-    checks.filter(({ udpMs, tcpMs }) => udpMs !== undefined || tcpMs !== undefined).map(({ to }) => to),
+    tests.filter(({ udpMs, tcpMs }) => udpMs !== undefined || tcpMs !== undefined).map(({ to }) => to),
   );
-  const failed = checks.filter(({ to, tcpError }) => NO_ROUTE.test(tcpError) && !reached.has(to));
+  const failed = tests.filter(({ to, tcpError }) => NO_ROUTE.test(tcpError) && !reached.has(to));
   const agents = Map.groupBy(failed, ({ to }) => to);
   return new Set([...agents].filter(([, { length }]) => length > 1).map(([name]) => name));
 }
 
-function isMostOf(checks: readonly CheckedLink[], facts: ReportIndex, name: string): boolean {
-  return checks.length > facts.checks.filter(({ from }) => from === name).length / 2;
+function isMostOf(tests: readonly TestedLink[], facts: ReportIndex, name: string): boolean {
+  return tests.length > facts.tests.filter(({ from }) => from === name).length / 2;
 }

@@ -1,6 +1,6 @@
 /** Finds members and links that lose packets, from the pings of the regular probes of the last minutes. */
 import { advise } from "../advice.ts";
-import { type CheckedLink, hasResent, losesTcp, losesUdp, type ReportIndex } from "../report_index.ts";
+import { hasResent, losesTcp, losesUdp, type ReportIndex, type TestedLink } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { listNames } from "../text.ts";
 import { leastAgeS, linksWith, type PingedLink } from "../pinged_links.ts";
@@ -79,7 +79,7 @@ export function lostPackets(facts: ReportIndex): Finding[] {
 /** Returns the members that are an end of at least two TCP connections that have lost packets. */
 function membersWithSlowConnections(facts: ReportIndex): string[] {
   const ends = Map.groupBy(
-    facts.checks.filter(hasResent).flatMap(({ from, to }) => [from, to]),
+    facts.tests.filter(hasResent).flatMap(({ from, to }) => [from, to]),
     (name) => name,
   );
   return [...ends].filter(([, { length }]) => length > 1).map(([name]) => name);
@@ -90,7 +90,7 @@ function membersWithSlowConnections(facts: ReportIndex): string[] {
  * lasting one. Connections to busy hosts do not count, because they are slow without any loss.
  */
 function haveLostNow(facts: ReportIndex): boolean {
-  const slow = facts.checks.filter(hasResent);
+  const slow = facts.tests.filter(hasResent);
   const busy = lateMembers(facts, slow.map(({ to }) => to));
   return slow.filter(({ to }) => !busy.has(to)).length > 1;
 }
@@ -120,18 +120,18 @@ function busyHost(facts: ReportIndex, name: string, links: readonly PingedLink[]
   };
 }
 
-/** True if a check of this diagnosis has lost packets on the link. */
+/** True if a test of this diagnosis has lost packets on the link. */
 function losesNow(facts: ReportIndex, { ends }: PingedLink): boolean {
-  return facts.checks.some((check) =>
-    ends.includes(check.from) && ends.includes(check.to) &&
-    (losesTcp(check) || losesUdp(check))
+  return facts.tests.some((test) =>
+    ends.includes(test.from) && ends.includes(test.to) &&
+    (losesTcp(test) || losesUdp(test))
   );
 }
 
 /** True if an answer of the member took longer than the probes wait. Its lost pings may then only have been late. */
 function isSlowNow(facts: ReportIndex, name: string): boolean {
   const timeoutMs = facts.self.probeTimeoutMs || Infinity;
-  return facts.checks.some(({ to, udpMs = 0 }) => to === name && udpMs > timeoutMs);
+  return facts.tests.some(({ to, udpMs = 0 }) => to === name && udpMs > timeoutMs);
 }
 
 /**
@@ -139,9 +139,9 @@ function isSlowNow(facts: ReportIndex, name: string): boolean {
  * loss also hit TCP, a connection would show it as often as a ping, because both need a request and a reply.
  */
 function isOnlyUdp(facts: ReportIndex, name: string, links: readonly PingedLink[]): boolean {
-  const checks = facts.checks.filter(({ from, to }) => from === name || to === name);
-  return !isOver(links) && (1 - lostRatio(links)) ** checks.length < CHANCE_MIN &&
-    !checks.some(losesTcp);
+  const tests = facts.tests.filter(({ from, to }) => from === name || to === name);
+  return !isOver(links) && (1 - lostRatio(links)) ** tests.length < CHANCE_MIN &&
+    !tests.some(losesTcp);
 }
 
 /** True if so many pings were answered after the last lost one that the fault has certainly ended. */
@@ -214,10 +214,10 @@ function namesOf(links: readonly PingedLink[]): string[] {
 function passingLinks(facts: ReportIndex): PingedLink[] {
   const timeoutMs = facts.self.probeTimeoutMs || Infinity;
   const unproven = silentByChance(facts);
-  const isPassing = (check: CheckedLink) => unproven.has(check) || (check.udpMs ?? Infinity) < timeoutMs;
-  const passing = new Set(facts.unexplainedChecks().filter(isPassing).flatMap(({ from, to }) => [from, to]));
+  const isPassing = (test: TestedLink) => unproven.has(test) || (test.udpMs ?? Infinity) < timeoutMs;
+  const passing = new Set(facts.unexplainedTests().filter(isPassing).flatMap(({ from, to }) => [from, to]));
   const blocked = new Set(
-    facts.checks.filter((check) => !isPassing(check)).flatMap(({ from, to }) => [
+    facts.tests.filter((test) => !isPassing(test)).flatMap(({ from, to }) => [
       `${from} ${to}`,
       `${to} ${from}`,
     ]),

@@ -42,13 +42,13 @@ export function nameConflicts(facts: ReportIndex): Finding[] {
 
 /** Finds members that advertise an address at which they cannot be reached. */
 export function wrongAddresses(facts: ReportIndex): Finding[] {
-  const checksTo = Map.groupBy(facts.checks, ({ to }) => to);
+  const testsTo = Map.groupBy(facts.tests, ({ to }) => to);
   return facts.self.members.flatMap((member) => {
     const { name, address } = member;
     if (facts.skippedMembers.has(name)) return [];
-    const checks = checksTo.get(name) ?? [];
-    const isReached = checks.some(({ udpMs, tcpMs }) => udpMs !== undefined || tcpMs !== undefined);
-    if (isReached || checks.length === 0) return [];
+    const tests = testsTo.get(name) ?? [];
+    const isReached = tests.some(({ udpMs, tcpMs }) => udpMs !== undefined || tcpMs !== undefined);
+    if (isReached || tests.length === 0) return [];
     const answeredBy = facts.facts.answeredBy[name] ??
       facts.self.members.find((other) =>
         other.name !== name && other.address === address && other.status === "alive"

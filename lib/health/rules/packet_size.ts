@@ -1,5 +1,5 @@
 /** Finds links on which small UDP packets pass, but large ones do not. The cause is a wrong MTU, or a saturated link. */
-import { type CheckedLink, losesUdp, type ReportIndex } from "../report_index.ts";
+import { losesUdp, type ReportIndex, type TestedLink } from "../report_index.ts";
 import { advise } from "../advice.ts";
 import { findOneWayCulprits } from "../culprits.ts";
 import type { Finding } from "../finding.ts";
@@ -15,14 +15,14 @@ const QUEUED_MS = 10;
  * Finds members and links that lose large UDP packets. Each ping tests only one direction, because its ack is small.
  */
 export function droppedPackets(facts: ReportIndex): Finding[] {
-  const answered = facts.steadyChecks((check) => !losesUdp(check))
+  const answered = facts.steadyTests((test) => !losesUdp(test))
     .filter(({ udpMs }) => udpMs !== undefined);
   // The pings to a busy process fill its socket. Then any of them can be lost.
   const busy = lateMembers(facts, answered.filter(losesUdp).map(({ to }) => to));
   const isClear = (name: string) => !busy.has(name) && !facts.limitedMembers.has(name);
-  const checks = answered.filter(({ from, to }) => isClear(from) && isClear(to));
+  const tests = answered.filter(({ from, to }) => isClear(from) && isClear(to));
   const { inbound, outbound, rest } = findOneWayCulprits(
-    checks.map((check) => ({ from: check.from, to: check.to, isOk: !losesUdp(check) })),
+    tests.map((test) => ({ from: test.from, to: test.to, isOk: !losesUdp(test) })),
   );
   const findings = [...new Set([...inbound.keys(), ...outbound.keys()])].map((name) => {
     const host = facts.describe(name);
@@ -31,7 +31,7 @@ export function droppedPackets(facts: ReportIndex): Finding[] {
       : outbound.has(name)
       ? `to and from ${host}`
       : `to ${host}`;
-    const short = checks.filter((check) => losesUdp(check) && (check.to === name || check.from === name));
+    const short = tests.filter((test) => losesUdp(test) && (test.to === name || test.from === name));
     return finding(facts, name, where, short);
   });
   // One direction can lose a packet by chance. So two members are reported only if both directions lose large packets.
@@ -41,9 +41,7 @@ export function droppedPackets(facts: ReportIndex): Finding[] {
   return [
     ...findings,
     ...pairs.map(({ from, to }) => {
-      const short = checks.filter((check) =>
-        [check.from, check.to].every((end) => end === from || end === to)
-      );
+      const short = tests.filter((test) => [test.from, test.to].every((end) => end === from || end === to));
       return finding(facts, from, `between ${facts.describe(from)} and ${facts.describe(to)}`, short);
     }),
   ];
@@ -51,14 +49,14 @@ export function droppedPackets(facts: ReportIndex): Finding[] {
 
 /**
  * Creates the finding about lost packets.
- * @param short the checks in which small packets were answered, but large packets were not.
+ * @param short the tests in which small packets were answered, but large packets were not.
  */
-function finding(facts: ReportIndex, name: string, where: string, short: readonly CheckedLink[]): Finding {
+function finding(facts: ReportIndex, name: string, where: string, short: readonly TestedLink[]): Finding {
   const sizes = short.map(({ udpBytes }) => udpBytes);
   const bytes = Math.min(...sizes);
   const peers = [...new Set(short.map(({ from, to }) => from === name ? to : from))];
   const roundTripMs = median(short.map(({ roundTripMs }) => roundTripMs));
-  const elsewhere = facts.checks.filter(({ from, to }) => from !== name && to !== name);
+  const elsewhere = facts.tests.filter(({ from, to }) => from !== name && to !== name);
   const isQueued = roundTripMs > 3 * median(elsewhere.map(({ roundTripMs }) => roundTripMs)) + QUEUED_MS;
   const evidence = [
     `This was measured between ${name} and ${listNames(peers)}. Round trips there take ${
@@ -104,7 +102,7 @@ function sizeAdvice(name: string, passingBytes: number): string {
  * Counts the results that a wrong MTU does not explain. An MTU is a fixed limit: it is the same on all links of a host, or
  * at least in both directions of a link. A full queue drops whichever packet does not fit at that moment.
  */
-function irregularCount(short: readonly CheckedLink[]): number {
+function irregularCount(short: readonly TestedLink[]): number {
   const usual = median(short.map(({ udpBytes }) => udpBytes));
   return short.filter(({ from, to, udpBytes }) =>
     udpBytes !== usual &&

@@ -14,10 +14,10 @@ export function pauses(facts: ReportIndex): Finding[] {
   const paused = facts.reports.flatMap((report) => {
     const recent = reportedPauses(report);
     if (recent.length === 0) return [];
-    // If an agent paused while it pinged other members, the results of its pings are useless. So later checks ignore
+    // If an agent paused while it pinged other members, the results of its pings are useless. So later rules ignore
     // this agent.
-    const checkedAtMs = Math.min(...report.checks.map(({ atMs }) => atMs));
-    if (recent.some(({ atMs }) => atMs >= checkedAtMs)) facts.skippedMembers.add(report.name);
+    const testedAtMs = Math.min(...report.checks.map(({ atMs }) => atMs));
+    if (recent.some(({ atMs }) => atMs >= testedAtMs)) facts.skippedMembers.add(report.name);
     return [{ name: report.name, lengthsMs: recent.map(({ lengthMs }) => lengthMs) }];
   });
   return paused.sort((a, b) => Math.max(...b.lengthsMs) - Math.max(...a.lengthsMs))

@@ -1,5 +1,5 @@
 /** Finds members and networks with round trips that are too long for the probes. */
-import type { CheckedLink, ReportIndex } from "../report_index.ts";
+import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { advise } from "../advice.ts";
 import { findCulprits } from "../culprits.ts";
 import type { Finding } from "../finding.ts";
@@ -13,19 +13,19 @@ const LAN_MS = 500;
 /** Finds round trips that take longer than the probe timeout. Each probe on such a link needs indirect pings. */
 export function slowNetwork(facts: ReportIndex): Finding[] {
   const timeoutMs = facts.self.probeTimeoutMs;
-  const isSlow = ({ udpMs }: CheckedLink) => timeoutMs > 0 && udpMs !== undefined && udpMs > timeoutMs;
+  const isSlow = ({ udpMs }: TestedLink) => timeoutMs > 0 && udpMs !== undefined && udpMs > timeoutMs;
   // A process that pauses answers late on any network. It already has a finding, so its links are left out.
   const starved = new Set(
     facts.reports.filter((report) => hasJustPaused(report) && reportedPauses(report).length > 0).map((
       { name },
     ) => name),
   );
-  const checks = facts.unexplainedChecks().filter(({ from, to }) => !starved.has(from) && !starved.has(to));
-  const slow = checks.filter(isSlow);
-  const { culprits, rest } = findCulprits(checks.map((check) => ({ ...check, isOk: !isSlow(check) })));
+  const tests = facts.unexplainedTests().filter(({ from, to }) => !starved.has(from) && !starved.has(to));
+  const slow = tests.filter(isSlow);
+  const { culprits, rest } = findCulprits(tests.map((test) => ({ ...test, isOk: !isSlow(test) })));
   // In a small cluster, most links can lead to one slow member.
-  const isOneMember = culprits.size === 1 && rest.length === 0 && slow.length < checks.length;
-  const isEverywhere = slow.length > checks.length / 2 && !isOneMember;
+  const isOneMember = culprits.size === 1 && rest.length === 0 && slow.length < tests.length;
+  const isEverywhere = slow.length > tests.length / 2 && !isOneMember;
   const names = isEverywhere
     ? [...new Set(slow.flatMap(({ from, to }) => [from, to]))]
     : [...culprits.keys()];
@@ -57,7 +57,7 @@ export function slowNetwork(facts: ReportIndex): Finding[] {
 function adviceForAll(
   facts: ReportIndex,
   names: readonly string[],
-  slow: readonly CheckedLink[],
+  slow: readonly TestedLink[],
   longestMs: number,
 ): string {
   const busy = names.filter((name) => {

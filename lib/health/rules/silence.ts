@@ -1,5 +1,5 @@
-/** Decides whether a check got no answer by bad luck, or because the link is blocked. */
-import type { CheckedLink, ReportIndex } from "../report_index.ts";
+/** Decides whether a test got no answer by bad luck, or because the link is blocked. */
+import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { leastAgeS, linksByMember, type PingedLink } from "../pinged_links.ts";
 import { lateMembers } from "./late_answers.ts";
 
@@ -7,33 +7,33 @@ import { lateMembers } from "./late_answers.ts";
 export const CHANCE_MIN = 0.0001;
 
 /**
- * A check sends at least this many pings of sizes that every network carries: three small ones, and three of 576 bytes.
- * For a check to get no answer by bad luck, all of them must be lost.
+ * A test sends at least this many pings of sizes that every network carries: three small ones, and three of 576 bytes.
+ * For a test to get no answer by bad luck, all of them must be lost.
  */
-const PINGS_PER_CHECK = 6;
+const PINGS_PER_TEST = 6;
 
 /**
- * Returns the checks that got no answer over UDP, but do not prove that the link is blocked. Either the process at one end
+ * Returns the tests that got no answer over UDP, but do not prove that the link is blocked. Either the process at one end
  * pauses now and then, or the link loses many packets.
  */
-export function silentByChance(facts: ReportIndex): ReadonlySet<CheckedLink> {
-  const checks = facts.unexplainedChecks();
-  const answered = checks.filter(({ udpMs }) => udpMs !== undefined);
+export function silentByChance(facts: ReportIndex): ReadonlySet<TestedLink> {
+  const tests = facts.unexplainedTests();
+  const answered = tests.filter(({ udpMs }) => udpMs !== undefined);
   const hearing = new Set(answered.map(({ from }) => from));
   const answering = new Set(answered.map(({ to }) => to));
-  const silent = checks.filter(({ udpMs }) => udpMs === undefined);
+  const silent = tests.filter(({ udpMs }) => udpMs === undefined);
   const links = linksByMember(facts.pingedLinks);
   const linksOf = (name: string) => links.get(name) ?? [];
-  // If an agent gets no answer from anybody, its checks say nothing about the other members.
+  // If an agent gets no answer from anybody, its tests say nothing about the other members.
   const late = lateMembers(facts, silent.filter(({ from }) => hearing.has(from)).map(({ to }) => to));
-  // One pause of a busy process can outlast all checks, so that it answers none. So all checks together count as one ping.
+  // One pause of a busy process can outlast all tests, so that it answers none. So all tests together count as one ping.
   const busy = new Set([...late].filter((name) => answering.has(name) || isChance(linksOf(name), 1)));
   const isReached = (name: string) => hearing.has(name) || answering.has(name);
   // An end that loses packets on its other links also loses them on this one.
   const isLossy = (from: string, to: string) => {
     const isBetween = ({ ends }: PingedLink) => ends.includes(from) && ends.includes(to);
     const others = [from, to].map((name) => linksOf(name).filter((link) => !isBetween(link)));
-    return [linksOf(from).filter(isBetween), ...others].some((links) => isChance(links, PINGS_PER_CHECK));
+    return [linksOf(from).filter(isBetween), ...others].some((links) => isChance(links, PINGS_PER_TEST));
   };
   return new Set(
     silent.filter(({ from, to }) =>
@@ -45,7 +45,7 @@ export function silentByChance(facts: ReportIndex): ReadonlySet<CheckedLink> {
 /**
  * True if bad luck can explain why these links have been silent since their last answer. The probability comes from the
  * fraction of regular pings that they lost before that answer.
- * @param count the number of lost pings to add for the unanswered checks.
+ * @param count the number of lost pings to add for the unanswered tests.
  */
 function isChance(links: readonly PingedLink[], count: number): boolean {
   const answered = links.flatMap((link) => link.answered);

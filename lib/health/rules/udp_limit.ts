@@ -1,6 +1,6 @@
 /** Finds hosts whose firewall limits the UDP packet rate. Such a firewall drops some UDP packets, but passes TCP. */
 import { advise } from "../advice.ts";
-import { type CheckedLink, hasResent, losesUdp, type ReportIndex } from "../report_index.ts";
+import { hasResent, losesUdp, type ReportIndex, type TestedLink } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { listNames } from "../text.ts";
 import { answersLate } from "./late_answers.ts";
@@ -13,19 +13,19 @@ const SMALL_BYTES = 576;
 const SMALL_PEERS_MIN = 2;
 
 /**
- * A check sends its pings all at once, so a rate limit drops some of them, on different links each time. The host with the
+ * A test sends its pings all at once, so a rate limit drops some of them, on different links each time. The host with the
  * limit is the one that all these links have in common.
  */
 export function limitedUdp(facts: ReportIndex): Finding[] {
-  const checks = facts.unexplainedChecks();
-  const names = [...new Set(checks.flatMap(({ from, to }) => [from, to]))];
-  const shortCount = checks.filter(losesUdp).length;
+  const tests = facts.unexplainedTests();
+  const names = [...new Set(tests.flatMap(({ from, to }) => [from, to]))];
+  const shortCount = tests.filter(losesUdp).length;
   return names.flatMap((name) => {
-    const own = checks.filter(({ from, to }) => from === name || to === name);
-    const peerOf = ({ from, to }: CheckedLink) => from === name ? to : from;
+    const own = tests.filter(({ from, to }) => from === name || to === name);
+    const peerOf = ({ from, to }: TestedLink) => from === name ? to : from;
     const short = own.filter(losesUdp);
     const peers = [...new Set(short.map(peerOf))];
-    const fast = own.filter((check) => !hasResent(check)).length;
+    const fast = own.filter((test) => !hasResent(test)).length;
     // A busy host delays some connections too. But if other links lose packets as well, the peers can be the cause.
     const fastMin = short.length === shortCount ? own.length / 2 : own.length;
     const isTcpGood = own.every(({ tcpMs }) => tcpMs !== undefined) && fast >= fastMin;
@@ -35,8 +35,8 @@ export function limitedUdp(facts: ReportIndex): Finding[] {
     const smallPeers = new Set(short.filter(({ udpBytes }) => udpBytes < SMALL_BYTES).map(peerOf));
     const isBlocked = own.every(({ udpMs }) => udpMs === undefined);
     const isCommon = peers.every((peer) =>
-      checks.every((check) =>
-        check.udpMs !== undefined || ![check.from, check.to].includes(peer) || own.includes(check)
+      tests.every((test) =>
+        test.udpMs !== undefined || ![test.from, test.to].includes(peer) || own.includes(test)
       )
     );
     if (
@@ -58,13 +58,13 @@ export function limitedUdp(facts: ReportIndex): Finding[] {
 }
 
 /**
- * True if no fixed firewall rule explains which checks got no answer: some go from the host, some go to it, and one is on a
- * link that worked in the opposite direction. This happens if a single check uses up the rate limit.
+ * True if no fixed firewall rule explains which tests got no answer: some go from the host, some go to it, and one is on a
+ * link that worked in the opposite direction. This happens if a single test uses up the rate limit.
  */
-function isErratic(name: string, checks: readonly CheckedLink[]): boolean {
-  const silent = checks.filter(({ udpMs }) => udpMs === undefined);
-  const worksBack = ({ from, to }: CheckedLink) =>
-    checks.some((back) => back.from === to && back.to === from && back.udpMs !== undefined);
+function isErratic(name: string, tests: readonly TestedLink[]): boolean {
+  const silent = tests.filter(({ udpMs }) => udpMs === undefined);
+  const worksBack = ({ from, to }: TestedLink) =>
+    tests.some((back) => back.from === to && back.to === from && back.udpMs !== undefined);
   return silent.some(({ from }) => from === name) && silent.some(({ to }) => to === name) &&
     silent.some(worksBack);
 }

@@ -29,10 +29,10 @@ export function unprovenLoss(facts: ReportIndex, explained: ReadonlySet<string>)
     return lost < LOST_MIN || lost < RATIO_MIN * all ? undefined : { count: `${lost} of ${all}`, where };
   };
   const pings = lossOf(facts.pingedLinks.map(recentPart));
-  const checks = lossOf(checkedLinks(facts));
+  const tests = lossOf(testedLinks(facts));
   const seen = pings !== undefined
     ? `In the last minute, ${pings.count} pings ${pings.where} got no answer.`
-    : checks && `Just now, ${checks.count} tests of the links ${checks.where} lost packets.`;
+    : tests && `Just now, ${tests.count} tests of the links ${tests.where} lost packets.`;
   return seen === undefined
     ? []
     : [`${seen} That is not yet enough to name a cause. Check again in two minutes.`];
@@ -43,13 +43,13 @@ function recentPart({ ends, answered, lost }: PingedLink): PingedLink {
   return { ends, answered: answered.filter(isRecent), lost: lost.filter(isRecent) };
 }
 
-/** Counts each link check of this diagnosis as one ping. The checks show the loss of large packets, which probes miss. */
-function checkedLinks({ reports }: ReportIndex): PingedLink[] {
-  return pingedLinksOf(reports.map(({ name, checks }) => ({
+/** Counts each link test of this diagnosis as one ping. The tests show the loss of large packets, which probes miss. */
+function testedLinks({ reports }: ReportIndex): PingedLink[] {
+  return pingedLinksOf(reports.map(({ name, checks: tests }) => ({
     name,
-    pings: checks.map((check) => {
-      const isLost = isFaulty(check);
-      return { to: check.to, answeredAgoS: isLost ? [] : [0], lostAgoS: isLost ? [0] : [] };
+    pings: tests.map((test) => {
+      const isLost = isFaulty(test);
+      return { to: test.to, answeredAgoS: isLost ? [] : [0], lostAgoS: isLost ? [0] : [] };
     }),
   })));
 }

@@ -4,7 +4,7 @@ import type { Finding } from "../finding.ts";
 import type { AgentReport } from "../report.ts";
 import { isRefused, type ReportIndex } from "../report_index.ts";
 import { durationText, listNames, portOf } from "../text.ts";
-import { checkEvidence, isUnanswered, overAny, stuckProcess } from "./link_results.ts";
+import { isUnanswered, overAny, stuckProcess, testEvidence } from "./link_results.ts";
 
 /** When the network is cut, the members on the other side are declared failed within this time of each other. */
 const TOGETHER_MS = 30_000;
@@ -12,10 +12,10 @@ const TOGETHER_MS = 30_000;
 /** Finds members that answered no ping of any agent. The agents send pings over UDP and over TCP. */
 export function unreachable(facts: ReportIndex): Finding[] {
   const { self } = facts;
-  const checks = facts.unexplainedChecks();
-  const targets = [...new Set(checks.map(({ to }) => to))];
-  const silent = targets.filter((name) => !checks.some((check) => check.to === name && overAny(check)));
-  const ended = silent.filter((name) => checks.some((check) => check.to === name && isRefused(check)));
+  const tests = facts.unexplainedTests();
+  const targets = [...new Set(tests.map(({ to }) => to))];
+  const silent = targets.filter((name) => !tests.some((test) => test.to === name && overAny(test)));
+  const ended = silent.filter((name) => tests.some((test) => test.to === name && isRefused(test)));
   const reached = targets.filter((name) => !silent.includes(name) && name !== self.name);
   // If this host reaches nobody, the fault is probably its own. So no other member is blamed.
   const known = reached.length === 0
@@ -28,7 +28,7 @@ export function unreachable(facts: ReportIndex): Finding[] {
     ...ended.map((name) => endedProcess(facts, name)),
     ...known.map((name) => lostHost(facts, name)),
   ];
-  // True if this host receives packets, but its own packets do not arrive. Later checks of UDP and TCP report this
+  // True if this host receives packets, but its own packets do not arrive. Later rules of UDP and TCP report this
   // problem.
   const isMute = lost.length > 1 && reached.length === 0 && facts.heardFrom(self.name)!.length > 0;
   if (lost.length === 0 || isMute) return findings;
@@ -46,7 +46,7 @@ export function unreachable(facts: ReportIndex): Finding[] {
 /** True if the host has accepted connections, or if its own pings arrive. Then the network to it is not cut. */
 function hasOwnCause(facts: ReportIndex, name: string): boolean {
   return facts.hearersOf(name).length > 0 ||
-    facts.checks.some((check) => check.to === name && isUnanswered(check));
+    facts.tests.some((test) => test.to === name && isUnanswered(test));
 }
 
 /** A cut in the network makes all members behind it fail at once. Failures at different times have different causes. */
@@ -58,7 +58,7 @@ function haveFailedTogether(facts: ReportIndex, names: readonly string[]): boole
 
 function endedProcess(facts: ReportIndex, name: string): Finding {
   const host = facts.describe(name);
-  const evidence = [...statusEvidence(facts, name), ...checkEvidence(facts, name)];
+  const evidence = [...statusEvidence(facts, name), ...testEvidence(facts, name)];
   const finding = { code: "process-ended", severity: "error", members: [name] } as const;
   const hearers = facts.hearersOf(name);
   if (hearers.length === 0) {
@@ -84,7 +84,7 @@ function isolated(facts: ReportIndex, lost: readonly string[]): Finding {
     text: `${
       facts.describe(facts.self.name)
     } reaches none of the ${lost.length} other members that it knows.`,
-    evidence: lost.slice(0, 3).flatMap((name) => checkEvidence(facts, name)),
+    evidence: lost.slice(0, 3).flatMap((name) => testEvidence(facts, name)),
     advice: advise`Check the network of this host, and that UDP and TCP port ${
       portOf(facts.self.address)
     } are open in both directions.`,
@@ -107,11 +107,11 @@ function partition(facts: ReportIndex, lost: readonly string[], reached: readonl
 
 function lostHost(facts: ReportIndex, name: string): Finding {
   const hearers = facts.hearersOf(name);
-  const evidence = [...statusEvidence(facts, name), ...checkEvidence(facts, name)];
+  const evidence = [...statusEvidence(facts, name), ...testEvidence(facts, name)];
   const host = facts.describe(name);
   const port = portOf(facts.addressOf(name));
   // A host that accepts connections receives packets, so its firewall is not the cause.
-  const isStuck = facts.checks.some((check) => check.to === name && isUnanswered(check));
+  const isStuck = facts.tests.some((test) => test.to === name && isUnanswered(test));
   if (hearers.length > 0 && !isStuck) {
     return {
       code: "inbound-blocked",

@@ -1,6 +1,6 @@
 /** Facts of a diagnosis in a small network, derived from what each pair of hosts can send to each other. */
 import type { Facts } from "../../../lib/health/finding.ts";
-import type { AgentReport, LinkCheck, MemberReport } from "../../../lib/health/report.ts";
+import type { AgentReport, LinkTest, MemberReport } from "../../../lib/health/report.ts";
 import { addressOf, fakeCheck, fakeMemberReport, fakeReport, NOW_MS } from "./fake_reports.ts";
 
 const SIZES = [100, 576, 1000, 1200, 1300, 1400];
@@ -22,7 +22,7 @@ export interface Faults {
 /** @param names one letter each. @param self the member that runs the diagnosis. */
 export function factsOf(names: string, self: string, faults: Faults): Facts {
   const { udp = () => 1_400, tcp = () => "", silent = [], reports = {}, members = {} } = faults;
-  const check = (from: string, to: string): LinkCheck => {
+  const check = (from: string, to: string): LinkTest => {
     const passes = udp(to, from) > 0 ? udp(from, to) : 0;
     const tcpError = tcp(from, to);
     const { udpMs, tcpMs, ...rest } = fakeCheck(to);

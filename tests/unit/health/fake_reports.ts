@@ -1,5 +1,5 @@
 /** Reports of agents with default values: all healthy. */
-import type { AgentReport, LinkCheck, MemberReport } from "../../../lib/health/report.ts";
+import type { AgentReport, LinkTest, MemberReport } from "../../../lib/health/report.ts";
 
 /** The time of all reports. */
 export const NOW_MS = 1_800_000_000_000;
@@ -34,7 +34,7 @@ export function fakeMemberReport(name: string, overrides: Partial<MemberReport> 
   };
 }
 
-export function fakeCheck(to: string, overrides: Partial<LinkCheck> = {}): LinkCheck {
+export function fakeCheck(to: string, overrides: Partial<LinkTest> = {}): LinkTest {
   return {
     to,
     address: addressOf(to),

@@ -9,14 +9,14 @@
  * 1500 ms        the result, after additional time for TCP on a slow network. It comes earlier if the largest UDP ping
  *                and a ping over TCP were acknowledged
  * ```
- * If the member has answered this agent before the check, UDP pings of all sizes are sent at 0 ms. A member that never
+ * If the member has answered this agent before the test, UDP pings of all sizes are sent at 0 ms. A member that never
  * answers gets only small pings. So a forged member with the address of another host causes little traffic to this
  * host.
  *
  * The acks change neither the health score nor the network coordinates.
  */
 import { Timer } from "../../base/timer_heap.ts";
-import type { LinkCheck } from "../../health/report.ts";
+import type { LinkTest } from "../../health/report.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { encodePing, pingFrom } from "../messages/messages.ts";
 import type { AckSink } from "../state/ack_registry.ts";
@@ -25,10 +25,10 @@ import { isLate } from "../ping/lateness.ts";
 import { pingOverTcp, type PingTarget } from "../ping/stream_ping.ts";
 
 /**
- * The maximum number of members that are checked at the same time: 32 for a diagnosis that this agent runs, and 32 that
+ * The maximum number of members that are tested at the same time: 32 for a diagnosis that this agent runs, and 32 that
  * other agents request.
  */
-const CHECKS_MAX = 64;
+const TESTS_MAX = 64;
 const ROUNDS = 3;
 const ROUND_MS = 500;
 /**
@@ -41,44 +41,44 @@ const PAD_HEADER_BYTES = 7;
 /** The minimum size of the padding in bytes. Shorter padding can have a header of fewer than PAD_HEADER_BYTES bytes. */
 const PAD_BYTES_MIN = 256;
 
-// Only one ping is encoded at a time, so all checks can share the writer.
+// Only one ping is encoded at a time, so all tests can share the writer.
 const writer = new MsgpackWriter(2048);
 
-/** Called with the result of a check, or with undefined if too many checks are running. */
-export type LinkCheckEnd = (check: LinkCheck | undefined) => void;
+/** Called with the result of a test, or with undefined if too many tests are running. */
+export type LinkTestEnd = (test: LinkTest | undefined) => void;
 
-export class LinkChecks {
+export class LinkTests {
   readonly #parts: Network;
-  /** The running checks, by member name. At most CHECKS_MAX entries. */
-  readonly #running = new Map<string, RunningCheck>();
+  /** The running tests, by member name. At most TESTS_MAX entries. */
+  readonly #running = new Map<string, RunningTest>();
 
   constructor(parts: Network) {
     this.#parts = parts;
   }
 
-  /** If a check of `node` is already running, `done` gets its result. @param slackMs more time for each ping over TCP. */
-  begin(node: PingTarget, done: LinkCheckEnd, slackMs: number): void {
+  /** If a test of `node` is already running, `done` gets its result. @param slackMs more time for each ping over TCP. */
+  begin(node: PingTarget, done: LinkTestEnd, slackMs: number): void {
     const shared = this.#running.get(node.name);
     if (shared !== undefined) shared.listeners.push(done);
-    else if (this.#running.size >= CHECKS_MAX) done(undefined);
+    else if (this.#running.size >= TESTS_MAX) done(undefined);
     else {
-      const check = new RunningCheck(this.#parts, node, slackMs, () => this.#running.delete(node.name));
-      this.#running.set(node.name, check);
-      check.listeners.push(done);
-      check.sendRound();
+      const test = new RunningTest(this.#parts, node, slackMs, () => this.#running.delete(node.name));
+      this.#running.set(node.name, test);
+      test.listeners.push(done);
+      test.sendRound();
     }
   }
 
-  /** Ends all checks. Their callbacks are not called. */
+  /** Ends all tests. Their callbacks are not called. */
   stop(): void {
-    for (const check of this.#running.values()) check.stop();
+    for (const test of this.#running.values()) test.stop();
     this.#running.clear();
   }
 }
 
-class RunningCheck {
-  /** Called with the result of the check. */
-  readonly listeners: LinkCheckEnd[] = [];
+class RunningTest {
+  /** Called with the result of the test. */
+  readonly listeners: LinkTestEnd[] = [];
   readonly #parts: Network;
   readonly #node: PingTarget;
   readonly #slackMs: number;
@@ -91,7 +91,7 @@ class RunningCheck {
   #rounds = 0;
   #hasTimedOut = false;
   #hasEnded = false;
-  /** True if the node has answered this agent before, or has answered this check over UDP or TCP. */
+  /** True if the node has answered this agent before, or has answered this test over UDP or TCP. */
   #hasAnswered: boolean;
   #udpMs = Infinity;
   #udpBytes = 0;
@@ -206,7 +206,7 @@ class RunningCheck {
   }
 
   /**
-   * Ends the check if the largest UDP ping and a ping over TCP were acknowledged. After the last round, ends the check
+   * Ends the test if the largest UDP ping and a ping over TCP were acknowledged. After the last round, ends the test
    * as soon as all pings over TCP have ended.
    */
   #endIfComplete(): void {
@@ -214,7 +214,7 @@ class RunningCheck {
     const isOver = this.#hasTimedOut && this.#tcpPings === 0;
     if (this.#hasEnded || !isAnswered && !isOver) return;
     const { clock } = this.#parts.engine;
-    const check: LinkCheck = {
+    const test: LinkTest = {
       to: this.#node.name,
       address: this.#node.address.toString(),
       atMs: clock.wallMs(),
@@ -227,6 +227,6 @@ class RunningCheck {
     const listeners = this.listeners.slice();
     this.stop();
     this.#onEnd();
-    for (const done of listeners) done(check);
+    for (const done of listeners) done(test);
   }
 }

@@ -1,6 +1,6 @@
-/** Link checks between simulated members: Serf.checkLink(). */
+/** Link checks between simulated members: Serf.testLink(). */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import type { LinkCheck } from "../../lib/health/report.ts";
+import type { LinkTest } from "../../lib/health/report.ts";
 import { Keyring } from "../../lib/memberlist/network/keyring.ts";
 import { CutKind } from "../../lib/sim/faults.ts";
 import type { SerfLife } from "../../lib/sim/serf_life.ts";
@@ -12,11 +12,11 @@ const KEY = new Uint8Array(32).fill(7);
 const LIMIT_MS = 1_600;
 
 /** @returns the link from n0 to n1, and how long the check took. */
-function check(cluster: SimCluster<SerfLife>): LinkCheck & { lastedMs: number } {
+function check(cluster: SimCluster<SerfLife>): LinkTest & { lastedMs: number } {
   const { clock } = cluster.world;
   const startMs = clock.nowMs();
-  let result: LinkCheck | undefined;
-  cluster.node(0).life.serf.checkLink("n1", (check) => result = check);
+  let result: LinkTest | undefined;
+  cluster.node(0).life.serf.testLink("n1", (check) => result = check);
   ok(cluster.runUntil(() => result !== undefined, LIMIT_MS));
   return { ...result!, lastedMs: clock.nowMs() - startMs };
 }
@@ -36,7 +36,7 @@ Deno.test("cluster: the check of a good link ends at once, with round-trip times
   ok(udpMs! > 0 && udpMs! < 2 && tcpMs! > 0 && tcpMs! < 10 && lastedMs < 500);
 });
 
-Deno.test("cluster: a link check finds blocked UDP in either direction, and TCP that is refused", () => {
+Deno.test("cluster: a link test finds blocked UDP in either direction, and TCP that is refused", () => {
   for (const isReverse of [false, true]) {
     const { udpMs, udpBytes, tcpMs } = check(clusterWith("datagrams", isReverse));
     deepEqual([udpMs, udpBytes, tcpMs !== undefined], [undefined, 0, true]);
@@ -46,13 +46,13 @@ Deno.test("cluster: a link check finds blocked UDP in either direction, and TCP 
   equal(tcpError, "dial tcp 10.0.0.2:7946: connect: connection refused");
 });
 
-Deno.test("cluster: a link check notices a refusal that takes longer than its last ping has time", () => {
+Deno.test("cluster: a link test notices a refusal that takes longer than its last ping has time", () => {
   const cluster = clusterWith("connections");
   cluster.world.faults.setEverywhere({ latencyMs: 400 });
   equal(check(cluster).tcpError, "dial tcp 10.0.0.2:7946: connect: connection refused");
 });
 
-Deno.test("cluster: a link check finds the largest datagram that passes, also with encryption", () => {
+Deno.test("cluster: a link test finds the largest datagram that passes, also with encryption", () => {
   for (const keyring of [undefined, new Keyring([KEY])]) {
     const cluster = formedCluster(3, () => ({ keyring }));
     for (const limit of [1_400, 1_399, 1_299, 1_100, 999, 575]) {
@@ -65,7 +65,7 @@ Deno.test("cluster: a link check finds the largest datagram that passes, also wi
   }
 });
 
-Deno.test("cluster: with 10 % packet loss, 98 of 100 link checks find the full size", () => {
+Deno.test("cluster: with 10 % packet loss, 98 of 100 link tests find the full size", () => {
   const cluster = formedCluster(3);
   cluster.world.faults.setEverywhere({ lossRatio: 0.1 });
   let full = 0;
@@ -76,8 +76,8 @@ Deno.test("cluster: with 10 % packet loss, 98 of 100 link checks find the full s
 Deno.test("cluster: checks of one member share their result; of other members, 64 run at once", () => {
   const cluster = formedCluster(67);
   const { serf } = cluster.node(0).life;
-  const results: (LinkCheck | undefined)[] = [];
-  const begin = (name: string) => serf.checkLink(name, (check) => results.push(check));
+  const results: (LinkTest | undefined)[] = [];
+  const begin = (name: string) => serf.testLink(name, (check) => results.push(check));
   for (let i = 1; i <= 64; i++) begin(`n${i}`);
   begin("n65");
   equal(results.length, 1);
@@ -91,7 +91,7 @@ Deno.test("cluster: checks of one member share their result; of other members, 6
   equal(results.at(-1)?.to, "n65");
 });
 
-Deno.test("cluster: link checks change neither the health score nor the coordinate", () => {
+Deno.test("cluster: link tests change neither the health score nor the coordinate", () => {
   // No probe runs during the test.
   const cluster = formedCluster(3, () => ({ memberlist: { probeIntervalMs: 1e7 } }));
   const { serf } = cluster.node(0).life;
@@ -99,7 +99,7 @@ Deno.test("cluster: link checks change neither the health score nor the coordina
   const before = state();
   cluster.world.faults.cut(cluster.node(0).host, cluster.node(1).host);
   let checks = 0;
-  for (const name of ["n1", "n2"]) serf.checkLink(name, () => checks++);
+  for (const name of ["n1", "n2"]) serf.testLink(name, () => checks++);
   cluster.runFor(LIMIT_MS);
   equal(checks, 2);
   deepEqual(state(), before);

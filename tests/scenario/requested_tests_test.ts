@@ -16,7 +16,7 @@ const LISTED = 32;
 /** The number of the simulated host to which the forged members belong. */
 const VICTIM = 200;
 
-/** A cluster without probes and gossip. So all packets belong to link checks. */
+/** A cluster without probes and gossip. So all packets belong to link tests. */
 class QuietCluster {
   readonly cluster: SimCluster<SerfLife>;
   readonly reporter: Reporter;
@@ -63,21 +63,21 @@ class QuietCluster {
   }
 }
 
-Deno.test("requested link checks: many forged members at one address cause no more packets than one member", async () => {
+Deno.test("requested link tests: many forged members at one address cause no more packets than one member", async () => {
   const quiet = new QuietCluster(1);
   const { bytes, connections } = await quiet.flood(15, quiet.forge(LISTED, 1));
   ok(bytes > 0 && bytes < 6_500, `${bytes} bytes`);
   ok(connections > 0 && connections <= 33, `${connections} connections`);
 });
 
-Deno.test("requested link checks: a member that answers is checked once per second", async () => {
+Deno.test("requested link tests: a member that answers is checked once per second", async () => {
   const quiet = new QuietCluster(2);
   const { bytes, connections } = await quiet.flood(10, ["n1"]);
   ok(bytes > 10_000 && bytes < 20_000, `${bytes} bytes`);
   ok(connections >= 9 && connections <= 11, `${connections} connections`);
 });
 
-Deno.test("requested link checks: each member of a healthy cluster is checked, and the next report has the results", async () => {
+Deno.test("requested link tests: each member of a healthy cluster is checked, and the next report has the results", async () => {
   const quiet = new QuietCluster(LISTED + 1);
   const names = quiet.cluster.nodes.slice(1).map(({ name }) => name);
   await quiet.flood(1, names);
