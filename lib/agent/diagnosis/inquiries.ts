@@ -10,7 +10,7 @@ import { waitAtMost } from "../../support/timing.ts";
 import { Turns } from "../../support/turns.ts";
 import type { DiskWatch } from "../../support/disk_watch.ts";
 import type { AgentTags } from "../agent_tags.ts";
-import type { EventHandlers } from "../handlers/event_handlers.ts";
+import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import type { AgentHistory } from "../history/agent_history.ts";
 import type { Losses } from "../losses.ts";
 import type { FailedRun } from "../../health/deployments.ts";
