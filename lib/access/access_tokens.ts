@@ -12,6 +12,8 @@ export interface AccessToken {
 
 /** The token that gives every client its rights if no tokens are configured. */
 const NO_TOKEN: AccessToken = { name: "", role: "admin", token: "" };
+/** Takes its place in an agent that has issued tokens. */
+const GUEST: AccessToken = { name: "", role: "guest", token: "" };
 
 /**
  * The current tokens. All servers of an agent share this object. A reload replaces the tokens in it.
@@ -19,6 +21,7 @@ const NO_TOKEN: AccessToken = { name: "", role: "admin", token: "" };
 export class AccessTokens {
   // At most one entry for each token in the configuration.
   #tokens: readonly AccessToken[];
+  #issued: readonly AccessToken[] = [];
   // At most one listener for each server.
   readonly #listeners: (() => void)[] = [];
 
@@ -33,16 +36,33 @@ export class AccessTokens {
 
   /** The rights of a client that has sent no token. Undefined if every client must send one. */
   get initial(): AccessToken | undefined {
-    return this.#tokens.length === 0 ? NO_TOKEN : undefined;
+    if (this.#tokens.length > 0) return undefined;
+    return this.#issued.length > 0 ? GUEST : NO_TOKEN;
+  }
+
+  /** True if a client without a token may do everything. */
+  get isOpen(): boolean {
+    return this.initial === NO_TOKEN;
+  }
+
+  /** Adds the tokens that the agent has made for `token_dir`. They outlast each reload. */
+  issue(tokens: readonly AccessToken[]): void {
+    this.#issued = tokens;
+  }
+
+  /** Compares only the configured tokens. */
+  hasSameTokens(other: AccessTokens): boolean {
+    return this.#tokens.length === other.#tokens.length &&
+      other.#tokens.every((token) => this.isCurrent(token));
   }
 
   /**
-   * Returns the configured token that equals `sent`. Always compares all tokens, so that the response time reveals
+   * Returns the token that equals `sent`. Always compares all tokens, so that the response time reveals
    * nothing about them.
    */
   find(sent: string): AccessToken | undefined {
     let found = sent === "" ? this.initial : undefined;
-    for (const each of this.#tokens) if (isSameToken(sent, each.token)) found = each;
+    for (const each of [...this.#tokens, ...this.#issued]) if (isSameToken(sent, each.token)) found = each;
     return found;
   }
 
@@ -52,7 +72,7 @@ export class AccessTokens {
     return current?.name === name && current.role === role;
   }
 
-  /** Replaces all tokens with those of `other`, and calls the listeners of {@linkcode onReplaced}. */
+  /** Replaces the configured tokens with those of `other`, and calls the listeners of {@linkcode onReplaced}. */
   replace(other: AccessTokens): void {
     this.#tokens = other.#tokens;
     for (const listener of this.#listeners) listener();

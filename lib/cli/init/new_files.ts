@@ -81,6 +81,9 @@ export class NewFiles {
       refusePipes: () => files.refusePipes(),
       writeText: refuseWrite,
       create: refuseWrite,
+      checkWritable: (path) => files.checkWritable(path),
+      ownDirectory: refuseWrite,
+      remove: refuseWrite,
     };
   }
 }

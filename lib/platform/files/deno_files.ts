@@ -3,6 +3,7 @@ import { decodeFileText } from "../../base/file_text.ts";
 import { compareBytewise } from "../../base/go_text.ts";
 import type { FileInfo } from "./disk.ts";
 import {
+  createFile,
   followLinks,
   lstatOrUndefined,
   PERMISSION_BITS,
@@ -81,6 +82,35 @@ export class DenoFiles implements Files {
     } catch (error) {
       throw pathError("open", path, error);
     }
+  }
+
+  async checkWritable(path: string): Promise<void> {
+    try {
+      const target = await followLinks(Deno, fromStartDirectory(path));
+      const present = await lstatOrUndefined(Deno, target);
+      if (present === undefined) {
+        const sample = `${target}.${crypto.randomUUID()}.tmp`;
+        (await createFile(Deno, sample, 0o600)).close();
+        await removeQuietly(Deno, sample);
+      } else if (present.isFile || present.isDirectory) {
+        (await Deno.open(target, { read: true, append: true })).close();
+      } else throw new Error("not a regular file");
+    } catch (error) {
+      throw pathError("open", path, error);
+    }
+  }
+
+  async ownDirectory(path: string, mode: number): Promise<void> {
+    const { ownDirectory } = await import("./new_files.ts");
+    try {
+      await ownDirectory(absolutePath(path), mode);
+    } catch (error) {
+      throw pathError("mkdir", path, error);
+    }
+  }
+
+  remove(path: string): Promise<void> {
+    return removeQuietly(Deno, fromStartDirectory(path));
   }
 
   async create(files: readonly NewFile[]): Promise<void> {

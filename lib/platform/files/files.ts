@@ -66,4 +66,14 @@ export interface Files {
    * @throws {Error} like {@linkcode readText}, also if one of the files exists.
    */
   create(files: readonly NewFile[]): Promise<void>;
+  /** Changes no file. @throws {Error} if this process could neither open this file for writing nor create it. */
+  checkWritable(path: string): Promise<void>;
+  /**
+   * Provides a directory in which only this user can write.
+   * @param mode of a new directory, whatever the umask is. An existing one keeps its mode and its group.
+   * @throws {Error} like {@linkcode readText}, also if another user can write in it.
+   */
+  ownDirectory(path: string, mode: number): Promise<void>;
+  /** Removes a file, if it exists and this user may. */
+  remove(path: string): Promise<void>;
 }

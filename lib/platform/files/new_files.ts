@@ -12,16 +12,36 @@ import {
 import type { OpenFile } from "./disk.ts";
 import { accountOf } from "./other_user.ts";
 
+const WRITABLE_BY_OTHERS = 0o022;
+
 /** Creates a file and its missing directories. If that fails, no new file stays. @param path is absolute. */
 export async function createNewFile({ path, text, mode, user }: NewFile): Promise<void> {
   const { basename, dirname, join } = process.getBuiltinModule("node:path");
   const directory = await followLinks(Deno, dirname(path));
   const target = join(directory, basename(path));
-  // With a strict umask of root, the service could not read its configuration. Windows has no umask.
-  const umask = attempt(() => Deno.umask(0o022));
-  try {
+  await withUsualUmask(async () => {
     await provideDirectory(directory, user);
     await fill(target, await createFile(Deno, target, mode), text, directory);
+  });
+}
+
+/** See `Files.ownDirectory`. @param path is absolute. */
+export async function ownDirectory(path: string, mode: number): Promise<void> {
+  const directory = await followLinks(Deno, path);
+  await withUsualUmask(() => Deno.mkdir(directory, { recursive: true, mode }));
+  const found = await Deno.lstat(directory);
+  if (found.uid !== Deno.uid() || (found.mode! & WRITABLE_BY_OTHERS) !== 0) {
+    throw new Error(
+      "another user can write in this directory. Name one that belongs to the agent's user alone",
+    );
+  }
+}
+
+/** With a strict umask, the users for whom a file is meant could not read it. Windows has no umask. */
+async function withUsualUmask(work: () => Promise<void>): Promise<void> {
+  const umask = attempt(() => Deno.umask(WRITABLE_BY_OTHERS));
+  try {
+    await work();
   } finally {
     if (umask !== undefined) Deno.umask(umask);
   }

@@ -17,6 +17,10 @@ class OneFile implements Files {
   constructor(public text: string) {}
   readText = () => this.text;
   refusePipes = () => {};
+  checkWritable = () => Promise.resolve();
+  ownDirectory = () => Promise.resolve();
+  remove = () => Promise.resolve();
+
   listDirectory = () => [];
   checkLinks = () => Promise.resolve();
   absolutePath = (path: string) => path;

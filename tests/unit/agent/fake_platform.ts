@@ -127,6 +127,20 @@ export class FakeFiles implements Files {
     for (const { path, text, mode } of files) await this.writeText(path, text, mode);
   }
 
+  checkWritable(_path: string): Promise<void> {
+    return Promise.resolve();
+  }
+
+  ownDirectory(path: string): Promise<void> {
+    this.set(`${path}/`, "");
+    return Promise.resolve();
+  }
+
+  remove(path: string): Promise<void> {
+    this.delete(path);
+    return Promise.resolve();
+  }
+
   #isDirectory(path: string): boolean {
     if (path === "") return false;
     const prefix = path.endsWith("/") ? path : `${path}/`;
