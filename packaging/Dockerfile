@@ -1,4 +1,13 @@
-# An agent on Debian, for x86-64 and ARM64. docs/service.md shows how to build and run it.
+# Images for x86-64 and ARM64. docs/service.md shows how to build and run them.
+FROM debian:12-slim AS collect
+COPY dist/serf /files/usr/local/bin/
+RUN ldd /files/usr/local/bin/serf | grep -o '/[^ ]*' | xargs cp --parents --dereference --target-directory=/files
+
+# Only the executable and the libraries that it loads, for images without glibc. See docs/compatibility.md.
+FROM scratch AS files
+COPY --from=collect /files /
+
+# An agent on Debian.
 FROM debian:12-slim
 RUN apt-get update && apt-get install -y --no-install-recommends tini && rm -rf /var/lib/apt/lists/* \
   && mkdir /etc/serf /var/lib/serf

@@ -1,6 +1,7 @@
 /** Creates the Debian package of a release. It replaces Debian's own package `serf`. */
 import { createHash } from "node:crypto";
 import { dirname } from "node:path";
+import { gzipSync } from "node:zlib";
 import { BuildError, run } from "./executable/run.ts";
 import type { ReleaseFile } from "./release_archive.ts";
 
@@ -17,13 +18,15 @@ const PLACES: Readonly<Record<string, string>> = {
   "serf": "usr/bin/serf",
   "serf.service": "usr/lib/systemd/system/serf.service",
   "serf.json.example": "etc/serf/serf.json.example",
-  "serf.1": "usr/share/man/man1/serf.1",
+  "serf.1": "usr/share/man/man1/serf.1.gz",
+  "changelog": "usr/share/doc/serf/changelog.gz",
   "completions/serf.bash": "usr/share/bash-completion/completions/serf",
   "completions/_serf": "usr/share/zsh/vendor-completions/_serf",
   "completions/serf.fish": "usr/share/fish/vendor_completions.d/serf.fish",
   "LICENSE": "usr/share/doc/serf/copyright",
 };
 const DOCUMENTATION = "usr/share/doc/serf";
+const CONTROL_FILES = ["control", "conffiles", "postinst", "prerm", "postrm"];
 
 /** 1980-01-01, in seconds since the epoch. All files have this time, so that equal contents give equal packages. */
 const TIME = "315532800";
@@ -43,7 +46,8 @@ function debianVersion(release: string): string {
  * Creates the Debian package of a release.
  *
  * @param files the content of the release's archive.
- * @returns the package. It depends only on the arguments and on `packaging/debian`.
+ * @param compression without it, tests pack and install the package much faster.
+ * @returns the package. It depends only on the arguments, the sources, `DEBFULLNAME` and `DEBEMAIL`.
  * @throws {BuildError} if `dpkg-deb` fails.
  */
 export async function packDebian(
@@ -51,18 +55,19 @@ export async function packDebian(
   release: string,
   target: string,
   files: readonly ReleaseFile[],
+  compression: "xz" | "none" = "xz",
 ): Promise<Uint8Array> {
   const directory = await Deno.makeTempDir();
   try {
     const tree = `${directory}/tree`;
-    const installed = files.map(placed);
+    const values = await templateValues(root, release, target, files);
+    const installed = [...files, await fromTemplate(root, "changelog", values)].map(placed);
     for (const file of installed) await write(tree, file);
-    const size = installed.reduce((sum, { bytes }) => sum + bytes.length, 0);
-    for (const file of await controlFiles(root, release, target, size)) await write(`${tree}/DEBIAN`, file);
+    for (const name of CONTROL_FILES) await write(`${tree}/DEBIAN`, await fromTemplate(root, name, values));
     await write(`${tree}/DEBIAN`, { path: "md5sums", bytes: md5sums(installed), mode: 0o644 });
     const result = `${directory}/serf.deb`;
     // Debian 11 cannot read zstd. Higher levels of xz take minutes. The output depends on the number of threads.
-    const options = ["--build", "--root-owner-group", "-Zxz", "-z1", "--threads-max=1"];
+    const options = ["--build", "--root-owner-group", `-Z${compression}`, "-z1", "--threads-max=1"];
     const outcome = await run(directory, "dpkg-deb", [...options, tree, result], { SOURCE_DATE_EPOCH: TIME })
       .catch((cause) => {
         throw new BuildError("a Debian package needs dpkg-deb: install the package dpkg", { cause });
@@ -76,29 +81,44 @@ export async function packDebian(
 
 function placed({ path, bytes, mode }: ReleaseFile): ReleaseFile {
   const place = PLACES[path] ?? `${DOCUMENTATION}/${path}`;
+  if (place.endsWith(".gz")) return { path: place, bytes: gzipSync(bytes, { level: 9 }), mode };
   if (path !== "serf.service") return { path: place, bytes, mode };
   const unit = new TextDecoder().decode(bytes).replaceAll("/usr/local/bin/", "/usr/bin/");
   return { path: place, bytes: new TextEncoder().encode(unit), mode };
 }
 
-async function controlFiles(
+/** Reads a file of `packaging/debian`, and replaces the keys of `values` in it. */
+async function fromTemplate(
+  root: string,
+  path: string,
+  values: Readonly<Record<string, string>>,
+): Promise<ReleaseFile> {
+  const template = await Deno.readTextFile(`${root}/packaging/debian/${path}`);
+  const text = template.replace(new RegExp(Object.keys(values).join("|"), "g"), (key) => values[key]!);
+  return { path, bytes: new TextEncoder().encode(text), mode: text.startsWith("#!") ? 0o755 : 0o644 };
+}
+
+async function templateValues(
   root: string,
   release: string,
   target: string,
-  bytes: number,
-): Promise<ReleaseFile[]> {
-  const values = {
+  files: readonly ReleaseFile[],
+): Promise<Record<string, string>> {
+  const [, day] = /^## \S+ - ([\d-]+)$/m.exec(await Deno.readTextFile(`${root}/CHANGELOG.md`))!;
+  return {
     VERSION: debianVersion(release),
     ARCHITECTURE: ARCHITECTURES[target]!,
-    SIZE: String(Math.ceil(bytes / 1024)),
+    SIZE: String(Math.ceil(files.reduce((sum, { bytes }) => sum + bytes.length, 0) / 1024)),
+    MAINTAINER: maintainerOf(Deno.env.toObject()),
+    DATE: new Date(day!).toUTCString().replace("GMT", "+0000"),
+    "#HANDLER#\n": await Deno.readTextFile(`${root}/packaging/debian/handler.sh`),
   };
-  return await Promise.all(["control", "conffiles", "postinst", "prerm", "postrm"].map(async (path) => {
-    let text = await Deno.readTextFile(`${root}/packaging/debian/${path}`);
-    if (path === "control") {
-      for (const [name, value] of Object.entries(values)) text = text.replace(name, value);
-    }
-    return { path, bytes: new TextEncoder().encode(text), mode: text.startsWith("#!") ? 0o755 : 0o644 };
-  }));
+}
+
+/** As for Debian's tools, `DEBEMAIL` can have the form `NAME <ADDRESS>`. The default address is a placeholder. */
+export function maintainerOf({ DEBFULLNAME, DEBEMAIL }: Readonly<Record<string, string>>): string {
+  const [, name, address] = /^(.*?) *<(.+)>$/.exec(DEBEMAIL ?? "") ?? [];
+  return `${DEBFULLNAME || name || "Local build"} <${address || DEBEMAIL || "nobody@example.org"}>`;
 }
 
 /** Lists the MD5 hashes of the files in the format of `md5sum`. `dpkg --verify` reads this list. */

@@ -4,10 +4,10 @@
  * licenses, README and changelog.
  *
  * ```
- * deno task release [TARGET...]
+ * deno task release [--no-fallback] [TARGET...]
  * ```
  * If Deno's runtime for a target cannot be downloaded, the target is reported and left out. If no runtime can be
- * downloaded, Linux x64 is built with the fallback runtime of `scripts/build.ts`.
+ * downloaded, Linux x64 is built with the fallback runtime of `scripts/build.ts`, unless `--no-fallback` forbids it.
  *
  * Exit codes: 0 when all archives were created, 2 when a target was left out, 1 after an error.
  */
@@ -45,6 +45,7 @@ async function release(target: string, mayFallBack: boolean): Promise<Map<string
   ]);
   if (build.code === EXIT_UNREACHABLE) return new Map();
   if (!build.ok) throw new BuildError(`${target}: ${build.text.trim()}`);
+  if (mayFallBack) console.error(build.text.trim());
   const files = await readReleaseFiles(ROOT, target, `${BINARIES}/${target}/${executableFor(target)}`);
   const archives = new Map(archiveNames(RELEASE, target).map((name) => [name, packRelease(files, name)]));
   const debian = packageName(RELEASE, target);
@@ -60,13 +61,16 @@ async function releaseNpm(): Promise<[string, Uint8Array]> {
   return [name, await Deno.readFile(`${BINARIES}/${name}`)];
 }
 
-async function releaseAll(targets: readonly string[]): Promise<Map<string, Uint8Array>> {
+async function releaseAll(
+  targets: readonly string[],
+  allowsFallback: boolean,
+): Promise<Map<string, Uint8Array>> {
   const archives = new Map<string, Uint8Array>();
   for (const mayFallBack of [false, true]) {
     for (const target of targets) {
       for (const [name, bytes] of await release(target, mayFallBack)) archives.set(name, bytes);
     }
-    if (archives.size > 0) break;
+    if (archives.size > 0 || !allowsFallback) break;
   }
   return archives;
 }
@@ -87,7 +91,8 @@ async function staleDocs(): Promise<string[]> {
 
 /** @returns true if all archives were created. */
 async function main(args: readonly string[]): Promise<boolean> {
-  const unknown = args.filter((target) => !TARGETS.includes(target));
+  const named = args.filter((arg) => arg !== "--no-fallback");
+  const unknown = named.filter((target) => !TARGETS.includes(target));
   if (unknown.length > 0) {
     throw new BuildError(`unknown target ${unknown.join(", ")}; known: ${TARGETS.join(", ")}`);
   }
@@ -98,8 +103,8 @@ async function main(args: readonly string[]): Promise<boolean> {
   for (const directory of [BINARIES, RELEASES, NPM_FILES]) {
     await rm(directory, { recursive: true, force: true });
   }
-  const targets = args.length > 0 ? args : TARGETS;
-  const archives = await releaseAll(targets);
+  const targets = named.length > 0 ? named : TARGETS;
+  const archives = await releaseAll(targets, !args.includes("--no-fallback"));
   const leftOut = targets.filter((target) => !archives.has(archiveNames(RELEASE, target)[0]));
   // The workflow for releases runs this script once for each target, on different systems. Only the first adds the package.
   if (!leftOut.includes(TARGETS[0]!) && targets.includes(TARGETS[0]!)) archives.set(...await releaseNpm());

@@ -28,6 +28,8 @@ jobs:
     timeout-minutes: 90
     env:
       TARGET: ${{ matrix.target }}
+      DEBFULLNAME: ${{ vars.DEBFULLNAME || github.repository_owner }}
+      DEBEMAIL: ${{ vars.DEBEMAIL || format('{0}@users.noreply.github.com', github.repository_owner) }}
     steps:
       - uses: actions/checkout@v6
       - name: The tag is the version, and the changelog has its date
@@ -35,7 +37,7 @@ jobs:
           grep -F "RELEASE = \"${GITHUB_REF_NAME#v}\"" lib/version.ts
           grep "^## ${GITHUB_REF_NAME#v} - [0-9]" CHANGELOG.md
       - name: Build, pack
-        run: npx -y deno@2.9.6 task release "$TARGET"
+        run: npx -y deno@2.9.6 task release --no-fallback "$TARGET"
       - name: Test the engine
         run: >
           npx -y deno@2.9.6 test --no-check --quiet --parallel --allow-all --ignore='tests/**/*_long_test.ts'
@@ -62,6 +64,14 @@ jobs:
           (cd "$RUNNER_TEMP" && apt-get download serf && dpkg-deb --extract serf_*.deb hashicorp)
           export HASHICORP_SERF="$RUNNER_TEMP/hashicorp/usr/bin/serf"
           SERF_BINARY="$PWD/dist/targets/$TARGET/serf" npx -y deno@2.9.6 task test:binary
+      - name: Build the container image
+        if: runner.os == 'Linux'
+        run: |
+          architecture=$(dpkg --print-architecture)
+          cp "dist/targets/$TARGET/serf" dist/serf
+          docker build --file=packaging/Dockerfile --tag="serf:$architecture" .
+          docker run --rm "serf:$architecture" version
+          docker save "serf:$architecture" | gzip >"dist/release/serf_${GITHUB_REF_NAME#v}_image_$architecture.tar.gz"
       - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.target }}
@@ -76,6 +86,7 @@ jobs:
     runs-on: ubuntu-24.04
     permissions:
       contents: write
+      packages: write
       id-token: write
       attestations: write
     steps:
@@ -84,9 +95,23 @@ jobs:
           path: files
           merge-multiple: true
       - run: cd files && sha256sum -- * >SHA256SUMS
+      # Most of GitHub's plans have attestations only for public repositories.
       - uses: actions/attest-build-provenance@v4
+        if: github.event.repository.visibility == 'public'
         with:
           subject-checksums: files/SHA256SUMS
+      - name: Push the container image
+        run: |
+          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
+          docker login ghcr.io --username="$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          for architecture in amd64 arm64; do
+            docker load --input="files/serf_${GITHUB_REF_NAME#v}_image_$architecture.tar.gz"
+            docker tag "serf:$architecture" "$image-$architecture"
+            docker push "$image-$architecture"
+          done
+          docker buildx imagetools create --tag="$image" "$image-amd64" "$image-arm64"
+        env:
+          GH_TOKEN: ${{ github.token }}
       - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --generate-notes files/*
         env:
           GH_TOKEN: ${{ github.token }}

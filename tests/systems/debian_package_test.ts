@@ -25,7 +25,7 @@ Deno.test({
       await Deno.chmod(shared, 0o755);
       await Deno.copyFile(THEIRS!, `${shared}/hashicorp-serf`);
       const files = await readReleaseFiles(ROOT, TARGET, OURS!);
-      await Deno.writeFile(`${shared}/ours.deb`, await packDebian(ROOT, RELEASE, TARGET, files));
+      await Deno.writeFile(`${shared}/ours.deb`, await packDebian(ROOT, RELEASE, TARGET, files, "none"));
       await downloadPackage("serf", `${shared}/debians.deb`);
       await test.step("on a fresh system", () => inDebian(shared, installFresh));
       await test.step("over Debian's own package, and back", () => inDebian(shared, replaceDebians));

@@ -7,6 +7,7 @@ import { BootedDebian } from "../support/booted_debian.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
 import { packDebian } from "../../scripts/debian_package.ts";
 import { readReleaseFiles } from "../../scripts/release_archive.ts";
+import { releasedSerf, releasedSources, RELEASES } from "../../scripts/released.ts";
 import { ROOT } from "../../scripts/root.ts";
 import { RELEASE } from "../../lib/version.ts";
 
@@ -38,7 +39,7 @@ export function testServices(
         await Deno.chmod(shared, 0o755);
         await Deno.copyFile(THEIRS!, `${shared}/hashicorp-serf`);
         const files = await readReleaseFiles(ROOT, TARGET, OURS!);
-        await Deno.writeFile(`${shared}/ours.deb`, await packDebian(ROOT, RELEASE, TARGET, files));
+        await Deno.writeFile(`${shared}/ours.deb`, await packDebian(ROOT, RELEASE, TARGET, files, "none"));
         while (systems.length < count) systems.push(await BootedDebian.boot(DEBIAN_ROOT!, shared));
         await run(systems, shared);
       } catch (error) {
@@ -52,6 +53,14 @@ export function testServices(
       }
     },
   });
+}
+
+/** Makes the package of a release with that release's own scripts. */
+export async function packReleased(version: keyof typeof RELEASES, path: string): Promise<void> {
+  const root = releasedSources(RELEASES[version]);
+  const { packDebian } = await import(`file://${root}/scripts/debian_package.ts`);
+  const files = await readReleaseFiles(root, TARGET, releasedSerf(RELEASES[version]));
+  await Deno.writeFile(path, await packDebian(root, version, TARGET, files));
 }
 
 /** Downloads one of Debian's packages to this path. The booted systems reach no package server. */

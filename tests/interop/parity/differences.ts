@@ -83,6 +83,11 @@ const EVERYWHERE: readonly Difference[] = [
     "$1: no such host",
   ],
   [
+    "Newer versions of Go have another word for a bad port.",
+    /lookup (tcp\/\S+: unknown port)/g,
+    "address $1",
+  ],
+  [
     "0.10.1 says with which port a join failed, and so do we; 0.9.4 does not.",
     /(Failed to join \S+?):\d+: /g,
     "$1: ",
@@ -92,7 +97,7 @@ const EVERYWHERE: readonly Difference[] = [
 const COMMANDS: readonly Difference[] = [
   [
     "Only ours has these commands.",
-    /^ {4}(?:doctor|drain|handlers|history|init|reload|retained|rollout|services|sim|status|ui|validate) +[A-Z].*\n/gm,
+    /^ {4}(?:deployed|doctor|drain|handlers|history|init|reload|retained|rollout|services|sim|status|ui|validate) +[A-Z].*\n/gm,
     "",
   ],
   ["Only ours names the unknown command, and suggests words.", /^unknown command .*\n/gm, ""],

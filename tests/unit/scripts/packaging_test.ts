@@ -5,7 +5,7 @@ import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { Agent } from "../../../lib/agent/agent.ts";
 import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
 import { FakePlatform } from "../agent/fake_platform.ts";
-import { packageName, packDebian } from "../../../scripts/debian_package.ts";
+import { maintainerOf, packageName, packDebian } from "../../../scripts/debian_package.ts";
 import { archiveNames, packRelease, readReleaseFiles, sumsOf } from "../../../scripts/release_archive.ts";
 import { ROOT } from "../../../scripts/root.ts";
 import { RELEASE } from "../../../lib/version.ts";
@@ -175,6 +175,8 @@ Deno.test({
           "-rw-r--r-- root/root ./usr/lib/systemd/system/serf.service",
           "-rw-r--r-- root/root ./etc/serf/serf.json.example",
           "-rw-r--r-- root/root ./usr/share/doc/serf/copyright",
+          "-rw-r--r-- root/root ./usr/share/doc/serf/changelog.gz",
+          "-rw-r--r-- root/root ./usr/share/man/man1/serf.1.gz",
           "drwxr-xr-x root/root ./etc/serf/",
         ]
       ) ok(listed.includes(line), listed.join("\n"));
@@ -278,3 +280,15 @@ async function sumsHold(folder: string): Promise<boolean> {
   }).output();
   return result.success;
 }
+
+Deno.test("maintainerOf() reads the variables of Debian's tools", () => {
+  equal(maintainerOf({ DEBFULLNAME: "A B", DEBEMAIL: "a@example.org" }), "A B <a@example.org>");
+  equal(maintainerOf({ DEBEMAIL: "C D <c@example.org>" }), "C D <c@example.org>");
+  equal(maintainerOf({ DEBFULLNAME: "", DEBEMAIL: "" }), "Local build <nobody@example.org>");
+});
+
+Deno.test("the workflow for releases refuses the fallback runtime, and attests only in public", async () => {
+  const workflow = await Deno.readTextFile(`${ROOT}/.github/workflows/release.yml`);
+  deepEqual(workflow.match(/task (?:release|build) \S*/g), ["task release --no-fallback"]);
+  ok(/attest-build-provenance.*\n +if: .* == 'public'\n/.test(workflow));
+});
