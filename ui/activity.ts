@@ -4,6 +4,7 @@
  */
 import type { MemberReport } from "../lib/health/report.ts";
 import type { SourceEvent } from "../lib/http/cluster_source.ts";
+import { countText } from "./format.ts";
 
 /** A `note` or a `warning` is a sentence from the history of the agents. */
 export type ActivityKind =
@@ -114,6 +115,15 @@ export function withReceived(list: readonly Activity[], next: Activity): readonl
   return isChange(next) && next.count === next.names.length && next.names.every(isTold)
     ? list
     : withActivity(list, next);
+}
+
+/**
+ * The number of members in an entry, such as `2 members`. Beyond the names that an entry keeps, only the events are
+ * counted. Updates of one member can follow each other, so their number is not that of the members.
+ */
+export function membersText({ kind, count, names }: Activity): string {
+  if (names.length < NAMES_MAX || count === names.length) return countText(names.length, "member");
+  return kind === "update" ? `At least ${countText(names.length, "member")}` : countText(count, "member");
 }
 
 export function isMessage({ kind }: Activity): boolean {

@@ -1,7 +1,7 @@
 /** What happened in the cluster: a chart of the last hour with one row for each kind of event, and a list. */
 import type { ComponentChildren } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
-import { type Activity, type ActivityKind, isMessage } from "./activity.ts";
+import { type Activity, type ActivityKind, isMessage, membersText } from "./activity.ts";
 import { countText, numberText } from "./format.ts";
 import { Name } from "./name.tsx";
 import { LogEntry } from "./log_entry.tsx";
@@ -77,8 +77,9 @@ const VERBS: Readonly<Partial<Record<ActivityKind, string>>> = {
   reap: "removed from the list",
 };
 
-function Change({ kind, count, names, onMember }: Activity & { onMember: (name: string) => void }) {
-  const shown = names.slice(0, count > NAMES_SHOWN + 1 ? NAMES_SHOWN : NAMES_SHOWN + 1);
+function Change({ onMember, ...activity }: Activity & { onMember: (name: string) => void }) {
+  const { kind, count, names } = activity;
+  const shown = names.slice(0, names.length > NAMES_SHOWN + 1 ? NAMES_SHOWN : NAMES_SHOWN + 1);
   const buttons = shown.flatMap((name, index): ComponentChildren[] => [
     index === 0 ? "" : ", ",
     <button type="button" class="link" key={name} title={name} onClick={() => onMember(name)}>
@@ -87,7 +88,7 @@ function Change({ kind, count, names, onMember }: Activity & { onMember: (name: 
   ]);
   if (names.length === 1) return <>{buttons} {VERBS[kind]}{count > 1 && ` ${numberText(count)} times`}</>;
   const rest = names.length - shown.length;
-  return <>{countText(count, "member")} {VERBS[kind]}: {buttons}{rest > 0 && ", \u2026"}</>;
+  return <>{membersText(activity)} {VERBS[kind]}: {buttons}{rest > 0 && ", \u2026"}</>;
 }
 
 function Message({ kind, names, payload, count }: Activity) {

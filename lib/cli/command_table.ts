@@ -56,6 +56,16 @@ export const COMMANDS: readonly CommandEntry[] = [
   entry("version", "Prints the Serf version", () => import("./commands/version.ts")),
 ];
 
+/** The headings of `serf help`, with the names of their commands in the order in which users meet them. */
+export const COMMAND_GROUPS: Readonly<Record<string, readonly string[]>> = {
+  "Set up and run an agent": ["init", "validate", "agent", "reload", "keygen", "keys"],
+  "Members": ["members", "join", "tags", "leave", "force-leave"],
+  "Services and deployments": ["services", "drain", "rollout", "deployed", "retained"],
+  "Events and queries": ["event", "query", "handlers"],
+  "Watch and diagnose": ["status", "doctor", "history", "ui", "monitor", "info", "reachability", "rtt"],
+  "Other commands": ["sim", "version"],
+};
+
 function entry(name: string, synopsis: string, load: CommandEntry["load"]): CommandEntry {
   return { name, synopsis, load };
 }

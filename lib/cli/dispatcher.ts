@@ -3,11 +3,12 @@ import { printableLine } from "../base/printable.ts";
 import { nearestWord } from "../base/spelling.ts";
 import type { Platform } from "../platform/platform.ts";
 import type { Command } from "./command.ts";
-import { type CommandEntry, COMMANDS } from "./command_table.ts";
+import { COMMAND_GROUPS, type CommandEntry, COMMANDS } from "./command_table.ts";
 import { hideKeys } from "./hidden_key.ts";
 
 /** The exit code for an unknown command, and for a missing command. */
 const UNKNOWN_COMMAND = 127;
+const USAGE = "Usage: serf [--version] [--help] <command> [<args>]";
 
 interface Invocation {
   /** The first argument that is not a flag; "" if all arguments are flags. */
@@ -36,7 +37,7 @@ export async function runCli(
   const entry = commands.find((each) => each.name === invocation.name);
   if (entry !== undefined) return await runCommand((await entry.load()).default, invocation, platform);
   if (invocation.name === "" && invocation.wantsHelp) {
-    platform.ui.out(usage(commands));
+    platform.ui.out(args[0] === "help" ? groupedUsage(commands) : usage(commands));
     return 0;
   }
   platform.ui.err(usage(commands));
@@ -92,10 +93,20 @@ function readInvocation(args: readonly string[]): Invocation {
   };
 }
 
+/** Scripts can read this list, so it has the format of HashiCorp's program. */
 function usage(commands: readonly CommandEntry[]): string {
-  const width = Math.max(0, ...commands.map((each) => each.name.length));
-  const lines = commands.map((each) => `    ${each.name.padEnd(width)}    ${each.synopsis}\n`);
-  return `Usage: serf [--version] [--help] <command> [<args>]\n\nAvailable commands are:\n${
-    lines.join("")
-  }\n`;
+  return `${USAGE}\n\nAvailable commands are:\n${[...linesByName(commands).values()].join("")}\n`;
+}
+
+function groupedUsage(commands: readonly CommandEntry[]): string {
+  const lines = linesByName(commands);
+  const groups = Object.entries(COMMAND_GROUPS).map(([heading, names]) =>
+    `${heading}:\n${names.map((name) => lines.get(name) ?? "").join("")}\n`
+  );
+  return `${USAGE}\n\n${groups.join("")}'serf help COMMAND' shows the options of a command.\n`;
+}
+
+function linesByName(commands: readonly CommandEntry[]): Map<string, string> {
+  const width = Math.max(0, ...commands.map(({ name }) => name.length));
+  return new Map(commands.map(({ name, synopsis }) => [name, `    ${name.padEnd(width)}    ${synopsis}\n`]));
 }

@@ -69,6 +69,11 @@ export class Sandbox {
     return new Sandbox(holder, /pid (\d+)\./.exec(holder.stdout)![1]!, directory);
   }
 
+  /** The beginning of a command line that runs in the sandbox's network, with the files of this machine. */
+  get inNetwork(): string[] {
+    return [NSENTER, "--target", this.#pid, "--net"];
+  }
+
   /** Runs shell commands in the sandbox's working directory, up to the first error. */
   run(commands: string): RunningChild {
     const script = `cd ${this.#directory}; export ${PATH}; exec 2>&1; set -eu\n${commands}`;

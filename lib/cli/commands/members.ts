@@ -1,4 +1,5 @@
 import { ipText, joinHostPort } from "../../base/address.ts";
+import { compareBytewise } from "../../base/go_text.ts";
 import type { RpcMember } from "../../rpc/messages.ts";
 import { defineCommand, orFail } from "../command.ts";
 import { flag } from "../flags.ts";
@@ -6,7 +7,7 @@ import { columnize, goJson, type JsonValue, nameCell, readFormat } from "../outp
 import { FORMAT_FLAG, RPC_FLAGS, withPipelinedClient } from "../rpc_options.ts";
 import { parseTags } from "../tag_flags.ts";
 
-/** Prints the agent's list of members, in the agent's order. */
+/** Prints the agent's list of members, sorted by name. */
 export default defineCommand({
   name: "members",
   args: "[options]",
@@ -52,7 +53,8 @@ export default defineCommand({
   const tags = parseTags(filters);
   return withPipelinedClient(context, async (client) => {
     const filter = { tags, status: flags.text("status") ?? "", name: flags.text("name") ?? "" };
-    const found = await orFail("Error retrieving members", client.membersFiltered(filter));
+    const listed = await orFail("Error retrieving members", client.membersFiltered(filter));
+    const found = listed.toSorted((a, b) => compareBytewise(a.name, b.name));
     const format = readFormat(flags);
     ui.out(
       (format === "json" ? membersJson(found) : membersText(found, flags.bool("detailed") ?? false)) + "\n",

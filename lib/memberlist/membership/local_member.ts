@@ -31,6 +31,11 @@ export function createLocalNode(options: MemberlistOptions, address: Address, no
 
 /** Sends the local node's messages about itself. Only this class raises the incarnation of the local node. */
 export class LocalMember {
+  /**
+   * False while the host lacks the advertised address. A refutation would then bring the member back where nobody reaches
+   * it, and the others would report a second failure.
+   */
+  hasAddress: () => boolean = () => true;
   readonly #engine: MemberlistEngine;
   readonly #broadcasts: MembershipBroadcasts;
 
@@ -109,6 +114,7 @@ export class LocalMember {
 
   /** Refutes a suspect or a dead message about the local node. */
   onAccusation(type: "suspect" | "dead", { incarnation, from }: Readonly<Accusation>): void {
+    if (!this.hasAddress()) return;
     // After a leave and a return, the others still know the leave, which this node itself has announced.
     const level = from === this.#engine.local.name ? LogLevel.info : LogLevel.warn;
     this.#engine.peerLog.log(level, `memberlist: Refuting a ${type} message (from: ${from})`);

@@ -1,5 +1,6 @@
 /** The gossip transport on Deno's sockets. */
 import { Address } from "../../base/address.ts";
+import { attempt } from "../../base/attempt.ts";
 import type { Clock } from "../../base/ports.ts";
 import { connect, tcpListener } from "./deno_tcp.ts";
 import { bindSockets } from "./bind_sockets.ts";
@@ -7,6 +8,8 @@ import { datagramSocket } from "./deno_datagrams.ts";
 import type { FaultHook } from "../faults.ts";
 import type { GossipOptions } from "../platform.ts";
 import { LossWatch } from "./loss_watch.ts";
+import { pairDatagrams, pairListeners } from "./socket_pairs.ts";
+import { WILDCARD_V4, WILDCARD_V6 } from "./sockets.ts";
 import { type GossipSockets, SocketTransport } from "./socket_transport.ts";
 
 export class DenoTransport extends SocketTransport {
@@ -45,7 +48,22 @@ interface BoundSockets {
   readonly sockets: GossipSockets;
 }
 
+/** A wildcard means both families. If the system has no socket for both, each family that it has gets its own. */
 function openSockets(host: string, port: number, options: GossipOptions, faults: FaultHook): BoundSockets {
+  const first = openFamily(host, port, options, faults);
+  const { bound, sockets } = first;
+  if (sockets.reach === "dual" || bound.host !== WILDCARD_V4 && bound.host !== WILDCARD_V6) return first;
+  const other = attempt(() =>
+    openFamily(bound.isIpv6 ? WILDCARD_V4 : WILDCARD_V6, bound.port, options, faults)
+  );
+  if (other === undefined) return first;
+  const [v6, v4] = bound.isIpv6 ? [sockets, other.sockets] : [other.sockets, sockets];
+  const listener = pairListeners(v6.listener, v4.listener);
+  const datagrams = pairDatagrams(v6.datagrams, v4.datagrams);
+  return { bound, sockets: { listener, datagrams, reach: "dual", connect } };
+}
+
+function openFamily(host: string, port: number, options: GossipOptions, faults: FaultHook): BoundSockets {
   const wanted = Address.fromHost(host, port);
   const bound = bindSockets(wanted.host, port);
   const lossWatch = new LossWatch(bound.datagrams, options.onPacketsLost);

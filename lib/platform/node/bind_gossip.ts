@@ -3,6 +3,7 @@ import { Address } from "../../base/address.ts";
 import type { Clock } from "../../base/ports.ts";
 import type { FaultHook } from "../faults.ts";
 import { listenError } from "../go_errors.ts";
+import { pairDatagrams, pairListeners } from "../net/socket_pairs.ts";
 import { type GossipSockets, SocketTransport } from "../net/socket_transport.ts";
 import { type Connect, PORT_TRIES, type TcpListener, WILDCARD_V4, WILDCARD_V6 } from "../net/sockets.ts";
 import type { GossipOptions } from "../platform.ts";
@@ -42,7 +43,8 @@ export async function bindGossip(
     const bound = wanted.withPort(listener.port);
     try {
       const datagrams = datagramSocket(await bindDatagrams(boundHost, bound.port), faults);
-      const sockets = { listener, datagrams, reach, connect: tcp.connect };
+      const first = { listener, datagrams, reach, connect: tcp.connect };
+      const sockets = reach === "dual" ? await withIpv4(first, bound.port, tcp, faults) : first;
       return new SocketTransport(bound, sockets, options, clock, faults, STREAMS_MAX);
     } catch (error) {
       listener.close();
@@ -51,6 +53,22 @@ export async function bindGossip(
       throw listenError("udp", host, `${bound}`, error);
     }
   }
+}
+
+/** Adds the sockets for IPv4 that can still be bound. Usually those at `::` have taken the port for both families. */
+async function withIpv4(
+  v6: GossipSockets,
+  port: number,
+  tcp: Tcp,
+  faults: FaultHook,
+): Promise<GossipSockets> {
+  const listener = await tcp.listen(WILDCARD_V4, port).catch(() => undefined);
+  const udp = await bindDatagrams(WILDCARD_V4, port).catch(() => undefined);
+  return {
+    ...v6,
+    listener: listener ? pairListeners(v6.listener, listener) : v6.listener,
+    datagrams: udp ? pairDatagrams(v6.datagrams, datagramSocket(udp, faults)) : v6.datagrams,
+  };
 }
 
 /** A TCP listener, the host that it is actually bound to, and the address families that it accepts. */

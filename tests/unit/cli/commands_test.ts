@@ -341,7 +341,7 @@ Deno.test("tags sends the tags to set and to delete, and validates them only aft
   equal(invalid.closed, 1);
 });
 
-Deno.test("members prints a table", async () => {
+Deno.test("members prints a table, sorted by name", async () => {
   const agent = answering("members-filtered", {
     body: {
       Members: [
@@ -357,11 +357,11 @@ Deno.test("members prints a table", async () => {
   equal(code, 0);
   equal(
     out,
-    `a                                  127.0.0.1:7946  alive   role=web,dc=x
-long name                          [::1]:7946      failed  
+    `\\x20e\\x20 1.2.3.4:1\\x20 alive\\x20  127.0.0.1:7946  alive   
+a                                  127.0.0.1:7946  alive   role=web,dc=x
 c\\x7cd                             10.0.0.1:1      alive   
-none                               :7946           alive   
-\\x20e\\x20 1.2.3.4:1\\x20 alive\\x20  127.0.0.1:7946  alive
+long name                          [::1]:7946      failed  
+none                               :7946           alive
 `,
   );
 });

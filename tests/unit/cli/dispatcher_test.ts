@@ -68,7 +68,7 @@ Deno.test("runCli() suggests the command that an unknown one resembles", async (
 });
 
 Deno.test("runCli() with a help flag, but without a command, prints the usage and exits with 0", async () => {
-  for (const args of [["-h"], ["-help"], ["--help"], ["help"], ["-x", "-h"], ["-h", "--", "echo"]]) {
+  for (const args of [["-h"], ["-help"], ["--help"], ["-x", "-h"], ["-h", "--", "echo"]]) {
     deepEqual(await run(args), { code: 0, out: USAGE, err: "" }, args.join(" "));
   }
 });
@@ -111,4 +111,11 @@ Deno.test("the table of commands is sorted, and loads the command of each name",
   for (const each of COMMANDS) {
     ok(err.includes(`    ${each.name.padEnd(12)}    ${each.synopsis}\n`), each.name);
   }
+});
+
+Deno.test("`serf help` lists each command of `serf -h` once, in groups", async () => {
+  const { code, out } = await run(["help"], COMMANDS);
+  equal(code, 0);
+  deepEqual(out.match(/^ .*/gm)!.sort(), (await run(["-h"], COMMANDS)).out.match(/^ .*/gm));
+  ok(out.includes("\n\nMembers:\n    members "), out);
 });

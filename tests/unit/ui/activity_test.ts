@@ -3,6 +3,7 @@ import {
   ACTIVITIES_MAX,
   type Activity,
   activityOf,
+  membersText,
   rememberedActivities,
   withActivity,
   withReceived,
@@ -14,7 +15,11 @@ import { deepEqual, equal } from "../../support/assert.ts";
 const NOW_MS = 1e12;
 const { members } = exampleCluster(12, NOW_MS).report;
 
-function changeOf(event: "member-join" | "member-failed", atMs: number, ...names: string[]): SourceEvent {
+function changeOf(
+  event: "member-join" | "member-failed" | "member-update",
+  atMs: number,
+  ...names: string[]
+): SourceEvent {
   return { atMs, event, members: names.map((name) => ({ name, address: "", tags: {} })) };
 }
 
@@ -87,4 +92,18 @@ Deno.test("an event adds no second entry for a change that a history has just to
   equal(kinds(receive(told, again)), "event,fail");
   equal(kinds(receive(told, changeOf("member-failed", 2_000, "a", "b"))), "fail,event,fail");
   equal(kinds(receive(receive(told, changeOf("member-join", 1_800, "a")), again)), "fail,join,event,fail");
+});
+
+Deno.test("membersText() counts members, not their events", () => {
+  const textOf = (...events: SourceEvent[]) => membersText(listOf(...events)[0]!);
+  const many = Array.from({ length: 70 }, (_, index) => `web${index}`);
+  equal(
+    textOf(changeOf("member-update", 0, "web1", "web2"), changeOf("member-update", 1, "web1")),
+    "2 members",
+  );
+  equal(
+    textOf(changeOf("member-update", 0, ...many), changeOf("member-update", 1, ...many)),
+    "At least 50 members",
+  );
+  equal(textOf(changeOf("member-failed", 0, ...many)), "70 members");
 });

@@ -1,0 +1,60 @@
+/**
+ * Makes one socket of an IPv6 and an IPv4 socket. On Windows, and on Linux with `net.ipv6.bindv6only`, a socket at `::`
+ * gets no IPv4, and the runtimes have no option to change that.
+ */
+import type { DatagramSocket, TcpConnection, TcpListener } from "./sockets.ts";
+import { closeQuietly } from "./stream_io.ts";
+
+const MAPPED = "::ffff:";
+
+/** Like a socket for both families, the pair takes IPv4 targets in the form `::ffff:10.0.0.5`. */
+export function pairDatagrams(v6: DatagramSocket, v4: DatagramSocket): DatagramSocket {
+  return {
+    receive(onPacket, onFailed) {
+      v6.receive(onPacket, onFailed);
+      v4.receive(onPacket, onFailed);
+    },
+    send(bytes, to) {
+      if (!to.hostname.startsWith(MAPPED)) return v6.send(bytes, to);
+      return v4.send(bytes, { ...to, hostname: to.hostname.slice(MAPPED.length) });
+    },
+    close() {
+      closeQuietly(v6);
+      closeQuietly(v4);
+    },
+  };
+}
+
+/** `Promise.race` would keep memory for each connection for as long as the other family has none. */
+export function pairListeners(...listeners: readonly [TcpListener, TcpListener]): TcpListener {
+  const idle = [...listeners];
+  /** At most one entry for each listener. */
+  const accepted: [TcpListener, TcpConnection | null][] = [];
+  let wake = () => {};
+  let isClosed = false;
+  const ask = async (listener: TcpListener) => {
+    const connection = await listener.accept();
+    if (!isClosed) accepted.push([listener, connection]);
+    else if (connection !== null) closeQuietly(connection);
+    wake();
+  };
+  return {
+    async accept() {
+      for (const listener of idle.splice(0)) void ask(listener);
+      if (accepted.length === 0 && !isClosed) {
+        await new Promise<void>((resolve) => {
+          wake = resolve;
+        });
+      }
+      if (isClosed) return null;
+      const [listener, connection] = accepted.shift()!;
+      idle.push(listener);
+      return connection;
+    },
+    close() {
+      isClosed = true;
+      for (const listener of listeners) listener.close();
+      for (const [, connection] of accepted.splice(0)) if (connection !== null) closeQuietly(connection);
+    },
+  };
+}
