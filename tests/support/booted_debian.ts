@@ -5,18 +5,18 @@
  */
 import { eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
 import { ok } from "./assert.ts";
-import { RunningChild } from "./running_child.ts";
+import { Nspawn } from "./nspawn.ts";
 
 const PATH = "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /** Adds two private addresses for agents to the loopback interface. */
 const SETUP = "ip address add 10.0.0.1/8 dev lo && ip address add 10.0.0.2/8 dev lo";
 
 export class BootedDebian {
-  readonly #container: RunningChild;
+  readonly #container: Nspawn;
   /** The process id of systemd in the Debian system. */
   readonly #leader: string;
 
-  private constructor(container: RunningChild, leader: string) {
+  private constructor(container: Nspawn, leader: string) {
     this.#container = container;
     this.#leader = leader;
   }
@@ -28,22 +28,12 @@ export class BootedDebian {
    * @param shared a folder that the system sees, read-only, as `/shared`.
    */
   static async boot(root: string, shared: string): Promise<BootedDebian> {
-    const options = [
-      "--quiet",
-      "--boot",
-      "--private-network",
-      "--register=no",
-      "--keep-unit",
-      "--volatile=overlay",
-    ];
-    const args = [...options, `--directory=${root}`, `--bind-ro=${shared}:/shared`];
-    const container = new RunningChild("/usr/bin/systemd-nspawn", args, "/");
+    const container = new Nspawn(["--boot", `--directory=${root}`, `--bind-ro=${shared}:/shared`]);
     try {
       const debian = await eventually("the system has started", PATIENCE_MS, async () => {
         // systemd-nspawn first starts a helper process, which cannot see /shared. The helper process ends before
         // systemd starts. So if the child process can see /shared, it is systemd.
-        const { stdout } = await runCommand("/usr/bin/pgrep", ["-P", String(container.pid)]);
-        const debian = new BootedDebian(container, stdout.split("\n")[0]!);
+        const debian = new BootedDebian(container, await container.firstProcess());
         // The state "degraded" means that a systemd unit has failed. Agents run in this state too.
         const state = (await debian.try("test -d /shared && systemctl is-system-running")).stdout;
         return /^(?:running|degraded)\n/.test(state) && debian;
@@ -51,8 +41,8 @@ export class BootedDebian {
       await debian.run(SETUP);
       return debian;
     } catch (error) {
-      await end(container);
-      throw new Error(`${container.stdout}${container.stderr}`, { cause: error });
+      await container.end();
+      throw new Error(container.output, { cause: error });
     }
   }
 
@@ -101,6 +91,12 @@ export class BootedDebian {
     }
   }
 
+  /** Shuts the system down in order, and waits for its end. */
+  async powerOff(): Promise<void> {
+    await this.try("systemctl poweroff");
+    await this.#container.child.ended();
+  }
+
   /** Repeats a shell command until it succeeds. */
   async untilSucceeds(command: string): Promise<void> {
     await eventually(command, PATIENCE_MS, async () => (await this.try(command)).code === 0);
@@ -112,15 +108,6 @@ export class BootedDebian {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await end(this.#container);
+    await this.#container.end();
   }
-}
-
-/**
- * Kills systemd in a Debian system. The kernel then ends all processes of the system. These processes would continue if
- * only systemd-nspawn ended.
- */
-async function end(container: RunningChild): Promise<void> {
-  await runCommand("/usr/bin/pkill", ["-KILL", "-P", String(container.pid)]);
-  await container.kill();
 }
