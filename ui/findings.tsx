@@ -49,6 +49,11 @@ export function Findings({ cluster, nowMs, onCheck, onMember }: FindingsProps) {
           <Sentence text={note} />
         </p>
       ))}
+      {diagnosis?.remarks?.map(({ text }) => (
+        <p class="note quiet" key={text}>
+          <Sentence text={text} />
+        </p>
+      ))}
       {diagnosis?.unchecked !== undefined && (
         <p class="unchecked quiet">
           <Sentence text={diagnosis.unchecked} />

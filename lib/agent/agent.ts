@@ -301,8 +301,8 @@ export class Agent {
     return this.inquiries.services(name);
   }
 
-  diagnose(all: boolean): Promise<Diagnosis> {
-    return this.inquiries.diagnose(all);
+  diagnose(all: boolean, { forGuest = false }: { readonly forGuest?: boolean } = {}): Promise<Diagnosis> {
+    return this.inquiries.diagnose(all, forGuest);
   }
 
   findHistory(period: HistoryPeriod): Promise<ClusterHistory> {

@@ -3,6 +3,7 @@ import { errorText } from "../base/error_text.ts";
 import { GoJsonError } from "../base/go_json.ts";
 import { syntaxAdvice } from "../base/json_fault.ts";
 import type { Files } from "../platform/platform.ts";
+import { StorageError } from "../base/errors.ts";
 
 /** The permissions of a new file. Only the owner can read and write it, because keys and tags can be secret. */
 const MODE = 0o600;
@@ -26,12 +27,12 @@ export function readJsonFile<T>(kind: string, path: string, files: Files, decode
 
 /**
  * Replaces a file. If this fails, the old file stays, unless it had to be overwritten in place (`Files.writeText`).
- * @throws {Error} `Failed to write KIND file: ...`.
+ * @throws {StorageError} `Failed to write KIND file: ...`.
  */
 export async function writeJsonFile(kind: string, path: string, files: Files, json: string): Promise<void> {
   try {
     await files.writeText(path, json, MODE);
   } catch (error) {
-    throw new Error(`Failed to write ${kind} file: ${errorText(error)}`, { cause: error });
+    throw new StorageError(`Failed to write ${kind} file: ${errorText(error)}`, { cause: error });
   }
 }

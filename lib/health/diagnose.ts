@@ -13,18 +13,20 @@ import { lostPackets } from "./rules/loss.ts";
 import { lateEvents, lostEvents } from "./rules/lost_events.ts";
 import { limitedUdp } from "./rules/udp_limit.ts";
 import { droppedPackets } from "./rules/packet_size.ts";
-import { openEncryption } from "./rules/open_encryption.ts";
+import { openEncryption, readableKeys } from "./rules/open_encryption.ts";
 import { mergedClusters } from "./rules/merged_clusters.ts";
 import { failedRuns } from "./rules/failed_runs.ts";
 import { restarts } from "./rules/restarts.ts";
-import { drains, failingChecks, servicesDown } from "./rules/services.ts";
+import { closedCopies, drains, failingChecks, flappingChecks, servicesDown } from "./rules/services.ts";
 import { slowDisks } from "./rules/slow_disks.ts";
 import { slowNetwork } from "./rules/round_trips.ts";
 import { pauses } from "./rules/pauses.ts";
 import { handlers, joins, reloads, snapshots } from "./rules/processes.ts";
 import { queues, quietStorms } from "./rules/queues.ts";
-import type { Facts, Finding } from "./finding.ts";
+import type { Facts, Finding, Remark } from "./finding.ts";
 import type { AgentReport } from "./report.ts";
+import { failedWrites } from "./rules/failed_writes.ts";
+import { nextStarts, pendingEdits } from "./rules/next_starts.ts";
 
 type Rule = (facts: ReportIndex) => Finding[];
 
@@ -55,9 +57,13 @@ const OTHER_RULES: readonly Rule[] = [
   openEncryption,
   joins,
   snapshots,
+  failedWrites,
   reloads,
+  nextStarts,
   slowDisks,
   failingChecks,
+  flappingChecks,
+  closedCopies,
   servicesDown,
   failedRuns,
   handlers,
@@ -77,7 +83,9 @@ export function diagnose(facts: Facts): Finding[] {
 }
 
 /** Like {@linkcode diagnose}, but also returns notes about what the reports show without proving a problem. */
-export function examine(facts: Facts): { findings: Finding[]; notes: string[]; drained: string[] } {
+export function examine(
+  facts: Facts,
+): { findings: Finding[]; notes: string[]; drained: string[]; remarks: Remark[] } {
   const all = new ReportIndex(facts);
   const drained = drains(all);
   const aboutLinks = LINK_RULES.flatMap((rule) => rule(all));
@@ -94,6 +102,7 @@ export function examine(facts: Facts): { findings: Finding[]; notes: string[]; d
       ...drained.map(({ note }) => note),
     ],
     drained: drained.map(({ member }) => member),
+    remarks: [...pendingEdits(all), ...readableKeys(all)],
   };
 }
 

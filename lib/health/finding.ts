@@ -20,6 +20,7 @@ export const FINDING_CODES = [
   "address-taken",
   "address-unreachable",
   "check-failing",
+  "check-flapping",
   "clock-wrong",
   "clusters-merged",
   "clusters-separate",
@@ -53,7 +54,9 @@ export const FINDING_CODES = [
   "route-missing",
   "runs-dropped",
   "service-down",
+  "service-unreachable",
   "snapshot-failed",
+  "start-would-fail",
   "stream-dropped",
   "tcp-inbound-blocked",
   "tcp-outbound-blocked",
@@ -62,6 +65,7 @@ export const FINDING_CODES = [
   "udp-inbound-blocked",
   "udp-limited",
   "udp-outbound-blocked",
+  "write-failed",
 ] as const;
 export type FindingCode = typeof FINDING_CODES[number];
 
@@ -81,6 +85,14 @@ const FINDING = objectOf({
   members: listOf(TEXT),
 });
 export type Finding = Of<typeof FINDING>;
+
+/** Something that an operator should know, but that is no fault. It changes no exit code and no metric. */
+const REMARK = objectOf({
+  code: described(oneOf("edit-pending", "key-readable", "service-tried"), "Later versions can add codes."),
+  text: TEXT,
+  members: listOf(TEXT),
+});
+export type Remark = Of<typeof REMARK>;
 
 /**
  * The input of a diagnosis. The fields `checks` and `heardAtMs` of all reports contain only data that was collected
@@ -108,11 +120,16 @@ export const DIAGNOSIS = objectOf({
   notes: described(listOf(TEXT), "What the agents have seen, but is not yet enough for a finding."),
   /** Undefined if there are none. */
   drained: described(listOf(TEXT), "The members that were asked and are drained. Each has one of the notes."),
+  /** They are not among the notes, because version 1.3.0 takes each of those for a sign of a problem. */
+  remarks: described(
+    listOf(REMARK),
+    "What is worth knowing, but is no problem. Missing if there is nothing.",
+  ),
   isIncomplete: described(
     FLAG,
     "True if the time ran out, so that the links between members were not judged.",
   ),
   /** Undefined if an older version has made the diagnosis. */
   version: described(TEXT, "The version of the program that has made the diagnosis."),
-}, ["unchecked", "notes", "drained", "isIncomplete", "version"]);
+}, ["unchecked", "notes", "drained", "remarks", "isIncomplete", "version"]);
 export type Diagnosis = Of<typeof DIAGNOSIS>;

@@ -3,20 +3,23 @@ import { lostEvents } from "./rules/lost_events.ts";
 import { pauses } from "./rules/pauses.ts";
 import { handlers, reloads, snapshots } from "./rules/processes.ts";
 import { queues } from "./rules/queues.ts";
-import { failingChecks } from "./rules/services.ts";
+import { failingChecks, flappingChecks } from "./rules/services.ts";
 import { slowDisks } from "./rules/slow_disks.ts";
 import type { Finding } from "./finding.ts";
 import type { AgentReport } from "./report.ts";
 import { ReportIndex } from "./report_index.ts";
 import { listNames } from "./text.ts";
+import { failedWrites } from "./rules/failed_writes.ts";
 
 /** The rules that need only an agent's own report, each with the words that follow the agent's name. */
 const PROBLEMS: readonly (readonly [rule: (facts: ReportIndex) => Finding[], words: string])[] = [
   [snapshots, "cannot write its snapshot"],
+  [failedWrites, "cannot write a file"],
   [reloads, "could not reload its configuration"],
   [slowDisks, "has waited for its disk"],
   [pauses, "was paused"],
   [failingChecks, "has a failing check"],
+  [flappingChecks, "has a flapping check"],
   [handlers, "has a failing or slow event handler"],
   [lostEvents, "has lost events"],
   [queues, "has a long queue of messages"],

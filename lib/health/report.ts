@@ -5,9 +5,11 @@
 import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { FAILED_RUN } from "./deployments.ts";
 import { LOSS } from "./loss_report.ts";
-import { DRAIN, SERVICE_CHECK, SERVICE_COPY } from "./service_checks.ts";
-import { SLOW_WRITE } from "./slow_write.ts";
+import { CLOSED_COPY, DRAIN, SERVICE_CHECK, SERVICE_COPY } from "./service_checks.ts";
+import { FAILED_WRITE, SLOW_WRITE } from "./slow_write.ts";
 import { STORM } from "./traffic.ts";
+import { FAILURE, OUTPUT } from "../base/guest_view.ts";
+import { NEXT_START } from "./next_start.ts";
 
 export const TIME = described(NUMBER, "Milliseconds since the Unix epoch. 0 means never.");
 const MS = described(NUMBER, "Milliseconds.");
@@ -118,10 +120,10 @@ const HANDLER = objectOf({
   lastMs: MS,
   longestMs: MS,
   /** "" if no run failed. */
-  error: described(TEXT, "The result of the last failed run, such as 'exit status 3'."),
+  error: described(FAILURE, "The result of the last failed run, such as 'exit status 3'."),
   failedAtMs: TIME,
   /** Undefined if no run failed, or if it printed nothing. At most 200 characters, without the handler's arguments. */
-  lastLine: described(TEXT, "The last line that the last failed run printed."),
+  lastLine: described(OUTPUT, "The last line that the last failed run printed."),
   isDeployment: described(FLAG, "True if the oldest current run belongs to a roll-out or a catch-up."),
   wasDeployment: described(FLAG, "The same for the run that has ended last."),
 }, ["lastLine", "isDeployment", "wasDeployment"]);
@@ -182,7 +184,7 @@ export const REPORT = objectOf({
     listOf(FAILED_RUN),
     "The retained events that have failed at their last run. Missing for none.",
   ),
-  /** Undefined if the agent never had any. A report for another agent has only those that fail. */
+  /** Undefined if the agent never had any. A report for another agent has only those that fail or flap. */
   serviceChecks: described(listOf(SERVICE_CHECK), "The checks of the option 'checks'."),
   drainedAtMs: described(
     NUMBER,
@@ -194,6 +196,17 @@ export const REPORT = objectOf({
   snapshot: SNAPSHOT,
   /** Undefined if there was none. */
   slowWrites: described(listOf(SLOW_WRITE), "For each file, the last write that has taken 3 s or more."),
+  failedWrites: described(listOf(FAILED_WRITE), "The files whose last write has failed. Missing for none."),
+  /** This field and the next one exist only for some seconds after a diagnosis has asked for them. */
+  nextStart: described(NEXT_START, "What a restart would do."),
+  closedCopies: described(
+    listOf(CLOSED_COPY),
+    "Passing copies that refuse connections at the published address.",
+  ),
+  isKeyReadable: described(
+    FLAG,
+    "True if every user of the host can get the key from the agent. Otherwise missing.",
+  ),
   /** The reason is not reported, because it can quote a secret from the configuration. */
   reloadFailedAtMs: described(
     NUMBER,
@@ -224,6 +237,10 @@ export const REPORT = objectOf({
   "failedRuns",
   "snapshot",
   "slowWrites",
+  "failedWrites",
+  "nextStart",
+  "closedCopies",
+  "isKeyReadable",
   "storms",
   "losses",
   "reloadFailedAtMs",

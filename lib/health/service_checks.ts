@@ -2,6 +2,7 @@
 import { described, FLAG, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { COPY_STATES } from "../base/service_copy.ts";
 import { durationText } from "./text.ts";
+import { FAILURE } from "../base/guest_view.ts";
 
 export const SERVICE_CHECK = objectOf({
   name: TEXT,
@@ -10,7 +11,7 @@ export const SERVICE_CHECK = objectOf({
   status: described(oneOf("passing", "failing", "unknown"), "It is 'unknown' before the first result."),
   sinceMs: described(NUMBER, "When the status last changed, in milliseconds since the Unix epoch."),
   /** Without the path of the URL and the arguments of the command, which can contain secrets. */
-  reason: described(TEXT, "Why its last failed run has failed; '' unless the status is 'failing'."),
+  reason: described(FAILURE, "Why its last failed run has failed; '' unless the status is 'failing'."),
   delayMs: described(NUMBER, "If it flaps: how long it must pass before its tags return. Otherwise 0."),
   runs: NUMBER,
   failures: described(NUMBER, "How many runs have failed."),
@@ -18,7 +19,21 @@ export const SERVICE_CHECK = objectOf({
     FLAG,
     "True if it may fail: it has 'may_fail', or its tags are drained. Otherwise missing.",
   ),
-}, ["isExcused"]);
+  falls: described(
+    NUMBER,
+    "If it flaps: how often it has begun to fail within ten minutes. Otherwise missing.",
+  ),
+}, ["isExcused", "falls"]);
+
+/** A copy that accepts the connections of its check, but not those of its clients. */
+export const CLOSED_COPY = objectOf({
+  service: TEXT,
+  address: described(TEXT, "The address of the member, with the port of the copy."),
+});
+export type ClosedCopy = Of<typeof CLOSED_COPY>;
+
+/** A check no longer counts as flapping when it has passed for this time. */
+export const STEADY_MS = 300_000;
 
 /** The drain of a service such as `web`, or of a copy such as `web=5001`. */
 export const DRAIN = objectOf({ target: TEXT, sinceMs: NUMBER });
@@ -34,7 +49,13 @@ export type ServiceCheck = Of<typeof SERVICE_CHECK>;
 export type CheckStatus = ServiceCheck["status"];
 
 /** The kinds of entries that checks and drains have in the history. */
-export const CHECK_CHANGES = ["check-failed", "check-passed", "drained", "undrained"] as const;
+export const CHECK_CHANGES = [
+  "check-failed",
+  "check-passed",
+  "service-removed",
+  "drained",
+  "undrained",
+] as const;
 export type CheckChange = typeof CHECK_CHANGES[number];
 
 /** @param delayMs that of a check that flaps. */

@@ -4,6 +4,7 @@ import { described, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../ba
 import { COPY_STATES, DEFAULT_WEIGHT, portsOf, type ServiceCopy } from "../base/service_copy.ts";
 import type { MemberReport } from "./report.ts";
 import { hostOf, listNames } from "./text.ts";
+import { FAILURE } from "../base/guest_view.ts";
 
 const COPY = objectOf({
   member: TEXT,
@@ -12,7 +13,7 @@ const COPY = objectOf({
   port: described(NUMBER, "Missing if the value is no port."),
   state: described(oneOf(...COPY_STATES, "down"), "It is 'down' if the member has failed."),
   weight: NUMBER,
-  reason: described(TEXT, "Why it fails. Only if one service was asked for, and the member has answered."),
+  reason: described(FAILURE, "Why it fails. Only if one service was asked for, and the member has answered."),
 }, ["port", "reason"]);
 
 const SERVICE = objectOf({ name: TEXT, passing: NUMBER, total: NUMBER, copies: listOf(COPY) });

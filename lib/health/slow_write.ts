@@ -1,5 +1,5 @@
 /** The part of an agent's report about its disks. */
-import { described, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
+import { described, FLAG, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 
 /** A write is slow from this duration on. A busy disk can need a second for a sync. */
 export const SLOW_WRITE_MS = 3_000;
@@ -12,3 +12,11 @@ export const SLOW_WRITE = objectOf({
   endedAtMs: described(NUMBER, "Milliseconds since the Unix epoch. 0 while the write waits."),
 });
 export type SlowWrite = Of<typeof SLOW_WRITE>;
+
+export const FAILED_WRITE = objectOf({
+  path: TEXT,
+  error: described(TEXT, "Such as 'no space left on device'."),
+  atMs: described(NUMBER, "Milliseconds since the Unix epoch."),
+  isUnused: described(FLAG, "True if the file could not be opened, so that the agent runs without it."),
+});
+export type FailedWrite = Of<typeof FAILED_WRITE>;

@@ -5,6 +5,8 @@ import { listNames } from "./text.ts";
 
 /** The first version that reports slow disks and failed reloads. */
 const FULL_REPORTS_VERSION = "1.2.0";
+/** The first version that tries its next start. */
+const START_TRIALS_VERSION = "1.4.0";
 
 /**
  * Names the alive members whose reports are missing, or are those of an older version.
@@ -23,6 +25,9 @@ export function uncheckedAgents(
   const older = others.filter((report) => isOlder(report.version, FULL_REPORTS_VERSION)).map(({ name }) =>
     name
   );
+  const untried = others.filter(({ version }) => isOlder(version, START_TRIALS_VERSION)).map(({ name }) =>
+    name
+  );
   return [
     missing.length > 0 &&
     `The services, event handlers, disks and pauses of ${listNames(missing.sort())} were not checked. ` +
@@ -31,6 +36,8 @@ export function uncheckedAgents(
     `Slow disks and failed reloads on ${
       listNames(older.sort())
     } may be missing, because older versions report less.`,
+    untried.length > 0 &&
+    `It was not tried whether ${listNames(untried.sort())} would start again: older versions cannot do that.`,
     uncheckedEncryption(others),
   ].filter(Boolean).join(" ");
 }

@@ -1,5 +1,5 @@
 /** Decides from the results of a check whether its tags exist. */
-import type { CheckStatus } from "../health/service_checks.ts";
+import { type CheckStatus, STEADY_MS } from "../health/service_checks.ts";
 
 /** A check flaps if it has begun to fail this often in {@linkcode FLAP_MEMORY_MS}. */
 const FLAP_FALLS = 3;
@@ -36,6 +36,12 @@ export class CheckState {
   get delayMs(): number {
     const excess = this.#fallsMs.length - FLAP_FALLS;
     return this.status !== "failing" || excess < 0 ? 0 : FIRST_DELAY_MS * 2 ** excess;
+  }
+
+  /** How often the check has begun to fail, if it flaps; otherwise 0. */
+  flapsAt(nowMs: number): number {
+    const { length } = this.#fallsMs;
+    return length >= FLAP_FALLS && nowMs - this.sinceMs < STEADY_MS ? length : 0;
   }
 
   /** Forgets the flapping, and lets the next result count at once. */

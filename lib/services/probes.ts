@@ -34,10 +34,39 @@ export function probe(spec: CheckSpec, platform: ProbePlatform, canceled: AbortS
   );
 }
 
-const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
-  async tcp({ target, timeoutMs }, platform, canceled) {
+interface Endpoint {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Where a TCP or HTTP check connects. */
+export function endpointOf({ kind, target }: Pick<CheckSpec, "kind" | "target">): Endpoint {
+  if (kind === "tcp") {
     const { host, port } = splitHostPort(target);
-    (await platform.dialStream(host, parsePort(port), timeoutMs, canceled)).close();
+    return { host, port: parsePort(port) };
+  }
+  const { hostname, port, protocol } = new URL(target);
+  return { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port || (protocol === "https:" ? 443 : 80)) };
+}
+
+/** Opens a connection, and closes it at once. @returns why that has failed; "" if it has not. */
+export async function connectionFault(
+  { host, port }: Endpoint,
+  timeoutMs: number,
+  platform: Pick<Platform, "dialStream">,
+): Promise<string> {
+  try {
+    (await platform.dialStream(host, port, timeoutMs)).close();
+    return "";
+  } catch (error) {
+    return errorText(error);
+  }
+}
+
+const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
+  async tcp(spec, platform, canceled) {
+    const { host, port } = endpointOf(spec);
+    (await platform.dialStream(host, port, spec.timeoutMs, canceled)).close();
     return "";
   },
 
@@ -51,9 +80,8 @@ const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
   // `fetch` does not fit. It obeys HTTP_PROXY, refuses some ports, and cannot accept every certificate.
   async http({ target, timeoutMs, headers, skipsVerify, serverName, authorities }, platform, canceled) {
     const url = new URL(target);
-    const host = url.hostname.replace(/^\[|\]$/g, "");
+    const { host, port } = endpointOf({ kind: "http", target });
     const isTls = url.protocol === "https:";
-    const port = Number(url.port || (isTls ? 443 : 80));
     const connection = await platform.dialStream(host, port, timeoutMs, canceled);
     canceled.addEventListener("abort", () => connection.close());
     let stream: ClientStream = connection;

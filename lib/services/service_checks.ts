@@ -157,6 +157,9 @@ export class ServiceChecks {
       return this.#create(spec, before?.state ?? new CheckState("unknown", nowMs));
     });
     for (const check of old) if (!this.#checks.includes(check)) check.runner.stop();
+    for (const service of allTagsOf(old.map(({ spec }) => spec)).keys()) {
+      if (!specs.some(({ tags }) => tags.has(service))) this.#owner.record("service-removed", service, "");
+    }
     for (const check of this.#checks) if (this.#isRunning && !old.includes(check)) void check.runner.runNow();
     this.#file?.save();
   }
@@ -265,7 +268,8 @@ export class ServiceChecks {
       const sinceMs = wallMsAt(clock, state.sinceMs);
       const isExcused = this.#isExcused(spec) || this.#isHeld(spec);
       const facts = { status, sinceMs, reason, delayMs, runs, failures, ...isExcused && { isExcused } };
-      return { name, kind, tags: Object.fromEntries(tags), ...facts };
+      const falls = state.flapsAt(clock.nowMs());
+      return { name, kind, tags: Object.fromEntries(tags), ...facts, ...falls > 0 && { falls } };
     });
     const isHeld = this.specs.some((spec) => this.#isHeld(spec));
     return { serviceChecks, ...this.#drains.report(), ...isHeld && { isHeld } };

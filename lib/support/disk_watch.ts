@@ -4,10 +4,12 @@ import { LogLimiter } from "../base/log_limiter.ts";
 import { tooManyWrites } from "../base/state_file.ts";
 import { Timer } from "../base/timer_heap.ts";
 import { wallMsAt } from "../base/wall_time.ts";
-import { SLOW_WRITE_MS, type SlowWrite, STANDARD_OUTPUT } from "../health/slow_write.ts";
+import { type FailedWrite, SLOW_WRITE_MS, type SlowWrite, STANDARD_OUTPUT } from "../health/slow_write.ts";
 import { durationText } from "../health/text.ts";
 import type { Platform, StorageOptions } from "../platform/platform.ts";
 import { waitAtMost } from "./timing.ts";
+import { errorText } from "../base/error_text.ts";
+import { StorageError } from "../base/errors.ts";
 
 /** The maximum number of changes that wait for one file. */
 const TURNS_MAX = 64;
@@ -17,7 +19,7 @@ const LOG_BURST = 10;
 const LOG_PER_SECOND = 1 / 60;
 
 /**
- * Knows which writes are in progress. So it can name a slow disk in the log and in reports, and can wait for the last
+ * Knows which writes are in progress. So it can name a slow or full disk in reports, and can wait for the last
  * writes. Each map has at most one entry for each file.
  */
 export class DiskWatch {
@@ -29,6 +31,8 @@ export class DiskWatch {
   readonly #beganMs = new Map<string, number>();
   /** The last slow write that has ended. */
   readonly #slow = new Map<string, { readonly lengthMs: number; readonly endMs: number }>();
+  /** The files whose last write has failed. `atMs` is a time of the monotonic clock. */
+  readonly #failed = new Map<string, FailedWrite>();
   /** The changes of {@linkcode inTurn}. The first is in progress. */
   readonly #turns = new Map<string, (() => void)[]>();
   #onIdle: (() => void) | undefined = undefined;
@@ -43,14 +47,20 @@ export class DiskWatch {
 
   /** Like {@linkcode Platform.openStorage}, and watches the writes. */
   async open(path: string, options?: StorageOptions): Promise<Storage> {
-    const storage = await this.#platform.openStorage(path, options);
+    const storage = await this.#platform.openStorage(path, options).catch((error) => {
+      this.#onResult(path, error, true);
+      throw error;
+    });
     return {
       path,
       size: storage.size,
       read: () => storage.read(),
       write: (mode, bytes, done) => {
         const end = this.#begin(path);
-        storage.write(mode, bytes, (error) => end(() => done(error)));
+        storage.write(mode, bytes, (error) => {
+          this.#onResult(path, error);
+          end(() => done(error));
+        });
       },
       close: () => storage.close(),
     };
@@ -71,7 +81,12 @@ export class DiskWatch {
     return new Promise((resolve) => {
       turns.push(() => {
         const end = this.#begin(path);
-        resolve(write().finally(() => end(next)));
+        const written = write().then(() => this.#onResult(path, undefined), (error) => {
+          // Any other error has refused the change before it was written.
+          if (error instanceof StorageError) this.#onResult(path, error);
+          throw error;
+        });
+        resolve(written.finally(() => end(next)));
       });
       if (turns.length === 1) turns[0]!();
     });
@@ -94,6 +109,13 @@ export class DiskWatch {
     return [...writes.values()];
   }
 
+  failedWrites(): FailedWrite[] {
+    return Array.from(
+      this.#failed.values(),
+      (write) => ({ ...write, atMs: wallMsAt(this.#clock, write.atMs) }),
+    );
+  }
+
   /**
    * Waits for the last writes, at most for {@linkcode FINISH_MS}, and logs those that have not ended. Close the sockets
    * first: the system can keep a process until its disk answers.
@@ -113,6 +135,13 @@ export class DiskWatch {
       }`;
       this.#logger.log(LogLevel.error, `agent: ${text}`);
     }
+  }
+
+  #onResult(path: string, cause: Error | undefined, isUnused = false): void {
+    this.#failed.delete(path);
+    if (cause === undefined) return;
+    const error = errorText(cause).split(": ").at(-1)!;
+    this.#failed.set(path, { path, error, atMs: this.#clock.nowMs(), isUnused });
   }
 
   /** @returns a function for the end of the write. It calls `next`, which can begin another write. */

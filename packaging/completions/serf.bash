@@ -42,6 +42,7 @@ _serf_value() {
     "agent -event-handler") : ;;
     "agent -dns-addr") : ;;
     "agent -log-level") _serf_words "trace debug info warn err" "$3" ;;
+    "doctor -service") : ;;
     "doctor -format") _serf_words "text json" "$3" ;;
     "doctor -rpc-addr") : ;;
     "doctor -rpc-auth") : ;;
@@ -185,7 +186,7 @@ _serf() {
   if [[ $current == -* ]]; then
     case $command in
       agent) _serf_words "${dash}config-file ${dash}config-dir ${dash}node ${dash}tag ${dash}tags-file ${dash}role ${dash}bind ${dash}iface ${dash}advertise ${dash}rpc-addr ${dash}http-addr ${dash}profile ${dash}protocol ${dash}disable-compression ${dash}encrypt ${dash}keyring-file ${dash}join ${dash}replay ${dash}retry-join ${dash}retry-interval ${dash}retry-max ${dash}discover ${dash}mdns-iface ${dash}mdns-disable-ipv4 ${dash}mdns-disable-ipv6 ${dash}broadcast-timeout ${dash}snapshot ${dash}history ${dash}rejoin ${dash}event-handler ${dash}dns-addr ${dash}log-level ${dash}syslog" "$current" ;;
-      doctor) _serf_words "${dash}all ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      doctor) _serf_words "${dash}all ${dash}service ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       drain) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}off" "$current" ;;
       event) _serf_words "${dash}coalesce ${dash}retain ${dash}payload-file ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       force-leave) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}prune" "$current" ;;

@@ -39,6 +39,7 @@ complete -c serf -n '__fish_seen_subcommand_from agent' -o log-level -x -a 'trac
 complete -c serf -n '__fish_seen_subcommand_from agent' -o syslog -d 'Also send the log to syslog.'
 complete -c serf -n __fish_use_subcommand -a doctor -d 'Finds out what is wrong with the cluster'
 complete -c serf -n '__fish_seen_subcommand_from doctor' -o all -d 'Test more connections than the usual sample, and print a table that shows which member reaches which.'
+complete -c serf -n '__fish_seen_subcommand_from doctor' -o service -x -d 'Also open a TCP connection from this host to each published copy of this service.'
 complete -c serf -n '__fish_seen_subcommand_from doctor' -o format -x -a 'text json' -d 'The output format: text or json. The default is text.'
 complete -c serf -n '__fish_seen_subcommand_from doctor' -o rpc-addr -x -d 'The agent\'s RPC address: \'host:port\' or \'unix:/path/to/socket\'. Overrides SERF_RPC_ADDR.'
 complete -c serf -n '__fish_seen_subcommand_from doctor' -o rpc-auth -x -d 'A token of the agent, if it has tokens, such as \'rpc_auth\'. Every user of the host can see the value of this flag. It is safer to set the environment variable SERF_RPC_AUTH to the token, or SERF_RPC_AUTH_FILE to the path of a file with the token.'

@@ -11,6 +11,8 @@ import { waitAtMost } from "../../support/timing.ts";
 import { reportFrom } from "./peers.ts";
 import { encodeRequest } from "./report_exchange.ts";
 import { type DiagnosingAgent, runDiagnosis } from "./run_diagnosis.ts";
+import { guestView } from "../../base/guest_view.ts";
+import { REPORT } from "../../health/report.ts";
 
 /** The time for names and answers together. The rest of a diagnosis takes at least as long. */
 const LOOK_MS = 1_800;
@@ -28,9 +30,14 @@ export interface AgentParts {
 }
 
 /** See {@linkcode runDiagnosis}. */
-export async function diagnoseAgent(agent: AgentParts, platform: Platform, all: boolean): Promise<Diagnosis> {
+export async function diagnoseAgent(
+  agent: AgentParts,
+  platform: Platform,
+  all: boolean,
+  forGuest: boolean,
+): Promise<Diagnosis> {
   const [diagnosis, outsiders] = await Promise.all([
-    runDiagnosis(agent.reporter, platform, all),
+    runDiagnosis(agent.reporter, platform, all, (report) => forGuest ? guestView(REPORT, report) : report),
     findOutsiders(agent, platform),
   ]);
   return {

@@ -17,7 +17,12 @@ import type { FailedRun } from "../../health/deployments.ts";
 import type { AgentParts } from "./agent_diagnosis.ts";
 import type { HistoryPeriod } from "../history/history_exchange.ts";
 import { PacedTrial } from "./paced_trial.ts";
-import { Reporter } from "./reporter.ts";
+import { type HostReport, Reporter } from "./reporter.ts";
+import { unixPath } from "../../base/host_port.ts";
+import type { Logger } from "../../base/ports.ts";
+import type { ClosedCopy } from "../../health/service_checks.ts";
+
+export type { NextStart, StartFault } from "../../health/next_start.ts";
 
 /**
  * A new report waits at most this time for the program versions of other members. Versions that arrive later are in the
@@ -31,6 +36,7 @@ interface AskedAgent extends AgentParts {
   readonly disk: DiskWatch;
   readonly handlers: EventHandlers;
   readonly history: AgentHistory;
+  readonly logger: Logger;
   readonly losses: Losses;
   readonly tags: AgentTags;
   lastDiagnosis: Diagnosis | undefined;
@@ -46,15 +52,17 @@ export class Inquiries {
   readonly #agent: AskedAgent;
   readonly #platform: Platform;
   readonly #turns: Turns;
-  /** The running diagnoses: at most one for each value of the parameter `all`. */
-  readonly #diagnoses = new Map<boolean, Promise<Diagnosis>>();
+  readonly #closedCopies: PacedTrial<ClosedCopy[]>;
+  /** The running diagnoses: at most one for each combination of their two parameters. */
+  readonly #diagnoses = new Map<string, Promise<Diagnosis>>();
 
   constructor(agent: AskedAgent, platform: Platform, observed: MemberHistory) {
     const { clock } = platform;
     this.#agent = agent;
     this.#platform = platform;
     this.#turns = new Turns(clock);
-    this.nextStart = new PacedTrial(clock, () => this.tryStart());
+    this.nextStart = new PacedTrial(clock, agent.logger, () => this.tryStart());
+    this.#closedCopies = new PacedTrial(clock, agent.logger, () => this.#findClosedCopies());
     this.reporter = new Reporter({
       clock,
       serf: agent.serf,
@@ -65,6 +73,8 @@ export class Inquiries {
       serviceChecks: () => agent.tags.checks?.report(),
       failedRuns: () => agent.deployments.failures,
       losses: () => agent.losses.recent(),
+      host: () => this.#hostReport(),
+      onDiagnosis: () => this.#beginTrials(),
       past: agent.history,
     });
   }
@@ -89,11 +99,13 @@ export class Inquiries {
    * Searches for problems in the cluster. Chooses some members, and asks several of them to test their links to the
    * other chosen members. Usually takes 2 to 6 s. A call during the same diagnosis returns its result.
    * @param all true: each asked member tests its links to all chosen members. false: only a few of these links.
+   * @param forGuest true if the caller may not see the output of handlers and checks.
    */
-  diagnose(all: boolean): Promise<Diagnosis> {
-    const running = this.#diagnoses.get(all) ??
-      this.#diagnose(all).finally(() => this.#diagnoses.delete(all));
-    this.#diagnoses.set(all, running);
+  diagnose(all: boolean, forGuest: boolean): Promise<Diagnosis> {
+    const kind = `${all} ${forGuest}`;
+    const running = this.#diagnoses.get(kind) ??
+      this.#diagnose(all, forGuest).finally(() => this.#diagnoses.delete(kind));
+    this.#diagnoses.set(kind, running);
     return running;
   }
 
@@ -111,14 +123,44 @@ export class Inquiries {
     return (await this.nextStart.run())?.fault?.text ?? "";
   }
 
-  async #diagnose(all: boolean): Promise<Diagnosis> {
+  async #diagnose(all: boolean, forGuest: boolean): Promise<Diagnosis> {
+    this.#beginTrials();
     const { diagnoseAgent } = await import("./agent_diagnosis.ts");
     const agent = this.#agent;
-    const diagnosis = await diagnoseAgent(agent, this.#platform, all);
+    const diagnosis = await diagnoseAgent(agent, this.#platform, all, forGuest);
     agent.lastDiagnosis = diagnosis;
-    if (agent.serf.state !== "shutdown") {
+    if (!forGuest && agent.serf.state !== "shutdown") {
       agent.history.onDiagnosis(diagnosis.findings, diagnosis.isIncomplete);
     }
     return diagnosis;
   }
+
+  #beginTrials(): void {
+    this.nextStart.begin();
+    this.#closedCopies.begin();
+  }
+
+  async #findClosedCopies(): Promise<ClosedCopy[]> {
+    const checks = this.#agent.tags.checks;
+    if (checks === undefined) return [];
+    const { findClosedCopies } = await import("../../services/closed_copies.ts");
+    return await findClosedCopies(checks, this.#agent.serf.memberlist.local.address, this.#platform);
+  }
+
+  #hostReport(): HostReport {
+    const failedWrites = this.#agent.disk.failedWrites();
+    const nextStart = this.nextStart.recent;
+    const closedCopies = this.#closedCopies.recent ?? [];
+    return {
+      ...failedWrites.length > 0 && { failedWrites },
+      ...nextStart !== undefined && { nextStart },
+      ...closedCopies.length > 0 && { closedCopies },
+      ...isKeyReadable(this.#agent) && { isKeyReadable: true },
+    };
+  }
+}
+
+function isKeyReadable({ serf, config: { access, rpcAddr, rpcSocketMode } }: AgentParts): boolean {
+  const canAllConnect = unixPath(rpcAddr) === undefined || (rpcSocketMode & 0o002) !== 0;
+  return serf.memberlist.keyring !== undefined && access.initial?.role === "admin" && canAllConnect;
 }

@@ -1,5 +1,6 @@
 /** A test that an agent makes of itself when it is asked. Every member can ask, so the rate is bounded. */
-import type { Clock } from "../../base/ports.ts";
+import { faultText } from "../../base/error_text.ts";
+import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { sleep } from "../../support/timing.ts";
 
 /** The least time between the starts of two runs. A diagnosis collects the result 1.8 s after its request. */
@@ -9,6 +10,7 @@ const VALID_MS = 10_000;
 
 export class PacedTrial<Result> {
   readonly #clock: Clock;
+  readonly #logger: Logger;
   readonly #attempt: () => Promise<Result>;
   #beganMs = -Infinity;
   #result: Result | undefined = undefined;
@@ -17,8 +19,9 @@ export class PacedTrial<Result> {
   /** The run that has not begun yet. All further requests share it. */
   #waiting: Promise<Result> | undefined = undefined;
 
-  constructor(clock: Clock, attempt: () => Promise<Result>) {
+  constructor(clock: Clock, logger: Logger, attempt: () => Promise<Result>) {
     this.#clock = clock;
+    this.#logger = logger;
     this.#attempt = attempt;
   }
 
@@ -27,12 +30,18 @@ export class PacedTrial<Result> {
     return this.#clock.nowMs() - this.#beganMs <= VALID_MS ? this.#result : undefined;
   }
 
+  /** Requests a run, whose result will be in {@linkcode recent}. */
+  begin(): void {
+    void this.run();
+  }
+
   /** Resolves with the result of a run that begins after this call. */
   run(): Promise<Result> {
     if (this.#waiting !== undefined) return this.#waiting;
     this.#waiting = this.#idle.then(() => this.#runAfterPause());
-    // The caller receives the error.
-    this.#idle = this.#waiting.catch(() => {});
+    this.#idle = this.#waiting.catch((error) => {
+      this.#logger.log(LogLevel.error, `agent: A trial for the doctor has failed: ${faultText(error)}`);
+    });
     return this.#waiting;
   }
 

@@ -25,11 +25,11 @@ export function decodeRequest(bytes: Uint8Array): readonly string[] {
   return Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
 }
 
-/** Encodes a report for another agent. To save space, the encoded report leaves out the tags and copies of members, and the checks that pass or may fail. */
+/** Encodes a report for another agent. To save space, the encoded report leaves out the tags and copies of members, and the checks that pass steadily or may fail. */
 export function encodeReport(report: AgentReport): Uint8Array {
   const members = report.members.map(({ copies: _, ...member }) => ({ ...member, tags: {} }));
-  const serviceChecks = report.serviceChecks?.filter(({ status, isExcused }) =>
-    status === "failing" && !isExcused
+  const serviceChecks = report.serviceChecks?.filter(({ status, falls = 0, isExcused }) =>
+    (status === "failing" || falls > 0) && !isExcused
   ).slice(
     0,
     FAILING_MAX,

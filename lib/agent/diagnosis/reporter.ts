@@ -33,6 +33,8 @@ import { RequestedTests } from "./requested_tests.ts";
 /** The upper limits, in milliseconds, of the ranges in which pauses of the process are counted. */
 const PAUSE_LIMITS = [1_000, 5_000, 30_000];
 
+export type HostReport = Pick<AgentReport, "failedWrites" | "nextStart" | "closedCopies" | "isKeyReadable">;
+
 export interface ReportSources {
   readonly clock: Clock;
   readonly serf: Serf;
@@ -46,6 +48,10 @@ export interface ReportSources {
     | undefined;
   readonly failedRuns?: () => FailedRun[];
   readonly losses?: () => LossReport[];
+  /** What the agent knows about its host. */
+  readonly host?: () => HostReport;
+  /** Called when the diagnosis of another agent begins. It asks for the report again after some seconds. */
+  readonly onDiagnosis?: () => void;
   /** What the agent remembers of its earlier runs. */
   readonly past?: { readonly restartedAtMs: number[] };
 }
@@ -152,7 +158,9 @@ export class Reporter {
    */
   answer(request: Uint8Array): Uint8Array {
     const { serf } = this.#sources;
-    this.#requestedTests.begin(decodeRequest(request));
+    const names = decodeRequest(request);
+    this.#requestedTests.begin(names);
+    if (names.length > 0) this.#sources.onDiagnosis?.();
     // The report has only the members with a link test. In a large cluster, a report about all members would take so
     // long that the agent's acks would be late.
     const tested = this.peers.results().map(({ to }) => serf.member(to)).filter((one) => one !== undefined);
@@ -212,6 +220,7 @@ export class Reporter {
         },
       }),
       ...(slowWrites.length > 0 && { slowWrites }),
+      ...this.#sources.host?.(),
       ...(this.#reloadFailedMs !== undefined && { reloadFailedAtMs: wallMsAt(clock, this.#reloadFailedMs) }),
       ...(this.#joinFault !== undefined && { joinFault: dated(this.#joinFault) }),
       ...(this.#joined !== undefined && { joined: dated(this.#joined) }),

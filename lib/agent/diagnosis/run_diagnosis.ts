@@ -68,26 +68,31 @@ interface Progress {
  * other chosen members.
  * @param all true: each asked member tests its links to all chosen members. false: only {@linkcode LINKS_PER_HELPER}
  *   links.
+ * @param view removes from a report what the caller may not see. So no rule can quote it.
  */
 export async function runDiagnosis(
   agent: DiagnosingAgent,
   ports: Ports,
   all: boolean,
+  view = (report: AgentReport): AgentReport => report,
 ): Promise<Diagnosis> {
   const progress: Progress = { others: [], facts: undefined };
   await waitAtMost(ports.clock, collectFacts(agent, ports, all, progress), LIMIT_MS);
-  const { facts, others } = progress;
+  const { facts } = progress;
+  const others = (facts ?? progress).others.map(view);
   const head = { writtenAtMs: ports.clock.wallMs(), version: RELEASE };
   if (facts === undefined) {
     // A link that has failed only once proves nothing, so no link is judged.
-    const findings = diagnoseWithoutLinks(agent.report(), others);
+    const findings = diagnoseWithoutLinks(view(agent.report()), others);
     const unchecked = "The links between members were not checked, because the agents took too long. " +
       `Their hosts are probably overloaded. ${others.length} of the other agents sent a report in time.`;
     return { ...head, findings, links: {}, unchecked, isIncomplete: true };
   }
-  const { findings, notes, drained } = examine(facts);
+  const { findings, notes, drained, remarks } = examine({ ...facts, self: view(facts.self), others });
   const unchecked = uncheckedAgents(facts, findings);
-  const links = Object.fromEntries([facts.self, ...others].map(({ name, checks: tests }) => [name, tests]));
+  const links = Object.fromEntries(
+    [facts.self, ...progress.others].map(({ name, checks: tests }) => [name, tests]),
+  );
   return {
     ...head,
     findings,
@@ -95,6 +100,7 @@ export async function runDiagnosis(
     ...(unchecked !== "" && { unchecked }),
     ...(notes.length > 0 && { notes }),
     ...(drained.length > 0 && { drained }),
+    ...(remarks.length > 0 && { remarks }),
   };
 }
 

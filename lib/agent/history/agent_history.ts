@@ -131,9 +131,9 @@ export class AgentHistory {
     this.#tally.count("handler-failed", command, failure);
   }
 
-  /** A check has begun to fail or to pass again, or a drain has begun or ended. */
+  /** A check has begun to fail or to pass again, a service has lost its last check, or a drain has begun or ended. */
   onCheck(change: CheckChange, name: string, reason: string): void {
-    if (change === "drained" || change === "undrained") this.#journal.add(change, name);
+    if (change !== "check-failed" && change !== "check-passed") this.#journal.add(change, name);
     // The output of a command can differ in each run, and must not give each failure an entry of its own.
     else this.#tally.count(change, name, reason, reason.split(": ")[0]);
   }
@@ -151,6 +151,12 @@ export class AgentHistory {
   /** A roll-out that this agent has led is over. */
   onRollout(name: string, summary: string): void {
     this.#journal.add("rollout", name, summary);
+  }
+
+  /** The agent has applied a new configuration. @param keys the options that have changed. */
+  onReload(keys: readonly string[]): void {
+    // Tools that manage hosts often reload without a change.
+    if (keys.length > 0) this.#tally.count("reloaded", "", keys.join(", "));
   }
 
   /** The agent has refused a new configuration, and keeps its old one. */

@@ -6,12 +6,13 @@ import { withAgeWarning } from "../../health/unchecked.ts";
 import { RELEASE } from "../../version.ts";
 import { type CommandContext, CommandFailure, defineCommand } from "../command.ts";
 import { flag } from "../flags.ts";
-import { withEitherAgent } from "../health/agent_reports.ts";
+import { hashicorpReport, withEitherAgent } from "../health/agent_reports.ts";
 import { doctorText, linksText } from "../health/doctor_text.ts";
 import { foreignDiagnosis } from "../health/foreign_diagnosis.ts";
 import { paintFor } from "../paint.ts";
 import { goJson, type JsonValue, readFormat } from "../output.ts";
 import { connectToAgent, FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
+import { type CopyResults, tryCopies, withCopyResults } from "../health/published_copies.ts";
 
 /** The exit codes that monitoring systems expect: https://www.monitoring-plugins.org/doc/guidelines.html */
 const ExitCode = { healthy: 0, warning: 1, error: 2, notChecked: 3 } as const;
@@ -39,6 +40,12 @@ export default defineCommand({
       "",
       "Test more connections than the usual sample, and print a table that shows which member reaches which.",
     ),
+    flag(
+      "service",
+      "text",
+      "=<name>",
+      "Also open a TCP connection from this host to each published copy of this service.",
+    ),
     FORMAT_FLAG,
     ...RPC_FLAGS,
   ],
@@ -60,9 +67,34 @@ export default defineCommand({
       return 0;
     },
   );
-  await Promise.race([asked, sleep(clock, LIMIT_MS).then(() => sleep(clock, GRACE_MS))]);
-  return show(diagnosis ?? incompleteDiagnosis(fallback()), context);
+  let copies: CopyResults | undefined;
+  const service = flags.text("service") ?? "";
+  const tried = service === "" ? undefined : membersOf(context).then(async (members) => {
+    copies = await tryCopies(service, members, context.platform);
+  });
+  await Promise.race([
+    Promise.all([asked, tried]),
+    sleep(clock, LIMIT_MS).then(() => sleep(clock, GRACE_MS)),
+  ]);
+  const found = diagnosis ?? incompleteDiagnosis(fallback());
+  if (copies !== undefined) return show(withCopyResults(found, copies), context);
+  return show(service === "" ? found : { ...found, isIncomplete: true }, context);
 }, { failureCode: ExitCode.notChecked });
+
+/** Uses a connection of its own, so that the diagnosis does not wait. */
+async function membersOf(context: CommandContext): Promise<AgentReport["members"]> {
+  let members: AgentReport["members"] = [];
+  const keep = (report: AgentReport) => {
+    members = report.members;
+    return 0;
+  };
+  await withEitherAgent(
+    context,
+    (client) => client.report().then(keep),
+    (client) => hashicorpReport(client, context.platform.clock.wallMs()).then(keep),
+  );
+  return members;
+}
 
 /**
  * Asks for the agent's report if `answer` is late. Uses a second connection, because an agent answers the requests of one

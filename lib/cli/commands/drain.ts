@@ -38,11 +38,22 @@ export default defineCommand({
       client.drain(isOn, targets).catch((error) => explainOlderAgent(error, targets)),
     );
     for (const note of notes) ui.err(`${printableLine(note)}\n`);
-    if (targets.length > 0) {
-      ui.out(printable`${isOn ? "Drained" : "The drain has ended"}: ${targets.join(", ")}\n`);
-    } else ui.out(isOn ? "Drained: the tags of all checks are removed\n" : "The agent is not drained\n");
+    if (targets.length === 0) {
+      ui.out(isOn ? "Drained: the tags of all checks are removed\n" : "The agent is not drained\n");
+    }
+    const stateOf = (target: string) =>
+      isOn ? "Drained" : isStillDrained(target, notes) ? "Still drained" : "The drain has ended";
+    for (const [state, same] of Map.groupBy(targets, stateOf)) {
+      ui.out(printable`${state}: ${same.join(", ")}\n`);
+    }
   }, connectToStartingAgent);
 });
+
+/** True if a wider drain includes the target. The reply, also that of version 1.3.0, says this only in its notes. */
+function isStillDrained(target: string, notes: readonly string[]): boolean {
+  const wider = ["all services", target.split("=")[0]];
+  return wider.some((drain) => notes.some((note) => note.startsWith(`The drain of ${drain} goes on`)));
+}
 
 function explainOlderAgent(error: unknown, targets: readonly string[]): never {
   if (errorText(error) !== RpcErrorText.unsupportedCommand) throw error;

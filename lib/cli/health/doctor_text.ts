@@ -15,9 +15,13 @@ const WIDTH_MAX = 110;
  * @param width the width of the terminal; Infinity for no line breaks.
  */
 export function doctorText(diagnosis: Diagnosis, width: number, paint: Paint): string {
-  const { findings, notes = [], unchecked } = diagnosis;
+  const { findings, notes = [], remarks = [], unchecked } = diagnosis;
   const lineWidth = width === Infinity ? Infinity : Math.min(width, WIDTH_MAX);
-  const note = [...notes, ...unchecked === undefined ? [] : [unchecked]]
+  const note = [
+    ...notes,
+    ...remarks.map(({ code, text }) => `Note (${code}): ${text}`),
+    ...unchecked === undefined ? [] : [unchecked],
+  ]
     .map((text) => `${wrapText(text, lineWidth)}\n`).join("");
   const summary = verdictOf(diagnosis);
   if (findings.length === 0) {

@@ -5,7 +5,7 @@ import { printableLine } from "../../base/printable.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { AGENT_OPTIONS } from "../../agent/config/agent_options.ts";
 import { ConfigError, ConfigFileError } from "../../support/config_error.ts";
-import { readConfigFiles } from "../../agent/config/config_file.ts";
+import { type ConfigFile, readConfigFiles } from "../../agent/config/config_file.ts";
 import { DEFAULTS, mergeLayers } from "../../agent/config/config_layer.ts";
 import { checkValues } from "../../agent/config/config_validate.ts";
 import { readTagsFile } from "../../agent/tags_file.ts";
@@ -33,19 +33,8 @@ export async function checkFiles(
   isRollback = false,
 ): Promise<{ readonly findings: FileFinding[]; readonly files: readonly string[] }> {
   const platform = withMemory(host);
-  const findings: FileFinding[] = [];
-  const settings: Setting[] = [];
-  const files: string[] = [];
   const found = paths.flatMap((path) => readConfigFiles(path, platform.files));
-  for (const each of found) {
-    const { file } = each;
-    if ("skipped" in each) findings.push({ file, text: each.skipped, isWarning: true });
-    else if ("error" in each) findings.push({ file, text: each.error.message });
-    else {
-      files.push(file);
-      settings.push(...readSettingsOf(file, each.json, findings));
-    }
-  }
+  const { findings, settings, files } = readAll(found);
   findings.push(...findServiceFaults(files, settings, platform.files));
   for (const setting of settings) findings.push(...warningsAbout(setting, settings, platform, isRollback));
   findings.push(
@@ -56,6 +45,34 @@ export async function checkFiles(
   const placeOf = ({ file }: FileFinding) => found.findIndex((each) => each.file === file);
   const order = (a: FileFinding, b: FileFinding) => placeOf(a) - placeOf(b) || (a.line ?? 0) - (b.line ?? 0);
   return { findings: findings.sort(order), files };
+}
+
+/** Like {@linkcode checkFiles}, but only for the first fault that prevents a start. It runs no other program. */
+export async function findFirstFault(
+  paths: readonly string[],
+  platform: Platform,
+): Promise<FileFinding | undefined> {
+  const isFault = ({ isWarning }: FileFinding) => isWarning !== true;
+  const { findings, settings } = readAll(paths.flatMap((path) => readConfigFiles(path, platform.files)));
+  return findings.find(isFault) ?? (await findInvalidSettings(settings, withMemory(platform))).find(isFault);
+}
+
+function readAll(
+  found: readonly ConfigFile[],
+): { findings: FileFinding[]; settings: Setting[]; files: string[] } {
+  const findings: FileFinding[] = [];
+  const settings: Setting[] = [];
+  const files: string[] = [];
+  for (const each of found) {
+    const { file } = each;
+    if ("skipped" in each) findings.push({ file, text: each.skipped, isWarning: true });
+    else if ("error" in each) findings.push({ file, text: each.error.message });
+    else {
+      files.push(file);
+      settings.push(...readSettingsOf(file, each.json, findings));
+    }
+  }
+  return { findings, settings, files };
 }
 
 /** Looks up each host name only once, because every further setting is checked together with those before it. */

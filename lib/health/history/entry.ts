@@ -3,7 +3,7 @@ import { LOSS_KINDS } from "../loss_report.ts";
 import { CHECK_CHANGES } from "../service_checks.ts";
 
 /** These kinds say what happened to a member, as this agent saw it. */
-const MEMBER_KINDS = ["joined", "returned", "moved", "failed", "left", "removed", "conflict"] as const;
+export const MEMBER_KINDS = ["joined", "returned", "moved", "failed", "left", "removed", "conflict"] as const;
 /** These kinds say what happened to the agent itself. */
 const OWN_KINDS = [
   "started",
@@ -12,6 +12,7 @@ const OWN_KINDS = [
   "handler-failed",
   "problem",
   "solved",
+  "reloaded",
   "reload-failed",
   "events-skipped",
   "rollout",

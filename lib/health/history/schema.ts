@@ -1,7 +1,9 @@
 /** What happened in a cluster, as the RPC command `history` and `GET /v1/history` return it. */
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { TIME } from "../report.ts";
-import { ENTRY_KINDS } from "./entry.ts";
+import { ENTRY_KINDS, MEMBER_KINDS } from "./entry.ts";
+import { guestView, OUTPUT, withGuestView } from "../../base/guest_view.ts";
+import { LOSS_KINDS } from "../loss_report.ts";
 
 /** Something that happened, with all agents that report it. */
 const INCIDENT = objectOf({
@@ -26,6 +28,26 @@ const INCIDENT = objectOf({
   longestMs: described(NUMBER, "The length of the longest of the counted pauses."),
   isFromSplit: described(FLAG, "True if the member only seemed to fail or return, because of a split."),
 }, ["reason", "count", "lastMs", "longestMs", "isFromSplit"]);
+
+/** The kinds whose detail cannot quote a handler, a check or the configuration. Guests see no other details. */
+const PLAIN_KINDS: readonly string[] = [
+  ...MEMBER_KINDS,
+  ...LOSS_KINDS,
+  "started",
+  "stopped",
+  "paused",
+  "reloaded",
+  "events-skipped",
+  "rollout",
+  "user-event",
+];
+const VIEWED_INCIDENT = withGuestView(
+  INCIDENT,
+  (incident) =>
+    PLAIN_KINDS.includes(incident.kind)
+      ? incident
+      : { ...incident, detail: guestView(OUTPUT, incident.detail) },
+);
 
 const SPLIT = objectOf({
   atMs: described(NUMBER, "When the sides began to take each other for failed."),
@@ -56,7 +78,10 @@ export const CLUSTER_HISTORY = objectOf({
     "The number of alive members that were not asked, because the cluster is large.",
   ),
   isUnknownMember: described(FLAG, "True if neither the member list nor a history has the requested member."),
-  incidents: described(listOf(INCIDENT), "The oldest comes first, by the clock of the answering agent."),
+  incidents: described(
+    listOf(VIEWED_INCIDENT),
+    "The oldest comes first, by the clock of the answering agent.",
+  ),
   splits: described(listOf(SPLIT), "The times in which running members could not reach each other."),
 }, ["unasked", "isUnknownMember", "splits"]);
 

@@ -1,6 +1,6 @@
 /** Finds clusters that have a key, but are still open to hosts without it: the change to encryption is not finished. */
 import { encryptionOf } from "../encryption.ts";
-import type { Finding } from "../finding.ts";
+import type { Finding, Remark } from "../finding.ts";
 import type { AgentReport } from "../report.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { listNames } from "../text.ts";
@@ -46,4 +46,13 @@ export function uncheckedEncryption(reports: readonly AgentReport[]): string | u
   return `It was not checked whether encryption is enforced on ${
     listNames(names)
   }: older versions do not report that.`;
+}
+
+/** An open agent is the default, so this is a remark. */
+export function readableKeys({ reports }: ReportIndex): Remark[] {
+  const members = reports.filter(({ isKeyReadable }) => isKeyReadable).map(({ name }) => name).sort();
+  if (members.length === 0) return [];
+  const text = `Every user of ${listNames(members)} can get the cluster's key, and deploy. ` +
+    "To end that, run 'sudo serf init -access=group' there, and restart the agent.";
+  return [{ code: "key-readable", text, members }];
 }

@@ -1,9 +1,10 @@
 /** Finds the checks that fail, the services without a passing copy, and the drains. */
 import type { Finding } from "../finding.ts";
 import type { ReportIndex } from "../report_index.ts";
-import { drainTexts, flapText, type ServiceCheck } from "../service_checks.ts";
+import { drainTexts, flapText, type ServiceCheck, STEADY_MS } from "../service_checks.ts";
 import { isDown, servicesOf, troubleText } from "../services.ts";
-import { durationText, listNames } from "../text.ts";
+import { durationText, hostOf, listNames } from "../text.ts";
+import { advise } from "../advice.ts";
 
 /** A failed host can take many services with it. */
 const DOWN_MAX = 16;
@@ -24,6 +25,49 @@ export function failingChecks(facts: ReportIndex): Finding[] {
       members: [report.name],
     }))
   );
+}
+
+/** Finds the checks that pass at this moment, but have failed again and again. */
+export function flappingChecks(facts: ReportIndex): Finding[] {
+  return facts.reports.flatMap(({ name, writtenAtMs, serviceChecks = [] }) =>
+    serviceChecks.filter(({ status, falls = 0, isExcused }) =>
+      status === "passing" && falls > 0 && !isExcused
+    )
+      .map((check): Finding => ({
+        code: "check-flapping",
+        severity: "warning",
+        text: `The check \`${check.name}\` flaps on ${facts.describe(name)}.`,
+        evidence: [
+          `It has begun to fail at least ${check.falls} times within ten minutes.`,
+          `It has passed for ${
+            durationText(Math.max(0, writtenAtMs - check.sinceMs))
+          }. This warning ends after ${durationText(STEADY_MS)}.`,
+        ],
+        advice:
+          "`serf history` has the reasons. Repair the service, or raise `timeout` or `threshold` of the check, and reload.",
+        members: [name],
+      }))
+  );
+}
+
+/** Finds the copies that pass their check, although clients cannot connect. */
+export function closedCopies(facts: ReportIndex): Finding[] {
+  return facts.reports.flatMap(({ name, closedCopies = [] }) =>
+    closedCopies.map(({ service, address }): Finding => ({
+      code: "service-unreachable",
+      severity: "warning",
+      text: unreachableCopyText(service, name, address),
+      evidence: [`${name} itself is refused there. Its check passes, because it asks at another address.`],
+      advice: advise`Let the service listen on ${
+        hostOf(address)
+      }, or on all addresses. If it does, a firewall rejects the port.`,
+      members: [name],
+    }))
+  );
+}
+
+export function unreachableCopyText(service: string, member: string, address: string): string {
+  return `The service \`${service}\` on ${member} is published at ${address}, but connections to it fail.`;
 }
 
 /** Returns one finding for each service without a passing copy, unless {@linkcode failingChecks} tells the cause. */

@@ -21,6 +21,16 @@ export function tellChecks(incidents: readonly Incident[], timeText: TimeText): 
   return [
     ...seriesOf(results, (each) => [subjectOf(each), each.about])
       .map((same) => sentenceOf(same, checkText(same, timeText), same.some(isFailure))),
+    ...togetherOf(incidents.filter(({ kind }) => kind === "service-removed"), ({ about }) => about).map(
+      (group) => {
+        const where = namesText(group.map(subjectOf));
+        return sentenceOf(
+          group,
+          `The last check of the service \`${group[0]!.about}\` was removed on ${where}.`,
+          true,
+        );
+      },
+    ),
     ...togetherOf(drains, ({ kind, about }) => [kind, about]).map((group) => {
       const { kind, about } = group[0]!;
       const what = `${about === "" ? "" : `of \`${about}\` `}${kind === "drained" ? "began" : "ended"}`;

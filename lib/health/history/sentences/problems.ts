@@ -20,6 +20,7 @@ import {
 const SAME_AS: Readonly<Partial<Record<FindingCode, readonly (EntryKind | "split")[]>>> = {
   "handler-failed": ["handler-failed"],
   "check-failing": ["check-failed"],
+  "check-flapping": ["check-failed"],
   "reload-failed": ["reload-failed"],
   "events-missed": ["events-missed"],
   "runs-dropped": ["runs-dropped"],
@@ -54,8 +55,9 @@ export function tellProblems(
   const entries = incidents.filter(({ kind }) => kind === "problem" || kind === "solved");
   const facts = Map.groupBy(factsOf(incidents, splits), ({ kind }) => kind);
   return [...Map.groupBy(entries, ({ about, detail }) => problemId(about, detail)).values()]
-    .filter((same) => !isToldOtherwise(same, facts))
-    .map((same) => sentenceOf(same, problemText(same, timeText), same.some(isFound)));
+    // An end alone tells only when somebody ran the doctor again, not when the problem ended.
+    .filter((same) => same.some(isFound) && !isToldOtherwise(same, facts))
+    .map((same) => sentenceOf(same, problemText(same, timeText), true));
 }
 
 function isFound({ kind }: Incident): boolean {
@@ -90,12 +92,11 @@ function problemText(same: readonly Incident[], timeText: TimeText): string {
   const doctor = `\`serf doctor\` on ${namesText(same.map(subjectOf))}`;
   const found = same.filter(isFound);
   const solved = same.filter((each) => !isFound(each));
-  if (found.length === 0) return `${doctor} no longer found: ${clause(detail)}.`;
   const times = Math.max(...Map.groupBy(found, subjectOf).values().map(countOf));
   const isOver = endOf(solved) >= endOf(found);
   const what = `${doctor} found: ${clause(detail)}.`;
   if (times === 1) {
-    return isOver ? `${what} ${durationText(endOf(solved) - atMs)} later, it no longer found this.` : what;
+    return isOver ? `${what} It was gone ${durationText(endOf(solved) - atMs)} later.` : what;
   }
   const end = isOver ? "and it was gone at" : "the last time at";
   return `${what} This finding appeared ${times} times, ${end} ${timeText(endOf(same), atMs)}.`;

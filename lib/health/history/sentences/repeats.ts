@@ -58,6 +58,8 @@ export function tellRepeats(incidents: readonly Incident[], timeText: TimeText):
     ),
     ...seriesOf(incidents.filter(({ kind }) => kind === "events-skipped"), ({ detail }) => detail)
       .map((same) => sentenceOf(same, skippedText(same), false)),
+    ...seriesOf(incidents.filter(({ kind }) => kind === "reloaded"), ({ detail }) => detail)
+      .map((same) => sentenceOf(same, reloadText(same, timeText), false)),
     ...tellPauses(incidents.filter(({ kind }) => kind === "paused"), timeText),
   ];
 }
@@ -68,6 +70,12 @@ export function reasonText(same: readonly Incident[]): string {
   if (detail === "") return ".";
   const reason = detail.endsWith("?") ? detail : `${clause(detail)}.`;
   return same.some((other) => other.detail !== detail) ? `. The last reason: ${reason}` : `: ${reason}`;
+}
+
+function reloadText(same: readonly Incident[], timeText: TimeText): string {
+  const names = same.map(subjectOf);
+  const times = countOf(same) > new Set(names).size ? timesText(same, timeText) : "";
+  return `A reload changed ${same[0]!.detail} on ${namesText(names)}${times}.`;
 }
 
 function tellPauses(pauses: readonly Incident[], timeText: TimeText): Sentence[] {

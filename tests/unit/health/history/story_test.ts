@@ -262,7 +262,7 @@ Deno.test("history: a finding has one line with its duration, wherever and howev
     at(toMs, "solved", "packet-loss", text(12)),
   ];
   deepEqual(tell(witness("a", seen(MINUTE, 12 * MINUTE)), witness("b", seen(2 * MINUTE, 13 * MINUTE))), [
-    "1: `serf doctor` on a and b found: web-1 (10.0.0.1:7946) loses 30 % of its packets. 12 min later, it no longer found this.",
+    "1: `serf doctor` on a and b found: web-1 (10.0.0.1:7946) loses 30 % of its packets. It was gone 12 min later.",
   ]);
   const cron = Array.from({ length: 26 }, (_, i) => seen(2 * i * MINUTE, (2 * i + 1) * MINUTE)).flat();
   const other = at(0, "problem", "packet-loss", text(30).replaceAll("1", "2"));
@@ -343,4 +343,16 @@ Deno.test("history: a member has not joined only because a restarted agent meets
     tell(witness("a", forgetful), witness("b", [at(5 * MINUTE, "returned", "c")])).join().includes("joined"),
     false,
   );
+});
+
+Deno.test("history: the end of a finding from before the period has no line", () => {
+  deepEqual(tell(witness("a", [at(MINUTE, "solved", "packet-loss", "b loses packets.")])), []);
+});
+
+Deno.test("history: the same reload on several hosts has one line, and so has the service that it removes", () => {
+  const entries = [at(MINUTE, "reloaded", "", "checks"), at(MINUTE + 1, "service-removed", "web")];
+  deepEqual(tell(witness("a", entries), witness("b", entries)), [
+    "1: A reload changed checks on a and b.",
+    "1: The last check of the service `web` was removed on a and b.",
+  ]);
 });

@@ -1,0 +1,100 @@
+/** Tries what the next start of a running agent would do. Other members get the result, so it quotes no value. */
+import type { AgentSettings } from "../../agent/config/agent_config.ts";
+import { OPTION_ENTRIES } from "../../agent/config/config_layer.ts";
+import { readSettings } from "../../agent/config/config_validate.ts";
+import { keyFingerprint } from "../../agent/diagnosis/key_fingerprint.ts";
+import { readKeyringFile } from "../../agent/keyring_file.ts";
+import { errorText } from "../../base/error_text.ts";
+import { decodeGoBase64 } from "../../base/go_base64.ts";
+import type { NextStart, StartFault } from "../../agent/diagnosis/inquiries.ts";
+import type { Files } from "../../platform/platform.ts";
+import { ConfigError, orExplain } from "../../support/config_error.ts";
+import type { AgentProcess } from "../listeners.ts";
+import { checkReload, restartKeys } from "../reload.ts";
+import { findFirstFault } from "./config_faults.ts";
+import { reloadKeys } from "./reload_keys.ts";
+import { findReturnFault } from "./return_faults.ts";
+
+type RunningAgent = Pick<AgentProcess, "agent" | "commandLine" | "platform" | "settings">;
+
+/** Matches the errors about a pipe, or about a descriptor that the agent has inherited. */
+const READ_ONCE = /not a regular file$|(?:open|read|stat) \/(?:dev\/(?:fd\/|stdin)|proc\/self\/fd\/)/;
+/** The reasons that may be quoted. */
+const SYSTEM_REASON =
+  /: (?:no such (?:file or directory|network interface|host)|permission denied|is a directory)$/;
+
+/**
+ * @param applied the settings of the start, or of the last reload.
+ * @returns undefined if the configuration came through a pipe, so that nobody knows what the next start will read.
+ */
+export async function tryNextStart(
+  running: RunningAgent,
+  applied: AgentSettings,
+): Promise<NextStart | undefined> {
+  const { agent, commandLine, platform, settings: atStart } = running;
+  const { files } = platform;
+  files.refusePipes();
+  await waitForDisks(applied, files);
+  try {
+    const next = readSettings(commandLine, platform, () => {});
+    await checkReload(atStart, next, platform);
+    const keys = orExplain("", () => keysOf(next, files)).map(keyFingerprint);
+    const fault = await findSnapshotFault(next, files) ??
+      await findReturnFault({ serf: agent.serf, atStart, next, keys }, platform);
+    return {
+      ...fault && { fault },
+      toReload: reloadKeys(applied, next),
+      toRestart: restartKeys(atStart, next),
+      keys,
+    };
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    if (READ_ONCE.test(error.message)) return undefined;
+    const text = await describeFault(error, running);
+    return { fault: { kind: "configuration", text }, toReload: [], toRestart: [], keys: [] };
+  }
+}
+
+/** These files are read synchronously. So another thread looks at them first, and waits if their disk does not answer. */
+async function waitForDisks(
+  { configFiles, tagsFile, keyringFile }: AgentSettings,
+  files: Files,
+): Promise<void> {
+  const paths = [...configFiles, tagsFile, keyringFile].filter((path) => path !== "");
+  await Promise.allSettled(paths.map((path) => files.checkLinks(path)));
+}
+
+function keysOf({ encryptKey, keyringFile }: AgentSettings, files: Files): Uint8Array[] {
+  if (keyringFile !== "") return readKeyringFile(keyringFile, files);
+  return encryptKey === "" ? [] : [decodeGoBase64(encryptKey)];
+}
+
+/** An agent starts without any other file that it writes. */
+async function findSnapshotFault(
+  { snapshotPath }: AgentSettings,
+  files: Files,
+): Promise<StartFault | undefined> {
+  try {
+    if (snapshotPath !== "") await files.checkWritable(snapshotPath);
+    return undefined;
+  } catch (error) {
+    return { kind: "file", text: `it cannot ${errorText(error)}` };
+  }
+}
+
+/** Names only the place of the fault. Even an unknown key can be a misplaced secret. */
+async function describeFault(
+  { message }: ConfigError,
+  { commandLine, platform }: RunningAgent,
+): Promise<string> {
+  const found = await findFirstFault(commandLine.configPaths ?? [], platform);
+  const reason = SYSTEM_REASON.exec(found?.text ?? message)?.[0];
+  const verdict = reason === undefined ? "is not valid" : `cannot be used${reason}`;
+  if (found === undefined) return `one of its flags, or a file that a flag names, ${verdict}`;
+  const place = found.line === undefined ? found.file : `${found.file}:${found.line}`;
+  const option = found.key?.split("[")[0];
+  if (option === undefined || !OPTION_ENTRIES.some(([, { key }]) => key === option)) {
+    return `${place} ${verdict}`;
+  }
+  return `${option} in ${place} ${verdict}`;
+}

@@ -1,0 +1,122 @@
+/** Finds valid settings with which a running agent would not return to its present cluster. */
+import { isWildcard, resolveHostPort } from "../../agent/config/address_choice.ts";
+import type { AgentSettings } from "../../agent/config/agent_config.ts";
+import { keyFingerprint } from "../../agent/diagnosis/key_fingerprint.ts";
+import { encodeRequest } from "../../agent/diagnosis/report_exchange.ts";
+import { resolveJoinAddress } from "../../agent/resolver.ts";
+import { type Address, parseIp, sameIp } from "../../base/address.ts";
+import { attempt } from "../../base/attempt.ts";
+import { isInNetworks, parseNetwork } from "../../base/ip_network.ts";
+import { isLoopback } from "../../base/special_addresses.ts";
+import type { StartFault } from "../../agent/diagnosis/inquiries.ts";
+import type { Platform } from "../../platform/platform.ts";
+import type { Serf } from "../../serf/serf.ts";
+
+/** The time for an address of `start_join` to answer. A diagnosis collects the result after 1.8 s. */
+const JOIN_MS = 1_500;
+/** With more addresses, one of them is assumed to work. */
+const JOINS_MAX = 8;
+
+interface Restart {
+  readonly serf: Serf;
+  readonly atStart: AgentSettings;
+  readonly next: AgentSettings;
+  /** The fingerprints of the keys after the restart, the primary key first. */
+  readonly keys: readonly string[];
+}
+
+/** How an agent encrypts. */
+interface Cipher {
+  readonly keys: readonly string[];
+  readonly verifyIncoming: boolean;
+  readonly verifyOutgoing: boolean;
+}
+
+export async function findReturnFault(restart: Restart, platform: Platform): Promise<StartFault | undefined> {
+  const { serf, atStart, next } = restart;
+  // For an agent that is alone, another key or label is probably the remedy.
+  if (serf.memberlist.aliveCount > 1) {
+    if (!hasFittingKey(restart)) {
+      return { kind: "key", text: "its configuration does not have the key that the cluster uses" };
+    }
+    if (next.label !== atStart.label) {
+      return { kind: "label", text: "its configuration has another label than the cluster" };
+    }
+  }
+  const text = findExclusion(restart) ?? await findAddressFault(restart, platform) ??
+    await findJoinFault(restart, platform);
+  return text === undefined ? undefined : { kind: "address", text };
+}
+
+/** The running agent stands for the other members. */
+function hasFittingKey({ serf: { memberlist: { keyring } }, next, keys }: Restart): boolean {
+  const { verifyIncoming = true, verifyOutgoing = true } = keyring ?? {};
+  const now = { keys: keyring?.list().map(keyFingerprint) ?? [], verifyIncoming, verifyOutgoing };
+  const then = {
+    keys,
+    verifyIncoming: next.encryptVerifyIncoming,
+    verifyOutgoing: next.encryptVerifyOutgoing,
+  };
+  return understands(now, then) && understands(then, now);
+}
+
+function understands(receiver: Cipher, { keys: [primary], verifyOutgoing }: Cipher): boolean {
+  if (primary !== undefined && verifyOutgoing) return receiver.keys.includes(primary);
+  return receiver.keys.length === 0 || !receiver.verifyIncoming;
+}
+
+function findExclusion({ serf, next }: Restart): string | undefined {
+  const { memberlist } = serf;
+  const others = serf.members().filter(({ name }) =>
+    name !== memberlist.local.name && memberlist.liveNode(name)
+  );
+  if (others.some(({ name }) => name === next.nodeName)) return "another member has its node_name";
+  const networks = next.allowedNetworks.map((text) => parseNetwork(text)!);
+  const isAllowed = (ip: Uint8Array) => isInNetworks(networks, ip) || sameIp(ip, memberlist.local.ip);
+  const refusesAll = networks.length > 0 && others.length > 0 && !others.some(({ ip }) => isAllowed(ip));
+  return refusesAll ? "its allowed_networks include no other member" : undefined;
+}
+
+/** Judges only edited addresses. The others work now. */
+async function findAddressFault(
+  { serf: { memberlist }, atStart, next }: Restart,
+  platform: Platform,
+): Promise<string | undefined> {
+  const own = attempt(() => platform.interfaces().flatMap(({ host }) => parseIp(host) ?? []));
+  for (const option of ["bind", "advertise"] as const) {
+    if (next[option] === atStart[option]) continue;
+    const { host } = await resolveHostPort(next[option], platform).catch(() => ({ host: "" }));
+    const ip = parseIp(host);
+    if (ip === undefined || isWildcard(host)) continue;
+    if (isLoopback(ip)) {
+      if (memberlist.aliveCount > 1 && !isLoopback(memberlist.local.ip)) {
+        return `${option} is a loopback address, which no other host reaches`;
+      }
+    } else if (option === "bind" && own?.some((each) => sameIp(each, ip)) === false) {
+      return "bind is not an address of its host";
+    }
+  }
+  return undefined;
+}
+
+/** An agent ends if all addresses of `start_join` fail. A listed member is expected to return, and so is DNS. */
+async function findJoinFault(
+  { serf, next: { startJoin } }: Restart,
+  platform: Platform,
+): Promise<string | undefined> {
+  if (startJoin.length === 0 || startJoin.length > JOINS_MAX) return undefined;
+  const options = { defaultPort: serf.memberlist.local.port, family: undefined };
+  const found = await Promise.all(startJoin.map((text) => resolveJoinAddress(text, options, platform))).catch(
+    () => [],
+  );
+  const addresses = found.flat();
+  const isListed = serf.members().some(({ address }) => addresses.some((each) => each.equals(address)));
+  if (isListed || addresses.length === 0 || addresses.length > JOINS_MAX) return undefined;
+  const answers = (address: Address) =>
+    new Promise<boolean>((resolve) => {
+      serf.memberlist.ask({ name: "", address }, encodeRequest([]), JOIN_MS, (error) =>
+        resolve(error === undefined));
+    });
+  if ((await Promise.all(addresses.map(answers))).includes(true)) return undefined;
+  return "no agent answers at the addresses of start_join or -join";
+}

@@ -1,0 +1,44 @@
+/** Finds agents that cannot write their files, for example on a full disk. */
+import type { Finding } from "../finding.ts";
+import type { AgentReport } from "../report.ts";
+import type { ReportIndex } from "../report_index.ts";
+import type { FailedWrite } from "../slow_write.ts";
+import { durationText, listNames } from "../text.ts";
+
+/** Most writes are repeated every 30 s. Those of tags and keys are not, and their command has reported the error. */
+const RECENT_MS = 600_000;
+
+export function failedWrites(facts: ReportIndex): Finding[] {
+  return facts.reports.flatMap((report) => {
+    const writes = untoldWrites(report);
+    if (writes.length === 0) return [];
+    const errors = [...new Set(writes.map(({ error }) => error))];
+    const remedy = errors.every((error) => /space|quota/.test(error))
+      ? "Free space on that disk."
+      : "Look at the disk and the path, and let the user of the agent write the file and its directory.";
+    return [{
+      code: "write-failed",
+      severity: "warning",
+      text: `The agent on ${facts.describe(report.name)} cannot write ${
+        listNames(writes.map(({ path }) => path).sort())
+      }: ${listNames(errors)}.`,
+      evidence: writes.slice(0, 8).map(({ path, atMs, isUnused }) =>
+        isUnused
+          ? `The agent runs without ${path}.`
+          : `The last write of ${path} failed ${
+            durationText(report.writtenAtMs - atMs)
+          } ago. A restart would lose the change.`
+      ),
+      advice: writes.some(({ isUnused }) => isUnused)
+        ? `${remedy} Then restart the agent.`
+        : `${remedy} The agent tries again every 30 s, but repeat a \`serf tags\` or \`serf keys\` that has failed.`,
+      members: [report.name],
+    }];
+  });
+}
+
+/** The snapshot has a finding of its own, which also stands for other files with the same error. */
+function untoldWrites({ writtenAtMs, snapshot, failedWrites = [] }: AgentReport): FailedWrite[] {
+  return failedWrites.filter(({ atMs, isUnused }) => isUnused || writtenAtMs - atMs <= RECENT_MS)
+    .filter(({ error }) => snapshot?.error.endsWith(error) !== true);
+}

@@ -1,0 +1,43 @@
+/** Finds services that listen where their check asks, but not where clients are sent. */
+import { type Address, joinHostPort, parseIp, sameIp } from "../base/address.ts";
+import { attempt } from "../base/attempt.ts";
+import { portsOf, type ServiceCopy } from "../base/service_copy.ts";
+import { isLoopback } from "../base/special_addresses.ts";
+import type { ClosedCopy } from "../health/service_checks.ts";
+import type { Platform } from "../platform/platform.ts";
+import type { CheckSpec } from "./check_spec.ts";
+import { connectionFault, endpointOf } from "./probes.ts";
+
+/** A host refuses its own connections at once. A diagnosis leaves 0.8 s for this trial. */
+const CONNECT_MS = 350;
+
+/**
+ * Connects to the published address of each passing copy whose check connects to the same port at another address.
+ * @param advertised behind address translation, it says nothing that the host itself cannot reach this address.
+ */
+export async function findClosedCopies(
+  { specs, copies }: { readonly specs: readonly CheckSpec[]; readonly copies: readonly ServiceCopy[] },
+  advertised: Address,
+  platform: Pick<Platform, "dialStream" | "interfaces">,
+): Promise<ClosedCopy[]> {
+  const isAdvertised = (host: string) => {
+    const ip = parseIp(host);
+    return ip !== undefined && sameIp(ip, advertised.ip);
+  };
+  const isOwn = isLoopback(advertised.ip) ||
+    attempt(() => platform.interfaces())?.some(({ host }) => isAdvertised(host));
+  if (!isOwn) return [];
+  const tryCopy = async ({ service, value }: ServiceCopy): Promise<ClosedCopy[]> => {
+    const checked = specs.filter(({ kind, tags }) => kind !== "command" && tags.get(service) === value).map(
+      endpointOf,
+    )
+      .find(({ port }) => portsOf(value).includes(port));
+    if (checked === undefined || isAdvertised(checked.host)) return [];
+    const faultAt = (host: string) => connectionFault({ host, port: checked.port }, CONNECT_MS, platform);
+    // The second connection tells such a service from one that has ended since the last run of its check.
+    const isClosed = (await faultAt(advertised.host)).includes("refused") &&
+      await faultAt(checked.host) === "";
+    return isClosed ? [{ service, address: joinHostPort(advertised.host, checked.port) }] : [];
+  };
+  return (await Promise.all(copies.filter(({ state }) => state === "passing").map(tryCopy))).flat();
+}
