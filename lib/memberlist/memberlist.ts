@@ -333,6 +333,11 @@ export class Memberlist implements TransportSink {
     if (this.#state === "running") this.#addressClaims.checkNamesake(address, done);
   }
 
+  /** While `hasAddress` returns false, this member does not refute its failure. */
+  watchAddress(hasAddress: () => boolean): void {
+    this.#parts.membership.self.hasAddress = hasAddress;
+  }
+
   /** Advertises another address, because the host has lost the old one. The others follow as after a restart. */
   moveTo(address: Address): void {
     const { local, delegate } = this.#engine;
