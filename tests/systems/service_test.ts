@@ -90,9 +90,11 @@ async function balance(debian: BootedDebian): Promise<void> {
   await debian.run(setup);
   await debian.run("cp /etc/haproxy/haproxy.cfg /tmp/good.cfg && echo junk >>/etc/haproxy/haproxy.cfg");
   const tag = "/shared/hashicorp-serf tags -rpc-addr=10.0.0.2:7373 -set";
-  await debian.run(`${tag} role=web`);
+  await debian.run(`${tag} 'web=81;82'`);
   await eventually("the list is written", PATIENCE_MS, async () => {
-    return (await debian.run("cat /var/lib/serf/web.cfg")).includes("server observer 10.0.0.2:80");
+    return (await debian.run("cat /var/lib/serf/web.cfg")).endsWith(
+      " 10.0.0.2:81 check\n  server observer-82 10.0.0.2:82 check\n",
+    );
   });
   equal((await debian.try("test -e /var/lib/serf/loaded.cfg")).code, 1, "the reload has failed");
   await debian.run(`cp /tmp/good.cfg /etc/haproxy/haproxy.cfg && ${tag} more=x`);
