@@ -3,6 +3,7 @@ import { LogLimiter } from "../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
 import type { AccessToken } from "./access_tokens.ts";
 import type { Role } from "./roles.ts";
+import { HOW_TO_GET_A_TOKEN, TOKEN_FILES } from "./token_files.ts";
 
 /** Writes the log lines that begin with `agent.audit:`. Commands and refused requests have separate rate limits. */
 export class AuditLog {
@@ -36,7 +37,10 @@ export class AuditLog {
 
 /** The error text for a command that the client's role does not allow. */
 export function refusalText(command: string, needed: Role, { name, role }: AccessToken): string {
-  return `Permission denied: ${neededRoleText(command, needed)}. The role of '${name}' is ${role}`;
+  const denial = `Permission denied: ${neededRoleText(command, needed)}`;
+  if (role === "guest") return `${denial}. ${needed === "admin" ? "Use sudo" : HOW_TO_GET_A_TOKEN}`;
+  const isFromFile = TOKEN_FILES.some((file) => file.name === name);
+  return `${denial}. The role of '${name}' is ${role}${isFromFile ? ". Use sudo" : ""}`;
 }
 
 function neededRoleText(command: string, needed: Role): string {

@@ -17,6 +17,6 @@ export function warnIfOpen(
   effect: string,
 ): void {
   if (initial === undefined || isLoopback(parseIp(host)!)) return;
-  const advice = `every host that reaches it can ${effect}. Set rpc_auth`;
+  const advice = `every host that reaches it can ${initial.role === "guest" ? "read" : effect}. Set rpc_auth`;
   logger.log(LogLevel.warn, `agent: The ${server} requires no token: ${advice}`);
 }

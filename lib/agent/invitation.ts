@@ -1,6 +1,6 @@
 /** What a new host needs to join a cluster. `serf init` passes it from host to host as one secret. */
 import { encodeBase64 } from "../base/go_base64.ts";
-import { listOf, objectOf, type Of, TEXT } from "../base/schema.ts";
+import { FLAG, listOf, objectOf, type Of, TEXT } from "../base/schema.ts";
 import { MemberStatus } from "../serf/members/member.ts";
 import type { Serf } from "../serf/serf.ts";
 import type { AgentConfig } from "./config/agent_config.ts";
@@ -16,7 +16,9 @@ export const INVITATION = objectOf({
   label: TEXT,
   /** Those of members, each with its port. */
   addresses: listOf(TEXT),
-});
+  /** True if the new host gets `token_dir`, as with `serf init -access=group`. */
+  isRestricted: FLAG,
+}, ["isRestricted"]);
 export type Invitation = Of<typeof INVITATION>;
 
 /**
@@ -25,7 +27,7 @@ export type Invitation = Of<typeof INVITATION>;
  */
 export function invitationOf(
   serf: Pick<Serf, "memberlist" | "members">,
-  { profile, label }: Pick<AgentConfig, "profile" | "label">,
+  { profile, label, tokenDir }: Pick<AgentConfig, "profile" | "label" | "tokenDir">,
 ): Invitation {
   const { keyring, local } = serf.memberlist;
   if (keyring === undefined) {
@@ -43,5 +45,6 @@ export function invitationOf(
     profile,
     label,
     addresses: [...addresses].slice(0, ADDRESSES_MAX),
+    ...tokenDir !== "" && { isRestricted: true },
   };
 }

@@ -37,6 +37,8 @@ export function guestView<T>(schema: Schema<T>, value: T): T {
 function viewParts({ items, properties, additionalProperties }: Schema, value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return value.map((item) => guestView(items!, item));
+  // Only the OpenAPI document has a schema that describes no fields.
+  if (additionalProperties === undefined) return value;
   const fields = Object.entries(value).flatMap(([key, field]) => {
     const schema = properties === undefined ? additionalProperties : properties[key];
     return schema && field !== undefined ? [[key, guestView(schema, field)]] : [];

@@ -1,8 +1,10 @@
 /** Flags and functions for commands that connect to an agent over RPC. */
 import { readSecretFile } from "../access/secret_file.ts";
+import { findToken, HOW_TO_GET_A_TOKEN, issuerAddress } from "../access/token_files.ts";
 import { sleep } from "../support/timing.ts";
 import { errorText } from "../base/error_text.ts";
 import type { Platform } from "../platform/platform.ts";
+import { connectWithFoundToken } from "../rpc/local_login.ts";
 import { RpcClient } from "../rpc/rpc_client.ts";
 import { RpcErrorText } from "../rpc/rpc_error.ts";
 import { type CommandContext, CommandFailure, orFail } from "./command.ts";
@@ -17,6 +19,9 @@ const START_POLL_MS = 50;
 
 /** Matches an address with quotes or spaces. A path can contain them, but hardly at its ends. */
 const STRAY_QUOTE = /^[\s\p{Quotation_Mark}]|[\s\p{Quotation_Mark}]$|^(?!unix:).*[\s\p{Quotation_Mark}]/u;
+
+/** Matches the refusal of a client without a token (audit_log.ts). */
+const GUEST_REFUSAL = /needs a token with the role \w+\. Use sudo/;
 
 const PASS_TOKEN =
   "The agent requires a token. Set SERF_RPC_AUTH to it, or SERF_RPC_AUTH_FILE to the path of a file " +
@@ -40,7 +45,7 @@ export const RPC_FLAGS: readonly FlagSpec[] = [
       '=""',
       "A token of the agent, if it has tokens, such as 'rpc_auth'. Every user of the host can see the value of this " +
         "flag. It is safer to set the environment variable SERF_RPC_AUTH to the token, or SERF_RPC_AUTH_FILE to the path of a " +
-        "file with the token.",
+        "file with the token. Without all three, the command looks for a token in SERF_TOKEN_DIR or /run/serf.",
     ),
     isSecret: true,
   },
@@ -57,12 +62,12 @@ export const FORMAT_FLAG: FlagSpec = flag(
 
 /**
  * Reads the RPC token from the file that the environment variable SERF_RPC_AUTH_FILE names.
- * @returns "" if the variable is not set.
+ * @returns undefined if the variable is not set.
  * @throws {CommandFailure} if the file cannot be read.
  */
-function tokenFromFile(platform: Platform): string {
+function tokenFromFile(platform: Platform): string | undefined {
   const path = platform.env("SERF_RPC_AUTH_FILE");
-  if (path === undefined || path === "") return "";
+  if (path === undefined || path === "") return path;
   try {
     return readSecretFile(path, platform.files);
   } catch (error) {
@@ -70,9 +75,10 @@ function tokenFromFile(platform: Platform): string {
   }
 }
 
-/** Returns the RPC token from the flags or the environment; "" if there is none. */
-export function rpcToken({ flags, platform }: CommandContext): string {
-  return flags.text("rpc-auth") ?? (platform.env("SERF_RPC_AUTH") || tokenFromFile(platform));
+/** Returns the RPC token from the flags or the environment, which can be "". Undefined if none of them is set. */
+export function givenToken({ flags, platform }: CommandContext): string | undefined {
+  const variable = platform.env("SERF_RPC_AUTH");
+  return flags.text("rpc-auth") ?? (variable || (tokenFromFile(platform) ?? variable));
 }
 
 /** Returns the agent's RPC address from the flags or the environment, else the default. */
@@ -80,9 +86,15 @@ export function rpcAddress({ flags, platform }: CommandContext): string {
   return flags.text("rpc-addr") ?? (platform.env("SERF_RPC_ADDR") || DEFAULT_ADDRESS);
 }
 
-/** Connects to the agent at {@linkcode rpcAddress}. The caller closes the connection. */
-export function connectToAgent(context: CommandContext): Promise<RpcClient> {
-  return RpcClient.connect(context.platform, rpcAddress(context), rpcToken(context));
+/** Connects to the agent, with the given token or with one from its `token_dir`. The caller closes the connection. */
+export function connectToAgent(
+  context: CommandContext,
+  address: string = rpcAddress(context),
+): Promise<RpcClient> {
+  const { platform } = context;
+  const token = givenToken(context);
+  if (token === undefined) return connectWithFoundToken(platform, platform, address);
+  return RpcClient.connect(platform, address, token);
 }
 
 /**
@@ -122,24 +134,41 @@ function advise(context: CommandContext, failure: string): void {
 }
 
 /** Says what to do if the agent has refused a command because of a missing or unknown token. */
-export function adviseOnToken({ flags, platform }: CommandContext, error: unknown): void {
-  const failure = errorText(error);
-  const given = flags.text("rpc-auth");
-  const { ui } = platform;
+export function adviseOnToken(context: CommandContext, error: unknown): void {
+  const advice = tokenAdvice(context, errorText(error));
+  if (advice !== undefined) context.platform.ui.err(`${advice}\n`);
+}
+
+function tokenAdvice(context: CommandContext, failure: string): string | undefined {
+  const { platform } = context;
+  const source = tokenSource(context);
   if (failure.endsWith(RpcErrorText.invalidToken)) {
-    const source = given !== undefined
-      ? "-rpc-auth"
-      : platform.env("SERF_RPC_AUTH")
-      ? "SERF_RPC_AUTH"
-      : "SERF_RPC_AUTH_FILE";
-    ui.err(
-      `The agent does not know the token from ${source}. Use a token from its configuration, such as 'rpc_auth'\n`,
-    );
-  } else if (failure.endsWith(RpcErrorText.authRequired)) {
-    ui.err(
-      given === "" ? "-rpc-auth has no value. Check the variable that it comes from\n" : `${PASS_TOKEN}\n`,
-    );
+    return `The agent does not know the token from ${
+      source ?? "its 'token_dir'"
+    }. Use a token from its configuration, such as 'rpc_auth'`;
   }
+  if (failure.endsWith(RpcErrorText.authRequired)) {
+    if (source === "-rpc-auth") return "-rpc-auth has no value. Check the variable that it comes from";
+    return issuerAddress(platform) === undefined ? PASS_TOKEN : whyNoToken(context) ?? HOW_TO_GET_A_TOKEN;
+  }
+  return GUEST_REFUSAL.test(failure) ? whyNoToken(context) : undefined;
+}
+
+/** Explains why the command has sent no token from `token_dir`, if neither sudo nor the group would help. */
+function whyNoToken(context: CommandContext): string | undefined {
+  const source = tokenSource(context);
+  if (source !== undefined) return `${source} is empty, so no token was sent. Remove it`;
+  const issuer = issuerAddress(context.platform);
+  if (issuer === undefined) return "No tokens were found. Set SERF_TOKEN_DIR to the agent's 'token_dir'";
+  if (findToken(context.platform) === undefined) return undefined;
+  return printable`Your token is sent only to ${issuer}. Give that to -rpc-addr, or set SERF_TOKEN_DIR for another agent`;
+}
+
+/** The flag or the variable from which {@linkcode givenToken} comes. */
+function tokenSource({ flags, platform }: CommandContext): string | undefined {
+  if (flags.text("rpc-auth") !== undefined) return "-rpc-auth";
+  const set = ["SERF_RPC_AUTH", "SERF_RPC_AUTH_FILE"].filter((name) => platform.env(name) !== undefined);
+  return set.find((name) => platform.env(name) !== "") ?? set[0];
 }
 
 /**

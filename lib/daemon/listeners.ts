@@ -1,4 +1,4 @@
-/** Starts the services of an agent, such as mDNS, RPC, DNS and HTTP. */
+/** Starts the listeners of an agent (mDNS, RPC, DNS and HTTP), and takes the other steps of its start and its end. */
 import { warnIfOpen } from "../access/open_server_warning.ts";
 import type { Agent } from "../agent/agent.ts";
 import type { AgentConfig, AgentSettings, CommandLine } from "../agent/config/agent_config.ts";
@@ -18,6 +18,8 @@ import type { DnsServer } from "../dns/dns_server.ts";
 import type { HttpServer } from "../http/http_server.ts";
 import type { Platform, StreamListener } from "../platform/platform.ts";
 import { RpcServer } from "../rpc/rpc_server.ts";
+import { joinHostPort } from "../base/address.ts";
+import type { TokenDirectory } from "./token_directory.ts";
 
 /**
  * The maximum burst of log lines about internal errors and pauses of the process. A process pauses when it is stopped
@@ -30,7 +32,9 @@ const FAULT_LINES_PER_SECOND = 0.1;
 /** After this time, the agent tells the service manager that it is ready, even if its first join is still running. */
 const FIRST_JOIN_MS = 15_000;
 
-/** A running agent, and the objects that its services share. */
+const LOOPBACK_OF_WILDCARD: Readonly<Record<string, string>> = { "0.0.0.0": "127.0.0.1", "::": "::1" };
+
+/** A running agent, and the objects that the parts of its process share. */
 export interface AgentProcess {
   readonly commandLine: CommandLine;
   /** The configuration at the start. A reload compares the new configuration with it. */
@@ -41,6 +45,8 @@ export interface AgentProcess {
   readonly platform: Platform;
   readonly output: AgentOutput;
   readonly service: ServiceManager;
+  /** Undefined without the option `token_dir`. */
+  readonly tokens: TokenDirectory | undefined;
   readonly say: (line: string, level?: LogLevel) => void;
 }
 
@@ -90,26 +96,37 @@ export async function startMdns({ agent, config, platform }: AgentProcess): Prom
  */
 export async function startRpc(process: AgentProcess, onSessionEnd: () => void): Promise<RpcServer> {
   const { agent, config, platform } = process;
-  return await orExplainAsync("Error starting RPC listener", async () => {
-    const options = {
-      access: config.access,
-      clientsMax: (await platform.socketLimits()).rpcClients - await dnsSockets(process),
-      onSessionEnd,
-    };
-    const server = new RpcServer(agent, platform.clock, await listenForRpc(process), options);
-    server.start();
-    return server;
+  const clientsMax = (await platform.socketLimits()).rpcClients - await dnsSockets(process);
+  const { listener, address } = await orExplainAsync(
+    "Error starting RPC listener",
+    () => listenForRpc(process),
+  );
+  await process.tokens?.publish(address).catch((error) => {
+    listener.close();
+    throw error;
   });
+  const server = new RpcServer(agent, platform.clock, listener, {
+    access: config.access,
+    clientsMax,
+    onSessionEnd,
+  });
+  server.start();
+  return server;
 }
 
-async function listenForRpc({ config, logger, platform }: AgentProcess): Promise<StreamListener> {
+/** @returns the listener, and the address at which clients on this host reach it. */
+async function listenForRpc(
+  { config, logger, platform }: AgentProcess,
+): Promise<{ listener: StreamListener; address: string }> {
   const { access, rpcAddr, rpcSocketMode } = config;
   const path = unixPath(rpcAddr);
-  if (path !== undefined) return await platform.listenUnix(path, rpcSocketMode);
+  if (path !== undefined) {
+    return { listener: await platform.listenUnix(path, rpcSocketMode), address: rpcAddr };
+  }
   const { host, port } = await resolveListenAddress(rpcAddr, platform);
   const listener = platform.listenStream(host, port);
   warnIfOpen(logger, access, host, `RPC server at ${rpcAddr}`, "control this agent");
-  return listener;
+  return { listener, address: joinHostPort(LOOPBACK_OF_WILDCARD[host] ?? host, listener.port) };
 }
 
 /**

@@ -40,9 +40,13 @@ export function checkLosses(current: AgentSettings, next: AgentSettings): void {
       `The reload ${what}. Restore the configuration, or restart the agent if you want this`,
     );
   };
-  const isOpen = ({ access }: AgentSettings) => access.initial !== undefined;
+  const needsToken = ({ access }: AgentSettings) => access.initial === undefined;
   if (current.configFiles.length > 0 && next.configFiles.length === 0) refuse("found no configuration file");
-  if (!isOpen(current) && isOpen(next)) {
+  if (current.tokenDir !== "" && next.tokenDir === "" && !needsToken(next)) {
+    refuse("would remove token_dir, so that every user of this host can deploy after the next restart");
+  }
+  // A new `token_dir` is no substitute, because it needs a restart.
+  if (needsToken(current) && !needsToken(next)) {
     refuse("would remove the last token, so that RPC and HTTP accept every client");
   }
   if (current.allowedNetworks.length > 0 && next.allowedNetworks.length === 0) {

@@ -1,6 +1,6 @@
 /** Runs the command `serf agent`. interfaces.md 2.4 describes its errors, 2.6 its output. */
 import { Agent } from "../agent/agent.ts";
-import type { CommandLine } from "../agent/config/agent_config.ts";
+import type { AgentConfig, CommandLine } from "../agent/config/agent_config.ts";
 import { AgentLogger } from "../agent/log/agent_logger.ts";
 import { AgentOutput } from "../agent/log/agent_output.ts";
 import { bannerText } from "./banner.ts";
@@ -83,10 +83,11 @@ async function startAndRun(
     logger.onShown = (level, text) => syslog?.log(level, text);
     const config = await resolveConfig(settings, platform, say);
     say("Starting Serf agent...");
-    const agent = await Agent.create(config, platform, logger);
+    const tokens = await openTokens(config, platform);
+    const agent = await Agent.create(config, tokens?.scriptPlatform() ?? platform, logger);
     const service = await ServiceManager.open(platform, logger);
-    return await runServices(
-      { commandLine, settings, config, agent, logger, output, platform, say, service },
+    return await serve(
+      { commandLine, settings, config, agent, logger, output, platform, say, service, tokens },
       signals,
     );
   } catch (error) {
@@ -99,6 +100,12 @@ async function startAndRun(
   }
 }
 
+async function openTokens(config: AgentConfig, platform: Platform): Promise<AgentProcess["tokens"]> {
+  if (config.tokenDir === "") return undefined;
+  const { TokenDirectory } = await import("./token_directory.ts");
+  return await TokenDirectory.open(config, platform);
+}
+
 /**
  * Returns the exit code after a failed start. Under a service manager, a faulty configuration has a code of its own, so
  * that the manager does not start the agent again and again (`RestartPreventExitStatus=` in serf.service).
@@ -108,8 +115,8 @@ async function failureCode(commandLine: CommandLine, platform: Platform): Promis
   return await isFaulty(commandLine, platform) ? FAULTY_CONFIGURATION : 1;
 }
 
-/** Starts the services of an agent, waits until the agent ends, and stops the services. */
-async function runServices(process: AgentProcess, signals: SignalWatch): Promise<number> {
+/** Starts the listeners of an agent, waits until the agent ends, and closes them. */
+async function serve(process: AgentProcess, signals: SignalWatch): Promise<number> {
   const { agent, config, logger, output, platform, say, service } = process;
   const { files, ui } = platform;
   const collector = new IdleCollector(process.platform);
@@ -148,6 +155,7 @@ async function runServices(process: AgentProcess, signals: SignalWatch): Promise
     mdns?.stop();
     // Event handlers can still use the agent. So this wait, if it is necessary, comes before the agent's shutdown.
     await waitForHandlers(process, signals);
+    await process.tokens?.withdraw();
     http?.close();
     dns?.close();
     rpc?.close();

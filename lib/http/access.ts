@@ -51,10 +51,10 @@ export function checkAccess(
     throw new HttpError(403, "Requests from pages of other sites are refused.");
   }
   const sent = sentToken(headers);
-  const token = access.initial ?? access.find(sent);
-  // The Host header is checked only if clients need no token. If they need one, a page of another site is refused
-  // because it has no token. A request without a Host header is accepted, because it does not come from a browser.
-  if (access.initial !== undefined && isProbe !== true && host !== "" && !isOwnName(host, names)) {
+  const token = access.isOpen ? access.initial : access.find(sent);
+  // The Host header is checked only for a client that is accepted without a token, because a page of another site has
+  // none. A request without a Host header is accepted, because it does not come from a browser.
+  if (token?.token === "" && isProbe !== true && host !== "" && !isOwnName(host, names)) {
     throw new HttpError(403, "The Host header must be an IP address, localhost, or the name in http_addr.");
   }
   if (isPublic === true) return token;
@@ -66,6 +66,12 @@ export function checkAccess(
   if (!roleIncludes(token.role, needed)) {
     const name = command ?? "this route";
     audit?.onRefused(name, needed, token, remote);
+    if (token.role === "guest") {
+      throw new HttpError(
+        401,
+        "Send the header 'Authorization: Bearer TOKEN' with a token from the agent's 'token_dir'.",
+      );
+    }
     throw new HttpError(403, `${refusalText(name, needed, token)}.`);
   }
   return token;

@@ -78,8 +78,8 @@ export class AgentSource implements ClusterSource {
     return readinessOf(this.#agent.stats()["serf"]);
   }
 
-  diagnose(all: boolean): Promise<Diagnosis> {
-    return this.#agent.diagnose(all);
+  diagnose(all: boolean, options?: { readonly forGuest?: boolean }): Promise<Diagnosis> {
+    return this.#agent.diagnose(all, options);
   }
 
   history(period: HistoryPeriod): Promise<ClusterHistory> {

@@ -92,7 +92,7 @@ export interface ClusterSource {
    * Searches for problems in the cluster, as `serf doctor` does. Takes at most 10 s.
    * @param all true: each of the other agents checks its links to many members. false: to only a few members.
    */
-  diagnose(all: boolean): Promise<Diagnosis>;
+  diagnose(all: boolean, options?: { readonly forGuest?: boolean }): Promise<Diagnosis>;
   /** Finds out what happened in the cluster, as `serf history` does. Takes at most 4 s. */
   history(period: HistoryPeriod): Promise<ClusterHistory>;
   /** Returns the network coordinates of the members. Members without a known coordinate are left out. */

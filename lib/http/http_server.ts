@@ -10,6 +10,7 @@ import type { AccessToken } from "../access/access_tokens.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
 import { joinHostPort } from "../base/address.ts";
 import { errorText } from "../base/error_text.ts";
+import { guestView } from "../base/guest_view.ts";
 import type { Clock } from "../base/ports.ts";
 import { faultOf } from "../base/schema.ts";
 import type { HttpListener, Platform } from "../platform/platform.ts";
@@ -20,7 +21,7 @@ import { HttpError } from "./http_error.ts";
 import { historyPeriod } from "./parameters.ts";
 import { reportMetrics } from "./report_metrics.ts";
 import { readFields } from "./request_body.ts";
-import { type ApiContext, EVENTS_TYPE, findRoute, jsonResponse, textResponse } from "./route.ts";
+import { type ApiContext, EVENTS_TYPE, findRoute, JSON_TYPE, jsonResponse, textResponse } from "./route.ts";
 import { ROUTES } from "./routes.ts";
 import { ServerSentEvents } from "./server_sent_events.ts";
 
@@ -61,6 +62,7 @@ export class HttpServer {
   readonly #options: HttpServerOptions;
   readonly #feed: EventFeed;
   readonly #context: ApiContext;
+  readonly #guestContext: ApiContext;
   /**
    * The maximum number of event streams. A further stream replaces the oldest. Only a quarter of all connections can be
    * streams, because each stream can need a megabyte of memory.
@@ -99,14 +101,12 @@ export class HttpServer {
     streamsMax: number,
   ) {
     const { clock } = platform;
-    const diagnose = shared(clock, () => source.diagnose(false));
-    const diagnoseAll = shared(clock, () => source.diagnose(true));
     this.#options = options;
     this.#streamsMax = streamsMax;
     this.#feed = new EventFeed(source, clock);
     this.#context = {
       source,
-      diagnose: (all) => (all ? diagnoseAll : diagnose)(),
+      diagnose: sharedDiagnosis(clock, source, false),
       history: sharedHistory(clock, source),
       keys: shared(clock, () => source.keys()),
       metrics: async () => {
@@ -117,6 +117,7 @@ export class HttpServer {
       page: () => platform.readDashboard(),
       follow: (stream) => this.#feed.add(stream),
     };
+    this.#guestContext = { ...this.#context, diagnose: sharedDiagnosis(clock, source, true) };
   }
 
   get port(): number {
@@ -170,7 +171,22 @@ export class HttpServer {
     if (fault !== undefined) throw new HttpError(400, fault);
     // checkAccess() returns a token for every route that is not public. Public routes open no streams.
     const openStream = (onEnd: (stream: ServerSentEvents) => void) => this.#openStream(token!, drop, onEnd);
-    return await route.answer({ context: this.#context, path, query: searchParams, fields, openStream });
+    const isGuest = token?.role === "guest";
+    const context = isGuest ? this.#guestContext : this.#context;
+    const response = await route.answer({ context, path, query: searchParams, fields, openStream });
+    if (!isGuest || response.headers.get("content-type") !== JSON_TYPE) return response;
+    return jsonResponse(guestView(route.schema!, await response.json()), response.status);
+  }
+
+  /** Closes the oldest stream, whose client may have disconnected without notice. A guest can replace only a guest. */
+  #makeRoomFor(token: AccessToken): void {
+    const streams = [...this.#streams];
+    const ofGuest = streams.find(([, { role }]) => role === "guest");
+    if (ofGuest === undefined && token.role === "guest") {
+      throw new HttpError(503, "Too many streams are open. Try again.");
+    }
+    const [oldest] = ofGuest ?? streams[0]!;
+    oldest.abort();
   }
 
   #openStream(
@@ -178,8 +194,7 @@ export class HttpServer {
     drop: () => void,
     onEnd: (stream: ServerSentEvents) => void,
   ): ServerSentEvents {
-    // Closes the oldest stream to make room. Its client may have disconnected without notice.
-    if (this.#streams.size >= this.#streamsMax) this.#streams.keys().next().value!.abort();
+    if (this.#streams.size >= this.#streamsMax) this.#makeRoomFor(token);
     const stream = new ServerSentEvents(drop, () => {
       this.#streams.delete(stream);
       this.#feed.remove(stream);
@@ -214,6 +229,16 @@ function shared<T>(clock: Pick<Clock, "nowMs">, make: () => Promise<T>): () => P
     });
     return fresh;
   };
+}
+
+function sharedDiagnosis(
+  clock: Pick<Clock, "nowMs">,
+  source: Pick<ClusterSource, "diagnose">,
+  forGuest: boolean,
+): ApiContext["diagnose"] {
+  const ofSomeLinks = shared(clock, () => source.diagnose(false, { forGuest }));
+  const ofAllLinks = shared(clock, () => source.diagnose(true, { forGuest }));
+  return (all) => all ? ofAllLinks() : ofSomeLinks();
 }
 
 /** Like {@linkcode shared}, for the last query: after a restart of the agent, all open dashboards ask for the same. */

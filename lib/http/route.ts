@@ -70,7 +70,7 @@ export interface Route {
   readonly statuses?: Readonly<Record<number, string>>;
   /** The content type of the answer; JSON if it is missing. */
   readonly type?: string;
-  /** The schema of a JSON answer. */
+  /** The schema of a JSON answer. It decides what a guest sees of it (guest_view.ts). */
   readonly schema?: Schema;
   answer(call: ApiCall): Response | Promise<Response>;
 }

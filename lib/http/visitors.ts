@@ -23,7 +23,7 @@ export class Visitors {
   readonly #logins = new Map<string, Promise<void>>();
 
   /**
-   * @param own the token with which the command has logged in. It is not "".
+   * @param own the token that gives all rights of the command. It is not "".
    * @param connect opens a connection to the agent with a token.
    */
   constructor(own: string, connect: (token: string) => Promise<RpcClient>) {

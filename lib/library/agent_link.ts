@@ -2,6 +2,7 @@
 import { waitAtMost } from "../support/timing.ts";
 import { errorText } from "../base/error_text.ts";
 import { Timer } from "../base/timer_heap.ts";
+import { connectWithFoundToken } from "../rpc/local_login.ts";
 import { CLIENT_CLOSED, RpcClient } from "../rpc/rpc_client.ts";
 import { RpcError, RpcErrorText } from "../rpc/rpc_error.ts";
 import { SerfError } from "./errors.ts";
@@ -46,7 +47,7 @@ export class AgentLink {
   name = "";
   readonly #platform: LibraryPlatform;
   readonly #address: string;
-  readonly #authKey: string;
+  readonly #authKey: string | undefined;
   readonly #listener: LinkListener;
   #client: RpcClient | undefined = undefined;
   /** The newest connection. The agent may not have accepted its login yet. */
@@ -64,7 +65,7 @@ export class AgentLink {
   static async open(
     platform: LibraryPlatform,
     address: string,
-    authKey: string,
+    authKey: string | undefined,
     listener: LinkListener,
     signal: AbortSignal | undefined,
   ): Promise<AgentLink> {
@@ -75,7 +76,12 @@ export class AgentLink {
     return link;
   }
 
-  private constructor(platform: LibraryPlatform, address: string, authKey: string, listener: LinkListener) {
+  private constructor(
+    platform: LibraryPlatform,
+    address: string,
+    authKey: string | undefined,
+    listener: LinkListener,
+  ) {
     this.#platform = platform;
     this.#address = address;
     this.#authKey = authKey;
@@ -188,10 +194,19 @@ export class AgentLink {
     }
   }
 
+  /** Looks for the token each time, because an agent makes new ones at each start. */
+  #dial(): Promise<RpcClient> {
+    const platform = this.#platform;
+    const { signal } = this.#closing;
+    if (this.#authKey === undefined && platform.tokenHost !== undefined) {
+      return connectWithFoundToken(platform, platform.tokenHost, this.#address, signal);
+    }
+    return RpcClient.connect(platform, this.#address, this.#authKey ?? "", signal);
+  }
+
   async #connect(): Promise<RpcClient> {
     const address = this.#address;
-    const { signal } = this.#closing;
-    const client = await RpcClient.connect(this.#platform, address, this.#authKey, signal).catch((error) => {
+    const client = await this.#dial().catch((error) => {
       const advice = 'Start "serf agent" there, or set "address" to host:port or unix:PATH';
       throw new SerfError(
         "SERF_AGENT_UNREACHABLE",

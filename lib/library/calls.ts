@@ -8,7 +8,7 @@ import { Arrival, loadOf, paced } from "./call_pace.ts";
 import { CallTurns } from "./call_turns.ts";
 import type { Answer, QueryOptions, RequestOptions } from "./cluster.ts";
 import { coded, requestError } from "./error_codes.ts";
-import { keptPayload, payloadText } from "./payload.ts";
+import { keptPayload, textOfPayload } from "./payload.ts";
 import { checkQueryName, noAnswers, toQueryParams, toRequestParams } from "./query_options.ts";
 import { onAbort, signalOf } from "./signals.ts";
 
@@ -163,7 +163,7 @@ export class Calls {
       onAck: (from) => arrival?.onAck(from),
       onResponse: (from, payload) => {
         arrival?.onAck(from);
-        if (!results.isOver && caller.onAnswer({ from, payload, text: payloadText(payload) })) {
+        if (!results.isOver && caller.onAnswer({ from, payload, text: textOfPayload(payload) })) {
           results.onDone();
         }
       },

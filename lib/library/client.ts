@@ -51,7 +51,10 @@ import { type Hints, isAlone, statsOf } from "./stats_report.ts";
 export interface ClientOptions extends CallOptions {
   /** The RPC address of the agent: `host:port` or `unix:PATH`. @default {"127.0.0.1:7373"} */
   readonly address?: string | undefined;
-  /** A token of the agent, if it has one (`rpc_auth`). */
+  /**
+   * A token of the agent, such as `rpc_auth`. "" sends none.
+   * @default {the one that an agent with `token_dir` has left for this user in `SERF_TOKEN_DIR` or `/run/serf`}
+   */
   readonly authKey?: string | undefined;
   /**
    * Receives the log, for example if the agent is away.
@@ -85,7 +88,7 @@ export class Client implements ExtendedCluster, RetainingCluster {
     connectClient = async (options, platform) => {
       checkOptions(options, { address: "string", authKey: "string", log: "function", signal: "object" });
       const client = new Client(platform, createLogger(options.log));
-      const { address = "127.0.0.1:7373", authKey = "" } = options;
+      const { address = "127.0.0.1:7373", authKey } = options;
       client.#link = await AgentLink.open(platform, address, authKey, client.#listener, options.signal);
       return client;
     };

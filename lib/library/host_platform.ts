@@ -5,6 +5,7 @@ import { LogLevel } from "../base/ports.ts";
 import type { Platform } from "../platform/platform.ts";
 import { createLogger } from "./library_log.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
+import { TOKEN_HOST } from "./token_host.ts";
 
 const FAULT_LINES_BURST = 20;
 const FAULT_LINES_PER_SECOND = 0.1;
@@ -18,7 +19,7 @@ export function hostPlatform(): Promise<LibraryPlatform> {
     // program. The members and clients share the timers, so the line goes to none of their logs.
     const lines = new LogLimiter(loaded.clock, createLogger(), FAULT_LINES_BURST, FAULT_LINES_PER_SECOND);
     loaded.onFault((error) => lines.log(LogLevel.error, `library: internal error: ${faultText(error)}`));
-    return loaded;
+    return { ...loaded, tokenHost: TOKEN_HOST };
   });
   return platform;
 }

@@ -4,7 +4,7 @@ import { NO_BYTES } from "../base/bytes.ts";
 import type { UserEvent } from "../serf/events.ts";
 import { type ListedMember, MEMBER_STATUS_NAMES, type MemberEvent } from "../serf/members/member.ts";
 import type { MemberChange, MemberInfo, Question, UserMessage } from "./cluster.ts";
-import { payloadText } from "./payload.ts";
+import { textOfPayload } from "./payload.ts";
 
 /** What Serf's list and the messages of agents say about a member. */
 interface MemberFacts {
@@ -47,5 +47,5 @@ export function question(
 ): Question {
   // The program may change its copy.
   const copy = new Uint8Array(payload ?? NO_BYTES);
-  return { ...from && { from }, name, payload: copy, text: payloadText(copy) };
+  return { ...from && { from }, name, payload: copy, text: textOfPayload(copy) };
 }

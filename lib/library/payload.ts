@@ -27,7 +27,7 @@ export function encodePayload(payload: string | Uint8Array): Uint8Array {
   throw withCode(new RangeError(text), "SERF_TOO_LARGE");
 }
 
-export function payloadText(payload: Uint8Array): string {
+export function textOfPayload(payload: Uint8Array): string {
   return decoder.decode(payload);
 }
 

@@ -1,7 +1,7 @@
 /** Retained events in the library. */
 import { payloadOf } from "../agent/retained/entry.ts";
 import type { CallOptions, Payload } from "./cluster.ts";
-import { payloadText } from "./payload.ts";
+import { textOfPayload } from "./payload.ts";
 
 /**
  * The newest payload that the cluster has retained for a name.
@@ -57,5 +57,5 @@ export function retainedEvent(
   value: Omit<RetainedEvent, "payload" | "text"> & { payload: string },
 ): RetainedEvent {
   const payload = payloadOf(value);
-  return { ...value, payload, text: payloadText(payload) };
+  return { ...value, payload, text: textOfPayload(payload) };
 }

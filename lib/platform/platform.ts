@@ -290,9 +290,10 @@ export interface Platform {
   env(name: string): string | undefined;
   /**
    * Reads the first line of standard input, without its line end. At a terminal, asks for `what`, and hides the answer.
+   * @param isWhole with it, a pipe or a file is read until this function accepts the text so far, within 1 MiB.
    * @throws {Error} when the line is too long, or after Ctrl-C.
    */
-  readSecretLine(what: string): Promise<string>;
+  readSecretLine(what: string, isWhole?: (text: string) => boolean): Promise<string>;
   /** Reads all bytes of a small file; `-` means standard input. @throws {Error} if it is too long. */
   readPayload(path: string): Promise<Uint8Array>;
   /** The operating system's host name. @throws {Error} when the system has no host name. */

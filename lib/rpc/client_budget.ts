@@ -3,7 +3,7 @@
  * requests. Each connection has its own limits, but many connections together could use too much.
  *
  * There are two limits for the total. Above a limit, the server disconnects clients until the total is within the limit
- * again. The client that needs the most memory is disconnected first.
+ * again. Guests are disconnected first, and among equals the client that needs the most memory.
  *
  * ```
  * limit   clients that can be disconnected
@@ -35,6 +35,7 @@ export interface BudgetedClient {
   readonly heldBytes: number;
   /** The number of bytes that the client has read and sent so far. */
   readonly transferredBytes: number;
+  readonly isGuest?: boolean;
   /** Closes the client's connection. Called at most once. */
   drop(): void;
 }
@@ -112,7 +113,10 @@ export class ClientBudget {
   #dropUntil(targetBytes: number, isCandidate: (account: ClientAccount) => boolean): void {
     for (const account of this.#accounts) account.update();
     if (this.#totalBytes <= targetBytes) return;
-    const candidates = [...this.#accounts].filter(isCandidate).sort((a, b) => b.heldBytes - a.heldBytes);
+    const rank = ({ client, heldBytes }: ClientAccount) => client.isGuest && heldBytes > 0 ? 0 : 1;
+    const candidates = [...this.#accounts].filter(isCandidate).sort((a, b) =>
+      rank(a) - rank(b) || b.heldBytes - a.heldBytes
+    );
     for (const account of candidates) {
       if (this.#totalBytes <= targetBytes) return;
       account.close();

@@ -4,7 +4,7 @@
  *
  * A client needs some time to authenticate. So some connections are reserved for unauthenticated clients. If there are
  * more unauthenticated clients than reserved connections, an unauthenticated client is disconnected. Otherwise, an
- * authenticated client is disconnected.
+ * authenticated client is disconnected. Guests count as unauthenticated, so they cannot end a roll-out in this way.
  *
  * Idle clients are disconnected before busy ones. If several clients are idle, or if all are busy, the client that has
  * sent no request for the longest time is disconnected.
@@ -12,7 +12,7 @@
 
 /** The properties of a client that determine whether it is disconnected when the server is full. */
 export interface EvictableClient {
-  /** True until the client has completed the handshake and the authentication, and when its session is closing. */
+  /** True until the client has completed the handshake and the authentication, for a guest, and when its session is closing. */
   readonly isUnauthenticated: boolean;
   /** True if the client has a stream, a monitor, an unfinished request or query, or unread data. */
   readonly isBusy: boolean;

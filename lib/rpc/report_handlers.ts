@@ -9,7 +9,7 @@ const RELEASED_KINDS: readonly string[] =
 export const REPORT_HANDLERS = {
   report: ({ context }) => context.backend.report(),
   services: ({ context }, name) => context.backend.services(name),
-  diagnose: ({ context }, all) => context.backend.diagnose(all),
+  diagnose: ({ context, isGuest }, all) => context.backend.diagnose(all, { forGuest: isGuest }),
   async history({ context }, { skipsUnknown, ...period }) {
     const history = await context.backend.findHistory(period);
     const incidents = history.incidents.filter(({ kind }) => skipsUnknown || RELEASED_KINDS.includes(kind));

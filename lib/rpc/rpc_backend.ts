@@ -77,8 +77,9 @@ export interface RpcBackend {
   /**
    * Searches for problems in the cluster.
    * @param all true to check many links between members, false to check only a few.
+   * @param options with `forGuest`, the rules see no output of handlers and checks, so no finding can quote it.
    */
-  diagnose(all: boolean): Promise<Diagnosis>;
+  diagnose(all: boolean, options?: { readonly forGuest?: boolean }): Promise<Diagnosis>;
   /** Returns what happened in the cluster, as this agent and others saw it. */
   findHistory(period: HistoryPeriod): Promise<ClusterHistory>;
   /** @returns the network coordinate of a node; undefined if the agent does not know the coordinate. */

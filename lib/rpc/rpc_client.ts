@@ -58,6 +58,8 @@ interface Pending {
   readonly reject: (error: Error) => void;
 }
 
+export type ClientPlatform = Pick<Platform, "dialStream" | "dialUnix" | "clock">;
+
 /** A connection to the RPC server of an agent. */
 export class RpcClient {
   readonly #connection: StreamConnection;
@@ -87,9 +89,12 @@ export class RpcClient {
    * authentication token`, or with `read tcp 127.0.0.1:7373: i/o timeout`.
    */
   readonly accepted: Promise<void>;
+  /** True if the login has sent a token. */
+  readonly hasToken: boolean;
 
   private constructor(connection: StreamConnection, authKey: string, clock: Clock) {
     this.#connection = connection;
+    this.hasToken = authKey !== "";
     void this.#readAll();
     this.accepted = this.#logIn(authKey, clock);
     // A failed login closes the connection. Then all requests fail, so the caller need not check `accepted`.
@@ -100,18 +105,20 @@ export class RpcClient {
    * Connects to an agent, and starts the login. The caller can send requests before the login is complete.
    *
    * @param address `host:port` or `unix:PATH`; the port is required.
-   * @param authKey the agent's RPC token; "" if it has none.
+   * @param authKey the agent's RPC token; "" if it has none. A function chooses it by the address that was reached.
    * @param canceled ends the attempt to connect.
    * @throws {Error} `dial tcp 127.0.0.1:7373: connect: connection refused`, `dial tcp: address x: missing port in
    *   address`.
    */
   static async connect(
-    platform: Pick<Platform, "dialStream" | "dialUnix" | "clock">,
+    platform: ClientPlatform,
     address: string,
-    authKey: string,
+    authKey: string | ((peer: string) => string),
     canceled?: AbortSignal,
   ): Promise<RpcClient> {
-    return new RpcClient(await dial(platform, address, canceled), authKey, platform.clock);
+    const connection = await dial(platform, address, canceled);
+    const token = typeof authKey === "string" ? authKey : authKey(connection.remote);
+    return new RpcClient(connection, token, platform.clock);
   }
 
   /**

@@ -113,7 +113,7 @@ const HANDLERS: Handlers = {
 
   /**
    * Replies with the agent's statistics. Only for the role `admin`, they include the commands of event handlers,
-   * because the commands can contain secrets. But every role can read the log, which has the commands that fail or are
+   * because the commands can contain secrets. But every token can read the log, which has the commands that fail or are
    * slow.
    */
   stats(session, seq) {

@@ -136,10 +136,16 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   get isUnauthenticated(): boolean {
-    return this.#state !== "ready";
+    return this.#state !== "ready" || this.isGuest;
+  }
+
+  get isGuest(): boolean {
+    return this.#token?.role === "guest";
   }
 
   get isBusy(): boolean {
+    // Otherwise, guests with streams would push out each new client before it has sent its token.
+    if (this.isGuest) return false;
     return this.streams.size > 0 || this.rollout !== undefined || this.monitor !== undefined ||
       this.queries.size > 0 ||
       this.#pending !== undefined || this.eventReplies.idle !== undefined || this.outbox.heldBytes > 0;

@@ -47,7 +47,7 @@ function replyingWithJson(
     let error = "";
     try {
       const value = await handler(session, request);
-      text = JSON.stringify(session.hasRole("read") ? value : guestView(await result!(), value));
+      text = JSON.stringify(session.isGuest ? guestView(await result!(), value) : value);
     } catch (cause) {
       error = errorText(cause);
     }

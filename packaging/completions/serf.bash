@@ -28,6 +28,7 @@ _serf_value() {
     "agent -http-addr") : ;;
     "agent -profile") _serf_words "lan wan local" "$3" ;;
     "agent -protocol") : ;;
+    "agent -token-dir") _serf_paths -d "$3" ;;
     "agent -encrypt") : ;;
     "agent -keyring-file") _serf_paths -f "$3" ;;
     "agent -join") : ;;
@@ -71,6 +72,7 @@ _serf_value() {
     "info -rpc-auth") : ;;
     "init -join") _serf_paths -f "$3" ;;
     "init -dir") _serf_paths -d "$3" ;;
+    "init -access") _serf_words "group open" "$3" ;;
     "init -node") : ;;
     "init -tag") : ;;
     "init -advertise") : ;;
@@ -185,7 +187,7 @@ _serf() {
   [[ $current == --* ]] && dash=--
   if [[ $current == -* ]]; then
     case $command in
-      agent) _serf_words "${dash}config-file ${dash}config-dir ${dash}node ${dash}tag ${dash}tags-file ${dash}role ${dash}bind ${dash}iface ${dash}advertise ${dash}rpc-addr ${dash}http-addr ${dash}profile ${dash}protocol ${dash}disable-compression ${dash}encrypt ${dash}keyring-file ${dash}join ${dash}replay ${dash}retry-join ${dash}retry-interval ${dash}retry-max ${dash}discover ${dash}mdns-iface ${dash}mdns-disable-ipv4 ${dash}mdns-disable-ipv6 ${dash}broadcast-timeout ${dash}snapshot ${dash}history ${dash}rejoin ${dash}event-handler ${dash}dns-addr ${dash}log-level ${dash}syslog" "$current" ;;
+      agent) _serf_words "${dash}config-file ${dash}config-dir ${dash}node ${dash}tag ${dash}tags-file ${dash}role ${dash}bind ${dash}iface ${dash}advertise ${dash}rpc-addr ${dash}http-addr ${dash}profile ${dash}protocol ${dash}disable-compression ${dash}token-dir ${dash}encrypt ${dash}keyring-file ${dash}join ${dash}replay ${dash}retry-join ${dash}retry-interval ${dash}retry-max ${dash}discover ${dash}mdns-iface ${dash}mdns-disable-ipv4 ${dash}mdns-disable-ipv6 ${dash}broadcast-timeout ${dash}snapshot ${dash}history ${dash}rejoin ${dash}event-handler ${dash}dns-addr ${dash}log-level ${dash}syslog" "$current" ;;
       doctor) _serf_words "${dash}all ${dash}service ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       drain) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}off" "$current" ;;
       event) _serf_words "${dash}coalesce ${dash}retain ${dash}payload-file ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
@@ -193,7 +195,7 @@ _serf() {
       handlers) _serf_words "${dash}run ${dash}config-file ${dash}config-dir ${dash}node ${dash}tag ${dash}tags-file ${dash}role ${dash}event-handler" "$current" ;;
       history) _serf_words "${dash}since ${dash}until ${dash}member ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       info) _serf_words "${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      init) _serf_words "${dash}join ${dash}dir ${dash}node ${dash}tag ${dash}advertise ${dash}profile ${dash}label ${dash}print ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      init) _serf_words "${dash}join ${dash}dir ${dash}access ${dash}node ${dash}tag ${dash}advertise ${dash}profile ${dash}label ${dash}print ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       join) _serf_words "${dash}replay ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       keys) _serf_words "${dash}install ${dash}use ${dash}remove ${dash}list ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       leave) _serf_words "${dash}rpc-addr ${dash}rpc-auth" "$current" ;;

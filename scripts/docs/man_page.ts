@@ -31,6 +31,10 @@ const CLOSING: readonly (readonly [title: string, blocks: readonly string[]])[] 
     ),
     tagged("SERF_RPC_AUTH", "The RPC token for commands without -rpc-auth. 'serf agent' ignores it."),
     tagged("SERF_RPC_AUTH_FILE", "The path of a file with the RPC token, if SERF_RPC_AUTH is not set."),
+    tagged(
+      "SERF_TOKEN_DIR",
+      "The agent's token_dir, for commands that are given no token. The default is /run/serf.",
+    ),
   ]],
   ["FILES", [
     tagged(
@@ -55,8 +59,8 @@ const CLOSING: readonly (readonly [title: string, blocks: readonly string[]])[] 
     ]),
     example("List the live members as JSON", ["serf members -status=alive -format=json"]),
     example("Encrypt the traffic between members", [
-      "serf init             # on the first host; prints a secret",
-      "serf init -join=-     # on each further host; paste the secret",
+      "serf init -access=group # on the first host; prints a secret",
+      "serf init -join=-       # on each further host; paste the secret",
       "systemctl restart serf",
     ]),
   ]],

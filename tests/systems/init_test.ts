@@ -53,7 +53,7 @@ async function initFirst(host: BootedDebian): Promise<string> {
   const [warning, wrote, start, further, secret, ...rest] = (await host.run("umask 077; serf init")).split(
     "\n",
   );
-  match(warning!, /^Warning: Every user of this host can get the key .* unix:\/run\/serf\/rpc\.sock$/);
+  match(warning!, /^Warning: Every user of this host can get the key .* run: sudo serf init -access=group$/);
   equal(wrote, "Wrote /etc/serf/cluster.json and /var/lib/serf/keyring.json. This host is 10.0.0.1.");
   equal(start, "Start the agent: systemctl restart serf");
   equal(further, "On each further host, run `sudo serf init -join=-` and paste this secret:");

@@ -5,6 +5,7 @@
  */
 import { SERF_DEFAULTS } from "../../serf/option_defaults.ts";
 import { type AgentOption, option } from "./agent_option.ts";
+import { ACCESS } from "./access_options.ts";
 import { DNS } from "./dns_options.ts";
 import { OBSERVING } from "./observing_options.ts";
 import { PACKET_SIZE_MAX, PACKET_SIZE_MIN } from "../../base/packet_sizes.ts";
@@ -60,7 +61,7 @@ const NETWORK = {
   ),
   rpcAuth: option(
     { key: "rpc_auth", type: "text", reload: true, secret: true },
-    "The token that commands must send. It allows all commands. Without a token, every client that reaches -rpc-addr " +
+    "The token that commands must send. It allows all commands. Without a token or -token-dir, every client that reaches -rpc-addr " +
       "can use all commands. Over TCP, the token is sent unencrypted. So leave -rpc-addr at a loopback address or a " +
       "Unix socket, and connect from other hosts through SSH.",
   ),
@@ -153,31 +154,6 @@ const TIMINGS = {
     { key: "gossip_nodes", type: "positive", range: [1, 16], reload: true, since: false },
     "The number of members that get the messages of one round. A higher value spreads messages faster, and sends more " +
       "packets in proportion.",
-  ),
-};
-
-const ACCESS = {
-  rpcAuthFile: option(
-    { key: "rpc_auth_file", type: "text", reload: true, since: false },
-    "A file with the token of 'rpc_auth'. The default is the systemd credential 'rpc_auth', if the service has it.",
-  ),
-  readTokens: option(
-    { key: "read_tokens", type: "map", reload: true, secret: true, since: false },
-    "Tokens for clients that only read, such as monitoring.",
-  ),
-  writeTokens: option(
-    { key: "write_tokens", type: "map", reload: true, secret: true, since: false },
-    "Tokens for clients that also send events and queries, such as a deployment.",
-  ),
-  adminTokens: option(
-    { key: "admin_tokens", type: "map", reload: true, secret: true, since: false },
-    "Tokens that allow all commands, as 'rpc_auth' does. With one token for each " +
-      "administrator, the audit log shows the name.",
-  ),
-  rpcSocketMode: option(
-    { key: "rpc_socket_mode", type: "text", default: "0660", since: false },
-    "The permissions of the Unix socket in -rpc-addr. A user needs the right to write to it. Its group is that of " +
-      "the agent's process, or of the directory if that has the setgid bit.",
   ),
 };
 

@@ -61,6 +61,11 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
   if (joinCommand === "" && values.joinCommand !== "") notice("Warning: an empty join_command is ignored");
   checkInterfaces(values, platform);
   checkRanges(values);
+  if (values.tokenDir !== "" && platform.runtime.os === "windows") {
+    throw new ConfigError(
+      "'token_dir' protects nothing on Windows, where file modes have no effect. Use 'rpc_auth'",
+    );
+  }
   const settings: AgentSettings = {
     ...values,
     ...readSecrets(values, platform, (path) => notice(readableSecretText(path))),

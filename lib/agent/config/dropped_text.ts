@@ -28,6 +28,7 @@ const PROTECTIONS: readonly OptionField[] = [
   "keyringFile",
   "rpcAuthFile",
   "rpcSocketMode",
+  "tokenDir",
 ];
 
 const PROTECTING = OPTION_ENTRIES

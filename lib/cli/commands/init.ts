@@ -5,19 +5,21 @@ import type { Platform } from "../../platform/platform.ts";
 import { type CommandContext, CommandFailure, defineCommand, orFail } from "../command.ts";
 import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";
 import { hasKey, HIDDEN } from "../hidden_key.ts";
-import { decodeSecret, encodeSecret, hasSecret } from "../init/secret.ts";
+import { decodeSecret, encodeSecret, hasSecret, hasWholeSecret } from "../init/secret.ts";
 import { orFailIfOlder } from "../newer_command.ts";
 import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
 import { parseTags } from "../tag_flags.ts";
 
 const HOW_TO_JOIN = "Use -join=- and paste the secret, or -join=FILE";
 
+const ACCESS_VALUES = ["group", "open"];
+
 const SET_UP_FLAGS: readonly FlagSpec[] = [
   flag(
     "join",
     "text",
     "=FILE",
-    "Join the cluster of the secret in this file. With '-', the secret is the first line of standard input.",
+    "Join the cluster of the secret in this file. With '-', the first secret in standard input counts.",
     "file",
   ),
   flag(
@@ -26,6 +28,15 @@ const SET_UP_FLAGS: readonly FlagSpec[] = [
     "=DIR",
     "Keep all files in this directory, for an agent that is not the systemd service. This needs no root.",
     "directory",
+  ),
+  flag(
+    "access",
+    "text",
+    "=open",
+    "With 'group', every user of this host can read, but only root and the group serf can deploy, and only root gets the " +
+      "key. This also works on a host that is set up already. With 'open', every user can do everything. With -join, the " +
+      "default comes from the secret.",
+    ACCESS_VALUES,
   ),
   flag("node", "text", "=hostname", "The name of this node. The default is the host's name."),
   flag("tag", "list", " key=value", "A tag of this node. May be repeated."),
@@ -44,7 +55,7 @@ export default defineCommand({
   about: [
     "Prepares this host for an encrypted cluster. It writes /etc/serf/cluster.json and /var/lib/serf/keyring.json, " +
     "which you can edit. It overwrites no file, and does not start the agent. On a host that has the key, it changes " +
-    "nothing.",
+    "nothing, except that -access=group adds /etc/serf/access.json.",
     "On the first host, it makes a key, and prints a secret. Give that to 'serf init -join=-' on each further host. " +
     "The secret contains the key of the cluster, and does not expire.",
   ],
@@ -69,6 +80,9 @@ export default defineCommand({
   }
   if (flags.bool("print") === true) return await print(context);
   if (path !== undefined) refuseFlags(flags, ["profile", "label"], "-join, which takes it from the secret");
+  if (!ACCESS_VALUES.includes(flags.text("access") ?? "open")) {
+    throw new CommandFailure("-access must be 'group' or 'open'");
+  }
   const flagged = optionsOf(flags);
   const invitation = path === undefined ? undefined : await readSecret(path, platform);
   const { setUp } = await import("../init/set_up.ts");
@@ -111,7 +125,10 @@ async function readSecret(path: string, platform: Platform): Promise<Invitation>
   if (path === "") throw new CommandFailure(`-join has no value. ${HOW_TO_JOIN}`);
   if (path !== "-") return decodeSecret(readFile(path, platform));
   return decodeSecret(
-    await orFail("Error reading the secret from standard input", platform.readSecretLine("secret")),
+    await orFail(
+      "Error reading the secret from standard input",
+      platform.readSecretLine("secret", hasWholeSecret),
+    ),
   );
 }
 

@@ -18,10 +18,10 @@ import { interruptible } from "../interruptible.ts";
 import {
   adviseOnToken,
   connectToAgent,
+  givenToken,
   NOT_CONNECTED,
   RPC_FLAGS,
   rpcAddress,
-  rpcToken,
 } from "../rpc_options.ts";
 
 const LOOPBACK = "127.0.0.1";
@@ -36,7 +36,7 @@ export default defineCommand(
     ignoresArguments: true,
     about: [
       "Serves the dashboard: a page with the problems, the members, the latest events and a map of the cluster. Prints its address, and runs until Ctrl-C. The page shows the cluster as the running agent sees it.",
-      "If the agent has tokens, the page asks for one. Any token of the agent allows a visitor to read. Only the token of this command allows more.",
+      "If the agent has tokens, the page asks for one. Any token of the agent allows a visitor to read. Only the token of this command allows more. If the command has found its token in a file, it prints a random one for the page.",
     ],
     flags: [
       flag(
@@ -60,7 +60,16 @@ class DashboardSource extends RpcSource {
 
 async function serve(context: CommandContext): Promise<number> {
   const { platform } = context;
-  const source = new DashboardSource(() => connectToAgent(context), platform.clock, {
+  const address = rpcAddress(context);
+  let hasToken: boolean | undefined;
+  const connect = async () => {
+    // A page that is open to all must not gain the rights of a token that appears when the agent restarts.
+    if (hasToken === false) return await RpcClient.connect(platform, address, "");
+    const client = await connectToAgent(context);
+    hasToken ??= client.hasToken;
+    return client;
+  };
+  const source = new DashboardSource(connect, platform.clock, {
     report: hashicorpReport,
     diagnose: foreignDiagnosis,
   });
@@ -69,9 +78,10 @@ async function serve(context: CommandContext): Promise<number> {
     adviseOnToken(context, error);
     throw error;
   });
-  // File permissions protect a Unix socket, but every user of the host can open the page. So the page asks for a token.
-  const isProtected = rpcToken(context) === "" && unixPath(rpcAddress(context)) !== undefined;
-  const token = isProtected ? randomToken(platform) : rpcToken(context);
+  // File permissions protect a Unix socket and a found token, but every user of the host can open the page.
+  const given = givenToken(context) ?? "";
+  const isProtected = given === "" && (hasToken || unixPath(address) !== undefined);
+  const token = isProtected ? randomToken(platform) : given;
   const { url } = await orFail("Error starting the dashboard", startServer(source, context, token));
   platform.ui.out(`Dashboard: ${url}/ui/ (Ctrl-C ends it)\n`);
   if (isProtected) platform.ui.out(`The page asks for this token: ${token}\n`);
@@ -86,7 +96,7 @@ function randomToken({ random }: Platform): string {
 
 /** Accepts `token`. If the agent has tokens, also accepts its other ones. */
 function accessRules(context: CommandContext, token: string): Pick<HttpServerOptions, "access" | "admit"> {
-  if (rpcToken(context) === "") return { access: AccessTokens.of(token) };
+  if (token === "") return { access: AccessTokens.of(token) };
   const visitors = new Visitors(
     token,
     (other) => RpcClient.connect(context.platform, rpcAddress(context), other),

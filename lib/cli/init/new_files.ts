@@ -1,4 +1,4 @@
-/** The two files of `serf init`: their text, their check together with the existing files, and their creation. */
+/** The files of `serf init`: their text, their check together with the existing files, and their creation. */
 import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import type { ConfigLayer, ConfigValues } from "../../agent/config/config_layer.ts";
 import { DEFAULTS, OPTION_ENTRIES } from "../../agent/config/config_layer.ts";
@@ -6,7 +6,7 @@ import { readSettings, resolveConfig } from "../../agent/config/config_validate.
 import { AssertionError } from "../../base/assert.ts";
 import { compareBytewise } from "../../base/go_text.ts";
 import { checkFiles, findingText } from "../../daemon/validate/config_faults.ts";
-import type { Files, Platform } from "../../platform/platform.ts";
+import type { Files, NewFile, Platform } from "../../platform/platform.ts";
 import { CommandFailure } from "../command.ts";
 import type { Places } from "./places.ts";
 
@@ -52,10 +52,11 @@ export class NewFiles {
     return { config, warnings: findings.map(findingText) };
   }
 
-  /** The keyring is first, so that no agent finds a configuration without it. */
-  async write(): Promise<void> {
+  /** The keyring comes before the configuration, so that no agent finds one without it. */
+  async write(first: readonly NewFile[]): Promise<void> {
     const { config, keyring, user } = this.#places;
     await this.#platform.files.create([
+      ...first,
       { path: keyring, text: this.#keyring, mode: 0o600, user },
       // It has no secret, and the service must read it.
       { path: config, text: this.#config, mode: 0o644 },
@@ -86,6 +87,11 @@ export class NewFiles {
       remove: refuseWrite,
     };
   }
+}
+
+/** The file of `-access=group`. */
+export function accessFile(path: string, tokenDir: string): NewFile {
+  return { path, text: configText({ tokenDir }), mode: 0o644 };
 }
 
 /** Leaves out the options that have their default, but not an empty `retry_join`, which shows where addresses go. */

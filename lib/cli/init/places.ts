@@ -1,4 +1,5 @@
 /** Where `serf init` writes, and how the agent is started with these files. */
+import { SERVICE_TOKEN_DIR } from "../../access/token_files.ts";
 import { SERVICE_USER } from "../../daemon/validate/service_access.ts";
 import { attempt } from "../../base/attempt.ts";
 import { shellCommand } from "../../base/shell_command.ts";
@@ -14,13 +15,17 @@ export interface Places {
   readonly snapshot: string;
   /** "" for the service, which has a flag for it. */
   readonly history: string;
-  /** A good value for `rpc_addr` that keeps other users out; undefined where there are no Unix sockets. */
-  readonly socket: string | undefined;
+  /** The file with `token_dir`. It has no other option, because 1.3.0 starts only without it. */
+  readonly access: string;
+  /** The value of `token_dir`; undefined on Windows. */
+  readonly tokens: string | undefined;
   /** The user of the service; undefined if the agent runs as the owner of the files. */
   readonly user: string | undefined;
   readonly startCommand: string;
   /** The command for further hosts. */
   readonly joinCommand: string;
+  /** The command that keeps other users from deploying. */
+  readonly accessCommand: string;
 }
 
 const SERVICE: Places = {
@@ -29,10 +34,12 @@ const SERVICE: Places = {
   keyring: "/var/lib/serf/keyring.json",
   snapshot: "/var/lib/serf/snapshot",
   history: "",
-  socket: "unix:/run/serf/rpc.sock",
+  access: "/etc/serf/access.json",
+  tokens: SERVICE_TOKEN_DIR,
   user: SERVICE_USER,
   startCommand: "systemctl restart serf",
   joinCommand: "sudo serf init -join=-",
+  accessCommand: "sudo serf init -access=group",
 };
 
 /**
@@ -57,12 +64,14 @@ export function choosePlaces(dir: string | undefined, { files, runtime }: Platfo
     keyring: inside("keyring"),
     snapshot: inside("snapshot"),
     history: inside("history"),
-    socket: isWindows ? undefined : `unix:${inside("rpc.sock")}`,
+    access: inside("access.json"),
+    tokens: isWindows ? undefined : inside("run"),
     user: undefined,
     startCommand: isWindows
       ? `serf agent -config-dir "${directory}"`
       : shellCommand("serf agent -config-dir", { path: directory }),
     joinCommand: "serf init -dir=DIR -join=-",
+    accessCommand: shellCommand("serf init -access=group -dir", { path: directory }),
   };
 }
 

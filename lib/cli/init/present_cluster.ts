@@ -7,10 +7,10 @@ import { attempt } from "../../base/attempt.ts";
 import { encodeText } from "../../base/byte_text.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";
 import type { Files } from "../../platform/platform.ts";
-import { RpcClient } from "../../rpc/rpc_client.ts";
+import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { replaySnapshot } from "../../serf/snapshot/snapshot_lines.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
-import { adviseOnToken, isAbsence, rpcToken } from "../rpc_options.ts";
+import { adviseOnToken, connectToAgent, isAbsence } from "../rpc_options.ts";
 
 export interface PresentKeys {
   /** Where the host has them, for messages. */
@@ -43,7 +43,7 @@ export async function keysOfAgent(
 ): Promise<PresentKeys | undefined> {
   let client: RpcClient | undefined;
   try {
-    client = await RpcClient.connect(context.platform, address, rpcToken(context));
+    client = await connectToAgent(context, address);
     await client.accepted;
     return await askForKeys(client, `the agent at ${address}`);
   } catch (error) {

@@ -15,10 +15,11 @@ import { errorText } from "../../base/error_text.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";
 import { unixPath } from "../../base/host_port.ts";
 import { printableLine } from "../../base/printable.ts";
-import type { Files } from "../../platform/platform.ts";
+import { shellCommand } from "../../base/shell_command.ts";
+import type { Files, NewFile } from "../../platform/platform.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
 import { newKey } from "../commands/keygen.ts";
-import { NewFiles } from "./new_files.ts";
+import { accessFile, NewFiles } from "./new_files.ts";
 import { findOwnAddress, type OwnAddress } from "./own_address.ts";
 import { choosePlaces, type Places } from "./places.ts";
 import { keysInFiles, keysOfAgent, type PresentKeys, requireNoCluster } from "./present_cluster.ts";
@@ -73,7 +74,7 @@ class SetUp {
     const layer = facts === undefined ? {} : readConfigPaths([directory], this.#files, () => {});
     const present = mergeLayers(DEFAULTS, layer);
     const keys = await this.#findKeys(present, Object.keys(layer).length > 0);
-    if (keys !== undefined) return this.#keep(keys, present);
+    if (keys !== undefined) return await this.#keep(keys, present);
     requireNoCluster(present, this.#files);
     this.#requireNoFile(this.#places.config, "gives the agent no key");
     this.#requireNoFile(this.#places.keyring, "the configuration does not use it");
@@ -98,8 +99,27 @@ class SetUp {
     throw new CommandFailure(`${path} exists, but ${fault}. Move it away, and repeat this command`);
   }
 
-  /** Changes nothing on a host that has a key. */
-  #keep({ source, fingerprints }: PresentKeys, present: ConfigValues): void {
+  /** Returns the file of `-access=group`, if the flag or the secret asks for it and this host is still open. */
+  #accessFiles(present: ConfigValues): NewFile[] {
+    const { access, directory, tokens } = this.#places;
+    const chosen = this.#context.flags.text("access");
+    if (present.tokenDir !== "") {
+      if (chosen === "open") this.#warn(`'token_dir' was not removed. Edit it in ${directory}`);
+      return [];
+    }
+    const isWanted = chosen === undefined ? this.#invitation?.isRestricted : chosen === "group";
+    if (!isWanted) return [];
+    if (tokens === undefined) {
+      throw new CommandFailure(
+        "Access by group needs file modes, which have no effect on Windows. Use -access=open, and set 'rpc_auth'",
+      );
+    }
+    this.#requireNoFile(access, "has no 'token_dir'");
+    return [accessFile(access, tokens)];
+  }
+
+  /** Changes nothing on a host that has a key, except who may use its agent. */
+  async #keep({ source, fingerprints }: PresentKeys, present: ConfigValues): Promise<void> {
     const { config, keyring, snapshot, startCommand } = this.#places;
     const invitation = this.#invitation;
     const wanted = invitation && attempt(() => keyFingerprint(decodeGoBase64(invitation.key)));
@@ -115,6 +135,18 @@ class SetUp {
     const differing = firstDifference(this.#flagged, present);
     if (differing !== undefined) {
       this.#warn(`'${differing}' was not changed. Edit it in ${this.#places.directory}`);
+    }
+    const added = this.#accessFiles(present);
+    if (added.length > 0) {
+      await this.#files.create(added);
+      this.#reportAccess();
+      this.#say(`This takes effect when the agent starts again: ${startCommand}`);
+      if (!invitation?.isRestricted) {
+        this.#say(
+          "Do the same on the other hosts. For new hosts, get a new secret with 'serf init -print' after the restart.",
+        );
+      }
+      return;
     }
     this.#say(
       `This host has ${invitation === undefined ? "a" : "this"} key in ${source}. Nothing was changed.`,
@@ -133,6 +165,8 @@ class SetUp {
       ...invitation && { profile: invitation.profile, label: invitation.label },
     };
     this.#requireAgreement(chosen, layer);
+    const added = this.#accessFiles(present);
+    const isRestricted = added.length > 0 || present.tokenDir !== "";
     const files = new NewFiles(
       key,
       { ...chosen, retryJoin: invitation?.addresses ?? [] },
@@ -143,15 +177,15 @@ class SetUp {
     const { config, warnings } = await files.check();
     const own = await findOwnAddress(config, platform);
     const faults = invitation === undefined ? [] : await this.#tryKey(invitation);
-    await files.write();
+    await files.write(added);
     for (const line of warnings) platform.ui.err(`${line}\n`);
-    for (const text of [...faults, ...this.#openAccess(config)]) this.#warn(text);
+    for (const text of [...faults, ...isRestricted ? [] : this.#openAccess(config)]) this.#warn(text);
+    if (added.length > 0) this.#reportAccess();
     this.#report(own);
     if (invitation !== undefined) return;
     this.#say(`On each further host, run \`${places.joinCommand}\` and paste this secret:`);
-    this.#say(
-      encodeSecret({ key, profile: config.profile, label: config.label, addresses: [`${own.address}`] }),
-    );
+    const { profile, label } = config;
+    this.#say(encodeSecret({ key, profile, label, addresses: [`${own.address}`], isRestricted }));
   }
 
   /** Otherwise, the names of the files would decide which value counts. */
@@ -183,10 +217,20 @@ class SetUp {
   }
 
   #openAccess({ access, rpcAddr }: AgentConfig): string[] {
-    if (access.initial === undefined || unixPath(rpcAddr) !== undefined) return [];
-    const { socket } = this.#places;
-    const remedy = socket === undefined ? "'rpc_auth'" : `'rpc_auth', or 'rpc_addr' to ${socket}`;
-    return [`Every user of this host can get the key from the agent. To prevent that, set ${remedy}`];
+    if (!access.isOpen || unixPath(rpcAddr) !== undefined) return [];
+    const { tokens, accessCommand } = this.#places;
+    const remedy = tokens === undefined ? "set 'rpc_auth'" : `run: ${accessCommand}`;
+    return [`Every user of this host can get the key from the agent, and deploy. To prevent that, ${remedy}`];
+  }
+
+  #reportAccess(): void {
+    const { access, tokens, user } = this.#places;
+    if (user !== undefined) {
+      this.#say(`Wrote ${access}. Only root and the group serf can deploy: usermod -aG serf USER`);
+      return;
+    }
+    this.#say(`Wrote ${access}. Only root and the agent's user can deploy.`);
+    this.#say(`Their commands need: ${shellCommand("export", { path: `SERF_TOKEN_DIR=${tokens}` })}`);
   }
 
   #report({ address, others }: OwnAddress): void {

@@ -33,7 +33,9 @@ export function findOpenServer(setting: Setting, settings: readonly Setting[]): 
   if (used.some((other) => protections.includes(other.field))) return undefined;
   const host = attempt(() => splitHostPort(field === "rpcAddr" ? `${value}` : withLoopback(`${value}`)).host);
   const ip = host === undefined ? undefined : parseIp(host || "0.0.0.0");
-  return ip === undefined || isLoopback(ip) ? undefined : warning;
+  if (ip === undefined || isLoopback(ip)) return undefined;
+  const hasGuests = protections === TOKENS && used.some((other) => other.field === "tokenDir");
+  return hasGuests ? withoutToken("read") : warning;
 }
 
 function withoutToken(effect: string): string {

@@ -15,6 +15,7 @@ const PROTECTION: Readonly<Partial<Record<OptionField, string>>> = {
   readTokens: "rpc_auth",
   writeTokens: "rpc_auth",
   adminTokens: "rpc_auth",
+  tokenDir: "rpc_auth",
 };
 
 /**

@@ -7,11 +7,12 @@ import { readHidden } from "./hidden_input.ts";
 /** More than any event or query can contain. The agent checks its own limits. */
 const PAYLOAD_BYTES_MAX = 64 * 1024;
 const LINE_BYTES_MAX = 4096;
+const SEARCH_MIB_MAX = 1;
 const LINE_END = 0x0a;
 
 /** See `Platform.readSecretLine` in platform.ts. */
-export function readSecretLine(what: string): Promise<string> {
-  if (!Deno.stdin.isTerminal()) return readInputLine();
+export function readSecretLine(what: string, isWhole?: (text: string) => boolean): Promise<string> {
+  if (!Deno.stdin.isTerminal()) return isWhole === undefined ? readInputLine() : readInputUntil(isWhole);
   const prompt = `Paste the ${what}, which is not shown, and press Enter: `;
   return readHidden(
     prompt,
@@ -39,6 +40,24 @@ export async function readInputLine(input: Pick<typeof Deno.stdin, "read"> = Den
     length += count;
   }
   throw new Error(`the line is longer than ${LINE_BYTES_MAX} bytes`);
+}
+
+/**
+ * Reads standard input until `isWhole` accepts the text so far, or to its end. A pipe from SSH can stay open for long.
+ * @throws {Error} when the input is too long.
+ */
+export async function readInputUntil(
+  isWhole: (text: string) => boolean,
+  input: Pick<typeof Deno.stdin, "read"> = Deno.stdin,
+): Promise<string> {
+  const bytes = new Uint8Array(SEARCH_MIB_MAX << 20);
+  for (let length = 0; length < bytes.length;) {
+    const count = await input.read(bytes.subarray(length));
+    length += count ?? 0;
+    const text = decodeFileText(bytes.subarray(0, length));
+    if (count === null || isWhole(text)) return text;
+  }
+  throw new Error(`the first ${SEARCH_MIB_MAX} MiB has none`);
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { Invitation } from "../../../../lib/agent/invitation.ts";
-import { decodeSecret, encodeSecret } from "../../../../lib/cli/init/secret.ts";
+import { decodeSecret, encodeSecret, hasWholeSecret } from "../../../../lib/cli/init/secret.ts";
 import { deepEqual, equal, throws } from "../../../support/assert.ts";
 
 const INVITATION: Invitation = {
@@ -37,5 +37,28 @@ Deno.test("each cut, each lost character and each changed one is noticed", () =>
 
 Deno.test("a secret without an address, and one of a later version, are refused", () => {
   throws(() => decodeSecret(encodeSecret({ ...INVITATION, addresses: [] })), /incomplete or damaged/);
-  throws(() => decodeSecret(SECRET.replace("serf1", "serf2")), /later version/);
+  throws(() => decodeSecret(SECRET.replace("serf1", "serf3")), /later version/);
+});
+
+Deno.test("a secret carries -access=group, and no changed digit removes that", () => {
+  const restricted = { ...INVITATION, isRestricted: true };
+  const secret = encodeSecret(restricted);
+  equal(secret, SECRET.replace("serf1", "serf2").replace("605f8cdc", "dd65ee12"));
+  deepEqual(decodeSecret(secret), restricted);
+  throws(() => decodeSecret(secret.replace("serf2", "serf1")), /incomplete or damaged/);
+});
+
+Deno.test("a secret is found in JSON, in Markdown, in a quoted mail, and after hosts with similar names", () => {
+  const texts = [
+    `serf1: ok\nserf3: ${JSON.stringify({ stdout: `paste this secret:\n${SECRET}` })}`,
+    JSON.stringify(JSON.stringify(SECRET.replace(/.{40}/g, "$&\r\n"))),
+    `_${SECRET}_`,
+    `> > ${SECRET.replace(/.{3}/g, "$&\n> > ")}`,
+    `${SECRET.slice(0, 60)}...\n${SECRET}\n${encodeSecret({ ...INVITATION, label: "second" })}`,
+  ];
+  for (const text of texts) {
+    equal(hasWholeSecret(text), true, text);
+    deepEqual(decodeSecret(text), INVITATION, text);
+  }
+  equal(hasWholeSecret(`${SECRET.slice(0, -1)}\n`), false);
 });

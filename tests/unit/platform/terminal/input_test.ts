@@ -1,6 +1,6 @@
 import { deepEqual, equal, rejects } from "../../../support/assert.ts";
 import { readHidden } from "../../../../lib/platform/terminal/hidden_input.ts";
-import { readInputLine, readPayload } from "../../../../lib/platform/terminal/input.ts";
+import { readInputLine, readInputUntil, readPayload } from "../../../../lib/platform/terminal/input.ts";
 
 /** An input that gives one chunk for each read. */
 function inputOf(...chunks: readonly (string | Uint8Array)[]) {
@@ -34,6 +34,15 @@ Deno.test("readInputLine() reads a key that PowerShell or Notepad has saved", as
 
 Deno.test("readInputLine() refuses a line of more than 4096 bytes", async () => {
   await rejects(readInputLine(inputOf("x".repeat(5000))), { message: "the line is longer than 4096 bytes" });
+});
+
+Deno.test("readInputUntil() reads no further than it must, and at most 1 MiB", async () => {
+  const isWhole = (text: string) => text.includes("end");
+  equal(await readInputUntil(isWhole, inputOf("a\n", "b\ne", "nd", "never read")), "a\nb\nend");
+  equal(await readInputUntil(isWhole, inputOf("a\n", "b")), "a\nb");
+  const filler = "x".repeat((1 << 20) - 3);
+  equal((await readInputUntil(isWhole, inputOf(filler, "end"))).length, 1 << 20);
+  await rejects(readInputUntil(isWhole, inputOf(filler, "xend")), { message: "the first 1 MiB has none" });
 });
 
 Deno.test("readPayload() reads all bytes of a small file", async () => {

@@ -1,0 +1,68 @@
+/**
+ * The files in which an agent with `token_dir` hands out its tokens. The modes of the files decide who gets which role.
+ * This is the client's side; lib/daemon/token_directory.ts writes them.
+ */
+import { attempt } from "../base/attempt.ts";
+import { unixPath } from "../base/host_port.ts";
+import type { Files } from "../platform/platform.ts";
+
+export const SERVICE_TOKEN_DIR = "/run/serf";
+/** The unit gives this directory the group `serf` and the setgid bit. */
+export const GROUP_DIRECTORY = "write";
+/** The highest role is first. */
+export const TOKEN_FILES = [
+  { name: "admin.token", role: "admin", mode: 0o600 },
+  { name: `${GROUP_DIRECTORY}/token`, role: "write", mode: 0o640 },
+] as const;
+/** Has the RPC address of the agent, as {@linkcode comparableAddress} writes it. */
+export const ADDRESS_FILE = "address";
+
+export const TOKEN_PREFIX = "serf-token-";
+
+export const HOW_TO_GET_A_TOKEN = "Use sudo, or run 'sudo usermod -aG serf USER' and log in again";
+
+/** What a client needs of its host to find a token. */
+export interface TokenHost {
+  env(name: string): string | undefined;
+  readonly files: Pick<Files, "readText" | "absolutePath"> & { stat(path: string): object | undefined };
+}
+
+export interface FoundToken {
+  readonly token: string;
+  /** The only address that may receive it. */
+  readonly address: string;
+}
+
+/** @returns undefined if the directory does not exist. */
+export function tokenDirectory(host: TokenHost): string | undefined {
+  const directory = host.env("SERF_TOKEN_DIR") || SERVICE_TOKEN_DIR;
+  return attempt(() => host.files.stat(directory)) && directory;
+}
+
+function readFile(host: TokenHost, name: string): string | undefined {
+  const directory = tokenDirectory(host);
+  return directory && attempt(() => host.files.readText(`${directory}/${name}`).trim());
+}
+
+/** The address of the agent that has written the files; undefined if there are none. */
+export function issuerAddress(host: TokenHost): string | undefined {
+  return readFile(host, ADDRESS_FILE);
+}
+
+/** Returns the best token that this user can read. */
+export function findToken(host: TokenHost): FoundToken | undefined {
+  const address = issuerAddress(host);
+  if (address === undefined) return undefined;
+  for (const { name } of TOKEN_FILES) {
+    const token = readFile(host, name);
+    // The agent's user can put a link here. Without this test, root would send it any file, such as /etc/shadow.
+    if (token?.startsWith(TOKEN_PREFIX)) return { token, address };
+  }
+  return undefined;
+}
+
+/** @param address an IP address with its port, or `unix:PATH`. */
+export function comparableAddress(address: string, { files }: TokenHost): string {
+  const path = unixPath(address);
+  return path === undefined ? address : `unix:${files.absolutePath(path)}`;
+}

@@ -1,0 +1,112 @@
+/** Makes the tokens of an agent with `token_dir`, and hands them out in files. See lib/access/token_files.ts. */
+import type { AccessToken } from "../access/access_tokens.ts";
+import {
+  ADDRESS_FILE,
+  comparableAddress,
+  GROUP_DIRECTORY,
+  TOKEN_FILES,
+  TOKEN_PREFIX,
+} from "../access/token_files.ts";
+import type { AgentConfig } from "../agent/config/agent_config.ts";
+import { attempt } from "../base/attempt.ts";
+import type { Random } from "../base/ports.ts";
+import type { Platform } from "../platform/platform.ts";
+import { dial } from "../rpc/dial.ts";
+import { orExplainAsync } from "../support/config_error.ts";
+import { waitAtMost } from "../support/timing.ts";
+
+/** A stalled disk must not hold up the end of the agent. Tokens that stay are worthless. */
+const REMOVAL_MS_MAX = 2_000;
+const TOKEN_BYTES = 32;
+const FAILURE = "Error using 'token_dir'";
+
+export class TokenDirectory {
+  readonly #path: string;
+  readonly #platform: Platform;
+  readonly #tokens: readonly (AccessToken & { readonly mode: number })[];
+  #isPublished = false;
+
+  /** Provides the directory, and makes the agent accept the new tokens. @throws {ConfigError} */
+  static async open(
+    { tokenDir, access }: Pick<AgentConfig, "tokenDir" | "access">,
+    platform: Platform,
+  ): Promise<TokenDirectory> {
+    const path = platform.files.absolutePath(tokenDir);
+    const directory = new TokenDirectory(path, platform);
+    await orExplainAsync(FAILURE, async () => {
+      await platform.files.ownDirectory(path, 0o755);
+      // Nobody has chosen a group if this is missing. That of the agent's user can have all users, as on macOS.
+      await platform.files.ownDirectory(`${path}/${GROUP_DIRECTORY}`, 0o700);
+      await directory.#requireNoOtherAgent();
+    });
+    access.issue(directory.#tokens);
+    return directory;
+  }
+
+  private constructor(path: string, platform: Platform) {
+    this.#path = path;
+    this.#platform = platform;
+    this.#tokens = TOKEN_FILES.map((file) => ({ ...file, token: newToken(platform.random) }));
+  }
+
+  /** Returns a platform whose scripts get the token in `SERF_RPC_AUTH`, because HashiCorp's client finds no files. */
+  scriptPlatform(): Platform {
+    const platform = this.#platform;
+    if (platform.env("SERF_RPC_AUTH") !== undefined || platform.env("SERF_RPC_AUTH_FILE") !== undefined) {
+      return platform;
+    }
+    const { token } = this.#tokens.find(({ role }) => role === "admin")!;
+    return {
+      ...platform,
+      runScript: (script, options) =>
+        platform.runScript(script, { ...options, env: { ...options.env, SERF_RPC_AUTH: token } }),
+    };
+  }
+
+  /**
+   * Writes the files. Call this when the agent holds its RPC address, and before it answers there (local_login.ts).
+   * @throws {ConfigError}
+   */
+  async publish(rpcAddress: string): Promise<void> {
+    const address = comparableAddress(rpcAddress, this.#platform);
+    await orExplainAsync(FAILURE, async () => {
+      await this.#removeFiles();
+      await this.#platform.files.create([
+        ...this.#tokens.map(({ name, token, mode }) => ({
+          path: `${this.#path}/${name}`,
+          text: `${token}\n`,
+          mode,
+        })),
+        { path: `${this.#path}/${ADDRESS_FILE}`, text: `${address}\n`, mode: 0o644 },
+      ]);
+    });
+    this.#isPublished = true;
+  }
+
+  /** Call this before the agent gives up its RPC address. Afterwards, the files can be those of the next agent. */
+  async withdraw(): Promise<void> {
+    if (this.#isPublished) await waitAtMost(this.#platform.clock, this.#removeFiles(), REMOVAL_MS_MAX);
+  }
+
+  /** Without its files, nobody could control the other agent any more. */
+  async #requireNoOtherAgent(): Promise<void> {
+    const other = attempt(() => this.#platform.files.readText(`${this.#path}/${ADDRESS_FILE}`).trim());
+    if (other === undefined) return;
+    const connection = await attempt(() => dial(this.#platform, other, undefined))?.catch(() => undefined);
+    if (connection === undefined) return;
+    connection.close();
+    throw new Error(`the agent at ${other} uses ${this.#path}. Give each agent a directory of its own`);
+  }
+
+  async #removeFiles(): Promise<void> {
+    for (const name of [ADDRESS_FILE, ...TOKEN_FILES.map(({ name }) => name)]) {
+      await this.#platform.files.remove(`${this.#path}/${name}`);
+    }
+  }
+}
+
+function newToken(random: Random): string {
+  const bytes = new Uint8Array(TOKEN_BYTES);
+  random.fill(bytes);
+  return TOKEN_PREFIX + Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+}

@@ -1,0 +1,20 @@
+/** Lets the library's client find the tokens of an agent with `token_dir`, in Node.js, Bun and Deno. */
+import { readFileSync, statSync } from "node:fs";
+import { resolve } from "node:path";
+import process from "node:process";
+import type { TokenHost } from "../rpc/local_login.ts";
+
+/** A program that runs with `--allow-net` alone must neither fail nor ask its user. */
+function isGranted(permission: Deno.PermissionDescriptor): boolean {
+  if (!("Deno" in globalThis && "permissions" in Deno)) return true;
+  return Deno.permissions.querySync(permission).state === "granted";
+}
+
+export const TOKEN_HOST: TokenHost = {
+  env: (variable) => isGranted({ name: "env", variable }) ? process.env[variable] : undefined,
+  files: {
+    stat: (path) => isGranted({ name: "read", path }) ? statSync(path) : undefined,
+    readText: (path) => readFileSync(path, "utf8"),
+    absolutePath: (path) => resolve(path),
+  },
+};
