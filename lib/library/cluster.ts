@@ -44,7 +44,8 @@ export interface CallOptions {
  */
 export type CallOptionsOrIndex =
   // With overloads instead, a fake such as `{ setTags: async (tags, options) => {} }` would not compile.
-  CallOptions | number & CallOptions;
+  // With `number` itself, `{ ...options }` would not compile. So one of its methods stands for it.
+  CallOptions | { toFixed(): string } & CallOptions;
 
 /**
  * A member, as the list of members shows it.

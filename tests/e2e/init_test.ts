@@ -197,8 +197,13 @@ testInit("only those who may list the keys get the secret", async (one, two) => 
   match(await one.run("SERF_RPC_AUTH=w serf init -print", 1), /needs a token with the role admin/);
   equal(await one.run("SERF_RPC_AUTH=a serf init -print"), `${secretIn(output)}\n`);
 
-  const [, socket] = /^Warning: Every user .* 'rpc_addr' to (\S+)$/m.exec(await two.run("serf init -dir=d"))!;
-  const closed = await two.run(`rm d/*; echo '{"rpc_addr": "${socket}"}' >d/rpc.json; serf init -dir=d`);
+  const [, remedy] = /^Warning: Every user .* run: (.+)$/m.exec(await two.run("serf init -dir=d"))!;
+  match(
+    await two.run(remedy!),
+    /^Wrote \S+\/d\/access\.json\. .*\n.*\nThis takes effect when the agent starts again/,
+  );
+  match(await two.run(remedy!), /Nothing was changed/);
+  const closed = await two.run(`rm d/*; echo '{"rpc_addr": "unix:rpc.sock"}' >d/rpc.json; serf init -dir=d`);
   ok(!closed.includes("Warning"), closed);
 });
 
@@ -256,3 +261,25 @@ testInit("a host with several addresses says which one it has chosen", async (on
   );
   await one.refuses("serf init -dir=public", /use -advertise=203\.0\.113\.5/);
 });
+
+testInit(
+  "the secret carries -access=group to new hosts, and to those that have the key",
+  async (one, two, three) => {
+    await one.refuses("serf init -dir=d -access=", /^-access must be 'group' or 'open'/);
+    await one.run("mkdir d; echo {} >d/access.json");
+    await one.refuses("serf init -dir=d -access=group", /access\.json exists, but has no 'token_dir'/);
+    const output = await one.run("rm d/access.json; serf init -dir=d -access=group");
+    ok(!output.includes("Warning"), output);
+    const [secret] = /^serf2:.*/m.exec(output)!;
+    await one.startAgent();
+    equal(await one.run(`${/export .*/.exec(output)![0]}; serf init -print`), `${secret}\n`);
+
+    // The pipe has other lines first, and never ends.
+    await two.run(`mkfifo pipe; exec 3<>pipe; echo ${quoted(output)} >&3; serf init -dir=d -join=- <&3`);
+    match(await three.run(`echo ${secret} | serf init -dir=d -join=- -access=open`), /^Warning: Every user/m);
+    await three.run(`echo ${secret} | serf init -dir=d -join=-`);
+    for (const host of [two, three]) {
+      deepEqual(JSON.parse(await host.run("cat d/access.json")), { token_dir: `${host.home}/d/run` });
+    }
+  },
+);

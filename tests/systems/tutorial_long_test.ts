@@ -1,4 +1,4 @@
-/** Runs the blocks of docs/tutorial.md in three booted Debians, each on the hosts that its first line names. */
+/** Runs docs/tutorial.md and the recipes of docs/access.md in three booted Debians. A block's first line names its hosts. */
 import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
 import { RELEASE } from "../../lib/version.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
@@ -6,9 +6,13 @@ import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { example } from "../support/discovery_examples.ts";
 import { type CodeBlock, codeBlocks, prints, readDocument } from "../support/documents.ts";
+import { checkAccess, checkCron } from "./host_access.ts";
 import { downloadPackage, testServices } from "./service.ts";
 
 const BLOCKS = codeBlocks(await readDocument("docs/tutorial.md"));
+const RECIPES = codeBlocks(await readDocument("docs/access.md")).filter(({ text }) =>
+  text.startsWith("# on ")
+);
 const NAMES = ["lb", "web1", "web2"];
 
 /** Requests the page until the file `stop` exists. */
@@ -52,8 +56,64 @@ testServices(
       );
     }
     await untilServed(lb, "v2 on web1", "v2 on web2");
+
+    for (const host of hosts) {
+      await checkAccess(host);
+      await checkCron(host);
+    }
+    ok(!(await lb.try("serf doctor")).stdout.includes("key-readable"));
+    await checkOtherUnits(lb);
+    await followRecipes(reader, hosts);
   },
 );
+
+/** The strict agent may not choose the group of a file. An agent of root owns other directories. */
+async function checkOtherUnits(host: BootedDebian): Promise<void> {
+  const dropIns = "/etc/systemd/system/serf.service.d";
+  const restart = "systemctl daemon-reload && systemctl restart serf";
+  await host.run(`install -D -m 644 -t ${dropIns} $(dpkg -L serf | grep 10-strict.conf) && ${restart}`);
+  await checkAccess(host);
+  await host.run(`printf '[Service]\\nUser=root\\n' >${dropIns}/user.conf && ${restart}`);
+  await checkAccess(host);
+  await host.run(`rm -r ${dropIns} && ${restart}`);
+}
+
+async function followRecipes(reader: Reader, hosts: readonly BootedDebian[]): Promise<void> {
+  const [lb, web1] = hosts as [BootedDebian, BootedDebian];
+  const [account, job, purge, forget, makeKey, useKey, review, tokens, ...others] = RECIPES;
+  equal(others.length, 0);
+  // web1 stands for the machine of the CI job.
+  await lb.run("systemctl start ssh");
+  await web1.run(
+    "cd /root; ssh-keygen -q -t ed25519 -N '' -f ci_key; mkdir -p .ssh; ssh-keyscan 10.0.0.1 >.ssh/known_hosts",
+  );
+  await copy("/root/ci_key.pub", web1, lb);
+  await reader.follow(account!);
+  await reader.runOn("web1", job!);
+  await untilServed(lb, "v3 on web1", "v3 on web2");
+
+  await reader.follow(purge!);
+  await reader.follow(forget!);
+  await web1.untilSucceeds("serf members >/root/members && ! grep web2 /root/members");
+
+  const config = await web1.run("cat /etc/serf/cluster.json");
+  await reader.follow(makeKey!);
+  await copy("/root/new.key", lb, web1);
+  const key = (await lb.run("cat /root/new.key")).trim();
+  await reader.follow(useKey!);
+  await lb.untilSucceeds(`serf keys -list | grep -F '${key}' | grep -F '[2/2]'`);
+  equal(await lb.run("serf keys -list | grep -c '/2]'"), "1\n");
+  await reader.follow(review!);
+  equal(await web1.run("cat /etc/serf/cluster.json"), config);
+
+  await reader.follow(tokens!);
+  match((await lb.try("runuser -u nobody -- serf members")).stdout, /Authentication required/);
+  await lb.run("systemctl restart serf && serf init -print && runuser -u ci -- serf event hello");
+}
+
+async function copy(path: string, from: BootedDebian, to: BootedDebian): Promise<void> {
+  await to.run(`printf %s ${quoted(await from.run(`cat ${path}`))} >${path}`);
+}
 
 /** Does what a reader of the tutorial does. */
 class Reader {
@@ -73,7 +133,7 @@ class Reader {
     const host = this.#hosts[NAMES.indexOf(name)]!;
     const printed = await host.run(`cd /root; echo ${quoted(this.secret)} | bash -euc ${quoted(text)}`);
     ok(output === undefined || prints(printed, output), `line ${line} on ${name}:\n${printed}`);
-    this.secret = /^serf1:.*/m.exec(printed)?.[0] ?? this.secret;
+    this.secret = /^serf2:.*/m.exec(printed)?.[0] ?? this.secret;
   }
 }
 
@@ -81,15 +141,21 @@ function hostsOf({ text }: CodeBlock): string[] {
   return /^# on (.*)\n/.exec(text)![1]!.split(/, | and /);
 }
 
-/** Gives the hosts their names, their network and the package. They reach no package server, so BusyBox comes too. */
+/** Gives the hosts their names, their network and the package. They reach no package server, so others come too. */
 async function prepare(hosts: readonly BootedDebian[], shared: string): Promise<void> {
-  await downloadPackage("busybox", `${shared}/busybox.deb`);
+  const plan = await hosts[0]!.run(
+    "apt-get install --simulate --no-install-recommends busybox cron openssh-server",
+  );
+  await Deno.mkdir(`${shared}/others`);
+  for (const [, name] of plan.matchAll(/^Inst (\S+)/gm)) {
+    await downloadPackage(name!, `${shared}/others/${name}.deb`);
+  }
   await hosts[0]!.connect(hosts.slice(1));
   for (const [index, host] of hosts.entries()) {
     await host.run(`set -e
       hostname ${NAMES[index]}; echo 127.0.1.1 ${NAMES[index]} >>/etc/hosts
       rm -r /var/lib/apt/lists/*
-      dpkg -i /shared/busybox.deb
+      DEBIAN_FRONTEND=noninteractive apt-get install -y /shared/others/*.deb
       cp /shared/ours.deb /root/serf_${RELEASE}_amd64.deb`);
   }
 }

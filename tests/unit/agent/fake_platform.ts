@@ -32,6 +32,9 @@ import { StorageError, TransportError } from "../../../lib/base/errors.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
+// An RPC client loads these on demand, which would take real time.
+import "../../../lib/rpc/json_result.ts";
+import "../../../lib/health/history/schema.ts";
 
 /** Files in memory. A path that ends in `/` is an empty directory. */
 export class FakeFiles implements Files {

@@ -32,6 +32,7 @@ Deno.test("readCommandLine() returns each flag under its option's name, without 
     [["-protocol=0x4"], { protocol: 4 }],
     [["-rpc-addr="], { rpcAddr: "" }],
     [["-http-addr=:7380"], { httpAddr: ":7380" }],
+    [["-token-dir=run"], { tokenDir: "run" }],
     [["-dns-addr=:8600"], { dnsAddr: ":8600" }],
     [["-log-level=Loud"], { logLevel: "Loud" }],
     [["-tag", "foo=", "-tag=a=b=c"], { tags: new Map([["foo", ""], ["a", "b=c"]]) }],

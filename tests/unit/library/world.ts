@@ -9,8 +9,6 @@ import type { MemberOptions } from "../../../lib/library/member_options.ts";
 import { RpcServer } from "../../../lib/rpc/rpc_server.ts";
 import { FakePlatform, inTime, pass } from "../agent/fake_platform.ts";
 import { connectionPair, type FakeConnection, FakeListener } from "../rpc/fake_stream.ts";
-// A client loads this on demand, which takes real time.
-import "../../../lib/rpc/json_result.ts";
 
 export type Kind = "Member" | "Client";
 

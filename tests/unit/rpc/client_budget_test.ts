@@ -13,6 +13,7 @@ class Client implements BudgetedClient {
   heldBytes = 0;
   transferredBytes = 0;
   isDropped = false;
+  isGuest = false;
   drop(): void {
     this.isDropped = true;
   }
@@ -174,4 +175,14 @@ Deno.test("RpcSession: above the hard limit, the largest clients are dropped at 
   ok(context.budget.totalBytes <= LIMITS.hardBytesMax);
   const healthy = await Conversation.begun("", backend, context);
   ok((await healthy.say(request("stats", 9))).length > 0);
+});
+
+Deno.test("ClientBudget drops guests before a client with a token that holds more", async () => {
+  const { clients, hold, dropped } = scene(4);
+  for (const client of clients.slice(1)) client.isGuest = true;
+  hold(0, 600);
+  hold(1, 200);
+  hold(2, 300);
+  await settle();
+  deepEqual(dropped(), [2]);
 });

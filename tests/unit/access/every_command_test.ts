@@ -1,0 +1,121 @@
+/** Sends every RPC command and every HTTP request with each role. roles_test.ts fixes the roles of the table. */
+import { decodeMulti } from "@msgpack/msgpack";
+import { AccessTokens } from "../../../lib/access/access_tokens.ts";
+import { type Role, ROLES } from "../../../lib/access/roles.ts";
+import { ROUTES } from "../../../lib/http/routes.ts";
+import { type CommandSpec, RPC_COMMANDS } from "../../../lib/rpc/commands.ts";
+import { RpcContext } from "../../../lib/rpc/rpc_context.ts";
+import { SERVED_COMMANDS } from "../../../lib/rpc/rpc_handlers.ts";
+import { RpcServer } from "../../../lib/rpc/rpc_server.ts";
+import { RpcSession } from "../../../lib/rpc/rpc_session.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { HOST, send, withServer } from "../http/http_client.ts";
+import { authRequest, command, HANDSHAKE, request, settle } from "../rpc/conversation.ts";
+import { FakeBackend, FakeClock } from "../rpc/fake_backend.ts";
+import { FakeConnection, FakeListener } from "../rpc/fake_stream.ts";
+
+/** The tokens of an agent with `token_dir`. Each is the name of its role. */
+function issued(access = new AccessTokens([])): AccessTokens {
+  access.issue(ROLES.slice(1).map((role) => ({ name: role, role, token: role })));
+  return access;
+}
+
+/** @returns `handled` if the handler of the command was called, else the error. */
+function outcome(role: Role, name: string, bytes: Uint8Array): string {
+  const connection = new FakeConnection();
+  const commands = new Map(SERVED_COMMANDS);
+  const session = new RpcSession(
+    new RpcContext(new FakeBackend(), new FakeClock(), issued()),
+    commands,
+    connection,
+  );
+  session.onBytes(HANDSHAKE);
+  if (role !== "guest") session.onBytes(authRequest(2, role));
+  connection.fetched();
+  commands.set(name, { ...commands.get(name)!, handle: (_, seq) => void session.reply(seq, "handled") });
+  session.onBytes(bytes);
+  const replies = [...decodeMulti(connection.fetched())] as { Error?: string }[];
+  session.close();
+  return replies.map((reply) => reply.Error ?? "").join("");
+}
+
+Deno.test("every RPC command reaches its handler only with its role or a higher one", () => {
+  for (const [name, spec] of Object.entries<CommandSpec>(RPC_COMMANDS)) {
+    const bytes = request(name, 3, (writer) => spec.request?.write(writer, spec.request.none()));
+    for (const [rank, role] of ROLES.entries()) {
+      const expected = rank >= ROLES.indexOf(spec.role) ? /^handled$/ : /^Permission denied: (?!.*handled)/;
+      match(outcome(role, name, bytes), expected, `${name} as ${role}`);
+    }
+  }
+});
+
+Deno.test("a request that stops a roll-out needs the role write, and the refusal says how to get it", () => {
+  const stop = request("rollout-progress", 3, (writer) => void writer.mapHeader(1).string("Stop").bool(true));
+  match(
+    outcome("guest", "rollout-progress", stop),
+    /role write\. Use sudo, or run 'sudo usermod -aG serf USER'/,
+  );
+  match(outcome("read", "rollout-progress", stop), /^Permission denied/);
+  equal(outcome("write", "rollout-progress", stop), "handled");
+});
+
+Deno.test("guests cannot push a client with a token out of a full server, nor a new client", async () => {
+  const listener = new FakeListener();
+  const server = new RpcServer(new FakeBackend(), new FakeClock(), listener, {
+    access: issued(),
+    clientsMax: 16,
+  });
+  server.start();
+  const connect = async (...requests: Uint8Array[]) => {
+    const connection = listener.connect(new FakeConnection());
+    connection.send(HANDSHAKE, ...requests);
+    await settle();
+    return connection;
+  };
+  const stream = command("stream", 2, { types: "*" });
+  const deploying = await connect(authRequest(2, "write"));
+  const firstGuest = await connect(stream);
+  for (let count = 0; count < 20; count++) await connect(stream);
+  const newcomer = await connect();
+  await connect(stream);
+  deepEqual([deploying.isClosed, firstGuest.isClosed, newcomer.isClosed], [false, true, false]);
+  server.close();
+});
+
+Deno.test("every HTTP route lets all roles read, and only write and admin send", async () => {
+  await withServer({ access: issued() }, async ({ port }) => {
+    for (const { method, path, isPublic } of ROUTES) {
+      const refusals: number[] = [];
+      for (const role of [...ROLES, "wrong"]) {
+        const headers: Record<string, string> = role === "guest" ? {} : { authorization: `Bearer ${role}` };
+        const url = `http://${HOST}:${port}${path.replace(/\{\w+\}/g, "a")}`;
+        const { status, body } = await fetch(url, { method, headers });
+        await body?.cancel();
+        ok(status < 500, `${method} ${path} as ${role}: ${status}`);
+        refusals.push(status === 401 || status === 403 ? status : 0);
+      }
+      const expected = method === "GET" ? [0, 0, 0, 0, isPublic ? 0 : 401] : [401, 403, 0, 0, 401];
+      deepEqual(refusals, expected, `${method} ${path}`);
+    }
+  });
+});
+
+Deno.test("the header Host is checked for a guest, and not for a client with a token", async () => {
+  await withServer({ access: issued() }, async ({ port }) => {
+    equal((await send(port, "GET /v1/members", { Host: "other.example" })).status, 403);
+    equal(
+      (await send(port, "GET /v1/members", { Host: "other.example", Authorization: "Bearer write" })).status,
+      200,
+    );
+  });
+});
+
+Deno.test("issued tokens outlast a reload, and configured ones leave no guests", () => {
+  const access = issued();
+  access.replace(AccessTokens.of("configured"));
+  deepEqual(["", "configured", "write"].map((sent) => access.find(sent)?.role), [
+    undefined,
+    "admin",
+    "write",
+  ]);
+});

@@ -1,0 +1,91 @@
+/** An agent with `token_dir` and its clients, with files in memory. tests/e2e/token_dir_test.ts has real users. */
+import { AccessTokens } from "../../../lib/access/access_tokens.ts";
+import { readSettings } from "../../../lib/agent/config/config_validate.ts";
+import { checkLosses } from "../../../lib/daemon/reload.ts";
+import { TokenDirectory } from "../../../lib/daemon/token_directory.ts";
+import { connectWithFoundToken } from "../../../lib/rpc/local_login.ts";
+import { RpcServer } from "../../../lib/rpc/rpc_server.ts";
+import { equal, throws } from "../../support/assert.ts";
+import { FakePlatform } from "../agent/fake_platform.ts";
+import { settle } from "../rpc/conversation.ts";
+import { FakeBackend } from "../rpc/fake_backend.ts";
+import { connectionPair, FakeListener } from "../rpc/fake_stream.ts";
+
+const ADDRESS = "127.0.0.1:7373";
+
+/** An agent that holds its address, but has written no file yet, and does not answer yet. */
+async function startingAgent({ acceptsItsTokens = true } = {}) {
+  const platform = new FakePlatform();
+  const access = new AccessTokens([]);
+  const directory = await TokenDirectory.open({ tokenDir: "/run/serf", access }, platform);
+  const listener = new FakeListener();
+  const options = { access: acceptsItsTokens ? access : new AccessTokens([]), clientsMax: 10 };
+  const server = new RpcServer(new FakeBackend(), platform.clock, listener, options);
+  return {
+    platform,
+    server,
+    async start(): Promise<void> {
+      await directory.publish(ADDRESS);
+      server.start();
+    },
+    /** @param peer the address that `localhost` leads to. */
+    async logsInWithToken(peer = ADDRESS): Promise<boolean> {
+      platform.dialStream = () => {
+        const [near, far] = connectionPair();
+        listener.connect(far);
+        return Promise.resolve(Object.assign(near, { remote: peer }));
+      };
+      const client = await connectWithFoundToken(platform, platform, "localhost:7373");
+      await client.accepted;
+      client.close();
+      return client.hasToken;
+    },
+  };
+}
+
+Deno.test("a found token goes only to the address of the agent that wrote it", async () => {
+  const agent = await startingAgent();
+  await agent.start();
+  equal(await agent.logsInWithToken(), true);
+  for (const peer of ["127.0.0.1:7374", "127.0.0.2:7373", "[::1]:7373"]) {
+    equal(await agent.logsInWithToken(peer), false, peer);
+  }
+});
+
+Deno.test("a client that connects before the agent has written its files gets the token", async () => {
+  const agent = await startingAgent();
+  const login = agent.logsInWithToken();
+  await settle();
+  await agent.start();
+  equal(await login, true);
+});
+
+Deno.test("the files of a killed agent do not lock clients out of the next one", async () => {
+  const agent = await startingAgent({ acceptsItsTokens: false });
+  await agent.start();
+  equal(await agent.logsInWithToken(), false);
+});
+
+Deno.test("a client does not send a file that is no token", async () => {
+  const agent = await startingAgent();
+  await agent.start();
+  agent.platform.files.set("/run/serf/admin.token", "root:hash:19000::::::\n");
+  agent.platform.files.delete("/run/serf/write/token");
+  equal(await agent.logsInWithToken(), false);
+  equal(agent.server.counters.commands, 1, "only the handshake");
+});
+
+Deno.test("a reload can neither remove token_dir, nor put it in the place of the last token", () => {
+  const settings = (options: object) => readSettings(options, new FakePlatform(), () => {});
+  const restricted = settings({ tokenDir: "/run/serf" });
+  checkLosses(restricted, restricted);
+  checkLosses(restricted, settings({ rpcAuth: "a" }));
+  throws(() => checkLosses(restricted, settings({})), /would remove token_dir/);
+  throws(() => checkLosses(settings({ rpcAuth: "a" }), restricted), /would remove the last token/);
+});
+
+Deno.test("token_dir is refused on Windows", () => {
+  const platform = new FakePlatform();
+  Object.assign(platform.runtime, { os: "windows" });
+  throws(() => readSettings({ tokenDir: "run" }, platform, () => {}), /protects nothing on Windows/);
+});
