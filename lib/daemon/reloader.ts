@@ -8,6 +8,7 @@ import { checkLosses, checkReload, reloadSerf, restartKeys } from "./reload.ts";
 import type { AgentProcess } from "./listeners.ts";
 import { warnOfHandlers } from "./validate/command_faults.ts";
 import { configFailure } from "./validate/config_failure.ts";
+import { reloadKeys } from "./validate/reload_keys.ts";
 
 type Say = AgentProcess["say"];
 
@@ -26,6 +27,11 @@ export class Reloader {
     this.#process = process;
     this.settings = process.settings;
     this.#free = started;
+    process.agent.inquiries.tryStart = async () => {
+      // Loaded on demand, because most agents are never asked.
+      const { tryNextStart } = await import("./validate/next_start.ts");
+      return await tryNextStart(process, this.settings);
+    };
   }
 
   /**
@@ -78,6 +84,7 @@ export class Reloader {
     for (const file of this.settings.configFiles.filter((file) => !settings.configFiles.includes(file))) {
       note(`The configuration file '${file}' is gone. Its options no longer apply`, LogLevel.warn);
     }
+    agent.history.onReload(reloadKeys(this.settings, settings));
     this.settings = settings;
     agent.handlers.replace(settings.eventHandlers);
     config.access.replace(settings.access);
