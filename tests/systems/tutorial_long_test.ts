@@ -1,13 +1,14 @@
 /** Runs docs/tutorial.md and the recipes of docs/access.md in three booted Debians. A block's first line names its hosts. */
-import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
 import { RELEASE } from "../../lib/version.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { example } from "../support/discovery_examples.ts";
 import { type CodeBlock, codeBlocks, prints, readDocument } from "../support/documents.ts";
+import { DEBIAN_ROOT } from "../support/foreign_system.ts";
 import { checkAccess, checkCron } from "./host_access.ts";
-import { downloadPackage, testServices } from "./service.ts";
+import { testServices } from "./service.ts";
 
 const BLOCKS = codeBlocks(await readDocument("docs/tutorial.md"));
 const RECIPES = codeBlocks(await readDocument("docs/access.md")).filter(({ text }) =>
@@ -143,13 +144,7 @@ function hostsOf({ text }: CodeBlock): string[] {
 
 /** Gives the hosts their names, their network and the package. They reach no package server, so others come too. */
 async function prepare(hosts: readonly BootedDebian[], shared: string): Promise<void> {
-  const plan = await hosts[0]!.run(
-    "apt-get install --simulate --no-install-recommends busybox cron openssh-server",
-  );
-  await Deno.mkdir(`${shared}/others`);
-  for (const [, name] of plan.matchAll(/^Inst (\S+)/gm)) {
-    await downloadPackage(name!, `${shared}/others/${name}.deb`);
-  }
+  await downloadWithDependencies("busybox cron openssh-server", `${shared}/others`);
   await hosts[0]!.connect(hosts.slice(1));
   for (const [index, host] of hosts.entries()) {
     await host.run(`set -e
@@ -158,6 +153,23 @@ async function prepare(hosts: readonly BootedDebian[], shared: string): Promise<
       DEBIAN_FRONTEND=noninteractive apt-get install -y /shared/others/*.deb
       cp /shared/ours.deb /root/serf_${RELEASE}_amd64.deb`);
   }
+}
+
+/** Downloads packages of the booted systems' own release, with the dependencies that these lack, into a new folder. */
+async function downloadWithDependencies(names: string, folder: string): Promise<void> {
+  // The lists go into that folder too, because other tests use the same root.
+  const apt =
+    `chroot ${DEBIAN_ROOT} apt-get -qq -o Debug::NoLocking=1 -o Dir::State::lists=/mnt/lists -o Dir::Cache=/mnt -o Dir::Cache::archives=/mnt`;
+  const script =
+    `mkdir -p ${folder}/lists && mount --bind ${folder} ${DEBIAN_ROOT}/mnt && mount --rbind /dev ${DEBIAN_ROOT}/dev &&
+    ${apt} update && ${apt} install --download-only --no-install-recommends ${names}`;
+  const options = { env: Deno.env.toObject(), timeoutMs: 180_000 };
+  const { code, stdout, stderr } = await runCommand(
+    "/usr/bin/unshare",
+    ["--mount", "sh", "-c", script],
+    options,
+  );
+  ok(code === 0, `Debian's packages cannot be downloaded: ${stdout}${stderr}`);
 }
 
 /** Makes a web server a new host, which has never seen a roll-out. */
