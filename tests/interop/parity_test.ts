@@ -15,6 +15,7 @@ const OWN_FLAGS: Readonly<Record<string, readonly string[]>> = {
   agent: [
     "-replay",
     "-dns-addr=127.0.0.1:8600",
+    "-token-dir=/run/serf",
     "-history=path/to/file",
     "-http-addr=127.0.0.1:7380",
     "-mdns-iface",

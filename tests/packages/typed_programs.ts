@@ -72,6 +72,11 @@ export const asCallbacks = (member: Member, client: Client, cluster: Cluster, ta
   tags.map(cluster.setTags.bind(cluster)), ["a"].map(cluster.emit.bind(cluster, "x")),
 ];
 
+export const withSignal = (inner: Cluster, signal: AbortSignal): Pick<Cluster, "emit" | "setTags"> => ({
+  emit: (name, payload, options) => inner.emit(name, payload, { signal, ...options }),
+  setTags: (tags, options) => inner.setTags(tags, { signal, ...options }),
+});
+
 export async function main(): Promise<string> {
   const [member] = await new TestNetwork({ seed: 1 }).start("b", { name: "c", tags: { role: "web" } });
   await Promise.all(["a", "b"].map(member.emit.bind(member, "x")));

@@ -79,13 +79,13 @@ const EVERYWHERE: readonly Difference[] = [
   ],
   [
     "Where no name server answers, Go tells how it failed, Deno 2.9 that it is temporary, and Deno 2.4 nothing.",
-    /(lookup \S*): (?:read udp \S+: i\/o timeout|dial udp \S+: connect: network is unreachable|Temporary failure.*)/g,
+    /(lookup \S*): (?:read udp \S+: i\/o timeout|dial udp \S+: connect: network is unreachable|Temporary failure.*|device or resource busy)/g,
     "$1: no such host",
   ],
   [
-    "Newer versions of Go have another word for a bad port.",
-    /lookup (tcp\/\S+: unknown port)/g,
-    "address $1",
+    "Newer versions of Go have other words for a bad port, and so has glibc, which Go asks with some nsswitch.conf.",
+    /lookup (tcp\/\S+): (?:unknown port|Servname not supported for ai_socktype)/g,
+    "address $1: unknown port",
   ],
   [
     "0.10.1 says with which port a join failed, and so do we; 0.9.4 does not.",
