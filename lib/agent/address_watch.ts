@@ -9,7 +9,12 @@ import type { InterfaceAddress, Platform } from "../platform/platform.ts";
 
 /** The time between two looks at the interfaces. A look takes milliseconds on a host with hundreds of containers. */
 const CHECK_MS = 5_000;
-/** The address must be missing at this number of looks in a row, which is 10 s. A new lease can bring it back. */
+/** A suspicion causes a further look, at most this often, because other hosts can send any number of them. */
+const LOOK_GAP_MS = 1_000;
+/**
+ * Unless its interface has a new address, the old one must be missing at this number of looks in a row, which is 10 s. A
+ * new lease can bring it back.
+ */
 const MISSES = 3;
 
 /** How a member finds its next address. */
@@ -30,18 +35,22 @@ type WatchPlatform = Pick<Platform, "clock" | "interfaces"> & Partial<Pick<Platf
  * host without its cable would move to the bridge of its containers, and stay there for ever.
  */
 export class AddressWatch {
-  readonly #memberlist: Pick<Memberlist, "local" | "moveTo">;
+  readonly #memberlist: Pick<Memberlist, "local" | "moveTo" | "watchAddress">;
   readonly #moves: AddressMoves;
   readonly #platform: WatchPlatform;
   readonly #logger: Logger;
   readonly #timer = new Timer(() => void this.#check());
   /** Where the address was last seen. */
   #interfaceName: string | undefined = undefined;
+  /** The addresses that the host had then. */
+  #knownHosts: readonly string[] = [];
+  #lookedMs = -Infinity;
+  #isLost = false;
   #misses = 0;
   #isStopped = false;
 
   constructor(
-    memberlist: Pick<Memberlist, "local" | "moveTo">,
+    memberlist: Pick<Memberlist, "local" | "moveTo" | "watchAddress">,
     moves: AddressMoves,
     platform: WatchPlatform,
     logger: Logger,
@@ -54,9 +63,10 @@ export class AddressWatch {
 
   /** Does nothing if no interface lists the address. A socket can have such an address, for example 127.0.0.2. */
   start(): void {
-    if (this.#isListed(attempt(() => this.#platform.interfaces()) ?? [])) {
-      this.#platform.clock.arm(this.#timer, CHECK_MS);
-    }
+    this.#look();
+    if (this.#interfaceName === undefined) return;
+    this.#memberlist.watchAddress(() => this.#hasAddress());
+    this.#platform.clock.arm(this.#timer, CHECK_MS);
   }
 
   stop(): void {
@@ -64,18 +74,37 @@ export class AddressWatch {
     this.#platform.clock.disarm(this.#timer);
   }
 
+  #hasAddress(): boolean {
+    const { clock } = this.#platform;
+    if (this.#isStopped) return true;
+    if (clock.nowMs() - this.#lookedMs >= LOOK_GAP_MS) this.#look();
+    if (this.#isLost && this.#misses === 0) clock.arm(this.#timer, 0);
+    return !this.#isLost;
+  }
+
   async #check(): Promise<void> {
-    // If the interfaces cannot be read, nothing is known about the address.
-    const interfaces = attempt(() => this.#platform.interfaces());
-    this.#misses = interfaces === undefined || this.#isListed(interfaces) ? 0 : this.#misses + 1;
-    if (this.#misses >= MISSES) await this.#move(interfaces!).catch((error) => this.#onStuck(error));
+    const interfaces = this.#look();
+    this.#misses = this.#isLost ? this.#misses + 1 : 0;
+    const fresh = interfaces.filter(({ host, interfaceName }) =>
+      interfaceName === this.#interfaceName && !this.#knownHosts.includes(host)
+    );
+    if (this.#misses >= MISSES || this.#isLost && fresh.length > 0) {
+      await this.#move(this.#misses >= MISSES ? interfaces : fresh).catch((error) => this.#onStuck(error));
+    }
     if (!this.#isStopped) this.#platform.clock.arm(this.#timer, CHECK_MS);
   }
 
-  #isListed(interfaces: readonly InterfaceAddress[]): boolean {
-    const entry = interfaces.find(({ host }) => isAt(host, this.#memberlist.local.ip));
-    this.#interfaceName = entry?.interfaceName ?? this.#interfaceName;
-    return entry !== undefined;
+  #look(): readonly InterfaceAddress[] {
+    const interfaces = attempt(() => this.#platform.interfaces());
+    const own = interfaces?.find(({ host }) => isAt(host, this.#memberlist.local.ip));
+    this.#lookedMs = this.#platform.clock.nowMs();
+    // If the interfaces cannot be read, nothing is known about the address.
+    this.#isLost = interfaces !== undefined && own === undefined;
+    if (own !== undefined) {
+      this.#interfaceName = own.interfaceName;
+      this.#knownHosts = interfaces!.map(({ host }) => host);
+    }
+    return interfaces ?? [];
   }
 
   /** @throws {Error} that says why the member cannot move. */
@@ -101,11 +130,11 @@ export class AddressWatch {
     );
     this.#memberlist.moveTo(address);
     this.#misses = 0;
-    this.#isListed(interfaces);
+    this.#look();
   }
 
   #onStuck(error: unknown): void {
-    if (this.#misses > MISSES || this.#isStopped) return;
+    if (this.#misses !== MISSES || this.#isStopped) return;
     const text =
       `This host has lost the address ${this.#memberlist.local.address.host}, and other members cannot ` +
       `reach it: ${errorText(error)}. Check the network, and the option 'bind'`;

@@ -39,6 +39,10 @@ Deno.test({
           `${wanted}\n`;
       }, 1_000).catch((error) => Promise.reject(new Error(`${error.message}\n${agent.stdout}`)));
     }
+    for (const name of ["any", "iface"]) {
+      const failures = ours.agent.stdout.split(`EventMemberFailed: ${name} `).length - 1;
+      ok(failures <= 1, ours.agent.stdout);
+    }
     // Packets reach the new sockets.
     await eventually("all members acknowledge a query", 60_000, async () => {
       return (await hosts.output("serf query -timeout=2s ping", movers[1]!.host)).includes("Total Acks: 4");

@@ -32,10 +32,9 @@ for (const flags of [{}, { interfaceName: "eth0" }]) {
     const { site, a, c, views, advertised } = await threeAgents(flags);
     c.host.addresses.push(BRIDGE);
     for (const ip of ["10.1.0.77", "10.1.0.78"]) {
-      const before = advertised();
       c.host.renumber(ip, PEERS);
-      await site.run(9.8);
-      equal(advertised(), before);
+      await site.run(5.2);
+      equal(advertised(), ip);
       await site.run(35);
       deepEqual([advertised(), ...views(), c.names()], [ip, `${ip} true`, `${ip} true`, "a b c"]);
       const mark = a.host.output.length;
@@ -53,6 +52,8 @@ Deno.test("an agent keeps an address that returns within 10 s, or that still is 
   const { site, c, advertised } = await threeAgents();
   const [own] = c.host.addresses;
   const other = { ...own!, host: "10.1.0.77", prefixLength: 8 };
+  c.host.addresses.push(other);
+  await site.run(6);
   for (const addresses of [[other], [other, own!], [other], [other, { ...own!, interfaceName: "br0" }]]) {
     c.host.addresses = addresses;
     await site.run(addresses.length === 1 ? 9 : 30);
@@ -93,4 +94,18 @@ Deno.test("a member of the library moves too, and its property `host` follows", 
   host.renumber("10.1.0.77", PEERS);
   await site.run(45);
   deepEqual([member.host, ...views()], ["10.1.0.77", "10.1.0.77 true", "10.1.0.77 true"]);
+});
+
+Deno.test("an agent refutes its failure only when its host has the address again", async () => {
+  const { site, c, views } = await threeAgents();
+  const { addresses } = c.host;
+  c.host.addresses = [];
+  site.split([OLD], PEERS);
+  await site.run(10);
+  site.network.faults.heal();
+  await site.run(10);
+  deepEqual(views(), [`${OLD} false`, `${OLD} false`]);
+  c.host.addresses = addresses;
+  await site.run(20);
+  deepEqual(views(), [`${OLD} true`, `${OLD} true`]);
 });
