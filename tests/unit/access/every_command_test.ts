@@ -9,7 +9,7 @@ import { SERVED_COMMANDS } from "../../../lib/rpc/rpc_handlers.ts";
 import { RpcServer } from "../../../lib/rpc/rpc_server.ts";
 import { RpcSession } from "../../../lib/rpc/rpc_session.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
-import { HOST, send, withServer } from "../http/http_client.ts";
+import { eventsOf, HOST, send, withServer } from "../http/http_client.ts";
 import { authRequest, command, HANDSHAKE, request, settle } from "../rpc/conversation.ts";
 import { FakeBackend, FakeClock } from "../rpc/fake_backend.ts";
 import { FakeConnection, FakeListener } from "../rpc/fake_stream.ts";
@@ -118,4 +118,19 @@ Deno.test("issued tokens outlast a reload, and configured ones leave no guests",
     "admin",
     "write",
   ]);
+});
+
+Deno.test("the HTTP streams of guests cannot push out that of a client with a token", async () => {
+  await withServer({ access: issued() }, async ({ url }, source) => {
+    const open = (headers = {}) => fetch(`${url}/v1/events`, { headers });
+    const events = eventsOf(await open({ authorization: "Bearer read" }));
+    const guests: Response[] = [];
+    // The server has room for at most 64 streams.
+    while (guests.length < 65) guests.push(await open());
+    await guests.shift()!.text().catch(() => {});
+    source.emit({ atMs: 1, event: "user", name: "x", payload: "", lTime: 1 });
+    equal((await events.next()).value?.event, "user");
+    await events.return(undefined);
+    await Promise.allSettled(guests.map(({ body }) => body?.cancel()));
+  });
 });

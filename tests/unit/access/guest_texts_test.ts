@@ -1,0 +1,95 @@
+/** Lists every free text that a client without a token can read, so that a new field needs a decision. */
+import { FAILURE, guestView, HIDDEN, OUTPUT, OUTPUT_LINES } from "../../../lib/base/guest_view.ts";
+import { listOf, mapOf, objectOf, type Schema, TEXT } from "../../../lib/base/schema.ts";
+import { ROUTES } from "../../../lib/http/routes.ts";
+import { type CommandSpec, RPC_COMMANDS } from "../../../lib/rpc/commands.ts";
+import { deepEqual } from "../../support/assert.ts";
+
+/**
+ * Add a field only if it can have neither arguments nor output of a handler or a check. Otherwise, give it a schema from
+ * guest_view.ts. The texts of `diagnose` are safe because the rules get only what a guest may see.
+ */
+const HARMLESS: Readonly<Record<string, string>> = {
+  "report": `name address version keys undecryptable.address nameConflicts.name
+    nameConflicts.addresses storms.senders.name storms.senders.example losses.kind
+    losses.reason losses.senders.name handlers.command failedRuns.name serviceChecks.name
+    serviceChecks.tags drains.target snapshot.path snapshot.error slowWrites.path
+    failedWrites.path failedWrites.error nextStart.fault.text nextStart.toReload
+    nextStart.toRestart nextStart.keys closedCopies.service closedCopies.address
+    joinFault.addresses joinFault.error joined.addresses members.name members.address
+    members.seenFrom members.reason members.tags members.copies.service members.copies.value
+    members.version members.accusers.name members.tcpError checks.to checks.address
+    checks.tcpError pings.to`,
+  "diagnose": `findings.code findings.text findings.evidence findings.advice findings.members links.to
+    links.address links.tcpError unchecked notes drained remarks.text remarks.members
+    version`,
+  "history": `witnesses.name silent incidents.about incidents.reason incidents.seenBy splits.sides`,
+  "services": `services.name services.copies.member services.copies.address services.copies.value
+    unreported`,
+  "rollout-progress": `results.member running.member running.step end.retainFault`,
+  "retained": `values.name values.payload values.from`,
+  "/v1/members": `members.name members.address members.seenFrom members.reason members.tags
+    members.copies.service members.copies.value members.version members.accusers.name
+    members.tcpError`,
+  "/v1/members/{name}": `name address seenFrom reason tags copies.service copies.value version accusers.name
+    tcpError`,
+  "/v1/targets": `targets labels`,
+  "/v1/coordinates": `coordinates.name`,
+  "/v1/keys": `keys.fingerprint`,
+};
+
+/** The replies that no schema describes. Their handlers must leave out such texts themselves. */
+const WITHOUT_SCHEMA =
+  "handshake auth members members-filtered stats get-coordinate stream stop /metrics /v1/events";
+
+/** Returns a value in which each free text is `shown: PATH`. */
+function sampleOf(schema: Schema, path: string): unknown {
+  const { type, items, properties, additionalProperties } = schema;
+  if (type === "string") return schema.enum === undefined ? `shown: ${path.slice(1)}` : "";
+  if (items !== undefined) return [sampleOf(items, path)];
+  if (additionalProperties) return { key: sampleOf(additionalProperties, path) };
+  if (properties === undefined) return 0;
+  return Object.fromEntries(
+    Object.entries(properties).map(([key, field]) => [key, sampleOf(field, `${path}.${key}`)]),
+  );
+}
+
+/** The schemas by command or path. A route that has the schema of a command is left out. */
+async function guestReplies(): Promise<Map<string, Schema | undefined>> {
+  const replies = new Map<string, Schema | undefined>();
+  for (const [name, { role, result }] of Object.entries<CommandSpec>(RPC_COMMANDS)) {
+    if (role === "guest") replies.set(name, await result?.());
+  }
+  for (const { path, command, schema } of ROUTES) {
+    if (command === undefined || !replies.has(command)) continue;
+    if (schema === undefined || schema !== replies.get(command)) replies.set(path, schema);
+  }
+  return replies;
+}
+
+Deno.test("each text that a guest can read is known to be harmless", async () => {
+  const unlisted: string[] = [];
+  const undescribed: string[] = [];
+  for (const [name, schema] of await guestReplies()) {
+    if (schema === undefined) {
+      undescribed.push(name);
+      continue;
+    }
+    const harmless = HARMLESS[name]?.split(/\s+/) ?? [];
+    const shown = JSON.stringify(guestView(schema, sampleOf(schema, "")));
+    for (const [, path] of shown.matchAll(/shown: ([\w.]*)/g)) {
+      if (!harmless.includes(path!)) unlisted.push(`${name}: ${path}`);
+    }
+  }
+  deepEqual(unlisted, []);
+  deepEqual(undescribed, WITHOUT_SCHEMA.split(" "));
+});
+
+Deno.test("guestView() hides output at any depth, and drops fields that the schema lacks", () => {
+  const schema = mapOf(listOf(objectOf({ name: TEXT, line: OUTPUT, lines: OUTPUT_LINES, failure: FAILURE })));
+  const quiet = { name: "a: b", line: "", lines: [], failure: "exit status 1" };
+  const loud = { name: "b", line: "x", lines: ["x", "y"], failure: "exit status 3: x\ny: z", forgotten: "x" };
+  deepEqual(guestView(schema, { web: [quiet, loud] }), {
+    web: [quiet, { name: "b", line: HIDDEN, lines: [HIDDEN], failure: `exit status 3 ${HIDDEN}` }],
+  });
+});
