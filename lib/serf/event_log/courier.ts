@@ -30,6 +30,11 @@ interface Parcel {
   readonly isGossiped: boolean;
   /** The size of all events up to this one, since the start. It is also the position in the sequence of events. */
   readonly end: number;
+}
+
+/** A sender that waits. It is no part of the parcel, which lives much longer, and would keep the whole request in memory. */
+interface Waiter {
+  readonly end: number;
   readonly done: () => void;
 }
 
@@ -52,7 +57,7 @@ export class Courier {
   /** The events of this turn. */
   readonly #fresh: Parcel[] = [];
   /** The events whose senders wait. */
-  readonly #unanswered: Parcel[] = [];
+  readonly #unanswered: Waiter[] = [];
   /** The callers of {@linkcode handOver} that wait. */
   readonly #handOvers: (() => void)[] = [];
   /** The names of the members whose replies are outstanding. At most RUNNING_MAX. */
@@ -80,10 +85,10 @@ export class Courier {
   /** @param done called once, after the first send of the event, or at {@linkcode stop}. */
   add(log: SenderLog, event: LoggedEvent, isGossiped: boolean, done: () => void): void {
     this.#added += sizeOf(event);
-    const parcel = { log, event, isGossiped, end: this.#added, done };
+    const parcel = { log, event, isGossiped, end: this.#added };
     this.#unconfirmed.push(parcel);
     this.#fresh.push(parcel);
-    this.#unanswered.push(parcel);
+    this.#unanswered.push({ end: parcel.end, done });
     if (!this.#turnEnd.armed) this.#engine.clock.arm(this.#turnEnd, 0);
   }
 
@@ -187,7 +192,9 @@ export class Courier {
       this.#added - this.#confirmed >= BATCH_BYTES_MAX;
     if (keeper === undefined) {
       // The log still has these events. Members fetch them when they return.
-      this.#confirm(this.#added - UNCONFIRMED_BYTES_MAX / 2);
+      // To remove parcels moves all others, so that is done for a batch at a time.
+      const end = this.#added - UNCONFIRMED_BYTES_MAX / 2;
+      if (end - this.#confirmed >= BATCH_BYTES_MAX) this.#confirm(end);
       this.#sent = this.#added;
     } else if (isDue && !this.#patience.armed) this.#push(keeper);
     const answerable = Math.min(this.#sent, this.#confirmed + UNCONFIRMED_BYTES_MAX);
@@ -248,7 +255,7 @@ function sizeOf({ message }: LoggedEvent): number {
 }
 
 /** Removes and returns the parcels up to the position `end`. */
-function takeUntil(parcels: Parcel[], end: number): Parcel[] {
+function takeUntil<T extends Parcel | Waiter>(parcels: T[], end: number): T[] {
   const count = parcels.findIndex((parcel) => parcel.end > end);
   return parcels.splice(0, count < 0 ? parcels.length : count);
 }
