@@ -15,6 +15,8 @@ COPY dist/serf /usr/local/bin/
 EXPOSE 7946/tcp 7946/udp
 # The container ends with the agent. With this variable, the agent first waits for its running handlers.
 ENV container=oci
+# Where commands find their token after `serf init -dir=/etc/serf -access=group`.
+ENV SERF_TOKEN_DIR=/etc/serf/run
 # The agent leaves the cluster. After a SIGTERM, the others would report it as failed.
 STOPSIGNAL SIGINT
 # tini removes background processes that handlers have left. The agent waits for its own child processes only.
