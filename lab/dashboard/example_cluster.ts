@@ -6,6 +6,7 @@ import type { AgentReport, MemberReport } from "../../lib/health/report.ts";
 import type { ClusterSource, MemberCoordinate, SourceEvent } from "../../lib/http/cluster_source.ts";
 import { type ServiceCopy, tagsOf } from "../../lib/base/service_copy.ts";
 import { SeededRandom } from "../../lib/base/seeded_random.ts";
+import type { Deployed } from "../../lib/deploy/inventory.ts";
 
 const MINUTE_MS = 60_000;
 const ROLES = ["web", "web", "web", "worker", "worker", "cache", "db"];
@@ -196,6 +197,8 @@ export class ExampleSource implements ClusterSource {
     this.#watchers.set(onEvent, onEnd);
     return Promise.resolve(() => void this.#watchers.delete(onEvent));
   };
+  deployed = (): Promise<Deployed> =>
+    Promise.resolve({ deployments: [], rollouts: [], down: [], silent: [], older: [], cut: [] });
   retained = { list: () => [], send: () => Promise.resolve(), delete: () => Promise.resolve(false) };
   sendEvent = () => Promise.resolve();
   sendQuery = () => Promise.resolve(() => {});

@@ -36,8 +36,9 @@ import { type Invitation, invitationOf } from "./invitation.ts";
 import { Losses } from "./losses.ts";
 import { Inquiries } from "./diagnosis/inquiries.ts";
 import { countTraffic, type Reporter } from "./diagnosis/reporter.ts";
-import { Deployments } from "./rollout/deployments.ts";
+import { Deployments } from "../deploy/deployments.ts";
 import { finished } from "../support/timing.ts";
+import type { HostServices } from "../services/host_services.ts";
 
 /**
  * The states of an agent, and the methods that change them:
@@ -66,8 +67,9 @@ export class Agent {
   readonly deployments: Deployments;
   /** Changes and lists the encryption keys of the whole cluster. */
   readonly keys: AgentKeys;
-  /** The tags of this agent, with its checks and its drain. */
   readonly tags: AgentTags;
+  /** The checks and the drains of this host. */
+  readonly hostServices: HostServices;
   /** Creates reports about this agent and its cluster. */
   readonly reporter: Reporter;
   readonly inquiries: Inquiries;
@@ -127,21 +129,26 @@ export class Agent {
     platform: Platform,
     logger: AgentLogger,
     metrics: AgentMetrics,
-    { serf, transport, tags, retainedStorage: storage }: StartedSerf,
+    started: StartedSerf,
     outlet: EventOutlet,
     observed: MemberHistory,
     history: AgentHistory,
     disk: DiskWatch,
   ) {
+    const { serf, transport, tags } = started;
     const { promise, resolve } = Promise.withResolvers<void>();
     this.config = config;
     this.serf = serf;
     this.tags = tags;
+    this.hostServices = tags.services;
     this.logger = logger;
     this.logRing = logger.ring;
     this.#requests = new RequestLog(platform.clock, logger);
     this.metrics = metrics;
-    this.handlers = new EventHandlers(config.eventHandlers, serf, platform, logger, metrics, serf.events);
+    this.handlers = new EventHandlers(config.eventHandlers, serf, platform, logger, metrics, serf.events, {
+      admit: (...request) => this.deployments.admit(...request),
+      onReplaced: () => this.deployments.onReplaced(),
+    });
     this.losses = new Losses(platform.clock, serf.events, this.handlers.dropped, history);
     this.history = history;
     this.disk = disk;
@@ -150,17 +157,7 @@ export class Agent {
     history.onStart();
     serf.events.onSkipped = (cause) => history.onEventsSkipped(cause);
     this.handlers.onFailure = (command, failure) => history.onHandlerFailure(command, failure);
-    tags.start(serf, (change, name, reason) => history.onCheck(change, name, reason));
-    const record = (name: string, summary: string) => history.onRollout(name, summary);
-    this.deployments = new Deployments({
-      serf,
-      handlers: this.handlers,
-      tags,
-      platform,
-      logger,
-      storage,
-      record,
-    });
+    this.deployments = this.#startDeployments(started, platform);
     this.finished = promise;
     this.#platform = platform;
     this.transport = transport;
@@ -169,13 +166,28 @@ export class Agent {
     outlet.subscribe((event) => {
       this.reporter.onEvent(event);
       this.handlers.onEvent(event);
-      this.deployments.onEvent(event);
     });
     this.#stats = new AgentStatsReport(serf, this.handlers, platform.runtime, () => this.#activities());
     this.#finish = resolve;
     metrics.start(() => ({ activities: this.#activities(), queues: this.#queues() }));
     outlet.onHeld = (event, isHeld) => this.handlers.onHeld(event, isHeld);
     for (const event of this.handlers.restore()) outlet.onEvent(event);
+  }
+
+  /** The checks start in the same turn, so that a hold comes before their first results. */
+  #startDeployments(
+    { serf, tags, retainedStorage, recordStorage }: StartedSerf,
+    platform: Platform,
+  ): Deployments {
+    const { handlers, history, logger, hostServices: services } = this;
+    const startFault = () => this.startFault();
+    tags.start(serf, {
+      record: (change, name, reason) => history.onCheck(change, name, reason),
+      onChanged: () => this.deployments.onTags(),
+      onUndrain: (targets) => this.deployments.onUndrain(targets),
+    });
+    const files = { retainedStorage, recordStorage };
+    return new Deployments({ serf, handlers, services, platform, logger, history, startFault, ...files });
   }
 
   /** True if this agent has an encryption key for gossip. */
@@ -289,7 +301,7 @@ export class Agent {
   /** The statistics that `serf info` prints. See interfaces.md 1.7. */
   stats(): AgentStats {
     const stats = this.#stats.now();
-    const { checks } = this.tags;
+    const { checks } = this.hostServices;
     return checks === undefined ? stats : { ...stats, check_tags: checks.configuredTags };
   }
 

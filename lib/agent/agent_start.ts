@@ -21,6 +21,7 @@ import { readKeyringFile, writeKeyringFile } from "./keyring_file.ts";
 import { createKeyring } from "./gossip_keys.ts";
 import { type LaunchedSerf, launchSerf, type SerfLaunch } from "./serf_launch.ts";
 import { readTagsFile } from "./tags_file.ts";
+import type { RecordStorage } from "../deploy/host/records.ts";
 
 /** Receives notifications from Serf. */
 export interface SerfListener extends Pick<SerfPorts, "observer" | "onReportRequest" | "onSelfShutdown"> {
@@ -31,6 +32,7 @@ export interface SerfListener extends Pick<SerfPorts, "observer" | "onReportRequ
 export interface StartedSerf extends LaunchedSerf, DeployFiles {
   /** Its checks do not run yet. */
   readonly tags: AgentTags;
+  readonly recordStorage: RecordStorage | undefined;
 }
 
 /**
@@ -62,16 +64,17 @@ export async function startSerf(
       const tags = new AgentTags(own, tagsConfig, platform, disk, logger);
       try {
         await tags.restore(checks);
+        const recordStorage = await files.openRecords();
         const keyring = await createKeyring(keys);
         if (keyring !== undefined) setVerification(keyring, config, logger);
         const launch: SerfLaunch = {
           ...launchSteps(config, platform, logger),
-          options: { ...options, tags: tags.all, copies: tags.copies },
+          options: { ...options, tags: tags.all, copies: tags.services.copies },
           keyring,
           ports: { ...files.forSerf, ...callbacks, metrics, saveKeys: keySaver(config, platform, disk) },
           onEvent,
         };
-        return { tags, ...files.forDeploy, ...await launchSerf(launch, platform, logger) };
+        return { tags, recordStorage, ...files.forDeploy, ...await launchSerf(launch, platform, logger) };
       } catch (error) {
         tags.stop();
         throw error;

@@ -3,11 +3,11 @@ import { errorText } from "../base/error_text.ts";
 import { StateError } from "../base/errors.ts";
 import type { JsonObject } from "../base/go_json.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
-import { type ServiceCopy, tagsOf } from "../base/service_copy.ts";
+import { tagsOf } from "../base/service_copy.ts";
 import type { Files, Platform } from "../platform/platform.ts";
 import type { Serf } from "../serf/serf.ts";
 import type { CheckSpec, Tags } from "../services/check_spec.ts";
-import type { ChecksOwner, ServiceChecks } from "../services/service_checks.ts";
+import { HostServices, loadChecks, type ServicesOwner } from "../services/host_services.ts";
 import type { AgentConfig } from "./config/agent_config.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
 import { checkTagsLength, writeTagsFile } from "./tags_file.ts";
@@ -15,8 +15,10 @@ import { finished } from "../support/timing.ts";
 
 type TagsConfig = Pick<AgentConfig, "protocol" | "tagsFile" | "snapshotPath">;
 
-/** Loaded on demand, because most agents have no checks. */
-const loadChecks = () => import("../services/service_checks.ts");
+export interface TagsListener extends Pick<ServicesOwner, "record" | "onUndrain"> {
+  /** Called soon after the tags, the checks or their states have changed. */
+  onChanged(): void;
+}
 
 /** @throws {ConfigError} if a check is invalid, or if its tags do not go with the agent's own tags. */
 export async function readChecks(
@@ -32,17 +34,15 @@ export async function readChecks(
 }
 
 export class AgentTags {
-  /** Undefined until the agent needs checks. */
-  checks: ServiceChecks | undefined = undefined;
+  readonly services: HostServices;
   readonly #config: TagsConfig;
   readonly #platform: Platform;
   readonly #disk: DiskWatch;
   readonly #logger: Logger;
   #own: Tags;
-  #opened: Promise<ServiceChecks> | undefined = undefined;
   /** Both are set by {@linkcode start}. */
   #serf: Serf | undefined = undefined;
-  #record: ChecksOwner["record"] = () => {};
+  #listener: TagsListener | undefined = undefined;
   /** The gossip of the last change, and its copies as JSON. */
   #sent = Promise.resolve();
   #sentCopies = "";
@@ -54,32 +54,39 @@ export class AgentTags {
     this.#platform = platform;
     this.#disk = disk;
     this.#logger = logger;
+    this.services = new HostServices({
+      platform,
+      disk,
+      logger,
+      publish: () => this.#publish(),
+      requireAlive: () => this.#requireAlive(),
+      record: (...change) => this.#listener?.record(...change),
+      onUndrain: (targets) => this.#listener?.onUndrain(targets),
+    }, config.snapshotPath);
   }
 
   /** The agent's own tags, and those of the checks that pass. */
   get all(): Tags {
-    return this.checks === undefined ? this.#own : new Map([...this.#own, ...tagsOf(this.copies)]);
-  }
-
-  get copies(): ServiceCopy[] {
-    return this.checks?.copies ?? [];
+    return this.services.checks === undefined
+      ? this.#own
+      : new Map([...this.#own, ...tagsOf(this.services.copies)]);
   }
 
   /** Gives the checks their last results, so that Serf starts with their tags. Call it before {@linkcode start}. */
   async restore(specs: readonly CheckSpec[]): Promise<void> {
-    if (specs.length > 0) await this.#open(specs);
+    if (specs.length > 0) await this.services.open(specs);
   }
 
   /** Begins to run the checks. */
-  start(serf: Serf, record: ChecksOwner["record"]): void {
+  start(serf: Serf, listener: TagsListener): void {
     this.#serf = serf;
-    this.#record = record;
-    this.#sentCopies = JSON.stringify(this.copies);
-    this.checks?.start();
+    this.#listener = listener;
+    this.#sentCopies = JSON.stringify(this.services.copies);
+    this.services.start();
   }
 
   stop(): void {
-    this.checks?.stop(this.#serf?.state === "left" || this.#serf?.state === "leaving");
+    this.services.stop(this.#serf?.state === "left" || this.#serf?.state === "leaving");
   }
 
   /**
@@ -90,7 +97,7 @@ export class AgentTags {
    */
   set(set: Tags, remove: readonly string[]): Promise<void> {
     return this.#change(() => {
-      this.checks?.refuse([...set.keys(), ...remove]);
+      this.services.checks?.refuse([...set.keys(), ...remove]);
       const tags = new Map(this.#own);
       for (const key of remove) tags.delete(key);
       return new Map([...tags, ...set]);
@@ -104,36 +111,11 @@ export class AgentTags {
    */
   async reload(tags: Tags, checks: readonly JsonObject[]): Promise<void> {
     const specs = await readChecks({ checks, protocol: this.#config.protocol }, tags, this.#platform.files);
-    if (specs.length > 0) await this.#open([]);
+    if (specs.length > 0) await this.services.open([]);
     const keepsOwn = this.#config.tagsFile !== "" && tags.size === 0;
-    if (!keepsOwn || this.checks !== undefined) await this.#change(() => keepsOwn ? this.#own : tags, specs);
-  }
-
-  /** See {@linkcode ServiceChecks.drain}. */
-  async drain(isOn: boolean, targets: readonly string[] = []): Promise<string[]> {
-    if (isOn && (this.checks?.specs.length ?? 0) === 0) {
-      throw new Error(
-        "This agent has no checks, and a drain removes only their tags. Use 'serf tags -delete'",
-      );
+    if (!keepsOwn || this.services.checks !== undefined) {
+      await this.#change(() => keepsOwn ? this.#own : tags, specs);
     }
-    this.#requireAlive();
-    return await (await this.#open([])).drain(isOn, targets);
-  }
-
-  #open(specs: readonly CheckSpec[]): Promise<ServiceChecks> {
-    return this.#opened ??= loadChecks().then(async ({ ServiceChecks }) => {
-      const owner: ChecksOwner = {
-        platform: this.#platform,
-        disk: this.#disk,
-        logger: this.#logger,
-        publish: () => this.#publish(),
-        record: (...change) => this.#record(...change),
-      };
-      const checks = this.checks = await ServiceChecks.open(owner, this.#config.snapshotPath, specs);
-      if (this.#serf?.state === "shutdown") checks.stop();
-      else if (this.#serf !== undefined) checks.start();
-      return checks;
-    });
   }
 
   /**
@@ -147,12 +129,12 @@ export class AgentTags {
       const tags = change();
       // Checked before the file is written, because an agent cannot start if the tags in the file are too long.
       checkTagsLength(tags, protocol & 0xff);
-      this.checks?.requireRoom(tags, protocol, specs);
+      this.services.checks?.requireRoom(tags, protocol, specs);
       return tags;
     };
     const apply = (tags: Tags): Promise<void> => {
       this.#requireAlive();
-      if (specs !== undefined) this.checks?.replace(specs, this.all);
+      if (specs !== undefined) this.services.checks?.replace(specs, this.all);
       this.#own = tags;
       return this.#gossip();
     };
@@ -180,13 +162,16 @@ export class AgentTags {
 
   /** Gossips only if the copies have changed, or if the last gossip has failed. */
   #publish(): Promise<void> {
-    const isSame = JSON.stringify(this.copies) === this.#sentCopies;
+    const isSame = JSON.stringify(this.services.copies) === this.#sentCopies;
     return isSame ? this.#sent.catch(() => this.#gossip()) : this.#gossip();
   }
 
   #gossip(): Promise<void> {
-    const { all, copies } = this;
+    const { all, services: { copies } } = this;
     this.#sentCopies = JSON.stringify(copies);
-    return this.#sent = finished((done) => this.#serf!.setTags(all, done, copies));
+    this.#sent = finished((done) => this.#serf!.setTags(all, done, copies));
+    // The listener can change the holds, which must not happen in the middle of another change.
+    queueMicrotask(() => this.#listener?.onChanged());
+    return this.#sent;
   }
 }

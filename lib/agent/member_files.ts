@@ -1,10 +1,11 @@
-/** Opens the files beside the snapshot that have the positions of user events, and the retained values. */
+/** Opens the files beside the snapshot with the positions of user events, the retained values and the deployments. */
 import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import type { SerfPorts } from "../serf/serf_ports.ts";
 import { isUsableSnapshot } from "../serf/snapshot/snapshot.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
+import type { RecordStorage } from "../deploy/host/records.ts";
 
 /** The files that are not Serf's own. The owner of a started member closes them. */
 export interface DeployFiles {
@@ -16,6 +17,8 @@ export interface MemberFiles {
   readonly forDeploy: DeployFiles;
   /** False if there is no snapshot, or if its path names another kind of file. */
   readonly isUsable: boolean;
+  /** Only an agent has handlers, and so a record of their runs. */
+  openRecords(): Promise<RecordStorage | undefined>;
 }
 
 /**
@@ -38,10 +41,16 @@ export async function withMemberFiles<T>(
     eventStorage: await open(".events", "The positions of user events"),
   };
   const forDeploy = { retainedStorage: await open(".retained", "Retained values") };
+  const opened = Object.values({ ...forSerf, ...forDeploy });
+  const openRecords = async () => {
+    const storage = await open(".deployed", "The records of deployments");
+    opened.push(storage);
+    return storage && { storage, isNewHost: snapshot!.size === 0 };
+  };
   try {
-    return await start({ forSerf, forDeploy, isUsable });
+    return await start({ forSerf, forDeploy, isUsable, openRecords });
   } catch (error) {
-    for (const file of Object.values({ ...forSerf, ...forDeploy })) file?.close();
+    for (const file of opened) file?.close();
     throw error;
   }
 }

@@ -33,8 +33,13 @@ export function shellCommand(start: string, operand: Operand): string {
     return `${start} ${quoted(operand.path.replace(/^-/, "./-")) ?? "FILE"}`;
   }
   const { name } = operand;
-  const word = PLAIN.test(name) ? name : quoted(name) ?? "NAME";
+  const word = shellWord(name) ?? "NAME";
   return `${start} ${/^[\p{Pd}\u2212]/u.test(name) ? "-- " : ""}${word}`;
+}
+
+/** Quotes a text if that is necessary. @returns undefined if no command can pass it on. */
+export function shellWord(text: string): string | undefined {
+  return PLAIN.test(text) ? text : quoted(text);
 }
 
 function quoted(text: string): string | undefined {

@@ -15,6 +15,7 @@ export interface CommandEntry {
 /** All commands, sorted by name. */
 export const COMMANDS: readonly CommandEntry[] = [
   entry("agent", "Runs a Serf agent", () => import("./commands/agent.ts")),
+  entry("deployed", "Shows which version each host runs", () => import("./commands/deployed.ts")),
   entry("doctor", "Finds out what is wrong with the cluster", () => import("./commands/doctor.ts")),
   entry("drain", "Removes the tags of all checks, for maintenance", () => import("./commands/drain.ts")),
   entry("event", "Send a custom event through the Serf cluster", () => import("./commands/event.ts")),

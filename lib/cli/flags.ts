@@ -73,6 +73,7 @@ export class ParsedFlags {
    * @param flagsAsValues values that look like a flag of the command, such as `-on` in `-name -on`.
    * @param flagsInRest arguments in `rest` that look like a flag of the command.
    * @param lastFlag the flag before the first argument in `rest`, without its dash; "" for none.
+   * @param hasEndMark true if `--` has ended the flags.
    */
   constructor(
     values: ReadonlyMap<string, FlagValue>,
@@ -80,6 +81,7 @@ export class ParsedFlags {
     readonly flagsAsValues: readonly string[] = [],
     readonly flagsInRest: readonly string[] = [],
     readonly lastFlag = "",
+    readonly hasEndMark = false,
   ) {
     this.#values = values;
   }
@@ -138,7 +140,7 @@ export function parseFlags(
   const isLiteral = reader.isEnded || isPayload;
   const rest = isLiteral ? leading : reader.readLater();
   const inRest = reader.isEnded ? [] : rest.filter((arg) => flagNamed(specs, arg) !== undefined);
-  return new ParsedFlags(reader.values, rest, reader.flagsAsValues, inRest, lastFlag);
+  return new ParsedFlags(reader.values, rest, reader.flagsAsValues, inRest, lastFlag, reader.isEnded);
 }
 
 /** Returns the flag that `arg` names, such as `-name`, `--name=x` or `\u2013name`; undefined for other texts. */

@@ -3,6 +3,9 @@ import type { SerfEvent } from "../serf/events.ts";
 import { acceptsEvent, type EventFilter } from "./event_filter.ts";
 import type { TaggedNode } from "./script_input.ts";
 
+/** With this exit code, a handler with `restarts` says that it has succeeded, and that no restart is needed. */
+export const NO_RESTART_CODE = 99;
+
 export interface EventHandler {
   readonly script: string;
   /** The script runs once for each filter that matches an event. */
@@ -21,6 +24,10 @@ export interface EventHandler {
   readonly drainMs?: number;
   /** The services that are drained and checked then. Missing for all. */
   readonly services?: readonly string[];
+  /** How often a failed catch-up is repeated. Missing for never. */
+  readonly retries?: number;
+  /** What must start anew before a roll-out or a catch-up counts as a success. */
+  readonly restarts?: "agent" | "host";
 }
 
 /** True if the handler has the filter `user:NAME`. */

@@ -39,16 +39,24 @@ const LINES_MAX = 10;
 /** What handlers use of the log of user events. */
 export type HandledLog = Pick<EventReports, "journal" | "senderOf">;
 
-/** Chooses which of the matching handlers run for a user event. */
+export type AdmittedRun = Pick<ScriptRun, "handler" | "watcher">;
+
+/** Gives the runs of user events their watchers, which can delay or skip them. */
 export interface RunGate {
   /** @param isRestored true for a run that was admitted before a restart. */
   admit(
     event: UserEvent,
     handlers: readonly EventHandler[],
     isRestored: boolean,
-  ): Pick<ScriptRun, "handler" | "watcher">[];
+  ): AdmittedRun[];
+  /** Called after a reload has replaced the handlers. */
+  onReplaced(): void;
 }
 
+const OPEN_GATE: RunGate = {
+  admit: (_, handlers) => handlers.map((handler) => ({ handler })),
+  onReplaced() {},
+};
 const NO_EVENT_LOG: HandledLog = { journal: undefined, senderOf: () => "" };
 
 /**
@@ -57,9 +65,7 @@ const NO_EVENT_LOG: HandledLog = { journal: undefined, senderOf: () => "" };
  */
 export class EventHandlers {
   readonly dropped: DroppedRuns;
-  gate: RunGate = { admit: (_, handlers) => handlers.map((handler) => ({ handler })) };
-  /** Called after {@linkcode replace}. */
-  onReplaced: () => void = () => {};
+  readonly #gate: RunGate;
   readonly #cluster: Candidates;
   readonly #eventLog: HandledLog;
   readonly #platform: ScriptPlatform;
@@ -91,7 +97,9 @@ export class EventHandlers {
     logger: Logger,
     metrics: MetricsSink = NO_METRICS,
     eventLog: HandledLog = NO_EVENT_LOG,
+    gate: RunGate = OPEN_GATE,
   ) {
+    this.#gate = gate;
     this.#metrics = metrics;
     this.#handlers = handlers;
     this.#names = nameScripts(handlers.map(({ script }) => script));
@@ -116,14 +124,20 @@ export class EventHandlers {
     return this.#saved?.notes;
   }
 
-  /** The handlers that would run here for a user event with this name, each once. @param more further tags of this host. */
-  matching(name: string, more: ReadonlyMap<string, string> = new Map()): EventHandler[] {
-    const handlers = handlersFor(
-      { type: "user", name, lTime: 0n, payload: null, coalesce: true },
-      this.#handlers,
-    );
-    const self = { tags: new Map([...this.#cluster.localMember().tags, ...more]) };
-    return [...new Set(handlers)].filter(({ tags }) => hasTags(self, tags));
+  /** The handlers with a filter for a user event with this name, each once. */
+  accepting(name: string): EventHandler[] {
+    return [
+      ...new Set(
+        handlersFor({ type: "user", name, lTime: 0n, payload: null, coalesce: true }, this.#handlers),
+      ),
+    ];
+  }
+
+  /** Those of them that would run here. @param more further tags of this host. */
+  matching(name: string, more: ReadonlyMap<string, string>): EventHandler[] {
+    const self = this.#cluster.localMember();
+    const extended = { tags: new Map([...self.tags, ...more]) };
+    return this.accepting(name).filter(({ tags }) => hasTags(extended, tags) || hasTags(self, tags));
   }
 
   /**
@@ -143,7 +157,7 @@ export class EventHandlers {
       const handler = handlers.find(({ tags }) => hasTags(self, tags)) ?? handlers[0];
       if (handler !== undefined) {
         this.#queueOf(handler.script).isPaused = true;
-        this.#enqueue({ ...this.gate.admit(event, [handler], true)[0]!, event, saved });
+        this.#enqueue({ ...this.#gate.admit(event, [handler], true)[0]!, event, saved });
         continue;
       }
       this.#saved?.remove(saved);
@@ -186,7 +200,7 @@ export class EventHandlers {
     if (accepting.length === 0) return;
     const matching = accepting.filter(({ tags }) => hasTags(this.#cluster.localMember(), tags));
     const runs = event.type === "user"
-      ? this.gate.admit(event, matching, false)
+      ? this.#gate.admit(event, matching, false)
       : matching.map((handler) => ({ handler }));
     for (const run of runs) {
       const { once, tags, script } = run.handler;
@@ -233,7 +247,7 @@ export class EventHandlers {
     }
     this.dropped.tell();
     for (const script of this.#histories.keys()) if (isRemoved(script)) this.#histories.delete(script);
-    this.onReplaced();
+    this.#gate.onReplaced();
   }
 
   /** Returns the names of all configured scripts, as {@linkcode reports} has them. */
@@ -253,7 +267,8 @@ export class EventHandlers {
    * with this filter. The method returns the same object until {@linkcode replace} is called.
    */
   stats(): Readonly<Record<string, string>> {
-    return this.#stats ??= this.#describe();
+    this.#stats ??= this.#describe();
+    return this.#stats;
   }
 
   /** Starts no more scripts. Running scripts continue, and user events are still queued. Idempotent. */
@@ -350,7 +365,6 @@ export class EventHandlers {
         if (run.saved !== undefined) this.#saved?.remove(run.saved);
         continue;
       }
-      run.watcher?.onStart();
       if (this.#saved === undefined || run.event.type !== "user") this.#launch(run, queue);
       else {
         queue.starting.push(start);
@@ -375,19 +389,21 @@ export class EventHandlers {
     const start = history.onStart(isDeployment);
     queue.running++;
     const self = this.#cluster.localMember();
-    const { failure, lastLine, output, answered } = await runScriptFor(
+    const { failure, isRestarting = false, lastLine, output, answered } = await runScriptFor(
       event,
       handler,
       tags === undefined ? self : { name: self.name, tags: new Map([...self.tags, ...tags]) },
       this.#platform,
       this.#runLines,
       () => this.#isStopped,
+      watcher,
     );
     void answered.then(() => releaseQuery(event));
     queue.running--;
     this.#metrics.sample(`agent.invoke.${script}`, history.onEnd(start, failure, lastLine));
     if (failure !== "") this.onFailure(queue.name, failure);
     watcher?.onEnd({
+      isRestarting,
       failure: failure && explainFailure(failure, output.bytes(), script),
       lines: () => lastLinesOf(output.bytes(), script, LINES_MAX),
     });

@@ -23,8 +23,8 @@ const LINES_PER_SECOND = 0.1;
 /** JSON objects that are saved together with the waiting events. */
 export interface SavedNotes {
   readonly restored: readonly unknown[];
-  /** Returns the notes that replace all earlier ones. */
-  current: () => readonly unknown[];
+  /** @param current returns the notes that replace all earlier ones when the file is written anew. */
+  keep(current: () => readonly unknown[]): void;
   append(note: unknown): void;
 }
 
@@ -46,9 +46,11 @@ export class SavedEvents {
     this.#waiting = new Set(waiting);
     this.#lastKey = waiting.at(-1)?.key ?? 0;
     const restored = decodeNotes(journal.restored);
-    this.notes = { restored, current: () => restored, append: (note) => journal.append(encodeNote(note)) };
-    journal.records =
-      () => [...Array.from(this.#waiting, encodeWaiting), ...this.notes.current().map(encodeNote)];
+    const keep = (current: () => readonly unknown[]) => {
+      journal.records = () => [...Array.from(this.#waiting, encodeWaiting), ...current().map(encodeNote)];
+    };
+    keep(() => restored);
+    this.notes = { restored, keep, append: (note) => journal.append(encodeNote(note)) };
     if (malformed === 0) return;
     logger.log(
       LogLevel.warn,

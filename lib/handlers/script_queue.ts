@@ -14,14 +14,23 @@ export interface RunEnd {
   readonly failure: string;
   /** The last lines of the output. */
   lines(): string[];
+  /** True if the handler has `restarts`, has succeeded, and has not said that no restart is needed. */
+  readonly isRestarting?: boolean;
 }
+
+export type Turn = "start" | "wait" | "skip";
 
 /** Follows one run. */
 export interface RunWatcher {
-  /** Asked when the run is the next one. After `wait`, the whole queue waits for `EventHandlers.startAll`. */
-  turn(): "start" | "wait" | "skip";
-  /** Called before the start. What it saves as a note is on the disk before the script runs. */
-  onStart(): void;
+  /** Ends the script. */
+  readonly signal: AbortSignal;
+  /**
+   * Asked when the run is the next one. After `wait`, the whole queue waits for `EventHandlers.startAll`. What it saves as
+   * a note is on the disk before the script runs.
+   */
+  turn(): Turn;
+  /** @param chunk is valid only during the call. */
+  onOutput(chunk: Uint8Array): void;
   /** Also called if the run is dropped. */
   onEnd(end: RunEnd): void;
 }

@@ -6,13 +6,14 @@ import type { Platform } from "../platform/platform.ts";
 import { formatGoDuration } from "../base/go_duration.ts";
 import type { SerfEvent } from "../serf/events.ts";
 import { decodeText } from "../wire/text.ts";
-import type { EventHandler } from "./event_handler.ts";
+import { type EventHandler, NO_RESTART_CODE } from "./event_handler.ts";
 import { LONG_MESSAGE_BYTES_MAX } from "../serf/options.ts";
 import { RequestFault } from "../serf/queries/request_faults.ts";
 import { explainFailure, lastLineOf } from "../support/last_line.ts";
 import { nameScripts } from "./script_names.ts";
 import { OutputTail } from "../support/output_tail.ts";
 import { scriptEnvironment, scriptInput, type TaggedNode } from "./script_input.ts";
+import type { RunWatcher } from "./script_queue.ts";
 
 /**
  * The maximum size of a script's output in bytes. If the output is longer, only the end is kept. The limit for queries
@@ -30,6 +31,7 @@ type Log = (level: LogLevel, text: string, lines?: string) => void;
 export interface ScriptOutcome {
   /** The reason of a failure, such as `exit status 3`; "" for success. */
   readonly failure: string;
+  readonly isRestarting?: boolean;
   /** The last line that the script printed before it failed; "" if it printed nothing, or has succeeded. */
   readonly lastLine: string;
   /** The end of what it has printed so far, also on standard error. */
@@ -56,18 +58,21 @@ const QUIET_MS = 1_000;
  * response.
  *
  * @param isStopped returns true after the agent has stopped. The result of the script is then neither logged nor sent.
- * @param abort the caller can end the script with `abort.abort(error)`. The error is then logged.
+ * @param watcher can end the script with its signal. The reason is then logged.
  * @returns the result, when the script has ended. The promise never rejects, because errors are logged.
  */
 export async function runScriptFor(
   event: SerfEvent,
-  { script, timeoutMs }: Pick<EventHandler, "script" | "timeoutMs">,
+  { script, timeoutMs, restarts }: Pick<EventHandler, "script" | "timeoutMs" | "restarts">,
   self: TaggedNode,
   platform: ScriptPlatform,
   logger: Logger,
   isStopped: () => boolean,
-  abort = new AbortController(),
+  watcher: Partial<Pick<RunWatcher, "signal" | "onOutput">> = {},
 ): Promise<ScriptOutcome> {
+  const abort = new AbortController();
+  const onAbort = () => abort.abort(watcher.signal!.reason);
+  watcher.signal?.addEventListener("abort", onAbort);
   const log = (level: LogLevel, text: string, lines?: string) => {
     if (!isStopped()) logger.log(level, text, lines);
   };
@@ -85,10 +90,14 @@ export async function runScriptFor(
   let failure: string;
   let outputEnd: Promise<void> | undefined;
   try {
+    watcher.signal?.throwIfAborted();
     const result = await platform.runScript(script, {
       env: scriptEnvironment(event, self),
       input: scriptInput(event),
-      onOutput: (chunk) => output.write(chunk),
+      onOutput: (chunk) => {
+        output.write(chunk);
+        watcher.onOutput?.(chunk);
+      },
       abort: abort.signal,
     });
     if (result.inputFailure !== undefined) {
@@ -104,7 +113,10 @@ export async function runScriptFor(
   } finally {
     platform.clock.disarm(slow);
     platform.clock.disarm(timeout);
+    watcher.signal?.removeEventListener("abort", onAbort);
   }
+  const isRestarting = restarts !== undefined && failure === "";
+  if (restarts !== undefined && failure === `exit status ${NO_RESTART_CODE}`) failure = "";
   const finish = () => {
     const bytes = reportOutput(script, event, output, log);
     if (failure !== "" || output.total === 0) explainSilence(event, failure);
@@ -118,10 +130,11 @@ export async function runScriptFor(
   if (outputEnd === undefined || failure !== "") {
     finish();
     const lastLine = failure === "" ? "" : lastLineOf(output.bytes(), script);
-    return { failure, lastLine, output, answered: Promise.resolve() };
+    return { failure, isRestarting, lastLine, output, answered: Promise.resolve() };
   }
   return {
     failure,
+    isRestarting,
     lastLine: "",
     output,
     answered: untilComplete(outputEnd, output, event, platform.clock).then(finish),

@@ -27,6 +27,7 @@ import type { Facts, Finding, Remark } from "./finding.ts";
 import type { AgentReport } from "./report.ts";
 import { failedWrites } from "./rules/failed_writes.ts";
 import { nextStarts, pendingEdits } from "./rules/next_starts.ts";
+import { ExpectedRestarts } from "./rules/expected_restarts.ts";
 
 type Rule = (facts: ReportIndex) => Finding[];
 
@@ -86,10 +87,11 @@ export function diagnose(facts: Facts): Finding[] {
 export function examine(
   facts: Facts,
 ): { findings: Finding[]; notes: string[]; drained: string[]; remarks: Remark[] } {
-  const all = new ReportIndex(facts);
+  const expected = new ExpectedRestarts(facts);
+  const all = new ReportIndex(expected.withoutTheirLinks(facts));
   const drained = drains(all);
   const aboutLinks = LINK_RULES.flatMap((rule) => rule(all));
-  const findings = [...aboutLinks, ...OTHER_RULES.flatMap((rule) => rule(all))];
+  const findings = [...expected.unexplained(aboutLinks), ...OTHER_RULES.flatMap((rule) => rule(all))];
   return {
     findings: [
       ...findings.filter(({ severity }) => severity === "error"),
@@ -97,6 +99,7 @@ export function examine(
     ],
     notes: [
       ...unprovenLoss(all, new Set(aboutLinks.flatMap(({ members }) => members))),
+      ...expected.notes,
       ...quietStorms(all),
       ...lateEvents(all),
       ...drained.map(({ note }) => note),
@@ -113,5 +116,5 @@ export function examine(
 export function diagnoseWithoutLinks(self: AgentReport, others: readonly AgentReport[] = []): Finding[] {
   const withoutTests = (report: AgentReport) => ({ ...report, checks: [] });
   const facts = { self: withoutTests(self), others: others.map(withoutTests), answeredBy: {} };
-  return [...failedMembers(self), ...diagnose(facts)];
+  return [...new ExpectedRestarts(facts).unexplained(failedMembers(self)), ...diagnose(facts)];
 }

@@ -65,6 +65,7 @@ export const FINDING_CODES = [
   "udp-inbound-blocked",
   "udp-limited",
   "udp-outbound-blocked",
+  "versions-differ",
   "write-failed",
 ] as const;
 export type FindingCode = typeof FINDING_CODES[number];

@@ -3,7 +3,7 @@
  * JSON. Other agents receive a shortened report.
  */
 import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
-import { FAILED_RUN } from "./deployments.ts";
+import { DEPLOYMENT_FIELDS } from "./deployments.ts";
 import { LOSS } from "./loss_report.ts";
 import { CLOSED_COPY, DRAIN, SERVICE_CHECK, SERVICE_COPY } from "./service_checks.ts";
 import { FAILED_WRITE, SLOW_WRITE } from "./slow_write.ts";
@@ -180,10 +180,7 @@ export const REPORT = objectOf({
   ),
   /** The event handlers that have run at least once. */
   handlers: listOf(HANDLER),
-  failedRuns: described(
-    listOf(FAILED_RUN),
-    "The retained events that have failed at their last run. Missing for none.",
-  ),
+  ...DEPLOYMENT_FIELDS,
   /** Undefined if the agent never had any. A report for another agent has only those that fail or flap. */
   serviceChecks: described(listOf(SERVICE_CHECK), "The checks of the option 'checks'."),
   drainedAtMs: described(
@@ -235,6 +232,8 @@ export const REPORT = objectOf({
   "drains",
   "isHeld",
   "failedRuns",
+  "deployed",
+  "restarting",
   "snapshot",
   "slowWrites",
   "failedWrites",

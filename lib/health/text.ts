@@ -16,6 +16,11 @@ export function durationText(ms: number): string {
   return ms < 172_800_000 ? `${Math.round(ms / 3_600_000)} h` : `${Math.round(ms / 86_400_000)} days`;
 }
 
+/** Such as `3 s ago` or `2 days ago`. */
+export function ageText(ms: number): string {
+  return `${durationText(Math.max(1_000, ms)).replace(/\.\d/, "")} ago`;
+}
+
 /** Returns the port, such as `7946` for `10.0.0.5:7946`. */
 export function portOf(address: string): string {
   return address.slice(address.lastIndexOf(":") + 1);

@@ -24,6 +24,7 @@ import type {
   SourceEvent,
 } from "./cluster_source.ts";
 import { readinessOf } from "./readiness.ts";
+import type { Deployed } from "../deploy/inventory.ts";
 
 /** The part of the agent that the HTTP server uses. */
 export type HttpBackend = Pick<
@@ -58,6 +59,10 @@ export class AgentSource implements ClusterSource {
     this.#isJoining = isJoining;
     this.#expressions = new FilterCheck(clock);
     this.#turns = new Turns(clock);
+  }
+
+  async deployed(name: string, withHistory: boolean): Promise<Deployed> {
+    return await (await this.#agent.deployments.survey()).deployed(name, withHistory);
   }
 
   get retained(): ClusterSource["retained"] {

@@ -1,4 +1,4 @@
-/** Metrics about the checks of an agent, and about the services of its cluster. */
+/** Metrics about the checks and the deployments of an agent, and about the services of its cluster. */
 import { COPY_STATES } from "../base/service_copy.ts";
 import type { AgentReport } from "../health/report.ts";
 import type { ServiceCheck } from "../health/service_checks.ts";
@@ -18,6 +18,17 @@ export function serviceMetrics({ members }: AgentReport): Metrics {
   );
   const about = "The number of copies of a service in the cluster, by their state.";
   return services.length === 0 ? {} : { serf_service_copies: [about, { by: ["service", "state"], values }] };
+}
+
+/** A host that has deployed nothing lacks this metric. */
+export function deployedMetrics({ deployed = [] }: AgentReport): Metrics {
+  const values = deployed.map(({ name, version = "", state }) =>
+    [[name.toWellFormed(), version, state], 1] as const
+  );
+  const about = "The version and the state of this host's last run of a name. The value is always 1.";
+  return values.length === 0
+    ? {}
+    : { serf_deployed_info: [about, { by: ["name", "version", "state"], values }] };
 }
 
 /** An agent without checks has none of these metrics. */

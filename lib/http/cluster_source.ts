@@ -6,7 +6,7 @@
  */
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
-import type { RetainedValue } from "../health/deployments.ts";
+import type { Deployed, RetainedValue } from "../deploy/inventory.ts";
 import type { Diagnosis } from "../health/finding.ts";
 import type { ClusterHistory } from "../health/history/schema.ts";
 import type { AgentReport } from "../health/report.ts";
@@ -105,6 +105,8 @@ export interface ClusterSource {
    */
   watch(onEvent: (event: SourceEvent) => void, onEnd: () => void): Promise<() => void>;
   sendEvent(event: NewEvent): Promise<void>;
+  /** @param name "" for all. */
+  deployed(name: string, withHistory: boolean): Promise<Deployed>;
   readonly retained: {
     list(): readonly RetainedValue[] | Promise<readonly RetainedValue[]>;
     send(name: string, payload: Uint8Array): Promise<void>;

@@ -1,6 +1,6 @@
 import { encryptionOf } from "../health/encryption.ts";
 import type { AgentReport, HandlerReport, MemberReport } from "../health/report.ts";
-import { checkMetrics, serviceMetrics } from "./check_metrics.ts";
+import { checkMetrics, deployedMetrics, serviceMetrics } from "./check_metrics.ts";
 import { type Labelled, metricsText } from "./metric_text.ts";
 
 /**
@@ -85,6 +85,7 @@ export function reportMetrics(
       byCommand(({ lastMs }) => lastMs / 1_000),
     ],
     ...checkMetrics(report),
+    ...deployedMetrics(report),
     ...serviceMetrics(report),
     serf_snapshot_failed: [
       "1 if the last write of the snapshot file failed, else 0.",

@@ -9,7 +9,7 @@ import { HttpError } from "./http_error.ts";
 import { openApiDocument } from "./openapi.ts";
 import { tagFilter } from "./parameters.ts";
 import { BASE64, decodePayload, orRefuse } from "./payloads.ts";
-import { RETAINED_ROUTES } from "./retained_routes.ts";
+import { DEPLOY_ROUTES } from "./deploy_routes.ts";
 import { EVENTS_TYPE, jsonResponse, type Route, TEXT_TYPE, textResponse } from "./route.ts";
 import { encodeEvent } from "./server_sent_events.ts";
 import { TARGETS, targetsOf } from "./targets.ts";
@@ -231,7 +231,7 @@ export const ROUTES: readonly Route[] = [
       return stream.response;
     },
   },
-  ...RETAINED_ROUTES,
+  ...DEPLOY_ROUTES,
   {
     method: "GET",
     path: "/v1/openapi.json",

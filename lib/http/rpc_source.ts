@@ -22,6 +22,7 @@ import type {
 import { HttpError } from "./http_error.ts";
 import { keyUse } from "./key_use.ts";
 import { readinessOf } from "./readiness.ts";
+import type { Deployed } from "../deploy/inventory.ts";
 
 const NS_PER_MS = 1_000_000;
 
@@ -62,6 +63,17 @@ export class RpcSource implements ClusterSource {
     return name !== "" && hasCopies(members)
       ? await (await this.#client()).services(name)
       : servicesOf(members, name);
+  }
+
+  /** An older agent would close the connection. Only the reports of newer ones have the field `deployed`. */
+  async deployed(name: string, withHistory: boolean): Promise<Deployed> {
+    if ((await this.report()).deployed === undefined) {
+      throw new HttpError(
+        501,
+        "This agent is older than 1.4.0. Ask one that runs a newer version of this program.",
+      );
+    }
+    return await (await this.#client()).ask("deployed", { name, withHistory });
   }
 
   readonly retained: ClusterSource["retained"] = {

@@ -1,8 +1,8 @@
 /** A member of a cluster in the user's program. */
 import type { DiskWatch } from "../support/disk_watch.ts";
 import { sourceOf } from "../handlers/event_source.ts";
-import { PeerCalls } from "../agent/peer_calls.ts";
-import { RetainedValues } from "../agent/retained/retained_values.ts";
+import { PeerCalls } from "../deploy/peer_calls.ts";
+import { RetainedValues } from "../deploy/retained/retained_values.ts";
 import { FilterCheck } from "../support/regex/filter_check.ts";
 import { isLiteral } from "../support/regex/re2_engine.ts";
 import { finished, sleep } from "../support/timing.ts";
@@ -46,6 +46,7 @@ import { abortable, closeLater, onAbort, signalOf } from "./signals.ts";
 import type { Stats } from "./stats.ts";
 import { statsOf } from "./stats_report.ts";
 import { UnreadMark } from "./unread_mark.ts";
+import { answerWithoutHandlers } from "../deploy/calls.ts";
 
 /**
  * Starts a member on any platform. The simulator uses this function.
@@ -178,13 +179,9 @@ export class Member implements ExtendedCluster, RetainingCluster {
       },
     );
     this.#expressions = new FilterCheck(platform.clock);
-    this.#retained = new RetainedValues(
-      serf,
-      new PeerCalls(serf, platform.clock),
-      platform,
-      logger,
-      retainedStorage,
-    );
+    const peerCalls = new PeerCalls(serf, platform.clock);
+    answerWithoutHandlers(peerCalls);
+    this.#retained = new RetainedValues(serf, peerCalls, platform, logger, retainedStorage);
     this.#joins = new MemberJoins(serf, join, platform, logger);
   }
 

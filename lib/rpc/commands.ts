@@ -24,6 +24,10 @@ import {
   STREAM,
   version,
 } from "./messages.ts";
+import type { AuditedRequest } from "../deploy/labels.ts";
+
+/** Names the payload and the user of a deployment. The server provides it, because a client needs no hash function. */
+type Describe = (request: AuditedRequest) => string;
 
 export interface CommandSpec {
   /** The lowest role that may send the command. */
@@ -31,7 +35,7 @@ export interface CommandSpec {
   /** For a command of which some requests need more than `role`. */
   roleOf?(request: unknown): Role;
   /** The text for the audit log. Without it, the log has the name of each command that needs `admin`. */
-  audit?(request: unknown): string;
+  audit?(request: unknown, describe: Describe): string;
   /** The first version with this command. Missing if HashiCorp's agents have it. */
   readonly since?: string;
   /** Missing if the request has no body. */
@@ -169,27 +173,66 @@ export const RPC_COMMANDS = {
       maxFailures: ["MaxFailures", text],
       checkMs: ["CheckTimeout", int],
       retain: ["Retain", flag],
+      minHealthy: ["MinHealthy", text],
+      observe: ["Observe", text],
+      wait: ["Wait", text],
+      restartTimeout: ["RestartTimeout", text],
+      skipCurrent: ["SkipCurrent", flag],
+      retainMinority: ["RetainMinority", flag],
+      dryRun: ["DryRun", flag],
+      user: ["User", text],
     }),
-    ...json(async () => (await import("../health/deployments.ts")).ROLLOUT_PLAN),
+    audit: (request: AuditedRequest & { dryRun: boolean }, describe) =>
+      `rollout ${request.dryRun ? "-dry-run " : ""}${describe(request)}`,
+    ...json(async () => (await import("../deploy/rollout/progress.ts")).ROLLOUT_PLAN),
   },
-  /** Starts, follows or stops the roll-out that this client has planned. */
+  /** Starts, follows or stops the roll-out that this client has planned. After a restart of the agent, its id finds it. */
   "rollout-progress": {
     role: "guest",
     roleOf: ({ stop }: { stop: boolean }) => stop ? "write" : "guest",
     since: "1.3.0",
-    request: record({ known: ["Known", int], stop: ["Stop", flag] }),
-    ...json(async () => (await import("../health/deployments.ts")).ROLLOUT_PROGRESS),
+    request: record({ known: ["Known", int], stop: ["Stop", flag], id: ["ID", int] }),
+    ...json(async () => (await import("../deploy/rollout/progress.ts")).ROLLOUT_PROGRESS),
+  },
+  /** Follows a roll-out that `deployed` has named. */
+  "rollout-watch": {
+    role: "guest",
+    since: "1.4.0",
+    request: record({ leader: ["Leader", text], id: ["ID", int], known: ["Known", int] }),
+    ...json(async () => (await import("../deploy/rollout/progress.ts")).ROLLOUT_VIEW),
+  },
+  "rollout-stop": {
+    role: "write",
+    since: "1.4.0",
+    request: record({ name: ["Name", text], kill: ["Kill", flag], user: ["User", text] }),
+    audit: (request: AuditedRequest & { kill: boolean }, describe) =>
+      `rollout-stop ${request.kill ? "-kill " : ""}${describe(request)}`,
+    ...json(async () => (await import("../deploy/rollout/progress.ts")).ROLLOUT_STOPPED),
+  },
+  /** The name is "" for all. */
+  "deployed": {
+    role: "guest",
+    since: "1.4.0",
+    request: record({ name: ["Name", text], withHistory: ["History", flag] }),
+    ...json(async () => (await import("../deploy/inventory.ts")).DEPLOYED),
+  },
+  "deployed-log": {
+    role: "write",
+    since: "1.4.0",
+    request: record({ name: ["Name", text], member: ["Member", text] }),
+    ...json(async () => (await import("../deploy/inventory.ts")).RUN_LOG),
   },
   "retained": {
     role: "guest",
     since: "1.3.0",
-    ...json(async () => (await import("../health/deployments.ts")).RETAINED),
+    ...json(async () => (await import("../deploy/inventory.ts")).RETAINED),
   },
   /** A command of its own, because an older agent would ignore a further field of `event`. */
   "retain": {
     role: "write",
     since: "1.3.0",
-    request: record({ name: ["Name", text], payload: ["Payload", payload] }),
+    request: record({ name: ["Name", text], payload: ["Payload", payload], user: ["User", text] }),
+    audit: (request: AuditedRequest, describe) => `retain ${describe(request)}`,
     ...JSON_FLAG,
   },
   /** The reply is false if there is no such value. */

@@ -9,8 +9,8 @@ import type { Coordinate } from "../coordinate/coordinate.ts";
 import type { MetricsSink } from "../base/metrics.ts";
 import type { Logger, LogLevel } from "../base/ports.ts";
 import type { Diagnosis } from "../health/finding.ts";
-import type { RetainedValues } from "../agent/retained/retained_values.ts";
-import type { Deployments } from "../agent/rollout/deployments.ts";
+import type { RetainedValues } from "../deploy/retained/retained_values.ts";
+import type { Deployments } from "../deploy/deployments.ts";
 import type { Services } from "../health/services.ts";
 import type { AgentReport } from "../health/report.ts";
 import type { SerfEvent } from "../serf/events.ts";
@@ -62,8 +62,8 @@ export interface RpcBackend {
   /** Removes the agent's tags `remove`. Then adds or changes the tags `set`. */
   setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void>;
   /** `drain` takes services out, all without a target, or gives them back. It returns what the user should know. */
-  readonly tags: { drain(isOn: boolean, targets: readonly string[]): Promise<readonly string[]> };
-  readonly deployments: Pick<Deployments, "plan"> & {
+  readonly hostServices: { drain(isOn: boolean, targets: readonly string[]): Promise<readonly string[]> };
+  readonly deployments: Pick<Deployments, "plan" | "rollout" | "survey"> & {
     readonly retained: Pick<RetainedValues, "list" | "send" | "delete">;
   };
   /** Reads the configuration files again. Resolves also if the agent refuses them. */

@@ -187,23 +187,13 @@ export class RpcClient {
       : this.#call("drain-services", { isOff: !isOn, targets });
   }
 
-  /** Asks the members, and starts nothing. */
-  planRollout(request: RequestOf<"rollout">): Promise<ResultOf<"rollout">> {
-    return this.ask("rollout", request);
-  }
-
-  /** The first call starts the planned roll-out. @param known the number of results that the caller has. */
-  rolloutProgress(known: number, stop: boolean): Promise<ResultOf<"rollout-progress">> {
-    return this.ask("rollout-progress", { known, stop });
-  }
-
   async retained(): Promise<ResultOf<"retained">["values"]> {
     return (await this.ask("retained", undefined)).values;
   }
 
   /** Sends a coalescing event, and retains it. */
-  async retain(name: string, payload: Uint8Array | null): Promise<void> {
-    await this.#call("retain", { name, payload });
+  async retain(name: string, payload: Uint8Array | null, user = ""): Promise<void> {
+    await this.#call("retain", { name, payload, user });
   }
 
   /** @returns false if there is no such value. */

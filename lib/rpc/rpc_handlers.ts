@@ -223,7 +223,7 @@ async function drain(
   let notes: readonly string[] = [];
   let error = "";
   try {
-    notes = await session.context.backend.tags.drain(!isOff, targets);
+    notes = await session.context.backend.hostServices.drain(!isOff, targets);
   } catch (cause) {
     error = errorText(cause);
   }

@@ -31,7 +31,7 @@ import type { MsgpackWriter } from "../wire/msgpack_writer.ts";
 import type { BudgetedClient, ClientAccount } from "./client_budget.ts";
 import type { EvictableClient } from "./client_eviction.ts";
 import { EventReplies } from "./event_replies.ts";
-import type { Rollout } from "../agent/rollout/rollout.ts";
+import type { Rollout } from "../deploy/rollout/led_rollout.ts";
 import type { EventStream } from "./event_stream.ts";
 import { FrameDecoder } from "./frame_decoder.ts";
 import type { LogStream } from "./log_stream.ts";
@@ -42,6 +42,7 @@ import { PendingQueries } from "./pending_queries.ts";
 import type { QueryStream } from "./query_stream.ts";
 import type { RpcContext } from "./rpc_context.ts";
 import { RpcErrorText } from "./rpc_error.ts";
+import { auditText } from "../deploy/labels.ts";
 
 /** The maximum size of a request's header, and also of its body, in bytes. HashiCorp's agents have no limit. */
 export const REQUEST_BYTES_MAX = 1 << 20;
@@ -176,7 +177,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
     if (this.#state === "closed") return;
     this.#state = "closed";
     this.stopMonitor();
-    this.rollout?.stop();
+    this.rollout?.abandon();
     for (const stream of this.streams.values()) this.context.events.remove(stream);
     this.streams.clear();
     for (const query of this.queries) query.stop();
@@ -365,7 +366,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
     const needed = command.roleOf?.(request);
     if (needed !== undefined && !this.hasRole(needed)) this.#deny(command, needed);
     else {
-      const audited = command.audit?.(request) ?? (command.role === "admin" ? name : undefined);
+      const audited = command.audit?.(request, auditText) ?? (command.role === "admin" ? name : undefined);
       if (audited !== undefined) this.context.audit.onCommand(audited, this.#token!, this.remote);
       const pending = command.handle(this, seq, request);
       if (pending !== undefined) this.#pending = pending;

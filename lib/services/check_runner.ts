@@ -4,6 +4,9 @@ import { Timer } from "../base/timer_heap.ts";
 import type { CheckSpec } from "./check_spec.ts";
 import { probe, type ProbePlatform } from "./probes.ts";
 
+/** The longest interval while a roll-out observes the service. */
+const HURRIED_MS = 1_000;
+
 /**
  * Each run has a result after its timeout at the latest. At most one probe runs at a time: if a probe cannot be ended, for
  * example because it waits for a lost disk, the next runs wait for it, and fail by their timeouts.
@@ -20,6 +23,7 @@ export class CheckRunner {
   /** The run that has no result yet. */
   #run: AbortController | undefined = undefined;
   #beganMs = 0;
+  #hurriedUntilMs = -Infinity;
   #isProbing = false;
   #nextResult: PromiseWithResolvers<void> | undefined = undefined;
 
@@ -35,6 +39,12 @@ export class CheckRunner {
     this.#begin();
     this.#nextResult ??= Promise.withResolvers();
     return this.#nextResult.promise;
+  }
+
+  /** Shortens the interval for this time. */
+  hurry(forMs: number): void {
+    this.#hurriedUntilMs = this.#platform.clock.nowMs() + forMs;
+    if (this.#run === undefined) this.#schedule();
   }
 
   stop(): void {
@@ -68,9 +78,17 @@ export class CheckRunner {
   }
 
   #end(failure: string): void {
-    const { clock } = this.#platform;
     this.stop();
-    clock.arm(this.#timer, Math.max(0, this.#beganMs + this.#spec.intervalMs - clock.nowMs()));
+    this.#schedule();
     this.#onResult(failure);
+  }
+
+  #schedule(): void {
+    const { clock } = this.#platform;
+    const intervalMs = Math.min(
+      this.#spec.intervalMs,
+      clock.nowMs() < this.#hurriedUntilMs ? HURRIED_MS : Infinity,
+    );
+    clock.arm(this.#timer, Math.max(0, this.#beganMs + intervalMs - clock.nowMs()));
   }
 }

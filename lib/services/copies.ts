@@ -8,11 +8,6 @@ import type { CheckSpec, Tags } from "./check_spec.ts";
 /** If several checks guard a copy, the first of their states in this list counts. DNS can fall back on a failing copy. */
 const PRECEDENCE: readonly CopyState[] = ["drained", "standby", "unknown", "failing", "passing"];
 
-/** The form in which `serf drain` names one copy. */
-export function copyName(service: string, value: string): string {
-  return `${service}=${value}`;
-}
-
 /** @param stateOf what one check says about one of its tags. */
 export function copiesOf(
   specs: readonly CheckSpec[],

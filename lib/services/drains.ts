@@ -1,20 +1,11 @@
-/** The drains of an agent: those that operators have begun, and the holds of roll-outs, which a restart ends. */
+/** The drains of an agent: those that operators have begun, and the holds of deployments. */
 import type { Clock } from "../base/ports.ts";
 import { wallMsAt } from "../base/wall_time.ts";
 import type { ChecksReport } from "./check_file.ts";
-import { copyName } from "./copies.ts";
-
-/** The target that stands for all services. Other targets are a service such as `web`, or a copy such as `web=5001`. */
-export const ALL = "";
-
-/** True if a target includes this copy. */
-export function covers(target: string, service: string, value: string): boolean {
-  return target === ALL || target === service || target === copyName(service, value);
-}
+import { ALL, covers, type Hold } from "./targets.ts";
 
 export class Drains {
-  /** The targets of each hold. */
-  readonly holds = new Set<readonly string[]>();
+  holds: readonly Hold[] = [];
   readonly #clock: Clock;
   /** When each drain began, by the monotonic clock. Only services and copies that were configured then can be targets. */
   readonly #sinceMs = new Map<string, number>();
@@ -32,8 +23,12 @@ export class Drains {
     return [...this.#sinceMs.keys()];
   }
 
-  isHeld(service: string, value: string): boolean {
-    return this.holds.values().some((targets) => targets.some((target) => covers(target, service, value)));
+  /** The hold that decides the state of this copy. A drain comes before a failure. */
+  holdOf(service: string, value: string): Hold | undefined {
+    const holds = this.holds.filter(({ targets }) =>
+      targets.some((target) => covers(target, service, value))
+    );
+    return holds.find(({ failure }) => failure === "") ?? holds[0];
   }
 
   /** True if an operator has drained this copy. */

@@ -10,7 +10,8 @@ import { CheckRunner } from "./check_runner.ts";
 import type { CheckSpec, Tags } from "./check_spec.ts";
 import { CheckState } from "./check_state.ts";
 import { allTagsOf, copiesOf, requireRoom } from "./copies.ts";
-import { ALL, covers, Drains } from "./drains.ts";
+import { Drains } from "./drains.ts";
+import { ALL, covers, type Hold } from "./targets.ts";
 import type { ProbePlatform } from "./probes.ts";
 import { finished } from "../support/timing.ts";
 
@@ -25,15 +26,6 @@ export interface ChecksOwner {
   publish(): Promise<void>;
   /** Writes a change into the history. @param name of the check, or the target of the drain. */
   record(change: CheckChange, name: string, reason: string): void;
-}
-
-export interface Hold {
-  readonly hasCopies: boolean;
-  /** The tags that the services have when they pass. */
-  readonly tags: Tags;
-  /** Like the result of `release`, it resolves when the change is sent. */
-  readonly sent: Promise<void>;
-  release(): Promise<void>;
 }
 
 export interface NewResult {
@@ -67,7 +59,7 @@ export class ServiceChecks {
   static async open(owner: ChecksOwner, snapshotPath: string, specs: readonly CheckSpec[]) {
     const { clock } = owner.platform;
     const file = snapshotPath === "" ? undefined : new CheckFile(owner.platform, owner.logger);
-    await file?.open(`${snapshotPath}.checks`, owner.disk, () => checks.report());
+    await file?.open(`${snapshotPath}.checks`, owner.disk, () => checks.#savedReport());
     const checks: ServiceChecks = new ServiceChecks(owner, file);
     const { serviceChecks = [] } = file?.saved ?? {};
     const monotonic = (atMs: number) => clock.nowMs() - Math.max(0, clock.wallMs() - atMs);
@@ -101,10 +93,25 @@ export class ServiceChecks {
     return copiesOf(this.specs, (index, service, value) => {
       const { spec, state: { status } } = this.#checks[index]!;
       const before = this.#atReload.get(service);
-      if (this.#drains.covers(service, value) || this.#drains.isHeld(service, value)) return "drained";
+      const hold = this.#drains.holdOf(service, value);
+      if (this.#drains.covers(service, value)) return "drained";
+      if (hold !== undefined) return hold.failure === "" ? "drained" : "failing";
       if (status !== "unknown") return status === "failing" && spec.mayFail ? "standby" : status;
       return before === value || portsOf(before ?? "").includes(Number(value)) ? "passing" : "unknown";
     });
+  }
+
+  /**
+   * The tags that count for deployments. A failing or held host must get its repair, so only the drain of an operator and
+   * a check with `may_fail` take a tag away.
+   */
+  get deploymentTags(): Tags {
+    return tagsOf(copiesOf(this.specs, (index, service, value) => {
+      const { spec, state } = this.#checks[index]!;
+      return this.#drains.covers(service, value) || spec.mayFail && state.status !== "passing"
+        ? "drained"
+        : "passing";
+    }));
   }
 
   start(): void {
@@ -203,45 +210,29 @@ export class ServiceChecks {
     ];
   }
 
-  has(service: string): boolean {
-    return this.#guarding([service]).length > 0;
+  /** Why a check of these services fails without an excuse, or why a hold lets them fail; "" otherwise. */
+  failureOf(targets: readonly string[]): string {
+    const checks = this.#checks.filter(({ spec }) => this.#counts(spec, targets));
+    const failing = checks.find(({ state }) => state.status === "failing");
+    if (failing !== undefined) return `the check '${failing.spec.name}' fails: ${failing.state.reason}`;
+    const holds = checks.flatMap(({ spec }) => [...spec.tags]).map((tag) => this.#drains.holdOf(...tag));
+    return holds.find((hold) => hold?.failure)?.failure ?? "";
   }
 
-  /** True if a check of these services fails, and is not excused. */
-  isFailing(targets: readonly string[]): boolean {
-    return this.#checks.some(({ spec, state }) => state.status === "failing" && this.#counts(spec, targets));
+  /** Replaces the holds. The caller publishes the tags. */
+  hold(holds: readonly Hold[]): void {
+    const held = this.#checks.filter(({ spec }) => this.#isHeld(spec));
+    this.#drains.holds = holds;
+    if (!this.#isRunning) return;
+    // The history has left out these failures so far.
+    for (const { spec, state } of held.filter(({ spec }) => !this.#isExcused(spec) && !this.#isHeld(spec))) {
+      if (state.status === "failing") this.#owner.record("check-failed", spec.name, state.reason);
+    }
+    this.#file?.save();
   }
 
-  /** The names of the tags that the agent has now, and would lack during a drain of these services. */
-  tagsLostBy(targets: readonly string[]): string[] {
-    const { copies } = this;
-    const kept = tagsOf(
-      copies.filter(({ service, value }) => !targets.some((target) => covers(target, service, value))),
-    );
-    return [...tagsOf(copies).keys()].filter((service) => !kept.has(service));
-  }
-
-  /** Takes services out until `release` is called. Other holds and the drains of operators are not affected. */
-  hold(services: readonly string[]): Hold {
-    const targets = [...services];
-    const publish = () => this.#owner.publish().catch(() => {});
-    const checks = this.#guarding(targets);
-    this.#drains.holds.add(targets);
-    const release = () => {
-      this.#drains.holds.delete(targets);
-      for (const { spec, state } of this.#guarding(targets)) {
-        if (this.#isRunning && state.status === "failing" && !this.#isExcused(spec) && !this.#isHeld(spec)) {
-          this.#owner.record("check-failed", spec.name, state.reason);
-        }
-      }
-      return publish();
-    };
-    return {
-      hasCopies: checks.length > 0,
-      tags: allTagsOf(checks.map(({ spec }) => spec)),
-      sent: publish(),
-      release,
-    };
+  observe(targets: readonly string[], forMs: number): void {
+    if (this.#isRunning) { for (const { runner } of this.#guarding(targets)) runner.hurry(forMs); }
   }
 
   /** Runs the checks of these services at once, and lets their results count. @returns those that are not excused. */
@@ -275,6 +266,14 @@ export class ServiceChecks {
     return { serviceChecks, ...this.#drains.report(), ...isHeld && { isHeld } };
   }
 
+  /** A held service must not be in DNS after a restart, even for a moment. */
+  #savedReport(): ChecksReport {
+    const report = this.report();
+    const isFree = ({ tags }: ServiceCheck) =>
+      Object.entries(tags).every((tag) => !this.#drains.holdOf(...tag));
+    return { ...report, serviceChecks: report.serviceChecks.filter(isFree) };
+  }
+
   #isExcused({ mayFail, tags }: CheckSpec): boolean {
     return mayFail || [...tags].every((tag) => this.#drains.covers(...tag));
   }
@@ -288,7 +287,7 @@ export class ServiceChecks {
   }
 
   #isHeld({ tags }: CheckSpec): boolean {
-    return [...tags].some((tag) => this.#drains.isHeld(...tag));
+    return [...tags].some((tag) => this.#drains.holdOf(...tag)?.failure === "");
   }
 
   /** The checks of the copies that a target of each list includes. */

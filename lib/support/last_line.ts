@@ -6,22 +6,30 @@ const LENGTH_MAX = 200;
 /** Shorter arguments, such as `-v`, are no secrets. They can also be parts of words. */
 const SECRET_LENGTH_MIN = 4;
 
+/** The escape sequences of terminals (ECMA-48): control sequences such as colours, strings such as titles, and short ones. */
+// deno-lint-ignore no-control-regex
+const ESCAPE_SEQUENCE = /\x1b(?:\[[0-?]*[ -/]*[@-~]|[\]P^_][^\x07\x1b\n]*(?:\x07|\x1b\\)|[ -/]*[0-~])/g;
+
 /**
- * Returns the last lines with text. Other members can read them, so the arguments of the script are replaced by `...`.
- * @param script the command line of the script.
+ * Returns output as text, without escape sequences. Other members can read it, so the arguments of the scripts are replaced
+ * by `...`.
+ * @param scripts the command lines.
  */
-export function lastLinesOf(output: Uint8Array, script: string, count: number): string[] {
-  const lines = decodeText(output, 0, output.length).split(/[\r\n]+/).map((line) =>
-    line.replace(/\p{Cc}+/gu, " ").trim()
-  );
-  const words = script.trim().split(/[\s'"=;|&]+/).slice(1);
+export function readableOutput(output: Uint8Array, scripts: readonly string[]): string {
+  const text = decodeText(output, 0, output.length).replace(ESCAPE_SEQUENCE, "").replace(/\r\n?/g, "\n")
+    .replace(/[^\P{Cc}\n\t]+/gu, " ");
+  const words = scripts.flatMap((script) => script.trim().split(/[\s'"=;|&]+/).slice(1));
   // A script can print the password of `user:password@host` alone.
   const secrets = words.flatMap((word) => [word, ...word.split(/[:@]/)])
     .filter(({ length }) => length >= SECRET_LENGTH_MIN).sort((a, b) => b.length - a.length);
-  return lines.filter((line) => line !== "").slice(-count).map((line) => {
-    for (const secret of secrets) line = line.replaceAll(secret, "...");
-    return line.length > LENGTH_MAX ? `${line.slice(0, LENGTH_MAX)}...` : line;
-  });
+  return secrets.reduce((rest, secret) => rest.replaceAll(secret, "..."), text);
+}
+
+/** Returns the last lines with text, like {@linkcode readableOutput}. */
+export function lastLinesOf(output: Uint8Array, script: string, count: number): string[] {
+  const lines = readableOutput(output, [script]).split("\n").map((line) => line.replace(/\t+/g, " ").trim());
+  return lines.filter((line) => line !== "").slice(-count)
+    .map((line) => line.length > LENGTH_MAX ? `${line.slice(0, LENGTH_MAX)}...` : line);
 }
 
 export function lastLineOf(output: Uint8Array, script: string): string {

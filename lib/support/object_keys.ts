@@ -46,9 +46,9 @@ export function check(isValid: boolean, wanted: string): asserts isValid {
   if (!isValid) throw new ConfigError(`must be ${wanted}`);
 }
 
-export function countOf(value: unknown, most: number): number {
-  const isValid = typeof value === "number" && Number.isInteger(value) && value >= 1 && value <= most;
-  check(isValid, `an integer from 1 to ${most}`);
+export function countOf(value: unknown, most: number, least = 1): number {
+  const isValid = typeof value === "number" && Number.isInteger(value) && value >= least && value <= most;
+  check(isValid, `an integer from ${least} to ${most}`);
   return value;
 }
 

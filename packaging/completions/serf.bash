@@ -43,6 +43,10 @@ _serf_value() {
     "agent -event-handler") : ;;
     "agent -dns-addr") : ;;
     "agent -log-level") _serf_words "trace debug info warn err" "$3" ;;
+    "deployed -log") : ;;
+    "deployed -format") _serf_words "text json" "$3" ;;
+    "deployed -rpc-addr") : ;;
+    "deployed -rpc-auth") : ;;
     "doctor -service") : ;;
     "doctor -format") _serf_words "text json" "$3" ;;
     "doctor -rpc-addr") : ;;
@@ -119,6 +123,10 @@ _serf_value() {
     "rollout -batch") : ;;
     "rollout -max-failures") : ;;
     "rollout -check-timeout") : ;;
+    "rollout -observe") : ;;
+    "rollout -min-healthy") : ;;
+    "rollout -wait") : ;;
+    "rollout -restart-timeout") : ;;
     "rollout -node") : ;;
     "rollout -tag") : ;;
     "rollout -payload-file") _serf_paths -f "$3" ;;
@@ -176,7 +184,7 @@ _serf() {
     fi
   done
   if [[ -z $command ]]; then
-    _serf_words "agent doctor drain event force-leave handlers history info init join keygen keys leave members monitor query reachability reload retained rollout rtt services sim status tags ui validate version --help --version" "$current"
+    _serf_words "agent deployed doctor drain event force-leave handlers history info init join keygen keys leave members monitor query reachability reload retained rollout rtt services sim status tags ui validate version --help --version" "$current"
     return
   fi
   if [[ $previous == --* ]]; then previous=${previous#-}; fi
@@ -188,6 +196,7 @@ _serf() {
   if [[ $current == -* ]]; then
     case $command in
       agent) _serf_words "${dash}config-file ${dash}config-dir ${dash}node ${dash}tag ${dash}tags-file ${dash}role ${dash}bind ${dash}iface ${dash}advertise ${dash}rpc-addr ${dash}http-addr ${dash}profile ${dash}protocol ${dash}disable-compression ${dash}token-dir ${dash}encrypt ${dash}keyring-file ${dash}join ${dash}replay ${dash}retry-join ${dash}retry-interval ${dash}retry-max ${dash}discover ${dash}mdns-iface ${dash}mdns-disable-ipv4 ${dash}mdns-disable-ipv6 ${dash}broadcast-timeout ${dash}snapshot ${dash}history ${dash}rejoin ${dash}event-handler ${dash}dns-addr ${dash}log-level ${dash}syslog" "$current" ;;
+      deployed) _serf_words "${dash}history ${dash}log ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       doctor) _serf_words "${dash}all ${dash}service ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       drain) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}off" "$current" ;;
       event) _serf_words "${dash}coalesce ${dash}retain ${dash}payload-file ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
@@ -205,7 +214,7 @@ _serf() {
       reachability) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}verbose" "$current" ;;
       reload) _serf_words "${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       retained) _serf_words "${dash}delete ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      rollout) _serf_words "${dash}batch ${dash}max-failures ${dash}check-timeout ${dash}retain ${dash}dry-run ${dash}node ${dash}tag ${dash}payload-file ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      rollout) _serf_words "${dash}batch ${dash}max-failures ${dash}check-timeout ${dash}observe ${dash}min-healthy ${dash}wait ${dash}restart-timeout ${dash}skip-current ${dash}retain ${dash}retain-minority ${dash}dry-run ${dash}node ${dash}tag ${dash}payload-file ${dash}watch ${dash}stop ${dash}kill ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       rtt) _serf_words "${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       services) _serf_words "${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       sim) _serf_words "${dash}nodes ${dash}profile ${dash}loss ${dash}latency ${dash}duplicate ${dash}reorder ${dash}partition ${dash}slow ${dash}kill ${dash}churn ${dash}event ${dash}duration ${dash}seed ${dash}format" "$current" ;;

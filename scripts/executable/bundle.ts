@@ -59,10 +59,10 @@ const ENGINE_PARTS = [
 
 /**
  * The files that `commands.js` contains and `engine.js` does not. Both have `version`, which `-v` runs in place of any
- * command, and `rollout`, because the agent has a file of the same name.
+ * command. No other file that is loaded on demand may have the name of a command.
  */
 const CLIENT_PARTS = COMMANDS.map(({ name }) => name.replace("-", "_"))
-  .filter((name) => ![...ENGINE_COMMANDS, "version", "rollout"].includes(name));
+  .filter((name) => ![...ENGINE_COMMANDS, "version"].includes(name));
 
 /**
  * JavaScript code that defines `require` for the built-in modules of Node.js. In a script, `require` is not defined.

@@ -91,6 +91,11 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
       "A handler with 'retained' needs 'snapshot_path', or each restart would run it again",
     );
   }
+  if (settings.snapshotPath === "" && eventHandlers.some(({ restarts }) => restarts !== undefined)) {
+    throw new ConfigError(
+      "A handler with 'restarts' needs 'snapshot_path', so that its run survives the restart",
+    );
+  }
   if (settings.rejoinAfterLeave && settings.snapshotPath === "") {
     notice("Warning: 'RejoinAfterLeave' enabled without snapshot file");
   }

@@ -7,7 +7,7 @@ import {
   parseEventFilter,
   parseEventFilters,
 } from "../../handlers/event_filter.ts";
-import type { EventHandler } from "../../handlers/event_handler.ts";
+import { type EventHandler, NO_RESTART_CODE } from "../../handlers/event_handler.ts";
 import { ConfigError } from "../../support/config_error.ts";
 import {
   booleanOf,
@@ -29,6 +29,7 @@ export type HandlerSpec = string | JsonObject;
  * descriptors.
  */
 const PARALLEL_MAX = 64;
+const RETRIES_MAX = 10_000;
 
 /** The keys of an event handler object, in the order of docs/configuration.md. */
 export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
@@ -85,6 +86,23 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
     about:
       "If true, the command also runs once for a retained event that this host has missed. It needs 'snapshot_path'.",
     read: (value) => ({ retained: booleanOf(value) }),
+  },
+  retries: {
+    type: "integer",
+    about:
+      "How often a failed catch-up is repeated: after 1 s, and then with pauses that double, up to 5 minutes. " +
+      "The default is 0. It needs 'retained'.",
+    read: (value) => ({ retries: countOf(value, RETRIES_MAX, 0) }),
+  },
+  restarts: {
+    type: "string",
+    about:
+      "'agent' or 'host', if the command asks for a restart of one of them. A roll-out or a catch-up then succeeds " +
+      `only after that restart. The exit code ${NO_RESTART_CODE} says that none is needed this time. It needs 'snapshot_path'.`,
+    read(value) {
+      check(value === "agent" || value === "host", '"agent" or "host"');
+      return { restarts: value };
+    },
   },
   drain: {
     type: "duration",
@@ -185,6 +203,12 @@ function parseObject(spec: JsonObject): EventHandler {
   if (handler.script === "") throw new ConfigError(`${prefix}: 'command' is missing`);
   if (handler.once && handler.retained) {
     throw new ConfigError(`${prefix}: 'once' does not go with 'retained', which is for each host`);
+  }
+  if (handler.once && handler.restarts !== undefined) {
+    throw new ConfigError(`${prefix}: 'once' does not go with 'restarts', which is for roll-outs`);
+  }
+  if (handler.retries && !handler.retained) {
+    throw new ConfigError(`${prefix}: 'retries' needs 'retained', because only a catch-up is repeated`);
   }
   return handler;
 }

@@ -13,6 +13,8 @@ import { encodeRequest } from "./report_exchange.ts";
 import { type DiagnosingAgent, runDiagnosis } from "./run_diagnosis.ts";
 import { guestView } from "../../base/guest_view.ts";
 import { REPORT } from "../../health/report.ts";
+import type { Deployments } from "../../deploy/deployments.ts";
+import { versionsDiffer } from "../../deploy/versions_differ.ts";
 
 /** The time for names and answers together. The rest of a diagnosis takes at least as long. */
 const LOOK_MS = 1_800;
@@ -27,6 +29,7 @@ export interface AgentParts {
   readonly serf: Serf;
   readonly transport: GossipTransport;
   readonly reporter: DiagnosingAgent;
+  readonly deployments: Pick<Deployments, "report" | "survey">;
 }
 
 /** See {@linkcode runDiagnosis}. */
@@ -36,13 +39,18 @@ export async function diagnoseAgent(
   all: boolean,
   forGuest: boolean,
 ): Promise<Diagnosis> {
-  const [diagnosis, outsiders] = await Promise.all([
+  const [diagnosis, outsiders, deployed] = await Promise.all([
     runDiagnosis(agent.reporter, platform, all, (report) => forGuest ? guestView(REPORT, report) : report),
     findOutsiders(agent, platform),
+    agent.deployments.survey().then((survey) => survey.deployed("", false)),
   ]);
   return {
     ...diagnosis,
-    findings: [...diagnosis.findings, ...separateClusters(agent.config.nodeName, outsiders)],
+    findings: [
+      ...diagnosis.findings,
+      ...separateClusters(agent.config.nodeName, outsiders),
+      ...versionsDiffer(deployed),
+    ],
   };
 }
 

@@ -9,11 +9,10 @@ import type { Platform } from "../../platform/platform.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { Turns } from "../../support/turns.ts";
 import type { DiskWatch } from "../../support/disk_watch.ts";
-import type { AgentTags } from "../agent_tags.ts";
+import type { HostServices } from "../../services/host_services.ts";
 import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import type { AgentHistory } from "../history/agent_history.ts";
 import type { Losses } from "../losses.ts";
-import type { FailedRun } from "../../health/deployments.ts";
 import type { AgentParts } from "./agent_diagnosis.ts";
 import type { HistoryPeriod } from "../history/history_exchange.ts";
 import { PacedTrial } from "./paced_trial.ts";
@@ -32,13 +31,12 @@ const VERSIONS_MS = 300;
 
 /** The parts of the agent that the answers come from. */
 interface AskedAgent extends AgentParts {
-  readonly deployments: { readonly failures: FailedRun[] };
   readonly disk: DiskWatch;
   readonly handlers: EventHandlers;
   readonly history: AgentHistory;
   readonly logger: Logger;
   readonly losses: Losses;
-  readonly tags: AgentTags;
+  readonly hostServices: HostServices;
   lastDiagnosis: Diagnosis | undefined;
 }
 
@@ -70,8 +68,8 @@ export class Inquiries {
       handlers: agent.handlers,
       snapshotPath: agent.config.snapshotPath,
       slowWrites: () => agent.disk.slowWrites(platform.ui.waitingMs),
-      serviceChecks: () => agent.tags.checks?.report(),
-      failedRuns: () => agent.deployments.failures,
+      serviceChecks: () => agent.hostServices.checks?.report(),
+      deployments: () => agent.deployments.report(),
       losses: () => agent.losses.recent(),
       host: () => this.#hostReport(),
       onDiagnosis: () => this.#beginTrials(),
@@ -141,7 +139,7 @@ export class Inquiries {
   }
 
   async #findClosedCopies(): Promise<ClosedCopy[]> {
-    const checks = this.#agent.tags.checks;
+    const checks = this.#agent.hostServices.checks;
     if (checks === undefined) return [];
     const { findClosedCopies } = await import("../../services/closed_copies.ts");
     return await findClosedCopies(checks, this.#agent.serf.memberlist.local.address, this.#platform);

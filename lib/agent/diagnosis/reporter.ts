@@ -4,7 +4,7 @@ import { JoinError, type JoinFailure } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Clock } from "../../base/ports.ts";
 import { wallMsAt } from "../../base/wall_time.ts";
-import type { FailedRun } from "../../health/deployments.ts";
+import type { DeploymentReport } from "../../health/deployments.ts";
 import type { LossReport } from "../../health/loss_report.ts";
 import type { MemberHistory } from "../../health/member_history.ts";
 import { reasonText } from "../../health/reason_text.ts";
@@ -46,7 +46,7 @@ export interface ReportSources {
   readonly serviceChecks?: () =>
     | Pick<AgentReport, "serviceChecks" | "drainedAtMs" | "drains" | "isHeld">
     | undefined;
-  readonly failedRuns?: () => FailedRun[];
+  readonly deployments?: () => DeploymentReport;
   readonly losses?: () => LossReport[];
   /** What the agent knows about its host. */
   readonly host?: () => HostReport;
@@ -178,7 +178,6 @@ export class Reporter {
     const { keyring } = memberlist;
     const slowWrites = this.#sources.slowWrites?.() ?? [];
     const losses = this.#sources.losses?.() ?? [];
-    const failedRuns = this.#sources.failedRuns?.() ?? [];
     const storms = [history.events, history.queries].flatMap((traffic) =>
       traffic.storm((log) => serf.events.senderOf(log)) ?? []
     );
@@ -210,7 +209,7 @@ export class Reporter {
       ...(storms.length > 0 && { storms }),
       ...(losses.length > 0 && { losses }),
       handlers: handlers.reports(),
-      ...(failedRuns.length > 0 && { failedRuns }),
+      ...this.#sources.deployments?.(),
       ...this.#sources.serviceChecks?.(),
       ...(snapshotPath !== "" && {
         snapshot: {

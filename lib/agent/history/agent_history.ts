@@ -159,6 +159,11 @@ export class AgentHistory {
     if (keys.length > 0) this.#tally.count("reloaded", "", keys.join(", "));
   }
 
+  /** A roll-out that this agent leads lets a member restart. */
+  onRestart(member: string, name: string): void {
+    this.#journal.add("rollout-restart", member, name);
+  }
+
   /** The agent has refused a new configuration, and keeps its old one. */
   onReloadFailure(reason: string): void {
     this.#tally.count("reload-failed", "", reason);

@@ -4,6 +4,8 @@ import { nameAndPayload, PAYLOAD_FLAG } from "../name_and_payload.ts";
 import { orFailIfOlder } from "../newer_command.ts";
 import { printable } from "../output.ts";
 import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
+import { requesterOf } from "../deploy/requester.ts";
+import { checkPayload } from "../deploy/slips.ts";
 
 /** Broadcasts a user event. The command does not wait until other members have received the event. */
 export default defineCommand({
@@ -37,8 +39,10 @@ export default defineCommand({
   if (retains && !coalesce) {
     throw new CommandFailure("A retained event always coalesces. Leave out -coalesce=false");
   }
+  if (retains) checkPayload(flags, payload, true);
+  const user = requesterOf(context.platform);
   return await withClient(context, async (client) => {
-    if (retains) await orFailIfOlder("Error sending event", client.retain(name, payload));
+    if (retains) await orFailIfOlder("Error sending event", client.retain(name, payload, user));
     else await orFail("Error sending event", client.event({ name, payload, coalesce }));
     ui.out(printable`Event '${name}' dispatched! Coalescing enabled: ${coalesce}\n`);
     if (retains) ui.out("It is retained\n");

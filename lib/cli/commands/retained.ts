@@ -1,11 +1,11 @@
 import { printableLine } from "../../base/printable.ts";
-import type { RetainedValue } from "../../health/deployments.ts";
-import { durationText } from "../../health/text.ts";
+import type { RetainedValue } from "../../deploy/inventory.ts";
+import { ageText } from "../../health/text.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
 import { flag } from "../flags.ts";
 import { orFailIfOlder } from "../newer_command.ts";
 import { columnize, goJson, nameCell, printable, readFormat } from "../output.ts";
-import { shortPayload, wholePayload } from "../retained_text.ts";
+import { shortPayload, wholePayload } from "../deploy/retained_text.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
 
 export default defineCommand({
@@ -52,7 +52,6 @@ export default defineCommand({
 });
 
 function rowOf(value: RetainedValue, nowMs: number): string {
-  const age = durationText(Math.max(1_000, nowMs - value.atMs)).replace(/\.\d/, "");
-  return [value.name, shortPayload(value), `from ${value.from}, ${age} ago`].map(nameCell)
+  return [value.name, shortPayload(value), `from ${value.from}, ${ageText(nowMs - value.atMs)}`].map(nameCell)
     .join("|");
 }

@@ -16,6 +16,7 @@ const OWN_KINDS = [
   "reload-failed",
   "events-skipped",
   "rollout",
+  "rollout-restart",
   ...LOSS_KINDS,
   ...CHECK_CHANGES,
 ] as const;

@@ -7,7 +7,14 @@ import { tellFailures } from "./sentences/failures.ts";
 import { tellProblems } from "./sentences/problems.ts";
 import { tellRepeats } from "./sentences/repeats.ts";
 import { tellRestarts } from "./sentences/restarts.ts";
-import { type Sentence, sentenceOf, subjectOf, type TimeText } from "./sentences/sentence.ts";
+import {
+  namesText,
+  type Sentence,
+  sentenceOf,
+  seriesOf,
+  subjectOf,
+  type TimeText,
+} from "./sentences/sentence.ts";
 import { tellSplits } from "./sentences/splits.ts";
 
 /** @returns the sentences in the order of their times. Incidents of a kind that only a later version knows have none. */
@@ -26,6 +33,9 @@ export function tellHistory(history: ClusterHistory, timeText: TimeText): Senten
     ...tellRepeats(real, timeText),
     ...tellChecks(real, timeText),
     ...real.filter(({ kind }) => kind === "rollout").map(tellRollout),
+    ...seriesOf(real.filter(({ kind }) => kind === "rollout-restart"), ({ detail }) => detail).map(
+      tellExpected,
+    ),
     ...tellProblems(real, splits, timeText),
     ...tellEvents(real, timeText),
   ].sort((a, b) => a.atMs - b.atMs || placeOf(a) - placeOf(b));
@@ -38,6 +48,15 @@ function tellRollout(incident: Incident): Sentence {
     `${subjectOf(incident)} rolled out \`${about}\`. ${detail}.`,
     !detail.startsWith("Done"),
   );
+}
+
+function tellExpected(incidents: readonly Incident[]): Sentence {
+  const names = incidents.map(({ about }) => about);
+  const verb = new Set(names).size === 1 ? "was" : "were";
+  const text = `${namesText(names)} ${verb} expected to restart for the roll-out of \`${
+    incidents[0]!.detail
+  }\`.`;
+  return sentenceOf(incidents, text, false);
 }
 
 /** Adds the reason to a sentence about a single failure or leave. Several can have different reasons. */

@@ -41,6 +41,7 @@ export type EventReports = Pick<
   | "cluster"
   | "nextPlace"
   | "onStamp"
+  | "newestDelivered"
   | "missed"
   | "senderOf"
   | "sizes"
@@ -149,6 +150,11 @@ export class EventLog {
   /** Makes the next coalescing event of this node with this name newer than the stamp. */
   onStamp(name: string, stamp: number): void {
     this.#parts.newest.onHeard(name, stamp);
+  }
+
+  /** The newest delivered coalescing event of each name. A name of more than 64 characters is there as a hash. */
+  get newestDelivered(): ReadonlyMap<string, EventNumber> {
+    return this.#parts.newest.delivered;
   }
 
   /** Handles an event that Serf delivers. */

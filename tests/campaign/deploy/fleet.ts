@@ -3,7 +3,7 @@ import { Agent } from "../../../lib/agent/agent.ts";
 import type { CommandLine } from "../../../lib/agent/config/agent_config.ts";
 import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
 import { AgentLogger } from "../../../lib/agent/log/agent_logger.ts";
-import type { Rollout, RolloutRequest } from "../../../lib/agent/rollout/rollout.ts";
+import type { Rollout } from "../../../lib/deploy/rollout/led_rollout.ts";
 import { LogLevel } from "../../../lib/base/ports.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { Timer } from "../../../lib/base/timer_heap.ts";
@@ -13,11 +13,14 @@ import { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { nextTurn } from "../../../lab/waiting.ts";
 import { FakePlatform, pass } from "../../unit/agent/fake_platform.ts";
+import type { RolloutRequest } from "../../../lib/deploy/rollout/request.ts";
 
 // An agent loads these modules on demand. The first `import()` of a module takes real time, and time is virtual here.
 await import("../../../lib/services/service_checks.ts");
 await import("../../../lib/agent/history/cluster_history.ts");
-await import("../../../lib/agent/rollout/rollout.ts");
+await import("../../../lib/deploy/rollout/led_rollout.ts");
+await import("../../../lib/deploy/survey.ts");
+await import("../../../lib/agent/diagnosis/agent_diagnosis.ts");
 
 export const CHECK = { tags: { web: "8080" }, command: "check", interval: "2s" };
 export const HANDLER = { command: "deploy", events: ["user:deploy"], drain: "2s", retained: true };

@@ -1,5 +1,5 @@
 /** Deploys to a fleet while hosts and the network fail, and holds what has run against docs/deploy.md. */
-import type { Rollout } from "../../../lib/agent/rollout/rollout.ts";
+import type { Rollout } from "../../../lib/deploy/rollout/led_rollout.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { CutKind } from "../../../lib/sim/faults.ts";
 import { bytesOf, Fleet, type FleetHost, type Run } from "./fleet.ts";
@@ -133,7 +133,8 @@ class DeployRun {
         () => (host.rebuild(), this.#drained.delete(host), this.lives.push({ host, runs: host.runs })),
       "reloads": () =>
         host.agent.handlers.replace(host.agent.handlers.configured.map((handler) => ({ ...handler }))),
-      "is drained": () => (this.#drained.add(host), fleet.until(host.agent.tags.drain(true).catch(() => {}))),
+      "is drained":
+        () => (this.#drained.add(host), fleet.until(host.agent.hostServices.drain(true).catch(() => {}))),
       "is cut off": () =>
         faults.partition(
           [[host], fleet.hosts.filter((each) => each !== host)].map((side) =>
@@ -174,7 +175,7 @@ class DeployRun {
       }
       const isBehind = value && !this.#hasWrongClocks &&
         numberOf(payloads.at(-1) ?? "v0") < numberOf(atob(value.payload));
-      if (isBehind && agent.deployments.failures.length === 0) {
+      if (isBehind && agent.deployments.report().failedRuns === undefined) {
         this.breaches.push(`behind: ${name} has run ${payloads}`);
       }
     }

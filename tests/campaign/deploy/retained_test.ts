@@ -206,9 +206,10 @@ Deno.test("A value runs once beside other events, a handler with 'once', and a r
 });
 
 Deno.test("A host says that a value does not run because of a wrong clock, and its own values beat that clock", async () => {
-  const [fleet, a, b, c] = await startFleet();
+  const [fleet, a, b, c] = await startFleet(2);
   a.skewMs = 3_600_000;
   await fleet.finish(await fleet.plan(a, "v1", { filterNodes: ["h1"] }));
+  await c.start(a).then(() => fleet.pass(5_000));
   await fleet.retain(c, "v2").then(() => fleet.pass(10_000));
   ok(b.log.some((line) => line.includes("'deploy' from h2 does not run")));
   b.agent.shutdown();

@@ -1,10 +1,10 @@
 /** Roll-outs among whole agents, in virtual time. See docs/deploy.md. */
-import { progressText } from "../../../lib/cli/rollout_text.ts";
-import { rolloutSummary } from "../../../lib/health/deployments.ts";
+import { progressText } from "../../../lib/cli/deploy/rollout_text.ts";
 import { diagnoseWithoutLinks } from "../../../lib/health/diagnose.ts";
 import { tellHistory } from "../../../lib/health/history/story.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import { bytesOf, CHECK, Fleet, type FleetHost, HANDLER } from "./fleet.ts";
+import { absentTexts } from "../../../lib/deploy/rollout/outcome.ts";
 
 type Four = [FleetHost, FleetHost, FleetHost, FleetHost];
 
@@ -50,7 +50,7 @@ Deno.test("A roll-out drains each host, runs its handler as usual, and raises no
   const told = tellHistory(history, () => "TIME").map(({ text }) => text).filter((text) =>
     /roll|drain|check/.test(text)
   );
-  deepEqual(told, ["h0 rolled out `deploy`. Done: 3 ok."]);
+  deepEqual(told, ["h0 rolled out `deploy`. Done: 3 ok. Payload `v1`."]);
 });
 
 Deno.test("A failure stops a roll-out, also with exit code 0, and hosts that fail already go first", async () => {
@@ -61,7 +61,7 @@ Deno.test("A failure stops a roll-out, also with exit code 0, and hosts that fai
     "h1 ok",
     "h2 failed after 10s, the check 'web' fails: exit status 3",
   ]);
-  equal(rolloutSummary(first.plan, first.progress(0).results), "Stopped: 1 ok, 1 failed, 1 not started");
+  equal(first.view().end!.summary, "Stopped: 1 ok, 1 failed, 1 not started. Not retained");
   deepEqual([
     h3.runs,
     leader.agent.deployments.retained.list(),
@@ -84,7 +84,7 @@ Deno.test("The plan names a service whose healthy hosts can all be drained toget
   deepEqual(await interrupted(), []);
   deepEqual(await interrupted({ batch: "2" }), ["web"]);
   deepEqual(await interrupted({ batch: "2", filterNodes: ["h0"] }), []);
-  await fleet.until(h1!.agent.tags.checks!.drain(true));
+  await fleet.until(h1!.agent.hostServices.drain(true));
   await fleet.pass(2_000);
   deepEqual(await interrupted(), ["web"]);
 });
@@ -96,7 +96,7 @@ Deno.test("The progress says why a host waits, and a long deployment is not a sl
   rollout.start();
   await fleet.pass(28_000);
   equal(
-    progressText(0, rollout.plan, rollout.progress(0)),
+    progressText(0, 3, rollout.progress(0).running),
     "0 of 3 done. h1 checking 28 s (the check 'web' fails: exit status 3)",
   );
   const codes = diagnoseWithoutLinks(h1.agent.reporter.report()).map(({ code }) => code);
@@ -112,7 +112,7 @@ Deno.test("Only the named services are drained and checked, and the drain of an 
     handled(h3, { ...HANDLER, services: ["wbe"] });
   });
   h2.behave = () => ({ ms: 500, outcome: "breaks" });
-  await fleet.until(h2.agent.tags.drain(true, ["web"]));
+  await fleet.until(h2.agent.hostServices.drain(true, ["web"]));
   const rollout = await fleet.plan(leader, "v1", { batch: "100%" });
   rollout.start();
   await fleet.pass(1_000);
@@ -161,7 +161,8 @@ Deno.test("A host refuses a roll-out that is older than an event that it has run
   const [fleet, leader, h1, h2] = await startFleet();
   const rollout = await fleet.plan(leader, "v1");
   rollout.start();
-  await fleet.pass(2_500);
+  h1.behave = () => ({ ms: 10, outcome: "works" });
+  await fleet.pass(6_000);
   leader.agent.userEvent("deploy", bytesOf("v2"), true);
   deepEqual(await fleet.finish(rollout), ["h1 ok", "h2 failed it has had a newer event with this name"]);
   deepEqual([h1.payloads, h2.payloads, h2.runs[0]!.wasInDns], [["v1", "v2"], ["v2"], true]);
@@ -183,7 +184,7 @@ Deno.test("The plan selects like a query, and names the members that cannot take
   await fleet.pass(30_000);
   fleet.network.faults.cut("*", `${h2.ip}:7946`, 2);
   const { plan } = await fleet.plan(leader, "");
-  match(rolloutSummary(plan, []), /Down: h1\. No answer: h2\. Too old: h3$/);
+  match(absentTexts(plan).join(". "), /Down: h1\. No answer: h2\. Too old: h3$/);
   equal(h3.runs.length + plan.targets.length, 0);
 });
 
@@ -195,7 +196,7 @@ Deno.test("A check counts unless all its tags are drained, and 'serf drain -off'
   const rollout = await fleet.plan(leader, "v1");
   rollout.start();
   await fleet.pass(1_000);
-  match((await fleet.until(h1.agent.tags.drain(false)))[0]!, /^A roll-out or a catch-up has drained/);
-  await fleet.until(h1.agent.tags.drain(true, ["admin"]));
+  match((await fleet.until(h1.agent.hostServices.drain(false)))[0]!, /^A roll-out or a catch-up has drained/);
+  await fleet.until(h1.agent.hostServices.drain(true, ["admin"]));
   match((await fleet.finish(rollout)).join(), /^h1 failed .* the check 'web,admin' fails[^,]*$/);
 });

@@ -6,6 +6,7 @@ import { RPC_COMMANDS } from "../../../lib/rpc/commands.ts";
 const EXPECTED: Readonly<Record<Role, readonly string[]>> = {
   guest: [
     "auth",
+    "deployed",
     "diagnose",
     "get-coordinate",
     "handshake",
@@ -15,13 +16,23 @@ const EXPECTED: Readonly<Record<Role, readonly string[]>> = {
     "report",
     "retained",
     "rollout-progress",
+    "rollout-watch",
     "services",
     "stats",
     "stop",
     "stream",
   ],
   read: ["monitor"],
-  write: ["event", "query", "respond", "retain", "retained-delete", "rollout"],
+  write: [
+    "deployed-log",
+    "event",
+    "query",
+    "respond",
+    "retain",
+    "retained-delete",
+    "rollout",
+    "rollout-stop",
+  ],
   admin: [
     "drain",
     "drain-services",

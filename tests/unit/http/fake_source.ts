@@ -49,6 +49,8 @@ export function fakeReport(overrides: Partial<AgentReport> = {}): AgentReport {
   };
 }
 
+export const NOTHING_DEPLOYED = { deployments: [], rollouts: [], down: [], silent: [], older: [], cut: [] };
+
 export class FakeRetained {
   readonly #payloads = new Map<string, string>();
   list = () => Array.from(this.#payloads, ([name, payload]) => ({ name, payload, from: "a", atMs: 1 }));
@@ -76,6 +78,7 @@ export class FakeSource implements ClusterSource {
     return Promise.resolve(servicesOf(this.current.members, name));
   }
 
+  readonly deployed = () => Promise.resolve(NOTHING_DEPLOYED);
   readonly retained = new FakeRetained();
 
   emit(event: SourceEvent): void {

@@ -25,7 +25,7 @@ Deno.test("every JSON answer matches its schema in the OpenAPI document", async 
     const routes = ROUTES.filter(({ method, schema }) =>
       method === "GET" && (schema?.properties ?? schema?.items) !== undefined
     );
-    equal(routes.length, 11);
+    equal(routes.length, 12);
     for (const { path, schema } of routes) {
       const query = path === "/v1/targets" ? "port=1" : "";
       const name = path.includes("services") ? "role" : "a";

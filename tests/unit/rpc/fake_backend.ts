@@ -18,7 +18,7 @@ import { type ListedMember, MemberStatus } from "../../../lib/serf/members/membe
 import type { QuerySink, RunningQuery } from "../../../lib/serf/queries/query_collector.ts";
 import type { QueryParams } from "../../../lib/serf/queries/query_sender.ts";
 import { fakeReport } from "../health/fake_reports.ts";
-import { FakeRetained } from "../http/fake_source.ts";
+import { FakeRetained, NOTHING_DEPLOYED } from "../http/fake_source.ts";
 
 /** The time of all log lines: 2026/11/23 03:44:02. */
 const WALL_MS = new Date(2026, 10, 23, 3, 44, 2).getTime();
@@ -130,7 +130,7 @@ export class FakeBackend implements RpcBackend {
   setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void> {
     return this.#called("setTags", new Map(set), [...remove]);
   }
-  readonly tags = { drain: (isOn: boolean) => this.#called("drain", isOn).then(() => []) };
+  readonly hostServices = { drain: (isOn: boolean) => this.#called("drain", isOn).then(() => []) };
   async reload() {
     await this.#called("reload");
     return { faults: [], notes: [] };
@@ -140,6 +140,14 @@ export class FakeBackend implements RpcBackend {
   }
   readonly deployments = {
     plan: () => Promise.reject(new Error("no members")),
+    rollout: () => Promise.resolve(undefined),
+    survey: () =>
+      Promise.resolve({
+        deployed: () => Promise.resolve(NOTHING_DEPLOYED),
+        log: () => Promise.reject(new Error("no run")),
+        watch: () => Promise.reject(new Error("no leader")),
+        stop: () => Promise.resolve({ leaders: [], killed: [], silent: [], older: [] }),
+      }),
     retained: new FakeRetained(),
   };
 

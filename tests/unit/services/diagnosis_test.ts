@@ -57,7 +57,7 @@ Deno.test("The doctor and the history of another member name a failing check, bu
   );
   deepEqual(await story(b), ["The check `web` failed on a: exit status 1."]);
 
-  await ended(a, a.agent.tags.drain(true));
+  await ended(a, a.agent.hostServices.drain(true));
   const drained = await ended(b, b.agent.diagnose(false));
   deepEqual([drained.findings, verdictOf(drained), drained.drained], [[], "No problems found", ["a"]]);
   equal(verdictOf({ ...drained, notes: ["Pings were lost.", ...drained.notes!] }), "There may be a problem");
@@ -65,7 +65,7 @@ Deno.test("The doctor and the history of another member name a failing check, bu
   match(status(a, Infinity), /a is drained\.\n[^]*\na has been drained for /);
   match(reportMetrics(a.agent.reporter.report(), true), /^serf_drained 1$/m);
   a.failing.clear();
-  await ended(a, a.agent.tags.drain(false));
+  await ended(a, a.agent.hostServices.drain(false));
   const [check, ...drain] = await story(b);
   match(check!, /^The check `web` failed on a: exit status 1\. It passed again after \d+ s\.$/);
   deepEqual(drain, ["A drain began on a.", "A drain ended on a."]);

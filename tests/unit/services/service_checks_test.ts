@@ -45,7 +45,7 @@ Deno.test("Other members follow the tags, and steady results cause no gossip", a
   host.failing.add("web");
   await pass(host, 2_500);
   equal(peer.serf.member("a")!.tags.size, 0);
-  equal(peer.tags.checks, undefined);
+  equal(peer.hostServices.checks, undefined);
 });
 
 Deno.test("Flapping delays the return of the tags, never their removal, and is forgotten", async () => {
@@ -188,7 +188,7 @@ Deno.test("A drain removes the tags of checks, survives a reload and a restart, 
   const flags = { checks: [WEB, DB], tags: ROLE, snapshotPath: "/s" };
   await host.start(flags);
   await host.after(0);
-  deepEqual(await ended(host, host.agent.tags.drain(true)), []);
+  deepEqual(await ended(host, host.agent.hostServices.drain(true)), []);
   await ended(host, host.agent.tags.reload(ROLE, [{ ...WEB, interval: "2s" }, DB]));
   equal(await host.after(5_000), "role");
   host.agent.shutdown();
@@ -197,7 +197,7 @@ Deno.test("A drain removes the tags of checks, survives a reload and a restart, 
   ok(host.log.some((line) => line.includes("still drained")));
   // No regular run has seen this failure yet.
   host.failing.add("db");
-  deepEqual(await ended(host, host.agent.tags.drain(false)), [
+  deepEqual(await ended(host, host.agent.hostServices.drain(false)), [
     "The check 'db' fails, so its tags stay away: exit status 1",
   ]);
   equal(await host.after(0), "role web");
@@ -208,15 +208,17 @@ Deno.test("A drain removes the tags of checks, survives a reload and a restart, 
 
 Deno.test("A drain says when it cannot last, and a later drain wins over its end", async () => {
   const host = new Host();
-  const { tags } = await host.start({});
-  await rejects(tags.drain(true), /This agent has no checks/);
-  deepEqual(await ended(host, tags.drain(false)), []);
+  const { tags, hostServices } = await host.start({});
+  await rejects(hostServices.drain(true), /This agent has no checks/);
+  deepEqual(await ended(host, hostServices.drain(false)), []);
   await ended(host, tags.reload(NONE, [WEB]));
-  deepEqual(await ended(host, tags.drain(true)), ["The agent has no snapshot, so a restart ends the drain"]);
+  deepEqual(await ended(host, hostServices.drain(true)), [
+    "The agent has no snapshot, so a restart ends the drain",
+  ]);
   host.hanging.add("web");
-  const end = tags.drain(false);
+  const end = hostServices.drain(false);
   await host.after(0);
-  await ended(host, tags.drain(true));
+  await ended(host, hostServices.drain(true));
   host.scripts[0]!.end();
   await rejects(end, /Another drain has begun meanwhile/);
   equal(await host.after(0), "");
@@ -225,12 +227,12 @@ Deno.test("A drain says when it cannot last, and a later drain wins over its end
 Deno.test("A drain that cannot be saved says so, and is saved when the disk has room again", async () => {
   const host = new Host();
   const flags = { checks: [WEB], snapshotPath: "/s" };
-  const { tags } = await host.start(flags);
+  const { hostServices } = await host.start(flags);
   await host.after(1_000);
   const disk = host.disks.get("/s.checks")!;
   disk.capacityBytes = 0;
   await rejects(
-    ended(host, tags.drain(true)),
+    ended(host, hostServices.drain(true)),
     /The drain has begun, but a restart would undo that: .*no space/,
   );
   equal(await host.after(0), "");
@@ -259,5 +261,5 @@ Deno.test("After a leave, checks change no tag, and a drain is refused", async (
   await ended(host, agent.leave());
   host.failing.add("web");
   equal(await host.after(3_000), "web");
-  await rejects(agent.tags.drain(true), /after Leave or Shutdown/);
+  await rejects(agent.hostServices.drain(true), /after Leave or Shutdown/);
 });

@@ -32,7 +32,7 @@ async function overview(host: Host): Promise<string[]> {
 }
 
 const drain = (host: Host, isOn: boolean, ...targets: string[]) =>
-  ended(host, host.agent.tags.drain(isOn, targets));
+  ended(host, host.agent.hostServices.drain(isOn, targets));
 const codesOf = ({ agent }: Host) => diagnoseWithoutLinks(agent.reporter.report()).map(({ code }) => code);
 
 Deno.test("The tag of several copies lists the passing ports, and checks with one port must all pass", async () => {

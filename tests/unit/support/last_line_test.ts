@@ -7,7 +7,9 @@ function lastLine(output: string, script = "deploy.sh"): string {
 
 Deno.test("lastLineOf() returns the last line with text, in one short line without control characters", () => {
   equal(lastLine("starting\nno such host: db1\n\n"), "no such host: db1");
-  equal(lastLine("\x1b[31mfailed\x1b[0m\r\n"), "[31mfailed [0m");
+  equal(lastLine("\x1b[31mfailed\x1b[0m\r\n"), "failed");
+  equal(lastLine("\x1b[1;31mno room\n\x1b[0m"), "no room");
+  equal(lastLine("\x1b]0;title\x07no \x1b]8;;http://a\x1b\\room\x1b(B\x1b[m\n\x1b[?25h\x1b[2K\r"), "no room");
   equal(lastLine("x".repeat(500)), `${"x".repeat(200)}...`);
   equal(lastLine(""), "");
 });

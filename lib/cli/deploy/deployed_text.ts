@@ -1,0 +1,65 @@
+/** Formats what the hosts run. */
+import { printableLine } from "../../base/printable.ts";
+import type { Deployed, Deployment, RunSummary } from "../../deploy/inventory.ts";
+import { deploymentText, requesterText } from "../../deploy/labels.ts";
+import { absentTexts } from "../../deploy/rollout/outcome.ts";
+import type { RolloutView } from "../../deploy/rollout/progress.ts";
+import { ageText, listNames } from "../../health/text.ts";
+import { columnize, nameCell } from "../output.ts";
+
+/** A row names so many hosts, so that a large fleet fits on one screen. */
+const NAMED_MAX = 4;
+
+export function deployedLines(deployed: Deployed): string[] {
+  const { deployments, rollouts, cut } = deployed;
+  const rows = deployments.flatMap(rowsOf).map((cells) => cells.map(nameCell).join("|"));
+  return [
+    ...rows.length > 0 ? [columnize(rows)] : [],
+    ...[
+      ...rollouts.filter(({ end }) => end === undefined).map(rolloutLine),
+      ...absentTexts(deployed),
+      ...cut.length > 0 ? [`More names on ${listNames(cut)}. Ask for one with 'serf deployed NAME'`] : [],
+    ].map((line) => printableLine(line)),
+  ];
+}
+
+export function versionText({ version }: RunSummary): string {
+  return version === undefined ? "(unknown)" : version || "(no payload)";
+}
+
+/** Such as `FAILED 5 min ago, by alice on lb: exit status 3`. */
+export function runText(run: RunSummary): string {
+  const { state, way, ageMs, failure } = run;
+  const stateText = state === "ok" ? "" : state === "failed" ? "FAILED " : `${state.toUpperCase()}, began `;
+  const wayText = way === "catch-up"
+    ? "caught up"
+    : `${way === "event" ? "an event " : ""}${requesterText(run)}`.trim();
+  return `${stateText}${ageText(ageMs)}${wayText && `, ${wayText}`}${failure && `: ${failure}`}`;
+}
+
+function rowsOf({ name, runs, retained, withoutRun }: Deployment): string[][] {
+  const isUnused = retained !== undefined && !runs.some(({ isRetained }) => isRetained);
+  return [
+    ...runs.map((
+      run,
+    ) => [
+      name,
+      versionText(run),
+      membersText(run.members),
+      runText(run) + (run.isRetained ? ". Retained" : ""),
+    ]),
+    ...isUnused ? [[name, retained.version || "(no payload)", "-", "Retained"]] : [],
+    ...withoutRun.length > 0 ? [[name, "-", membersText(withoutRun), "no run so far"]] : [],
+  ];
+}
+
+function membersText(members: readonly string[]): string {
+  if (members.length <= NAMED_MAX) return members.join(", ");
+  return `${members.slice(0, NAMED_MAX - 1).join(", ")} and ${members.length - NAMED_MAX + 1} others`;
+}
+
+function rolloutLine(view: RolloutView): string {
+  const { name, version, done, total, waiting } = view;
+  const head = `Rolling out ${deploymentText(name, version)} ${requesterText(view)}`;
+  return `${head}${total === 0 ? "" : `: ${done} of ${total} done`}${waiting && `. ${waiting}`}`;
+}

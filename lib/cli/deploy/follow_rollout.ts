@@ -1,0 +1,123 @@
+/** Starts a planned roll-out, and follows it to its end, also over a restart of the agent that leads it. */
+import { errorText } from "../../base/error_text.ts";
+import { DEFAULT_LIMITS } from "../../deploy/limits.ts";
+import type { HostResult, RolloutEnd, RolloutPlan, RolloutProgress } from "../../deploy/rollout/progress.ts";
+import type { RpcClient } from "../../rpc/rpc_client.ts";
+import { sleep } from "../../support/timing.ts";
+import { type CommandContext, CommandFailure } from "../command.ts";
+import { readFormat } from "../output.ts";
+import { connectToAgent } from "../rpc_options.ts";
+import { ProgressScreen } from "./progress_screen.ts";
+
+/** The time between two requests for the progress grows within these limits, so that a short roll-out ends at once. */
+const POLL_MS_MIN = 10;
+export const POLL_MS_MAX = 200;
+
+const LOST_TEXT =
+  "The roll-out has lost its agent. No further host starts, and the running ones finish by themselves";
+
+export interface Followed {
+  readonly plan: RolloutPlan;
+  readonly results: readonly HostResult[];
+  /** Undefined after a second Ctrl-C. */
+  readonly end: RolloutEnd | undefined;
+}
+
+export class RolloutFollower {
+  readonly #context: CommandContext;
+  readonly #screen: ProgressScreen;
+  readonly #results: HostResult[] = [];
+  readonly #abandoned = Promise.withResolvers<undefined>();
+  #client: RpcClient;
+  #plan: RolloutPlan;
+  #interrupts = 0;
+
+  constructor(context: CommandContext, client: RpcClient, plan: RolloutPlan) {
+    this.#context = context;
+    this.#client = client;
+    this.#plan = plan;
+    this.#screen = new ProgressScreen(context.platform, readFormat(context.flags) === "text");
+  }
+
+  async follow(): Promise<Followed> {
+    const { platform } = this.#context;
+    const unlisteners = [
+      platform.onSignal("SIGINT", () => this.#onInterrupt()),
+      // A dropped terminal must not leave half a deployment.
+      platform.onSignal("SIGHUP", () => {}),
+    ];
+    try {
+      const end = await Promise.race([this.#abandoned.promise, this.#poll()]);
+      return { plan: this.#plan, results: this.#results, end };
+    } finally {
+      this.#screen.close();
+      this.#client.close();
+      for (const unlisten of unlisteners) unlisten();
+    }
+  }
+
+  /** The second one must also end the wait for an agent that does not answer. */
+  #onInterrupt(): void {
+    this.#interrupts++;
+    if (this.#interrupts > 1) this.#abandoned.resolve(undefined);
+  }
+
+  async #poll(): Promise<RolloutEnd> {
+    const { clock } = this.#context.platform;
+    const beganMs = clock.nowMs();
+    for (;;) {
+      const stop = this.#interrupts > 0;
+      const progress = await this.#ask(stop);
+      this.#plan = progress.plan ?? this.#plan;
+      this.#results.push(...progress.results);
+      const { targets, current } = this.#plan;
+      this.#screen.expect(targets);
+      this.#screen.show(progress, this.#results.length + current.length, targets.length);
+      if (progress.end !== undefined) return progress.end;
+      if (stop) {
+        this.#screen.tell(
+          "stop",
+          "No further host starts. The running ones finish, also if you press Ctrl-C again",
+        );
+      }
+      await sleep(clock, Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, (clock.nowMs() - beganMs) / 50)));
+    }
+  }
+
+  async #ask(stop: boolean): Promise<RolloutProgress> {
+    const ask = () =>
+      this.#client.ask("rollout-progress", { known: this.#results.length, stop, id: this.#plan.id });
+    const fail = (cause: unknown) =>
+      Promise.reject(new CommandFailure(`${LOST_TEXT}: ${errorText(cause)}`, { cause }));
+    return await ask().catch(async (error) => {
+      if (!this.#plan.restartsLeader || this.#interrupts > 1) return await fail(error);
+      const restartMs = Number(this.#context.flags.durationNs("restart-timeout") ?? 0n) / 1e6;
+      this.#screen.tell("wait", "Waiting for this agent to restart. -restart-timeout ends the wait");
+      this.#client.close();
+      this.#client = await reconnect(this.#context, restartMs || DEFAULT_LIMITS.restartMs);
+      return await ask().catch(fail);
+    });
+  }
+}
+
+/** Each attempt reads the token again, because a new agent has new ones. */
+async function reconnect(context: CommandContext, limitMs: number): Promise<RpcClient> {
+  const { clock } = context.platform;
+  const endMs = clock.nowMs() + limitMs;
+  for (;;) {
+    let client: RpcClient | undefined;
+    try {
+      await sleep(clock, POLL_MS_MAX);
+      client = await connectToAgent(context);
+      await client.accepted;
+      return client;
+    } catch (cause) {
+      client?.close();
+      if (clock.nowMs() < endMs) continue;
+      throw new CommandFailure(
+        `This agent has not returned. Start it, and run 'serf deployed': ${errorText(cause)}`,
+        { cause },
+      );
+    }
+  }
+}

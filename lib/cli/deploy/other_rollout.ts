@@ -1,0 +1,89 @@
+/** `serf rollout -watch` and `-stop`: for a roll-out that another command has started, on any member. */
+import { printableLine } from "../../base/printable.ts";
+import { deploymentText, requesterText } from "../../deploy/labels.ts";
+import { absentTexts } from "../../deploy/rollout/outcome.ts";
+import type { HostResult, RolloutView } from "../../deploy/rollout/progress.ts";
+import { ageText, listNames } from "../../health/text.ts";
+import type { RpcClient } from "../../rpc/rpc_client.ts";
+import { sleep } from "../../support/timing.ts";
+import { type CommandContext, CommandFailure, orFail } from "../command.ts";
+import { orFailIfOlder } from "../newer_command.ts";
+import { goJson, type JsonValue, printable, readFormat } from "../output.ts";
+import { POLL_MS_MAX } from "./follow_rollout.ts";
+import { ProgressScreen } from "./progress_screen.ts";
+import { requesterOf } from "./requester.ts";
+
+/** @returns the exit code of the roll-out. */
+export async function watchRollout(
+  context: CommandContext,
+  client: RpcClient,
+  name: string,
+): Promise<number> {
+  const { ui } = context.platform;
+  const isText = readFormat(context.flags) === "text";
+  const deployed = await orFailIfOlder(
+    "Error querying agent",
+    client.ask("deployed", { name, withHistory: false }),
+  );
+  const [found] = deployed.rollouts;
+  if (found === undefined) throw noRollout(name, absentTexts(deployed));
+  const what = `${deploymentText(name, found.version)} ${requesterText(found)}`;
+  ui.err(
+    found.end
+      ? printable`None runs. The roll-out of ${what} ended ${ageText(found.ageMs)}\n`
+      : printable`Following ${what}\n`,
+  );
+  const screen = new ProgressScreen(context.platform, isText);
+  screen.expect([...found.pending, ...[...found.results, ...found.running].map(({ member }) => member)]);
+  const view = await follow(context, client, found, screen).finally(() => screen.close());
+  const { summary, fault, exitCode } = view.end!;
+  ui.out(`${isText ? printableLine(summary) : goJson(view as unknown as JsonValue)}\n`);
+  if (fault !== "") ui.err(printable`${fault}\n`);
+  return exitCode;
+}
+
+/** @returns the last view, with all results. */
+async function follow(
+  { platform: { clock } }: CommandContext,
+  client: RpcClient,
+  { from, id }: RolloutView,
+  screen: ProgressScreen,
+): Promise<RolloutView> {
+  const results: HostResult[] = [];
+  for (;;) {
+    const asked = client.ask("rollout-watch", { leader: from, id, known: results.length });
+    const view = await orFail("Error following the roll-out", asked);
+    results.push(...view.results);
+    screen.show(view, view.done, view.total);
+    if (view.end !== undefined) return { ...view, results };
+    if (view.results.length === 0) await sleep(clock, POLL_MS_MAX);
+  }
+}
+
+export async function stopRollout(
+  { flags, platform }: CommandContext,
+  client: RpcClient,
+  name: string,
+): Promise<number> {
+  const kill = flags.bool("kill") ?? false;
+  const asked = client.ask("rollout-stop", { name, kill, user: requesterOf(platform) });
+  const stopped = await orFailIfOlder("Error stopping the roll-out", asked);
+  const { leaders, killed } = stopped;
+  if (leaders.length + killed.length === 0) throw noRollout(name, absentTexts(stopped));
+  const text = [
+    ...leaders.length > 0 ? [`Stopped the roll-out of '${name}' on ${listNames(leaders)}`] : [],
+    ...killed.length > 0 ? [`Ended the run on ${listNames(killed)}`] : [],
+    ...kill ? absentTexts(stopped) : ["Running hosts finish, unless you add -kill"],
+  ].join(". ");
+  platform.ui.out(
+    `${readFormat(flags) === "json" ? goJson(stopped as unknown as JsonValue) : printableLine(text)}\n`,
+  );
+  return 0;
+}
+
+function noRollout(name: string, absent: readonly string[]): CommandFailure {
+  const who = absent.length === 0 ? "No member" : "No member that has answered";
+  return new CommandFailure(
+    printableLine([`${who} leads a roll-out of '${name}'`, ...absent, "See 'serf deployed'"].join(". ")),
+  );
+}

@@ -1,0 +1,61 @@
+/** Shows a roll-out while it runs. A terminal gets a status line, and a log gets a line for each step on standard error. */
+import { printableLine } from "../../base/printable.ts";
+import type { RolloutProgress } from "../../deploy/rollout/progress.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { paintFor } from "../paint.ts";
+import { StatusLine } from "../status_line.ts";
+import { nameWidth, progressText, resultLines } from "./rollout_text.ts";
+
+type Steps = Pick<RolloutProgress, "results" | "running" | "waiting">;
+
+export class ProgressScreen {
+  readonly #platform: Pick<Platform, "ui" | "env">;
+  readonly #isText: boolean;
+  readonly #status: StatusLine;
+  /** The last line about each topic. There are at most two topics for each host. */
+  readonly #told = new Map<string, string>();
+  #width = 0;
+
+  /** @param isText false if standard output is reserved for JSON. */
+  constructor(platform: Pick<Platform, "ui" | "env">, isText: boolean) {
+    this.#platform = platform;
+    this.#isText = isText;
+    this.#status = new StatusLine(platform.ui);
+  }
+
+  /** Makes room for these names in the first column. */
+  expect(names: readonly string[]): void {
+    this.#width = Math.max(this.#width, nameWidth(names));
+  }
+
+  /** @param steps has only the new results. */
+  show(steps: Steps, done: number, total: number): void {
+    const { ui } = this.#platform;
+    this.#status.hide();
+    for (const result of steps.results) {
+      if (this.#isText) ui.out(`${resultLines(result, this.#width, paintFor(this.#platform)).join("\n")}\n`);
+      else {this.tell(
+          `step ${result.member}`,
+          `${result.member}: ${result.status}${result.failure && ` (${result.failure})`}`,
+        );}
+    }
+    this.tell("wait", steps.waiting);
+    if (this.#isText && ui.isTerminal) return this.#status.show(progressText(done, total, steps.running));
+    for (const { member, step, failure, lastLine } of steps.running) {
+      if (step !== "starting") this.tell(`step ${member}`, `${member}: ${step}${failure && ` (${failure})`}`);
+      this.tell(`line ${member}`, lastLine && `${member}> ${lastLine}`);
+    }
+  }
+
+  /** Writes a line to standard error, unless it is empty or the last one about its topic. */
+  tell(topic: string, line: string): void {
+    if (this.#told.get(topic) === line) return;
+    this.#told.set(topic, line);
+    this.#status.hide();
+    if (line !== "") this.#platform.ui.err(`${printableLine(line)}\n`);
+  }
+
+  close(): void {
+    this.#status.hide();
+  }
+}

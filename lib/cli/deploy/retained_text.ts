@@ -1,0 +1,18 @@
+/** Shows the payload of a retained value. */
+import { decodeGoBase64 } from "../../base/go_base64.ts";
+import type { RetainedValue } from "../../deploy/inventory.ts";
+import { decodeText } from "../../wire/text.ts";
+import { fit } from "../paint.ts";
+
+/** Lists and messages show this much of a payload. */
+const PAYLOAD_WIDTH = 48;
+
+/** The payload as text, without a final line end. */
+export function wholePayload({ payload }: RetainedValue): string {
+  const bytes = decodeGoBase64(payload);
+  return decodeText(bytes, 0, bytes.length).replace(/\n$/, "");
+}
+
+export function shortPayload(value: RetainedValue): string {
+  return fit(wholePayload(value), PAYLOAD_WIDTH, true);
+}

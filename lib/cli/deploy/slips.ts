@@ -1,0 +1,37 @@
+/** Refuses arguments of a deployment that come from an empty variable or a mistyped flag. */
+import { decodeText } from "../../wire/text.ts";
+import { CommandFailure } from "../command.ts";
+import type { ParsedFlags } from "../flags.ts";
+import { printable } from "../output.ts";
+
+/** One word, also with a dash from a web page. A negative number is none. */
+const LIKE_A_FLAG = /^[-\u2010-\u2015\u2212]{1,3}[a-z]\S*$/i;
+/** An empty expression matches every value, and so does an empty alternative. */
+const EMPTY_ALTERNATIVE = /^$|^\||(?<!\\)\|$|^[^([\\]*\|\|/;
+
+export function checkPayload(flags: ParsedFlags, payload: Uint8Array, retains: boolean): void {
+  const word = flags.hasEndMark ? undefined : flags.rest.find((arg) => LIKE_A_FLAG.test(arg));
+  if (word !== undefined) {
+    throw new CommandFailure(
+      printable`'${word}' looks like a flag, but is not read as one. If it is the payload, write -- before it`,
+    );
+  }
+  if (flags.rest[0] === "") {
+    throw new CommandFailure("The name is empty. Check the variable that it comes from");
+  }
+  const isGiven = flags.rest.length > 1 || flags.text("payload-file") !== undefined;
+  if (retains && isGiven && decodeText(payload, 0, payload.length).trim() === "") {
+    throw new CommandFailure(
+      "The payload is empty, and would replace the retained one. Check where it comes from, or leave it out to retain none",
+    );
+  }
+}
+
+export function checkFilters(filters: ReadonlyMap<string, string>): void {
+  for (const [tag, expression] of filters) {
+    if (!EMPTY_ALTERNATIVE.test(expression)) continue;
+    throw new CommandFailure(
+      printable`-tag ${tag}=${expression} would select every member, because a value is empty. Check its variable, or leave the filter out`,
+    );
+  }
+}

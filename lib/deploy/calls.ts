@@ -1,0 +1,153 @@
+/** The requests between members about deployments. See protocol.md D.15. Version 1.3.0 has only the first three. */
+import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
+import { RUN_SUMMARY } from "./inventory.ts";
+import { EVENT_FIELDS } from "./retained/entry.ts";
+import { ROLLOUT_VIEW, VERSION } from "./rollout/progress.ts";
+import type { PeerCalls } from "./peer_calls.ts";
+
+const NAMES = listOf(TEXT);
+/** Larger replies would not fit into a message. */
+export const REPLY_BYTES_MAX = 48_000;
+/** A stamp that no member takes note of. */
+export const NO_STAMP = -1;
+
+/** The promise of a member to a leader. Two leases with a common claim exclude each other. */
+const LEASE = objectOf({
+  id: NUMBER,
+  name: TEXT,
+  version: TEXT,
+  by: TEXT,
+  /** The leader. */
+  from: TEXT,
+  claims: NAMES,
+  /** The hosts that are expected to restart now. */
+  restarting: NAMES,
+  /** How much longer than usual the lease lasts, because the leader itself restarts. */
+  awayMs: NUMBER,
+});
+export type Lease = Of<typeof LEASE>;
+
+const HOST_FACTS = objectOf({
+  isTarget: FLAG,
+  hasOnce: FLAG,
+  isFailing: FLAG,
+  /** The tags that it has now, and would give up for the run. */
+  drained: NAMES,
+  /** The stamp of the newest deployment with this name that it knows. */
+  lastStamp: NUMBER,
+  /** Changes at each restart of its agent. */
+  process: NUMBER,
+  /** Why it fails. */
+  failure: TEXT,
+  /** The services that the run would drain, and those that it would check. */
+  drains: NAMES,
+  checks: NAMES,
+  /** The services that a deployment keeps out of DNS for now. */
+  held: NAMES,
+  /** The services that a running deployment may interrupt. */
+  busy: NAMES,
+  /** The tags of its checks that count for deployments. */
+  tags: mapOf(TEXT),
+  isLeaving: FLAG,
+  restarts: FLAG,
+  /** The version of its last run, if that has succeeded. */
+  current: TEXT,
+  /** Its last successful run with another version than that of the request. */
+  previous: VERSION,
+  /** The lease that stands in the way of the requested one. */
+  holder: LEASE,
+}, ["lastStamp", "drains", "checks", "tags", "current", "previous", "holder"]);
+export type HostFacts = Of<typeof HOST_FACTS>;
+
+/** Asks a member for its present state. With {@linkcode NO_STAMP} and without a lease, it changes nothing. */
+export const PLAN = {
+  kind: "rollout-plan",
+  request: objectOf({ name: TEXT, version: TEXT, stamp: NUMBER, lease: LEASE }, ["lease"]),
+  reply: HOST_FACTS,
+};
+
+/** The steps that version 1.3.0 knows. */
+export const STEPS = ["draining", "running", "checking"] as const;
+
+const RUN_STATE = objectOf({
+  /** `unknown`: the member has restarted, or has never got the request to start. */
+  step: oneOf(...STEPS, "ok", "failed", "unknown"),
+  /** A more exact step, for people. */
+  phase: TEXT,
+  /** Before the end, what the run waits for. */
+  failure: TEXT,
+  output: listOf(TEXT),
+}, ["phase"]);
+export type RunState = Of<typeof RUN_STATE>;
+
+/** The time for the checks to pass, the time for which they are then run often, and the time for a restart. */
+export const LIMIT_FIELDS = { checkMs: NUMBER, observeMs: NUMBER, restartMs: NUMBER };
+
+/** Starts the run, unless it has started before. Only the process that has answered {@linkcode PLAN} does so. */
+export const START = {
+  kind: "rollout-start",
+  request: objectOf({ ...EVENT_FIELDS, ...LIMIT_FIELDS, process: NUMBER, by: TEXT, from: TEXT }),
+  reply: RUN_STATE,
+};
+
+/** The request has the place of the roll-out. */
+export const STATUS = {
+  kind: "rollout-status",
+  request: objectOf({ stamp: NUMBER, log: NUMBER, number: NUMBER, name: TEXT }),
+  reply: RUN_STATE,
+};
+
+/** Lets a host that has this payload already count it as the roll-out's, so that it does not catch up. */
+export const ADOPT = {
+  kind: "rollout-adopt",
+  request: objectOf(EVENT_FIELDS),
+  reply: objectOf({ isAdopted: FLAG }),
+};
+
+export const RELEASE = { kind: "rollout-release", request: objectOf({ id: NUMBER }), reply: objectOf({}) };
+
+/** Asks a leader. `known` is the number of results that the caller has. */
+export const WATCH = {
+  kind: "rollout-watch",
+  request: objectOf({ id: NUMBER, known: NUMBER }),
+  reply: objectOf({ view: ROLLOUT_VIEW }, ["view"]),
+};
+
+/** Stops the roll-outs with this name that the member leads. With `kill`, it also ends its own runs. */
+export const STOP = {
+  kind: "rollout-stop",
+  request: objectOf({ name: TEXT, kill: FLAG, by: TEXT, from: TEXT }),
+  reply: objectOf({ isKnown: FLAG, hasStopped: FLAG, hasKilled: FLAG }),
+};
+
+const HOST_RUNS = objectOf({
+  name: TEXT,
+  /** True if a handler with `retained` matches. */
+  hasRetained: FLAG,
+  /** The newest first. */
+  runs: listOf(RUN_SUMMARY),
+});
+export type HostRuns = Of<typeof HOST_RUNS>;
+
+/**
+ * Asks for the last run of each name, or of one. `detail` asks for all runs of that name, or for the output of the last.
+ * `isKnown` is false in the reply of version 1.3.0.
+ */
+export const RUNS = {
+  kind: "deployed",
+  request: objectOf({ name: TEXT, detail: oneOf("history", "output", "") }),
+  reply: objectOf({
+    isKnown: FLAG,
+    isCut: FLAG,
+    names: listOf(HOST_RUNS),
+    rollouts: listOf(ROLLOUT_VIEW),
+    output: TEXT,
+  }),
+};
+export type RunsReply = Of<typeof RUNS.reply>;
+
+/** For a member of the library, which deploys nothing. Without these answers, it would count as too old. */
+export function answerWithoutHandlers(calls: Pick<PeerCalls, "serve">): void {
+  calls.serve(RUNS, () => ({ isKnown: true, isCut: false, names: [], rollouts: [], output: "" }));
+  calls.serve(STOP, () => ({ isKnown: true, hasStopped: false, hasKilled: false }));
+}

@@ -1,0 +1,203 @@
+/** Builds the parts of deployments for an agent, and connects them. architecture.md has the way of a deployment. */
+import { LogLimiter } from "../base/log_limiter.ts";
+import { once } from "../base/once.ts";
+import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
+import type { EventHandler } from "../handlers/event_handler.ts";
+import type { AdmittedRun, EventHandlers, RunGate } from "../handlers/event_handlers.ts";
+import { sourceOf } from "../handlers/event_source.ts";
+import type { DeploymentReport } from "../health/deployments.ts";
+import type { Platform } from "../platform/platform.ts";
+import { isNewer } from "../serf/event_log/newest_events.ts";
+import type { UserEvent } from "../serf/events.ts";
+import type { Serf } from "../serf/serf.ts";
+import type { HostServices } from "../services/host_services.ts";
+import { EventOrder, newId } from "./cluster.ts";
+import { Deployer } from "./host/deployer.ts";
+import { HostState } from "./host/host_state.ts";
+import { Leases } from "./host/leases.ts";
+import { newestPlace } from "./host/marks.ts";
+import { mergeOlderState, noteOf } from "./host/older_agents.ts";
+import type { NameRecord } from "./host/record.ts";
+import { Records, type RecordStorage } from "./host/records.ts";
+import { whenSpare } from "./host/spare_turn.ts";
+import { RolloutTarget } from "./host/target.ts";
+import { Leader, type RolloutHistory } from "./leader.ts";
+import { PeerCalls } from "./peer_calls.ts";
+import type { Entry } from "./retained/entry.ts";
+import { checkDeployable, RetainedValues } from "./retained/retained_values.ts";
+import type { RolloutRequest } from "./rollout/request.ts";
+import type { Rollout } from "./rollout/led_rollout.ts";
+import type { Survey } from "./survey.ts";
+import { answerSurveys } from "./survey_answers.ts";
+
+/** The maximum burst and rate of log lines. Other members cause them. */
+const LINES_BURST = 600;
+const LINES_PER_SECOND = 1;
+
+export interface DeploymentParts {
+  readonly serf: Serf;
+  readonly handlers: EventHandlers;
+  readonly services: HostServices;
+  readonly platform: Pick<Platform, "clock" | "random" | "uptimeMs" | "runScript">;
+  readonly logger: Logger;
+  readonly history: RolloutHistory;
+  /** Both are undefined without a snapshot. */
+  readonly retainedStorage: Storage | undefined;
+  readonly recordStorage: RecordStorage | undefined;
+  /** Why the agent would not start again; "" if it would. */
+  startFault(): Promise<string>;
+}
+
+export class Deployments implements RunGate {
+  readonly retained: RetainedValues;
+  /** Asks the other members. It is loaded on demand. */
+  readonly survey: () => Promise<Pick<Survey, keyof Survey>>;
+  readonly #parts: DeploymentParts;
+  readonly #logger: Logger;
+  readonly #order: EventOrder;
+  readonly #records: Records;
+  readonly #state: HostState;
+  readonly #deployer: Deployer;
+  readonly #leases: Leases;
+  readonly #leader: Leader;
+
+  /** Create it before the handlers restore their events, and before the first result of a check. */
+  constructor(parts: DeploymentParts) {
+    const { serf, handlers, services, platform, startFault } = parts;
+    const { clock, random } = platform;
+    const calls = new PeerCalls(serf, clock);
+    const order = new EventOrder(serf);
+    const logger = new LogLimiter(clock, parts.logger, LINES_BURST, LINES_PER_SECOND);
+    const onValues = (entries: readonly Entry[]) => this.#onValues(entries);
+    const retained = new RetainedValues(serf, calls, platform, parts.logger, parts.retainedStorage, onValues);
+    this.#parts = parts;
+    this.#logger = logger;
+    this.#order = order;
+    this.retained = retained;
+    this.#records = this.#openRecords();
+    this.#leases = new Leases(clock, calls);
+    // Each part declares which of these it uses.
+    const cluster = { roster: serf, calls, order, clock, random, retained, leases: this.#leases };
+    const host = { ...cluster, handlers, services, records: this.#records };
+    const state = new HostState(host);
+    this.#state = state;
+    this.#mergeOlderState();
+    this.#deployer = new Deployer({
+      ...{ ...host, state, platform, logger, startFault },
+      senderOf: (event) => sourceOf(serf, event) ?? "",
+      whenSpare: (...request) => whenSpare(cluster, ...request),
+    });
+    const save = (text: string) => this.#records.saveLeading(text);
+    this.#leader = new Leader({ ...cluster, save }, parts.logger, parts.history, this.#records.leading);
+    new RolloutTarget({ ...host, state, deployer: this.#deployer, process: newId(random) }).serve(calls);
+    answerSurveys(calls, { ...host, state, leader: this.#leader });
+    this.survey = once(async () =>
+      new (await import("./survey.ts")).Survey({ ...cluster, table: retained.table })
+    );
+    this.#warnIfUnsaved();
+  }
+
+  /** For the report of the agent. */
+  report(): DeploymentReport {
+    const { failures, versions } = this.#state;
+    const restarting = this.#leases.running.flatMap(({ name, restarting }) =>
+      restarting.map((member) => ({ member, name }))
+    );
+    return {
+      ...failures.length > 0 && { failedRuns: failures },
+      deployed: versions,
+      ...restarting.length > 0 && { restarting: restarting.slice(0, 64) },
+    };
+  }
+
+  /** Asks the members, and starts nothing. @throws {Error} for an invalid request. */
+  async plan(request: RolloutRequest): Promise<Rollout> {
+    const { name, payload, retain } = request;
+    checkDeployable(this.#parts.serf, name);
+    this.#parts.serf.checkEventSize(name, payload);
+    if (retain) this.retained.checkRoom(name);
+    return await this.#leader.plan(request);
+  }
+
+  /** A roll-out that this agent leads, or has led lately. */
+  async rollout(id: number): Promise<Rollout | undefined> {
+    await this.#leader.resumed;
+    return this.#leader.find(id);
+  }
+
+  admit(event: UserEvent, handlers: readonly EventHandler[], isRestored: boolean): AdmittedRun[] {
+    return this.#deployer.admit(event, handlers, isRestored);
+  }
+
+  onReplaced(): void {
+    this.#warnIfUnsaved();
+    this.#deployer.review();
+  }
+
+  /** With other tags or checks, other handlers can match. */
+  onTags(): void {
+    this.#deployer.review();
+  }
+
+  /** An operator ends the drains of these services. */
+  onUndrain(targets: readonly string[]): void {
+    this.#deployer.release(targets);
+  }
+
+  stop(): void {
+    this.#deployer.close();
+    this.#records.close();
+    this.retained.close();
+  }
+
+  #openRecords(): Records {
+    const { serf, platform: { clock }, logger, recordStorage } = this.#parts;
+    const isKept = (name: string) => this.retained.table.valueOf(name) !== undefined;
+    const onChanged = (record: NameRecord) => this.#onRecord(record);
+    return new Records({ clock, logger, node: serf.localMember().name, isKept, onChanged }, recordStorage);
+  }
+
+  #mergeOlderState(): void {
+    const { serf, handlers: { notes }, platform: { clock } } = this.#parts;
+    mergeOlderState(this.#records, {
+      notes: notes?.restored ?? [],
+      delivered: serf.events.newestDelivered,
+      wallMs: clock.wallMs(),
+      valueOf: (name) => this.retained.table.valueOf(name),
+      handlersOf: (name) => this.#state.handlersOf(name).filter(({ once }) => !once),
+    });
+    notes?.keep(() => this.#records.all.flatMap((record) => noteOf(record) ?? []));
+    for (const record of this.#records.all) this.#onRecord(record);
+  }
+
+  #onRecord(record: NameRecord): void {
+    const note = noteOf(record);
+    if (note !== undefined) this.#parts.handlers.notes?.append(note);
+    this.#order.hear(record.name, newestPlace(record)?.stamp);
+  }
+
+  #onValues(entries: readonly Entry[]): void {
+    for (const { name, place, from, isDeleted } of entries) {
+      const last = newestPlace(this.#records.of(name));
+      if (isDeleted || !last || !isNewer(last, place) || this.#state.retainedHandlersOf(name).length === 0) {
+        continue;
+      }
+      const advice = "If it is the newer one, check the clocks, and use 'serf rollout'";
+      this.#warn(
+        `The retained event '${name}' from ${from} does not run, because a newer event has. ${advice}`,
+      );
+    }
+    this.#deployer.review();
+  }
+
+  #warnIfUnsaved(): void {
+    if (this.#records.isSaved || !this.#parts.handlers.configured.some(({ retained }) => retained)) return;
+    this.#warn(
+      "No handler catches up with retained events, because their runs cannot be saved. Restart with a snapshot",
+    );
+  }
+
+  #warn(text: string): void {
+    this.#logger.log(LogLevel.warn, `agent: ${text}`);
+  }
+}

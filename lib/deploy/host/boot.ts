@@ -1,0 +1,28 @@
+/** Tells whether the host has booted since a run began. */
+import type { Platform } from "../../platform/platform.ts";
+import { waitAtMost } from "../../support/timing.ts";
+import type { Boot } from "./record.ts";
+
+/** The runtime does not let the agent read /proc itself. A container has an id of its own, but its host's uptime. */
+export const BOOT_ID_COMMAND = "cat /proc/sys/kernel/random/boot_id || sysctl -n kern.bootsessionuuid";
+const BOOT_ID = /^[0-9a-f-]{36}$/im;
+const COMMAND_MS = 10_000;
+/** The uptime is known in whole seconds. */
+const UPTIME_STEP_MS = 2_000;
+
+export type BootPlatform = Pick<Platform, "clock" | "uptimeMs" | "runScript">;
+
+export async function readBoot(platform: BootPlatform): Promise<Boot> {
+  let id = "";
+  const onOutput = (chunk: Uint8Array) => {
+    id ||= BOOT_ID.exec(new TextDecoder().decode(chunk))?.[0] ?? "";
+  };
+  const ended = platform.runScript(BOOT_ID_COMMAND, { env: {}, input: new Uint8Array(), onOutput });
+  await waitAtMost(platform.clock, ended.catch(() => {}), COMMAND_MS);
+  return { id, uptimeMs: platform.uptimeMs(), atMs: Math.round(platform.clock.wallMs()) };
+}
+
+export function hasBooted(before: Boot, now: Boot): boolean {
+  if (before.id !== "" && now.id !== "") return before.id !== now.id;
+  return now.uptimeMs < before.uptimeMs || now.uptimeMs + UPTIME_STEP_MS < now.atMs - before.atMs;
+}

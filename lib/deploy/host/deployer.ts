@@ -1,0 +1,295 @@
+/** The owner of all runs on this host. After each change, it starts what the verdict wants, and publishes the holds. */
+import { isTextWithin } from "../../base/byte_text.ts";
+import { type Logger, LogLevel } from "../../base/ports.ts";
+import { Timer } from "../../base/timer_heap.ts";
+import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
+import type { AdmittedRun, EventHandlers } from "../../handlers/event_handlers.ts";
+import type { UserEvent } from "../../serf/events.ts";
+import type { Tags } from "../../services/check_spec.ts";
+import type { HostServices } from "../../services/host_services.ts";
+import { ALL, type Hold } from "../../services/targets.ts";
+import { isAlone, peersOf, type Roster } from "../cluster.ts";
+import { deploymentText, requesterText } from "../labels.ts";
+import { DEFAULT_LIMITS, type RunLimits } from "../limits.ts";
+import { encodePayload, type Entry, NAME_BYTES_MAX, placeOf, versionIn } from "../retained/entry.ts";
+import type { RetainedValues } from "../retained/retained_values.ts";
+import type { HostState } from "./host_state.ts";
+import { deploys, drainedBy } from "./own_handlers.ts";
+import { ENDED_TEXT, isOver, type NameRecord, type RecordedRun } from "./record.ts";
+import type { Records } from "./records.ts";
+import { Run, type RunParts } from "./run.ts";
+import { RunSteps, type StepParts } from "./run_steps.ts";
+import { catchUpWith, failedAttempt, holdOf, type Occasion, type Situation, verdictOf } from "./verdict.ts";
+
+/** A new value waits this long for its event, which is coalesced for up to 3 s. Catching up would drain all hosts together. */
+const EVENT_MS = 5_000;
+/** The pause after a catch-up that has not begun. */
+const AGAIN_MS = 1_000;
+
+export interface DeployerParts extends Omit<StepParts, "publishHolds"> {
+  readonly roster: Roster;
+  readonly state: HostState;
+  readonly records: Records;
+  readonly retained: Pick<RetainedValues, "table" | "isKnown" | "isSynced" | "hurry">;
+  readonly handlers: Pick<EventHandlers, "add" | "startAll" | "configured">;
+  readonly services: StepParts["services"] & Pick<HostServices, "hold" | "serving">;
+  readonly logger: Logger;
+  /** The member that has sent an event; "" if it is unknown. */
+  senderOf(event: UserEvent): string;
+  /** Calls `work` if these services can spare this host now. */
+  whenSpare(occasion: Occasion, services: readonly string[], work: () => Promise<void>): Promise<void>;
+}
+
+export class Deployer {
+  /** The holds that follow from the record, beside the drains of runs. */
+  holds: readonly Hold[] = [];
+  readonly #parts: DeployerParts;
+  readonly #runParts: RunParts;
+  readonly #stepParts: StepParts;
+  readonly #timer = new Timer(() => this.review());
+  /** The earliest time for a catch-up with a value. */
+  readonly #notBeforeMs = new WeakMap<Entry, number>();
+  /** True until the services may enter DNS, if they had no saved results. */
+  #isStarting: boolean;
+  #isClosed = false;
+
+  /** Create it before the handlers restore their events, and before the first result of a check. */
+  constructor(parts: DeployerParts) {
+    const { platform: { clock }, records, handlers, services } = parts;
+    this.#parts = parts;
+    this.#runParts = {
+      clock,
+      records,
+      situationOf: (run) => this.#situationOf(run),
+      wake: () => handlers.startAll(),
+    };
+    this.#stepParts = { ...parts, publishHolds: () => this.#publishHolds() };
+    const drained = services.namesOf(drainedBy(this.#catchingUp));
+    this.#isStarting = drained.length > 0 && !drained.some((service) => services.serving.includes(service));
+    for (const record of records.all) {
+      for (const run of record.runs) if (!isOver(run)) this.#recover(record, run);
+    }
+    this.review();
+  }
+
+  /** Call this method after a change of the values, the handlers, the tags or the checks. */
+  review(): void {
+    const { platform: { clock }, roster, retained, records, handlers } = this.#parts;
+    if (this.#isClosed || roster.state !== "alive") return;
+    this.#noteServing();
+    void this.#publishHolds();
+    if (this.#catchingUp.length === 0) return;
+    retained.hurry();
+    handlers.startAll();
+    if (!records.isSaved) return;
+    const values = retained.table.values.sort((a, b) => a.place.stamp - b.place.stamp);
+    const waitMs = Math.min(...values.map((value) => this.#catchUp(value)));
+    if (waitMs < Infinity) clock.arm(this.#timer, waitMs);
+  }
+
+  /** Makes a run of a plain event, if it is a deployment. */
+  admit(event: UserEvent, handlers: readonly EventHandler[], isRestored: boolean): AdmittedRun[] {
+    if (this.#isClosed || !this.#isDeployment(event, handlers)) {
+      return handlers.map((handler) => ({ handler }));
+    }
+    const { name, id, lTime, payload } = event;
+    const run = this.#open({
+      ...{ way: "event", name, isRestored, by: "", from: this.#parts.senderOf(event) } as const,
+      ...{ payload: encodePayload(payload), lTime: `${lTime}`, place: id && placeOf(id) },
+    });
+    const admitted = handlers.map((handler) =>
+      handler.once ? { handler } : { handler, watcher: run.watch(handler) }
+    );
+    void this.#followEvent(run);
+    return admitted;
+  }
+
+  /** Starts this host's part of a roll-out. */
+  rollOut(occasion: Occasion, limits: RunLimits): Run {
+    const { state } = this.#parts;
+    const run = this.#open(occasion);
+    void this.#deploy(
+      run,
+      limits,
+      (tags) => state.handlersOf(occasion.name, tags).filter(({ once }) => !once),
+    );
+    return run;
+  }
+
+  /** Lets services that a failed first deployment keeps out serve anyway. */
+  release(targets: readonly string[]): void {
+    const { records, services } = this.#parts;
+    const keptOut = services.namesOf(
+      this.holds.filter(({ failure }) => failure !== "").flatMap((hold) => hold.targets),
+    );
+    records.onServed(services.namesOf(targets).filter((service) => keptOut.includes(service)));
+    this.review();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#parts.platform.clock.disarm(this.#timer);
+    for (const run of this.#parts.state.runs.all) run.close();
+  }
+
+  get #catchingUp(): EventHandler[] {
+    return this.#parts.handlers.configured.filter(({ retained }) => retained);
+  }
+
+  /** Events that do not coalesce can come in floods, so they count only for names that are known to be deployed. */
+  #isDeployment({ name, coalesce, id }: UserEvent, handlers: readonly EventHandler[]): boolean {
+    const { records, retained } = this.#parts;
+    if (!handlers.some((handler) => deploys(handler, name)) || !isTextWithin(name, NAME_BYTES_MAX)) {
+      return false;
+    }
+    return coalesce || Boolean(id?.stamp) || retained.table.valueOf(name) !== undefined ||
+      handlers.some((handler) => handler.retained && (id === undefined || namesEvent(handler, name))) ||
+      records.of(name).runs.some(({ way }) => way === "rollout");
+  }
+
+  #situationOf({ occasion: { name, way } }: Run): Situation {
+    const situation = this.#parts.state.situationOf(name);
+    // Once a run is open, the queue of its handler orders it among the others.
+    if (way !== "event") return { ...situation, underWay: [], hasEvents: false };
+    return { ...situation, knowsValues: situation.knowsValues || isAlone(this.#parts.roster) };
+  }
+
+  /** A host that has yet to find its cluster serves nobody, even if it has its tags. */
+  #noteServing(): void {
+    const { roster, records, retained, services } = this.#parts;
+    const counts = this.#catchingUp.length === 0 || retained.isSynced ||
+      retained.table.values.length > 0 && peersOf(roster).length === 0;
+    if (counts) records.onServed(services.serving);
+  }
+
+  #publishHolds(): Promise<void> {
+    const { state, services } = this.#parts;
+    this.holds = this.#recordHolds();
+    this.#isStarting &&= this.holds.some(({ failure }) => failure === "");
+    const draining = state.runs.paced.filter(({ phase }) => phase !== "starting");
+    return services.hold([
+      ...this.holds,
+      ...draining.map(({ drains }) => ({ targets: drains, failure: "" })),
+    ]);
+  }
+
+  #recordHolds(): Hold[] {
+    const { state, retained, records } = this.#parts;
+    const all = drainedBy(this.#catchingUp);
+    if (all.length === 0 || !records.isSaved) return [];
+    if (this.#isStarting && !retained.isKnown) return [{ targets: all, failure: "" }];
+    return retained.table.values.flatMap(({ name }) => {
+      const handlers = state.retainedHandlersOf(name);
+      const targets = drainedBy(handlers);
+      const hold = targets.length === 0
+        ? "none"
+        : holdOf(handlers, state.situationOf(name), this.#isStarting);
+      return hold === "none"
+        ? []
+        : { targets, failure: hold === "held" ? "" : `its first run of '${name}' has failed` };
+    });
+  }
+
+  /** Starts a catch-up if one is due. @returns when to look again, in milliseconds. */
+  #catchUp(value: Entry): number {
+    const { platform: { clock }, state } = this.#parts;
+    const handlers = state.retainedHandlersOf(value.name);
+    if (handlers.length === 0) return Infinity;
+    const situation = state.situationOf(value.name);
+    const verdicts = handlers.map((handler) => verdictOf(catchUpWith(value), handler, situation));
+    if (!verdicts.some(({ action }) => action === "run")) {
+      return Math.min(...verdicts.map((verdict) => verdict.action === "wait" && verdict.forMs || Infinity));
+    }
+    const isRetry = failedAttempt(situation) !== undefined;
+    const dueMs = this.#notBeforeMs.get(value) ??
+      clock.nowMs() + (this.#isStarting || isRetry ? 0 : EVENT_MS);
+    this.#notBeforeMs.set(value, dueMs);
+    if (dueMs > clock.nowMs()) return dueMs - clock.nowMs();
+    this.#notBeforeMs.set(value, clock.nowMs() + AGAIN_MS);
+    void this.#runCatchUp(value, isRetry ? drainedBy(handlers) : []);
+    return Infinity;
+  }
+
+  /** @param guarded the services that must be able to spare the host. Hosts that fail together also repeat together. */
+  async #runCatchUp(value: Entry, guarded: readonly string[]): Promise<void> {
+    const { state, services, whenSpare } = this.#parts;
+    const run = this.#open(catchUpWith(value));
+    const find = (tags: Tags) =>
+      state.retainedHandlersOf(value.name, tags)
+        .filter((handler) => verdictOf(run.occasion, handler, this.#situationOf(run)).action === "run");
+    const serving = services.namesOf(guarded).filter((service) => services.serving.includes(service));
+    await whenSpare(run.occasion, serving, () => this.#deploy(run, DEFAULT_LIMITS, find));
+    state.runs.delete(run);
+    this.review();
+  }
+
+  #open(occasion: Occasion, recorded?: RecordedRun): Run {
+    const run = new Run(this.#runParts, occasion, recorded);
+    this.#parts.state.runs.add(run);
+    return run;
+  }
+
+  async #deploy(run: Run, limits: RunLimits, find: (tags: Tags) => readonly EventHandler[]): Promise<void> {
+    const held = this.holds.flatMap(({ targets }) => targets);
+    const isUnused = held.includes(ALL) ||
+      drainedBy(find(this.#parts.services.deploymentTags)).every((target) => held.includes(target));
+    this.#log(LogLevel.info, `${subjectOf(run.occasion)} ${requesterText(run.occasion)} begins here`);
+    await this.#end(run, await new RunSteps(this.#stepParts, run).deploy({ ...limits, find, isUnused }));
+  }
+
+  /** Continues a run that has waited for this start. Any other has failed. */
+  #recover(record: NameRecord, recorded: RecordedRun): void {
+    const { platform: { clock }, records } = this.#parts;
+    const { restart, state, payload = "", place, by, from, changedAtMs } = recorded;
+    if (restart === undefined || place === undefined || state === "running") {
+      return records.put(record, { ...recorded, state: "failed", failure: ENDED_TEXT });
+    }
+    const way = recorded.way === "rollout" ? "rollout" : "catch-up";
+    const run = this.#open({ way, name: record.name, payload, lTime: "0", place, by, from }, recorded);
+    void new RunSteps(this.#stepParts, run).resume(restart, clock.wallMs() - changedAtMs)
+      .then((failure) => this.#end(run, failure));
+  }
+
+  async #end(run: Run, failure: string): Promise<void> {
+    const { state, records } = this.#parts;
+    if (this.#isClosed) return;
+    const result = failure === "" ? "ok" : "failed";
+    run.record(result, failure);
+    state.runs.delete(run);
+    this.review();
+    await Promise.all([this.#publishHolds(), records.save()]);
+    run.phase = result;
+    run.failure = failure;
+    if (failure === "") this.#log(LogLevel.info, `${subjectOf(run.occasion)} has succeeded here`);
+    else if (run.id === undefined && run.occasion.way === "catch-up") {
+      this.#log(LogLevel.info, `${subjectOf(run.occasion)} has ended before a handler started`);
+    } else this.#log(LogLevel.error, `${subjectOf(run.occasion)} has failed here: ${failure}`);
+  }
+
+  async #followEvent(run: Run): Promise<void> {
+    const { state, records, services } = this.#parts;
+    const failure = await run.handled();
+    run.record(failure === "" ? "ok" : "failed", failure);
+    if (run.isOlder) {
+      const advice = run.occasion.place === undefined ? "send it again" : "check the clocks";
+      const text =
+        `Skipped the event '${run.occasion.name}', because a newer roll-out or retained value exists`;
+      this.#log(LogLevel.warn, `${text}. If the event is the newer one, ${advice}`);
+    }
+    // The results from before the run must not bring held services into DNS.
+    if (run.hasRetained) await services.runAnew(this.holds.flatMap(({ targets }) => targets));
+    state.runs.delete(run);
+    if (!run.hasRetained || this.#isClosed) return;
+    void records.save();
+    this.review();
+  }
+
+  #log(level: LogLevel, text: string): void {
+    if (!this.#isClosed) this.#parts.logger.log(level, `agent: ${text}`);
+  }
+}
+
+function subjectOf(occasion: Occasion): string {
+  const what = deploymentText(occasion.name, versionIn(occasion).version);
+  return occasion.way === "rollout" ? `The roll-out of ${what}` : `Catching up with ${what}`;
+}

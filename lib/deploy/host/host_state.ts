@@ -1,0 +1,149 @@
+/** Reads the record, the handlers, the services and the retained values together. It changes nothing. */
+import type { Clock } from "../../base/ports.ts";
+import type { EventHandler } from "../../handlers/event_handler.ts";
+import type { EventHandlers } from "../../handlers/event_handlers.ts";
+import type { DeployedVersion, FailedRun } from "../../health/deployments.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
+import type { Tags } from "../../services/check_spec.ts";
+import type { HostServices } from "../../services/host_services.ts";
+import type { HostRuns } from "../calls.ts";
+import type { EventOrder } from "../cluster.ts";
+import { versionIn } from "../retained/entry.ts";
+import type { RetainedValues } from "../retained/retained_values.ts";
+import type { Version } from "../rollout/progress.ts";
+import { positionOf } from "./marks.ts";
+import { OpenRuns } from "./open_runs.ts";
+import { deploys, drainedBy, namesOf } from "./own_handlers.ts";
+import { summaryOf } from "./record.ts";
+import type { Records } from "./records.ts";
+import { catchUpWith, failedAttempt, holdOf, type Situation, verdictOf } from "./verdict.ts";
+
+/** A report has room for so many names. */
+const REPORTED_MAX = 16;
+
+export interface StateParts {
+  readonly clock: Clock;
+  readonly order: Pick<EventOrder, "time">;
+  readonly records: Pick<Records, "of" | "all" | "hasServed">;
+  readonly retained: Pick<RetainedValues, "table" | "isKnown">;
+  readonly handlers: Pick<EventHandlers, "configured" | "accepting" | "matching">;
+  readonly services: Pick<HostServices, "deploymentTags" | "namesOf">;
+}
+
+export class HostState {
+  readonly runs = new OpenRuns();
+  readonly #parts: StateParts;
+
+  constructor(parts: StateParts) {
+    this.#parts = parts;
+  }
+
+  /** The handlers of a roll-out. @param tags those of the checks that count. */
+  handlersOf(name: string, tags: Tags = this.#parts.services.deploymentTags): EventHandler[] {
+    return this.#parts.handlers.matching(name, tags);
+  }
+
+  /** The handlers of a catch-up. */
+  retainedHandlersOf(name: string, tags?: Tags): EventHandler[] {
+    return this.handlersOf(name, tags).filter(({ retained }) => retained);
+  }
+
+  situationOf(name: string): Situation {
+    const { clock, order, records, retained, handlers, services } = this.#parts;
+    const configured = handlers.accepting(name);
+    const catchingUp = configured.filter((handler) => handler.retained);
+    const drained = services.namesOf(drainedBy(catchingUp));
+    return {
+      record: records.of(name),
+      configured,
+      value: retained.table.valueOf(name),
+      knowsValues: retained.isKnown,
+      underWay: this.runs.placesOf(name),
+      hasEvents: catchingUp.length > 0 && this.runs.hasRetainedEvents(name),
+      hasServed: drained.length === 0 || records.hasServed(drained),
+      time: order.time,
+      wallMs: clock.wallMs(),
+    };
+  }
+
+  /** The version of the last run, if that has succeeded with all handlers that the host has now. */
+  currentVersion(name: string): string | undefined {
+    const { record, configured, underWay, hasEvents } = this.situationOf(name);
+    const last = record.runs.at(-1);
+    if (last?.state !== "ok" || last.payload === undefined || underWay.length > 0 || hasEvents) {
+      return undefined;
+    }
+    const isBehind = (handler: EventHandler) => {
+      const position = positionOf(record, handler, configured);
+      return last.place !== undefined && (position === undefined || isNewer(last.place, position.place));
+    };
+    const retained = this.retainedHandlersOf(name);
+    const owing = retained.length > 0
+      ? retained
+      : this.handlersOf(name).filter((handler) => deploys(handler, name));
+    return owing.some(isBehind) ? undefined : versionIn({ payload: last.payload }).version;
+  }
+
+  /** The last successful run with another version. */
+  versionBefore(name: string, version: string): Version | undefined {
+    return this.#parts.records.of(name).runs.toReversed().values()
+      .flatMap(({ state, payload }) =>
+        state === "ok" && payload !== undefined ? [versionIn({ payload })] : []
+      )
+      .find((earlier) => earlier.version !== version);
+  }
+
+  /** The names with a handler that catches up or with a run, the most recent ones first. */
+  get names(): string[] {
+    const { records, handlers } = this.#parts;
+    const catchingUp = namesOf(handlers.configured.filter(({ retained }) => retained));
+    const recorded = records.all.filter(({ runs }) => runs.length > 0).map(({ name }) => name);
+    return [...new Set([...catchingUp, ...recorded.reverse()])];
+  }
+
+  runsOf(name: string, count: number): HostRuns {
+    const { clock, records } = this.#parts;
+    const runs = records.of(name).runs.slice(-count).map((run) => summaryOf(run, clock.wallMs())).reverse();
+    return { name, hasRetained: this.retainedHandlersOf(name).length > 0, runs };
+  }
+
+  /** What the last run has printed so far. */
+  outputOf(name: string): string {
+    const last = this.#parts.records.of(name).runs.at(-1);
+    const open = last && this.runs.all.find(({ id, occasion }) => occasion.name === name && id === last.id);
+    return open?.output.text ?? last?.output ?? "";
+  }
+
+  /** For the report of the agent. */
+  get versions(): DeployedVersion[] {
+    return this.names.slice(0, REPORTED_MAX).flatMap((name) =>
+      this.runsOf(name, 1).runs.map(({ version, state }) => ({
+        name,
+        state,
+        ...version !== undefined && { version },
+      }))
+    );
+  }
+
+  /** The retained names whose last run has failed. */
+  get failures(): FailedRun[] {
+    const { records, retained } = this.#parts;
+    return retained.table.values.flatMap((value) => {
+      const { name } = value;
+      const last = records.of(name).runs.at(-1);
+      if (last?.state !== "failed") return [];
+      const situation = this.situationOf(name);
+      const handlers = this.retainedHandlersOf(name);
+      const isRepeated = failedAttempt(situation) !== undefined &&
+        handlers.some((handler) => verdictOf(catchUpWith(value), handler, situation).action !== "skip");
+      const isKeptOut = drainedBy(handlers).length > 0 && holdOf(handlers, situation, false) === "failing";
+      return {
+        name,
+        atMs: last.atMs,
+        failure: last.failure,
+        ...isRepeated && { isRepeated },
+        ...isKeptOut && { isKeptOut },
+      };
+    }).slice(-REPORTED_MAX);
+  }
+}

@@ -1,0 +1,69 @@
+/**
+ * Tells how far each handler has come in the order of a name. Handlers have no names, so a mark has hashes of the command
+ * and of the tags. An edit must run nothing again, so a handler also inherits the marks of its likely predecessors.
+ */
+import type { EventHandler } from "../../handlers/event_handler.ts";
+import { hashScript } from "../../handlers/saved_records.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
+import type { Place } from "../retained/entry.ts";
+import type { Mark, NameRecord } from "./record.ts";
+
+/** The maximum number of marks of one name. The one that has been unchanged for the longest time is forgotten. */
+const MARKS_MAX = 32;
+
+export type Position = Pick<Mark, "place" | "lTime">;
+type Identity = Omit<Mark, keyof Position>;
+
+const identities = new WeakMap<EventHandler, Identity>();
+
+function identityOf(handler: EventHandler): Identity {
+  const identity = identities.get(handler) ?? {
+    script: hashScript(handler.script),
+    tags: hashScript(JSON.stringify([...handler.tags].sort())).slice(0, 16),
+    isRetained: handler.retained,
+  };
+  identities.set(handler, identity);
+  return identity;
+}
+
+/** The newest deployment that counts as started for a handler. @param configured all handlers for the name. */
+export function positionOf(
+  { marks, older }: NameRecord,
+  handler: EventHandler,
+  configured: readonly EventHandler[],
+): Position | undefined {
+  const own = identityOf(handler);
+  const present = configured.map(identityOf);
+  const isGone = (mark: Mark, part: "script" | "tags") => !present.some((each) => each[part] === mark[part]);
+  const isPredecessor = (mark: Mark) =>
+    isGone(mark, "script") && (mark.tags === own.tags || mark.isRetained && isGone(mark, "tags"));
+  const inherited = marks.filter((mark) => mark.script === own.script || isPredecessor(mark));
+  // A further handler for the same hosts is often a part of the first one that was split off.
+  const siblings = marks.filter((mark) => own.isRetained && mark.isRetained && mark.tags === own.tags);
+  const place = handler.retained ? older?.any : older?.all;
+  return newestOf([...inherited.length > 0 ? inherited : siblings, ...place ? [{ place, lTime: "0" }] : []]);
+}
+
+/** The newest deployment for which any handler has started. */
+export function newestPlace({ marks, older }: NameRecord): Place | undefined {
+  return newestOf([...marks, ...older ? [{ place: older.any }] : []])?.place;
+}
+
+/** Raises the marks of these handlers. No mark goes back. */
+export function withMarks(
+  record: NameRecord,
+  handlers: readonly EventHandler[],
+  { place, lTime }: Position,
+): NameRecord {
+  let { marks } = record;
+  for (const identity of handlers.map(identityOf)) {
+    const known = marks.find(({ script }) => script === identity.script);
+    if (known !== undefined && !isNewer(place, known.place)) continue;
+    marks = [...marks.filter((mark) => mark !== known), { ...identity, place, lTime }];
+  }
+  return { ...record, marks: marks.slice(-MARKS_MAX) };
+}
+
+export function newestOf<T extends { readonly place: Place }>(items: readonly T[]): T | undefined {
+  return items.length === 0 ? undefined : items.reduce((a, b) => isNewer(b.place, a.place) ? b : a);
+}

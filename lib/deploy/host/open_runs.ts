@@ -1,0 +1,51 @@
+/** The runs on this host that have not ended. */
+import { isSamePlace, type Place } from "../retained/entry.ts";
+import type { Run } from "./run.ts";
+
+/** The number of ended roll-outs whose leaders can still ask for the result. */
+const ENDED_MAX = 64;
+
+export class OpenRuns {
+  /** Roll-outs and catch-ups. Their callers bound their number. */
+  readonly #paced = new Set<Run>();
+  /** Plain events, by name. The queues of the handlers bound their number. */
+  readonly #events = new Map<string, Set<Run>>();
+  #ended: readonly Run[] = [];
+
+  get paced(): Run[] {
+    return [...this.#paced];
+  }
+
+  get all(): Run[] {
+    return [...this.#paced, ...this.#events.values().flatMap((runs) => runs)];
+  }
+
+  add(run: Run): void {
+    const { way, name } = run.occasion;
+    if (way === "event") this.#events.set(name, (this.#events.get(name) ?? new Set<Run>()).add(run));
+    else this.#paced.add(run);
+  }
+
+  delete(run: Run): void {
+    const { way, name } = run.occasion;
+    const events = this.#events.get(name);
+    this.#paced.delete(run);
+    events?.delete(run);
+    if (events?.size === 0) this.#events.delete(name);
+    if (way === "rollout") this.#ended = [...this.#ended, run].slice(-ENDED_MAX);
+  }
+
+  placesOf(name: string): Place[] {
+    return this.paced.flatMap(({ occasion }) => occasion.name === name ? occasion.place! : []);
+  }
+
+  hasRetainedEvents(name: string): boolean {
+    return this.#events.get(name)?.values().some(({ hasRetained }) => hasRetained) ?? false;
+  }
+
+  /** Also finds one that has ended lately, even if it has no record. */
+  rolloutAt(place: Place): Run | undefined {
+    return [...this.#paced, ...this.#ended]
+      .find(({ occasion }) => occasion.way === "rollout" && isSamePlace(occasion.place, place));
+  }
+}

@@ -1,0 +1,95 @@
+/** What a host remembers about one name. It has the same form in memory and on the disk. */
+import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
+import { LIMIT_FIELDS } from "../calls.ts";
+import { RESULT, type RunSummary, WAY } from "../inventory.ts";
+import { PLACE, versionIn } from "../retained/entry.ts";
+
+export const ENDED_TEXT = "the agent has ended during the run";
+
+/** The newest deployment for which one handler has started. See marks.ts. */
+const MARK = objectOf({ script: TEXT, tags: TEXT, isRetained: FLAG, place: PLACE, lTime: TEXT });
+export type Mark = Of<typeof MARK>;
+
+/** Tells one boot of a host from another. `id` is "" where the system has none. */
+const BOOT = objectOf({ id: TEXT, uptimeMs: NUMBER, atMs: NUMBER });
+export type Boot = Of<typeof BOOT>;
+
+/** All that the next process needs to finish a run. */
+const RESTART = objectOf({
+  of: oneOf("agent", "host"),
+  boot: BOOT,
+  drains: listOf(TEXT),
+  checks: listOf(TEXT),
+  ...LIMIT_FIELDS,
+});
+export type Restart = Of<typeof RESTART>;
+
+const RUN = objectOf({
+  /** Counts the runs of the name. */
+  id: NUMBER,
+  /** Missing for an event outside the order. */
+  place: PLACE,
+  /** In base64. Missing if an older agent has run it. */
+  payload: TEXT,
+  by: TEXT,
+  from: TEXT,
+  way: WAY,
+  /** The start and the last change, by the wall clock. */
+  atMs: NUMBER,
+  changedAtMs: NUMBER,
+  state: RESULT,
+  failure: TEXT,
+  output: TEXT,
+  /** True if a handler with `retained` takes part. */
+  hasRetained: FLAG,
+  /** How often it was repeated. */
+  retries: NUMBER,
+  /** Missing unless a restart may follow or has followed. */
+  restart: RESTART,
+}, ["place", "payload", "restart"]);
+export type RecordedRun = Of<typeof RUN>;
+
+export const NAME_RECORD = objectOf({
+  name: TEXT,
+  marks: listOf(MARK),
+  /** The marks of version 1.3.0: `any` stands for the handlers with `retained`, and `all` for the others. */
+  older: objectOf({ any: PLACE, all: PLACE }, ["all"]),
+  /** The oldest first. */
+  runs: listOf(RUN),
+}, ["older"]);
+export type NameRecord = Of<typeof NAME_RECORD>;
+
+export function isOver({ state }: Pick<RecordedRun, "state">): boolean {
+  return state === "ok" || state === "failed";
+}
+
+/** A run of which only the start is known. */
+export function nextRun({ runs }: NameRecord, wallMs: number): RecordedRun {
+  return {
+    id: (runs.at(-1)?.id ?? 0) + 1,
+    by: "",
+    from: "",
+    way: "unknown",
+    atMs: Math.round(wallMs),
+    changedAtMs: Math.round(wallMs),
+    state: "running",
+    failure: "",
+    output: "",
+    hasRetained: false,
+    retries: 0,
+  };
+}
+
+/** The last run of the handlers with `retained`, if it has failed. */
+export function failedRetainedRun({ runs }: NameRecord): RecordedRun | undefined {
+  const last = runs.findLast((run) => run.hasRetained && (isOver(run) || run.way === "catch-up"));
+  return last?.state === "failed" ? last : undefined;
+}
+
+export function summaryOf(
+  { payload, state, failure, way, by, from, atMs }: RecordedRun,
+  wallMs: number,
+): RunSummary {
+  const version = payload === undefined ? {} : versionIn({ payload });
+  return { ...version, state, failure, way, by, from, ageMs: Math.max(0, Math.round(wallMs - atMs)) };
+}

@@ -1,0 +1,175 @@
+/** The records of all names, and `SNAPSHOT.deployed`. See interfaces.md 5. */
+import type { Clock, Logger, Storage } from "../../base/ports.ts";
+import { faultOf, FLAG, listOf, objectOf, type Of, TEXT } from "../../base/schema.ts";
+import { LineFile, type LineFormat } from "../line_file.ts";
+import { isLamportTime, isValidPlace } from "../retained/entry.ts";
+import { NAME_RECORD, type NameRecord, type RecordedRun } from "./record.ts";
+
+const RUNS_MAX = 20;
+const NAMES_MAX = 4_096;
+/** For all records together, as JSON. The file can have twice this size. */
+const BYTES_MAX = 8 * 1024 * 1024;
+const SERVICES_MAX = 256;
+
+const HOST = objectOf({
+  node: TEXT,
+  /** False if the host has run before it had this file. Then it may have served anything. */
+  isNew: FLAG,
+  /** The services that it has had in DNS. */
+  served: listOf(TEXT),
+  /** The JSON of the roll-out that this agent leads over its own restart; "" for none. */
+  leading: TEXT,
+});
+type Host = Of<typeof HOST>;
+
+/** A line of a name has only the runs that have changed. */
+type Line = Host | NameRecord;
+
+const FORMAT: LineFormat<Line> = {
+  header: "serf-deployed 1",
+  isValid: (line): line is Line =>
+    faultOf(HOST, line, "") === undefined ||
+    faultOf(NAME_RECORD, line, "") === undefined &&
+      (line as NameRecord).marks.every(({ place, lTime }) => isValidPlace(place) && isLamportTime(lTime)),
+  subject: "The records of deployments",
+  damageText: "The runs in its damaged lines are forgotten",
+};
+
+export interface RecordStorage {
+  readonly storage: Storage;
+  /** True if the snapshot was empty. */
+  readonly isNewHost: boolean;
+}
+
+export interface RecordParts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly node: string;
+  /** True for a name that must not be forgotten. */
+  isKept(name: string): boolean;
+  onChanged(record: NameRecord): void;
+}
+
+export class Records {
+  /** True if this host had no file at the start. */
+  readonly isFirstStart: boolean;
+  readonly #parts: RecordParts;
+  readonly #file: LineFile<Line> | undefined;
+  /** The most recently changed one last. */
+  readonly #names = new Map<string, NameRecord>();
+  readonly #sizes = new WeakMap<object, number>();
+  #bytes = 0;
+  #host: Host;
+
+  /** @param saved undefined without a snapshot. */
+  constructor(parts: RecordParts, saved: RecordStorage | undefined) {
+    const { clock, logger, node } = parts;
+    this.#parts = parts;
+    this.#file = saved && new LineFile(FORMAT, saved.storage, clock, logger, () => [this.#host, ...this.all]);
+    const lines = this.#file?.saved.splice(0) ?? [];
+    const host = lines.findLast((line) => "node" in line);
+    const isNewHost = saved?.isNewHost ?? false;
+    // Beside a new snapshot, the file of another node is from the image of that host.
+    const isForeign = isNewHost && host !== undefined && host.node !== node;
+    this.isFirstStart = host === undefined;
+    this.#host = host?.node === node
+      ? host
+      : { node, isNew: isNewHost || host !== undefined, served: [], leading: "" };
+    for (const line of isForeign ? [] : lines) if ("name" in line) this.#merge(line);
+    if (this.#host === host) return;
+    this.#file?.outdate();
+    void this.save();
+  }
+
+  get isSaved(): boolean {
+    return this.#file !== undefined;
+  }
+
+  get all(): NameRecord[] {
+    return [...this.#names.values()];
+  }
+
+  of(name: string): NameRecord {
+    return this.#names.get(name) ?? { name, marks: [], runs: [] };
+  }
+
+  /** Takes the marks of `record`, and adds or replaces one run. */
+  put(record: NameRecord, run?: RecordedRun): void {
+    const line = { ...record, runs: run === undefined ? [] : [run] };
+    this.#merge(line);
+    this.#file?.append([line]);
+    this.#parts.onChanged(this.of(record.name));
+  }
+
+  hasServed(services: readonly string[]): boolean {
+    return !this.#host.isNew || services.some((service) => this.#host.served.includes(service));
+  }
+
+  onServed(services: readonly string[]): void {
+    const more = services.filter((service) => !this.hasServed([service]));
+    if (more.length > 0) void this.#change({ served: [...this.#host.served, ...more].slice(-SERVICES_MAX) });
+  }
+
+  get leading(): string {
+    return this.#host.leading;
+  }
+
+  /** @returns like {@linkcode save}. */
+  saveLeading(leading: string): Promise<string> {
+    return this.#change({ leading });
+  }
+
+  /** @returns why the records may not survive a power failure; "" if they do. */
+  save(): Promise<string> {
+    return this.#file?.save() ?? Promise.resolve("the agent has no snapshot");
+  }
+
+  close(): void {
+    this.#file?.close();
+  }
+
+  #change(change: Partial<Host>): Promise<string> {
+    this.#host = { ...this.#host, ...change };
+    this.#file?.append([this.#host]);
+    return this.save();
+  }
+
+  #merge(line: NameRecord): void {
+    const byId = new Map([...this.of(line.name).runs, ...line.runs].map((run) => [run.id, run]));
+    this.#remove(line.name);
+    this.#set({ ...line, runs: [...byId.values()].sort((a, b) => a.id - b.id).slice(-RUNS_MAX) });
+    this.#trim();
+  }
+
+  /** Above a limit, the names that have been unchanged for the longest time lose their past, and then their record. */
+  #trim(): void {
+    for (const record of this.#names.values()) {
+      if (this.#bytes <= BYTES_MAX) break;
+      const last = record.runs.at(-1);
+      if (record.runs.length > 1 || last?.output) this.#set({ ...record, runs: [{ ...last!, output: "" }] });
+    }
+    for (const name of this.#names.keys()) {
+      if (this.#bytes <= BYTES_MAX && this.#names.size <= NAMES_MAX) break;
+      if (!this.#parts.isKept(name)) this.#remove(name);
+    }
+  }
+
+  #set(record: NameRecord): void {
+    this.#bytes += this.#bytesOf(record) - this.#bytesOf(this.#names.get(record.name));
+    this.#names.set(record.name, record);
+  }
+
+  #remove(name: string): void {
+    this.#bytes -= this.#bytesOf(this.#names.get(name));
+    this.#names.delete(name);
+  }
+
+  #bytesOf(record: NameRecord | undefined): number {
+    if (record === undefined) return 0;
+    return [{ ...record, runs: [] }, ...record.runs].reduce((sum, part) => {
+      const bytes = this.#sizes.get(part) ?? new TextEncoder().encode(JSON.stringify(part)).length + 1;
+      this.#sizes.set(part, bytes);
+      return sum + bytes;
+    }, 0);
+  }
+}

@@ -1,0 +1,34 @@
+/** Keeps the beginning and the end of what the handlers of a run print. */
+import { concatBytes, NO_BYTES } from "../../base/bytes.ts";
+import { lastLineOf, readableOutput } from "../../support/last_line.ts";
+import { OutputTail } from "../../support/output_tail.ts";
+
+const PART_BYTES = 4_096;
+
+export class RunOutput {
+  #head: Uint8Array = NO_BYTES;
+  readonly #tail = new OutputTail(PART_BYTES);
+  /** The commands that have printed something. Their arguments can be secrets. */
+  readonly #scripts = new Set<string>();
+
+  write(chunk: Uint8Array, script: string): void {
+    const room = PART_BYTES - this.#head.length;
+    this.#scripts.add(script);
+    if (room > 0) this.#head = concatBytes([this.#head, chunk.slice(0, room)]);
+    if (chunk.length > room) this.#tail.write(chunk.subarray(room));
+  }
+
+  get text(): string {
+    return readableOutput(this.#bytes(), [...this.#scripts]);
+  }
+
+  get lastLine(): string {
+    return lastLineOf(new TextEncoder().encode(this.text), "");
+  }
+
+  #bytes(): Uint8Array {
+    const lost = this.#tail.total - PART_BYTES;
+    const gap = lost > 0 ? new TextEncoder().encode(`\n[${lost} bytes left out]\n`) : NO_BYTES;
+    return concatBytes([this.#head, gap, this.#tail.bytes()]);
+  }
+}

@@ -1,0 +1,177 @@
+/** Decides from the record whether a handler runs, and whether a host is in DNS. architecture.md has the rules as a table. */
+import type { EventHandler } from "../../handlers/event_handler.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
+import type { LamportTime } from "../../serf/lamport/lamport_clock.ts";
+import { type Entry, isSamePlace, type Place } from "../retained/entry.ts";
+import { newestPlace, type Position, positionOf } from "./marks.ts";
+import { ENDED_TEXT, failedRetainedRun, isOver, type NameRecord, type RecordedRun } from "./record.ts";
+
+/** The pause before a failed catch-up is repeated doubles within these limits. */
+const RETRY_MS_MIN = 1_000;
+const RETRY_MS_MAX = 300_000;
+
+/** A request to run the handlers of a name. */
+export interface Occasion {
+  readonly way: "rollout" | "catch-up" | "event";
+  readonly name: string;
+  /** In base64. */
+  readonly payload: string;
+  readonly lTime: string;
+  /** Undefined for the event of an older member. The stamp is 0 for an event that does not coalesce. */
+  readonly place: Place | undefined;
+  readonly by: string;
+  readonly from: string;
+  /** True for an event that waited for its handler when the agent stopped. */
+  readonly isRestored?: boolean;
+  /** True if another handler has started for it. */
+  readonly hasBegun?: boolean;
+}
+
+/** All that the host knows about the name. */
+export interface Situation {
+  readonly record: NameRecord;
+  /** The handlers for the name, whatever their tags are. */
+  readonly configured: readonly EventHandler[];
+  readonly value: Entry | undefined;
+  /** False while the cluster may have a value that this host lacks. */
+  readonly knowsValues: boolean;
+  /** The places of the other roll-outs and catch-ups that have not ended. */
+  readonly underWay: readonly Place[];
+  /** True if an event waits for a handler with `retained`, or is running. */
+  readonly hasEvents: boolean;
+  /** True if the host has ever served what the handlers with `retained` drain. */
+  readonly hasServed: boolean;
+  /** The first unused Lamport time. */
+  readonly time: LamportTime;
+  readonly wallMs: number;
+}
+
+export type Verdict =
+  | { readonly action: "run" }
+  /** `isOlder` if the user may have expected a run. */
+  | { readonly action: "skip"; readonly isOlder: boolean }
+  /** Without `forMs`, until the situation changes. */
+  | { readonly action: "wait"; readonly forMs?: number };
+
+const RUN: Verdict = { action: "run" };
+const WAIT: Verdict = { action: "wait" };
+const NEEDLESS: Verdict = { action: "skip", isOlder: false };
+const OLDER: Verdict = { action: "skip", isOlder: true };
+
+export function verdictOf(occasion: Occasion, handler: EventHandler, situation: Situation): Verdict {
+  const { way, place } = occasion;
+  const { record, configured, knowsValues, underWay } = situation;
+  if (way === "rollout") {
+    return underWay.some((other) => isNewer(other, place!)) ? OLDER : byOrder(occasion, newestPlace(record));
+  }
+  if (way === "event" && place?.stamp === 0) return RUN;
+  if (handler.retained && !knowsValues) return WAIT;
+  const position = positionOf(record, handler, configured);
+  if (way === "catch-up") return forCatchUp(occasion, position, situation);
+  if (place !== undefined) return forEvent(occasion, handler, position, situation);
+  return handler.retained ? forUnplacedEvent(occasion, position, situation) : RUN;
+}
+
+/** Nothing runs twice, or after something newer. */
+function byOrder({ place, hasBegun }: Occasion, last: Place | undefined): Verdict {
+  if (last === undefined || isNewer(place!, last)) return RUN;
+  if (isNewer(last, place!)) return OLDER;
+  return hasBegun ? RUN : NEEDLESS;
+}
+
+function forCatchUp(
+  occasion: Occasion,
+  position: Position | undefined,
+  situation: Situation,
+): Verdict {
+  const { value, underWay, hasEvents, wallMs } = situation;
+  if (!isSamePlace(value?.place, occasion.place)) return NEEDLESS;
+  const failed = occasion.hasBegun ? undefined : failedAttempt(situation);
+  const ordered = byOrder({ ...occasion, ...failed && { hasBegun: true } }, position?.place);
+  if (ordered !== RUN) return ordered;
+  if (failed !== undefined && !isRepeated(failed, situation)) return NEEDLESS;
+  if (underWay.length > 0 || hasEvents) return WAIT;
+  if (failed === undefined) return RUN;
+  const ageMs = wallMs - failed.changedAtMs;
+  const forMs = Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** failed.retries) - ageMs;
+  // After a step of the clock, the age says nothing.
+  return forMs > 0 && ageMs > -RETRY_MS_MIN ? { action: "wait", forMs } : RUN;
+}
+
+/** The last run, if it was for the retained value and has failed. */
+export function failedAttempt({ record, value }: Situation): RecordedRun | undefined {
+  const failed = failedRetainedRun(record);
+  return isSamePlace(failed?.place, value?.place) ? failed : undefined;
+}
+
+/** A new host can get its first value as an event. A run that may have restarted the host would do that in a loop. */
+function isRepeated(failed: RecordedRun, { hasServed, configured }: Situation): boolean {
+  const isCatchUp = failed.way === "catch-up" || failed.way !== "rollout" && !hasServed;
+  return isCatchUp && failed.restart === undefined &&
+    configured.some(({ retries = 0 }) => failed.retries < retries);
+}
+
+function forEvent(
+  occasion: Occasion,
+  { retained }: EventHandler,
+  position: Position | undefined,
+  { record, value, underWay }: Situation,
+): Verdict {
+  const place = occasion.place!;
+  const isCaughtUp = value !== undefined && isNewer(value.place, place) ||
+    underWay.some((other) => isSamePlace(other, place));
+  if (retained && isCaughtUp) return NEEDLESS;
+  // The end of the agent can take back a start that is recorded already.
+  const isOwed = occasion.isRestored &&
+    !record.runs.some((run) => isSamePlace(run.place, place) && isOver(run) && run.failure !== ENDED_TEXT);
+  if (isOwed && !retained) return RUN;
+  return byOrder(isOwed ? { ...occasion, hasBegun: true } : occasion, position?.place);
+}
+
+/** Only the Lamport time can order the event of an older member, or a copy that one has passed on. */
+function forUnplacedEvent(occasion: Occasion, position: Position | undefined, situation: Situation): Verdict {
+  const { value, time, underWay } = situation;
+  // A time ahead of the cluster's clock is from before that clock was lost.
+  const isLater = ({ lTime }: Position) => BigInt(lTime) > BigInt(occasion.lTime) && BigInt(lTime) <= time;
+  if (value && isLater(value) || position && isLater(position)) return OLDER;
+  if (!isCopyOf(occasion, value)) return RUN;
+  if (underWay.some((other) => isSamePlace(other, value!.place))) return NEEDLESS;
+  return byOrder({ ...occasion, place: value!.place }, position?.place);
+}
+
+export function isCopyOf({ lTime, payload }: Occasion, value: Entry | undefined): boolean {
+  return value?.lTime === lTime && value.payload === payload;
+}
+
+/** The mark that a start gives to a handler. After an event without a place, the host must not go back to the value. */
+export function markFor(
+  { place, lTime }: Occasion,
+  handler: EventHandler,
+  { value }: Situation,
+): Position | undefined {
+  if (place === undefined) return handler.retained ? value : undefined;
+  return place.stamp === 0 ? undefined : { place, lTime };
+}
+
+export function catchUpWith({ name, payload, lTime, place, from }: Entry): Occasion {
+  return { way: "catch-up", name, payload, lTime, place, by: "", from };
+}
+
+/**
+ * Whether the services of these handlers stay out of DNS: `held` until a deployment has ended, `failing` after it has failed.
+ * Only a host that has never served stays out after a failure. Otherwise a power cut could empty DNS for good.
+ * @param handlers the matching ones with `retained`.
+ * @param isStarting true if the services have not been in DNS since the start of the agent.
+ */
+export function holdOf(
+  handlers: readonly EventHandler[],
+  situation: Situation,
+  isStarting: boolean,
+): "none" | "held" | "failing" {
+  const { record, value, hasServed, hasEvents, underWay } = situation;
+  if (value === undefined || hasServed && !isStarting) return "none";
+  if (failedRetainedRun(record) !== undefined && !hasServed) return "failing";
+  const isDue = failedAttempt(situation) === undefined &&
+    handlers.some((handler) => verdictOf(catchUpWith(value), handler, situation).action !== "skip");
+  return isDue || hasEvents || underWay.length > 0 ? "held" : "none";
+}

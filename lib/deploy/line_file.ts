@@ -1,0 +1,92 @@
+/** A file beside the snapshot: a line with its format and version, and then one JSON value in each line. */
+import { attempt } from "../base/attempt.ts";
+import { errorText } from "../base/error_text.ts";
+import { type Clock, type Logger, LogLevel, type Storage } from "../base/ports.ts";
+import { StateFile } from "../base/state_file.ts";
+import { finished, waitAtMost } from "../support/timing.ts";
+
+/** The size above which the file is written anew, if it has doubled too. */
+const BYTES_MAX = 64 * 1024;
+/** The longest wait for the disk. */
+const SAVE_MS = 5_000;
+
+export interface LineFormat<Line> {
+  /** Without the line end. */
+  readonly header: string;
+  isValid(line: unknown): line is Line;
+  /** What the file has, as the subject of a sentence. */
+  readonly subject: string;
+  /** What follows from a damage. */
+  readonly damageText: string;
+}
+
+export class LineFile<Line> {
+  /** The valid lines that the file had when it was opened. */
+  readonly saved: Line[];
+  readonly #clock: Clock;
+  readonly #file: StateFile;
+  #hasFailed = false;
+
+  /** @param all returns the lines that replace all earlier ones. */
+  constructor(
+    format: LineFormat<Line>,
+    storage: Storage,
+    clock: Clock,
+    logger: Logger,
+    all: () => readonly Line[],
+  ) {
+    const header = `${format.header}\n`;
+    const text = new TextDecoder().decode(storage.read());
+    const lines = text.startsWith(header) ? text.slice(header.length).split("\n").slice(0, -1) : [];
+    this.saved = lines.map((line): unknown => attempt(() => JSON.parse(line))).filter(format.isValid);
+    const isWhole = text.startsWith(header) && text.endsWith("\n") && this.saved.length === lines.length;
+    if (!isWhole && text !== "") {
+      logger.log(LogLevel.warn, `agent: ${storage.path} is damaged. ${format.damageText}`);
+    }
+    this.#clock = clock;
+    this.#file = new StateFile(clock, storage, {
+      flushMs: 0,
+      content: () => new TextEncoder().encode(header + textOf(all())),
+      bytesMax: () => BYTES_MAX,
+      onWritten: (_mode, error) => {
+        if (error !== undefined && !this.#hasFailed) {
+          logger.log(
+            LogLevel.error,
+            `agent: ${format.subject} do not survive a restart: ${errorText(error)}`,
+          );
+        }
+        this.#hasFailed = error !== undefined;
+      },
+    });
+    if (!isWhole) this.#file.outdate();
+  }
+
+  append(lines: readonly Line[]): void {
+    this.#file.append(new TextEncoder().encode(textOf(lines)));
+  }
+
+  /** Makes the next write replace the file. */
+  outdate(): void {
+    this.#file.outdate();
+  }
+
+  /** Makes all lines survive a power failure. @returns why they may not; "" if they do. */
+  async save(): Promise<string> {
+    let fault = "the disk has not answered";
+    // The disk may have been cleaned up since.
+    if (this.#hasFailed) this.#file.flush();
+    const synced = finished((done) => this.#file.sync(done)).then(() => "", errorText).then((text) => {
+      fault = text;
+    });
+    await waitAtMost(this.#clock, synced, SAVE_MS);
+    return fault;
+  }
+
+  close(): void {
+    this.#file.close();
+  }
+}
+
+function textOf(lines: readonly unknown[]): string {
+  return lines.map((line) => `${JSON.stringify(line)}\n`).join("");
+}

@@ -1,0 +1,200 @@
+/** The retained values of the cluster, as one member has them. See deploy.md. */
+import { isTextWithin } from "../../base/byte_text.ts";
+import { SizeLimitError, StateError } from "../../base/errors.ts";
+import { compareBytewise } from "../../base/go_text.ts";
+import { LogLimiter } from "../../base/log_limiter.ts";
+import { type Logger, LogLevel, type Storage } from "../../base/ports.ts";
+import type { RetainedValue } from "../inventory.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { hasExtension } from "../../serf/extension.ts";
+import type { Serf } from "../../serf/serf.ts";
+import type { PeerCalls } from "../peer_calls.ts";
+import {
+  createEntry,
+  encodePayload,
+  ENTRY,
+  type Entry,
+  isValidEntry,
+  NAME_BYTES_MAX,
+  type PlacedEvent,
+  versionIn,
+} from "./entry.ts";
+import { RetainedSync } from "./retained_sync.ts";
+import { RetainedTable, VALUES_MAX } from "./retained_table.ts";
+import { faultOf } from "../../base/schema.ts";
+import { EventOrder, type Roster } from "../cluster.ts";
+import { LineFile, type LineFormat } from "../line_file.ts";
+
+/** The maximum burst and rate of log lines about dropped and replaced values. */
+const LINES_BURST = VALUES_MAX;
+const LINES_PER_SECOND = 0.1;
+/** Right clocks differ by less than this. */
+const CLOCKS_DIFFER_MS = 1_000;
+
+const FORMAT: LineFormat<Entry> = {
+  header: "serf-retained 1",
+  isValid: (line): line is Entry => faultOf(ENTRY, line, "") === undefined && isValidEntry(line as Entry),
+  subject: "Retained values",
+  damageText: "Its lost values come back if another member has them",
+};
+
+type Cluster = Roster & Pick<Serf, "extension" | "userEvent" | "events" | "lamportTimes">;
+
+/** @throws {Error} if this member cannot send a retained event or a roll-out with this name. */
+export function checkDeployable(serf: Cluster, name: string): void {
+  if (serf.state !== "alive") throw new StateError("This member has left the cluster");
+  if (!isTextWithin(name, NAME_BYTES_MAX)) {
+    throw new SizeLimitError(`The name exceeds the limit of ${NAME_BYTES_MAX} bytes`);
+  }
+  if (!hasExtension(serf.localMember())) {
+    throw new Error("This member needs Serf protocol 3 or later, and tags below 512 bytes");
+  }
+}
+
+export class RetainedValues {
+  readonly table = new RetainedTable();
+  readonly #serf: Cluster;
+  readonly #platform: Pick<Platform, "clock" | "random">;
+  readonly #logger: Logger;
+  readonly #file: LineFile<Entry> | undefined;
+  readonly #order: EventOrder;
+  readonly #onChanged: (entries: readonly Entry[]) => void;
+  readonly #sync: RetainedSync;
+
+  /** @param onChanged called after a change of the table, of `isSynced` or of `isKnown`. */
+  constructor(
+    serf: Cluster,
+    calls: PeerCalls,
+    platform: Pick<Platform, "clock" | "random">,
+    logger: Logger,
+    storage: Storage | undefined,
+    onChanged: (entries: readonly Entry[]) => void = () => {},
+  ) {
+    this.#serf = serf;
+    this.#platform = platform;
+    this.#logger = new LogLimiter(platform.clock, logger, LINES_BURST, LINES_PER_SECOND);
+    this.#order = new EventOrder(serf);
+    this.#onChanged = onChanged;
+    this.#file = storage && new LineFile(FORMAT, storage, platform.clock, logger, () => this.table.entries);
+    this.#merge(this.#file?.saved.splice(0) ?? []);
+    this.#sync = new RetainedSync({
+      ...{ roster: serf, extension: serf.extension, calls, clock: platform.clock, random: platform.random },
+      table: this.table,
+      merge: (entries) => {
+        const taken = this.#take(entries);
+        // The file logs its failures.
+        if (taken.length > 0) void this.#file?.save();
+        return taken.length;
+      },
+      onKnown: () => onChanged([]),
+    });
+  }
+
+  /** See {@linkcode RetainedSync}. */
+  get isSynced(): boolean {
+    return this.#sync.isSynced;
+  }
+
+  get isKnown(): boolean {
+    return this.#sync.isKnown;
+  }
+
+  hurry(): void {
+    this.#sync.hurry();
+  }
+
+  list(): RetainedValue[] {
+    return this.table.values.map(({ name, payload, from, atMs }) => ({ name, payload, from, atMs }))
+      .sort((a, b) => compareBytewise(a.name, b.name));
+  }
+
+  /** @throws {Error} if a value with this name cannot be retained. */
+  checkRoom(name: string): void {
+    checkDeployable(this.#serf, name);
+    if (this.table.valueOf(name) !== undefined || this.table.values.length < VALUES_MAX) return;
+    throw new SizeLimitError(
+      `The cluster has ${VALUES_MAX} retained values, which is the limit. Delete one first`,
+    );
+  }
+
+  /** Sends a coalescing event, and retains it. @throws like {@linkcode keep}, and like `Serf.userEvent`. */
+  async send(name: string, payload: Uint8Array | null): Promise<void> {
+    this.checkRoom(name);
+    this.#order.hear(name, this.table.get(name)?.place.stamp);
+    const { lTime, id } = this.#serf.userEvent(name, payload, true);
+    await this.keep({ name, payload: encodePayload(payload), lTime: `${lTime}`, place: id! });
+  }
+
+  /**
+   * Retains a value without an event. Resolves when it is on the disk, and another member has it.
+   * @throws {Error} that says whether it is retained.
+   */
+  async keep(event: PlacedEvent): Promise<void> {
+    this.checkRoom(event.name);
+    await this.#set(createEntry(event, this.#serf.localMember().name, this.#platform.clock.wallMs()));
+  }
+
+  /** @returns false if there is no such value. @throws like {@linkcode keep}. */
+  async delete(name: string): Promise<boolean> {
+    checkDeployable(this.#serf, name);
+    if (this.table.valueOf(name) === undefined) return false;
+    const event = {
+      name,
+      payload: "",
+      lTime: "0",
+      place: this.#order.take(name, [this.table.get(name)?.place.stamp]),
+    };
+    await this.#set({
+      ...createEntry(event, this.#serf.localMember().name, this.#platform.clock.wallMs()),
+      isDeleted: true,
+    });
+    return true;
+  }
+
+  close(): void {
+    this.#sync.stop();
+    this.#file?.close();
+  }
+
+  async #set(entry: Entry): Promise<void> {
+    if (this.#take([entry]).length === 0) throw new Error("The cluster has a newer value, and keeps it");
+    const [isPushed, fault] = await Promise.all([this.#sync.push(entry), this.#file?.save() ?? ""]);
+    if (!isPushed) {
+      throw new Error(
+        "Only this member has the change so far, because no other has answered. It passes it on later",
+      );
+    }
+    if (fault !== "") throw new Error(`The change is made, but this member has not saved it: ${fault}`);
+  }
+
+  #take(entries: readonly Entry[]): Entry[] {
+    const before = new Map(entries.map(({ name }) => [name, this.table.valueOf(name)]));
+    const taken = this.#merge(entries);
+    if (taken.length === 0) return taken;
+    for (const entry of taken) this.#warnIfEarlier(entry, before.get(entry.name));
+    this.#file?.append(taken);
+    this.#onChanged(taken);
+    return taken;
+  }
+
+  #merge(entries: readonly Entry[]): Entry[] {
+    const { taken, dropped } = this.table.merge(entries);
+    for (const { name } of dropped.filter(({ isDeleted }) => !isDeleted)) {
+      const text = `Dropped the retained value '${name}', because ${VALUES_MAX} others are newer`;
+      this.#logger.log(LogLevel.warn, `agent: ${text}`);
+    }
+    for (const { name, place } of taken) this.#order.hear(name, place.stamp);
+    this.#serf.extension.digest = this.table.digest;
+    return taken;
+  }
+
+  #warnIfEarlier(entry: Entry, replaced: Entry | undefined): void {
+    if (replaced === undefined || replaced.atMs <= entry.atMs + CLOCKS_DIFFER_MS) return;
+    const textOf = (each: Entry) =>
+      `${each.isDeleted ? "a deletion" : `'${versionIn(each).version}'`} from ${each.from}`;
+    const text = `In the retained value '${entry.name}', ${textOf(entry)} replaces ${
+      textOf(replaced)
+    }, which was made later`;
+    this.#logger.log(LogLevel.warn, `agent: ${text}. Check the clocks, and 'serf deployed'`);
+  }
+}

@@ -1,0 +1,71 @@
+/** Sums a roll-out up. */
+import { listNames } from "../../health/text.ts";
+import type { HostResult, RolloutEnd, RolloutPlan, SkippedHost } from "./progress.ts";
+
+export const MINORITY_TEXT =
+  "more members are out of reach than targets were reached, and they could all deploy at once when they return. " +
+  "Use -retain-minority if they are gone for good";
+
+export interface Outcome {
+  /** The last result of each host. */
+  readonly results: readonly HostResult[];
+  readonly skipped: readonly SkippedHost[];
+  readonly notStarted: readonly string[];
+  readonly hasFailure: boolean;
+  /** Such as `Stopped: 1 ok, 1 failed, 5 not started. Down: web9. Not retained`. */
+  readonly summary: string;
+  readonly exitCode: number;
+}
+
+/** @param end undefined if the client has not waited for it. @param retains true if that was asked for. */
+export function outcomeOf(
+  plan: RolloutPlan,
+  all: readonly HostResult[],
+  end: RolloutEnd | undefined,
+  retains: boolean,
+): Outcome {
+  const results = [...new Map(all.map((result) => [result.member, result])).values()];
+  const skipped = end?.skipped ?? [];
+  const done = new Set([...results, ...skipped].map(({ member }) => member));
+  const notStarted = plan.targets.filter((target) => !done.has(target));
+  const hasFailure = results.some(({ status }) => status !== "ok");
+  const word = notStarted.length > 0 ? "Stopped" : hasFailure ? "Failed" : "Done";
+  const gone = skipped.filter(({ reason }) => reason === "left").map(({ member }) => member);
+  const summary = [
+    `${word}: ${countsText(results, skipped.length, notStarted.length)}`,
+    ...absentTexts({ ...plan, left: [...plan.left, ...gone] }),
+    ...retains ? [end?.isRetained ? "Retained" : "Not retained"] : [],
+  ].join(". ");
+  const isOk = word === "Done" && end?.retainFault === "" && (!retains || end.isRetained);
+  return { results, skipped, notStarted, hasFailure, summary, exitCode: isOk ? planExitCode(plan) : 1 };
+}
+
+/** 2 if selected members cannot take part. */
+export function planExitCode(
+  { down, silent, older }: Pick<RolloutPlan, "down" | "silent" | "older">,
+): number {
+  return down.length + silent.length + older.length === 0 ? 0 : 2;
+}
+
+/** Names the members that take no part. */
+export function absentTexts(
+  { down = [], silent = [], older = [], left = [] }: Partial<
+    Pick<RolloutPlan, "down" | "silent" | "older" | "left">
+  >,
+): string[] {
+  return Object.entries({ "Down": down, "No answer": silent, "Too old": older, "Left the cluster": left })
+    .flatMap(([title, names]) => names.length === 0 ? [] : `${title}: ${listNames(names)}`);
+}
+
+function countsText(results: readonly HostResult[], skipped: number, notStarted: number): string {
+  const count = (status: string) => results.filter((result) => result.status === status).length;
+  const counts = {
+    ok: count("ok"),
+    skipped,
+    failed: count("failed"),
+    unknown: count("unknown"),
+    "not started": notStarted,
+  };
+  return Object.entries(counts).filter(([word, number]) => word === "ok" || number > 0)
+    .map(([word, number]) => `${number} ${word}`).join(", ");
+}

@@ -1,0 +1,116 @@
+/** What agents tell their clients about roll-outs. See deploy.md. */
+import { FAILURE, OUTPUT, OUTPUT_LINES } from "../../base/guest_view.ts";
+import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
+
+const NAMES = listOf(TEXT);
+
+export const VERSION_FIELDS = {
+  version: described(TEXT, "The payload if it is printable and has at most 64 bytes, and otherwise a hash."),
+  payload: described(TEXT, "In base64. Missing if it has more than 768 bytes."),
+};
+export const VERSION = objectOf(VERSION_FIELDS, ["payload"]);
+export type Version = Of<typeof VERSION>;
+
+export const ROLLOUT_PLAN = objectOf({
+  /** In the order in which they start. */
+  targets: NAMES,
+  /** The targets with a check that fails already. */
+  failing: NAMES,
+  batch: NUMBER,
+  /** The services that can be without a host during a drain. */
+  interrupted: NAMES,
+  /** The selected members that cannot take part. */
+  down: NAMES,
+  silent: NAMES,
+  older: NAMES,
+  left: NAMES,
+  /** The members with a matching handler that does not run, because it has `once`. */
+  withOnce: NAMES,
+  /** 0 from an agent of version 1.3.0, which has none of the following fields. */
+  id: NUMBER,
+  /** The targets that `-skip-current` skips. */
+  current: NAMES,
+  /** The targets outside the selection of a retained roll-out. All have the payload. */
+  outside: NAMES,
+  /** True if the leading agent restarts at the end. */
+  restartsLeader: FLAG,
+  /** True if it will not be retained, because too many members are out of reach. */
+  isMinority: FLAG,
+  /** What most targets ran before. */
+  previous: VERSION,
+  warnings: listOf(TEXT),
+}, ["previous"]);
+export type RolloutPlan = Of<typeof ROLLOUT_PLAN>;
+
+export const HOST_RESULT = objectOf({
+  member: TEXT,
+  status: oneOf("ok", "failed", "unknown"),
+  durationMs: NUMBER,
+  failure: described(FAILURE, "'' if the status is 'ok'."),
+  output: described(OUTPUT_LINES, "The last lines that the handlers have printed."),
+});
+export type HostResult = Of<typeof HOST_RESULT>;
+
+const RUNNING_HOST = objectOf({
+  member: TEXT,
+  step: TEXT,
+  failure: described(FAILURE, "What the host waits for; '' for nothing."),
+  durationMs: NUMBER,
+  lastLine: OUTPUT,
+});
+export type RunningHost = Of<typeof RUNNING_HOST>;
+
+export const SKIPPED_HOST = objectOf({ member: TEXT, reason: oneOf("current", "left") });
+export type SkippedHost = Of<typeof SKIPPED_HOST>;
+
+const STEP_FIELDS = {
+  results: described(
+    listOf(HOST_RESULT),
+    "In the order of their ends. A host that fails after its success gets a second one.",
+  ),
+  running: listOf(RUNNING_HOST),
+  waiting: described(TEXT, "Why no further host starts for now, unless the batch is full."),
+};
+
+const END = objectOf({
+  isRetained: FLAG,
+  /** Why it was not retained, or has stopped without a failed host. Clients of version 1.3.0 print it. */
+  retainFault: TEXT,
+  skipped: listOf(SKIPPED_HOST),
+});
+export type RolloutEnd = Of<typeof END>;
+
+/** For the client that has planned the roll-out. The results only grow, so it asks for the rest of them. */
+export const ROLLOUT_PROGRESS = objectOf({
+  ...STEP_FIELDS,
+  /** The final plan, as long as the client has no result. It can differ from the first after a wait. */
+  plan: ROLLOUT_PLAN,
+  end: END,
+}, ["plan", "end"]);
+export type RolloutProgress = Of<typeof ROLLOUT_PROGRESS>;
+
+/** For everybody else. Its size does not depend on the number of hosts, so its lists can be cut. */
+export const ROLLOUT_VIEW = objectOf({
+  id: NUMBER,
+  name: TEXT,
+  version: TEXT,
+  by: described(TEXT, "The user, as the client has claimed it."),
+  from: described(TEXT, "The member that leads it."),
+  ageMs: described(NUMBER, "The time since its start, or since its end."),
+  hasLease: FLAG,
+  total: described(NUMBER, "The number of targets."),
+  done: described(NUMBER, "How many of them have a result, or were skipped."),
+  ...STEP_FIELDS,
+  pending: described(NAMES, "The first targets that have not started."),
+  end: objectOf({ summary: TEXT, fault: TEXT, exitCode: NUMBER }),
+}, ["end"]);
+export type RolloutView = Of<typeof ROLLOUT_VIEW>;
+
+export const ROLLOUT_STOPPED = objectOf({
+  /** The members that have stopped a roll-out, and those that have ended a run. */
+  leaders: NAMES,
+  killed: NAMES,
+  silent: NAMES,
+  older: NAMES,
+});
+export type RolloutStopped = Of<typeof ROLLOUT_STOPPED>;

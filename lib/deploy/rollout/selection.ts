@@ -1,0 +1,86 @@
+/** Selects members by tags as the filters of a query do, and finds filters that are probably slips. */
+import { compareBytewise } from "../../base/go_text.ts";
+import type { Clock } from "../../base/ports.ts";
+import { portsOf } from "../../base/service_copy.ts";
+import { listNames } from "../../health/text.ts";
+import type { Tags } from "../../services/check_spec.ts";
+import { Re2Matcher } from "../../support/regex/re2_matcher.ts";
+
+/** Words, or several with `|` between them. Their author may not know that a filter also matches a part of a value. */
+const PLAIN_WORDS = /^[\p{L}\p{N}_|:/ -]+$/u;
+
+export interface Tagged {
+  readonly name: string;
+  readonly tags: Tags;
+}
+
+export async function selectByTags<T extends Tagged>(
+  all: readonly T[],
+  filters: Tags,
+  clock: Clock,
+): Promise<readonly T[]> {
+  let members = all;
+  for (const [tag, expression] of filters) {
+    const values = members.map(({ tags }) => tags.get(tag) ?? "");
+    const matched = await new Promise<readonly boolean[]>((resolve, reject) => {
+      new Re2Matcher(clock).matches(
+        expression,
+        values,
+        (matched, fault) => matched !== undefined ? resolve(matched) : reject(new Error(fault)),
+      );
+    });
+    members = members.filter((_, index) => matched[index]);
+  }
+  return members;
+}
+
+/** Names the filter after which nobody is left, and the values that it could have had. */
+export async function whyNobody(all: readonly Tagged[], filters: Tags, clock: Clock): Promise<string> {
+  let members = all;
+  for (const [tag, expression] of filters) {
+    const rest = await selectByTags(members, new Map([[tag, expression]]), clock);
+    if (rest.length === 0) {
+      const who = members.length < all.length
+        ? "none of the members that the other filters select"
+        : "no member";
+      return `-tag ${tag}=${expression} selects ${who}. ${choicesText(members, tag)}`;
+    }
+    members = rest;
+  }
+  return "";
+}
+
+/**
+ * @returns a warning for each filter of plain words that matches the targets only in part.
+ * @throws {Error} if such a filter matches some targets wholly, and others only in part.
+ */
+export function checkPlainWords(targets: readonly Tagged[], filters: Tags): string[] {
+  return [...filters].flatMap(([tag, expression]) => {
+    const words = expression.split("|");
+    const values = valuesOf(targets, tag);
+    const partly = values.filter((value) =>
+      ![value, ...portsOf(value).map(String)].some((each) => words.includes(each))
+    );
+    if (!PLAIN_WORDS.test(expression) || partly.length === 0) return [];
+    const filter = `-tag ${tag}=${expression}`;
+    const group = words.length === 1 ? expression : `(${expression})`;
+    const advice = `Write '${tag}=^${group}$' for whole values, or '${tag}=.*${group}' for parts too`;
+    if (partly.length < values.length) {
+      throw new Error(`${filter} also matches ${listNames(partly)}. ${advice}`);
+    }
+    return `${filter} matches only a part of ${listNames(partly)}. ${advice}`;
+  });
+}
+
+function choicesText(members: readonly Tagged[], tag: string): string {
+  const values = valuesOf(members, tag);
+  if (values.length > 0) return `Choose among the values ${listNames(values.map((value) => `'${value}'`))}`;
+  const keys = [...new Set(members.flatMap(({ tags }) => [...tags.keys()]))].sort(compareBytewise);
+  return keys.length === 0
+    ? "None has tags, so use -node"
+    : `None has this tag. Choose among ${listNames(keys)}`;
+}
+
+function valuesOf(members: readonly Tagged[], tag: string): string[] {
+  return [...new Set(members.flatMap(({ tags }) => tags.get(tag) ?? []))].sort(compareBytewise);
+}

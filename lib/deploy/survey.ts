@@ -1,0 +1,192 @@
+/** Asks the members what they run and which roll-outs they lead, for a client of this agent. */
+import { compareBytewise } from "../base/go_text.ts";
+import type { Clock } from "../base/ports.ts";
+import { hasExtension } from "../serf/extension.ts";
+import { MemberStatus } from "../serf/members/member.ts";
+import { type HostRuns, type Lease, RUNS, type RunsReply, STOP, WATCH } from "./calls.ts";
+import { isCallable, type Roster } from "./cluster.ts";
+import type { Deployed, Deployment, RunGroup, RunLog, RunSummary } from "./inventory.ts";
+import type { Leases } from "./host/leases.ts";
+import { userOf } from "./labels.ts";
+import type { PeerCall, PeerCalls } from "./peer_calls.ts";
+import { versionIn } from "./retained/entry.ts";
+import type { RetainedTable } from "./retained/retained_table.ts";
+import type { RolloutStopped, RolloutView, Version } from "./rollout/progress.ts";
+
+/** The time for one member, and for all. A diagnosis includes a survey, and must end within 10 s. */
+const ANSWER_MS = 2_000;
+const SURVEY_MS = 5_000;
+/** The maximum number of different surveys at a time. Each calls all members. */
+const RUNNING_MAX = 16;
+
+export interface SurveyParts {
+  readonly roster: Roster;
+  readonly calls: Pick<PeerCalls, "ask" | "askEach">;
+  readonly clock: Pick<Clock, "nowMs">;
+  readonly table: Pick<RetainedTable, "valueOf">;
+  readonly leases: Pick<Leases, "running">;
+}
+
+type Answers<Reply> = Pick<Deployed, "down" | "silent" | "older"> & { readonly replies: [string, Reply][] };
+type OfMember<T> = T & { readonly member: string };
+
+export class Survey {
+  readonly #parts: SurveyParts;
+  readonly #running = new Map<string, Promise<Deployed>>();
+
+  constructor(parts: SurveyParts) {
+    this.#parts = parts;
+  }
+
+  /** @param name "" for all. @param withHistory true for the earlier runs too. */
+  async deployed(name: string, withHistory: boolean): Promise<Deployed> {
+    const key = `${withHistory} ${name}`;
+    // Clients cannot take the room of the plain survey, which the doctor needs.
+    if (!this.#running.has(key) && name !== "" && this.#running.size >= RUNNING_MAX) {
+      throw new Error("Too many clients ask for deployments at the moment. Try again");
+    }
+    const running = this.#running.get(key) ??
+      this.#survey(name, withHistory).finally(() => this.#running.delete(key));
+    this.#running.set(key, running);
+    return await running;
+  }
+
+  async log(member: string, name: string): Promise<RunLog> {
+    const { roster, calls } = this.#parts;
+    const record = roster.member(member);
+    if (record === undefined) {
+      throw new Error(`The cluster has no member '${member}'. 'serf members' lists them`);
+    }
+    const reply = await calls.ask(member, RUNS, { name, detail: "output" });
+    if (reply === undefined && hasExtension(record)) {
+      throw new Error(`${member} does not answer. Run 'serf doctor'`);
+    }
+    if (!reply?.isKnown) {
+      throw new Error(`${member} is older than 1.4.0, and keeps no output. Read the log of its agent`);
+    }
+    const run = reply.names[0]?.runs[0];
+    if (run === undefined) {
+      throw new Error(`${member} has no run of '${name}'. 'serf deployed' lists the names`);
+    }
+    return { run, output: reply.output };
+  }
+
+  /** @throws {Error} if the leader no longer knows the roll-out, or is gone. */
+  async watch(leader: string, id: number, known: number): Promise<RolloutView> {
+    const { calls, leases } = this.#parts;
+    const ask = () => calls.ask(leader, WATCH, { id, known });
+    const reply = await ask() ?? await ask();
+    const lease = reply === undefined ? leases.running.find((each) => each.id === id) : undefined;
+    const view = reply?.view ?? (lease && viewWithoutLeader(lease));
+    if (view !== undefined) return view;
+    throw new Error(
+      `Its leader ${leader} ${reply ? "has restarted" : "does not answer"}. 'serf deployed' shows the hosts`,
+    );
+  }
+
+  async stop(name: string, kill: boolean, user: string): Promise<RolloutStopped> {
+    const request = { name, kill, by: userOf(user), from: this.#parts.roster.localMember().name };
+    // Otherwise a leader could start the next host in the place of one whose run was ended.
+    const stopped = await this.#askAll(STOP, { ...request, kill: false }, Infinity);
+    const { replies, silent, older } = kill ? await this.#askAll(STOP, request, Infinity) : stopped;
+    const leaders = stopped.replies.filter(([, { hasStopped }]) => hasStopped).map(([member]) => member);
+    return {
+      leaders,
+      killed: replies.filter(([, { hasKilled }]) => hasKilled).map(([member]) => member),
+      silent,
+      older,
+    };
+  }
+
+  async #survey(name: string, withHistory: boolean): Promise<Deployed> {
+    const { replies, ...absent } = await this.#askAll(
+      RUNS,
+      { name, detail: withHistory ? "history" : "" },
+      SURVEY_MS,
+    );
+    const hosts = replies.flatMap(([member, { names }]) => names.map((runs) => ({ member, ...runs })));
+    const deployments = Array.from(Map.groupBy(hosts, (host) => host.name), ([name, same]) => {
+      const value = this.#parts.table.valueOf(name);
+      return deploymentOf(name, same, value && versionIn(value));
+    });
+    return {
+      deployments: deployments.sort((a, b) => compareBytewise(a.name, b.name)),
+      rollouts: this.#rolloutsOf(replies).filter((view) => name === "" || view.name === name),
+      cut: replies.filter(([, { isCut }]) => isCut).map(([member]) => member),
+      ...absent,
+    };
+  }
+
+  #rolloutsOf(replies: readonly [string, RunsReply][]): RolloutView[] {
+    const answered = new Set(replies.map(([member]) => member));
+    const away = this.#parts.leases.running.filter(({ from }) => !answered.has(from)).map(viewWithoutLeader);
+    const all = [...replies.flatMap(([, { rollouts }]) => rollouts), ...away].sort((a, b) =>
+      b.ageMs - a.ageMs
+    );
+    const running = all.filter(({ end }) => end === undefined).sort((a, b) =>
+      Number(b.hasLease) - Number(a.hasLease)
+    );
+    const ended = new Map(all.map((view) => [view.name, view]));
+    for (const { name } of running) ended.delete(name);
+    return [...running, ...ended.values()];
+  }
+
+  async #askAll<Request, Reply extends { readonly isKnown: boolean }>(
+    call: PeerCall<Request, Reply>,
+    request: NoInfer<Request>,
+    limitMs: number,
+  ): Promise<Answers<Reply>> {
+    const { roster, calls, clock } = this.#parts;
+    const members = roster.members().toSorted((a, b) => compareBytewise(a.name, b.name));
+    const asked = members.filter(isCallable).map(({ name }) => name);
+    const endMs = clock.nowMs() + limitMs;
+    const answers = await calls.askEach(
+      asked,
+      async (member) => clock.nowMs() < endMs ? await calls.ask(member, call, request, ANSWER_MS) : undefined,
+    );
+    const inStatus = (wanted: MemberStatus) => members.filter(({ status }) => status === wanted);
+    return {
+      replies: asked.filter((member) => answers.get(member)?.isKnown).map((
+        member,
+      ) => [member, answers.get(member)!]),
+      down: inStatus(MemberStatus.failed).map(({ name }) => name),
+      silent: asked.filter((member) => !answers.has(member)),
+      older: inStatus(MemberStatus.alive)
+        .filter((member) => !hasExtension(member) || answers.get(member.name)?.isKnown === false).map((
+          { name },
+        ) => name),
+    };
+  }
+}
+
+function deploymentOf(
+  name: string,
+  hosts: readonly OfMember<HostRuns>[],
+  retained: Version | undefined,
+): Deployment {
+  const runs = hosts.flatMap(({ member, runs }) => runs.map((run) => ({ member, ...run })));
+  const groups = Map.groupBy(runs, ({ version, state }) => JSON.stringify([version, state]));
+  const catchingUp = hosts.filter(({ hasRetained }) => hasRetained);
+  return {
+    name,
+    runs: Array.from(groups.values(), (same) => groupOf(same, retained)).sort((a, b) => a.ageMs - b.ageMs),
+    ...retained && { retained },
+    catchingUp: catchingUp.map(({ member }) => member),
+    withoutRun: catchingUp.filter(({ runs }) => runs.length === 0).map(({ member }) => member),
+  };
+}
+
+/** A catch-up knows neither the user, nor the time at which the version was released. */
+function groupOf(runs: readonly OfMember<RunSummary>[], retained: Version | undefined): RunGroup {
+  const rank = ({ way }: RunSummary) => Number(way === "catch-up");
+  const { member: _, ...newest } = runs.toSorted((a, b) => rank(a) - rank(b) || a.ageMs - b.ageMs)[0]!;
+  const isRetained = retained !== undefined && newest.version === retained.version;
+  return { ...newest, members: [...new Set(runs.map(({ member }) => member))], isRetained };
+}
+
+/** All that a lease tells. */
+function viewWithoutLeader({ id, name, version, by, from, awayMs }: Lease): RolloutView {
+  const waiting = `Waiting for the leader ${from}, which ${awayMs > 0 ? "restarts" : "does not answer"}`;
+  const hosts = { total: 0, done: 0, results: [], running: [], pending: [] };
+  return { id, name, version, by, from, waiting, ageMs: 0, hasLease: true, ...hosts };
+}

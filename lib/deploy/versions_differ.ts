@@ -1,0 +1,51 @@
+/** The doctor's rule for a roll-out that was neither finished nor taken back. */
+import { advise } from "../health/advice.ts";
+import type { Finding } from "../health/finding.ts";
+import { durationText, listNames } from "../health/text.ts";
+import { rolloutCommand } from "./advised_command.ts";
+import type { Deployed, Deployment } from "./inventory.ts";
+
+/** A canary may run this long without a warning. */
+const PATIENCE_MS = 600_000;
+const FINDINGS_MAX = 16;
+const EVIDENCE_MAX = 8;
+
+export function versionsDiffer(
+  { deployments, rollouts }: Pick<Deployed, "deployments" | "rollouts">,
+): Finding[] {
+  const isRolledOut = (name: string) =>
+    rollouts.some((view) => view.name === name && (view.end === undefined || view.ageMs < PATIENCE_MS));
+  return deployments.filter(({ name }) => !isRolledOut(name)).flatMap(findingOf).slice(0, FINDINGS_MAX);
+}
+
+/** An unknown version counts neither as equal nor as different. */
+function findingOf({ name, runs, catchingUp, retained }: Deployment): Finding[] {
+  const counted = new Set(catchingUp);
+  const groups = runs.map((group) => ({
+    ...group,
+    members: group.members.filter((member) => counted.has(member)),
+  }))
+    .filter(({ version, members }) => version !== undefined && members.length > 0);
+  const [newest] = groups;
+  const others = groups.filter(({ version }) => version !== newest?.version);
+  if (newest === undefined || others.length === 0 || newest.ageMs < PATIENCE_MS) return [];
+  const earlier = others.find(({ isRetained }) => isRetained) ?? others.find(({ state }) => state === "ok") ??
+    others[0]!;
+  const flags = ["-skip-current", ...retained ? ["-retain"] : []];
+  const versions = [...new Set(groups.map(({ version }) => `'${version}'`))];
+  return [{
+    code: "versions-differ",
+    severity: "warning",
+    text: `The hosts have different versions of \`${name}\`, and no roll-out runs: ${listNames(versions)}.`,
+    evidence: groups.slice(0, EVIDENCE_MAX).map(({ version, state, members, ageMs, isRetained }) =>
+      `'${version}' ${state === "failed" ? "failed" : "began"} on ${listNames(members)} ${
+        durationText(ageMs)
+      } ago.` +
+      (isRetained ? " It is retained." : "")
+    ),
+    advice: advise`To finish, run \`${rolloutCommand(flags, name, newest)}\`. To go back, run \`${
+      rolloutCommand(flags, name, earlier)
+    }\`.`,
+    members: groups.filter(({ version }) => version !== earlier.version).flatMap(({ members }) => members),
+  }];
+}

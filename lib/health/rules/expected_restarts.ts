@@ -1,0 +1,37 @@
+/** A host that restarts for a roll-out is away on purpose. So its absence is a note, and no finding. */
+import type { Facts, Finding } from "../finding.ts";
+import type { AgentReport } from "../report.ts";
+
+export class ExpectedRestarts {
+  /** The names of the roll-outs, by those of the hosts. */
+  readonly #rollouts: ReadonlyMap<string, string>;
+
+  constructor({ self, others }: Facts) {
+    const all = [self, ...others].flatMap(({ restarting = [] }) => restarting);
+    this.#rollouts = new Map(all.map(({ member, name }) => [member, name]));
+  }
+
+  get notes(): string[] {
+    return Array.from(
+      this.#rollouts,
+      ([member, name]) => `${member} restarts for the roll-out of '${name}'.`,
+    );
+  }
+
+  /** Failed tests of the links to these hosts would otherwise count against the network. */
+  withoutTheirLinks(facts: Facts): Facts {
+    if (this.#rollouts.size === 0) return facts;
+    const without = (report: AgentReport) => ({
+      ...report,
+      checks: report.checks.filter(({ to }) => !this.#rollouts.has(to)),
+    });
+    return { ...facts, self: without(facts.self), others: facts.others.map(without) };
+  }
+
+  /** @param findings about links and absent members. */
+  unexplained(findings: readonly Finding[]): Finding[] {
+    return findings.filter(({ members }) =>
+      members.length === 0 || members.some((name) => !this.#rollouts.has(name))
+    );
+  }
+}

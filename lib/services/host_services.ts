@@ -1,0 +1,131 @@
+/** The services of this host. Most agents have none, so the code of the checks is loaded with the first one. */
+import { type ServiceCopy, tagsOf } from "../base/service_copy.ts";
+import type { CheckSpec, Tags } from "./check_spec.ts";
+import type { ChecksOwner, NewResult, ServiceChecks } from "./service_checks.ts";
+import { ALL, covers, type Hold } from "./targets.ts";
+
+export interface ServicesOwner extends ChecksOwner {
+  /** @throws {StateError} after a leave or a shutdown. */
+  requireAlive(): void;
+  /** Called when an operator ends the drains of these targets. */
+  onUndrain(targets: readonly string[]): void;
+}
+
+export const loadChecks = (): Promise<typeof import("./service_checks.ts")> => import("./service_checks.ts");
+
+export class HostServices {
+  readonly #owner: ServicesOwner;
+  readonly #snapshotPath: string;
+  #checks: ServiceChecks | undefined = undefined;
+  #opened: Promise<ServiceChecks> | undefined = undefined;
+  #state: "new" | "running" | "stopped" = "new";
+  #holds: readonly Hold[] = [];
+  /** The gossip of the last change of the holds. */
+  #sent = Promise.resolve();
+
+  /** @param snapshotPath "" if nothing may be saved beside the snapshot. */
+  constructor(owner: ServicesOwner, snapshotPath: string) {
+    this.#owner = owner;
+    this.#snapshotPath = snapshotPath;
+  }
+
+  /** Undefined until the agent needs checks. */
+  get checks(): ServiceChecks | undefined {
+    return this.#checks;
+  }
+
+  get copies(): ServiceCopy[] {
+    return this.#checks?.copies ?? [];
+  }
+
+  /** The services that are in DNS. */
+  get serving(): string[] {
+    return [...tagsOf(this.copies).keys()];
+  }
+
+  /** See {@linkcode ServiceChecks.deploymentTags}. */
+  get deploymentTags(): Tags {
+    return this.#checks?.deploymentTags ?? new Map();
+  }
+
+  /** Loads the checks, and gives them their last results. Only the first call does that. */
+  open(specs: readonly CheckSpec[]): Promise<ServiceChecks> {
+    this.#opened ??= this.#open(specs);
+    return this.#opened;
+  }
+
+  start(): void {
+    this.#state = "running";
+    this.#checks?.start();
+  }
+
+  stop(hasLeft: boolean): void {
+    this.#state = "stopped";
+    this.#checks?.stop(hasLeft);
+  }
+
+  /** See {@linkcode ServiceChecks.drain}. */
+  async drain(isOn: boolean, targets: readonly string[] = []): Promise<string[]> {
+    if (isOn && (this.#checks?.specs.length ?? 0) === 0) {
+      throw new Error(
+        "This agent has no checks, and a drain removes only their tags. Use 'serf tags -delete'",
+      );
+    }
+    this.#owner.requireAlive();
+    if (!isOn) this.#owner.onUndrain(targets.length === 0 ? [ALL] : targets);
+    return await (await this.open([])).drain(isOn, targets);
+  }
+
+  /** Replaces all holds. The drains of operators are not affected. Resolves when the change is sent. */
+  hold(all: readonly Hold[]): Promise<void> {
+    const holds = all.filter(({ targets }) => targets.length > 0);
+    if (JSON.stringify(holds) === JSON.stringify(this.#holds)) return this.#sent;
+    this.#holds = holds;
+    this.#checks?.hold(holds);
+    if (this.#checks !== undefined) this.#sent = this.#owner.publish().catch(() => {});
+    return this.#sent;
+  }
+
+  /** The services of which these targets include a copy. */
+  namesOf(targets: readonly string[]): string[] {
+    const tags = this.#checks?.specs.flatMap((spec) => [...spec.tags]) ?? [];
+    return [
+      ...new Set(
+        tags.filter((tag) => targets.some((target) => covers(target, ...tag))).map(([name]) => name),
+      ),
+    ];
+  }
+
+  /** The services that are in DNS now, and would not be during a drain of these targets. */
+  tagsLostBy(targets: readonly string[]): string[] {
+    const kept = tagsOf(
+      this.copies.filter(({ service, value }) => !targets.some((each) => covers(each, service, value))),
+    );
+    return this.serving.filter((service) => !kept.has(service));
+  }
+
+  /** Why one of these targets fails; "" if none does. */
+  failureOf(targets: readonly string[]): string {
+    return this.#checks?.failureOf(targets) ?? "";
+  }
+
+  /** See {@linkcode ServiceChecks.runAnew}. */
+  runAnew(targets: readonly string[]): Promise<NewResult[]> {
+    return this.#checks?.runAnew(targets) ?? Promise.resolve([]);
+  }
+
+  /** Runs the checks of these targets often for this time, so that a failure shows within it. */
+  observe(targets: readonly string[], forMs: number): void {
+    this.#checks?.observe(targets, forMs);
+  }
+
+  async #open(specs: readonly CheckSpec[]): Promise<ServiceChecks> {
+    const { ServiceChecks } = await loadChecks();
+    const checks = await ServiceChecks.open(this.#owner, this.#snapshotPath, specs);
+    this.#checks = checks;
+    checks.hold(this.#holds);
+    if (this.#state === "stopped") checks.stop();
+    else if (this.#state === "running") checks.start();
+    return checks;
+  }
+}

@@ -1,0 +1,15 @@
+/** Drains and handlers name targets: all services, a service such as `web`, or a copy such as `web=5001`. */
+
+export const ALL = "";
+
+/** A deployment keeps these targets out of DNS. */
+export interface Hold {
+  readonly targets: readonly string[];
+  /** Why they count as failing; "" if they count as drained. */
+  readonly failure: string;
+}
+
+/** True if a target includes this copy. */
+export function covers(target: string, service: string, value: string): boolean {
+  return target === ALL || target === service || target === `${service}=${value}`;
+}
