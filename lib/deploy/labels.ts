@@ -46,3 +46,8 @@ export interface AuditedRequest {
 export function auditText({ name, payload = null, user }: AuditedRequest): string {
   return deploymentText(name.slice(0, 256), versionOf(payload)) + (user && ` for ${userOf(user)}`);
 }
+
+/** The failure of a host that had succeeded. */
+export function relapseText(failure: string): string {
+  return `it has passed at first, but now ${failure}`.slice(0, 512);
+}

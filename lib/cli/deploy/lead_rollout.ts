@@ -1,7 +1,6 @@
 /** Plans a roll-out, runs it, and prints its result. */
 import { encodeBase64 } from "../../base/go_base64.ts";
 import { printableLine } from "../../base/printable.ts";
-import { shellWord } from "../../base/shell_command.ts";
 import { rolloutCommand } from "../../deploy/advised_command.ts";
 import type { RetainedValue } from "../../deploy/inventory.ts";
 import { absentTexts, outcomeOf, planExitCode } from "../../deploy/rollout/outcome.ts";
@@ -130,12 +129,17 @@ function report(
 function backFlags({ filterNodes, filterTags }: Request, { id }: RolloutPlan): string[] {
   return [
     ...id === 0 ? [] : ["-skip-current"],
-    ...filterNodes.map((name) => `-node=${shellWord(name) ?? "NAME"}`),
+    ...filterNodes.map((name) => `-node=${ownWord(name)}`),
     ...Array.from(
       filterTags,
-      ([tag, expression]) => `-tag ${shellWord(tag) ?? "TAG"}=${shellWord(expression) ?? "VALUE"}`,
+      ([tag, expression]) => `-tag ${ownWord(`${tag}=${expression}`)}`,
     ),
   ];
+}
+
+/** Quotes what the user has typed. Unlike the text of another member, it can keep characters such as `^` and `|`. */
+function ownWord(text: string): string {
+  return /^[\w.:/=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 /** The id is random, and only for the protocol. */

@@ -9,7 +9,7 @@ import type { Tags } from "../../services/check_spec.ts";
 import type { HostServices } from "../../services/host_services.ts";
 import { ALL, type Hold } from "../../services/targets.ts";
 import { isAlone, peersOf, type Roster } from "../cluster.ts";
-import { deploymentText, requesterText } from "../labels.ts";
+import { deploymentText, relapseText, requesterText } from "../labels.ts";
 import { DEFAULT_LIMITS, type RunLimits } from "../limits.ts";
 import { encodePayload, type Entry, NAME_BYTES_MAX, placeOf, versionIn } from "../retained/entry.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
@@ -32,7 +32,7 @@ export interface DeployerParts extends Omit<StepParts, "publishHolds"> {
   readonly records: Records;
   readonly retained: Pick<RetainedValues, "table" | "isKnown" | "isSynced" | "hurry">;
   readonly handlers: Pick<EventHandlers, "add" | "startAll" | "configured">;
-  readonly services: StepParts["services"] & Pick<HostServices, "hold" | "serving">;
+  readonly services: StepParts["services"] & Pick<HostServices, "hold" | "serving" | "failureOf">;
   readonly logger: Logger;
   /** The member that has sent an event; "" if it is unknown. */
   senderOf(event: UserEvent): string;
@@ -77,6 +77,7 @@ export class Deployer {
     const { platform: { clock }, roster, retained, records, handlers } = this.#parts;
     if (this.#isClosed || roster.state !== "alive") return;
     this.#noteServing();
+    this.#noteRelapses();
     void this.#publishHolds();
     if (this.#catchingUp.length === 0) return;
     retained.hurry();
@@ -160,6 +161,25 @@ export class Deployer {
     const counts = this.#catchingUp.length === 0 || retained.isSynced ||
       retained.table.values.length > 0 && peersOf(roster).length === 0;
     if (counts) records.onServed(services.serving);
+  }
+
+  /** A version that crashes while it is observed must not count as current, or as the one to go back to. */
+  #noteRelapses(): void {
+    const { platform: { clock }, state: { runs }, records, services } = this.#parts;
+    const busy = services.namesOf(runs.paced.flatMap(({ checks }) => checks));
+    for (
+      const run of runs.ended.filter(({ phase, observedUntilMs }) =>
+        phase === "ok" && clock.nowMs() < observedUntilMs
+      )
+    ) {
+      const failure = services.failureOf(run.checks);
+      const isExcused = records.of(run.occasion.name).runs.at(-1)?.id !== run.id ||
+        services.namesOf(run.checks).some((service) => busy.includes(service));
+      if (failure === "" || isExcused || this.holds.length > 0) continue;
+      run.phase = "failed";
+      run.failure = relapseText(failure);
+      run.record("failed", run.failure);
+    }
   }
 
   #publishHolds(): Promise<void> {

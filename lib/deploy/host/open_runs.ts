@@ -16,6 +16,10 @@ export class OpenRuns {
     return [...this.#paced];
   }
 
+  get ended(): readonly Run[] {
+    return this.#ended;
+  }
+
   get all(): Run[] {
     return [...this.#paced, ...this.#events.values().flatMap((runs) => runs)];
   }

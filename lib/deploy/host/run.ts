@@ -42,6 +42,8 @@ export class Run {
   checks: readonly string[] = [];
   /** Defined while a restart is expected, and after it. */
   restart: Restart | undefined;
+  /** Until then, a failing check takes its success back. */
+  observedUntilMs = -Infinity;
   /** True if a handler was skipped, because it has run something newer. */
   isOlder = false;
   /** Why the run must end early; "" if it need not. */

@@ -144,8 +144,10 @@ export class RunSteps {
     }
     run.record("checking");
     const fault = await this.#verify(checkMs);
-    if (fault === "") services.observe(run.checks, observeMs);
-    return fault;
+    if (fault !== "") return fault;
+    run.observedUntilMs = this.#parts.platform.clock.nowMs() + observeMs;
+    services.observe(run.checks, observeMs);
+    return "";
   }
 
   /** Each check must pass in new runs, as often in a row as its threshold says. */

@@ -4,7 +4,7 @@ import { listNames } from "../../health/text.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import { sleep } from "../../support/timing.ts";
 import { type HostFacts, type RunState, START, STATUS, STEPS } from "../calls.ts";
-import { deploymentText, requesterText } from "../labels.ts";
+import { deploymentText, relapseText, requesterText } from "../labels.ts";
 import type { PlacedEvent } from "../retained/entry.ts";
 import type { Fleet, FleetParts } from "./fleet.ts";
 import type { LeaseKeeper } from "./lease_keeper.ts";
@@ -187,19 +187,21 @@ export class HostTurn {
       if (this.#health() !== OK || isStopped()) return this.#health();
       await sleep(clock, Math.min(LOOK_MS, endMs - clock.nowMs()));
     }
-    // Silence is no proof of health.
+    // Silence is no proof of health, and gossip can miss a short failure.
+    const state = await this.#askStatus();
+    if (state?.step === "failed") return failed(state.failure.slice(0, 512));
     return await this.#insist(() => fleet.ask(this.member)) ? this.#health() : this.#lost();
   }
 
   #health(): Ending {
     const relapse = this.#parts.fleet.relapseOf(this.member);
-    return relapse === "" ? OK : failed(`it passed at first, but now ${relapse}`.slice(0, 512));
+    return relapse === "" ? OK : failed(relapseText(relapse));
   }
 
   /** A host may leave after its success, as in scaling in. */
   #lost(): Ending {
     const hasLeft = this.#parts.fleet.targetState(this.member).skip === "left";
-    return hasLeft ? OK : failed("it passed at first, but now its agent does not answer");
+    return hasLeft ? OK : failed(relapseText("its agent does not answer"));
   }
 
   #show(step: string, waitingFor: string): void {

@@ -19,14 +19,25 @@ const HARMLESS: Readonly<Record<string, string>> = {
     joinFault.addresses joinFault.error joined.addresses members.name members.address
     members.seenFrom members.reason members.tags members.copies.service members.copies.value
     members.version members.accusers.name members.tcpError checks.to checks.address
-    checks.tcpError pings.to`,
+    checks.tcpError pings.to deployed.name deployed.version deployed.state restarting.member
+    restarting.name`,
   "diagnose": `findings.code findings.text findings.evidence findings.advice findings.members links.to
     links.address links.tcpError unchecked notes drained remarks.text remarks.members
     version`,
   "history": `witnesses.name silent incidents.about incidents.reason incidents.seenBy splits.sides`,
   "services": `services.name services.copies.member services.copies.address services.copies.value
     unreported`,
-  "rollout-progress": `results.member running.member running.step end.retainFault`,
+  "rollout-progress": `results.member running.member running.step waiting end.retainFault end.skipped.member
+    plan.targets plan.failing plan.interrupted plan.down plan.silent plan.older plan.left plan.withOnce
+    plan.current plan.outside plan.previous.version plan.previous.payload plan.warnings`,
+  "rollout-watch": `name version by from results.member running.member running.step waiting pending
+    end.summary end.fault`,
+  "deployed": `deployments.name deployments.runs.version deployments.runs.payload deployments.runs.by
+    deployments.runs.from deployments.runs.members deployments.retained.version
+    deployments.retained.payload deployments.catchingUp deployments.withoutRun rollouts.name
+    rollouts.version rollouts.by rollouts.from rollouts.results.member rollouts.running.member
+    rollouts.running.step rollouts.waiting rollouts.pending rollouts.end.summary rollouts.end.fault
+    down silent older cut`,
   "retained": `values.name values.payload values.from`,
   "/v1/members": `members.name members.address members.seenFrom members.reason members.tags
     members.copies.service members.copies.value members.version members.accusers.name
