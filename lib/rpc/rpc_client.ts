@@ -73,9 +73,12 @@ export class RpcClient {
    * entry remains after `stop`, because more records can arrive.
    */
   readonly #streams = new Map<Seq, Decode<void>>();
-  readonly #closing = Promise.withResolvers<void>();
+  // The library runs on Node.js 20, which has no Promise.withResolvers().
+  #onClosed: () => void = () => {};
   /** Resolves when either side has closed the connection. */
-  readonly closed: Promise<void> = this.#closing.promise;
+  readonly closed: Promise<void> = new Promise((resolve) => {
+    this.#onClosed = resolve;
+  });
   #lastSeq = 0;
   /** The number of the last request that belongs to the login. */
   #loginSeq: Seq = 0;
@@ -327,7 +330,7 @@ export class RpcClient {
     this.#connection.close();
     for (const pending of this.#pending.values()) pending.reject(cause);
     this.#pending.clear();
-    this.#closing.resolve();
+    this.#onClosed();
   }
 
   async #logIn(authKey: string, clock: Clock): Promise<void> {
