@@ -107,7 +107,18 @@ testHost(
     await host.until(
       "serf doctor -format=json >found || grep retained-failed found && grep check-failing found",
     );
-    const commands = ["info", "status", "doctor", "history", "services web", "retained"];
+    const commands = [
+      "info",
+      "status",
+      "doctor",
+      "history",
+      "services web",
+      "retained",
+      "deployed",
+      "deployed -history web",
+      "deployed -log=web web",
+      "rollout -watch web",
+    ];
     const paths = ROUTES.filter(({ method, type }) => method === "GET" && type !== EVENTS_TYPE)
       .map(({ path }) => `http://127.0.0.1:7380${path.replace(/\{\w+\}/g, "web")}`).join(" ");
     const asked = commands.map((each) => `serf ${each.replace(/ |$/, " -format=json ")} || true`).join("; ");

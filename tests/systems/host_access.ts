@@ -13,6 +13,7 @@ const WAYS_TO_THE_KEY = [
 ];
 const WAYS_TO_DEPLOY = [
   "serf rollout deploy bad",
+  "serf rollout -stop deploy",
   "serf event deploy bad",
   "serf retained -delete deploy",
   "/shared/hashicorp-serf event deploy bad",
