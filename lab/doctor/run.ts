@@ -7,6 +7,7 @@ import type { Member } from "./agent.ts";
 import { judge, type Truth, type Verdict } from "./judge.ts";
 import { doctorPlanOf, type FaultName } from "./plan.ts";
 import { DoctorWorld } from "./world.ts";
+import { contradictionsOf } from "./contradictions.ts";
 
 /** The time in which the cluster runs without faults. */
 const HEALTHY_MS = 30_000;
@@ -70,12 +71,16 @@ export async function runDoctor({ seed, among, count }: DoctorTask): Promise<Doc
   };
 }
 
-/** @returns nothing if the command `serf doctor` would have given up. */
+/** @returns nothing if the command `serf doctor` would have given up. @throws {Error} for a contradiction. */
 export async function askDoctor(world: DoctorWorld, observer: Member): Promise<readonly Finding[]> {
   const { reporter } = world.agentOf(observer);
   const ports = { clock: observer.process, random: world.random("diagnosis") };
   let findings: readonly Finding[] | undefined;
-  const diagnosis = runDiagnosis(reporter, ports, false).then((result) => findings = result.findings);
+  const diagnosis = runDiagnosis(reporter, ports, false).then((result) => {
+    const [wrong] = contradictionsOf(result);
+    if (wrong !== undefined) throw new Error(`A finding does not fit its evidence: ${JSON.stringify(wrong)}`);
+    findings = result.findings;
+  });
   for (let ms = 0; findings === undefined && ms < DIAGNOSIS_MS_MAX; ms += DIAGNOSIS_STEP_MS) {
     await Promise.race([diagnosis, world.run(DIAGNOSIS_STEP_MS, DIAGNOSIS_STEP_MS)]);
   }

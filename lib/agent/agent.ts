@@ -163,6 +163,7 @@ export class Agent {
     this.transport = transport;
     this.#outlet = outlet;
     this.keys = new AgentKeys(logger, serf.keys);
+    if (config.keyringFile === "") this.keys.warnOfConfiguredKey(this.inquiries.nextStart);
     outlet.subscribe((event) => {
       this.reporter.onEvent(event);
       this.handlers.onEvent(event);

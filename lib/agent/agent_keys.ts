@@ -4,6 +4,12 @@ import type { Keyring } from "../memberlist/network/keyring.ts";
 import type { KeyManager, KeyResult } from "../serf/keys/key_manager.ts";
 import { decodeGoBase64 } from "../base/go_base64.ts";
 import type { AgentSettings } from "./config/agent_config.ts";
+import type { NextStart } from "../health/next_start.ts";
+import { keyFingerprint } from "./diagnosis/key_fingerprint.ts";
+import type { PacedTrial } from "./diagnosis/paced_trial.ts";
+
+const CONFIGURED_TEXT =
+  "The configuration still has the removed key. Write the new key into it before the agent restarts";
 
 /** Logs each request to change or list the encryption keys, and passes it to Serf. */
 export class AgentKeys {
@@ -13,6 +19,14 @@ export class AgentKeys {
   constructor(logger: Logger, keys: KeyManager) {
     this.#logger = logger;
     this.#keys = keys;
+  }
+
+  /** For an agent without a keyring file: its answer to a removal says whether its next start brings the key back. */
+  warnOfConfiguredKey(nextStart: PacedTrial<NextStart | undefined>): void {
+    this.#keys.warningOnRemoval = (key, done) => {
+      const removed = keyFingerprint(key);
+      void nextStart.runBriefly().then((next) => done(next?.keys.includes(removed) ? CONFIGURED_TEXT : ""));
+    };
   }
 
   install(key: string, done: (result: KeyResult) => void): void {

@@ -4,6 +4,13 @@ import type { Address } from "./address.ts";
 export type MemberStatusName = "none" | "alive" | "leaving" | "left" | "failed";
 
 /**
+ * Why a node refuses on purpose: another label, an address outside of the allowed networks, the loopback address of
+ * another host, or incompatible protocol versions.
+ */
+export const REFUSAL_REASONS = ["label", "network", "loopback", "version"] as const;
+export type RefusalReason = typeof REFUSAL_REASONS[number];
+
+/**
  * Receives what a node observes about other members. Except in `onStatus` and `onErased`, the parameter `member` can be
  * a name that is not in the member list. The methods never throw and never call the core.
  */
@@ -30,6 +37,8 @@ export interface MemberObserver {
   onRefutation(member: string): void;
   /** A message could not be decrypted. @param isUnencrypted true if the message was certainly not encrypted. */
   onUndecryptable(from: Address, isUnencrypted: boolean): void;
+  /** This node has refused a message from `ip`, or the member that advertises `ip`. @param member "" for a message. */
+  onRefusal(reason: RefusalReason, ip: Uint8Array, member: string): void;
   /** A second host uses the name of a member that is alive. */
   onNameConflict(member: string, known: Address, other: Address): void;
 }

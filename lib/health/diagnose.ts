@@ -1,6 +1,6 @@
 /** Finds the problems of a cluster in the reports of its agents. */
 import { ReportIndex } from "./report_index.ts";
-import { wrongKeys } from "./rules/keys.ts";
+import { differentKeyrings, wrongKeys } from "./rules/keys.ts";
 import { blockedTcp, blockedUdp } from "./rules/links.ts";
 import { brokenLinks } from "./rules/broken_links.ts";
 import { failedMembers, unreachable } from "./rules/unreachable.ts";
@@ -28,6 +28,8 @@ import type { AgentReport } from "./report.ts";
 import { failedWrites } from "./rules/failed_writes.ts";
 import { nextStarts, pendingEdits } from "./rules/next_starts.ts";
 import { ExpectedRestarts } from "./rules/expected_restarts.ts";
+import { excludedMembers, loopbackMembers, refusedStrangers, wrongLabels } from "./rules/refused_members.ts";
+import { rejections } from "./rules/rejections.ts";
 
 type Rule = (facts: ReportIndex) => Finding[];
 
@@ -38,10 +40,14 @@ type Rule = (facts: ReportIndex) => Finding[];
 const LINK_RULES: readonly Rule[] = [
   localFaults,
   wrongKeys,
+  wrongLabels,
+  excludedMembers,
+  loopbackMembers,
   nameConflicts,
   wrongAddresses,
   pauses,
   restarts,
+  rejections,
   unreachable,
   heavyLoss,
   limitedUdp,
@@ -56,6 +62,7 @@ const LINK_RULES: readonly Rule[] = [
 /** The rules that run after them. */
 const OTHER_RULES: readonly Rule[] = [
   openEncryption,
+  differentKeyrings,
   joins,
   snapshots,
   failedWrites,
@@ -105,7 +112,7 @@ export function examine(
       ...drained.map(({ note }) => note),
     ],
     drained: drained.map(({ member }) => member),
-    remarks: [...pendingEdits(all), ...readableKeys(all)],
+    remarks: [...refusedStrangers(all), ...pendingEdits(all), ...readableKeys(all)],
   };
 }
 

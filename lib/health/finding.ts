@@ -24,6 +24,7 @@ export const FINDING_CODES = [
   "clock-wrong",
   "clusters-merged",
   "clusters-separate",
+  "connection-rejected",
   "disk-slow",
   "encryption-not-enforced",
   "events-missed",
@@ -36,9 +37,12 @@ export const FINDING_CODES = [
   "join-failed",
   "key-missing",
   "key-wrong",
+  "keys-differ",
+  "label-wrong",
   "large-packets-dropped",
   "link-blocked",
   "member-failed",
+  "member-refused",
   "name-conflict",
   "network-slow",
   "packet-loss",
@@ -89,7 +93,10 @@ export type Finding = Of<typeof FINDING>;
 
 /** Something that an operator should know, but that is no fault. It changes no exit code and no metric. */
 const REMARK = objectOf({
-  code: described(oneOf("edit-pending", "key-readable", "service-tried"), "Later versions can add codes."),
+  code: described(
+    oneOf("edit-pending", "host-refused", "key-readable", "service-tried"),
+    "Later versions can add codes.",
+  ),
   text: TEXT,
   members: listOf(TEXT),
 });

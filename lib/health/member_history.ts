@@ -4,14 +4,21 @@
  * The times in a member's record are whole milliseconds of the monotonic clock. This saves memory: V8 stores small
  * whole numbers without an extra object.
  */
-import type { Address } from "../base/address.ts";
-import type { MemberObserver, MemberStatusName } from "../base/member_observer.ts";
+import { type Address, ipText } from "../base/address.ts";
+import type { MemberObserver, MemberStatusName, RefusalReason } from "../base/member_observer.ts";
 import { setNewest } from "../base/newest_entries.ts";
 import type { Clock } from "../base/ports.ts";
 import { wallMsAt } from "../base/wall_time.ts";
 import { median } from "./median.ts";
 import { PingLog } from "./ping_log.ts";
-import type { Accuser, MemberReport, NameConflict, PingReport, UndecryptableSender } from "./report.ts";
+import type {
+  Accuser,
+  MemberReport,
+  NameConflict,
+  PingReport,
+  Refusal,
+  UndecryptableSender,
+} from "./report.ts";
 import { Traffic } from "./traffic.ts";
 
 const ACCUSERS_MAX = 4;
@@ -73,6 +80,8 @@ export class MemberHistory implements MemberObserver {
   readonly #undecryptable = new Map<string, UndecryptableSender>();
   /** Names that two hosts use, the newest last. At most CONFLICTS_MAX entries; the oldest is removed first. */
   readonly #conflicts = new Map<string, NameConflict>();
+  /** The newest last. At most SENDERS_MAX entries. `atMs` is a time of the monotonic clock. */
+  readonly #refusals = new Map<string, Refusal>();
   readonly #pings = new PingLog();
   readonly #onConflict: (conflict: NameConflict) => void;
 
@@ -104,8 +113,11 @@ export class MemberHistory implements MemberObserver {
   }
 
   onPing(member: string, from: Address, isAdvertised: boolean): void {
-    // This ping was readable, so the earlier problem with its sender's key is probably solved.
+    // This ping was readable, so the earlier problem with its sender's key, label or network is probably solved.
     this.#undecryptable.delete(from.host);
+    for (const [id, { host, member }] of this.#refusals) {
+      if (member === "" && host === from.host) this.#refusals.delete(id);
+    }
     const record = this.#records.get(member);
     if (record === undefined) return;
     record.heardMs = this.#nowMs();
@@ -161,6 +173,13 @@ export class MemberHistory implements MemberObserver {
       atMs: this.#nowMs(),
     };
     setNewest(this.#undecryptable, from.host, sender, SENDERS_MAX);
+  }
+
+  onRefusal(reason: RefusalReason, ip: Uint8Array, member: string): void {
+    const host = ipText(ip);
+    const id = `${reason} ${host} ${member}`;
+    const count = 1 + (this.#refusals.get(id)?.count ?? 0);
+    setNewest(this.#refusals, id, { reason, host, member, count, atMs: this.#nowMs() }, SENDERS_MAX);
   }
 
   onNameConflict(name: string, known: Address, other: Address): void {
@@ -239,6 +258,11 @@ export class MemberHistory implements MemberObserver {
   /** Senders of packets that no key decrypts, the newest first. */
   get undecryptable(): UndecryptableSender[] {
     return this.#newestFirst(this.#undecryptable);
+  }
+
+  /** The newest first. */
+  get refusals(): Refusal[] {
+    return this.#newestFirst(this.#refusals);
   }
 
   /** Names that two hosts use, the newest first. */

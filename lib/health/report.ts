@@ -10,6 +10,7 @@ import { FAILED_WRITE, SLOW_WRITE } from "./slow_write.ts";
 import { STORM } from "./traffic.ts";
 import { FAILURE, OUTPUT } from "../base/guest_view.ts";
 import { NEXT_START } from "./next_start.ts";
+import { REFUSAL_REASONS } from "../base/member_observer.ts";
 
 export const TIME = described(NUMBER, "Milliseconds since the Unix epoch. 0 means never.");
 const MS = described(NUMBER, "Milliseconds.");
@@ -96,6 +97,15 @@ const UNDECRYPTABLE_SENDER = objectOf({
   atMs: TIME,
 });
 
+/** Messages or a member that the agent refuses on purpose. */
+const REFUSAL = objectOf({
+  reason: oneOf(...REFUSAL_REASONS),
+  host: described(TEXT, "The IP address of the sender, or the one that the refused member advertises."),
+  member: described(TEXT, "The name of the refused member; '' for messages."),
+  count: NUMBER,
+  atMs: TIME,
+});
+
 /** The negated values of the options `encrypt_verify_incoming` and `encrypt_verify_outgoing`. */
 const ENCRYPTION = objectOf({ acceptsUnencrypted: FLAG, sendsUnencrypted: FLAG });
 
@@ -170,6 +180,10 @@ export const REPORT = objectOf({
   standstills: described(listOf(STANDSTILL), "Periods in which the process did not run."),
   undecryptable: described(listOf(UNDECRYPTABLE_SENDER), "Senders of packets that no key decrypts."),
   nameConflicts: described(listOf(NAME_CONFLICT), "Names that two hosts use at once."),
+  refusals: described(
+    listOf(REFUSAL),
+    "The last 16 senders and members that it has refused. Missing for none.",
+  ),
   queues: described(mapOf(NUMBER), "The number of messages that wait to be sent, by queue."),
   /** Undefined if there is none. */
   storms: described(listOf(STORM), "The kinds of messages of which 1000 or more have just arrived."),
@@ -227,6 +241,7 @@ export const REPORT = objectOf({
 }, [
   "restartedAtMs",
   "encryption",
+  "refusals",
   "serviceChecks",
   "drainedAtMs",
   "drains",
@@ -255,6 +270,7 @@ export type PingReport = Of<typeof PINGS>;
 export type Accuser = Of<typeof ACCUSER>;
 export type Standstill = Of<typeof STANDSTILL>;
 export type UndecryptableSender = Of<typeof UNDECRYPTABLE_SENDER>;
+export type Refusal = Of<typeof REFUSAL>;
 export type NameConflict = Of<typeof NAME_CONFLICT>;
 export type HandlerReport = Of<typeof HANDLER>;
 export type Join = Of<typeof JOIN>;

@@ -50,6 +50,8 @@ export interface SerfEngine extends SerfPorts {
   readonly localName: string;
   /** Undefined when the cluster is not encrypted. */
   readonly keyring: Keyring | undefined;
+  /** See {@linkcode KeyManager.warningOnRemoval}. */
+  warningOnRemoval?: (key: Uint8Array, done: (warning: string) => void) => void;
   readonly memberlist: MemberlistCalls;
   readonly metrics: MetricsSink;
   readonly state: SerfState;

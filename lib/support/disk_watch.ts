@@ -126,9 +126,10 @@ export class DiskWatch {
   }
 
   async #wait(): Promise<void> {
-    const idle = Promise.withResolvers<void>();
-    this.#onIdle = idle.resolve;
-    await waitAtMost(this.#clock, idle.promise, FINISH_MS);
+    const idle = new Promise<void>((resolve) => {
+      this.#onIdle = resolve;
+    });
+    await waitAtMost(this.#clock, idle, FINISH_MS);
     for (const path of this.#beganMs.keys()) {
       const text = `The last changes of ${path} can be lost: its disk has not answered for ${
         durationText(FINISH_MS)

@@ -103,7 +103,7 @@ complete -c serf -n '__fish_seen_subcommand_from join' -o rpc-auth -x -d 'A toke
 complete -c serf -n __fish_use_subcommand -a keygen -d 'Generates a new encryption key'
 complete -c serf -n __fish_use_subcommand -a keys -d 'Manipulate the internal encryption keyring used by Serf'
 complete -c serf -n '__fish_seen_subcommand_from keys' -o install -x -d 'Add a key to all keyrings. Agents encrypt with it only after -use.'
-complete -c serf -n '__fish_seen_subcommand_from keys' -o use -x -d 'Make a key the primary key. All members must have it.'
+complete -c serf -n '__fish_seen_subcommand_from keys' -o use -x -d 'Make a key the primary key. Changes nothing if a running member lacks it.'
 complete -c serf -n '__fish_seen_subcommand_from keys' -o remove -x -d 'Remove a key from all keyrings. The primary key cannot be removed.'
 complete -c serf -n '__fish_seen_subcommand_from keys' -o list -d 'List all keys, each with the number of members that have it.'
 complete -c serf -n '__fish_seen_subcommand_from keys' -o rpc-addr -x -d 'The agent\'s RPC address: \'host:port\' or \'unix:/path/to/socket\'. Overrides SERF_RPC_ADDR.'

@@ -1,10 +1,12 @@
 /** A test that an agent makes of itself when it is asked. Every member can ask, so the rate is bounded. */
 import { faultText } from "../../base/error_text.ts";
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
-import { sleep } from "../../support/timing.ts";
+import { sleep, waitAtMost } from "../../support/timing.ts";
 
 /** The least time between the starts of two runs. A diagnosis collects the result 1.8 s after its request. */
 const PAUSE_MS = 1_000;
+/** With the pause, this is less than the 1.6 s that a query has in the profile `local`. */
+const BRIEF_MS = 250;
 /** A result is reported for as long as a diagnosis can take. */
 const VALID_MS = 10_000;
 
@@ -43,6 +45,13 @@ export class PacedTrial<Result> {
       this.#logger.log(LogLevel.error, `agent: A trial for the doctor has failed: ${faultText(error)}`);
     });
     return this.#waiting;
+  }
+
+  /** Like {@linkcode run}, but never rejects, and resolves with {@linkcode recent} if the run is slow. */
+  async runBriefly(): Promise<Result | undefined> {
+    this.begin();
+    await waitAtMost(this.#clock, this.#idle, PAUSE_MS + BRIEF_MS);
+    return this.recent;
   }
 
   async #runAfterPause(): Promise<Result> {

@@ -176,6 +176,7 @@ export class Reporter {
     const { clock, serf, history, handlers, snapshotPath, past } = this.#sources;
     const { memberlist, snapshotFault } = serf;
     const { keyring } = memberlist;
+    const { refusals } = history;
     const slowWrites = this.#sources.slowWrites?.() ?? [];
     const losses = this.#sources.losses?.() ?? [];
     const storms = [history.events, history.queries].flatMap((traffic) =>
@@ -205,6 +206,7 @@ export class Reporter {
       standstills: this.#standstills.map(dated),
       undecryptable: history.undecryptable,
       nameConflicts: history.nameConflicts,
+      ...(refusals.length > 0 && { refusals }),
       queues: this.#queues(),
       ...(storms.length > 0 && { storms }),
       ...(losses.length > 0 && { losses }),

@@ -55,7 +55,7 @@ export default defineCommand({
   ],
   flags: [
     keyFlag("install", "Add a key to all keyrings. Agents encrypt with it only after -use."),
-    keyFlag("use", "Make a key the primary key. All members must have it."),
+    keyFlag("use", "Make a key the primary key. Changes nothing if a running member lacks it."),
     keyFlag("remove", "Remove a key from all keyrings. The primary key cannot be removed."),
     flag("list", "bool", "", "List all keys, each with the number of members that have it."),
     ...RPC_FLAGS,
@@ -81,7 +81,10 @@ export default defineCommand({
     }
     ui.out(`==> ${operation.done}\n`);
     if (isListing) ui.out(`\n${listing(answer)}\n`);
-    else await warnOfAbsent(client, ui);
+    else {
+      showWarnings(answer, ui);
+      await warnOfAbsent(client, ui);
+    }
   }, isListing ? connectToAgent : connectToStartingAgent);
 });
 
@@ -91,6 +94,13 @@ function keyFlag(name: string, about: string): FlagSpec {
 
 /** The maximum number of members that a warning names. */
 const NAMED_MAX = 10;
+
+/** Prints what members have said although the change has succeeded. */
+function showWarnings({ messages }: KeyRequestResult, ui: Ui): void {
+  for (const [message, same] of Map.groupBy(messages, ([, message]) => message)) {
+    ui.err(printable`Warning: ${same.map(([node]) => node).sort().join(", ")}: ${message}\n`);
+  }
+}
 
 /**
  * Names the members that have not received the change because they do not run. They do not count as failures. An error

@@ -6,8 +6,12 @@ import { durationText, listNames } from "../text.ts";
 export const overUdp = ({ udpMs }: TestedLink): boolean => udpMs !== undefined;
 export const overTcp = ({ tcpMs }: TestedLink): boolean => tcpMs !== undefined;
 export const overAny = (test: TestedLink): boolean => overUdp(test) || overTcp(test);
-/** True if the host has accepted the TCP connection, but the agent has not answered. */
-export const isUnanswered = ({ tcpError }: TestedLink): boolean => /^(read|EOF|i\/o)/.test(tcpError);
+/** True if the other end has accepted the TCP connection, and has then closed it, or has sent something else than an ack. */
+export const isRejected = ({ tcpError }: TestedLink): boolean =>
+  /EOF$|reset by peer|broken pipe|^remote error|^Unexpected msgType|crypt/.test(tcpError);
+/** True if the host has accepted the TCP connection, and nothing has happened since. */
+export const isUnanswered = (test: TestedLink): boolean =>
+  /^(read|i\/o)/.test(test.tcpError) && !isRejected(test);
 
 export function stuckProcess(facts: ReportIndex, name: string, evidence: readonly string[]): Finding {
   return {

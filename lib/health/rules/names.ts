@@ -21,7 +21,11 @@ export function nameConflicts(facts: ReportIndex): Finding[] {
     const hasMoved = by === name
       ? atMs - startedAtMs < MOVE_MS
       : facts.member(name)?.address === addresses[1];
-    if (hasMoved) continue;
+    const isRenamed = facts.self.members.some((other) =>
+      other.name !== name && other.status === "alive" && addresses.includes(other.address) &&
+      facts.self.writtenAtMs - other.statusAtMs <= agoMs + MOVE_MS
+    );
+    if (hasMoved || isRenamed) continue;
     const isPresent = agoMs <= PRESENT_MS;
     if (isPresent) facts.skippedMembers.add(name);
     findings.set(name, {

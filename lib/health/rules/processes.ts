@@ -124,7 +124,7 @@ export function joins(facts: ReportIndex): Finding[] {
       }.`,
       evidence: [joinFault.error],
       advice:
-        "Check these addresses, that their agents run, and that all have the same encryption key and label.",
+        "Check these addresses, that their agents run, that all have the same encryption key and label, and that their `allowed_networks` include this host.",
       members: [name],
     }];
   });

@@ -37,7 +37,7 @@ export function restarts(facts: ReportIndex): Finding[] {
     if (most === undefined) return [];
     // Links that fail now and then are explained by the restarts.
     facts.skippedMembers.add(name);
-    const isDown = facts.isRefusing(name);
+    const isDown = facts.isRefusing(name) && facts.reportOf(name) === undefined;
     return [{
       code: "process-restarts",
       severity: "error",

@@ -59,11 +59,29 @@ function haveFailedTogether(facts: ReportIndex, names: readonly string[]): boole
 function endedProcess(facts: ReportIndex, name: string): Finding {
   const host = facts.describe(name);
   const evidence = [...statusEvidence(facts, name), ...testEvidence(facts, name)];
+  if (facts.reportOf(name) !== undefined) {
+    return {
+      code: "address-unreachable",
+      severity: "error",
+      text: `The agent on ${host} runs, but connections to that address are refused.`,
+      evidence,
+      advice:
+        "Check that its `bind` and `advertise` fit together, that no other host has its IP address, and that no firewall rejects packets to it.",
+      members: [name],
+    };
+  }
   const finding = { code: "process-ended", severity: "error", members: [name] } as const;
   const hearers = facts.hearersOf(name);
   if (hearers.length === 0) {
     const text = `The agent on ${host} does not run: its host refuses connections.`;
-    return { ...finding, text, evidence, advice: `Start it. ${removalAdvice(name)}` };
+    return {
+      ...finding,
+      text,
+      evidence,
+      advice: `Start it. If it runs, it listens at another address, or a firewall rejects its port. ${
+        removalAdvice(name)
+      }`,
+    };
   }
   // These can have been the last pings of the agent. But if it still runs, something else refuses the connections.
   return {

@@ -129,6 +129,7 @@ export class PacketReceiver {
       const level = failure === "badChecksums" ? LogLevel.warn : LogLevel.error;
       this.#report(level, WRAPPER_FAILURES[failure], error, from);
       counters[failure]++;
+      if (failure === "labelMismatches") this.#engine.observer?.onRefusal("label", from.ip, "");
       return;
     }
     this.#onMessage(from, plain, start, plain.length, 0);
@@ -198,7 +199,7 @@ export class PacketReceiver {
         return;
       case MessageType.alive:
         decodeAlive(bytes, body, end, alive);
-        this.#membership.onAlive(alive);
+        this.#membership.onAlive(alive, from);
         return;
       case MessageType.suspect:
         this.#membership.onSuspect(decodeAccusation(bytes, body, end));

@@ -14,7 +14,7 @@ import { TokenBucket } from "../../base/token_bucket.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { SharedCopies } from "../../base/shared_copies.ts";
 import { ANNOUNCED, isCertainEnd, type ReasonKind, type StatusReason } from "../../base/status_reason.ts";
-import { refuseAddress } from "../network/address_filter.ts";
+import { refuseAddress, refuseLoopback } from "../network/address_filter.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import { LocalMember } from "./local_member.ts";
 import { MembershipBroadcasts } from "./membership_broadcasts.ts";
@@ -88,8 +88,8 @@ export class Membership {
     for (const node of this.#engine.table.nodes) this.#suspicions.end(node);
   }
 
-  /** Applies an alive message (protocol.md C.3). */
-  onAlive(alive: Readonly<Alive>): void {
+  /** Applies an alive message (protocol.md C.3). @param from its sender, if it has just arrived. */
+  onAlive(alive: Readonly<Alive>, from?: Address): void {
     const { counters, table, bindPort } = this.#engine;
     const isAboutLocal = alive.node === this.#local.name;
     const fault = findFault(alive, isAboutLocal);
@@ -99,10 +99,12 @@ export class Membership {
       return;
     }
     if (!isAboutLocal && refuseAddress(this.#engine, alive.addr, "Member", alive.node)) return;
+    if (from !== undefined && refuseLoopback(this.#engine, alive.node, alive.addr, from)) return;
     // Do not add or gossip nodes with incompatible protocol versions. In HashiCorp's agents, one blocks every
     // push/pull.
     if (!isAboutLocal && !isCompatible(alive.vsn, this.#local.versions)) {
       counters.nodesRefused++;
+      this.#engine.observer?.onRefusal("version", alive.addr, alive.node);
       this.#logIgnored(alive, `protocol version(s) are wrong: ${goBytes(alive.vsn.subarray(0, 6))}`);
       return;
     }
@@ -248,12 +250,12 @@ export class Membership {
    * Applies the entry of one node in a push/pull (protocol.md C.8). A node with the status dead or left is only
    * suspected, because it may have returned since then. It can refute the suspicion.
    */
-  mergeNode(entry: Readonly<PushPullNode>): void {
+  mergeNode(entry: Readonly<PushPullNode>, from?: Address): void {
     const { name: node, state, incarnation, addr, port, meta, vsn } = entry;
     const { delegate, table } = this.#engine;
     // Even an entry that is not alive can show that the sender knows the local node at an old address.
     if (state === NodeStatus.alive || node === this.#local.name && !sameEndpoint(this.#local, addr, port)) {
-      this.onAlive({ incarnation, node, addr, port, meta, vsn });
+      this.onAlive({ incarnation, node, addr, port, meta, vsn }, from);
     }
     const claim = LISTED_CLAIMS[state];
     const hasLeft = state === NodeStatus.left;

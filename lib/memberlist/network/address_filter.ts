@@ -1,9 +1,10 @@
-/** Refuses packets, streams and members from networks that are not allowed. */
+/** Refuses packets, streams and members from networks that are not allowed, and members that this host cannot reach. */
 import { bytesEqual } from "../../base/bytes.ts";
-import { ipText } from "../../base/address.ts";
+import { type Address, ipText, sameIp } from "../../base/address.ts";
 import { isInNetworks } from "../../base/ip_network.ts";
 import { LogLevel } from "../../base/ports.ts";
 import type { MemberlistEngine } from "../engine.ts";
+import { isLoopback } from "../../base/special_addresses.ts";
 
 /**
  * Refuses `ip` if it is not in the allowed networks: counts the refusal, and writes a log line.
@@ -12,7 +13,7 @@ import type { MemberlistEngine } from "../engine.ts";
  * @returns true if the address was refused.
  */
 export function refuseAddress(
-  { options, counters, local, metrics, refusalLog }: MemberlistEngine,
+  { options, counters, local, metrics, observer, refusalLog }: MemberlistEngine,
   ip: Uint8Array,
   what: "Packet" | "Stream" | "Member",
   name = "",
@@ -23,9 +24,30 @@ export function refuseAddress(
   if (bytesEqual(ip, local.address.ip)) return false;
   counters.addressesRefused++;
   metrics.counter("memberlist.address.refused", 1);
+  observer?.onRefusal("network", ip, name);
   if (refusalLog.admits(LogLevel.warn)) {
     const subject = name === "" ? what : `${what} ${name}`;
     refusalLog.log(LogLevel.warn, `memberlist: ${subject} refused: ${ipText(ip)} is not in allowed_networks`);
   }
+  return true;
+}
+
+/**
+ * Refuses a member with a loopback address if another host has announced it. Here, that address leads to this host, and
+ * DNS would publish it. A node that has such an address itself accepts all, because tunnels can connect its cluster.
+ * @returns true if the member was refused.
+ */
+export function refuseLoopback(
+  { counters, local, observer, refusalLog }: MemberlistEngine,
+  name: string,
+  ip: Uint8Array,
+  from: Address,
+): boolean {
+  if (!isLoopback(ip) || name === local.name) return false;
+  if (isLoopback(local.ip) || isLoopback(from.ip) || sameIp(from.ip, local.ip)) return false;
+  counters.nodesRefused++;
+  observer?.onRefusal("loopback", ip, name);
+  const text = `Member ${name} refused: it advertises the loopback address ${ipText(ip)} of another host`;
+  refusalLog.log(LogLevel.warn, `memberlist: ${text} from=${from}`);
   return true;
 }

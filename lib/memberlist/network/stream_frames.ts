@@ -131,7 +131,7 @@ export class StreamFrames {
    * Decodes a message.
    *
    * @param bytes a whole request or reply.
-   * @param from the address of the sender. If the decryption fails, the failure and this address are reported to
+   * @param from the address of the sender. If label or key are wrong, the failure and this address are reported to
    *   {@linkcode StreamFramesConfig.observer}.
    * @returns the message, which begins with its type byte. Can be a view into `bytes`.
    * @throws {StreamUnwrapError} when decryption or decompression fails, when encryption is missing or unexpected, or
@@ -139,7 +139,7 @@ export class StreamFrames {
    * @throws {WireError} when the label is wrong, or when `bytes` is empty or contains only a label.
    */
   decode(bytes: Uint8Array, direction: StreamDirection, from?: Address): Uint8Array {
-    const start = direction === "request" ? this.#stripLabel(bytes) : 0;
+    const start = direction === "request" ? this.#stripLabel(bytes, from) : 0;
     if (start === bytes.length) throw new WireError("empty stream message", start);
     try {
       let message = this.#decrypt(bytes, start, from);
@@ -164,10 +164,11 @@ export class StreamFrames {
   }
 
   /** @returns the offset after the label. */
-  #stripLabel(bytes: Uint8Array): number {
+  #stripLabel(bytes: Uint8Array, from: Address | undefined): number {
     try {
       return this.#config.label.strip(bytes, 0, bytes.length);
     } catch (error) {
+      if (from !== undefined && isOfAgent(bytes[0]!)) this.#config.observer?.onRefusal("label", from.ip, "");
       throw error instanceof WireError ? new WrongLabelError(error.message, error.offset) : error;
     }
   }
@@ -181,10 +182,9 @@ export class StreamFrames {
       if (isEncrypted) return this.#open(bytes, start);
       throw new WireError("Encryption is configured but remote state is not encrypted", start);
     } catch (error) {
+      if (!isOfAgent(bytes[start]!)) throw error;
       if (from !== undefined) observer?.onUndecryptable(from, !isEncrypted);
-      // Another program, such as the health check of a load balancer, has no wrong key.
-      const isAgent = isEncrypted || PLAIN_TYPES.includes(bytes[start]!);
-      throw isAgent && error instanceof WireError ? new WrongKeyError(error.message, error.offset) : error;
+      throw error instanceof WireError ? new WrongKeyError(error.message, error.offset) : error;
     }
   }
 
@@ -216,6 +216,12 @@ export class StreamFrames {
     aad.set(label, ENCRYPTED_HEADER_BYTES);
     return aad;
   }
+}
+
+/** Another program, such as the health check of a load balancer, has no wrong key and no wrong label. */
+function isOfAgent(firstByte: number): boolean {
+  return firstByte === MessageType.label || firstByte === MessageType.encrypt ||
+    PLAIN_TYPES.includes(firstByte);
 }
 
 /** The maximum size in bytes of a message that is not a push/pull. */

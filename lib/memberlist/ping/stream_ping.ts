@@ -9,6 +9,10 @@ import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { Network } from "../network/network.ts";
 import { type Ack, createAck, decodeAck, encodePing, MessageType, pingFrom } from "../messages/messages.ts";
 import type { NodeState } from "../state/node_state.ts";
+import { decodeErr } from "../messages/envelope_messages.ts";
+
+/** The error of a ping is kept for each member, and goes into reports. */
+const ERROR_CHARS_MAX = 100;
 
 // Only one ping is encoded at a time, so all pings can share the writer.
 const writer = new MsgpackWriter(128);
@@ -85,6 +89,9 @@ export function pingOverTcp(
 
 /** Decodes an ack. @throws {WireError} when the message is not an ack, or does not have the sequence number `seqNo`. */
 function readAck(message: Uint8Array, seqNo: number): Ack {
+  if (message[0] === MessageType.err) {
+    throw new WireError(`remote error: ${decodeErr(message, 1, message.length).slice(0, ERROR_CHARS_MAX)}`);
+  }
   if (message[0] !== MessageType.ack) throw new WireError(`Unexpected msgType (${message[0]}) from ping`);
   const ack = createAck();
   decodeAck(message, 1, message.length, ack);

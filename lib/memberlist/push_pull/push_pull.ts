@@ -309,7 +309,7 @@ export class PushPull {
 
   *#merge(remote: PushPullMessage, join: boolean, from: Address): Steps {
     const { counters, delegate } = this.#engine;
-    yield* remote.visitNodes((node) => this.#membership.mergeNode(node));
+    yield* remote.visitNodes((node) => this.#membership.mergeNode(node, from));
     counters.pushPulls++;
     this.isNew = false;
     try {

@@ -10,6 +10,8 @@ import { type ListedMember, MemberStatus } from "../members/member.ts";
 import { SerfMessageType } from "../gossip/message_type.ts";
 import { defaultQueryTimeoutMs, type QuerySender } from "../queries/query_sender.ts";
 import { RepeatedQuery } from "../queries/repeated_query.ts";
+import { errorText } from "../../base/error_text.ts";
+import { encodeBase64 } from "../../base/go_base64.ts";
 
 /** The responses of all members to one request about keys. */
 export interface KeyResult {
@@ -33,6 +35,11 @@ export interface KeyResult {
 
 /** The text that the user sees for a member that did not respond. The user can safely repeat every key request. */
 const MISSING_TEXT = "no answer; run the command again";
+const LACKING_TEXT =
+  "lacks the key, and would be cut off, so nothing was changed; run 'serf keys -install' again";
+
+/** Receives the complete list of a node's keys, in base64. */
+type ListListener = (from: string, keys: readonly string[]) => void;
 
 /** Maximum number of different keys that are counted, because a hostile member can report invented keys. */
 const DISTINCT_KEYS_MAX = 4096;
@@ -63,9 +70,38 @@ export class KeyManager {
     this.#request("_serf_install-key", key, done);
   }
 
-  /** Makes an installed key the primary key of all nodes. */
+  /**
+   * Makes an installed key the primary key of all nodes. Changes nothing if another node says that it lacks the key: that
+   * node could not even read the request, and no later one.
+   */
   use(key: Uint8Array, done: (result: KeyResult) => void): void {
-    this.#request("_serf_use-key", key, done);
+    const { keyring, memberlist } = this.#engine;
+    const change = () => this.#request("_serf_use-key", key, done);
+    if (keyring?.has(key) !== true || memberlist.aliveCount === 1) return change();
+    const text = encodeBase64(key);
+    const lacking = new Map<string, string>();
+    const onList = (from: string, keys: readonly string[]) => {
+      if (!keys.includes(text)) lacking.set(from, LACKING_TEXT);
+    };
+    this.#request("_serf_list-keys", new Uint8Array(0), (listed) => {
+      const fail = (error: string) =>
+        done({ ...listed, keys: new Map(), messages: lacking, errorCount: lacking.size, error });
+      if (lacking.size > 0) return fail(`${lacking.size}/${listed.nodeCount} nodes reported failure`);
+      try {
+        change();
+      } catch (error) {
+        // The caller has returned, and the node can have left since.
+        fail(errorText(error));
+      }
+    }, onList);
+  }
+
+  /**
+   * @param ask called when this node has removed a key, which is valid only during the call. The response waits for its
+   *   warning, which is "" if there is nothing to say.
+   */
+  set warningOnRemoval(ask: NonNullable<SerfEngine["warningOnRemoval"]>) {
+    this.#engine.warningOnRemoval = ask;
   }
 
   /** Removes a key from all keyrings. The primary key cannot be removed. */
@@ -78,7 +114,7 @@ export class KeyManager {
     this.#request("_serf_list-keys", new Uint8Array(0), done);
   }
 
-  #request(name: string, key: Uint8Array, done: (result: KeyResult) => void): void {
+  #request(name: string, key: Uint8Array, done: (result: KeyResult) => void, onList?: ListListener): void {
     const { clock, keyring, logger, memberlist, options, table } = this.#engine;
     if (keyring?.isStrict === false) throw new StateError(NOT_STRICT_TEXT);
     encodeKeyRequest(this.#writer.reset(), key);
@@ -89,7 +125,7 @@ export class KeyManager {
       payload: this.#writer.copy(),
       members,
       timeoutMs: defaultQueryTimeoutMs(options.memberlist.gossipIntervalMs, memberlist.aliveCount),
-      onResponse: (from, payload) => tally.add(from, payload),
+      onResponse: (from, payload) => tally.add(from, payload, onList),
       onDone: (missing) => {
         for (const member of missing) tally.miss(member);
         done(tally.result());
@@ -119,7 +155,7 @@ class Tally {
     this.#logger = logger;
   }
 
-  add(from: string, payload: Uint8Array): void {
+  add(from: string, payload: Uint8Array, onList?: ListListener): void {
     this.#responseCount++;
     if (payload[0] !== SerfMessageType.keyResponse) {
       return this.#fail(from, `Invalid key query response type: ${goBytes(payload)}`);
@@ -130,7 +166,7 @@ class Tally {
       else if (message !== "") {
         this.#messages.set(from, message);
         this.#logger.log(LogLevel.warn, `serf: ${message}`);
-      }
+      } else onList?.(from, keys ?? []);
       for (const key of keys ?? []) this.#count(key);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;

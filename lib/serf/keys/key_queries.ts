@@ -59,41 +59,51 @@ export class KeyQueries {
     if (this.#engine.keyring?.isStrict === false) respond(this.#refuse(this.#report(NOT_STRICT_TEXT)));
     else if (change === undefined) respond(this.#list(query));
     else {
-      const fault = this.#change(verb, change, query.payload ?? NO_BYTES);
-      if (fault === undefined) this.#save(respond);
-      else respond(this.#refuse(fault));
+      const { warningOnRemoval } = this.#engine;
+      const result = this.#change(verb, change, query.payload ?? NO_BYTES);
+      if ("fault" in result) respond(this.#refuse(result.fault));
+      else if (verb !== "remove-key" || warningOnRemoval === undefined) this.#save("", respond);
+      else warningOnRemoval(result.key, (warning) => this.#save(warning, respond));
     }
     return true;
   }
 
   /**
    * Changes the keyring.
-   * @returns undefined after success, or the error message for the response. The message can be empty.
+   * @returns the key after success, or the error message for the response. The message can be empty.
    */
-  #change(verb: string, { apply, action }: Change, payload: Uint8Array): string | undefined {
+  #change(
+    verb: string,
+    { apply, action }: Change,
+    payload: Uint8Array,
+  ): { key: Uint8Array } | { fault: string } {
     const { keyring } = this.#engine;
     let what = "decode key request";
     try {
       const key = decodeKeyRequest(payload, Math.min(1, payload.length), payload.length);
-      if (keyring === undefined) return this.#report("No keyring to modify (encryption not enabled)");
+      if (keyring === undefined) {
+        return { fault: this.#report("No keyring to modify (encryption not enabled)") };
+      }
       this.#logReceived(verb);
       what = action;
       apply(keyring, key);
-      return undefined;
+      return { key };
     } catch (error) {
       if (!(error instanceof Error)) throw error;
       this.#report(`Failed to ${what}: ${error.message}`);
-      if (error instanceof WireError) return "";
-      if (error instanceof KeyringError) return error.message;
+      if (error instanceof WireError) return { fault: "" };
+      if (error instanceof KeyringError) return { fault: error.message };
       throw error;
     }
   }
 
-  #save(respond: (payload: Uint8Array) => void): void {
+  #save(warning: string, respond: (payload: Uint8Array) => void): void {
     const { keyring, saveKeys } = this.#engine;
     const done = (error?: Error): void => {
       if (error !== undefined) this.#report(`Failed to write keyring file: ${error.message}`);
-      respond(this.#encode({ result: !error, message: error?.message ?? "", keys: null, primaryKey: "" }));
+      respond(
+        this.#encode({ result: !error, message: error?.message ?? warning, keys: null, primaryKey: "" }),
+      );
     };
     if (saveKeys === undefined) done();
     else saveKeys(keyring!.list(), done);

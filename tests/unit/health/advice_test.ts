@@ -40,7 +40,7 @@ Deno.test("backticks in a name mark nothing as a command in advice", () => {
   const wrongKey = {
     udp: noUdp("d", "both"),
     tcp: noTcp("d", "both"),
-    reports: { c: { undecryptable: UNDECRYPTABLE } },
+    reports: { c: { keys: ["1234abcd"], undecryptable: UNDECRYPTABLE } },
   };
   const findings = [
     ...FAULTS.map((faults) => findingsWith("`reboot`", faults)[0]!),
