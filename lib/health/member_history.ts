@@ -122,7 +122,11 @@ export class MemberHistory implements MemberObserver {
     if (record === undefined) return;
     record.heardMs = this.#nowMs();
     if (!isAdvertised) problemsOf(record).seenFrom = from.toString();
-    else if (record.problems !== undefined) record.problems.seenFrom = "";
+    else if (record.problems?.seenFrom) {
+      record.problems.seenFrom = "";
+      // Its address was corrected. With the wrong one, it has failed and returned without a restart.
+      record.problems.returnsMs = [];
+    }
   }
 
   onRoundTrip(member: string, roundTripMs: number): void {

@@ -1,11 +1,12 @@
 /** Collects who refuses whom on purpose, from the reports of agents and from their error replies. */
-import { joinHostPort } from "../base/address.ts";
+import { joinHostPort, parseIp } from "../base/address.ts";
 import type { RefusalReason } from "../base/member_observer.ts";
 import { findCulprits } from "./culprits.ts";
 import type { AgentReport } from "./report.ts";
 import type { ReportIndex } from "./report_index.ts";
 import { overAny } from "./rules/link_results.ts";
 import { durationText, hostOf } from "./text.ts";
+import { isLoopback } from "../base/special_addresses.ts";
 
 /** The cause of an older refusal may be gone. A host that is still refused usually tries to join every 30 s. */
 const RECENT_MS = 90_000;
@@ -35,7 +36,8 @@ export function refusedLinks(
   const namedHosts = new Set(
     all.filter(({ isStranger }) => !isStranger).map(({ address }) => hostOf(address)),
   );
-  const works = ({ by, from }: RefusedLink) =>
+  const works = ({ by, from, reason }: RefusedLink) =>
+    (reason !== "loopback" || !isLoopbackAddress(facts.addressOf(from))) &&
     facts.tests.some((test) => test.from === by && test.to === from && test.udpMs !== undefined);
   return all.filter((link) => link.isStranger ? !namedHosts.has(link.from) : !works(link));
 }
@@ -123,4 +125,9 @@ export function linksOf(name: string, links: readonly RefusedLink[]): RefusedLin
 
 export function evidenceOf(links: readonly RefusedLink[]): string[] {
   return links.slice(0, 8).map(({ evidence }) => evidence);
+}
+
+export function isLoopbackAddress(address: string): boolean {
+  const ip = parseIp(hostOf(address).replace(/^\[|\]$/g, ""));
+  return ip !== undefined && isLoopback(ip);
 }

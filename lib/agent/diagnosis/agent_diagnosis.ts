@@ -12,9 +12,9 @@ import { reportFrom } from "./peers.ts";
 import { encodeRequest } from "./report_exchange.ts";
 import { type DiagnosingAgent, runDiagnosis } from "./run_diagnosis.ts";
 import { guestView } from "../../base/guest_view.ts";
-import { REPORT } from "../../health/report.ts";
 import type { Deployments } from "../../deploy/deployments.ts";
 import { versionsDiffer } from "../../deploy/versions_differ.ts";
+import { type Refusal, REPORT } from "../../health/report.ts";
 
 /** The time for names and answers together. The rest of a diagnosis takes at least as long. */
 const LOOK_MS = 1_800;
@@ -28,8 +28,8 @@ export interface AgentParts {
   readonly config: AgentConfig;
   readonly serf: Serf;
   readonly transport: GossipTransport;
-  readonly reporter: DiagnosingAgent;
   readonly deployments: Pick<Deployments, "report" | "survey">;
+  readonly reporter: DiagnosingAgent & { readonly refusals: readonly Refusal[] };
 }
 
 /** See {@linkcode runDiagnosis}. */
@@ -56,17 +56,21 @@ export async function diagnoseAgent(
 
 /** Asks the addresses of `retry_join` that no running member has. It sends no state, so it joins nobody. */
 async function findOutsiders(
-  { serf, config, transport }: AgentParts,
+  { serf, config, reporter, transport }: AgentParts,
   platform: Platform,
 ): Promise<Outsider[]> {
   const options = { defaultPort: transport.bound.port, family: config.preferFamily };
+  // A join would not help with an agent that this one refuses.
+  const refused = new Set(
+    reporter.refusals.filter(({ reason }) => reason === "network").map(({ host }) => host),
+  );
   const isOutsider = outsiderFilter(serf);
   const found: Outsider[] = [];
   let room = ADDRESSES_MAX;
   const look = async (text: string) => {
     const addresses = await resolveJoinAddress(text, options, platform).catch(() => []);
     await Promise.all(
-      addresses.filter((to) => isOutsider(to) && room-- > 0).map(async (to) => {
+      addresses.filter((to) => isOutsider(to) && !refused.has(to.host) && room-- > 0).map(async (to) => {
         const outsider = await outsiderAt(serf, to);
         if (outsider !== undefined) found.push(outsider);
       }),

@@ -13,6 +13,7 @@ import {
   type Join,
   type JoinFault,
   type MemberReport,
+  type Refusal,
   type Standstill,
   STANDSTILL_MEMORY_MS,
   STANDSTILLS_MAX,
@@ -92,6 +93,10 @@ export class Reporter {
   /** When the agent was started, in milliseconds since the Unix epoch. */
   get startedAtMs(): number {
     return wallMsAt(this.#sources.clock, this.#startedMs);
+  }
+
+  get refusals(): Refusal[] {
+    return this.#sources.history.refusals;
   }
 
   /** Stores a period in which the process did not run. The period has just ended. */

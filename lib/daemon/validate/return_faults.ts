@@ -37,7 +37,7 @@ export async function findReturnFault(restart: Restart, platform: Platform): Pro
   // For an agent that is alone, another key or label is probably the remedy.
   if (serf.memberlist.aliveCount > 1) {
     if (!hasFittingKey(restart)) {
-      return { kind: "key", text: "its configuration does not have the key that the cluster uses" };
+      return { kind: "key", text: "its configured key or encryption options do not fit the cluster" };
     }
     if (next.label !== atStart.label) {
       return { kind: "label", text: "its configuration has another label than the cluster" };
@@ -57,7 +57,7 @@ function hasFittingKey({ serf: { memberlist: { keyring } }, next, keys }: Restar
     verifyIncoming: next.encryptVerifyIncoming,
     verifyOutgoing: next.encryptVerifyOutgoing,
   };
-  return understands(now, then) && understands(then, now);
+  return JSON.stringify(now) === JSON.stringify(then) || understands(now, then) && understands(then, now);
 }
 
 function understands(receiver: Cipher, { keys: [primary], verifyOutgoing }: Cipher): boolean {

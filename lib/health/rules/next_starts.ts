@@ -8,7 +8,7 @@ const ADVICE: ReadonlyMap<StartFault["kind"], string> = new Map([
   ["file", "Let the user of the agent write that file and its directory."],
   [
     "key",
-    "Write the cluster's present key into the configuration of that host. With `keyring_file`, `serf keys` does that itself.",
+    "Write the cluster's present key into the configuration of that host, with the same `encrypt_verify_*` options as the others. `serf keys` updates only a `keyring_file`.",
   ],
   ["label", "Restore `label` on that host, unless you are changing it on all members."],
   ["address", "Correct that option before the agent is restarted."],

@@ -1,9 +1,14 @@
 /** Reports what agents refuse on purpose. These rules know the cause, so they run before those that guess from pings. */
-import { parseIp } from "../../base/address.ts";
-import { isLoopback } from "../../base/special_addresses.ts";
 import { advise } from "../advice.ts";
 import type { Finding, Remark } from "../finding.ts";
-import { evidenceOf, findOddEnds, linksOf, type RefusedLink, refusedLinks } from "../refusals.ts";
+import {
+  evidenceOf,
+  findOddEnds,
+  isLoopbackAddress,
+  linksOf,
+  type RefusedLink,
+  refusedLinks,
+} from "../refusals.ts";
 import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { hostOf, listNames } from "../text.ts";
 import { overTcp, overUdp, testEvidence } from "./link_results.ts";
@@ -105,7 +110,13 @@ export function loopbackMembers(facts: ReportIndex): Finding[] {
   const cutOff = [...testsOf].filter(([, tests]) =>
     !tests.some(overUdp) && tests.some((test) => showsOtherHost(facts, test))
   );
-  const names = new Set([...refused.map(({ from }) => from), ...cutOff.map(([name]) => name)]);
+  // Those who have refused the new address can still reach the member at its old one.
+  const moved = across.filter(({ to, address }) => isLocal(to) && !isLoopbackAddress(address));
+  const names = new Set([
+    ...moved.map(({ to }) => to),
+    ...refused.map(({ from }) => from),
+    ...cutOff.map(([name]) => name),
+  ]);
   return Array.from(names, (name) => {
     facts.skippedMembers.add(name);
     const links = refused.filter(({ from }) => from === name);
@@ -129,9 +140,4 @@ export function loopbackMembers(facts: ReportIndex): Finding[] {
  */
 function showsOtherHost(facts: ReportIndex, test: TestedLink): boolean {
   return overTcp(test) || Object.hasOwn(facts.facts.answeredBy, test.to);
-}
-
-function isLoopbackAddress(address: string): boolean {
-  const ip = parseIp(hostOf(address).replace(/^\[|\]$/g, ""));
-  return ip !== undefined && isLoopback(ip);
 }

@@ -73,12 +73,12 @@ function endedProcess(facts: ReportIndex, name: string): Finding {
   const finding = { code: "process-ended", severity: "error", members: [name] } as const;
   const hearers = facts.hearersOf(name);
   if (hearers.length === 0) {
-    const text = `The agent on ${host} does not run: its host refuses connections.`;
+    const text = `The agent on ${host} does not run, or does not listen there: its host refuses connections.`;
     return {
       ...finding,
       text,
       evidence,
-      advice: `Start it. If it runs, it listens at another address, or a firewall rejects its port. ${
+      advice: `Start it. If it runs, check its option bind, and whether a firewall rejects its port. ${
         removalAdvice(name)
       }`,
     };

@@ -102,3 +102,33 @@ Deno.test("The largest checks fit into a report for another agent, and their nam
   const [, table] = status(host, 40).split("\n\n");
   ok(table!.split("\n").every((line) => line.length <= 40 && !/\p{Cc}/u.test(line)), table);
 });
+
+Deno.test("doctor: a check that flaps has a finding while it passes, until it has passed for five minutes", async () => {
+  const [a, b] = await startPair();
+  const codes = async () => (await ended(b, b.agent.diagnose(false))).findings.map(({ code }) => code);
+  for (const expected of [[], [], ["check-flapping"]]) {
+    a.failing.add("db");
+    await a.after(4_000);
+    a.failing.clear();
+    await a.after(10_000);
+    deepEqual(await codes(), expected);
+  }
+  await a.after(300_000);
+  deepEqual(await codes(), []);
+});
+
+Deno.test("doctor: a failed write has a finding until one succeeds, but a refused change has none", async () => {
+  const host = new Host();
+  const agent = await host.start({ tagsFile: "/tags" });
+  const findingsAfter = async (value: string) => {
+    await ended(host, agent.setTags(new Map([["x", value]]), []).catch(() => {}));
+    return diagnoseWithoutLinks(agent.reporter.report()).map(({ text }) => text);
+  };
+  host.files.unwritable.set("/tags", "no space left on device");
+  deepEqual(await findingsAfter("too long".repeat(100)), []);
+  deepEqual(await findingsAfter("1"), [
+    "The agent on a (10.1.0.1:7946) cannot write /tags: no space left on device.",
+  ]);
+  host.files.unwritable.clear();
+  deepEqual(await findingsAfter("1"), []);
+});

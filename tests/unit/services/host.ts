@@ -8,6 +8,7 @@ import type { ScriptOptions, ScriptResult } from "../../../lib/platform/platform
 import { FakePlatform, inTime, pass } from "../agent/fake_platform.ts";
 
 // An agent loads these modules on demand. The first `import()` of a module takes real time, and time is virtual here.
+await import("../../../lib/services/closed_copies.ts");
 await import("../../../lib/services/service_checks.ts");
 await import("../../../lib/agent/history/cluster_history.ts");
 await import("../../../lib/agent/diagnosis/agent_diagnosis.ts");

@@ -1,0 +1,110 @@
+/** Agents in virtual time try their next start. */
+import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
+import { readSettings } from "../../../../lib/agent/config/config_validate.ts";
+import { encodeRequest } from "../../../../lib/agent/diagnosis/report_exchange.ts";
+import { tryNextStart } from "../../../../lib/daemon/validate/next_start.ts";
+import type { KeyResult } from "../../../../lib/serf/keys/key_manager.ts";
+import { ended, Host } from "../../services/host.ts";
+
+const KEY = btoa("the old test key");
+const NEW_KEY = btoa("the new test key");
+const FILE = "/etc/a.json";
+
+function edit(host: Host, changes: object | string): void {
+  const options = { node_name: "a", bind: "10.1.0.1", encrypt_key: KEY };
+  host.files.set(FILE, typeof changes === "string" ? changes : JSON.stringify({ ...options, ...changes }));
+}
+
+/** Starts `a` from a file, and `b`, which joins it. */
+async function startPair(): Promise<[Host, Host]> {
+  const a = new Host();
+  const b = new Host({ network: a.network });
+  edit(a, {});
+  const commandLine = { configPaths: [FILE] };
+  const agent = await a.start(commandLine);
+  const settings = readSettings(commandLine, a, () => {});
+  agent.inquiries.tryStart = () => tryNextStart({ agent, commandLine, platform: a, settings }, settings);
+  await b.start({ nodeName: "b", bind: "10.1.0.2", encryptKey: KEY });
+  await ended(a, b.agent.join(["10.1.0.1"], false));
+  return [a, b];
+}
+
+function changeKeys(host: Host, step: "install" | "use" | "remove", key: string): Promise<KeyResult> {
+  return ended(host, new Promise((resolve) => host.agent.keys[step](key, resolve)));
+}
+
+Deno.test("startFault() judges the files of this moment, and quotes no value", async () => {
+  const [a] = await startPair();
+  const cases: [object | string, RegExp][] = [
+    ['{\n"rpc_auth": hunter2}', /^\/etc\/a.json:2 is not valid$/],
+    [{ hunter2: true }, /^\/etc\/a.json:1 is not valid$/],
+    [{ event_handlers: ["nothing=go hunter2"] }, /^event_handlers in \/etc\/a.json:1 is not valid$/],
+    [{ rpc_auth_file: "hunter2" }, /^rpc_auth_file in \S+ cannot be used: no such file or directory$/],
+    [{ encrypt_key: NEW_KEY }, /key/],
+    [{ encrypt_key: "" }, /key/],
+    [{ encrypt_verify_outgoing: false }, /encryption options/],
+    [{ encrypt_verify_incoming: false }, /^$/],
+    [{ label: "x" }, /label/],
+    [{ node_name: "b" }, /node_name/],
+    [{ allowed_networks: ["10.2.0.0/16"] }, /allowed_networks/],
+    [{ allowed_networks: ["10.1.0.0/16"] }, /^$/],
+    [{ advertise: "127.0.0.1" }, /^advertise is a loopback/],
+    [{ bind: "10.1.0.9" }, /^bind is not/],
+    [{ start_join: ["10.1.0.9"] }, /start_join/],
+    [{ start_join: ["10.1.0.9", "10.1.0.2"] }, /^$/],
+    [{}, /^$/],
+  ];
+  for (const [changes, fault] of cases) {
+    edit(a, changes);
+    match(await ended(a, a.agent.startFault()), fault);
+  }
+  a.files.pipes.add(FILE);
+  equal(await ended(a, a.agent.startFault()), "");
+  deepEqual([a.files.writes, a.runs], [[], []]);
+});
+
+Deno.test("the doctor of another member warns of a fault, and remarks on a valid edit and an open agent", async () => {
+  const [a, b] = await startPair();
+  const codesAfter = async (changes: object) => {
+    edit(a, changes);
+    const { findings, remarks = [] } = await ended(b, b.agent.diagnose(false));
+    return [...findings, ...remarks].map(({ code, members }) => `${code} ${members}`);
+  };
+  deepEqual(await codesAfter({ profile: "x" }), ["start-would-fail a", "key-readable a,b"]);
+  for (const changes of [{ profile: "wan" }, { tags: { x: "1" } }, { rpc_auth: "x" }]) {
+    deepEqual(await codesAfter(changes), ["edit-pending a", "key-readable a,b"]);
+  }
+  b.agent.config.access.replace(readSettings({ rpcAuth: "x" }, b, () => {}).access);
+  deepEqual(await codesAfter({}), ["key-readable a"]);
+});
+
+Deno.test("requests of other members cause one trial in a second", async () => {
+  const [a] = await startPair();
+  let trials = 0;
+  a.agent.inquiries.tryStart = () => {
+    trials++;
+    return Promise.resolve(undefined);
+  };
+  for (let i = 0; i < 100; i++) {
+    a.agent.reporter.answer(encodeRequest(["b"]));
+    await a.after(50);
+  }
+  ok(trials >= 4 && trials <= 6, `${trials}`);
+});
+
+Deno.test("a change of the keys names the member that it would cut off, now or at its next start", async () => {
+  const [a, b] = await startPair();
+  const keyring = b.agent.serf.memberlist.keyring!;
+  const { primary } = keyring;
+  keyring.install(new TextEncoder().encode(atob(NEW_KEY)));
+  const refused = await changeKeys(b, "use", NEW_KEY);
+  deepEqual([refused.error, [...refused.messages.keys()], keyring.primary], ["1/2 nodes reported failure", [
+    "a",
+  ], primary]);
+  await changeKeys(b, "install", NEW_KEY);
+  equal((await changeKeys(b, "use", NEW_KEY)).error, "");
+  const removed = await changeKeys(b, "remove", KEY);
+  deepEqual([removed.error, [...removed.messages.keys()]], ["", ["a"]]);
+  edit(a, { encrypt_key: NEW_KEY });
+  equal((await changeKeys(b, "remove", KEY)).messages.size, 0);
+});
