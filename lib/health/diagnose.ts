@@ -105,7 +105,7 @@ export function examine(
       ...findings.filter(({ severity }) => severity === "warning"),
     ],
     notes: [
-      ...unprovenLoss(all, new Set(aboutLinks.flatMap(({ members }) => members))),
+      ...unprovenLoss(all, new Set([...expected.members, ...aboutLinks.flatMap(({ members }) => members)])),
       ...expected.notes,
       ...quietStorms(all),
       ...lateEvents(all),

@@ -34,9 +34,10 @@ export function positionOf(
 ): Position | undefined {
   const own = identityOf(handler);
   const present = configured.map(identityOf);
-  const isGone = (mark: Mark, part: "script" | "tags") => !present.some((each) => each[part] === mark[part]);
+  const isOrphan = (mark: Mark) =>
+    mark.isRetained && !present.some((each) => each.isRetained && each.tags === mark.tags);
   const isPredecessor = (mark: Mark) =>
-    isGone(mark, "script") && (mark.tags === own.tags || mark.isRetained && isGone(mark, "tags"));
+    !present.some(({ script }) => script === mark.script) && (mark.tags === own.tags || isOrphan(mark));
   const inherited = marks.filter((mark) => mark.script === own.script || isPredecessor(mark));
   // A further handler for the same hosts is often a part of the first one that was split off.
   const siblings = marks.filter((mark) => own.isRetained && mark.isRetained && mark.tags === own.tags);

@@ -121,6 +121,7 @@ export class Fleet {
     const atWork = new Set(
       targets.filter(({ phase }) => phase === "working" || phase === "unknown").map(({ name }) => name),
     );
+    const begun = new Set(targets.filter(({ phase }) => phase !== "pending").map(({ name }) => name));
     const members = this.#parts.roster.members().map(({ name }) => name);
     const services = new Set(targets.flatMap(({ name }) => this.#guardedOf(name)));
     return new Map(Array.from(services, (service) => {
@@ -131,7 +132,7 @@ export class Fleet {
         members.filter((member) => this.#gossipOf(member).tags.has(service) && !isOut(member)),
       );
       const others = members.filter((member) => !serving.has(member) && this.#gossipOf(member) !== GONE);
-      const returning = others.filter((member) => !atWork.has(member) && this.#isReturning(member, service));
+      const returning = others.filter((member) => !begun.has(member) && this.#isReturning(member, service));
       const offering = others.filter((member) =>
         this.#gossipOf(member).copies?.some((copy) => copy.service === service)
       );

@@ -11,6 +11,10 @@ export class ExpectedRestarts {
     this.#rollouts = new Map(all.map(({ member, name }) => [member, name]));
   }
 
+  get members(): string[] {
+    return [...this.#rollouts.keys()];
+  }
+
   get notes(): string[] {
     return Array.from(
       this.#rollouts,

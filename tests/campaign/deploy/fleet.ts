@@ -14,6 +14,9 @@ import { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { nextTurn } from "../../../lab/waiting.ts";
 import { FakePlatform, pass } from "../../unit/agent/fake_platform.ts";
 import type { RolloutRequest } from "../../../lib/deploy/rollout/request.ts";
+import { parseEventHandler } from "../../../lib/agent/config/handler_spec.ts";
+import type { JsonObject } from "../../../lib/base/go_json.ts";
+import { MemberStatus } from "../../../lib/serf/members/member.ts";
 
 // An agent loads these modules on demand. The first `import()` of a module takes real time, and time is virtual here.
 await import("../../../lib/services/service_checks.ts");
@@ -25,16 +28,22 @@ await import("../../../lib/agent/diagnosis/agent_diagnosis.ts");
 export const CHECK = { tags: { web: "8080" }, command: "check", interval: "2s" };
 export const HANDLER = { command: "deploy", events: ["user:deploy"], drain: "2s", retained: true };
 
-/** What a run of the handler does. After `breaks`, it exits with 0, and its service is down. */
+/** What a run of the handler does. After `breaks`, it exits with 0, and its service is down; after `crashes`, 5 s later. */
 export interface Behaviour {
   readonly ms: number;
-  readonly outcome: "works" | "fails" | "breaks";
+  readonly outcome: "works" | "fails" | "breaks" | "crashes";
+  readonly exitCode?: number;
+  /** Called at its end, unless its agent has ended before. */
+  readonly atEnd?: () => void;
 }
 
 export interface Run extends Behaviour {
   readonly payload: string;
   readonly atMs: number;
   readonly wasInDns: boolean;
+  readonly agent: Agent;
+  /** The same agent, if its disk was full at the start. */
+  readonly unsavedBy?: Agent;
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -46,7 +55,11 @@ export class FleetHost extends FakePlatform {
   /** When a check has found the service working. */
   passedMs: number[] = [];
   behave: (payload: string) => Behaviour = () => ({ ms: 1_000, outcome: "works" });
+  readonly startedMs: number[] = [];
   skewMs = 0;
+  /** The service is down, whatever has run. */
+  isBroken = false;
+  #boots = 0;
   readonly log: string[] = [];
   config: CommandLine = {
     checks: [CHECK],
@@ -80,32 +93,52 @@ export class FleetHost extends FakePlatform {
     return this.agent.serf.localMember().tags.has("web");
   }
 
-  override runScript(text: string, { input, env, onOutput }: ScriptOptions): Promise<ScriptResult> {
+  override runScript(text: string, { input, env, onOutput, abort }: ScriptOptions): Promise<ScriptResult> {
     const nowMs = this.clock.nowMs();
     const last = this.runs.at(-1);
     const payload = new TextDecoder().decode(input).trim();
-    const result = (isOk: boolean) => ({
-      failure: isOk ? undefined : "exit status 3",
+    const result = (isOk: boolean, code = 3) => ({
+      failure: isOk ? undefined : `exit status ${code}`,
       inputFailure: undefined,
     });
     if (text === "check") {
-      const works = last === undefined || last.outcome !== "breaks" && nowMs >= last.atMs + last.ms;
+      const upMs = last === undefined ? 0 : nowMs - last.atMs - last.ms;
+      const works = !this.isBroken && upMs >= 0 && last?.outcome !== "breaks" &&
+        (last?.outcome !== "crashes" || upMs < 5_000);
       if (works) this.passedMs.push(nowMs);
       return Promise.resolve(result(works));
+    }
+    if (text.includes("boot_id")) {
+      onOutput(bytesOf(`${this.#boots}\n`.padStart(37, "0")));
+      return Promise.resolve(result(true));
     }
     if (!text.startsWith("deploy")) {
       return Promise.resolve(result(this.others.push(`${text} ${payload}`) > 0));
     }
-    const run = { ...this.behave(payload), payload, env, atMs: nowMs, wasInDns: this.isInDns };
+    const { agent } = this;
+    const isFull = this.disks.get("/s.deployed")?.capacityBytes < Infinity;
+    const run = {
+      ...this.behave(payload),
+      ...isFull && { unsavedBy: agent },
+      agent,
+      payload,
+      env,
+      atMs: nowMs,
+      wasInDns: this.isInDns,
+    };
     this.runs.push(run);
     onOutput(
       new TextEncoder().encode(
         `fetching\n${run.outcome === "fails" ? "no room for" : "installed"} ${payload}\n`,
       ),
     );
-    return new Promise((resolve) =>
-      this.clock.arm(new Timer(() => resolve(result(run.outcome !== "fails"))), run.ms)
-    );
+    return new Promise((resolve) => {
+      abort?.addEventListener("abort", () => resolve(result(false)));
+      this.after(run.ms, () => {
+        resolve(result(run.outcome !== "fails" && run.exitCode === undefined, run.exitCode));
+        if (agent.serf.state === "alive") run.atEnd?.();
+      });
+    });
   }
 
   /** Starts the agent, which tries to join `via` until it succeeds. */
@@ -113,6 +146,7 @@ export class FleetHost extends FakePlatform {
     const settings = readSettings({ nodeName: this.name, bind: this.ip, ...this.config }, this, () => {});
     const logger = new AgentLogger(this.clock, LogLevel.info, (line) => this.log.push(line));
     logger.openGate();
+    this.startedMs.push(this.clock.nowMs());
     const agent = this.agent = await Agent.create(
       await resolveConfig(settings, this, () => {}),
       this,
@@ -135,6 +169,34 @@ export class FleetHost extends FakePlatform {
       this.disks.set(path, copy);
     }
     this.agent.shutdown();
+  }
+
+  /** Stops the agent as systemd does at a reboot, or at a restart of the agent, and starts it after `awayMs`. */
+  async restart(what: "agent" | "host", awayMs: number, via?: FleetHost): Promise<void> {
+    const { agent } = this;
+    if (!this.isRunning) return;
+    if (what === "host") await agent.leave().catch(() => {});
+    agent.shutdown();
+    if (what === "host") this.#boots++;
+    this.after(awayMs, () => this.agent === agent && this.start(via));
+  }
+
+  after(delayMs: number, work: () => unknown): void {
+    this.clock.arm(new Timer(() => void work()), delayMs);
+  }
+
+  /** Changes the configuration for the next start. */
+  configure(change: CommandLine): this {
+    this.config = { ...this.config, ...change };
+    return this;
+  }
+
+  reload(...eventHandlers: JsonObject[]): void {
+    this.configure({ eventHandlers }).agent.handlers.replace(eventHandlers.map(parseEventHandler));
+  }
+
+  setDiskFull(isFull: boolean): void {
+    for (const disk of this.disks.values()) disk.capacityBytes = isFull ? disk.content.length : Infinity;
   }
 
   rebuild(): void {
@@ -198,10 +260,44 @@ export class Fleet {
 
   async finish(rollout: Rollout): Promise<string[]> {
     rollout.start();
-    while (rollout.progress(Infinity).end === undefined) await this.pass(200);
+    await this.reach(() => rollout.progress(Infinity).end);
     return rollout.progress(0).results.map(({ member, status, failure }) =>
       `${member} ${status} ${failure}`.trim()
     );
+  }
+
+  async rollOut(
+    leader: FleetHost,
+    payload: string,
+    options: Partial<RolloutRequest> = {},
+  ): Promise<string[]> {
+    return await this.finish(await this.plan(leader, payload, options));
+  }
+
+  /** Lets the time pass until the condition holds. */
+  async reach(isReached: () => unknown): Promise<void> {
+    for (let ms = 0; !isReached(); ms += 50) {
+      if (ms > 900_000) throw new Error(`never reached: ${isReached}`);
+      await this.pass(50);
+    }
+  }
+
+  /** From now on, keeps the lowest number of hosts that the DNS of this member has. */
+  watchDns(viewer: FleetHost): { least: number } {
+    const seen = { least: Infinity };
+    const look = () => {
+      const serving = viewer.agent.serf.members().filter(({ status, tags }) =>
+        status === MemberStatus.alive && tags.has("web")
+      );
+      seen.least = Math.min(seen.least, serving.length);
+      viewer.after(20, look);
+    };
+    look();
+    return seen;
+  }
+
+  async deployed({ agent }: FleetHost, name = "", withHistory = false) {
+    return await this.until((await agent.deployments.survey()).deployed(name, withHistory));
   }
 
   retain({ agent }: FleetHost, payload: string, name = "deploy"): Promise<void> {
@@ -211,4 +307,17 @@ export class Fleet {
 
 export function bytesOf(text: string): Uint8Array {
   return new TextEncoder().encode(text);
+}
+
+/** Starts a fleet whose first host has neither a service nor a handler. @param started how many, without that one. */
+export async function startLed(
+  size: number,
+  change: (hosts: FleetHost[]) => unknown = () => {},
+  started = size,
+): Promise<[Fleet, FleetHost, ...FleetHost[]]> {
+  const fleet = new Fleet(size + 1);
+  const [leader, ...hosts] = fleet.hosts;
+  leader!.config = { snapshotPath: "/s" };
+  change(hosts);
+  return [await fleet.start(started + 1), leader!, ...hosts];
 }

@@ -1,0 +1,224 @@
+/** A roll-out takes a host out only while the service can spare it. Whole agents, in virtual time. */
+import { CutKind } from "../../../lib/sim/faults.ts";
+import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
+import { CHECK, Fleet, HANDLER, startLed } from "./fleet.ts";
+
+const HANGS = () => ({ ms: 36_000_000, outcome: "works" });
+
+async function start(fleet, leader, payload, options = {}) {
+  const rollout = await fleet.plan(leader, payload, options);
+  rollout.start();
+  return rollout;
+}
+
+async function endOf(fleet, rollout) {
+  await fleet.finish(rollout);
+  return rollout.view().end;
+}
+
+for (const crashing of [0, 3]) {
+  Deno.test(`A service that crashes after 5 s on host ${crashing + 1} of 4 stops it, even with a slow check`, async () => {
+    const [fleet, leader, ...hosts] = await startLed(
+      4,
+      (all) => all.map((host) => host.configure({ checks: [{ ...CHECK, interval: "1m" }] })),
+    );
+    hosts[crashing].behave = () => ({ ms: 100, outcome: "crashes" });
+    const { summary } = await endOf(fleet, await start(fleet, leader, "v1", { retain: true }));
+    equal(
+      summary,
+      `${crashing === 0 ? "Stopped: 0 ok, 1 failed, 3 not started" : "Failed: 3 ok, 1 failed"}. Not retained`,
+    );
+    match(
+      (await fleet.deployed(leader)).deployments[0].runs[0].failure,
+      /passed at first, but now the check 'web' fails/,
+    );
+  });
+}
+
+for (const fault of ["its check", "its agent"]) {
+  Deno.test(`A finished host stops the roll-out if ${fault} fails later`, async () => {
+    const [fleet, leader, h1, h2] = await startLed(3);
+    h2.behave = () => ({ ms: 30_000, outcome: "works" });
+    const rollout = await start(fleet, leader, "v1");
+    await fleet.reach(() => h2.runs.length > 0);
+    if (fault === "its check") h1.isBroken = true;
+    else h1.cutPower();
+    equal((await endOf(fleet, rollout)).summary, "Stopped: 1 ok, 1 failed, 1 not started");
+  });
+}
+
+Deno.test("Further jobs name the first, wait in their order, and only then plan", async () => {
+  const [fleet, leader, h1, h2, h3] = await startLed(3, () => {}, 2);
+  const dns = fleet.watchDns(leader);
+  const first = await start(fleet, leader, "v1", { user: "alice" });
+  await fleet.reach(() => !h2.isInDns);
+  h1.skewMs = -3_600_000;
+  const second = await start(fleet, h1, "v2");
+  await fleet.pass(1_000);
+  const third = await start(fleet, leader, "v3");
+  await h3.start(leader);
+  match(second.progress(0).waiting, /^Waiting for the roll-out of 'deploy v1' by alice on h0\..* -wait=10m/);
+  for (const rollout of [first, second, third]) equal((await endOf(fleet, rollout)).exitCode, 0);
+  deepEqual([h1.payloads, h3.payloads, dns.least], [["v1", "v2", "v3"], ["v2", "v3"], 1]);
+});
+
+Deno.test("Two names take turns if they drain one service, and run at once otherwise", async () => {
+  const checks = [CHECK, { tags: { api: "81" }, command: "true" }];
+  const eventHandlers = [
+    { ...HANDLER, services: ["web"] },
+    { command: "api", events: ["user:api"], drain: "1s", services: ["api"] },
+    { command: "reboot", events: ["user:reboot"], drain: "1s" },
+  ];
+  const [fleet, leader, h1] = await startLed(
+    2,
+    (all) => all.map((host) => host.configure({ checks, eventHandlers })),
+  );
+  h1.behave = HANGS;
+  await start(fleet, leader, "v1");
+  deepEqual(await fleet.rollOut(leader, "", { name: "api" }), ["h1 ok", "h2 ok"]);
+  const { fault, exitCode } = await endOf(
+    fleet,
+    await start(fleet, leader, "", { name: "reboot", wait: "1m" }),
+  );
+  match(`${exitCode} ${fault}`, /^1 Gave up after -wait=1m0s for the roll-out of 'deploy v1'/);
+});
+
+Deno.test("A lease holds in a fleet too large for its renewals, and ends soon after its leader", async () => {
+  const [fleet, leader, h1, ...others] = await startLed(
+    70,
+    (all) => all.map((host) => host.configure({ checks: [] })),
+  );
+  h1.behave = HANGS;
+  await start(fleet, leader, "v1");
+  await fleet.pass(1_000);
+  const second = await start(fleet, others[0], "v2", { filterNodes: ["h9"] });
+  await fleet.pass(50_000);
+  ok(others.every(({ runs }) => runs.length === 0));
+  leader.cutPower();
+  await fleet.pass(25_000);
+  equal(second.view().end.summary, "Done: 1 ok");
+});
+
+Deno.test("The next host waits until the leader sees the tags of the last one again", async () => {
+  const [fleet, leader, h1] = await startLed(3);
+  const dns = fleet.watchDns(leader);
+  const rollout = await start(fleet, leader, "v1", { observe: "0s" });
+  await fleet.reach(() => h1.runs.length > 0).then(() => fleet.pass(1_500));
+  fleet.network.faults.cut(`${h1.ip}:7946`, "*", CutKind.datagrams);
+  await fleet.pass(3_000);
+  fleet.network.faults.heal();
+  deepEqual([await fleet.finish(rollout), dns.least], [["h1 ok", "h2 ok", "h3 ok"], 2]);
+});
+
+Deno.test("The last healthy host waits for another one, but no repair does", async () => {
+  const [fleet, leader, h1, h2] = await startLed(2);
+  h1.behave = () => ({ ms: 100, outcome: "breaks" });
+  const { fault } = await endOf(fleet, await start(fleet, leader, "v1", { maxFailures: "1", wait: "30s" }));
+  match(fault, /^Gave up after -wait=30s for another host to serve web before h2 goes\. -min-healthy=0/);
+  // The service has not had two healthy hosts during this one.
+  await fleet.rollOut(leader, "v2", { maxFailures: "1" });
+  h1.behave = h2.behave;
+  await fleet.rollOut(leader, "v3", { minHealthy: "100%", wait: "5s" });
+  deepEqual([h1.payloads, h2.payloads], [["v1", "v2", "v3"], ["v2"]]);
+});
+
+Deno.test("A minimum that the user has written narrows the batch", async () => {
+  const [fleet, leader] = await startLed(5);
+  const dns = fleet.watchDns(leader);
+  deepEqual([(await fleet.rollOut(leader, "v1", { batch: "100%", minHealthy: "50%" })).length, dns.least], [
+    5,
+    3,
+  ]);
+});
+
+Deno.test("-skip-current -retain runs nothing twice, also if no host is left, and after a restart", async () => {
+  const [fleet, leader, h1, h2] = await startLed(2);
+  const options = { retain: true, skipCurrent: true };
+  await fleet.rollOut(leader, "v1", { filterNodes: ["h1"] });
+  equal(
+    (await endOf(fleet, await start(fleet, leader, "v1", options))).summary,
+    "Done: 1 ok, 1 skipped. Retained",
+  );
+  equal(
+    (await endOf(fleet, await start(fleet, leader, "v1\n", options))).summary,
+    "Done: 0 ok, 2 skipped. Retained",
+  );
+  h1.cutPower();
+  await h1.start(leader);
+  h2.isBroken = true;
+  await fleet.pass(30_000);
+  deepEqual([h1.payloads, h2.payloads, (await fleet.plan(leader, "v1", options)).plan.current], [["v1"], [
+    "v1",
+  ], ["h1"]]);
+});
+
+Deno.test("-retain takes a selection if each live target outside it has the payload", async () => {
+  const [fleet, leader, , h2, h3] = await startLed(
+    3,
+    ([h1]) => h1.configure({ tags: new Map([["env", "prod"]]) }),
+  );
+  const options = { retain: true, filterTags: new Map([["env", "prod"]]) };
+  h3.cutPower();
+  await fleet.pass(30_000);
+  await rejects(fleet.plan(leader, "v1", options), /because h2 would then deploy/);
+  await fleet.rollOut(leader, "v1", { filterNodes: ["h2"] });
+  deepEqual(await endOf(fleet, await start(fleet, leader, "v1", options)), {
+    summary: "Done: 1 ok. Retained",
+    fault: "",
+    exitCode: 0,
+  });
+  await fleet.pass(30_000);
+  deepEqual(h2.payloads, ["v1"]);
+});
+
+Deno.test("A host that leaves before its turn is skipped and named, and one that leaves after it stays ok", async () => {
+  const [fleet, leader, h1, h2] = await startLed(4);
+  const rollout = await start(fleet, leader, "v1", { retain: true });
+  await fleet.until(h2.agent.leave()).then(() => h2.agent.shutdown());
+  await fleet.reach(() => rollout.progress(0).running[0]?.step === "observing");
+  await fleet.until(h1.agent.leave()).then(() => h1.agent.shutdown());
+  deepEqual(await endOf(fleet, rollout), {
+    summary: "Done: 3 ok, 1 skipped. Left the cluster: h2. Retained",
+    fault: "",
+    exitCode: 0,
+  });
+});
+
+Deno.test("A handler that hangs shows its output, the next roll-out names it, and any member can end it", async () => {
+  const [fleet, leader, h1, h2] = await startLed(2);
+  h1.behave = HANGS;
+  const first = await start(fleet, leader, "v1");
+  await fleet.pass(10_000);
+  equal(first.progress(0).running[0].lastLine, "installed v1");
+  first.abandon();
+  const second = await start(fleet, leader, "v2");
+  await fleet.pass(10_000);
+  const survey = await h2.agent.deployments.survey();
+  const { running: [host] } = await fleet.until(survey.watch("h0", second.plan.id, 0));
+  match(`${host.member} ${host.step}: ${host.failure}`, /^h1 waiting: .*`serf rollout -stop -kill deploy`/);
+  deepEqual(await fleet.until(survey.stop("deploy", true, "bob")), {
+    leaders: ["h0"],
+    killed: ["h1"],
+    silent: [],
+    older: [],
+  });
+  match(`${await fleet.finish(first)}`, /^h1 failed killed by bob on h2/);
+  deepEqual([(await endOf(fleet, second)).fault, h1.payloads, h2.runs], ["It was stopped by bob on h2", [
+    "v1",
+  ], []]);
+});
+
+Deno.test("A leader that is cut off with a minority retains only with the flag", async () => {
+  const fleet = await new Fleet(3).start();
+  const [a, ...others] = fleet.hosts;
+  fleet.network.faults.partition([[`${a.ip}:7946`], others.map(({ ip }) => `${ip}:7946`)]);
+  for (const options of [{}, { filterNodes: ["h0"] }]) {
+    const { summary, fault } = await endOf(fleet, await start(fleet, a, "v1", { retain: true, ...options }));
+    match(`${summary}. ${fault}`, /Not retained.*-retain-minority/);
+    await fleet.pass(60_000);
+  }
+  match(
+    (await endOf(fleet, await start(fleet, a, "v1", { retain: true, retainMinority: true }))).summary,
+    /\. Retained$/,
+  );
+});

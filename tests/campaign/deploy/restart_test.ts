@@ -1,0 +1,110 @@
+/** Handlers with `restarts`. Whole agents, in virtual time. */
+import { tellHistory } from "../../../lib/health/history/story.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { HANDLER, startLed } from "./fleet.ts";
+
+/** Each handler causes a restart 3 s after its end. */
+async function startRestarting(restarts, causes = restarts) {
+  const eventHandlers = [{ ...HANDLER, restarts, retries: 5 }];
+  const [fleet, viewer, ...hosts] = await startLed(
+    3,
+    (all) => all.map((host) => host.configure({ eventHandlers })),
+  );
+  for (const host of hosts) {
+    const atEnd = () =>
+      host.after(3_000, () => host.restart(causes, causes === "host" ? 40_000 : 300, viewer));
+    host.behave = () => ({ ms: 100, outcome: "works", atEnd });
+  }
+  return [fleet, viewer, ...hosts];
+}
+
+for (const restarts of ["agent", "host"]) {
+  Deno.test(`Each ${restarts} restarts once and in turn, and the leader goes last and retains afterwards`, async () => {
+    const [fleet, viewer, h1, h2, h3] = await startRestarting(restarts);
+    const dns = fleet.watchDns(viewer);
+    const { agent } = h1;
+    const rollout = await fleet.plan(h1, "v1", { retain: true });
+    rollout.start();
+    await fleet.reach(() => h1.runs.length > 0);
+    const next = await fleet.plan(viewer, "v2");
+    next.start();
+    rollout.abandon();
+    await fleet.reach(() => h1.agent !== agent);
+    equal(h1.isInDns, false);
+    const resumed = await h1.agent.deployments.rollout(rollout.plan.id);
+    deepEqual(await fleet.finish(resumed), ["h2 ok", "h3 ok", "h1 ok"]);
+    deepEqual([resumed.view().end.summary, h2.payloads], ["Done: 3 ok. Retained", ["v1"]]);
+    deepEqual(await fleet.finish(next), ["h1 ok", "h2 ok", "h3 ok"]);
+    await fleet.pass(60_000);
+    deepEqual([h1.payloads, h3.payloads, dns.least], [["v1", "v2"], ["v1", "v2"], 2]);
+  });
+}
+
+Deno.test("A restart of the agent is no reboot, and the host serves again after the time limit", async () => {
+  const [fleet, leader, h1] = await startRestarting("host", "agent");
+  deepEqual(await fleet.rollOut(leader, "v1", { restartTimeout: "1m" }), [
+    "h1 failed the host has not restarted within 1m0s",
+  ]);
+  ok(h1.isInDns);
+});
+
+Deno.test("A handler can say that no restart is needed", async () => {
+  const [fleet, leader, h1] = await startRestarting("host");
+  h1.behave = () => ({ ms: 100, outcome: "works", exitCode: 99 });
+  deepEqual(await fleet.rollOut(h1, "v1", { filterNodes: ["h1"] }), ["h1 ok"]);
+  deepEqual((await fleet.until(leader.agent.diagnose(false))).findings, []);
+});
+
+Deno.test("A host that never returns is expected at first, and then stops the roll-out", async () => {
+  const [fleet, leader, h1, h2] = await startRestarting("host");
+  h1.behave = () => ({ ms: 100, outcome: "works", atEnd: () => h1.after(500, () => h1.cutPower()) });
+  const rollout = await fleet.plan(leader, "v1", { restartTimeout: "2m" });
+  rollout.start();
+  await fleet.pass(40_000);
+  const { findings, notes } = await fleet.until(h2.agent.diagnose(false));
+  deepEqual([findings, notes], [[], ["h1 restarts for the roll-out of 'deploy'."]]);
+  const history = await fleet.until(h2.agent.findHistory({ beginAgeMs: 3_600_000, endAgeMs: 0, member: "" }));
+  match(
+    tellHistory(history, () => "").map(({ text }) => text).join(),
+    /h1 was expected to restart for the roll-out/,
+  );
+  deepEqual(await fleet.finish(rollout), ["h1 unknown it has not returned from its restart within 2m0s"]);
+  deepEqual((await fleet.until(h2.agent.diagnose(false))).findings[0].members, ["h1"]);
+});
+
+Deno.test("A crash during the handler is no success", async () => {
+  const [fleet, leader, h1] = await startRestarting("agent");
+  h1.behave = () => ({ ms: 5_000, outcome: "works" });
+  const rollout = await fleet.plan(leader, "v1");
+  rollout.start();
+  await fleet.reach(() => h1.runs.length > 0);
+  h1.cutPower();
+  await h1.start(leader);
+  deepEqual(await fleet.finish(rollout), ["h1 unknown its agent has restarted before its handler had ended"]);
+});
+
+Deno.test("A host does not restart if it would not return, or could not remember the run", async () => {
+  const [fleet, leader, h1, h2] = await startRestarting("host");
+  const dns = fleet.watchDns(leader);
+  const fault = { kind: "configuration", text: "a.json is not valid" };
+  h1.agent.inquiries.tryStart = () => Promise.resolve({ fault, toReload: [], toRestart: [], keys: [] });
+  deepEqual([await fleet.rollOut(leader, "v1"), dns.least], [[
+    "h1 failed its agent would not start again: a.json is not valid",
+  ], 3]);
+  h2.setDiskFull(true);
+  match(
+    `${await fleet.rollOut(leader, "v1", { filterNodes: ["h2"] })}`,
+    /^h2 failed its record would not survive.*no space/,
+  );
+  deepEqual([h1.runs, h2.runs], [[], []]);
+});
+
+Deno.test("A catch-up that fails after its reboot is not repeated", async () => {
+  const [fleet, leader, h1] = await startRestarting("host");
+  await fleet.rollOut(leader, "v1", { retain: true, batch: "100%" });
+  h1.rebuild();
+  h1.isBroken = true;
+  await h1.start(leader);
+  await fleet.pass(300_000);
+  deepEqual([h1.payloads, h1.agent.deployments.report().deployed[0].state], [["v1"], "failed"]);
+});

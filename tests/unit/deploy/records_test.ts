@@ -1,0 +1,74 @@
+import { hasBooted } from "../../../lib/deploy/host/boot.ts";
+import { nextRun } from "../../../lib/deploy/host/record.ts";
+import { Records } from "../../../lib/deploy/host/records.ts";
+import { RunOutput } from "../../../lib/deploy/host/run_output.ts";
+import { versionOf } from "../../../lib/deploy/labels.ts";
+import { SimClock } from "../../../lib/sim/sim_clock.ts";
+import { SimDisk } from "../../../lib/sim/sim_storage.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+
+const bytesOf = (text) => new TextEncoder().encode(text);
+
+function open(disk, node = "a", isNewHost = false, lines = []) {
+  const logger = { log: (_, text) => lines.push(text) };
+  const parts = { clock: new SimClock(), logger, node, isKept: (name) => name === "kept", onChanged() {} };
+  return new Records(parts, disk && { storage: disk.open(), isNewHost });
+}
+
+function add(records, name, output = "") {
+  records.put(records.of(name), { ...nextRun(records.of(name), 1), state: "ok", output });
+}
+
+Deno.test("Records stay below 8 MiB and 4 096 names, and keep the last run of a retained name", () => {
+  const records = open();
+  add(records, "kept");
+  for (let i = 0; i < 1_200; i++) add(records, `name ${Math.floor(i / 20)}`, "x".repeat(8_192));
+  ok(JSON.stringify(records.all).length <= 8 * 1024 * 1024);
+  deepEqual([records.of("name 0").runs.length, records.of("name 59").runs.length], [1, 20]);
+  for (let i = 0; i < 4_096; i++) add(records, `other ${i}`);
+  deepEqual([records.all.length, records.of("kept").runs.length], [4_096, 1]);
+});
+
+Deno.test("A damaged line loses only itself", () => {
+  const disk = new SimDisk();
+  const records = open(disk);
+  for (const name of ["one", "two", "three"]) add(records, name);
+  disk.replace(bytesOf(new TextDecoder().decode(disk.content).replace('"one"', "1").slice(0, -5)));
+  const lines = [];
+  deepEqual(open(disk, "a", false, lines).all.map(({ name }) => name), ["two"]);
+  match(`${lines}`, /is damaged/);
+});
+
+Deno.test("A renamed host keeps its runs but has not served, and a new one from an image keeps nothing", () => {
+  const disk = new SimDisk();
+  const first = open(disk, "a", true);
+  add(first, "deploy");
+  first.onServed(["web"]);
+  const stateOf = (records) => [records.all.length, records.hasServed(["web"])];
+  deepEqual(stateOf(open(disk, "a", true)), [1, true]);
+  deepEqual(stateOf(open(disk, "b")), [1, false]);
+  deepEqual(stateOf(open(disk, "c", true)), [0, false]);
+  deepEqual(stateOf(open(new SimDisk(), "upgraded")), [0, true]);
+});
+
+Deno.test("The output of a run has its first and last 4 KiB, without the arguments of the command", () => {
+  const output = new RunOutput();
+  for (const text of ["with hunter2\n", "a".repeat(9_983), "\nend"]) {
+    output.write(bytesOf(text), "deploy -p hunter2");
+  }
+  match(output.text, /^with \.\.\.\na{4083}\n\[1808 bytes left out\]\na{4092}\nend$/);
+  equal(output.lastLine, "end");
+});
+
+Deno.test("A version is the payload if that is short and printable, and otherwise a hash", () => {
+  for (const text of ["", "v1", "x".repeat(64), "caf\u00e9 2"]) equal(versionOf(bytesOf(`${text}\n`)), text);
+  for (const bytes of [bytesOf("x".repeat(65)), bytesOf("a\nb"), bytesOf("\x1b[2J"), Uint8Array.of(255)]) {
+    match(versionOf(bytes), /^sha256:[0-9a-f]{16}$/);
+  }
+});
+
+Deno.test("Without an id of the boot, the uptime tells a reboot", () => {
+  const before = { id: "", uptimeMs: 20_000, atMs: 0 };
+  const after = (uptimeMs) => hasBooted(before, { id: "", uptimeMs, atMs: 60_000 });
+  deepEqual([after(10_000), after(40_000), after(80_000)], [true, true, false]);
+});
