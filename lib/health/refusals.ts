@@ -9,7 +9,7 @@ import { durationText, hostOf } from "./text.ts";
 import { isLoopback } from "../base/special_addresses.ts";
 
 /** The cause of an older refusal may be gone. A host that is still refused usually tries to join every 30 s. */
-const RECENT_MS = 90_000;
+export const REFUSAL_MS = 90_000;
 
 /** The agent `by` refuses `from`. */
 export interface RefusedLink {
@@ -46,7 +46,7 @@ function reportedBy(
   facts: ReportIndex,
   { name: by, writtenAtMs, undecryptable, refusals = [] }: AgentReport,
 ): RefusedLink[] {
-  const isRecent = ({ atMs }: { readonly atMs: number }) => writtenAtMs - atMs <= RECENT_MS;
+  const isRecent = ({ atMs }: { readonly atMs: number }) => writtenAtMs - atMs <= REFUSAL_MS;
   const ends = (address: string, name = memberAt(facts, address)) => {
     return { by, from: name ?? hostOf(address), address, isStranger: name === undefined };
   };

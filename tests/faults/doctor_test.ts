@@ -34,7 +34,7 @@ const BLOCKED: readonly [member: string, rules: Record<string, string>, codes: F
   ["o09", { input: "udp length > 1208" }, ["large-packets-dropped"]],
 ];
 
-/** `CODE MEMBERS` of findings that remain after the end of their fault, because they cover the last ten minutes. */
+/** `CODE MEMBERS` of findings that remain in later steps, mostly because they cover the last ten minutes. */
 const lasting = new Set<string>();
 
 testFaults(
@@ -100,7 +100,15 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
     await client.removeKey(KEY);
     lab.setAll({});
     await sleep(5_000);
-    await finds(cluster, "key removed", { [HEALTHY]: ["key-wrong o06"], o06: ["key-wrong o06"] });
+    // The flags of the other agents still have the removed key.
+    const outdated = MEMBERS.filter((name) => name.startsWith("o") && name !== "o06").map((name) =>
+      `start-would-fail ${name}`
+    );
+    await finds(cluster, "key removed", {
+      [HEALTHY]: ["key-wrong o06", ...outdated],
+      o06: ["key-wrong o06"],
+    });
+    for (const finding of outdated) lasting.add(finding);
   });
   await restart("o06", `-encrypt=${NEW_KEY}`);
 

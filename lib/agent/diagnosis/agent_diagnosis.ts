@@ -15,6 +15,7 @@ import { guestView } from "../../base/guest_view.ts";
 import type { Deployments } from "../../deploy/deployments.ts";
 import { versionsDiffer } from "../../deploy/versions_differ.ts";
 import { type Refusal, REPORT } from "../../health/report.ts";
+import { REFUSAL_MS } from "../../health/refusals.ts";
 
 /** The time for names and answers together. The rest of a diagnosis takes at least as long. */
 const LOOK_MS = 1_800;
@@ -62,7 +63,9 @@ async function findOutsiders(
   const options = { defaultPort: transport.bound.port, family: config.preferFamily };
   // A join would not help with an agent that this one refuses.
   const refused = new Set(
-    reporter.refusals.filter(({ reason }) => reason === "network").map(({ host }) => host),
+    reporter.refusals.filter(({ reason, atMs }) =>
+      reason === "network" && platform.clock.wallMs() - atMs <= REFUSAL_MS
+    ).map(({ host }) => host),
   );
   const isOutsider = outsiderFilter(serf);
   const found: Outsider[] = [];

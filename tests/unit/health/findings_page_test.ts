@@ -3,6 +3,6 @@ import { FINDING_CODES } from "../../../lib/health/finding.ts";
 
 Deno.test("docs/troubleshooting.md has one entry for each code", async () => {
   const page = await Deno.readTextFile(new URL("../../../docs/troubleshooting.md", import.meta.url));
-  const codes = [...page.matchAll(/^\| `([a-z-]+)`/gm)].map(([, code]) => code);
+  const codes = [...page.split("\n## Findings\n")[1]!.matchAll(/^\| `([a-z-]+)`/gm)].map(([, code]) => code);
   deepEqual(codes.sort(), [...FINDING_CODES]);
 });
