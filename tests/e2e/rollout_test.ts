@@ -50,7 +50,12 @@ class Installer {
 }
 
 const rollout = (agent: RunningAgent, ...args: string[]) =>
-  runCommand(OURS!, ["rollout", `-rpc-addr=${agent.rpc}`, ...args], { timeoutMs: 5 * PATIENCE_MS });
+  runCommand(OURS!, ["rollout", `-rpc-addr=${agent.rpc}`, "-observe=0", ...args], {
+    timeoutMs: 5 * PATIENCE_MS,
+  });
+
+/** Standard error without the lines about each host's progress. */
+const notes = ({ stderr }: { stderr: string }) => stderr.replace(/^web\d[:>] .*\n/gm, "");
 
 Deno.test({
   name: "e2e: a roll-out costs no request, a broken version stops, and new and absent hosts catch up once",
@@ -84,7 +89,7 @@ Deno.test({
           1,
           "Stopped: 0 ok, 1 failed, 4 not started. Not retained",
         ]);
-        match(bad.stderr, /^Not started: web3.*\. Nothing is undone\. To go back/);
+        match(notes(bad), /^Not started: web3.*\. Nothing is undone\. To go back, run: .* deploy v1\n$/);
         await commandAt(OURS!, agents[4]!, "drain");
         await installer.prepare("web6");
         await agents[4]!.kill();
@@ -125,7 +130,7 @@ Deno.test({
 });
 
 testOurs(
-  "e2e: Ctrl-C and the death of the command start no further host, and the running one finishes",
+  "e2e: Ctrl-C, SIGTERM and the death of the command start no further host, and the running one finishes",
   (ours) =>
     withWebFarm("127.0.183", async (farm) => {
       await using installer = new Installer(farm);
@@ -136,19 +141,20 @@ testOurs(
         PATIENCE_MS,
         async () => await commandAt(ours, front, "services") === "web  2 of 2\n",
       );
-      for (const signal of ["SIGINT", "SIGKILL"] as const) {
+      for (const [index, signal] of (["SIGINT", "SIGTERM", "SIGKILL"] as const).entries()) {
         const [began, mayEnd] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
         installer.prepare = () => (began.resolve(), mayEnd.promise);
         const command = new RunningChild(ours, [
           "rollout",
           `-rpc-addr=${front.rpc}`,
           "-retain",
+          "-observe=0",
           "deploy",
           signal,
         ], farm.directory);
         await began.promise;
         command.signal(signal);
-        if (signal === "SIGKILL") await command.ended();
+        if (signal !== "SIGINT") await command.ended();
         else {await eventually(
             "the command has stopped it",
             PATIENCE_MS,
@@ -156,14 +162,13 @@ testOurs(
           );}
         mayEnd.resolve();
         ok(await command.ended() !== 0);
-        const count = signal === "SIGINT" ? 1 : 2;
         await eventually(
           "the end",
           PATIENCE_MS,
-          () => front.output.match(/has ended. Stopped: 1 ok, 1 not started/g)?.length === count,
+          () => front.output.match(/has ended. Stopped: 1 ok, 1 not started/g)?.length === index + 1,
         );
       }
-      deepEqual([...installer.versions.values()], [["SIGINT", "SIGKILL"], []]);
+      deepEqual([...installer.versions.values()], [["SIGINT", "SIGTERM", "SIGKILL"], []]);
       deepEqual([await commandAt(ours, hosts[0]!, "services"), await commandAt(ours, front, "retained")], [
         "web  2 of 2\n",
         "",
@@ -212,14 +217,14 @@ testOurs(
         await commandAt(OURS!, agent, "services") === "web  1 of 1\n");
       const outage =
         "Warning: no host may be left to serve web during a drain. To avoid that, keep a further host healthy\n";
-      equal((await rollout(agent, "deploy", "v2")).stderr, outage);
+      equal(notes(await rollout(agent, "deploy", "v2")), outage);
       const back = await rollout(agent, "deploy", "v1");
       equal(back.code, 0);
       match(back.stderr, /^Warning: 'v2' is still retained, so new hosts will get it/m);
-      equal((await rollout(agent, "-retain", "deploy", "v1")).stderr, outage);
+      equal(notes(await rollout(agent, "-retain", "deploy", "v1")), outage);
       match(
         (await rollout(agent, "-check-timeout=1s", "deploy", "broken")).stderr,
-        /roll out the earlier version\nWarning: 'v1' is still retained, so new hosts will get it/,
+        /run: serf rollout -skip-current deploy v1\nWarning: 'v1' is still retained, so new hosts will get it/,
       );
     }),
 );
