@@ -56,6 +56,12 @@ class Surface {
     if (!(type.flags & ts.TypeFlags.Object)) {
       return void this.facts.add(`${path}: ${this.#checker.typeToString(type)}`);
     }
+    // An object type can stand for `number`, as in CallOptionsOrIndex.
+    if (
+      type.getProperty("toFixed") && this.#checker.isTypeAssignableTo(this.#checker.getNumberType(), type)
+    ) {
+      this.facts.add(`${path}: number`);
+    }
     if (!this.#isBuiltIn(type)) return this.#addObject(path, type, depth + 1);
     const name = `${path}: ${type.symbol.name}`;
     this.facts.add(name);

@@ -159,6 +159,11 @@ const STARTS: readonly Difference[] = [
 ];
 
 const RECORDS: readonly Difference[] = [
+  [
+    "Only ours warns of a removed key that is still configured.",
+    /"x":"The configuration still has the removed key[^"]*"/,
+    "",
+  ],
   ["Each program has a runtime of its own.", /"version":"[^"]*"/, '"version":"<runtime>"'],
   [
     "HashiCorp's agent may send nameless records near the deadline.",
