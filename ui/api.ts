@@ -29,8 +29,8 @@ export function setToken(token: string): void {
  * @throws {RequestError} with the server's error text.
  * @throws {TypeError} when the server does not answer.
  */
-export async function get<T>(path: string): Promise<T> {
-  return await (await request(path)).json();
+export async function get<T>(path: string, signal: AbortSignal | null = null): Promise<T> {
+  return await (await request(path, signal)).json();
 }
 
 /**

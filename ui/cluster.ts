@@ -67,6 +67,9 @@ const SETTLE_MS_PER_MEMBER = 5;
 const FINDINGS_MS = 10_000;
 /** The time between two regular requests for the history, for which the agent asks 15 others. */
 const HISTORY_MS = 300_000;
+/** The page requests so many changed members at once, in a cluster up to this size. Each costs the agent a report. */
+const RELOADS_MAX = 4;
+const RELOADS_CLUSTER_MAX = 100;
 const RETRY_MS = 2000;
 /** The agent sends something every 15 s. After this silence, it or its host is gone. */
 const SILENCE_MS = 35_000;
@@ -254,9 +257,19 @@ export class ClusterFeed {
         this.#refreshAfter(SETTLE_MS + SETTLE_MS_PER_MEMBER * members.size);
       } else if (hasOtherKeys) this.#refreshAfter(FINDINGS_MS);
     }
+    this.#reloadCopies();
     this.#events = [];
     this.#batchTimer = undefined;
     this.#set({ members, activities });
+  }
+
+  /** Events have tags, but no copies. Until the next report, a member would be shown as drained beside its tag. */
+  #reloadCopies(): void {
+    const { members } = this.state;
+    if (document.hidden || members.size > RELOADS_CLUSTER_MAX) return;
+    const updated = this.#events.flatMap((event) => event.event === "member-update" ? event.members : []);
+    const names = updated.map(({ name }) => name).filter((name) => members.get(name)?.copies?.length);
+    for (const name of [...new Set(names)].slice(0, RELOADS_MAX)) void this.reload(name);
   }
 
   #set(change: Partial<ClusterState>): void {

@@ -18,12 +18,13 @@ const SHAPES = {
   error: "M6 1.5a4.5 4.5 0 1 0 0 9a4.5 4.5 0 1 0 0-9zM6 3.8v2.7M6 8.3v.1",
   warning: "M6 1.2L11.3 10.6H.7zM6 4.8v2.6M6 9v.1",
   ok: "M2.2 6.4l2.6 2.6L9.8 3.4",
+  running: "M3.5 2.2v7.6L10 6z",
   close: "M2.8 2.8l6.4 6.4M9.2 2.8l-6.4 6.4",
   search: "M5.2 2a3.2 3.2 0 1 0 0 6.4a3.2 3.2 0 1 0 0-6.4zM7.6 7.6L10.4 10.4",
 };
 
 /** The icons of which the line is the outline of a filled shape. */
-const FILLED: readonly IconName[] = ["alive", "event"];
+const FILLED: readonly IconName[] = ["alive", "event", "running"];
 
 /** The names of the icons, among them each status and each kind of activity. */
 export type IconName = keyof typeof SHAPES;

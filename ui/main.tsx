@@ -8,6 +8,7 @@ import { encryptionOf, type EncryptionState } from "../lib/health/encryption.ts"
 import { filterMembers } from "../lib/health/member_filter.ts";
 import { useView } from "./address.ts";
 import { ClusterFeed, type ClusterState, INITIAL } from "./cluster.ts";
+import { Deployments } from "./deployments.tsx";
 import { problemsOf } from "./filter.ts";
 import { Findings } from "./findings.tsx";
 import { clockText } from "./format.ts";
@@ -17,6 +18,7 @@ import { ClusterMap } from "./map.tsx";
 import { Member } from "./member.tsx";
 import { Members } from "./members.tsx";
 import { Timeline } from "./timeline.tsx";
+import { hasDeployments, useDeployed } from "./use_deployed.ts";
 import { escapeAllText } from "./visible_text.tsx";
 
 /** The interval at which the page updates durations such as `12 min`. */
@@ -24,7 +26,7 @@ const TICK_MS = 10_000;
 /** A member must be selected for this time before the page requests the member's history. */
 const SELECTION_MS = 150;
 /** The parts of the page. A narrow screen shows one at a time. */
-const PANES = ["Members", "Timeline", "Map"] as const;
+const PANES = ["Members", "Versions", "Timeline", "Map"] as const;
 
 function App() {
   const [state, setState] = useState(INITIAL);
@@ -50,7 +52,11 @@ interface DashboardProps {
 }
 
 function Dashboard({ cluster, state, isOld, nowMs }: DashboardProps) {
-  const [pane, setPane] = useState<typeof PANES[number]>("Members");
+  const [chosenPane, setPane] = useState<typeof PANES[number]>("Members");
+  const survey = useDeployed(state.link === "live", state.members.size);
+  const hasVersions = hasDeployments(survey, state.self);
+  const panes = PANES.filter((each) => each !== "Versions" || hasVersions);
+  const pane = panes.includes(chosenPane) ? chosenPane : "Members";
   const [{ member: selected, status, search }, show] = useView();
   const members = useMemo(() => [...state.members.values()], [state.members]);
   const matching = useMemo(() => {
@@ -79,7 +85,7 @@ function Dashboard({ cluster, state, isOld, nowMs }: DashboardProps) {
       <Header state={state} />
       <Findings cluster={state} nowMs={nowMs} onCheck={() => void cluster.check()} onMember={select} />
       <nav>
-        {PANES.map((each) => (
+        {panes.map((each) => (
           <button
             type="button"
             key={each}
@@ -90,7 +96,7 @@ function Dashboard({ cluster, state, isOld, nowMs }: DashboardProps) {
           </button>
         ))}
       </nav>
-      <main>
+      <main class={hasVersions ? "has-deployments" : ""}>
         <Members
           {...{ members, problems, nowMs, search, status, selected }}
           onSearch={(search) => show({ search })}
@@ -107,6 +113,7 @@ function Dashboard({ cluster, state, isOld, nowMs }: DashboardProps) {
             onClose={() => select("")}
           />
         )}
+        {hasVersions && <Deployments survey={survey} nowMs={nowMs} onMember={select} />}
         <ClusterMap
           coordinates={state.coordinates}
           members={state.members}

@@ -3,6 +3,8 @@ import { createHash } from "node:crypto";
 import { printableLine } from "../base/printable.ts";
 import { decodeText } from "../wire/text.ts";
 
+export { requesterText } from "./run_text.ts";
+
 const SHOWN_BYTES_MAX = 64;
 const HASH_DIGITS = 16;
 const USER_LENGTH_MAX = 64;
@@ -23,12 +25,6 @@ export function versionOf(payload: Uint8Array | null): string {
 /** Bounds the name that a client claims for its user. */
 export function userOf(claim: string): string {
   return claim.slice(0, USER_LENGTH_MAX);
-}
-
-/** Such as `by alice on lb`, or `from lb` if the user is unknown; "" if the member is unknown too. */
-export function requesterText({ by, from }: { readonly by: string; readonly from: string }): string {
-  if (by !== "") return `by ${by} on ${from}`;
-  return from === "" ? "" : `from ${from}`;
 }
 
 /** Such as `'deploy v2'`. */

@@ -103,6 +103,12 @@ Deno.test({
           await page.locator('.table[aria-rowcount="7"]').waitFor();
           const drained = page.locator(".row", { hasText: "api drained" });
           equal((await drained.locator(".status").textContent())!.trim(), "Drained");
+          // The end of a drain shows without a new report.
+          await page.route("**/v1/report", () => {});
+          const member = source.example.report.members[3]!;
+          Object.assign(member.copies![0]!, { state: "passing" });
+          source.emit({ event: "member-update", atMs: member.statusAtMs, members: [member] });
+          await drained.waitFor({ state: "detached" });
         })
       );
     }),

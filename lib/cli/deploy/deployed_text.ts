@@ -1,10 +1,11 @@
 /** Formats what the hosts run. */
 import { printableLine } from "../../base/printable.ts";
-import type { Deployed, Deployment, RunSummary } from "../../deploy/inventory.ts";
+import type { Deployed, Deployment } from "../../deploy/inventory.ts";
 import { deploymentText, requesterText } from "../../deploy/labels.ts";
 import { absentTexts } from "../../deploy/rollout/outcome.ts";
 import type { RolloutView } from "../../deploy/rollout/progress.ts";
-import { ageText, listNames } from "../../health/text.ts";
+import { runText, versionText } from "../../deploy/run_text.ts";
+import { listNames } from "../../health/text.ts";
 import { columnize, nameCell } from "../output.ts";
 
 /** A row names so many hosts, so that a large fleet fits on one screen. */
@@ -21,20 +22,6 @@ export function deployedLines(deployed: Deployed): string[] {
       ...cut.length > 0 ? [`More names on ${listNames(cut)}. Ask for one with 'serf deployed NAME'`] : [],
     ].map((line) => printableLine(line)),
   ];
-}
-
-export function versionText({ version }: RunSummary): string {
-  return version === undefined ? "(unknown)" : version || "(no payload)";
-}
-
-/** Such as `FAILED 5 min ago, by alice on lb: exit status 3`. */
-export function runText(run: RunSummary): string {
-  const { state, way, ageMs, failure } = run;
-  const stateText = state === "ok" ? "" : state === "failed" ? "FAILED " : `${state.toUpperCase()}, began `;
-  const wayText = way === "catch-up"
-    ? "caught up"
-    : `${way === "event" ? "an event " : ""}${requesterText(run)}`.trim();
-  return `${stateText}${ageText(ageMs)}${wayText && `, ${wayText}`}${failure && `: ${failure}`}`;
 }
 
 function rowsOf({ name, runs, retained, withoutRun }: Deployment): string[][] {

@@ -1,0 +1,23 @@
+/** Describes a run, for the commands and the dashboard. So this file must work in a browser. */
+import { ageText } from "../health/text.ts";
+import type { RunSummary } from "./inventory.ts";
+
+/** Such as `by alice on lb`, or `from lb` if the user is unknown; "" if the member is unknown too. */
+export function requesterText({ by, from }: { readonly by: string; readonly from: string }): string {
+  if (by !== "") return `by ${by} on ${from}`;
+  return from === "" ? "" : `from ${from}`;
+}
+
+export function versionText({ version }: Pick<RunSummary, "version">): string {
+  return version === undefined ? "(unknown)" : version || "(no payload)";
+}
+
+/** Such as `FAILED 5 min ago, by alice on lb: exit status 3`. */
+export function runText(run: RunSummary): string {
+  const { state, way, ageMs, failure } = run;
+  const stateText = state === "ok" ? "" : state === "failed" ? "FAILED " : `${state.toUpperCase()}, began `;
+  const wayText = way === "catch-up"
+    ? "caught up"
+    : `${way === "event" ? "an event " : ""}${requesterText(run)}`.trim();
+  return `${stateText}${ageText(ageMs)}${wayText && `, ${wayText}`}${failure && `: ${failure}`}`;
+}

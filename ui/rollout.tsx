@@ -1,0 +1,115 @@
+/** A roll-out that runs or has failed: each host's step, its time and its last line. */
+import { useState } from "preact/hooks";
+import type { HostResult, RolloutView, RunningHost } from "../lib/deploy/rollout/progress.ts";
+import { requesterText } from "../lib/deploy/run_text.ts";
+import { countText, numberText, shortDuration } from "./format.ts";
+import { Icon, type IconName } from "./icons.tsx";
+import { MemberLink, type OnMember } from "./member_links.tsx";
+import { Sentence } from "./visible_text.tsx";
+
+/** The number of hosts that the list shows until the user asks for more. */
+const ROWS_MAX = 5;
+const RESULT_ICONS = { ok: "ok", failed: "failed", unknown: "warning" } as const;
+
+interface HostRow extends Partial<RunningHost> {
+  readonly member: string;
+  readonly icon: IconName;
+}
+
+export function Rollout({ view, onMember }: { view: RolloutView } & OnMember) {
+  const { name, version, total, done, waiting, end } = view;
+  const reason = end?.fault ?? waiting;
+  // Without its leader, neither the size nor the age of a roll-out is known.
+  const isKnown = total > 0 || end !== undefined;
+  const age = shortDuration(view.ageMs);
+  return (
+    <article class={end ? "rollout has-failed" : "rollout"}>
+      <h3>
+        <Icon name={end ? "error" : "running"} /> {end ? "Failed roll-out of" : "Rolling out"}{" "}
+        <bdi>{name}</bdi> <bdi>{version}</bdi>
+      </h3>
+      <p class="quiet">
+        {isKnown &&
+          (end ? `${age} ago, ` : `${numberText(done)} of ${numberText(total)} done after ${age}, `)}
+        <Sentence text={requesterText(view)} />
+      </p>
+      {end
+        ? (
+          <p>
+            <Sentence text={end.summary} />
+          </p>
+        )
+        : isKnown && <progress max={total} value={done} aria-label="Hosts that are done" />}
+      {reason !== "" && (
+        <p class="reason">
+          <Sentence text={reason} />
+        </p>
+      )}
+      <Hosts rows={rowsOf(view)} total={total} onMember={onMember} />
+    </article>
+  );
+}
+
+/** The agent cuts its lists, and leaves out skipped hosts. So there can be fewer rows than `total`. */
+function Hosts({ rows, total, onMember }: { rows: readonly HostRow[]; total: number } & OnMember) {
+  const [isExpanded, setExpanded] = useState(false);
+  const shown = isExpanded ? rows : rows.slice(0, ROWS_MAX);
+  return (
+    <>
+      <ul>{shown.map((row) => <Host key={row.member} row={row} onMember={onMember} />)}</ul>
+      {shown.length === rows.length && total > rows.length && (
+        <p class="quiet">and {countText(total - rows.length, "other host")}</p>
+      )}
+      {rows.length > ROWS_MAX && (
+        <button
+          type="button"
+          class="plain"
+          aria-expanded={isExpanded}
+          onClick={() => setExpanded(!isExpanded)}
+        >
+          {isExpanded ? "Show fewer hosts" : "Show more hosts"}
+        </button>
+      )}
+    </>
+  );
+}
+
+function Host({ row, onMember }: { row: HostRow } & OnMember) {
+  const { member, icon, step, durationMs, failure = "", lastLine = "" } = row;
+  return (
+    <li class={`is-${icon}`}>
+      <Icon name={icon} />
+      <MemberLink name={member} onMember={onMember} />
+      <span class="step">{step}</span>
+      <span class="time">{durationMs !== undefined && `${Math.round(durationMs / 1000)} s`}</span>
+      {!failure.endsWith(lastLine) && <samp title={lastLine}>{lastLine}</samp>}
+      {failure !== "" && (
+        <p>
+          <Sentence text={failure} />
+        </p>
+      )}
+    </li>
+  );
+}
+
+/** Failed hosts come first, then those at work, the newest successes, and the next hosts. */
+function rowsOf({ results, running, pending }: RolloutView): HostRow[] {
+  const ended = results.map(resultRow).reverse();
+  return [
+    ...ended.filter(({ step }) => step !== "ok"),
+    ...running.map((host): HostRow => ({ ...host, icon: "running" })),
+    ...ended.filter(({ step }) => step === "ok"),
+    ...pending.map((member): HostRow => ({ member, icon: "left", step: "not started" })),
+  ];
+}
+
+function resultRow({ member, status, durationMs, failure, output }: HostResult): HostRow {
+  return {
+    member,
+    icon: RESULT_ICONS[status],
+    step: status,
+    durationMs,
+    failure,
+    lastLine: output.at(-1) ?? "",
+  };
+}
