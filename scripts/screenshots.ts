@@ -1,5 +1,6 @@
 /** Makes the pictures of the dashboard in docs/. Needs Chromium. */
 import type { Page } from "playwright-core";
+import manifest from "../deno.json" with { type: "json" };
 import { ROOT } from "./root.ts";
 import { withBrowser, withPage } from "../lab/dashboard/browser.ts";
 import { exampleRollout } from "../lab/dashboard/example_rollout.ts";
@@ -9,6 +10,8 @@ const MEMBERS = 60;
 
 await withExamplePage(MEMBERS, ({ url, source }) =>
   withBrowser(async (browser) => {
+    const { report } = source.example;
+    for (const agent of [report, ...report.members]) Object.assign(agent, { version: manifest.version });
     await withPage(browser, url, { viewport: { width: 1280, height: 760 } }, async (page) => {
       await page.getByText("1 error, 1 warning").waitFor();
       source.emit({ atMs: Date.now() - 40_000, event: "query", name: "uptime", payload: "", lTime: 1 });

@@ -1,4 +1,5 @@
 /** Tests the dashboard of the compiled program in Chromium, with real agents. */
+import { rejects } from "../support/assert.ts";
 import { commandAt, withAgents } from "../../lab/agents.ts";
 import { testDashboard, withDashboard } from "./live_page.ts";
 
@@ -10,7 +11,7 @@ testDashboard("shows failed members, leaves, events, queries and findings as the
     const spec = (index: number) => ({ binary: ours, name: `host-${index}`, host: `${NETWORK}.1${index}` });
     const first = await start(spec(0));
     const others = await Promise.all([1, 2, 3, 4].map((index) => {
-      return start({ ...spec(index), args: [join, "-event-handler=user:install=echo no space; exit 3"] });
+      return start({ ...spec(index), args: [join, "-event-handler=user:install=cat; exit 3"] });
     }));
     await withDashboard(ours, [`-rpc-addr=${first.rpc}`], async (page) => {
       const row = (name: string, status: string) =>
@@ -21,7 +22,7 @@ testDashboard("shows failed members, leaves, events, queries and findings as the
 
       await page.getByRole("button", { name: "All 5" }).waitFor();
 
-      await commandAt(ours, first, "rollout", "-node=host-1", "install", "v2");
+      await rejects(commandAt(ours, first, "rollout", "-node=host-1", "install", "v2"), /1 failed/);
       await others[2]!.kill();
       await commandAt(ours, others[3]!, "leave");
       const payload = "<img src=//example.com/x onerror=alert(1)>";
@@ -34,7 +35,7 @@ testDashboard("shows failed members, leaves, events, queries and findings as the
         log(/host-4 left/),
         log(/Event deploy\s*<img src/),
         log(/Query uptime/),
-        page.locator(".rollout.has-failed li", { hasText: /host-1failed.*exit status 3: no space/ })
+        page.locator(".rollout.has-failed li", { hasText: /host-1failed.*exit status 3: v2/ })
           .waitFor(),
         // A diagnosis that runs while the agent ends has other findings about it. Then the page asks again.
         page.locator(".finding.is-error").filter({ hasText: "host-3" }).filter({ hasText: "process-ended" })
