@@ -1,24 +1,30 @@
 /**
  * A Debian system with a running systemd and its own network. `scripts/debian_root.sh` creates the folder of the
- * system. All changes are in memory, and are lost when the system ends. The system needs root and `systemd-nspawn`
+ * system. All changes are in memory, and are lost when it is disposed of. The system needs root and `systemd-nspawn`
  * (Debian's package `systemd-container`).
  */
 import { eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
-import { ok } from "./assert.ts";
+import { equal, ok } from "./assert.ts";
 import { Nspawn } from "./nspawn.ts";
 
 const PATH = "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /** Adds two private addresses for agents to the loopback interface. */
 const SETUP = "ip address add 10.0.0.1/8 dev lo && ip address add 10.0.0.2/8 dev lo";
+/** The exit code of `systemd-nspawn` after `systemctl reboot`. */
+const REBOOT_CODE = 133;
 
 export class BootedDebian {
-  readonly #container: Nspawn;
+  /** The folder with the disk and the network namespace, which outlast a reboot. */
+  readonly #machine: string;
+  readonly #shared: string;
+  /** Undefined while the system is off. */
+  #container: Nspawn | undefined = undefined;
   /** The process id of systemd in the Debian system. */
-  readonly #leader: string;
+  #leader = "";
 
-  private constructor(container: Nspawn, leader: string) {
-    this.#container = container;
-    this.#leader = leader;
+  private constructor(machine: string, shared: string) {
+    this.#machine = machine;
+    this.#shared = shared;
   }
 
   /**
@@ -28,22 +34,58 @@ export class BootedDebian {
    * @param shared a folder that the system sees, read-only, as `/shared`.
    */
   static async boot(root: string, shared: string): Promise<BootedDebian> {
-    const container = new Nspawn(["--boot", `--directory=${root}`, `--bind-ro=${shared}:/shared`]);
+    const machine = await Deno.makeTempDir({ prefix: "serf-machine-" });
+    await runOutside(`mount --make-private -t tmpfs tmpfs ${machine}`);
+    const debian = new BootedDebian(machine, shared);
     try {
-      const debian = await eventually("the system has started", PATIENCE_MS, async () => {
-        // systemd-nspawn first starts a helper process, which cannot see /shared. The helper process ends before
-        // systemd starts. So if the child process can see /shared, it is systemd.
-        const debian = new BootedDebian(container, await container.firstProcess());
-        // The state "degraded" means that a systemd unit has failed. Agents run in this state too.
-        const state = (await debian.try("test -d /shared && systemctl is-system-running")).stdout;
-        return /^(?:running|degraded)\n/.test(state) && debian;
-      });
+      await runOutside(`root=$(realpath ${root}); cd ${machine}; mkdir -m 755 upper work debian
+        mount -t overlay overlay -o lowerdir=$root,upperdir=upper,workdir=work debian
+        touch network; unshare --net=network true`);
+      await debian.#start();
       await debian.run(SETUP);
       return debian;
     } catch (error) {
-      await container.end();
-      throw new Error(container.output, { cause: error });
+      await debian[Symbol.asyncDispose]();
+      throw error;
     }
+  }
+
+  /** Waits until a connected system has shut down for a reboot. It then answers no packet until {@linkcode bootAgain}. */
+  async untilRebooting(): Promise<void> {
+    equal(await this.#container!.child.ended(2 * PATIENCE_MS), REBOOT_CODE);
+    await this.#end();
+    await runOutside(`nsenter --net=${this.#machine}/network ip link set eth0 down`);
+  }
+
+  async bootAgain(): Promise<void> {
+    await runOutside(`nsenter --net=${this.#machine}/network ip link set eth0 up`);
+    await this.#start();
+  }
+
+  async #start(): Promise<void> {
+    const container = new Nspawn([
+      "--boot",
+      "--volatile=no",
+      `--directory=${this.#machine}/debian`,
+      `--network-namespace-path=${this.#machine}/network`,
+      `--bind-ro=${this.#shared}:/shared`,
+    ]);
+    this.#container = container;
+    await eventually("the system has started", PATIENCE_MS, async () => {
+      // systemd-nspawn first starts a helper process, which cannot see /shared. The helper process ends before
+      // systemd starts. So if the child process can see /shared, it is systemd.
+      this.#leader = await container.firstProcess();
+      // The state "degraded" means that a systemd unit has failed. Agents run in this state too.
+      const state = (await this.try("test -d /shared && systemctl is-system-running")).stdout;
+      return /^(?:running|degraded)\n/.test(state);
+    }).catch((cause) => Promise.reject(new Error(container.output, { cause })));
+  }
+
+  async #end(): Promise<void> {
+    // Another process can get this id.
+    this.#leader = "";
+    await this.#container?.end();
+    this.#container = undefined;
   }
 
   /** Runs a shell command in the Debian system. The command may fail. */
@@ -81,8 +123,7 @@ export class BootedDebian {
     for (const [index, other] of others.entries()) {
       const link =
         `link add port${index} netns ${this.#leader} type veth peer name eth0 netns ${other.#leader}`;
-      const { code, stderr } = await runCommand("/bin/sh", ["-c", `ip ${link}`], { env: { PATH } });
-      ok(code === 0, stderr);
+      await runOutside(`ip ${link}`);
       await this.run(`ip link set port${index} master eth0 up`);
     }
     for (const [index, debian] of [this, ...others].entries()) {
@@ -94,7 +135,7 @@ export class BootedDebian {
   /** Shuts the system down in order, and waits for its end. */
   async powerOff(): Promise<void> {
     await this.try("systemctl poweroff");
-    await this.#container.child.ended();
+    await this.#container!.child.ended();
   }
 
   /** Repeats a shell command until it succeeds. */
@@ -108,6 +149,12 @@ export class BootedDebian {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#container.end();
+    await this.#end();
+    await runOutside(`umount --lazy ${this.#machine}; rmdir ${this.#machine}`);
   }
+}
+
+async function runOutside(commands: string): Promise<void> {
+  const { code, stderr } = await runCommand("/bin/sh", ["-ec", commands], { env: { PATH } });
+  ok(code === 0, `${commands}\n${stderr}`);
 }

@@ -14,6 +14,7 @@ const WAYS_TO_THE_KEY = [
 const WAYS_TO_DEPLOY = [
   "serf rollout deploy bad",
   "serf rollout -stop deploy",
+  "serf deployed -log=web1 deploy",
   "serf event deploy bad",
   "serf retained -delete deploy",
   "/shared/hashicorp-serf event deploy bad",

@@ -38,8 +38,7 @@ export function testServices(
         // apt reads packages as another user.
         await Deno.chmod(shared, 0o755);
         await Deno.copyFile(THEIRS!, `${shared}/hashicorp-serf`);
-        const files = await readReleaseFiles(ROOT, TARGET, OURS!);
-        await Deno.writeFile(`${shared}/ours.deb`, await packDebian(ROOT, RELEASE, TARGET, files, "none"));
+        await packOurs(RELEASE, `${shared}/ours.deb`);
         while (systems.length < count) systems.push(await BootedDebian.boot(DEBIAN_ROOT!, shared));
         await run(systems, shared);
       } catch (error) {
@@ -53,6 +52,12 @@ export function testServices(
       }
     },
   });
+}
+
+/** Makes a package of our executable. @param version the one that dpkg sees. */
+export async function packOurs(version: string, path: string): Promise<void> {
+  const files = await readReleaseFiles(ROOT, TARGET, OURS!);
+  await Deno.writeFile(path, await packDebian(ROOT, version, TARGET, files, "none"));
 }
 
 /** Makes the package of a release with that release's own scripts. */

@@ -1,23 +1,18 @@
-/** Runs docs/tutorial.md and the recipes of docs/access.md in three booted Debians. A block's first line names its hosts. */
-import { eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
-import { RELEASE } from "../../lib/version.ts";
-import { deepEqual, equal, match, ok } from "../support/assert.ts";
+/** Runs docs/tutorial.md, and then the recipes of deploy.md and access.md, in three booted Debians. */
+import { equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { example } from "../support/discovery_examples.ts";
-import { type CodeBlock, codeBlocks, prints, readDocument } from "../support/documents.ts";
-import { DEBIAN_ROOT } from "../support/foreign_system.ts";
+import { codeBlocks, readDocument } from "../support/documents.ts";
 import { checkAccess, checkCron } from "./host_access.ts";
+import { checkRollouts } from "./rollouts.ts";
 import { testServices } from "./service.ts";
+import { hostsOf, prepare, Reader, underLoad, untilServed } from "./tutorial_hosts.ts";
 
 const BLOCKS = codeBlocks(await readDocument("docs/tutorial.md"));
 const RECIPES = codeBlocks(await readDocument("docs/access.md")).filter(({ text }) =>
   text.startsWith("# on ")
 );
-const NAMES = ["lb", "web1", "web2"];
-
-/** Requests the page until the file `stop` exists. */
-const LOAD = "until [ -e /root/stop ]; do busybox wget -qO- http://10.0.0.1 || echo failed; sleep 0.02; done";
 
 Deno.test("the tutorial has the configurations of discovery.md and deploy.md", async () => {
   const tutorial = BLOCKS.map(({ text }) => text).join("");
@@ -40,12 +35,7 @@ testServices(
     for (const block of BLOCKS.slice(0, -1)) await reader.follow(block);
     await untilServed(lb, "v1 on web1", "v1 on web2");
 
-    await lb.run(`systemd-run --quiet --unit=load -p StandardOutput=file:/root/pages sh -c ${quoted(LOAD)}`);
-    await reader.follow(BLOCKS.at(-1)!);
-    await lb.untilSucceeds("grep -qx 'v2 on web1' /root/pages && grep -qx 'v2 on web2' /root/pages");
-    await lb.run("touch /root/stop");
-    await lb.untilSucceeds("! systemctl is-active load");
-    const pages = await lb.run("sort -u /root/pages");
+    const pages = await underLoad(lb, "v2", () => reader.follow(BLOCKS.at(-1)!));
     match(pages, /^(?:v1 on web\d\n)+v2 on web1\nv2 on web2\n$/);
 
     await rebuild(web2);
@@ -57,6 +47,7 @@ testServices(
       );
     }
     await untilServed(lb, "v2 on web1", "v2 on web2");
+    await checkRollouts(hosts, shared);
 
     for (const host of hosts) {
       await checkAccess(host);
@@ -116,74 +107,8 @@ async function copy(path: string, from: BootedDebian, to: BootedDebian): Promise
   await to.run(`printf %s ${quoted(await from.run(`cat ${path}`))} >${path}`);
 }
 
-/** Does what a reader of the tutorial does. */
-class Reader {
-  /** The standard input of each block. */
-  secret = "";
-  readonly #hosts: readonly BootedDebian[];
-
-  constructor(hosts: readonly BootedDebian[]) {
-    this.#hosts = hosts;
-  }
-
-  async follow(block: CodeBlock): Promise<void> {
-    for (const name of hostsOf(block)) await this.runOn(name, block);
-  }
-
-  async runOn(name: string, { line, text, output }: CodeBlock): Promise<void> {
-    const host = this.#hosts[NAMES.indexOf(name)]!;
-    const printed = await host.run(`cd /root; echo ${quoted(this.secret)} | bash -euc ${quoted(text)}`);
-    ok(output === undefined || prints(printed, output), `line ${line} on ${name}:\n${printed}`);
-    this.secret = /^serf2:.*/m.exec(printed)?.[0] ?? this.secret;
-  }
-}
-
-function hostsOf({ text }: CodeBlock): string[] {
-  return /^# on (.*)\n/.exec(text)![1]!.split(/, | and /);
-}
-
-/** Gives the hosts their names, their network and the package. They reach no package server, so others come too. */
-async function prepare(hosts: readonly BootedDebian[], shared: string): Promise<void> {
-  await downloadWithDependencies("busybox cron openssh-server", `${shared}/others`);
-  await hosts[0]!.connect(hosts.slice(1));
-  for (const [index, host] of hosts.entries()) {
-    await host.run(`set -e
-      hostname ${NAMES[index]}; echo 127.0.1.1 ${NAMES[index]} >>/etc/hosts
-      rm -r /var/lib/apt/lists/*
-      DEBIAN_FRONTEND=noninteractive apt-get install -y /shared/others/*.deb
-      cp /shared/ours.deb /root/serf_${RELEASE}_amd64.deb`);
-  }
-}
-
-/** Downloads packages of the booted systems' own release, with the dependencies that these lack, into a new folder. */
-async function downloadWithDependencies(names: string, folder: string): Promise<void> {
-  // The lists go into that folder too, because other tests use the same root.
-  const apt =
-    `chroot ${DEBIAN_ROOT} apt-get -qq -o Debug::NoLocking=1 -o Dir::State::lists=/mnt/lists -o Dir::Cache=/mnt -o Dir::Cache::archives=/mnt`;
-  const script =
-    `mkdir -p ${folder}/lists && mount --bind ${folder} ${DEBIAN_ROOT}/mnt && mount --rbind /dev ${DEBIAN_ROOT}/dev &&
-    ${apt} update && ${apt} install --download-only --no-install-recommends ${names}`;
-  const options = { env: Deno.env.toObject(), timeoutMs: 180_000 };
-  const { code, stdout, stderr } = await runCommand(
-    "/usr/bin/unshare",
-    ["--mount", "sh", "-c", script],
-    options,
-  );
-  ok(code === 0, `Debian's packages cannot be downloaded: ${stdout}${stderr}`);
-}
-
 /** Makes a web server a new host, which has never seen a roll-out. */
 async function rebuild(host: BootedDebian): Promise<void> {
   await host.run("apt-get purge -y serf && systemctl disable --now web && rm -r /etc/serf /srv/web");
   equal(await host.run("ls /var/lib | grep serf || true"), "");
-}
-
-async function untilServed(lb: BootedDebian, ...pages: string[]): Promise<void> {
-  const seen = new Set<string>();
-  await eventually(`HAProxy serves ${pages}`, PATIENCE_MS, async () => {
-    const { code, stdout } = await lb.try("busybox wget -qO- http://10.0.0.1");
-    if (code === 0) seen.add(stdout.trim());
-    return seen.size >= pages.length;
-  });
-  deepEqual([...seen].sort(), pages);
 }

@@ -1,0 +1,101 @@
+/** The three hosts of docs/tutorial.md. The first line of a block of code names those on which it runs. */
+import { eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
+import { RELEASE } from "../../lib/version.ts";
+import { deepEqual, match, ok } from "../support/assert.ts";
+import type { BootedDebian } from "../support/booted_debian.ts";
+import { quoted } from "../support/bridged_hosts.ts";
+import { type CodeBlock, prints } from "../support/documents.ts";
+import { DEBIAN_ROOT } from "../support/foreign_system.ts";
+
+const NAMES = ["lb", "web1", "web2"];
+/** Requests the page until the file `stop` exists. */
+const LOAD = "until [ -e /root/stop ]; do busybox wget -qO- http://10.0.0.1 || echo failed; sleep 0.02; done";
+
+/** Does what a reader of the tutorial does. */
+export class Reader {
+  /** The standard input of each block. */
+  secret = "";
+  readonly #hosts: readonly BootedDebian[];
+
+  constructor(hosts: readonly BootedDebian[]) {
+    this.#hosts = hosts;
+  }
+
+  async follow(block: CodeBlock): Promise<void> {
+    for (const name of hostsOf(block)) await this.runOn(name, block);
+  }
+
+  async runOn(name: string, { line, text, output }: CodeBlock): Promise<void> {
+    const host = this.#hosts[NAMES.indexOf(name)]!;
+    const printed = await host.run(`cd /root; echo ${quoted(this.secret)} | bash -euc ${quoted(text)}`);
+    ok(output === undefined || prints(printed, output), `line ${line} on ${name}:\n${printed}`);
+    this.secret = /^serf2:.*/m.exec(printed)?.[0] ?? this.secret;
+  }
+}
+
+export function hostsOf({ text }: CodeBlock): string[] {
+  return /^# on (.*)\n/.exec(text)![1]!.split(/, | and /);
+}
+
+/** Gives the hosts their names, their network and the package. They reach no package server, so others come too. */
+export async function prepare(hosts: readonly BootedDebian[], shared: string): Promise<void> {
+  await downloadWithDependencies("busybox cron openssh-server", `${shared}/others`);
+  await hosts[0]!.connect(hosts.slice(1));
+  for (const [index, host] of hosts.entries()) {
+    await host.run(`set -e
+      hostname ${NAMES[index]}; hostname >/etc/hostname; echo 127.0.1.1 ${NAMES[index]} >>/etc/hosts
+      rm -r /var/lib/apt/lists/*
+      DEBIAN_FRONTEND=noninteractive apt-get install -y /shared/others/*.deb
+      cp /shared/ours.deb /root/serf_${RELEASE}_amd64.deb`);
+  }
+}
+
+/** Downloads packages of the booted systems' own release, with the dependencies that these lack, into a new folder. */
+async function downloadWithDependencies(names: string, folder: string): Promise<void> {
+  // The lists go into that folder too, because other tests use the same root.
+  const apt =
+    `chroot ${DEBIAN_ROOT} apt-get -qq -o Debug::NoLocking=1 -o Dir::State::lists=/mnt/lists -o Dir::Cache=/mnt -o Dir::Cache::archives=/mnt`;
+  const script =
+    `mkdir -p ${folder}/lists && mount --bind ${folder} ${DEBIAN_ROOT}/mnt && mount --rbind /dev ${DEBIAN_ROOT}/dev &&
+    ${apt} update && ${apt} install --download-only --no-install-recommends ${names}`;
+  const options = { env: Deno.env.toObject(), timeoutMs: 180_000 };
+  const { code, stdout, stderr } = await runCommand(
+    "/usr/bin/unshare",
+    ["--mount", "sh", "-c", script],
+    options,
+  );
+  ok(code === 0, `Debian's packages cannot be downloaded: ${stdout}${stderr}`);
+}
+
+export async function untilServed(lb: BootedDebian, ...pages: string[]): Promise<void> {
+  const seen = new Set<string>();
+  await eventually(`HAProxy serves ${pages}`, PATIENCE_MS, async () => {
+    const { code, stdout } = await lb.try("busybox wget -qO- http://10.0.0.1");
+    if (code === 0) seen.add(stdout.trim());
+    return seen.size >= pages.length;
+  });
+  deepEqual([...seen].sort(), pages);
+}
+
+/**
+ * Sends requests during `work`, and then until both web servers have answered with `version`. None may fail.
+ * @returns the different answers.
+ */
+export async function underLoad(
+  lb: BootedDebian,
+  version: string,
+  work: () => Promise<unknown>,
+): Promise<string> {
+  await lb.run(`rm -f /root/stop /root/pages
+    systemd-run --quiet --unit=load -p StandardOutput=file:/root/pages sh -c ${quoted(LOAD)}`);
+  await lb.untilSucceeds("test -s /root/pages");
+  await work();
+  const count = Number(await lb.run("wc -l </root/pages"));
+  for (const name of ["web1", "web2"]) {
+    await lb.untilSucceeds(`tail -n +${count + 1} /root/pages | grep -x '${version} on ${name}'`);
+  }
+  await lb.untilSucceeds("touch /root/stop; ! systemctl is-active load");
+  const pages = await lb.run("sort -u /root/pages");
+  match(pages, /^(?:\S+ on web\d\n)+$/);
+  return pages;
+}

@@ -1,0 +1,61 @@
+/** Slips of the keyboard that must not deploy. Those that need the members are in tests/e2e/rollout_commands_test.ts. */
+import { runCli } from "../../../lib/cli/dispatcher.ts";
+import { deepEqual, match, ok } from "../../support/assert.ts";
+import { FakeAgent } from "./fake_agent.ts";
+
+const EMPTY_TAG = /^-tag role=.* would select every member.* leave the filter out/;
+const EMPTY_PAYLOAD = /^The payload is empty.* leave it out/;
+const LIKE_A_FLAG = /looks like a flag.* write -- before it/;
+
+const REFUSED: readonly (readonly [args: string[], reason: RegExp])[] = [
+  [["rollout", "-tag", "role=", "deploy", "v1"], EMPTY_TAG],
+  [["rollout", "-tag", "env=prod", "-tag", "role=web|", "deploy", "v1"], EMPTY_TAG],
+  [["rollout", "-tag", "role=|web", "deploy", "v1"], EMPTY_TAG],
+  [["rollout", "-tag", "role=web||db", "deploy", "v1"], EMPTY_TAG],
+  [["rollout", "-retain", "deploy", ""], EMPTY_PAYLOAD],
+  [["rollout", "-retain", "--", "deploy", " \n"], EMPTY_PAYLOAD],
+  [["event", "-retain", "deploy", ""], EMPTY_PAYLOAD],
+  [["rollout", "", "v1"], /^The name is empty/],
+  [["rollout", "deploy", "--dryrun"], LIKE_A_FLAG],
+  [["rollout", "deploy", "-n"], LIKE_A_FLAG],
+  [["rollout", "deploy", "\u2013dryrun"], LIKE_A_FLAG],
+  [["event", "-retain", "deploy", "--dryrun"], LIKE_A_FLAG],
+  [["rollout", "-check-timeout=-1s", "deploy"], /^-check-timeout is negative/],
+  [["rollout", "-observe=-1ns", "deploy"], /^-observe is negative/],
+  [["rollout", "-wait=-1m", "deploy"], /^-wait is negative/],
+  [["rollout", "-kill", "deploy"], /^-kill needs -stop/],
+  [["rollout", "-watch", "deploy", "v1"], /^-watch takes only a name/],
+  [["rollout", "-stop", "-node=web1", "deploy"], /^-node does not go with -stop/],
+  [["rollout", "-retain-minority", "deploy"], /^-retain-minority needs -retain/],
+];
+
+const ACCEPTED: readonly (readonly [args: string[], payload: string])[] = [
+  [["rollout", "-retain", "deploy"], ""],
+  [["rollout", "deploy", ""], ""],
+  [["rollout", "deploy", "--force v2"], "--force v2"],
+  [["rollout", "--", "deploy", "--dryrun"], "--dryrun"],
+  [["rollout", "deploy", "--", "--dryrun"], "--dryrun"],
+  [["rollout", "scale", "-1"], "-1"],
+  [["rollout", "-tag", "role=^$", "deploy", "v1"], "v1"],
+  [["rollout", "-tag", "role=^web(|2)$", "deploy", "v1"], "v1"],
+  [["event", "deploy", "--dryrun"], "--dryrun"],
+];
+
+Deno.test("a slip in a deployment is refused in one line, before the agent is asked", async () => {
+  for (const [args, reason] of REFUSED) {
+    const { fake, requests } = new FakeAgent(() => ({ error: "the agent was asked", close: true }));
+    deepEqual([await runCli(args, fake.platform), requests], [1, []], args.join(" "));
+    match(fake.stdout + fake.stderr, reason);
+    match(fake.stdout + fake.stderr, /^.*\n$/);
+  }
+});
+
+Deno.test("what only resembles a slip reaches the agent", async () => {
+  for (const [args, payload] of ACCEPTED) {
+    const agent = new FakeAgent(({ command }) => command === args[0] ? { close: true } : undefined);
+    await runCli(args, agent.fake.platform);
+    const request = agent.requests.find(({ command }) => command === args[0]);
+    ok(request, `${args.join(" ")}: ${agent.fake.stdout}${agent.fake.stderr}`);
+    deepEqual(request.body!["Payload"], new TextEncoder().encode(payload));
+  }
+});
