@@ -43,6 +43,9 @@ export function auditText({ name, payload = null, user }: AuditedRequest): strin
   return deploymentText(name.slice(0, 256), versionOf(payload)) + (user && ` for ${userOf(user)}`);
 }
 
+/** The beginning of the failure of a host that stays away. */
+export const NOT_RETURNED_TEXT = "it has not returned from its restart";
+
 /** The failure of a host that had succeeded. */
 export function relapseText(failure: string): string {
   return `it has passed at first, but now ${failure}`.slice(0, 512);

@@ -124,7 +124,7 @@ async function hostStaysAway({ lb, web1, web2 }: Site): Promise<void> {
   await web1.untilRebooting();
   const output = await jobOutput(lb);
   match(output, /^web1 +UNKNOWN .* it has not returned from its restart within 10s$/m);
-  match(output, /^Stopped: 0 ok, 1 unknown, 1 not started\n[^]*^exit 1$/m);
+  match(output, /^Stopped: 0 ok, 1 unknown, 1 not started\nNot started: web2\. Bring web1 back .*\nexit 1$/m);
   await web2.run("rm /run/reboot-required");
   await lb.untilSucceeds("! serf doctor | grep 'restarts for'");
   await web1.bootAgain();

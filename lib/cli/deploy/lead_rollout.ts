@@ -118,7 +118,7 @@ function report(
   if (hasFailure && isText) {
     const earlier = plan.previous ?? other;
     const back = earlier && rolloutCommand(backFlags(request, plan), request.name, earlier);
-    ui.err(`${failureText(notStarted, request.payload.length > 0, back)}\n`);
+    ui.err(`${failureText({ results, notStarted }, request.payload.length > 0, back)}\n`);
   }
   if (end?.retainFault) ui.err(printable`${end.retainFault}\n`);
   if (!isRetained && other !== undefined) ui.err(`${stillRetainedText(other)}\n`);

@@ -2,7 +2,8 @@
 import { printableLine } from "../../base/printable.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import type { RetainedValue } from "../../deploy/inventory.ts";
-import { absentTexts, MINORITY_TEXT } from "../../deploy/rollout/outcome.ts";
+import { NOT_RETURNED_TEXT } from "../../deploy/labels.ts";
+import { absentTexts, MINORITY_TEXT, type Outcome } from "../../deploy/rollout/outcome.ts";
 import type { HostResult, RolloutPlan, RunningHost } from "../../deploy/rollout/progress.ts";
 import { listNames } from "../../health/text.ts";
 import type { Paint } from "../paint.ts";
@@ -50,12 +51,22 @@ export function planWarnings(plan: RolloutPlan, name: string): string[] {
 
 /** Says what to do after a roll-out in which a host has failed. @param back undefined if no earlier version is known. */
 export function failureText(
-  notStarted: readonly string[],
+  { results, notStarted }: Pick<Outcome, "results" | "notStarted">,
   hasPayload: boolean,
   back: string | undefined,
 ): string {
+  const rest = notStarted.length === 0 ? [] : [`Not started: ${listNames(notStarted)}`];
+  const away = results.filter(({ failure }) => failure.startsWith(NOT_RETURNED_TEXT)).map(({ member }) =>
+    member
+  );
+  // Going back cannot reach these hosts, and could restart further ones.
+  if (away.length > 0) {
+    return printableLine(
+      [...rest, `Bring ${listNames(away)} back before you restart further hosts`].join(". "),
+    );
+  }
   return printableLine([
-    ...notStarted.length === 0 ? [] : [`Not started: ${listNames(notStarted)}`],
+    ...rest,
     ...hasPayload ? [] : ["The payload was empty"],
     `Nothing is undone. To go back, ${back === undefined ? "roll out the earlier version" : `run: ${back}`}`,
   ].join(". "));

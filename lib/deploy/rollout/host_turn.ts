@@ -4,7 +4,7 @@ import { listNames } from "../../health/text.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import { sleep } from "../../support/timing.ts";
 import { type HostFacts, type RunState, START, STATUS, STEPS } from "../calls.ts";
-import { deploymentText, relapseText, requesterText } from "../labels.ts";
+import { deploymentText, NOT_RETURNED_TEXT, relapseText, requesterText } from "../labels.ts";
 import type { PlacedEvent } from "../retained/entry.ts";
 import type { Fleet, FleetParts } from "./fleet.ts";
 import type { LeaseKeeper } from "./lease_keeper.ts";
@@ -131,7 +131,7 @@ export class HostTurn {
     for (let ask = askFirst;; ask = () => this.#askStatus()) {
       const state = await (restarts ? this.#awaitReturn(ask) : this.#insist(ask));
       if (state === undefined) {
-        const late = `it has not returned from its restart within ${formatGoDuration(settings.restartMs)}`;
+        const late = `${NOT_RETURNED_TEXT} within ${formatGoDuration(settings.restartMs)}`;
         return {
           status: "unknown",
           failure: restarts && !this.#parts.isStopped() ? late : "its agent no longer answers",
