@@ -210,6 +210,9 @@ export async function reportReady(
   service.ready();
 }
 
+/** A handler with `restarts` can be the cause of the end. Its exit code counts, so every agent waits this long for it. */
+const EXIT_CODE_MS = 5_000;
+
 /**
  * Waits until the running event handlers have ended, or until a SIGINT or SIGTERM. Waits only if the end of the agent
  * would also end the handlers. This happens under systemd, and in a container.
@@ -220,7 +223,11 @@ export async function waitForHandlers(
 ): Promise<void> {
   handlers.close();
   const count = handlers.runningCount;
-  if (count === 0 || !(service.isPresent || isInContainer(platform))) return;
+  if (count === 0) return;
+  if (!service.isPresent && !isInContainer(platform)) {
+    const mayBeCause = handlers.configured.some(({ restarts }) => restarts !== undefined);
+    return mayBeCause ? await waitAtMost(platform.clock, handlers.ended(), EXIT_CODE_MS) : undefined;
+  }
   say(`Waiting for ${count} ${count === 1 ? "event handler" : "event handlers"} to end...`);
   await Promise.race([handlers.ended(), signals.nextEnd()]);
 }

@@ -20,6 +20,8 @@ const LEASE = objectOf({
   /** The leader. */
   from: TEXT,
   claims: NAMES,
+  /** Claims that no other lease may have. Several leases can reserve the same one. */
+  reserves: NAMES,
   /** The hosts that are expected to restart now. */
   restarting: NAMES,
   /** How much longer than usual the lease lasts, because the leader itself restarts. */
@@ -54,6 +56,8 @@ const HOST_FACTS = objectOf({
   current: TEXT,
   /** Its last successful run with another version than that of the request. */
   previous: VERSION,
+  /** True if another roll-out waits for the requested lease. */
+  isWanted: FLAG,
   /** The lease that stands in the way of the requested one. */
   holder: LEASE,
 }, ["lastStamp", "drains", "checks", "tags", "current", "previous", "holder"]);

@@ -17,7 +17,7 @@ import { HostState } from "./host/host_state.ts";
 import { Leases } from "./host/leases.ts";
 import { newestPlace } from "./host/marks.ts";
 import { mergeOlderState, noteOf } from "./host/older_agents.ts";
-import type { NameRecord } from "./host/record.ts";
+import { awayTimes, type NameRecord } from "./host/record.ts";
 import { Records, type RecordStorage } from "./host/records.ts";
 import { whenSpare } from "./host/spare_turn.ts";
 import { RolloutTarget } from "./host/target.ts";
@@ -82,13 +82,19 @@ export class Deployments implements RunGate {
     const state = new HostState(host);
     this.#state = state;
     this.#mergeOlderState();
+    const awayMs = awayTimes(this.#records.all, clock.wallMs());
     this.#deployer = new Deployer({
       ...{ ...host, state, platform, logger, startFault },
       senderOf: (event) => sourceOf(serf, event) ?? "",
       whenSpare: (...request) => whenSpare(cluster, ...request),
     });
     const save = (text: string) => this.#records.saveLeading(text);
-    this.#leader = new Leader({ ...cluster, save }, parts.logger, parts.history, this.#records.leading);
+    this.#leader = new Leader(
+      { ...cluster, save, awayMs },
+      parts.logger,
+      parts.history,
+      this.#records.leading,
+    );
     new RolloutTarget({ ...host, state, deployer: this.#deployer, process: newId(random) }).serve(calls);
     answerSurveys(calls, { ...host, state, leader: this.#leader });
     this.survey = once(async () =>

@@ -26,7 +26,8 @@ function findingOf({ name, runs, catchingUp, retained }: Deployment): Finding[] 
     members: group.members.filter((member) => counted.has(member)),
   }))
     .filter(({ version, members }) => version !== undefined && members.length > 0);
-  const [newest] = groups;
+  // A new host catches up with the retained version late, although that can be the earlier one.
+  const newest = groups.find(({ way }) => way !== "catch-up") ?? groups[0];
   const others = groups.filter(({ version }) => version !== newest?.version);
   if (newest === undefined || others.length === 0 || newest.ageMs < PATIENCE_MS) return [];
   const earlier = others.find(({ isRetained }) => isRetained) ?? others.find(({ state }) => state === "ok") ??

@@ -16,6 +16,7 @@ import type { Deployments } from "../../deploy/deployments.ts";
 import { versionsDiffer } from "../../deploy/versions_differ.ts";
 import { type Refusal, REPORT } from "../../health/report.ts";
 import { REFUSAL_MS } from "../../health/refusals.ts";
+import { DEPLOYED } from "../../deploy/inventory.ts";
 
 /** The time for names and answers together. The rest of a diagnosis takes at least as long. */
 const LOOK_MS = 1_800;
@@ -50,7 +51,7 @@ export async function diagnoseAgent(
     findings: [
       ...diagnosis.findings,
       ...separateClusters(agent.config.nodeName, outsiders),
-      ...versionsDiffer(deployed),
+      ...versionsDiffer(forGuest ? guestView(DEPLOYED, deployed) : deployed),
     ],
   };
 }

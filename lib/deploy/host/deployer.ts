@@ -61,6 +61,7 @@ export class Deployer {
       clock,
       records,
       situationOf: (run) => this.#situationOf(run),
+      installs: (handler, occasion) => parts.state.installs(handler, occasion),
       wake: () => handlers.startAll(),
     };
     this.#stepParts = { ...parts, publishHolds: () => this.#publishHolds() };

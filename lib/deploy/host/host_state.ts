@@ -16,7 +16,7 @@ import { OpenRuns } from "./open_runs.ts";
 import { deploys, drainedBy, namesOf } from "./own_handlers.ts";
 import { summaryOf } from "./record.ts";
 import type { Records } from "./records.ts";
-import { catchUpWith, failedAttempt, holdOf, type Situation, verdictOf } from "./verdict.ts";
+import { catchUpWith, failedAttempt, holdOf, type Occasion, type Situation, verdictOf } from "./verdict.ts";
 
 /** A report has room for so many names. */
 const REPORTED_MAX = 16;
@@ -46,6 +46,12 @@ export class HostState {
   /** The handlers of a catch-up. */
   retainedHandlersOf(name: string, tags?: Tags): EventHandler[] {
     return this.handlersOf(name, tags).filter(({ retained }) => retained);
+  }
+
+  /** A handler with `retained` can skip an event that the others run. So if there is one, only it tells the version. */
+  installs(handler: EventHandler, { name, way }: Occasion): boolean {
+    return handler.retained ||
+      deploys(handler, name) && (way !== "event" || this.retainedHandlersOf(name).length === 0);
   }
 
   situationOf(name: string): Situation {

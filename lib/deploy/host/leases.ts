@@ -39,8 +39,7 @@ export class Leases {
   /** Gives or renews a lease. @returns the one that stands in its way, if any. */
   request(lease: Lease): Lease | undefined {
     const atMs = this.#clock.nowMs();
-    const conflicts = (other: Given) =>
-      other.lease.id !== lease.id && other.lease.claims.some((claim) => lease.claims.includes(claim));
+    const conflicts = (other: Given) => excludes(lease, other.lease);
     for (const [id, queued] of this.#queue) if (atMs - queued.atMs > QUEUED_MS) this.#queue.delete(id);
     const holder = this.#given.values().find(conflicts);
     if (holder !== undefined) void this.#confirm(holder);
@@ -51,6 +50,10 @@ export class Leases {
     list.set(lease.id, { lease, atMs });
     if (list.size > LEASES_MAX) list.delete(list.keys().next().value!);
     return obstacle?.lease;
+  }
+
+  isWanted(lease: Lease): boolean {
+    return this.#queue.values().some((queued) => excludes(lease, queued.lease));
   }
 
   release(id: number): void {
@@ -77,4 +80,10 @@ export class Leases {
   #isExpired({ lease, atMs }: Given): boolean {
     return this.#clock.nowMs() - atMs >= LEASE_MS + Math.min(LIMITS_MAX.restartMs, lease.awayMs);
   }
+}
+
+function excludes(a: Lease, b: Lease): boolean {
+  const meet = (some: readonly string[], others: readonly string[]) =>
+    !new Set(some).isDisjointFrom(new Set(others));
+  return a.id !== b.id && (meet(a.claims, [...b.claims, ...b.reserves]) || meet(a.reserves, b.claims));
 }

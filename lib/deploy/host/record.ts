@@ -93,3 +93,10 @@ export function summaryOf(
   const version = payload === undefined ? {} : versionIn({ payload });
   return { ...version, state, failure, way, by, from, ageMs: Math.max(0, Math.round(wallMs - atMs)) };
 }
+
+/** Call it at the start. @returns a function that tells how long the last run of a name has waited for that start. */
+export function awayTimes(records: readonly NameRecord[], wallMs: number): (name: string) => number {
+  const waiting = records.filter(({ runs }) => runs.at(-1)?.state === "restarting");
+  return (name) =>
+    wallMs - (waiting.find((record) => record.name === name)?.runs.at(-1)?.changedAtMs ?? wallMs);
+}

@@ -16,6 +16,8 @@ export interface RunParts {
   readonly clock: Clock;
   readonly records: Pick<Records, "of" | "put" | "save">;
   situationOf(run: Run): Situation;
+  /** False for a handler whose run says nothing about the version of the host, such as a logger. */
+  installs(handler: EventHandler, occasion: Occasion): boolean;
   /** Lets the queues of the handlers ask again. */
   wake(): void;
 }
@@ -27,6 +29,7 @@ interface Part {
   readonly handler: EventHandler;
   state: "queued" | "saving" | "ready" | "started";
   readonly end: PromiseWithResolvers<RunEnd>;
+  result?: RunEnd;
 }
 
 export class Run {
@@ -53,7 +56,7 @@ export class Run {
   readonly #interrupted = Promise.withResolvers<void>();
   readonly #scripts = new AbortController();
   #recorded: RecordedRun | undefined;
-  #hasFailed = false;
+  #hasBegun = false;
   #isClosed = false;
 
   /** @param recorded for a run that continues after a restart. */
@@ -65,7 +68,7 @@ export class Run {
     this.output.write(new TextEncoder().encode(recorded?.output ?? ""), "");
   }
 
-  /** The number of the run in the record; undefined until a handler starts. */
+  /** The number of the run in the record; undefined until a handler that installs has started. */
   get id(): number | undefined {
     return this.#recorded?.id;
   }
@@ -112,6 +115,10 @@ export class Run {
       const mark = markFor(this.occasion, handler, situation);
       if (mark !== undefined) record = withMarks(record, [handler], mark);
     }
+    this.#hasBegun = true;
+    if (!handlers.some((handler) => this.#host.installs(handler, this.occasion))) {
+      return this.#host.records.put(record);
+    }
     const run = this.#recorded ?? this.#newRecord(situation);
     this.#recorded = { ...run, hasRetained: run.hasRetained || handlers.some(({ retained }) => retained) };
     this.#host.records.put(record, this.#recorded);
@@ -145,10 +152,14 @@ export class Run {
     for (const part of this.#parts) if (part.state !== "started") this.#skip(part, why);
   }
 
-  /** The agent ends. A handler can cause that before its own end, so an orderly end counts as its restart. */
+  /** The agent ends. The handlers can have ended just before, or it has waited for them. */
   close(): void {
-    const isAtWork = !this.#hasFailed && this.#parts.every(({ state }) => state === "started");
-    if (this.#recorded?.state === "running") this.record(this.restart && isAtWork ? "restarting" : "running");
+    const results = this.#parts.map(({ result }) => result);
+    const isRestarting = results.every((end) => end?.failure === "") &&
+      results.some((end) => end?.isRestarting);
+    if (this.#recorded?.state === "running") {
+      this.record(this.restart && isRestarting ? "restarting" : "running");
+    }
     this.#isClosed = true;
     this.#interrupt(ENDED_TEXT);
   }
@@ -161,7 +172,7 @@ export class Run {
   #turn(part: Part): Turn {
     if (this.interruption !== "") return this.#skip(part, this.interruption);
     if (part.state === "queued") {
-      const occasion = { ...this.occasion, hasBegun: this.#recorded !== undefined };
+      const occasion = { ...this.occasion, hasBegun: this.#hasBegun };
       const verdict = verdictOf(occasion, part.handler, this.#host.situationOf(this));
       if (verdict.action === "wait") return "wait";
       if (verdict.action === "skip") {
@@ -195,7 +206,7 @@ export class Run {
   }
 
   #onEnd(part: Part, end: RunEnd): void {
-    this.#hasFailed ||= end.failure !== "";
+    part.result ??= end;
     part.end.resolve(end);
   }
 

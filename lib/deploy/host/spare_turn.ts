@@ -39,6 +39,7 @@ export async function whenSpare(
     by: "",
     from: self,
     claims: shared.map(serviceClaim),
+    reserves: [],
     restarting: [],
     awayMs: 0,
   };

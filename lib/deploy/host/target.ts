@@ -49,7 +49,7 @@ export interface TargetParts {
   readonly state: HostState;
   readonly deployer: Pick<Deployer, "rollOut" | "holds">;
   readonly records: Pick<Records, "of" | "put" | "save">;
-  readonly leases: Pick<Leases, "request" | "release">;
+  readonly leases: Pick<Leases, "request" | "isWanted" | "release">;
   readonly services: Pick<HostServices, "namesOf" | "failureOf" | "tagsLostBy" | "deploymentTags">;
   /** A random number above 0. */
   readonly process: number;
@@ -97,6 +97,7 @@ export class RolloutTarget {
       ...this.#serviceFacts(handlers),
       process,
       isTarget: handlers.length > 0,
+      isWanted: lease !== undefined && leases.isWanted(lease),
       isLeaving: roster.state !== "alive",
       hasOnce: state.handlersOf(name).some(({ once }) => once),
       restarts: handlers.some(({ restarts }) => restarts !== undefined),

@@ -7,7 +7,7 @@ import type { Tags } from "../../services/check_spec.ts";
 import { type HostFacts, type Lease, NO_STAMP, PLAN } from "../calls.ts";
 import { hasLeft, type Roster } from "../cluster.ts";
 import type { PeerCalls } from "../peer_calls.ts";
-import type { HostPhase, ServiceState, TargetState } from "./next_step.ts";
+import type { HostPhase, Outlook, ServiceState, TargetState } from "./next_step.ts";
 import { amountOf, type Settings } from "./request.ts";
 
 /** An answer that gossip contradicts is renewed at most this often, and only so many at a time. */
@@ -114,6 +114,12 @@ export class Fleet {
       skip: hasLeft(roster.member(name)) || facts?.isLeaving ? "left" : isCurrent ? "current" : undefined,
       loses: this.#guardedOf(name).filter((service) => tags.has(service) || facts?.drained.includes(service)),
     };
+  }
+
+  /** The state before the first host starts. */
+  outlook(names: readonly string[], batch: number): Outlook {
+    const targets = names.map((name) => this.targetState(name));
+    return { targets, services: this.serviceStates(targets, batch), batch };
   }
 
   /** The services that the targets give up. */

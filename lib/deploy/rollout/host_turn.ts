@@ -9,7 +9,7 @@ import type { PlacedEvent } from "../retained/entry.ts";
 import type { Fleet, FleetParts } from "./fleet.ts";
 import type { LeaseKeeper } from "./lease_keeper.ts";
 import type { HostPhase } from "./next_step.ts";
-import type { HostResult, RunningHost } from "./progress.ts";
+import type { HostResult, RunningHost, SkippedHost } from "./progress.ts";
 import type { Settings } from "./request.ts";
 
 /** After this time without an answer, the result of a host is unknown. */
@@ -24,6 +24,8 @@ export interface TurnParts extends FleetParts {
   readonly settings: Settings;
   readonly event: PlacedEvent;
   isStopped(): boolean;
+  /** Called if a stop cuts the observation short. */
+  onUnobserved(): void;
   /** Called before a run that restarts its agent. @returns why it must not start, or "". */
   prepareRestart(member: string): Promise<string>;
   /** Called when the phase has changed. */
@@ -44,7 +46,8 @@ export class HostTurn {
   #waitingFor = "";
   #output: readonly string[] = [];
   #beganMs = 0;
-  #durationMs: number | undefined = undefined;
+  #durationMs = 0;
+  #isCurrent = false;
 
   constructor(parts: TurnParts, member: string) {
     this.#parts = parts;
@@ -92,9 +95,15 @@ export class HostTurn {
     await this.#finish(await this.#follow(() => this.#askStatus(), true));
   }
 
+  /** A host that has the payload already, such as a canary, is watched like a finished one. */
+  skip(reason: SkippedHost["reason"]): void {
+    this.phase = "skipped";
+    this.#isCurrent = reason === "current";
+  }
+
   /** Takes the success of a finished host back if it is no longer well. */
   watch(): void {
-    const ending = this.phase === "ok" ? this.#health() : OK;
+    const ending = this.phase === "ok" || this.phase === "skipped" && this.#isCurrent ? this.#health() : OK;
     if (ending !== OK) this.#end(ending);
   }
 
@@ -184,6 +193,7 @@ export class HostTurn {
     );
     onChanged();
     while (clock.nowMs() < endMs) {
+      if (isStopped()) this.#parts.onUnobserved();
       if (this.#health() !== OK || isStopped()) return this.#health();
       await sleep(clock, Math.min(LOOK_MS, endMs - clock.nowMs()));
     }
@@ -216,7 +226,7 @@ export class HostTurn {
     this.phase = ending.status;
     this.#parts.onChanged({
       member: this.member,
-      durationMs: this.#durationMs!,
+      durationMs: this.#durationMs,
       ...ending,
       output: this.#output,
     });

@@ -2,10 +2,11 @@
 import { compareBytewise } from "../../base/go_text.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { waitAtMost } from "../../support/timing.ts";
-import { type HostFacts, type Lease, NO_STAMP, RELEASE } from "../calls.ts";
+import { type HostFacts, type Lease, NO_STAMP, RELEASE, WATCH } from "../calls.ts";
 import { peersOf } from "../cluster.ts";
-import { LEASE_MS, nameClaim, serviceClaim } from "../host/leases.ts";
+import { LEASE_MS, type Leases, nameClaim, serviceClaim } from "../host/leases.ts";
 import type { Fleet, FleetParts } from "./fleet.ts";
+import type { Reserves } from "./next_step.ts";
 
 const RENEW_MS = LEASE_MS / 3;
 /** So many members get a renewal each time. The others ask the leader when that matters. */
@@ -13,6 +14,11 @@ const RENEWED_MAX = 16;
 /** The roll-out waits this long for members that only have to be told something. */
 const TELL_MS = 1_000;
 const RESTARTING_MAX = 64;
+
+export interface KeeperParts extends FleetParts {
+  /** Those that this member has given. */
+  readonly leases: Pick<Leases, "running">;
+}
 
 /** A member whose lease belongs to another roll-out. */
 export interface Obstacle {
@@ -23,37 +29,55 @@ export interface Obstacle {
 export class LeaseKeeper {
   /** True while other roll-outs must wait. */
   isHeld = false;
-  readonly #parts: FleetParts;
+  readonly #parts: KeeperParts;
   readonly #fleet: Fleet;
   readonly #timer = new Timer(() => this.#renew());
   /** The members that may have the lease, with the requests to them that a release must not overtake. */
   readonly #asked = new Map<string, Promise<unknown>>();
   #lease: Lease;
   #targets: ReadonlySet<string> = new Set();
+  #reserved: Reserves = new Map();
   #stamp = NO_STAMP;
   #renewed = 0;
 
   constructor(
-    parts: FleetParts,
+    parts: KeeperParts,
     fleet: Fleet,
     rollout: Pick<Lease, "id" | "name" | "version" | "by" | "from">,
   ) {
     const { id, name, version, by, from } = rollout;
     this.#parts = parts;
     this.#fleet = fleet;
-    this.#lease = { id, name, version, by, from, claims: [], restarting: [], awayMs: 0 };
+    this.#lease = { id, name, version, by, from, claims: [], reserves: [], restarting: [], awayMs: 0 };
   }
 
   /** Gets the lease of all targets that answer, or of none. Two leaders with the same targets meet at the first one. */
-  async acquire(targets: readonly string[]): Promise<Obstacle | undefined> {
-    const sorted = targets.toSorted(compareBytewise);
+  async acquire(targets: readonly string[], reserved: Reserves = new Map()): Promise<Obstacle | undefined> {
+    const sorted = [...targets, ...reserved.keys()].sort(compareBytewise);
+    this.#reserved = reserved;
     this.#targets = new Set(targets);
     return await this.#acquire(sorted.slice(0, 1)) ?? await this.#acquire(sorted.slice(1));
   }
 
+  /** After a restart, only the other targets remember the lease. A roll-out that waits may have this one for a moment. */
+  reclaim(targets: readonly string[]): Promise<Obstacle | undefined> {
+    this.#targets = new Set(targets);
+    void this.ask(this.#lease.from);
+    return this.#acquire(targets.filter((member) => member !== this.#lease.from));
+  }
+
   /** Asks for the lease that was refused, which keeps the place in that member's queue. */
-  retry({ member }: Obstacle): Promise<Obstacle | undefined> {
-    return this.#acquire([member]);
+  async retry(obstacle: Obstacle): Promise<Obstacle | undefined> {
+    const { calls, leases } = this.#parts;
+    const { member, holder: { id, from } } = obstacle;
+    const next = await this.#acquire([member]);
+    if (next !== undefined) return next;
+    // A member that restarts is silent at first, and has forgotten the lease afterwards.
+    const reply = await calls.ask(from, WATCH, { id, known: Number.MAX_SAFE_INTEGER });
+    const isRunning = reply ? reply.view?.hasLease : leases.running.some((lease) => lease.id === id);
+    if (!isRunning) return undefined;
+    await this.release();
+    return obstacle;
   }
 
   /** Tells all members of the roll-out, and begins to renew the lease. */
@@ -69,7 +93,8 @@ export class LeaseKeeper {
     if (!this.isHeld) return this.#fleet.ask(member);
     const services = this.#fleet.drainsOf(member).map(serviceClaim);
     const claims = this.#targets.has(member) ? [nameClaim(this.#lease.name), ...services] : [];
-    const answer = this.#fleet.ask(member, { ...this.#lease, claims }, this.#stamp);
+    const reserves = this.#reserved.get(member)?.map(serviceClaim) ?? [];
+    const answer = this.#fleet.ask(member, { ...this.#lease, claims, reserves }, this.#stamp);
     this.#asked.set(member, Promise.all([this.#asked.get(member), answer]).then(() => {}));
     return answer;
   }

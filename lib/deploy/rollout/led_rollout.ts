@@ -13,10 +13,10 @@ import { deploymentText, requesterText } from "../labels.ts";
 import type { PlacedEvent } from "../retained/entry.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
 import { Board, SAVED_ROLLOUT, type SavedRollout } from "./board.ts";
-import { Fleet, type FleetParts } from "./fleet.ts";
+import { Fleet } from "./fleet.ts";
 import { HostTurn, type TurnParts } from "./host_turn.ts";
-import { LeaseKeeper, type Obstacle } from "./lease_keeper.ts";
-import { type FleetState, nextStep, type Shortage, type Step } from "./next_step.ts";
+import { type KeeperParts, LeaseKeeper, type Obstacle } from "./lease_keeper.ts";
+import { type FleetState, nextStep, reservesOf, type Shortage, type Step } from "./next_step.ts";
 import { MINORITY_TEXT } from "./outcome.ts";
 import { Planner } from "./planner.ts";
 import type { RolloutPlan, RolloutProgress, RolloutView } from "./progress.ts";
@@ -27,12 +27,14 @@ const LOOK_MS = 250;
 /** After its own restart, the leader waits this long for the cluster. */
 const REJOIN_MS = 60_000;
 
-export interface LeaderParts extends FleetParts {
+export interface LeaderParts extends KeeperParts {
   readonly random: Random;
   readonly order: Pick<EventOrder, "take" | "time">;
   readonly retained: Pick<RetainedValues, "keep" | "table">;
   /** Keeps a text for the next start of the agent. @returns why it has not, or "". */
   save(text: string): Promise<string>;
+  /** How long before the start of this agent its own run of this name has asked for the restart. */
+  awayMs(name: string): number;
   onStarted(rollout: Rollout): void;
   /** Called before the run of a target that restarts. */
   onRestart(rollout: Rollout, member: string): void;
@@ -161,10 +163,14 @@ export class Rollout {
   /** Only a roll-out with the lease takes its place, so that it comes after the one that it has waited for. */
   async #begin(planner: Planner): Promise<PlacedEvent | undefined> {
     const { clock, order, retained } = this.#parts;
-    const { name, payload, waitMs } = this.#board.settings;
+    const { name, payload, waitMs, minHealthy } = this.#board.settings;
     const endMs = clock.nowMs() + waitMs;
     while (!this.#isEnding) {
-      const obstacle = await this.#lease.acquire(this.plan.targets);
+      const { targets, batch } = this.plan;
+      const reserves = parseInt(minHealthy) === 0
+        ? undefined
+        : reservesOf(this.#fleet.outlook(targets, batch));
+      const obstacle = await this.#lease.acquire(targets, reserves);
       if (obstacle === undefined) {
         const stamps = Array.from(this.#fleet.facts.values(), ({ lastStamp }) => lastStamp);
         const place = order.take(name, [...stamps, retained.table.get(name)?.place.stamp]);
@@ -201,7 +207,9 @@ export class Rollout {
   async #continue(saved: SavedRollout): Promise<PlacedEvent> {
     const { clock, roster } = this.#parts;
     const board = this.#board;
+    const isLate = this.#parts.awayMs(this.name) > saved.settings.restartMs;
     this.#saved = saved;
+    this.#lease.isHeld = true;
     this.#isStopped = saved.isStopped;
     this.#fault = saved.fault;
     board.results = [...saved.results];
@@ -212,8 +220,14 @@ export class Rollout {
     const endMs = clock.nowMs() + (turns.size + this.plan.outside.length > 1 ? REJOIN_MS : 0);
     board.waiting = "Waiting for this agent to join its cluster again";
     while (isAlone(roster) && clock.nowMs() < endMs && !this.#isEnding) await sleep(clock, LOOK_MS);
-    await this.#lease.acquire(this.plan.targets);
-    this.#lease.keep(saved.event.place.stamp);
+    const obstacle = await this.#lease.reclaim(this.plan.targets);
+    const { stamp } = saved.event.place;
+    const isOvertaken = obstacle !== undefined ||
+      this.#fleet.facts.values().some(({ lastStamp = 0 }) => lastStamp > stamp);
+    if (isOvertaken) this.stop("Another deployment has begun while the leader was away");
+    else if (isLate) {
+      this.stop(`The leader has not returned within ${formatGoDuration(saved.settings.restartMs)}`);
+    } else this.#lease.keep(stamp);
     void turns.get(this.#self)?.resume(Math.max(0, clock.wallMs() - saved.atMs));
     return saved.event;
   }
@@ -224,6 +238,9 @@ export class Rollout {
       ...this.#parts,
       ...{ fleet: this.#fleet, lease: this.#lease, settings: board.settings, event },
       isStopped: () => this.#isEnding,
+      onUnobserved: () => {
+        this.#fault ||= "It was stopped before the end of -observe";
+      },
       prepareRestart: (member) => this.#prepareRestart(member, event),
       onChanged: (result) => {
         if (result !== undefined) board.results.push(result);
@@ -243,10 +260,18 @@ export class Rollout {
       endMs = shortage ? Math.min(endMs, clock.nowMs() + this.#board.settings.waitMs) : Infinity;
       this.#board.waiting = shortage ? this.#waitingText(...shortageTexts(shortage)) : "";
       if (step.action === "stop" && shortage) throw new Error(this.#gaveUpText(...shortageTexts(shortage)));
+      if (shortage && this.#blocksRepair()) {
+        throw new Error("It has given way to another roll-out, because no host was spare");
+      }
       if (step.action === "stop") return;
       if (step.action === "retain") return await this.#retain(event);
       await this.#take(step);
     }
+  }
+
+  /** A roll-out that has broken a host must not wait for the repair while the repair waits for its lease. */
+  #blocksRepair(): boolean {
+    return this.#board.outcome.hasFailure && this.#fleet.facts.values().some(({ isWanted }) => isWanted);
   }
 
   #look(isOutOfTime: boolean): FleetState {
@@ -285,9 +310,9 @@ export class Rollout {
   }
 
   #skip(hosts: SavedRollout["skipped"]): void {
-    const names = new Set(hosts.map(({ member }) => member));
+    const reasons = new Map(hosts.map(({ member, reason }) => [member, reason]));
     this.#board.skipped = [...this.#board.skipped, ...hosts];
-    for (const turn of this.#board.turns) if (names.has(turn.member)) turn.phase = "skipped";
+    for (const turn of this.#board.turns) if (reasons.has(turn.member)) turn.skip(reasons.get(turn.member)!);
   }
 
   /** Hosts that have the payload from an earlier run would otherwise catch up with the new value. */

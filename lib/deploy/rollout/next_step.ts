@@ -111,14 +111,37 @@ function choose(
   return { hosts, shortage };
 }
 
+export type Outlook = Pick<FleetState, "targets" | "services" | "batch">;
+
+/** For each host outside the selection, the services that the roll-out relies on there. */
+export type Reserves = ReadonlyMap<string, readonly string[]>;
+
 /** The services that nothing guards, and that one batch can leave without a host. */
-export function unguarded(
-  { targets, services, batch }: Pick<FleetState, "targets" | "services" | "batch">,
-): string[] {
-  return [...services].filter(([service, { serving, needed }]) => {
+export function unguarded(fleet: Outlook): string[] {
+  return drainedAtOnce(fleet).filter(({ needed, others }) => needed === 0 && others.length === 0).map((
+    { service },
+  ) => service);
+}
+
+/** Roll-outs for different hosts must not drain a service together. All choose the same host, so that few have to wait. */
+export function reservesOf(fleet: Outlook): Reserves {
+  const reserves = new Map<string, string[]>();
+  for (const { service, others } of drainedAtOnce(fleet)) {
+    const host = others.toSorted().at(-1);
+    if (host !== undefined) reserves.set(host, [...reserves.get(host) ?? [], service]);
+  }
+  return reserves;
+}
+
+/** The services of which all healthy targets fit into one batch, with their other healthy hosts. */
+function drainedAtOnce(
+  { targets, services, batch }: Outlook,
+): { service: string; needed: number; others: string[] }[] {
+  return [...services].flatMap(([service, { serving, needed }]) => {
     const going = targets.filter(({ name, skip, loses }) =>
       !skip && serving.has(name) && loses.includes(service)
     );
-    return needed === 0 && going.length > 0 && going.length === serving.size && going.length <= batch;
-  }).map(([service]) => service);
+    const others = [...serving.difference(new Set(going.map(({ name }) => name)))];
+    return going.length > 0 && going.length <= batch ? { service, needed, others } : [];
+  });
 }

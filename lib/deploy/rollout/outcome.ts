@@ -24,8 +24,9 @@ export function outcomeOf(
   end: RolloutEnd | undefined,
   retains: boolean,
 ): Outcome {
-  const results = [...new Map(all.map((result) => [result.member, result])).values()];
-  const skipped = end?.skipped ?? [];
+  const byMember = new Map(all.map((result) => [result.member, result]));
+  const results = [...byMember.values()];
+  const skipped = end?.skipped.filter(({ member }) => !byMember.has(member)) ?? [];
   const done = new Set([...results, ...skipped].map(({ member }) => member));
   const notStarted = plan.targets.filter((target) => !done.has(target));
   const hasFailure = results.some(({ status }) => status !== "ok");

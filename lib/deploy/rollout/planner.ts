@@ -95,13 +95,15 @@ export class Planner {
       return name === self && (restarts || !isOut) ? 2 : isOut ? 0 : 1;
     };
     const batch = Math.max(1, amountOf(this.#settings.batch, names.length));
-    const targets = names.map((name) => fleet.targetState(name));
-    const previous = mostCommon(names.flatMap((name) => factsOf(name).previous ?? []));
+    const outlook = fleet.outlook(names, batch);
+    const { targets } = outlook;
+    const changing = names.filter((name) => factsOf(name).current !== this.#settings.version);
+    const previous = mostCommon(changing.flatMap((name) => factsOf(name).previous ?? []));
     return {
       targets: names.toSorted((a, b) => rank(a) - rank(b)),
       failing: names.filter((name) => factsOf(name).isFailing),
       batch,
-      interrupted: unguarded({ targets, services: fleet.serviceStates(targets, batch), batch }),
+      interrupted: unguarded(outlook),
       current: targets.filter(({ skip }) => skip === "current").map(({ name }) => name),
       restartsLeader: targets.some(({ isLast, skip }) => isLast && skip === undefined),
       ...previous && { previous },

@@ -222,3 +222,34 @@ Deno.test("A leader that is cut off with a minority retains only with the flag",
     /\. Retained$/,
   );
 });
+
+Deno.test("Roll-outs for single hosts run side by side, but leave one host serving", async () => {
+  const [fleet, leader, ...hosts] = await startLed(4);
+  const dns = fleet.watchDns(leader);
+  const rollouts = [];
+  for (const { name } of hosts) rollouts.push(await fleet.plan(leader, "v1", { filterNodes: [name] }));
+  for (const rollout of rollouts) rollout.start();
+  for (const rollout of rollouts) equal((await endOf(fleet, rollout)).summary, "Done: 1 ok");
+  ok(dns.least === 1 || dns.least === 2, `${dns.least}`);
+});
+
+Deno.test("A skipped canary that fails stops the rest, and a stopped observation is no success", async () => {
+  const [fleet, leader, h1] = await startLed(3);
+  const canary = await start(fleet, leader, "v1", { filterNodes: ["h1"], observe: "5m" });
+  await fleet.pass(10_000);
+  canary.stop();
+  equal((await endOf(fleet, canary)).exitCode, 1);
+  const rest = await start(fleet, leader, "v1", { skipCurrent: true });
+  h1.isBroken = true;
+  equal((await endOf(fleet, rest)).summary, "Stopped: 1 ok, 1 failed, 1 not started");
+});
+
+Deno.test("A roll-out that waits for the host that it has broken gives way to the repair", async () => {
+  const [fleet, leader, h1, h2] = await startLed(2);
+  h1.behave = (payload) => ({ ms: 100, outcome: payload === "bad" ? "breaks" : "works" });
+  const bad = await start(fleet, leader, "bad", { maxFailures: "1" });
+  await fleet.reach(() => bad.progress(0).waiting);
+  deepEqual([await fleet.rollOut(leader, "good", { wait: "10s" }), h2.payloads], [["h1 ok", "h2 ok"], [
+    "good",
+  ]]);
+});

@@ -1,10 +1,14 @@
-/** Deploys to a fleet while hosts and the network fail, and holds what has run against docs/deploy.md. */
-import type { Rollout } from "../../../lib/deploy/rollout/led_rollout.ts";
+/** Deploys to a fleet while hosts, disks and the network fail. rules.ts judges what has happened. */
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { CutKind } from "../../../lib/sim/faults.ts";
-import { bytesOf, Fleet, type FleetHost, type Run } from "./fleet.ts";
+import { bytesOf, CHECK, Fleet, type FleetHost, HANDLER } from "./fleet.ts";
+import { Rules } from "./rules.ts";
 
 const STEPS = 14;
+const ROLE = new Map([["role", "web"]]);
+const LOGGER = { command: "logger", events: ["user"] };
+const NOTIFIER = { command: "notify", events: ["user:deploy"], tags: { role: "web" } };
+const SECOND = { command: "assets", events: ["user:deploy"], tags: { role: "web" }, retained: true };
 
 export interface DeployResult {
   readonly breaches: string[];
@@ -13,59 +17,54 @@ export interface DeployResult {
   readonly results: number;
 }
 
-/** Payloads are `v1`, `v2` and so on, in the order of time. */
-const numberOf = (payload: string) => Number(payload.slice(1));
-
 class DeployRun {
-  readonly breaches: string[] = [];
   readonly story: string[] = [];
   readonly fleet: Fleet;
-  readonly rollouts: { rollout: Rollout; payload: string; endMs: number }[] = [];
-  /** The runs and the passed checks of each host, also from before a rebuild. */
-  readonly lives: { host: FleetHost; runs: Run[] }[] = [];
+  readonly rules: Rules;
   readonly #random: SeededRandom;
-  /** The hosts that an operator has drained. */
-  readonly #drained = new Set<FleetHost>();
-  readonly #hasWrongClocks: boolean;
+  /** True for only roll-outs with the defaults, and no faults but those of the versions. */
+  readonly #isCalm: boolean;
+  readonly #restarts: "agent" | "host" | undefined;
+  /** The hosts that a handler restarts now. */
+  readonly #away = new Set<FleetHost>();
   #version = 0;
 
   constructor(seed: number) {
-    const random = this.#random = new SeededRandom(seed, "deploy");
-    this.fleet = new Fleet(3 + random.below(3), seed);
-    this.#hasWrongClocks = random.below(5) === 0;
+    this.#random = new SeededRandom(seed, "deploy");
+    this.#isCalm = this.#random.below(4) === 0;
+    this.#restarts = this.#pick(["agent", "host", ...Array(6)]);
+    this.fleet = new Fleet((this.#isCalm ? 2 : 3) + this.#random.below(this.#isCalm ? 2 : 3), seed);
+    const hasWrongClocks = this.#random.below(5) === 0;
+    this.rules = new Rules(this.fleet, { hasWrongClocks, isCalm: this.#isCalm });
     for (const host of this.fleet.hosts) {
-      if (this.#hasWrongClocks) host.skewMs = this.#pick([0, -3_600_000, 3_600_000, 3e11]);
-      host.behave = () => ({
-        ms: this.#pick([10, 500, 3_000, 20_000]),
-        outcome: this.#pick(["fails", "breaks", ...Array(14).fill("works")]),
+      if (hasWrongClocks) host.skewMs = this.#pick([0, -3_600_000, 3_600_000, 3e11]);
+      const others = this.#pick([[], [LOGGER], [NOTIFIER], [SECOND, LOGGER]]);
+      const tags = { ...others.length > 0 && { role: "web" }, ...this.#pick([{}, {}, CHECK.tags]) };
+      const own = { ...HANDLER, tags, ...this.#restarts && { restarts: this.#restarts } };
+      // A second handler that names the event would make a target of a host without the first one.
+      host.configure({
+        tags: ROLE,
+        eventHandlers: [own, ...others.map((other) => other.tags ? { ...other, tags } : other)],
       });
-      this.lives.push({ host, runs: host.runs });
+      host.behave = () => this.#behave(host);
     }
   }
 
   async play(): Promise<void> {
-    const { fleet } = this;
-    const { faults } = fleet.network;
+    const { fleet, rules } = this;
     await fleet.start();
-    for (let step = 0; step < STEPS; step++) {
-      const host = this.#pick(fleet.hosts);
-      await (!host.isRunning
-        ? this.#start(host)
-        : this.#random.below(5) < 2
-        ? this.#deploy(host)
-        : this.#disturb(host));
-      await this.#pass(this.#pick([50, 300, 2_000, 6_000, 20_000]));
+    rules.watch();
+    for (let step = 0; step < (this.#isCalm ? STEPS / 2 : STEPS); step++) {
+      await this.#act(this.#pick(fleet.hosts));
+      await fleet.pass(this.#pick([50, 300, 2_000, 6_000, 20_000]));
     }
-    faults.heal();
-    faults.setEverywhere({ lossRatio: 0, breakRatio: 0 });
-    for (const host of fleet.hosts) if (!host.isRunning) await this.#start(host);
-    for (const host of fleet.hosts.slice(1)) {
-      await fleet.until(host.agent.tryJoin([fleet.hosts[0]!.ip], true));
+    await this.#endFaults();
+    await rules.settle();
+    await rules.check();
+    for (const host of fleet.hosts) {
+      host.behave = () => ({ ms: 10, outcome: "works", ...this.#restarts && { exitCode: 99 } });
     }
-    while (this.rollouts.some(({ endMs }) => endMs === Infinity)) await this.#pass(5_000);
-    await this.#pass(100_000);
-    this.#check();
-    await this.#checkLastValue();
+    await rules.checkLastValue(this.#pick(fleet.hosts), `v${++this.#version}`);
     for (const host of fleet.hosts) host.agent.shutdown();
   }
 
@@ -77,163 +76,170 @@ class DeployRun {
     this.story.push(`${Math.round(this.fleet.network.clock.nowMs())} ms: ${text}`);
   }
 
-  async #pass(ms: number): Promise<void> {
-    for (; ms > 0; ms -= 500) {
-      await this.fleet.pass(Math.min(500, ms));
-      for (const each of this.rollouts) {
-        // Hosts catch up as soon as the value is retained, while the roll-out can still wait for a confirmation.
-        const { results, end } = each.rollout.progress(0);
-        if (end || results.length === each.rollout.plan.targets.length) {
-          each.endMs = Math.min(each.endMs, this.fleet.network.clock.nowMs());
-        }
-      }
+  #otherThan(host: FleetHost): FleetHost {
+    return this.#pick(this.fleet.hosts.filter((other) => other !== host));
+  }
+
+  #behave(host: FleetHost) {
+    const ms = this.#pick([10, 500, 3_000, 20_000]);
+    const outcome = this.#pick(["fails", "breaks", "crashes", ...Array(17).fill("works")]);
+    if (this.#restarts === undefined || outcome === "fails") return { ms, outcome };
+    if (this.#random.below(4) === 0) return { ms, outcome, exitCode: 99 };
+    return { ms, outcome, atEnd: () => host.after(this.#pick([60, 500, 4_000]), () => this.#restart(host)) };
+  }
+
+  async #restart(host: FleetHost): Promise<void> {
+    if (!host.isRunning) return;
+    if (this.#away.has(host)) return host.after(500, () => this.#restart(host));
+    const awayMs = this.#restarts === "host" ? 20_000 : 300;
+    this.#tell(`${host.name} restarts for its handler`);
+    this.#away.add(host);
+    await host.restart(this.#restarts!, awayMs, this.#otherThan(host));
+    host.after(awayMs + 1_000, () => this.#away.delete(host));
+  }
+
+  async #act(host: FleetHost): Promise<void> {
+    if (this.#away.has(host)) return;
+    if (!host.isRunning) return await this.#start(host);
+    if (this.#isCalm && this.#random.below(5) === 0) {
+      this.#tell("the oldest command ends");
+      return this.rules.rollouts.find(({ rollout }) => !rollout.isOver)?.rollout.abandon();
     }
+    await (this.#isCalm || this.#random.below(5) < 2 ? this.#deploy(host) : this.#disturb(host));
   }
 
   async #start(host: FleetHost): Promise<void> {
     this.#tell(`${host.name} starts`);
-    await host.start(this.#pick(this.fleet.hosts.filter((other) => other !== host)));
+    await host.start(this.#otherThan(host));
   }
 
   async #deploy(host: FleetHost): Promise<void> {
     const kind = this.#pick([
       "rollout",
       "rollout -retain",
-      "rollout -retain",
-      "event -retain",
-      "event",
-      "delete",
+      ...this.#isCalm ? [] : ["rollout -retain", "event -retain", "event", "delete"],
     ]);
     const payload = `v${++this.#version}`;
     const { agent } = host;
     const ignore = () => {};
     this.#tell(`${host.name}: ${kind} ${payload}`);
-    if (kind === "event") agent.userEvent("deploy", bytesOf(payload), true);
-    else if (kind === "event -retain") {
-      agent.deployments.retained.send("deploy", bytesOf(payload)).catch(ignore);
-    } else if (kind === "delete") agent.deployments.retained.delete("deploy").catch(ignore);
-    else {
-      const pace = { batch: this.#pick(["1", "2", "50%"]), maxFailures: this.#pick(["0", "1", "100%"]) };
-      const rollout = await this.fleet.plan(host, payload, { ...pace, retain: kind !== "rollout" });
-      this.rollouts.push({ rollout, payload, endMs: Infinity });
-      rollout.start();
+    if (kind === "delete") return void agent.deployments.retained.delete("deploy").catch(ignore);
+    if (kind.startsWith("event")) {
+      this.rules.onEvent(payload);
+      if (kind === "event") agent.userEvent("deploy", bytesOf(payload), true);
+      else agent.deployments.retained.send("deploy", bytesOf(payload)).catch(ignore);
+      return;
     }
+    const pace = this.#isCalm ? {} : {
+      batch: this.#pick(["1", "2", "50%"]),
+      maxFailures: this.#pick(["0", "1", "100%"]),
+      observe: this.#pick(["0s", ""]),
+      wait: "1m",
+    };
+    const rollout = await this.fleet.plan(host, payload, {
+      ...pace,
+      restartTimeout: "1m",
+      retain: kind !== "rollout",
+    });
+    this.rules.onRollout(host, rollout, payload);
+    rollout.start();
   }
 
   async #disturb(host: FleetHost): Promise<void> {
-    const { fleet } = this;
-    const { faults } = fleet.network;
-    const other = this.#pick(fleet.hosts);
-    const actions: Record<string, () => unknown> = {
-      "stops": () => host.agent.shutdown(),
-      "loses power": () => host.cutPower(),
-      "restarts": () => (host.agent.shutdown(), host.start(other)),
-      "leaves": () => fleet.until(host.agent.leave()).then(() => host.agent.shutdown()),
-      "is rebuilt":
-        () => (host.rebuild(), this.#drained.delete(host), this.lives.push({ host, runs: host.runs })),
-      "reloads": () =>
-        host.agent.handlers.replace(host.agent.handlers.configured.map((handler) => ({ ...handler }))),
-      "is drained":
-        () => (this.#drained.add(host), fleet.until(host.agent.hostServices.drain(true).catch(() => {}))),
-      "is cut off": () =>
-        faults.partition(
-          [[host], fleet.hosts.filter((each) => each !== host)].map((side) =>
-            side.map(({ ip }) => `${ip}:7946`)
-          ),
-        ),
-      "has no TCP": () => faults.cut("*", `${host.ip}:7946`, CutKind.exchanges),
-      "sees loss": () => faults.setEverywhere({ lossRatio: 0.2, breakRatio: 0.3 }),
-      "sees the network heal": () => (faults.heal(), faults.setEverywhere({ lossRatio: 0, breakRatio: 0 })),
-    };
+    const actions = { ...this.#hostFaults(host), ...this.#networkFaults(host) };
     const action = this.#pick(Object.keys(actions));
     this.#tell(`${host.name} ${action}`);
     await actions[action]!();
   }
 
-  #check(): void {
-    for (const { host, runs } of this.lives) {
-      const payloads = runs.map(({ payload }) => payload);
-      if (new Set(payloads).size < payloads.length) {
-        this.breaches.push(`twice: ${host.name} has run ${payloads}`);
-      }
-      const isOrdered = payloads.every((payload, i) =>
-        i === 0 || numberOf(payloads[i - 1]!) <= numberOf(payload)
-      );
-      if (!isOrdered && !this.#hasWrongClocks) this.breaches.push(`order: ${host.name} has run ${payloads}`);
-    }
-    for (const each of this.rollouts) this.#checkRollout(each);
-    const tables = this.fleet.hosts.map(({ agent }) =>
-      agent.deployments.retained.table.entries.map(({ payload, place }) => `${payload} ${place.stamp}`).join()
-    );
-    if (new Set(tables).size > 1) this.breaches.push(`tables: ${tables.join(" ")}`);
-    for (const host of this.fleet.hosts) {
-      const { agent, name, payloads } = host;
-      const [value] = agent.deployments.retained.list();
-      const isDrained = agent.serf.localMember().copies![0]!.state === "drained";
-      if (isDrained !== this.#drained.has(host)) {
-        this.breaches.push(`drain: ${name} is ${isDrained ? "" : "not "}drained`);
-      }
-      const isBehind = value && !this.#hasWrongClocks &&
-        numberOf(payloads.at(-1) ?? "v0") < numberOf(atob(value.payload));
-      if (isBehind && agent.deployments.report().failedRuns === undefined) {
-        this.breaches.push(`behind: ${name} has run ${payloads}`);
-      }
-    }
+  #hostFaults(host: FleetHost): Record<string, () => unknown> {
+    const { fleet, rules } = this;
+    const { agent } = host;
+    const [own, ...others] = host.config.eventHandlers;
+    const lose = (path: string) => () => {
+      agent.shutdown();
+      host.disks.delete(path);
+    };
+    return {
+      "stops": () => agent.shutdown(),
+      "loses power": () => host.cutPower(),
+      "restarts": () => {
+        agent.shutdown();
+        return host.start(this.#otherThan(host));
+      },
+      "leaves": () => fleet.until(agent.leave()).then(() => agent.shutdown()),
+      "is rebuilt": () => {
+        host.rebuild();
+        rules.onRebuilt(host);
+      },
+      "loses its positions": lose("/s.events"),
+      "loses its values": lose("/s.retained"),
+      "has a full disk": () => host.setDiskFull(true),
+      "has room again": () => host.setDiskFull(false),
+      "reloads": () => host.reload(own, ...others),
+      "has its command edited": () =>
+        host.reload({ ...own, command: `deploy -${this.#random.below(3)}` }, ...others),
+      "changes its role": () => this.#setRole(host, !agent.serf.tags.has("role")),
+      "is drained": () => {
+        host.setDiskFull(false);
+        rules.onDrained(host);
+        return fleet.until(agent.hostServices.drain(true).catch(() => {}));
+      },
+    };
   }
 
-  #checkRollout({ rollout, payload, endMs }: DeployRun["rollouts"][number]): void {
-    const runs = this.lives.flatMap(({ host, runs }) =>
-      runs.filter((run) => run.payload === payload).map((run) => ({ host, ...run }))
+  #networkFaults(host: FleetHost): Record<string, () => unknown> {
+    const { hosts, network: { faults } } = this.fleet;
+    const sides = [[host], hosts.filter((each) => each !== host)].map((side) =>
+      side.map(({ ip }) => `${ip}:7946`)
     );
-    const { results, end } = rollout.progress(0);
-    const paced = runs.filter(({ atMs }) => !end!.isRetained || atMs <= endMs);
-    const atWork = paced.map(({ atMs }) =>
-      paced.filter((other) => other.atMs <= atMs && atMs < other.atMs + other.ms).length
-    );
-    if (Math.max(0, ...atWork) > rollout.plan.batch) {
-      this.breaches.push(`batch: ${Math.max(...atWork)} hosts run ${payload}`);
-    }
-    if (paced.some(({ wasInDns }) => wasInDns)) {
-      this.breaches.push(`dns: a host runs ${payload} without a drain`);
-    }
-    for (const { member } of results.filter(({ status }) => status === "ok")) {
-      const run = paced.find(({ host }) => host.name === member);
-      const hasPassed = run?.host.passedMs.some((ms) => ms >= run.atMs + run.ms && ms <= endMs);
-      const wasDrained = this.story.some((line) => line.endsWith(`${member} is drained`));
-      if (run === undefined || run.outcome === "fails" || !hasPassed && !wasDrained) {
-        this.breaches.push(`ok: ${payload} on ${member}`);
-      }
-    }
-    if (end!.isRetained && results.some(({ status }) => status !== "ok")) {
-      this.breaches.push(`retained: ${payload}`);
-    }
+    return {
+      "is cut off": () => faults.partition(sides),
+      "has no TCP": () => faults.cut("*", `${host.ip}:7946`, CutKind.exchanges),
+      "sees loss": () => faults.setEverywhere({ lossRatio: 0.2, breakRatio: 0.3 }),
+      "sees the network heal": () => this.#heal(),
+    };
   }
 
-  /** No clock has made a retained value unbeatable. */
-  async #checkLastValue(): Promise<void> {
+  #setRole(host: FleetHost, hasRole: boolean): void {
+    const tags = hasRole ? ROLE : new Map();
+    host.configure({ tags }).agent.setTags(tags, ["role"]).catch(() => {});
+  }
+
+  #heal(): void {
+    this.fleet.network.faults.heal();
+    this.fleet.network.faults.setEverywhere({ lossRatio: 0, breakRatio: 0 });
+  }
+
+  async #endFaults(): Promise<void> {
     const { fleet } = this;
-    const payload = `v${++this.#version}`;
-    for (const host of fleet.hosts) host.behave = () => ({ ms: 10, outcome: "works" });
-    await fleet.finish(await fleet.plan(this.#pick(fleet.hosts), payload, { retain: true, batch: "100%" }));
-    await fleet.pass(3_000);
-    for (const { name, payloads, agent } of fleet.hosts) {
-      const kept = agent.deployments.retained.list().map((value) => atob(value.payload));
-      if (payloads.at(-1) !== payload || `${kept}` !== payload) {
-        this.breaches.push(`last: ${name} has run ${payloads}, and keeps ${kept}`);
-      }
+    this.#tell("the faults end");
+    this.#heal();
+    for (const host of fleet.hosts) {
+      host.setDiskFull(false);
+      if (!host.isRunning && !this.#away.has(host)) await this.#start(host);
+      this.#setRole(host, true);
+    }
+    for (const host of fleet.hosts.slice(1)) {
+      const join = () => host.agent.tryJoin([fleet.hosts[0]!.ip], true).then(() => true, () => false);
+      while (!await fleet.until(join())) await fleet.pass(1_000);
     }
   }
 }
 
 export async function runDeployments(seed: number): Promise<DeployResult> {
   const run = new DeployRun(seed);
-  await run.play();
-  const runs = run.lives.flatMap(({ host, runs }) =>
-    runs.map(({ atMs, payload, outcome }) =>
-      `${Math.round(atMs)} ms:   ${host.name} runs ${payload}, which ${outcome}`
+  const { breaches, lives, rollouts } = run.rules;
+  await run.play().catch((error) => breaches.push(`error: ${error.stack}`));
+  const runs = lives.flatMap(({ host, runs }) =>
+    runs.map(({ atMs, ms, payload, outcome }) =>
+      `${Math.round(atMs)} ms:   ${host.name} runs ${payload} for ${ms} ms, which ${outcome}`
     )
   );
-  const story = [...run.story, ...runs].sort((a, b) => parseInt(a) - parseInt(b));
-  const results = run.rollouts.reduce((sum, { rollout }) => sum + rollout.progress(0).results.length, 0);
-  return { breaches: run.breaches, story, runs: runs.length, results };
+  const ends = rollouts.map(({ rollout, payload, endMs }) =>
+    `${Math.round(endMs)} ms:   ${payload}: ${rollout.view().end?.summary}`
+  );
+  const story = [...run.story, ...runs, ...ends].sort((a, b) => parseInt(a) - parseInt(b));
+  const results = rollouts.reduce((sum, { rollout }) => sum + rollout.progress(0).results.length, 0);
+  return { breaches, story, runs: runs.length, results };
 }

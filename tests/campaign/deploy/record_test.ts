@@ -243,6 +243,8 @@ Deno.test("A retained handler skips a late event of an older member, and runs a 
   const { lTime } = leader.agent.serf.userEvent("other", null, false);
   await fleet.rollOut(leader, "v2", { retain: true });
   deliver("v1", lTime);
+  await fleet.pass(1_000);
+  equal((await fleet.deployed(leader)).deployments[0].runs[0].version, "v2");
   deliver("v3", lTime + 1n);
   await fleet.pass(20_000);
   deepEqual([h1.payloads, h1.others.slice(-2)], [["v2", "v3"], ["logger v1", "logger v3"]]);

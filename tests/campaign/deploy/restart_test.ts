@@ -108,3 +108,29 @@ Deno.test("A catch-up that fails after its reboot is not repeated", async () => 
   await fleet.pass(300_000);
   deepEqual([h1.payloads, h1.agent.deployments.report().deployed[0].state], [["v1"], "failed"]);
 });
+
+Deno.test("A handler that the orderly end of its agent cuts off is no success", async () => {
+  const [fleet, leader, h1] = await startRestarting("agent");
+  h1.behave = () => ({ ms: 5_000, outcome: "fails" });
+  h1.after(3_000, () => h1.restart("agent", 100, leader));
+  match(`${await fleet.rollOut(leader, "v1")}`, /^h1 unknown/);
+});
+
+Deno.test("A leader that returns too late retains nothing", async () => {
+  const [fleet, , h1, ...others] = await startRestarting("host");
+  for (const host of others) host.behave = () => ({ ms: 100, outcome: "works", exitCode: 99 });
+  const { agent } = h1;
+  const rollout = await fleet.plan(h1, "v1", { retain: true, restartTimeout: "30s" });
+  rollout.start();
+  await fleet.reach(() => h1.agent !== agent);
+  const resumed = await h1.agent.deployments.rollout(rollout.plan.id);
+  await fleet.finish(resumed);
+  match(JSON.stringify(resumed.view().end), /Not retained.*has not returned within 30s/);
+});
+
+Deno.test("A roll-out that waits does not forget the host that reboots meanwhile", async () => {
+  const [fleet, leader] = await startRestarting("host");
+  (await fleet.plan(leader, "v1", { filterNodes: ["h1"], minHealthy: "0" })).start();
+  await fleet.pass(500);
+  deepEqual(await fleet.rollOut(leader, "v2"), ["h1 ok", "h2 ok", "h3 ok"]);
+});
