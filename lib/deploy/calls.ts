@@ -101,6 +101,13 @@ export const STATUS = {
   reply: RUN_STATE,
 };
 
+/** Tells the leader to ask for the status now. If it is lost, the leader asks a little later. */
+export const ENDED = {
+  kind: "rollout-ended",
+  request: objectOf({ name: TEXT, member: TEXT }),
+  reply: objectOf({}),
+};
+
 /** Lets a host that has this payload already count it as the roll-out's, so that it does not catch up. */
 export const ADOPT = {
   kind: "rollout-adopt",

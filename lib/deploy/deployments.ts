@@ -95,7 +95,7 @@ export class Deployments implements RunGate {
       parts.history,
       this.#records.leading,
     );
-    new RolloutTarget({ ...host, state, deployer: this.#deployer, process: newId(random) }).serve(calls);
+    new RolloutTarget({ ...host, state, deployer: this.#deployer, process: newId(random) }).serve();
     answerSurveys(calls, { ...host, state, leader: this.#leader });
     this.survey = once(async () =>
       new (await import("./survey.ts")).Survey({ ...cluster, table: retained.table })

@@ -4,6 +4,7 @@ import { deploymentText, requesterText } from "./labels.ts";
 import type { RolloutView } from "./rollout/progress.ts";
 import type { RolloutRequest } from "./rollout/request.ts";
 import type { LeaderParts, Rollout } from "./rollout/led_rollout.ts";
+import { listNames } from "../health/text.ts";
 
 const RUNNING_MAX = 64;
 /** The number of ended roll-outs that the agent can still tell about. */
@@ -66,6 +67,10 @@ export class Leader {
       .map((rollout) => rollout.view());
   }
 
+  onHostEnded(name: string, member: string): void {
+    for (const rollout of this.#running) if (rollout.name === name) rollout.onHostEnded(member);
+  }
+
   /** @returns false if none with this name runs. */
   stop(name: string, why: string): boolean {
     const rollouts = this.#running.filter((rollout) => rollout.name === name);
@@ -84,7 +89,7 @@ export class Leader {
   }
 
   #onEnded(rollout: Rollout): void {
-    const { name, version, by, end, done } = rollout.view();
+    const { name, version, by, end, done, results } = rollout.view();
     const ended = this.#rollouts.filter((other) => other.isOver && other !== rollout);
     this.#rollouts = [...ended.slice(1 - ENDED_MAX), rollout, ...this.#running];
     if (this.#parts.roster.state === "shutdown") return;
@@ -95,6 +100,8 @@ export class Leader {
     // An entry of the history is cut at its end, and readers take the result from its beginning.
     const [counts, ...rest] = end!.summary.split(". ");
     const origin = [version && `Payload \`${version}\``, by && `Requested by ${by}`].filter(Boolean);
+    const failed = results.filter(({ status }) => status !== "ok").map(({ member }) => member);
+    if (failed.length > 0) rest.unshift(`Not ok: ${listNames(failed)}`);
     if (done > 0) this.#history.onRollout(name, [counts, ...origin, ...rest].join(". "));
   }
 

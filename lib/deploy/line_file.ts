@@ -18,6 +18,8 @@ export interface LineFormat<Line> {
   readonly subject: string;
   /** What follows from a damage. */
   readonly damageText: string;
+  /** How long new lines wait for further ones, unless they are saved. The default is 0. */
+  readonly flushMs?: number;
 }
 
 export class LineFile<Line> {
@@ -45,7 +47,7 @@ export class LineFile<Line> {
     }
     this.#clock = clock;
     this.#file = new StateFile(clock, storage, {
-      flushMs: 0,
+      flushMs: format.flushMs ?? 0,
       content: () => new TextEncoder().encode(header + textOf(all())),
       bytesMax: () => BYTES_MAX,
       onWritten: (_mode, error) => {

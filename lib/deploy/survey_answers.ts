@@ -1,7 +1,7 @@
-/** Answers the requests of survey.ts. */
+/** Answers the requests of survey.ts, and those of other members to a leader. */
 import type { Of } from "../base/schema.ts";
 import type { EventHandlers } from "../handlers/event_handlers.ts";
-import { REPLY_BYTES_MAX, RUNS, type RunsReply, STOP, WATCH } from "./calls.ts";
+import { ENDED, REPLY_BYTES_MAX, RUNS, type RunsReply, STOP, WATCH } from "./calls.ts";
 import { isCallable, type Roster } from "./cluster.ts";
 import type { HostState } from "./host/host_state.ts";
 import type { Leases } from "./host/leases.ts";
@@ -16,7 +16,7 @@ const NAMES_MAX = 256;
 export interface AnswerParts {
   readonly roster: Roster;
   readonly state: HostState;
-  readonly leader: Pick<Leader, "find" | "views" | "stop">;
+  readonly leader: Pick<Leader, "find" | "views" | "stop" | "onHostEnded">;
   readonly leases: Pick<Leases, "running" | "release">;
   readonly handlers: Pick<EventHandlers, "startAll">;
 }
@@ -24,6 +24,10 @@ export interface AnswerParts {
 export function answerSurveys(calls: Pick<PeerCalls, "serve">, parts: AnswerParts): void {
   calls.serve(RUNS, (request) => tellRuns(parts, request));
   calls.serve(STOP, (request) => stop(parts, request));
+  calls.serve(ENDED, ({ name, member }) => {
+    parts.leader.onHostEnded(name, member);
+    return {};
+  });
   calls.serve(WATCH, ({ id, known }) => {
     const view = parts.leader.find(id)?.view(known);
     return view === undefined ? {} : { view };

@@ -106,13 +106,12 @@ export function examine(
     ],
     notes: [
       ...unprovenLoss(all, new Set([...expected.members, ...aboutLinks.flatMap(({ members }) => members)])),
-      ...expected.notes,
       ...quietStorms(all),
       ...lateEvents(all),
       ...drained.map(({ note }) => note),
     ],
     drained: drained.map(({ member }) => member),
-    remarks: [...refusedStrangers(all), ...pendingEdits(all), ...readableKeys(all)],
+    remarks: [...expected.remarks, ...refusedStrangers(all), ...pendingEdits(all), ...readableKeys(all)],
   };
 }
 

@@ -25,6 +25,8 @@ testReleased(
       await restart(web, ours, catchingUp(web));
       await allPrint([web], /v1/, "retained", "deploy");
       await stayAt([web], "v1 v2");
+      await restart(web, releasedSerf(RELEASES["1.3.0"]), catchingUp(web));
+      await stayAt([web], "v1 v2");
     }),
   RELEASES["1.2.0"],
 );

@@ -80,7 +80,7 @@ export class RolloutFollower {
           "No further host starts. The running ones finish, also if you press Ctrl-C again",
         );
       }
-      await sleep(clock, Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, (clock.nowMs() - beganMs) / 50)));
+      await sleep(clock, Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, (clock.nowMs() - beganMs) / 200)));
     }
   }
 

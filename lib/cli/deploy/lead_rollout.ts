@@ -121,7 +121,7 @@ function report(
     ui.err(`${failureText({ results, notStarted }, request.payload.length > 0, back)}\n`);
   }
   if (end?.retainFault) ui.err(printable`${end.retainFault}\n`);
-  if (!isRetained && other !== undefined) ui.err(`${stillRetainedText(other)}\n`);
+  if (!request.retain && other !== undefined) ui.err(`${stillRetainedText(other)}\n`);
   return exitCode;
 }
 

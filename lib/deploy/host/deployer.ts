@@ -107,14 +107,11 @@ export class Deployer {
   }
 
   /** Starts this host's part of a roll-out. */
-  rollOut(occasion: Occasion, limits: RunLimits): Run {
-    const { state } = this.#parts;
+  rollOut(occasion: Occasion, limits: RunLimits, onEnded: () => void): Run {
+    const find = (tags: Tags) =>
+      this.#parts.state.handlersOf(occasion.name, tags).filter(({ once }) => !once);
     const run = this.#open(occasion);
-    void this.#deploy(
-      run,
-      limits,
-      (tags) => state.handlersOf(occasion.name, tags).filter(({ once }) => !once),
-    );
+    void this.#deploy(run, limits, find).then(onEnded);
     return run;
   }
 

@@ -24,15 +24,22 @@ export interface OlderState {
   handlersOf(name: string): readonly EventHandler[];
 }
 
-/** The record as version 1.3.0 reads it; undefined if nothing has run. */
+/** The record as version 1.3.0 reads it; undefined if it has no mark. */
 export function noteOf(record: NameRecord): Note | undefined {
   const { name, runs, older } = record;
   const any = newestPlace(record);
   const last = runs.at(-1);
-  if (any === undefined || last === undefined) return undefined;
+  if (any === undefined) return undefined;
   const forAll = runs.filter(({ way }) => way === "rollout" || way === "event").map(({ place }) => place);
   const all = newestOf([older?.all, ...forAll].flatMap((place) => place ? [{ place }] : []))?.place;
-  return { name, any, ...all && { all }, atMs: last.atMs, isRunning: !isOver(last), failure: last.failure };
+  return {
+    name,
+    any,
+    ...all && { all },
+    atMs: last?.atMs ?? 0,
+    isRunning: last !== undefined && !isOver(last),
+    failure: last?.failure ?? "",
+  };
 }
 
 /** Adds what older agents have run. Call it at each start. */

@@ -33,6 +33,8 @@ const FORMAT: LineFormat<Line> = {
       (line as NameRecord).marks.every(({ place, lTime }) => isValidPlace(place) && isLamportTime(lTime)),
   subject: "The records of deployments",
   damageText: "The runs in its damaged lines are forgotten",
+  // Only ordinary events leave their lines unsaved. After a kill, their notes still tell that they have run.
+  flushMs: 500,
 };
 
 export interface RecordStorage {
@@ -166,10 +168,15 @@ export class Records {
 
   #bytesOf(record: NameRecord | undefined): number {
     if (record === undefined) return 0;
-    return [{ ...record, runs: [] }, ...record.runs].reduce((sum, part) => {
-      const bytes = this.#sizes.get(part) ?? new TextEncoder().encode(JSON.stringify(part)).length + 1;
-      this.#sizes.set(part, bytes);
-      return sum + bytes;
-    }, 0);
+    return record.runs.reduce(
+      (sum, run) => sum + this.#sizeOf(run, run),
+      this.#sizeOf(record.marks, { ...record, runs: [] }),
+    );
+  }
+
+  #sizeOf(key: object, part: object): number {
+    const bytes = this.#sizes.get(key) ?? new TextEncoder().encode(JSON.stringify(part)).length + 1;
+    this.#sizes.set(key, bytes);
+    return bytes;
   }
 }

@@ -140,9 +140,19 @@ export class Run {
     records.put(records.of(this.occasion.name), this.#recorded);
   }
 
-  /** Waits for `work`, but not longer than `limitMs`, or than an interruption. */
-  wait(limitMs: number, work: Promise<unknown> = this.#interrupted.promise): Promise<void> {
-    return waitAtMost(this.#host.clock, Promise.race([work, this.#interrupted.promise]), limitMs);
+  /** Waits for this time, or until an interruption. */
+  wait(forMs: number): Promise<void> {
+    return waitAtMost(this.#host.clock, this.#interrupted.promise, forMs);
+  }
+
+  /** @returns undefined after `limitMs`, or after an interruption. */
+  async resultOf<T>(work: Promise<T>, limitMs: number): Promise<T | undefined> {
+    let result: T | undefined;
+    const ended = work.then((value) => {
+      result = value;
+    });
+    await waitAtMost(this.#host.clock, Promise.race([ended, this.#interrupted.promise]), limitMs);
+    return result;
   }
 
   /** Ends the run with its scripts. */
@@ -173,7 +183,8 @@ export class Run {
     if (this.interruption !== "") return this.#skip(part, this.interruption);
     if (part.state === "queued") {
       const occasion = { ...this.occasion, hasBegun: this.#hasBegun };
-      const verdict = verdictOf(occasion, part.handler, this.#host.situationOf(this));
+      const situation = this.#host.situationOf(this);
+      const verdict = verdictOf(occasion, part.handler, situation);
       if (verdict.action === "wait") return "wait";
       if (verdict.action === "skip") {
         this.isOlder ||= verdict.isOlder;
@@ -182,6 +193,7 @@ export class Run {
       this.begin([part.handler]);
       // An event waits for its note in the file of positions, and must not wait for a second file.
       if (occasion.way !== "event") void this.#saveStart(part);
+      else if (situation.configured.some(({ retained }) => retained)) void this.#host.records.save();
     }
     if (part.state === "saving") return "wait";
     part.state = "started";

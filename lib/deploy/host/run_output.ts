@@ -19,7 +19,7 @@ export class RunOutput {
   }
 
   get text(): string {
-    return readableOutput(this.#bytes(), [...this.#scripts]);
+    return this.#head.length === 0 ? "" : readableOutput(this.#bytes(), [...this.#scripts]);
   }
 
   get lastLine(): string {

@@ -4,7 +4,6 @@ import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import type { Tags } from "../../services/check_spec.ts";
 import type { HostServices } from "../../services/host_services.ts";
-import type { NewResult } from "../../services/service_checks.ts";
 import { ALL } from "../../services/targets.ts";
 import type { RunLimits } from "../limits.ts";
 import { eventOf } from "../retained/entry.ts";
@@ -16,6 +15,8 @@ import type { Run } from "./run.ts";
 
 /** The time from one run of the checks to the next. */
 const CHECK_PAUSE_MS = 1_000;
+/** The time for the trial of the next start. */
+const TRIAL_MS = 60_000;
 
 export interface StepParts {
   readonly platform: BootPlatform;
@@ -79,7 +80,11 @@ export class RunSteps {
       service !== ALL && services.namesOf([service]).length === 0
     );
     if (unknown !== undefined) return `the handler names the service '${unknown}', but no check has this tag`;
-    const fault = handlers.some(({ restarts }) => restarts !== undefined) ? await startFault() : "";
+    if (handlers.every(({ restarts }) => restarts === undefined)) return "";
+    const fault = await this.#run.resultOf(startFault(), TRIAL_MS);
+    if (fault === undefined) {
+      return this.#run.interruption || "the trial of its next start hangs. Check its disk and its resolver";
+    }
     return fault && `its agent would not start again: ${fault}`;
   }
 
@@ -159,7 +164,10 @@ export class RunSteps {
     let passes = 0;
     do {
       const beganMs = clock.nowMs();
-      const results = await this.#runChecks(Math.max(CHECK_PAUSE_MS, endMs - beganMs));
+      const results = await run.resultOf(
+        this.#parts.services.runAnew(run.checks),
+        Math.max(CHECK_PAUSE_MS, endMs - beganMs),
+      );
       if (run.interruption !== "") return run.interruption;
       if (results === undefined) break;
       if (results.length > 0 && this.#isReplaced()) {
@@ -173,15 +181,6 @@ export class RunSteps {
       await run.wait(Math.max(0, beganMs + CHECK_PAUSE_MS - clock.nowMs()));
     } while (passes > 0 || clock.nowMs() < endMs);
     return `after ${formatGoDuration(limitMs)}, ${fault}`;
-  }
-
-  async #runChecks(limitMs: number): Promise<NewResult[] | undefined> {
-    let results: NewResult[] | undefined;
-    const ended = this.#parts.services.runAnew(this.#run.checks).then((all) => {
-      results = all;
-    });
-    await this.#run.wait(limitMs, ended);
-    return results;
   }
 
   /** The checks would then judge the other version. */

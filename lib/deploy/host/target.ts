@@ -3,7 +3,7 @@ import type { Of } from "../../base/schema.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
 import type { HostServices } from "../../services/host_services.ts";
-import { ADOPT, type HostFacts, PLAN, RELEASE, type RunState, START, STATUS } from "../calls.ts";
+import { ADOPT, ENDED, type HostFacts, PLAN, RELEASE, type RunState, START, STATUS } from "../calls.ts";
 import type { EventOrder, Roster } from "../cluster.ts";
 import { userOf } from "../labels.ts";
 import { boundedLimits } from "../limits.ts";
@@ -44,7 +44,8 @@ const STEP_OF: Readonly<Record<Phase, RunState["step"]>> = {
 };
 
 export interface TargetParts {
-  readonly roster: Pick<Roster, "state">;
+  readonly roster: Pick<Roster, "state" | "localMember">;
+  readonly calls: Pick<PeerCalls, "ask" | "serve">;
   readonly order: Pick<EventOrder, "hear">;
   readonly state: HostState;
   readonly deployer: Pick<Deployer, "rollOut" | "holds">;
@@ -62,7 +63,8 @@ export class RolloutTarget {
     this.#parts = parts;
   }
 
-  serve(calls: Pick<PeerCalls, "serve">): void {
+  serve(): void {
+    const { calls } = this.#parts;
     calls.serve(PLAN, (request) => this.#plan(request));
     calls.serve(START, (request) => this.#start(request));
     calls.serve(STATUS, (request) => this.#find(request.name, request) ?? UNKNOWN);
@@ -135,7 +137,9 @@ export class RolloutTarget {
     const occasion: Occasion = { way: "rollout", name, payload, lTime, place, ...requester };
     const failure = this.#refusal(occasion);
     if (failure !== "") return { step: "failed", failure, output: [] };
-    return this.#stateOf(this.#parts.deployer.rollOut(occasion, boundedLimits(request)));
+    const { calls, deployer, roster } = this.#parts;
+    const onEnded = () => void calls.ask(request.from, ENDED, { name, member: roster.localMember().name });
+    return this.#stateOf(deployer.rollOut(occasion, boundedLimits(request), onEnded));
   }
 
   #refusal(occasion: Occasion): string {
@@ -184,6 +188,7 @@ export class RolloutTarget {
     const queued = `an earlier run has not ended. \`${
       shellCommand("serf rollout -stop -kill", { name })
     }\` ends it`;
+    if (STEP_OF[phase] === "draining" && run.drains.length === 0) return { step: "running", failure, output };
     return { step: STEP_OF[phase], phase, failure: phase === "waiting" ? queued : failure, output };
   }
 

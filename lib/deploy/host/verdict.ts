@@ -122,8 +122,9 @@ function forEvent(
     underWay.some((other) => isSamePlace(other, place));
   if (retained && isCaughtUp) return NEEDLESS;
   // The end of the agent can take back a start that is recorded already.
+  const hasRun = (run: RecordedRun) => run.way === "catch-up" || isOver(run) && run.failure !== ENDED_TEXT;
   const isOwed = occasion.isRestored &&
-    !record.runs.some((run) => isSamePlace(run.place, place) && isOver(run) && run.failure !== ENDED_TEXT);
+    !record.runs.some((run) => isSamePlace(run.place, place) && hasRun(run));
   if (isOwed && !retained) return RUN;
   return byOrder(isOwed ? { ...occasion, hasBegun: true } : occasion, position?.place);
 }

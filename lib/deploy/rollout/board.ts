@@ -66,14 +66,16 @@ export class Board {
     };
   }
 
-  /** @param known undefined for the last results, with one line of output each. */
+  /** @param known undefined for the failures and the last other results, with one line of output each. */
   view(known?: number): Omit<RolloutView, "ageMs" | "hasLease" | "from"> {
     const { settings: { name, version, by }, plan: { id, targets }, waiting, end } = this;
     const { results, running } = this.progress(known ?? 0);
     const { notStarted, summary, exitCode } = this.outcome;
     const cut = <T>(items: readonly T[]) => fitting(items.slice(0, VIEWED_MAX), VIEWED_BYTES);
     const brief = () =>
-      this.outcome.results.map((result) => ({ ...result, output: result.output.slice(-1) }));
+      this.outcome.results.map((result) => ({ ...result, output: result.output.slice(-1) })).sort((a, b) =>
+        Number(a.status !== "ok") - Number(b.status !== "ok")
+      );
     const shown = known === undefined ? cut(brief().reverse()).reverse() : cut(results);
     const passed = new Set([...running, ...this.skipped].map(({ member }) => member));
     const pending = notStarted.filter((member) => !passed.has(member));

@@ -2,7 +2,7 @@
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { listNames } from "../../health/text.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
-import { sleep } from "../../support/timing.ts";
+import { sleep, waitAtMost } from "../../support/timing.ts";
 import { type HostFacts, type RunState, START, STATUS, STEPS } from "../calls.ts";
 import { deploymentText, NOT_RETURNED_TEXT, relapseText, requesterText } from "../labels.ts";
 import type { PlacedEvent } from "../retained/entry.ts";
@@ -15,6 +15,9 @@ import type { Settings } from "./request.ts";
 /** After this time without an answer, the result of a host is unknown. */
 const SILENCE_MS = 15_000;
 const REPEAT_MS = 500;
+/** The pause between two requests to a host is a tenth of its time so far, within these limits. */
+const PAUSE_MS_MIN = 100;
+const PAUSE_MS_MAX = 1_000;
 /** How often the leader looks at its own member list. */
 const LOOK_MS = 100;
 
@@ -45,6 +48,7 @@ export class HostTurn {
   readonly #parts: TurnParts;
   #waitingFor = "";
   #output: readonly string[] = [];
+  #news = Promise.withResolvers<void>();
   #beganMs = 0;
   #durationMs = 0;
   #isCurrent = false;
@@ -65,7 +69,8 @@ export class HostTurn {
       member,
       step,
       failure: this.#waitingFor,
-      durationMs: this.#elapsedMs,
+      // The observation counts from its own start.
+      durationMs: this.#elapsedMs - this.#durationMs,
       lastLine: this.#output.at(-1) ?? "",
     };
   }
@@ -99,6 +104,11 @@ export class HostTurn {
   skip(reason: SkippedHost["reason"]): void {
     this.phase = "skipped";
     this.#isCurrent = reason === "current";
+  }
+
+  /** The host says that its run has ended, so the next request need not wait. */
+  onEnded(): void {
+    this.#news.resolve();
   }
 
   /** Takes the success of a finished host back if it is no longer well. */
@@ -138,6 +148,7 @@ export class HostTurn {
   async #follow(askFirst: () => Promise<RunState | undefined>, restarts: boolean): Promise<Ending> {
     const { clock, settings } = this.#parts;
     for (let ask = askFirst;; ask = () => this.#askStatus()) {
+      this.#news = Promise.withResolvers();
       const state = await (restarts ? this.#awaitReturn(ask) : this.#insist(ask));
       if (state === undefined) {
         const late = `${NOT_RETURNED_TEXT} within ${formatGoDuration(settings.restartMs)}`;
@@ -157,7 +168,11 @@ export class HostTurn {
         };
       }
       this.#show(phase === "starting" ? step : phase.slice(0, 32), failure);
-      await sleep(clock, pauseAfter(this.#elapsedMs));
+      await waitAtMost(
+        clock,
+        this.#news.promise,
+        Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, this.#elapsedMs / 10)),
+      );
     }
   }
 
@@ -267,9 +282,4 @@ export class HostTurn {
       await sleep(clock, REPEAT_MS);
     }
   }
-}
-
-/** The pause between two requests to a host grows with its time so far: from 5 ms to 1 s. */
-function pauseAfter(elapsedMs: number): number {
-  return Math.min(1_000, Math.max(80, elapsedMs / 15), Math.max(5, elapsedMs / 3));
 }

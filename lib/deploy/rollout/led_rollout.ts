@@ -114,6 +114,10 @@ export class Rollout {
     if (this.#saved !== undefined) void this.#save(this.#saved);
   }
 
+  onHostEnded(member: string): void {
+    this.#board.turns.find((turn) => turn.member === member)?.onEnded();
+  }
+
   /** The client is gone. That stops the roll-out, unless the restart of this agent may be the cause. */
   abandon(): void {
     if (this.#saved === undefined) this.stop("Its command has ended");

@@ -1,5 +1,5 @@
 /** A host that restarts for a roll-out is away on purpose. So its absence is a note, and no finding. */
-import type { Facts, Finding } from "../finding.ts";
+import type { Facts, Finding, Remark } from "../finding.ts";
 import type { AgentReport } from "../report.ts";
 
 export class ExpectedRestarts {
@@ -15,10 +15,14 @@ export class ExpectedRestarts {
     return [...this.#rollouts.keys()];
   }
 
-  get notes(): string[] {
+  get remarks(): Remark[] {
     return Array.from(
       this.#rollouts,
-      ([member, name]) => `${member} restarts for the roll-out of '${name}'.`,
+      ([member, name]) => ({
+        code: "host-restarts",
+        text: `${member} restarts for the roll-out of '${name}'.`,
+        members: [member],
+      }),
     );
   }
 

@@ -61,8 +61,10 @@ Deno.test("A host that never returns is expected at first, and then stops the ro
   const rollout = await fleet.plan(leader, "v1", { restartTimeout: "2m" });
   rollout.start();
   await fleet.pass(40_000);
-  const { findings, notes } = await fleet.until(h2.agent.diagnose(false));
-  deepEqual([findings, notes], [[], ["h1 restarts for the roll-out of 'deploy'."]]);
+  const { findings, notes = [], remarks } = await fleet.until(h2.agent.diagnose(false));
+  deepEqual([findings, notes, remarks.map(({ text }) => text)], [[], [], [
+    "h1 restarts for the roll-out of 'deploy'.",
+  ]]);
   const history = await fleet.until(h2.agent.findHistory({ beginAgeMs: 3_600_000, endAgeMs: 0, member: "" }));
   match(
     tellHistory(history, () => "").map(({ text }) => text).join(),

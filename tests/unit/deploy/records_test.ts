@@ -33,6 +33,7 @@ Deno.test("A damaged line loses only itself", () => {
   const disk = new SimDisk();
   const records = open(disk);
   for (const name of ["one", "two", "three"]) add(records, name);
+  records.close();
   disk.replace(bytesOf(new TextDecoder().decode(disk.content).replace('"one"', "1").slice(0, -5)));
   const lines = [];
   deepEqual(open(disk, "a", false, lines).all.map(({ name }) => name), ["two"]);
