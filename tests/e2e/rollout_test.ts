@@ -89,7 +89,7 @@ Deno.test({
           1,
           "Stopped: 0 ok, 1 failed, 4 not started. Not retained",
         ]);
-        match(notes(bad), /^Not started: web3.*\. Nothing is undone\. To go back, run: .* deploy v1\n$/);
+        match(notes(bad), /^Not started: web3.*\. Nothing is undone\nTo go back, run: .* deploy v1\n$/);
         await commandAt(OURS!, agents[4]!, "drain");
         await installer.prepare("web6");
         await agents[4]!.kill();

@@ -71,7 +71,7 @@ async function rollingReboot({ lb, web1, web2, reader }: Site): Promise<void> {
       await host.untilRebooting();
       const stdout = await lb.run("serf doctor");
       ok(stdout.includes(`${name} restarts for the roll-out of 'reboot'`), stdout);
-      ok(!/\d (?:error|warning)/.test(stdout), stdout);
+      match(stdout, /^No problems found/);
       await host.bootAgain();
     }
   };

@@ -65,11 +65,9 @@ export function failureText(
       [...rest, `Bring ${listNames(away)} back before you restart further hosts`].join(". "),
     );
   }
-  return printableLine([
-    ...rest,
-    ...hasPayload ? [] : ["The payload was empty"],
-    `Nothing is undone. To go back, ${back === undefined ? "roll out the earlier version" : `run: ${back}`}`,
-  ].join(". "));
+  const state = [...rest, ...hasPayload ? [] : ["The payload was empty"], "Nothing is undone"].join(". ");
+  const advice = `To go back, ${back === undefined ? "roll out the earlier version" : `run: ${back}`}`;
+  return `${printableLine(state)}\n${printableLine(advice)}`;
 }
 
 /** For a roll-out after which a different payload stays retained. */

@@ -1,8 +1,9 @@
 /** A roll-out to many whole agents, in virtual time. With `DEPLOY_MEMBERS=1000`, it takes six minutes. */
-import { deepEqual, ok } from "../../support/assert.ts";
+import { deepEqual, match, ok } from "../../support/assert.ts";
 import { Fleet } from "./fleet.ts";
+import { deployedLines } from "../../../lib/cli/deploy/deployed_text.ts";
 
-/** @returns the time of a roll-out with ten hosts at a time, and the bytes of its requests and their replies. */
+/** @returns the time of a roll-out with ten hosts at a time, and the bytes of the leader's calls in both directions. */
 async function measure(size: number): Promise<{ seconds: number; bytes: number }> {
   const fleet = new Fleet(size);
   const leader = fleet.hosts[0]!;
@@ -17,8 +18,15 @@ async function measure(size: number): Promise<{ seconds: number; bytes: number }
   let bytes = 0;
   extension.ask = (member, request, done) =>
     ask(member, request, (reply) => (bytes += request.length + (reply?.length ?? 0), done(reply)));
+  const { onRequest } = extension;
+  extension.onRequest = (request) => {
+    const reply = onRequest(request);
+    bytes += request.length + (reply?.length ?? 0);
+    return reply;
+  };
   const results = await fleet.finish(await fleet.plan(leader, "v1", { batch: "10", retain: true }));
   const seconds = (leader.clock.nowMs() - beganMs) / 1_000;
+  const measured = { seconds, bytes };
   await fleet.pass(20_000);
   deepEqual([results.length, results.filter((result) => !result.endsWith(" ok"))], [size, []]);
   ok(
@@ -26,9 +34,16 @@ async function measure(size: number): Promise<{ seconds: number; bytes: number }
       `${payloads}` === "v1" && agent.deployments.retained.list().length === 1
     ),
   );
+  const askedMs = leader.clock.nowMs();
+  const lines = deployedLines(await fleet.deployed(leader)).join("\n");
+  match(lines, new RegExp(`^deploy +v1 .{1,20} and ${size - 3} others .{1,40}$`));
   for (const { agent } of fleet.hosts) agent.shutdown();
-  console.log(`${size} members: ${seconds} s, ${bytes} bytes`);
-  return { seconds, bytes };
+  console.log(
+    `${size} members: ${seconds} s, ${measured.bytes} bytes; serf deployed: ${
+      leader.clock.nowMs() - askedMs
+    } ms`,
+  );
+  return measured;
 }
 
 Deno.test("the time and the traffic of a roll-out grow linearly", async () => {
