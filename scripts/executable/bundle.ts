@@ -1,11 +1,12 @@
 /**
- * Bundles the program into two scripts and the dashboard into a page.
+ * Bundles the program into three scripts and the dashboard into a page.
  *
  * The executable starts with the file `serf.js`, which runs one of the scripts:
  * - `engine.js` for the commands `agent`, `handlers`, `sim`, `ui` and `validate`.
- * - `commands.js` for all other commands. It is smaller and starts faster.
+ * - `brief.js` for the commands that scripts call in loops. It is the smallest, and starts fastest.
+ * - `commands.js` for all other commands.
  *
- * Neither script has the other one's commands, because V8 keeps the whole text of a script in memory.
+ * No script has the commands of another, because V8 keeps the whole text of a script in memory.
  *
  * Each script has a code cache (code_cache.ts). V8 accepts such a cache for scripts only, not for modules.
  */
@@ -15,27 +16,29 @@ import { writeDashboard } from "./dashboard.ts";
 import { bundleParts } from "./parts.ts";
 import { BuildError } from "./run.ts";
 
-/** The name of the file with which the executable starts. This file runs one of the two scripts. */
+/** The name of the file with which the executable starts. This file runs one of the scripts. */
 export const ENTRY = "serf.js";
 
-/** The names of the bundle's two scripts, without the ending `.js`. */
-export const SCRIPTS = ["engine", "commands"] as const;
+/** The names of the bundle's scripts, without the ending `.js`. */
+export const SCRIPTS = ["engine", "brief", "commands"] as const;
 
 /**
  * The names of a script's two files in the executable: its text and its code cache. Both files are compressed to save
- * memory: at each start, the runtime reads the files of both scripts into memory, but only one script runs.
+ * memory: at each start, the runtime reads the files of all scripts into memory, but only one script runs.
  */
 export function packedFiles(script: typeof SCRIPTS[number]): { text: string; cache: string } {
   return { text: `${script}.js.deflated`, cache: `${script}.cache.deflated` };
 }
 
 const ENGINE_COMMANDS = ["agent", "handlers", "sim", "ui", "validate"];
+const BRIEF_COMMANDS = ["members", "event"];
 
 /** The text of {@linkcode ENTRY}. It finds the command's name as lib/cli/dispatcher.ts does, and runs its script. */
 const ENTRY_TEXT = `import { Script } from "node:vm";
 import { inflateRawSync } from "node:zlib";
 const command = Deno.args.find((arg) => arg !== "" && arg !== "help" && !arg.startsWith("-"));
-const name = ${JSON.stringify(ENGINE_COMMANDS)}.includes(command) ? "engine" : "commands";
+const name = ${JSON.stringify(ENGINE_COMMANDS)}.includes(command) ? "engine"
+  : ${JSON.stringify(BRIEF_COMMANDS)}.includes(command) ? "brief" : "commands";
 const read = (kind) => {
   const packed = Deno.readFileSync(import.meta.dirname + "/" + name + kind + ".deflated");
   return inflateRawSync(packed, { chunkSize: 1 << 20 });
@@ -43,7 +46,7 @@ const read = (kind) => {
 new Script(read(".js").toString(), { filename: name + ".js", cachedData: read(".cache") }).runInThisContext();
 `;
 
-/** The files that `engine.js` contains and `commands.js` does not. Each entry is the beginning of a file name. */
+/** The files that `engine.js` contains and the other scripts do not. Each entry is the beginning of a file name. */
 const ENGINE_PARTS = [
   ...ENGINE_COMMANDS,
   "deno_http",
@@ -58,11 +61,14 @@ const ENGINE_PARTS = [
 ];
 
 /**
- * The files that `commands.js` contains and `engine.js` does not. Both have `version`, which `-v` runs in place of any
- * command. No other file that is loaded on demand may have the name of a command.
+ * The files of the commands that a script lacks. All have `version`, which `-v` runs in place of any command. No other file
+ * that is loaded on demand may have the name of a command.
  */
-const CLIENT_PARTS = COMMANDS.map(({ name }) => name.replace("-", "_"))
-  .filter((name) => ![...ENGINE_COMMANDS, "version"].includes(name));
+function commandsExcept(kept: readonly string[]): string[] {
+  return COMMANDS.map(({ name }) => name.replace("-", "_")).filter((name) =>
+    ![...kept, "version"].includes(name)
+  );
+}
 
 /**
  * JavaScript code that defines `require` for the built-in modules of Node.js. In a script, `require` is not defined.
@@ -92,8 +98,18 @@ export async function bundle(root: string, directory: string): Promise<void> {
   await writeParts(parts, await bundleParts(root, parts, ["main"]));
   try {
     await writeDashboard(root, directory);
-    await Deno.writeTextFile(`${directory}/engine.js`, await scriptOf(parts, CLIENT_PARTS));
-    await Deno.writeTextFile(`${directory}/commands.js`, await scriptOf(parts, ENGINE_PARTS));
+    await Deno.writeTextFile(
+      `${directory}/engine.js`,
+      await scriptOf(parts, commandsExcept(ENGINE_COMMANDS)),
+    );
+    await Deno.writeTextFile(
+      `${directory}/brief.js`,
+      await scriptOf(parts, [...ENGINE_PARTS, ...commandsExcept(BRIEF_COMMANDS)]),
+    );
+    await Deno.writeTextFile(
+      `${directory}/commands.js`,
+      await scriptOf(parts, [...ENGINE_PARTS, ...BRIEF_COMMANDS]),
+    );
   } finally {
     await stop();
   }

@@ -1,8 +1,8 @@
 /**
- * Makes the code caches of the bundle's two scripts, so that V8 does not compile the scripts at each start. With a code
+ * Makes the code caches of the bundle's scripts, so that V8 does not compile the scripts at each start. With a code
  * cache, an agent is ready after 126 ms instead of 166 ms.
  *
- * A helper program runs both scripts, because V8 only caches functions that were called. The helper program is compiled
+ * A helper program runs all scripts, because V8 only caches functions that were called. The helper program is compiled
  * like the executable, so that the executable accepts the caches.
  */
 import { createHash } from "node:crypto";
@@ -107,10 +107,12 @@ async function makeCaches(directory: string, compile: Compile): Promise<void> {
   const rpc = `-rpc-addr=127.0.0.1:${freePort()}`;
   let isRunning = true;
   const agent = runScript("engine", UNUSED, ...start, rpc).finally(() => isRunning = false);
-  const members = () => runScript("commands", "commands.cache", "members", rpc);
+  const members = () => runScript("brief", "brief.cache", "members", rpc);
+  const info = () => runScript("commands", "commands.cache", "info", rpc);
   let listed = await members();
   while (!listed.ok && isRunning) listed = await members();
-  if (listed.ok) await repeatUntilEqual(`${directory}/commands.cache`, members);
+  if (listed.ok) await repeatUntilEqual(`${directory}/brief.cache`, members);
+  if (listed.ok) await repeatUntilEqual(`${directory}/commands.cache`, info);
   await runScript("commands", UNUSED, "leave", rpc);
   const ended = await agent;
   if (!listed.ok || !ended.ok) throw new BuildError(`no code cache: ${listed.text}${ended.text}`);
