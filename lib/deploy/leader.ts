@@ -74,7 +74,7 @@ export class Leader {
   /** @returns false if none with this name runs. */
   stop(name: string, why: string): boolean {
     const rollouts = this.#running.filter((rollout) => rollout.name === name);
-    for (const rollout of rollouts) rollout.stop(why);
+    for (const rollout of rollouts) rollout.dismiss(why);
     return rollouts.length > 0;
   }
 

@@ -12,6 +12,7 @@ import type { PeerCall, PeerCalls } from "./peer_calls.ts";
 import { versionIn } from "./retained/entry.ts";
 import type { RetainedTable } from "./retained/retained_table.ts";
 import type { RolloutStopped, RolloutView, Version } from "./rollout/progress.ts";
+import { checkName } from "./retained/retained_values.ts";
 
 /** The time for one member, and for all. A diagnosis includes a survey, and must end within 10 s. */
 const ANSWER_MS = 2_000;
@@ -40,6 +41,7 @@ export class Survey {
 
   /** @param name "" for all. @param withHistory true for the earlier runs too. */
   async deployed(name: string, withHistory: boolean): Promise<Deployed> {
+    checkName(name);
     const key = `${withHistory} ${name}`;
     // Clients cannot take the room of the plain survey, which the doctor needs.
     if (!this.#running.has(key) && name !== "" && this.#running.size >= RUNNING_MAX) {
@@ -52,6 +54,7 @@ export class Survey {
   }
 
   async log(member: string, name: string): Promise<RunLog> {
+    checkName(name);
     const { roster, calls } = this.#parts;
     const record = roster.member(member);
     if (record === undefined) {
@@ -85,6 +88,7 @@ export class Survey {
   }
 
   async stop(name: string, kill: boolean, user: string): Promise<RolloutStopped> {
+    checkName(name);
     const request = { name, kill, by: userOf(user), from: this.#parts.roster.localMember().name };
     // Otherwise a leader could start the next host in the place of one whose run was ended.
     const stopped = await this.#askAll(STOP, { ...request, kill: false }, Infinity);

@@ -135,9 +135,11 @@ export class EventHandlers {
 
   /** Those of them that would run here. @param more further tags of this host. */
   matching(name: string, more: ReadonlyMap<string, string>): EventHandler[] {
+    const accepting = this.accepting(name);
+    if (accepting.every(({ tags }) => tags.size === 0)) return accepting;
     const self = this.#cluster.localMember();
     const extended = { tags: new Map([...self.tags, ...more]) };
-    return this.accepting(name).filter(({ tags }) => hasTags(extended, tags) || hasTags(self, tags));
+    return accepting.filter(({ tags }) => hasTags(extended, tags) || hasTags(self, tags));
   }
 
   /**

@@ -50,8 +50,8 @@ export class HostState {
 
   /** A handler with `retained` can skip an event that the others run. So if there is one, only it tells the version. */
   installs(handler: EventHandler, { name, way }: Occasion): boolean {
-    return handler.retained ||
-      deploys(handler, name) && (way !== "event" || this.retainedHandlersOf(name).length === 0);
+    if (handler.retained || handler.restarts !== undefined && way !== "event") return true;
+    return deploys(handler, name) && this.retainedHandlersOf(name).length === 0;
   }
 
   situationOf(name: string): Situation {

@@ -40,12 +40,16 @@ const FORMAT: LineFormat<Entry> = {
 
 type Cluster = Roster & Pick<Serf, "extension" | "userEvent" | "events" | "lamportTimes">;
 
-/** @throws {Error} if this member cannot send a retained event or a roll-out with this name. */
-export function checkDeployable(serf: Cluster, name: string): void {
-  if (serf.state !== "alive") throw new StateError("This member has left the cluster");
+export function checkName(name: string): void {
   if (!isTextWithin(name, NAME_BYTES_MAX)) {
     throw new SizeLimitError(`The name exceeds the limit of ${NAME_BYTES_MAX} bytes`);
   }
+}
+
+/** @throws {Error} if this member cannot send a retained event or a roll-out with this name. */
+export function checkDeployable(serf: Cluster, name: string): void {
+  if (serf.state !== "alive") throw new StateError("This member has left the cluster");
+  checkName(name);
   if (!hasExtension(serf.localMember())) {
     throw new Error("This member needs Serf protocol 3 or later, and tags below 512 bytes");
   }

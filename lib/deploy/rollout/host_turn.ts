@@ -27,6 +27,8 @@ export interface TurnParts extends FleetParts {
   readonly settings: Settings;
   readonly event: PlacedEvent;
   isStopped(): boolean;
+  /** True after `serf rollout -stop`. */
+  isDismissed(): boolean;
   /** Called if a stop cuts the observation short. */
   onUnobserved(): void;
   /** Called before a run that restarts its agent. @returns why it must not start, or "". */
@@ -61,6 +63,12 @@ export class HostTurn {
   /** True until the host has reported the end of its run. */
   get isRunning(): boolean {
     return this.phase === "working" && this.step !== "returning";
+  }
+
+  /** True while another leader could not see that the host is at work: before its drain, and during a restart. */
+  get needsLease(): boolean {
+    const restarts = this.#parts.fleet.facts.get(this.member)?.restarts || this.step === "restarting";
+    return this.phase === "working" && (this.step === "starting" || restarts && !this.#parts.isDismissed());
   }
 
   get progress(): RunningHost {
@@ -154,7 +162,7 @@ export class HostTurn {
         const late = `${NOT_RETURNED_TEXT} within ${formatGoDuration(settings.restartMs)}`;
         return {
           status: "unknown",
-          failure: restarts && !this.#parts.isStopped() ? late : "its agent no longer answers",
+          failure: restarts && !this.#parts.isDismissed() ? late : "its agent no longer answers",
         };
       }
       const { step, phase = step } = state;
@@ -270,11 +278,11 @@ export class HostTurn {
 
   /** Like {@linkcode #insist}, for a member that is expected to be away. It has returned when it is in the cluster. */
   async #awaitReturn(ask: () => Promise<RunState | undefined>): Promise<RunState | undefined> {
-    const { clock, roster, settings, isStopped } = this.#parts;
+    const { clock, roster, settings, isDismissed } = this.#parts;
     const beganMs = clock.nowMs();
     for (;;) {
       const reply = this.#isAlive ? await ask() : undefined;
-      const limitMs = isStopped() ? Math.min(SILENCE_MS, settings.restartMs) : settings.restartMs;
+      const limitMs = isDismissed() ? Math.min(SILENCE_MS, settings.restartMs) : settings.restartMs;
       if (reply !== undefined || roster.state === "shutdown" || clock.nowMs() - beganMs >= limitMs) {
         return reply;
       }

@@ -54,6 +54,7 @@ export class Rollout {
   /** The start, and later the end. */
   #sinceMs: number;
   #isStopped = false;
+  #isDismissed = false;
   #fault = "";
 
   /** Asks the members, and starts nothing. @throws {Error} for an invalid request. */
@@ -112,6 +113,12 @@ export class Rollout {
     this.#fault = why;
     this.#news.resolve();
     if (this.#saved !== undefined) void this.#save(this.#saved);
+  }
+
+  /** Like {@linkcode stop}, but no longer waits for hosts that restart, or keeps other roll-outs waiting for them. */
+  dismiss(why: string): void {
+    this.#isDismissed = true;
+    this.stop(why);
   }
 
   onHostEnded(member: string): void {
@@ -242,6 +249,7 @@ export class Rollout {
       ...this.#parts,
       ...{ fleet: this.#fleet, lease: this.#lease, settings: board.settings, event },
       isStopped: () => this.#isEnding,
+      isDismissed: () => this.#isDismissed,
       onUnobserved: () => {
         this.#fault ||= "It was stopped before the end of -observe";
       },
@@ -305,7 +313,7 @@ export class Rollout {
       const isFirst = !turns.some(({ phase }) => phase === "ok");
       for (const turn of turns) if (hosts.has(turn.member)) void turn.start(isFirst);
     } else if (
-      step.isEnding && !turns.some(({ phase, step }) => phase === "working" && step === "starting")
+      step.isEnding && !turns.some(({ needsLease }) => needsLease)
     ) {
       // A repair must not wait for a handler that hangs.
       await this.#lease.release();

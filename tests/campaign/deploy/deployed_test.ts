@@ -30,6 +30,7 @@ Deno.test("Any member shows the versions, the failed and the running runs, and w
   ]);
   const survey = await h3.agent.deployments.survey();
   equal((await fleet.until(survey.log("h2", "deploy"))).output, "fetching\ninstalled v2\n");
+  await rejects(survey.deployed("x".repeat(257), false), /exceeds the limit/);
   await rejects(fleet.until(survey.log("h6", "deploy")), /older than 1\.4\.0/);
 });
 

@@ -136,3 +136,14 @@ Deno.test("A roll-out that waits does not forget the host that reboots meanwhile
   await fleet.pass(500);
   deepEqual(await fleet.rollOut(leader, "v2"), ["h1 ok", "h2 ok", "h3 ok"]);
 });
+
+Deno.test("The next roll-out waits for a reboot even if the command of the first has ended", async () => {
+  const [fleet, leader, h1] = await startRestarting("host");
+  const dns = fleet.watchDns(leader);
+  const first = await fleet.plan(leader, "v1");
+  first.start();
+  await fleet.reach(() => h1.runs.length > 0);
+  first.abandon();
+  await fleet.pass(25_000);
+  deepEqual([await fleet.rollOut(leader, "v2"), dns.least], [["h1 ok", "h2 ok", "h3 ok"], 2]);
+});

@@ -79,7 +79,8 @@ export class Rules {
     const isOver = () =>
       fleet.hosts.every(({ isRunning }) => isRunning) && this.rollouts.every(({ rollout }) => rollout.isOver);
     const isIdle = ({ agent }: FleetHost) =>
-      agent.deployments.report().deployed!.every(({ state }) => /ok|failed/.test(state));
+      agent.deployments.report().deployed!.every(({ state }) => /ok|failed/.test(state)) &&
+      !agent.hostServices.checks.report().isHeld;
     for (let before = -1; before < count() || !isOver() || !fleet.hosts.every(isIdle);) {
       if (this.#nowMs > 3_600_000) throw new Error("the fleet does not come to rest");
       before = count();
@@ -169,9 +170,10 @@ export class Rules {
       const last = removed.find(({ name }) => running.some(({ member }) => member === name));
       const isHealthy = (each) => each.state === "passing" && isOld(each);
       followed.hadTwoHealthy ||= waiting === "" && [...before.values()].filter(isHealthy).length >= 2;
-      // Two hosts that deployments have drained are two healthy ones, too.
-      const hadTwo = followed.hadTwoHealthy || states.filter(({ state }) => state === "drained").length >= 2;
-      if (last && hadTwo && !hasOther && followed.rollout.plan.targets.length > 1) {
+      // Two hosts that deployments have drained or restart are two healthy ones, too.
+      const hadTwo = followed.hadTwoHealthy ||
+        states.filter(({ state }) => state === "drained" || state === "down").length >= 2;
+      if (last && hadTwo && !hasOther) {
         this.breaches.push(
           `healthy: ${followed.payload} removes ${last.name} at ${Math.round(this.#nowMs)} ms`,
         );
