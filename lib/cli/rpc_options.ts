@@ -78,6 +78,9 @@ function tokenFromFile(platform: Platform): string | undefined {
 /** Returns the RPC token from the flags or the environment, which can be "". Undefined if none of them is set. */
 export function givenToken({ flags, platform }: CommandContext): string | undefined {
   const variable = platform.env("SERF_RPC_AUTH");
+  // The agent has given its token to a handler. Like the file, it is meant for that agent alone.
+  const isInherited = platform.env("SERF_EVENT") !== undefined && variable === findToken(platform)?.token;
+  if (isInherited) return flags.text("rpc-auth") ?? tokenFromFile(platform);
   return flags.text("rpc-auth") ?? (variable || (tokenFromFile(platform) ?? variable));
 }
 

@@ -5,6 +5,8 @@ import { decodeText } from "../wire/text.ts";
 const LENGTH_MAX = 200;
 /** Shorter arguments, such as `-v`, are no secrets. They can also be parts of words. */
 const SECRET_LENGTH_MIN = 4;
+/** With `token_dir`, scripts have the token of `admin` in their environment. */
+const TOKEN = /serf-token-[0-9a-f]+/g;
 
 /** The escape sequences of terminals (ECMA-48): control sequences such as colours, strings such as titles, and short ones. */
 // deno-lint-ignore no-control-regex
@@ -22,7 +24,7 @@ export function readableOutput(output: Uint8Array, scripts: readonly string[]): 
   // A script can print the password of `user:password@host` alone.
   const secrets = words.flatMap((word) => [word, ...word.split(/[:@]/)])
     .filter(({ length }) => length >= SECRET_LENGTH_MIN).sort((a, b) => b.length - a.length);
-  return secrets.reduce((rest, secret) => rest.replaceAll(secret, "..."), text);
+  return secrets.reduce((rest, secret) => rest.replaceAll(secret, "..."), text.replace(TOKEN, "..."));
 }
 
 /** Returns the last lines with text, like {@linkcode readableOutput}. */

@@ -115,6 +115,11 @@ class SetUp {
       );
     }
     this.#requireNoFile(access, "has no 'token_dir'");
+    if (present.rpcAddr.startsWith("unix:") && !/[67]$/.test(present.rpcSocketMode)) {
+      this.#warn(
+        "The mode of the RPC socket may keep the group out. Set 'rpc_socket_mode' to 0666 to let the tokens decide",
+      );
+    }
     return [accessFile(access, tokens)];
   }
 

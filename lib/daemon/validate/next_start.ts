@@ -14,6 +14,7 @@ import { checkReload, restartKeys } from "../reload.ts";
 import { findFirstFault } from "./config_faults.ts";
 import { reloadKeys } from "./reload_keys.ts";
 import { findReturnFault } from "./return_faults.ts";
+import { GROUP_DIRECTORY } from "../../access/token_files.ts";
 
 type RunningAgent = Pick<AgentProcess, "agent" | "commandLine" | "platform" | "settings">;
 
@@ -39,7 +40,7 @@ export async function tryNextStart(
     const next = readSettings(commandLine, platform, () => {});
     await checkReload(atStart, next, platform);
     const keys = orExplain("", () => keysOf(next, files)).map(keyFingerprint);
-    const fault = await findSnapshotFault(next, files) ??
+    const fault = await findFileFault(next, files) ??
       await findReturnFault({ serf: agent.serf, atStart, next, keys }, platform);
     return {
       ...fault && { fault },
@@ -70,15 +71,23 @@ function keysOf({ encryptKey, keyringFile }: AgentSettings, files: Files): Uint8
 }
 
 /** An agent starts without any other file that it writes. */
-async function findSnapshotFault(
-  { snapshotPath }: AgentSettings,
+async function findFileFault(
+  { snapshotPath, tokenDir }: AgentSettings,
   files: Files,
 ): Promise<StartFault | undefined> {
   try {
     if (snapshotPath !== "") await files.checkWritable(snapshotPath);
+    if (tokenDir !== "") await checkTokenDirectory(tokenDir, files);
     return undefined;
   } catch (error) {
     return { kind: "file", text: `it cannot ${errorText(error)}` };
+  }
+}
+
+/** The service manager may create a missing one. `ownDirectory` changes nothing in one that exists. */
+async function checkTokenDirectory(tokenDir: string, files: Files): Promise<void> {
+  for (const path of [tokenDir, `${tokenDir}/${GROUP_DIRECTORY}`]) {
+    if (files.stat(path) !== undefined) await files.ownDirectory(path, 0o700);
   }
 }
 

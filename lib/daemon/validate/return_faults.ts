@@ -11,11 +11,14 @@ import { isLoopback } from "../../base/special_addresses.ts";
 import type { StartFault } from "../../agent/diagnosis/inquiries.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { Serf } from "../../serf/serf.ts";
+import { unixPath } from "../../base/host_port.ts";
 
 /** The time for an address of `start_join` to answer. A diagnosis collects the result after 1.8 s. */
 const JOIN_MS = 1_500;
 /** With more addresses, one of them is assumed to work. */
 const JOINS_MAX = 8;
+/** A member that is away for longer is not merely rebooting. */
+const REBOOT_MS = 600_000;
 
 interface Restart {
   readonly serf: Serf;
@@ -83,23 +86,24 @@ async function findAddressFault(
   platform: Platform,
 ): Promise<string | undefined> {
   const own = attempt(() => platform.interfaces().flatMap(({ host }) => parseIp(host) ?? []));
-  for (const option of ["bind", "advertise"] as const) {
-    if (next[option] === atStart[option]) continue;
+  for (const option of ["bind", "advertise", "rpcAddr", "httpAddr", "dnsAddr"] as const) {
+    if (next[option] === atStart[option] || unixPath(next[option]) !== undefined) continue;
     const { host } = await resolveHostPort(next[option], platform).catch(() => ({ host: "" }));
     const ip = parseIp(host);
     if (ip === undefined || isWildcard(host)) continue;
     if (isLoopback(ip)) {
-      if (memberlist.aliveCount > 1 && !isLoopback(memberlist.local.ip)) {
+      const isGossip = option === "bind" || option === "advertise";
+      if (isGossip && memberlist.aliveCount > 1 && !isLoopback(memberlist.local.ip)) {
         return `${option} is a loopback address, which no other host reaches`;
       }
-    } else if (option === "bind" && own?.some((each) => sameIp(each, ip)) === false) {
-      return "bind is not an address of its host";
+    } else if (option !== "advertise" && own?.some((each) => sameIp(each, ip)) === false) {
+      return `${option.replace("Addr", "_addr")} is not an address of its host`;
     }
   }
   return undefined;
 }
 
-/** An agent ends if all addresses of `start_join` fail. A listed member is expected to return, and so is DNS. */
+/** An agent ends if all addresses of `start_join` fail. A member that has just gone is expected to return, and so is DNS. */
 async function findJoinFault(
   { serf, next: { startJoin } }: Restart,
   platform: Platform,
@@ -110,7 +114,10 @@ async function findJoinFault(
     () => [],
   );
   const addresses = found.flat();
-  const isListed = serf.members().some(({ address }) => addresses.some((each) => each.equals(address)));
+  const expected = serf.members().filter(({ name, goneMs }) =>
+    serf.memberlist.liveNode(name) || platform.clock.nowMs() - goneMs < REBOOT_MS
+  );
+  const isListed = expected.some(({ address }) => addresses.some((each) => each.equals(address)));
   if (isListed || addresses.length === 0 || addresses.length > JOINS_MAX) return undefined;
   const answers = (address: Address) =>
     new Promise<boolean>((resolve) => {

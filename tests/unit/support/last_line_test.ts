@@ -9,6 +9,7 @@ Deno.test("lastLineOf() returns the last line with text, in one short line witho
   equal(lastLine("starting\nno such host: db1\n\n"), "no such host: db1");
   equal(lastLine("\x1b[31mfailed\x1b[0m\r\n"), "failed");
   equal(lastLine("\x1b[1;31mno room\n\x1b[0m"), "no room");
+  equal(lastLine("SERF_RPC_AUTH=serf-token-09af"), "SERF_RPC_AUTH=...");
   equal(lastLine("\x1b]0;title\x07no \x1b]8;;http://a\x1b\\room\x1b(B\x1b[m\n\x1b[?25h\x1b[2K\r"), "no room");
   equal(lastLine("x".repeat(500)), `${"x".repeat(200)}...`);
   equal(lastLine(""), "");

@@ -5,6 +5,7 @@ import { encodeRequest } from "../../../../lib/agent/diagnosis/report_exchange.t
 import { tryNextStart } from "../../../../lib/daemon/validate/next_start.ts";
 import type { KeyResult } from "../../../../lib/serf/keys/key_manager.ts";
 import { ended, Host } from "../../services/host.ts";
+import { pass } from "../../agent/fake_platform.ts";
 
 const KEY = btoa("the old test key");
 const NEW_KEY = btoa("the new test key");
@@ -50,6 +51,8 @@ Deno.test("startFault() judges the files of this moment, and quotes no value", a
     [{ allowed_networks: ["10.1.0.0/16"] }, /^$/],
     [{ advertise: "127.0.0.1" }, /^advertise is a loopback/],
     [{ bind: "10.1.0.9" }, /^bind is not/],
+    [{ rpc_addr: "10.1.0.9:7373" }, /^rpc_addr is not/],
+    [{ dns_addr: "127.0.0.1:8600", rpc_addr: "unix:/run/a" }, /^$/],
     [{ start_join: ["10.1.0.9"] }, /start_join/],
     [{ start_join: ["10.1.0.9", "10.1.0.2"] }, /^$/],
     [{}, /^$/],
@@ -107,4 +110,17 @@ Deno.test("a change of the keys names the member that it would cut off, now or a
   deepEqual([removed.error, [...removed.messages.keys()]], ["", ["a"]]);
   edit(a, { encrypt_key: NEW_KEY });
   equal((await changeKeys(b, "remove", KEY)).messages.size, 0);
+});
+
+Deno.test("startFault() names a seed that is gone for good, and a directory for tokens that others can write", async () => {
+  const [a, b] = await startPair();
+  edit(a, { start_join: ["10.1.0.2"] });
+  b.agent.shutdown();
+  await pass(a, 60_000);
+  equal(await ended(a, a.agent.startFault()), "");
+  await pass(a, 600_000);
+  match(await ended(a, a.agent.startFault()), /start_join/);
+  edit(a, { token_dir: "/etc" });
+  a.files.ownDirectory = () => Promise.reject(new Error("mkdir /etc: another user can write"));
+  match(await ended(a, a.agent.startFault()), /another user can write/);
 });
