@@ -6,7 +6,7 @@ import { StateFile } from "../base/state_file.ts";
 import { finished, waitAtMost } from "../support/timing.ts";
 
 /** The size above which the file is written anew, if it has doubled too. */
-const BYTES_MAX = 64 * 1024;
+const BYTES_MAX = 1024 * 1024;
 /** The longest wait for the disk. */
 const SAVE_MS = 5_000;
 

@@ -3,6 +3,7 @@ import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import type { UserEvent } from "../serf/events.ts";
 import { decodeText, encodeText } from "../wire/text.ts";
+import { setNewest } from "../base/newest_entries.ts";
 
 /** The script that an event waits for. The file lacks its arguments, which can contain secrets. */
 export interface SavedScript {
@@ -23,8 +24,14 @@ export interface SavedEvent {
   readonly isHeld: boolean;
 }
 
+/** Each event needs the hash of its script, so the last ones are kept. */
+const HASHES_MAX = 256;
+const hashes = new Map<string, string>();
+
 export function hashScript(script: string): string {
-  return createHash("sha256").update(script).digest("hex").slice(0, 32);
+  const hash = hashes.get(script) ?? createHash("sha256").update(script).digest("hex").slice(0, 32);
+  setNewest(hashes, script, hash, HASHES_MAX);
+  return hash;
 }
 
 /** The record that an event waits. */

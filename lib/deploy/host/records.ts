@@ -1,4 +1,5 @@
 /** The records of all names, and `SNAPSHOT.deployed`. See interfaces.md 5. */
+import { Buffer } from "node:buffer";
 import type { Clock, Logger, Storage } from "../../base/ports.ts";
 import { faultOf, FLAG, listOf, objectOf, type Of, TEXT } from "../../base/schema.ts";
 import { LineFile, type LineFormat } from "../line_file.ts";
@@ -137,9 +138,9 @@ export class Records {
   }
 
   #merge(line: NameRecord): void {
-    const byId = new Map([...this.of(line.name).runs, ...line.runs].map((run) => [run.id, run]));
+    const others = this.of(line.name).runs.filter(({ id }) => !line.runs.some((run) => run.id === id));
     this.#remove(line.name);
-    this.#set({ ...line, runs: [...byId.values()].sort((a, b) => a.id - b.id).slice(-RUNS_MAX) });
+    this.#set({ ...line, runs: others.concat(line.runs).sort((a, b) => a.id - b.id).slice(-RUNS_MAX) });
     this.#trim();
   }
 
@@ -175,7 +176,7 @@ export class Records {
   }
 
   #sizeOf(key: object, part: object): number {
-    const bytes = this.#sizes.get(key) ?? new TextEncoder().encode(JSON.stringify(part)).length + 1;
+    const bytes = this.#sizes.get(key) ?? Buffer.byteLength(JSON.stringify(part)) + 1;
     this.#sizes.set(key, bytes);
     return bytes;
   }

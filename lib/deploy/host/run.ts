@@ -65,7 +65,7 @@ export class Run {
     this.occasion = occasion;
     this.#recorded = recorded;
     this.restart = recorded?.restart;
-    this.output.write(new TextEncoder().encode(recorded?.output ?? ""), "");
+    if (recorded !== undefined) this.output.write(new TextEncoder().encode(recorded.output), "");
   }
 
   /** The number of the run in the record; undefined until a handler that installs has started. */
