@@ -54,6 +54,11 @@ const MISTAKES: readonly Mistake[] = [
   },
   { wrong: { profile: "wan" }, there: ["timings-differ web3"] },
   { wrong: { probe_interval: "100ms" }, isReloaded: true, there: ["timings-differ web3"] },
+  {
+    wrong: { suspicion_mult: 2, gossip_interval: "5s", gossip_nodes: 1 },
+    isReloaded: true,
+    there: ["timings-differ web3"],
+  },
   { wrong: { protocol: 2 }, there: [] },
   { wrong: { packet_size: 576 }, there: [] },
 ];
@@ -79,6 +84,7 @@ for (const { wrong, fleet: shared = {}, isReloaded, there, elsewhere = there } o
 /** The mistakes of a host that has never been a member: the finding there, and the output on web2. */
 const NEW_HOSTS: readonly (readonly [Options, string, RegExp])[] = [
   [{ retry_join: ["192.168.7.1:7999"] }, "join-failed web4", /^No problems found/],
+  [{ retry_join: [], join_command: "false" }, "join-failed web4", /^No problems found/],
   [{ label: "other" }, "join-failed web4", /^No problems found.*from 192.168.7.4 are refused .* label/s],
   [
     { ...NO_KEY, encrypt_key: NEW_KEY },
