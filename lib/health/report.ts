@@ -16,6 +16,13 @@ export const TIME = described(NUMBER, "Milliseconds since the Unix epoch. 0 mean
 const MS = described(NUMBER, "Milliseconds.");
 const ADDRESS = described(TEXT, "Such as '10.0.0.5:7946'.");
 
+const TIMINGS = objectOf({
+  probeIntervalMs: MS,
+  suspicionMult: NUMBER,
+  gossipIntervalMs: MS,
+  gossipNodes: NUMBER,
+});
+
 /** A member that suspected another member. */
 const ACCUSER = objectOf({ name: TEXT, atMs: TIME });
 
@@ -171,6 +178,7 @@ export const REPORT = objectOf({
   healthScore: described(NUMBER, "0 is healthy."),
   /** 0 if it is unknown. */
   probeTimeoutMs: described(NUMBER, "The probe timeout. A round trip should be shorter."),
+  timings: described(TIMINGS, "The other timings. Missing in the reports of versions before 1.4.0."),
   aliveCount: described(NUMBER, "The number of members that it considers alive, itself included."),
   /** Empty without encryption. */
   keys: described(listOf(TEXT), "Fingerprints of the encryption keys, the primary key first."),
@@ -240,6 +248,7 @@ export const REPORT = objectOf({
   pings: described(listOf(PINGS), "Which pings of the last 3 minutes were answered, by member."),
 }, [
   "restartedAtMs",
+  "timings",
   "encryption",
   "refusals",
   "serviceChecks",

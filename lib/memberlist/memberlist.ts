@@ -33,7 +33,7 @@ import { createLocalNode } from "./membership/local_member.ts";
 import { Membership } from "./membership/membership.ts";
 import { isGone, META_BYTES_MAX, type NodeState } from "./state/node_state.ts";
 import { ASK_BYTES_MAX } from "./messages/messages.ts";
-import { LIVE_OPTIONS, type MemberlistOptions } from "./options.ts";
+import { LIVE_OPTIONS, type MemberlistOptions, type Timings } from "./options.ts";
 import { PacketReceiver } from "./inbound/packet_receiver.ts";
 import { PacketSender } from "./network/packet_sender.ts";
 import { PingResponder } from "./detector/ping_responder.ts";
@@ -382,8 +382,8 @@ export class Memberlist implements TransportSink {
     return this.#pushPull.isNew;
   }
 
-  get probeTimeoutMs(): number {
-    return this.#engine.options.probeTimeoutMs;
+  get timings(): Readonly<Timings> {
+    return this.#engine.options;
   }
 
   /** Lifeguard's health score of the local node, from 0 (healthy) to 7. */

@@ -19,6 +19,7 @@ import {
   STANDSTILLS_MAX,
 } from "../../health/report.ts";
 import type { SlowWrite } from "../../health/slow_write.ts";
+import type { Timings } from "../../memberlist/options.ts";
 import { MEMBER_STATUS_NAMES } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
 import type { SerfEvent } from "../../serf/events.ts";
@@ -199,7 +200,7 @@ export class Reporter {
       writtenAtMs: clock.wallMs(),
       ...(past !== undefined && { restartedAtMs: past.restartedAtMs }),
       healthScore: memberlist.healthScore,
-      probeTimeoutMs: memberlist.probeTimeoutMs,
+      ...timingsReport(memberlist.timings),
       aliveCount: memberlist.aliveCount,
       keys: keyring?.list().map(keyFingerprint) ?? [],
       ...(keyring !== undefined && {
@@ -257,4 +258,9 @@ export class Reporter {
       ...this.#sources.history.of(member.name),
     };
   }
+}
+
+function timingsReport(timings: Timings): Pick<AgentReport, "probeTimeoutMs" | "timings"> {
+  const { probeTimeoutMs, probeIntervalMs, suspicionMult, gossipIntervalMs, gossipNodes } = timings;
+  return { probeTimeoutMs, timings: { probeIntervalMs, suspicionMult, gossipIntervalMs, gossipNodes } };
 }

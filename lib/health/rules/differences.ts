@@ -47,29 +47,68 @@ export function wrongClocks(facts: ReportIndex): Finding[] {
   });
 }
 
-/** Finds the agents whose probe timeout differs from that of most others. The profile or `probe_timeout` sets it. */
-export function otherTimings(facts: ReportIndex): Finding[] {
-  const known = facts.reports.filter(({ probeTimeoutMs }) => probeTimeoutMs > 0);
-  const groups = [...Map.groupBy(known, ({ probeTimeoutMs }) => probeTimeoutMs)]
-    .sort(([, a], [, b]) => b.length - a.length);
-  const [most, ...others] = groups;
-  if (most === undefined || others.length === 0) return [];
-  const describe = ([timeoutMs, reports]: typeof most) =>
-    `The probe timeout is ${durationText(timeoutMs)} on ${listNames(reports.map(({ name }) => name))}.`;
-  const isUnclear = others[0]![1].length === most[1].length;
-  const names = (isUnclear ? groups : others).flatMap(([, reports]) => reports.map(({ name }) => name));
+interface Timing {
+  readonly subject: string;
+  /** Returns 0 or undefined if the agent does not report it. */
+  valueIn(report: AgentReport): number | undefined;
+  textOf(value: number): string;
+}
+
+const TIMINGS: readonly Timing[] = [
+  { subject: "The probe timeout", valueIn: ({ probeTimeoutMs }) => probeTimeoutMs, textOf: durationText },
+  { subject: "The probe interval", valueIn: ({ timings }) => timings?.probeIntervalMs, textOf: durationText },
+  {
+    subject: "The gossip interval",
+    valueIn: ({ timings }) => timings?.gossipIntervalMs,
+    textOf: durationText,
+  },
+  { subject: "`suspicion_mult`", valueIn: ({ timings }) => timings?.suspicionMult, textOf: String },
+  { subject: "`gossip_nodes`", valueIn: ({ timings }) => timings?.gossipNodes, textOf: String },
+];
+/** Enough for two profiles that differ in every timing. */
+const EVIDENCE_MAX = 2 * TIMINGS.length;
+
+/** Finds the agents whose timings differ from those of most others. */
+export function otherTimings({ reports }: ReportIndex): Finding[] {
+  const differences = TIMINGS.flatMap((timing) => differenceIn(timing, reports) ?? []);
+  if (differences.length === 0) return [];
+  // Older agents report only the probe timeout, which comes first. The majority in a later timing can be that of a few.
+  const { hasMajority, names } = differences[0]!;
   return [{
     code: "timings-differ",
     severity: "warning",
-    text: isUnclear
+    text: !hasMajority
       ? `${listNames(names)} do not have the same timings.`
       : `${listNames(names)} ${
         names.length === 1 ? "has" : "have"
       } different timings from the other members.`,
-    evidence: groups.slice(0, 8).map(describe),
-    advice:
-      "Set the same `profile`, `probe_interval` and `probe_timeout` on all members. Otherwise, some agents suspect " +
+    evidence: differences.flatMap(({ evidence }) => evidence).slice(0, EVIDENCE_MAX),
+    advice: "Set the same `profile` and the same timings on all members. Otherwise, some agents suspect " +
       "healthy members, and others notice failures late.",
     members: names,
   }];
+}
+
+interface Difference {
+  readonly hasMajority: boolean;
+  /** The agents outside the majority. */
+  readonly names: string[];
+  readonly evidence: readonly string[];
+}
+
+function differenceIn(
+  { subject, valueIn, textOf }: Timing,
+  reports: readonly AgentReport[],
+): Difference | undefined {
+  const groups = [...Map.groupBy(reports, (report) => valueIn(report) ?? 0)]
+    .filter(([value]) => value > 0)
+    .map(([value, group]) => ({ value, names: group.map(({ name }) => name) }))
+    .sort((a, b) => b.names.length - a.names.length);
+  if (groups.length < 2) return undefined;
+  const hasMajority = groups[0]!.names.length > groups[1]!.names.length;
+  return {
+    hasMajority,
+    names: groups.slice(hasMajority ? 1 : 0).flatMap(({ names }) => names),
+    evidence: groups.map(({ value, names }) => `${subject} is ${textOf(value)} on ${listNames(names)}.`),
+  };
 }

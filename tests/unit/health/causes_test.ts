@@ -155,6 +155,35 @@ Deno.test("diagnose() finds the host with a wrong clock, and the one with other 
   ]);
 });
 
+const LAN = { probeIntervalMs: 1_000, suspicionMult: 4, gossipIntervalMs: 200, gossipNodes: 3 };
+
+Deno.test("diagnose() compares each timing, but only among the agents that report it", () => {
+  const usual = { a: { timings: LAN }, b: { timings: LAN } };
+  deepEqual(findingsOf({ reports: usual }), []);
+  for (const [key, value] of Object.entries(LAN)) {
+    const findings = findingsOf({ reports: { ...usual, c: { timings: { ...LAN, [key]: 2 * value } } } });
+    deepEqual(codes(findings), ["timings-differ c"], key);
+    match(findings[0]!.evidence.join(" "), /^[^.]+ is .+ on a and b\. [^.]+ is .+ on c\.$/);
+  }
+  const wan = { probeTimeoutMs: 3_000, timings: { ...LAN, suspicionMult: 6 } };
+  deepEqual(codes(findingsOf({ reports: { a: { timings: LAN }, b: wan, c: wan } })), ["timings-differ bc"]);
+});
+
+Deno.test("diagnose() judges round trips by the probe timeout of most agents, on whichever host it runs", () => {
+  const found = (probeTimeoutMs: number, udpMs: number, at: string) => {
+    const { self, others, answeredBy } = factsOf("abc", at, { reports: { a: { probeTimeoutMs } } });
+    const slowed = (report: AgentReport) => ({
+      ...report,
+      checks: report.checks.map((check) => ({ ...check, udpMs })),
+    });
+    return diagnose({ self: slowed(self), others: others.map(slowed), answeredBy }).map(({ code }) => code);
+  };
+  for (const at of "ab") {
+    deepEqual(found(50, 70, at), ["timings-differ"]);
+    deepEqual(found(3_000, 700, at), ["network-slow", "timings-differ"]);
+  }
+});
+
 Deno.test("diagnose() blames no clock if nobody knows which one is right", () => {
   const late = { writtenAtMs: NOW_MS + HOUR_MS };
   const later = { writtenAtMs: NOW_MS + 2 * HOUR_MS };

@@ -226,6 +226,24 @@ Deno.test("diagnose() calls no answer lost that takes longer than the probe time
   deepEqual(findings.map(({ code }) => code), ["network-slow"]);
 });
 
+Deno.test("diagnose() sees no loss in the pings of an agent whose probe timeout is too short", () => {
+  const ages = Array.from({ length: 18 }, (_, i) => 10 * i);
+  const pinging = (report: AgentReport) => ({
+    ...report,
+    checks: report.checks.map((check) => ({ ...check, udpMs: 70 })),
+    pings: [...NAMES].filter((to) => to !== report.name).map((to) => ({
+      to,
+      answeredAgoS: report.name === "c" ? [] : ages,
+      lostAgoS: report.name === "c" ? ages : [],
+    })),
+  });
+  for (const at of "ac") {
+    const { self, others, answeredBy } = factsOf(NAMES, at, { reports: { c: { probeTimeoutMs: 50 } } });
+    const findings = diagnose({ self: pinging(self), others: others.map(pinging), answeredBy });
+    deepEqual(findings.map(({ code }) => code), ["timings-differ"], at);
+  }
+});
+
 Deno.test("diagnose() survives reports with as many lost pings as fit into them", () => {
   const { self, others, answeredBy } = factsOf("abcdefghijklmnopq", "a", {});
   const ages = Array.from({ length: 128 }, (_, i) => i);
