@@ -28,27 +28,36 @@ async function eventMicros(agent: RunningAgent, coalesce: boolean): Promise<numb
   return (await cpuMicros(agent.pid) - before) / NAMES.length;
 }
 
-export function measureCosts(comparison: Comparison): Promise<void> {
+type AddRow = (
+  what: string,
+  unit: string,
+  perRound: number,
+  sample: (agent: RunningAgent) => Promise<number>,
+) => Promise<void>;
+
+/** Starts one agent of each version, with a handler for `filter`. */
+function withPair(
+  comparison: Comparison,
+  filter: string,
+  measure: (add: AddRow) => Promise<void>,
+): Promise<void> {
   return withAgents(async (start) => {
-    const args = [
-      "-snapshot=snapshot",
-      `-event-handler=${NAMES.map((name) => `user:${name}`).join()}=echo >> ran`,
-    ];
+    const args = ["-snapshot=snapshot", `-event-handler=${filter}=echo >> ran`];
     const agents = await Promise.all(
       [comparison.ours, comparison.released].map((binary, index) =>
         start({ binary, name: "web", host: `127.0.4.${index + 1}`, args })
       ),
     );
-    const add = (
-      what: string,
-      unit: string,
-      perRound: number,
-      sample: (agent: RunningAgent) => Promise<number>,
-    ) => {
+    await sleep(SETTLE_MS);
+    await measure((what, unit, perRound, sample) => {
       const rounds = comparison.rounds * perRound;
       return compare({ ...comparison, rounds }, what, unit, agents.map((agent) => () => sample(agent)));
-    };
-    await sleep(SETTLE_MS);
+    });
+  });
+}
+
+export async function measureCosts(comparison: Comparison): Promise<void> {
+  await withPair(comparison, "user", async (add) => {
     for (const kind of ["resident", "anonymous"] as const) {
       await add(
         `${kind} memory of a new agent`,
@@ -63,7 +72,10 @@ export function measureCosts(comparison: Comparison): Promise<void> {
       21,
       (agent) => secondsOf(() => commandAt(agent.spec.binary, agent, "members")),
     );
-    await add("CPU for an event with `-coalesce=false`", "us", 3, (agent) => eventMicros(agent, false));
-    await add("CPU for a coalescing event", "us", 3, (agent) => eventMicros(agent, true));
+    await add("CPU for an event, with the filter `user`", "us", 3, (agent) => eventMicros(agent, true));
+  });
+  await withPair(comparison, NAMES.map((name) => `user:${name}`).join(), async (add) => {
+    await add("with `user:NAME` and `-coalesce=false`", "us", 3, (agent) => eventMicros(agent, false));
+    await add("with `user:NAME`, recorded", "us", 3, (agent) => eventMicros(agent, true));
   });
 }
