@@ -1,5 +1,6 @@
 /** Finds agents whose clock or timings differ from those of the others. */
 import type { ReportIndex } from "../report_index.ts";
+import { findDifference } from "../difference.ts";
 import type { Finding } from "../finding.ts";
 import type { AgentReport } from "../report.ts";
 import { durationText, listNames } from "../text.ts";
@@ -70,10 +71,17 @@ const EVIDENCE_MAX = 2 * TIMINGS.length;
 
 /** Finds the agents whose timings differ from those of most others. */
 export function otherTimings({ reports }: ReportIndex): Finding[] {
-  const differences = TIMINGS.flatMap((timing) => differenceIn(timing, reports) ?? []);
+  const differences = TIMINGS.flatMap(({ subject, valueIn, textOf }) => {
+    const difference = findDifference(reports.filter(valueIn), (report) => valueIn(report)!);
+    if (difference === undefined) return [];
+    const evidence = difference.groups.map(({ value, names }) =>
+      `${subject} is ${textOf(value)} on ${listNames(names)}.`
+    );
+    return { ...difference, evidence };
+  });
   if (differences.length === 0) return [];
   // Older agents report only the probe timeout, which comes first. The majority in a later timing can be that of a few.
-  const { hasMajority, names } = differences[0]!;
+  const { hasMajority, members: names } = differences[0]!;
   return [{
     code: "timings-differ",
     severity: "warning",
@@ -87,28 +95,4 @@ export function otherTimings({ reports }: ReportIndex): Finding[] {
       "healthy members, and others notice failures late.",
     members: names,
   }];
-}
-
-interface Difference {
-  readonly hasMajority: boolean;
-  /** The agents outside the majority. */
-  readonly names: string[];
-  readonly evidence: readonly string[];
-}
-
-function differenceIn(
-  { subject, valueIn, textOf }: Timing,
-  reports: readonly AgentReport[],
-): Difference | undefined {
-  const groups = [...Map.groupBy(reports, (report) => valueIn(report) ?? 0)]
-    .filter(([value]) => value > 0)
-    .map(([value, group]) => ({ value, names: group.map(({ name }) => name) }))
-    .sort((a, b) => b.names.length - a.names.length);
-  if (groups.length < 2) return undefined;
-  const hasMajority = groups[0]!.names.length > groups[1]!.names.length;
-  return {
-    hasMajority,
-    names: groups.slice(hasMajority ? 1 : 0).flatMap(({ names }) => names),
-    evidence: groups.map(({ value, names }) => `${subject} is ${textOf(value)} on ${listNames(names)}.`),
-  };
 }

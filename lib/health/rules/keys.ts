@@ -1,5 +1,6 @@
 /** Finds hosts with a wrong encryption key or without one, and those that have missed a change of the keys. */
 import { advise } from "../advice.ts";
+import { findDifference } from "../difference.ts";
 import type { Finding } from "../finding.ts";
 import { evidenceOf, findOddEnds, linksOf, type RefusedLink, refusedLinks } from "../refusals.ts";
 import type { ReportIndex } from "../report_index.ts";
@@ -96,25 +97,19 @@ function foreignSender(host: string, links: readonly RefusedLink[]): Finding {
 export function differentKeyrings({ reports }: ReportIndex): Finding[] {
   const keyringText = ([primary, ...others]: readonly string[]) =>
     listNames([`${primary} (primary)`, ...others.sort()]);
-  const keyrings = Map.groupBy(
+  const difference = findDifference(
     reports.filter(({ keys }) => keys.length > 0),
     ({ keys }) => keyringText(keys),
   );
-  const groups = Array.from(
-    keyrings,
-    ([keys, same]) => ({ keys, names: same.map(({ name }) => name).sort() }),
-  )
-    .sort((a, b) => b.names.length - a.names.length);
-  if (groups.length < 2) return [];
-  const hasMajority = groups[0]!.names.length > groups[1]!.names.length;
-  const members = groups.slice(hasMajority ? 1 : 0).flatMap(({ names }) => names);
+  if (difference === undefined) return [];
+  const { groups, hasMajority, members } = difference;
   return [{
     code: "keys-differ",
     severity: "warning",
     text: `The keys of ${listNames(members)} differ${
       hasMajority ? " from those of the other members" : ""
     }: a change of the keys has not reached all.`,
-    evidence: groups.slice(0, 8).map(({ keys, names }) => `Fingerprints on ${listNames(names)}: ${keys}.`),
+    evidence: groups.slice(0, 8).map(({ value, names }) => `Fingerprints on ${listNames(names)}: ${value}.`),
     advice:
       "Repeat the last `serf keys -install`, `-use` or `-remove` before the next one. `serf keys -list` shows how many members have each key.",
     members,
