@@ -75,12 +75,16 @@ function tokenFromFile(platform: Platform): string | undefined {
   }
 }
 
+/** Ignores the token that the agent has given to a handler. Like its file, that token is meant for this agent alone. */
+function userVariable(platform: Platform, name: string): string | undefined {
+  const value = platform.env(name);
+  const isInherited = platform.env("SERF_EVENT") !== undefined && value === findToken(platform)?.token;
+  return isInherited ? undefined : value;
+}
+
 /** Returns the RPC token from the flags or the environment, which can be "". Undefined if none of them is set. */
 export function givenToken({ flags, platform }: CommandContext): string | undefined {
-  const variable = platform.env("SERF_RPC_AUTH");
-  // The agent has given its token to a handler. Like the file, it is meant for that agent alone.
-  const isInherited = platform.env("SERF_EVENT") !== undefined && variable === findToken(platform)?.token;
-  if (isInherited) return flags.text("rpc-auth") ?? tokenFromFile(platform);
+  const variable = userVariable(platform, "SERF_RPC_AUTH");
   return flags.text("rpc-auth") ?? (variable || (tokenFromFile(platform) ?? variable));
 }
 
@@ -170,7 +174,9 @@ function whyNoToken(context: CommandContext): string | undefined {
 /** The flag or the variable from which {@linkcode givenToken} comes. */
 function tokenSource({ flags, platform }: CommandContext): string | undefined {
   if (flags.text("rpc-auth") !== undefined) return "-rpc-auth";
-  const set = ["SERF_RPC_AUTH", "SERF_RPC_AUTH_FILE"].filter((name) => platform.env(name) !== undefined);
+  const set = ["SERF_RPC_AUTH", "SERF_RPC_AUTH_FILE"].filter((name) =>
+    userVariable(platform, name) !== undefined
+  );
   return set.find((name) => platform.env(name) !== "") ?? set[0];
 }
 

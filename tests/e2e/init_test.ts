@@ -283,3 +283,13 @@ testInit(
     }
   },
 );
+
+testInit("-access=group warns of an RPC socket that the group cannot open", async (one) => {
+  const initWith = (mode: string) =>
+    one.run(
+      `mkdir ${mode}; echo '{"rpc_addr": "unix:rpc.sock", "rpc_socket_mode": "${mode}"}' >${mode}/rpc.json
+      serf init -dir=${mode} -access=group`,
+    );
+  match(await initWith("0600"), /^Warning: The mode of the RPC socket may keep the group out/m);
+  ok(!(await initWith("0666")).includes("Warning"));
+});

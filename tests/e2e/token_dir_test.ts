@@ -89,6 +89,12 @@ testHost("the modes of the files decide who may do what", async (host) => {
     await host.run("serf members -rpc-addr=unix:rpc.sock", 1),
     /^Your token is sent only to 127\.0\.0\.1:7373/m,
   );
+  const asHandler = "SERF_EVENT=user SERF_RPC_AUTH=$(cat /run/serf/admin.token)";
+  match(
+    await host.run(`${asHandler} serf members -rpc-addr=unix:rpc.sock`, 1),
+    /^Your token is sent only to/m,
+  );
+  await host.run(`${asHandler} serf tags -set a=c`);
   await host.run("SERF_TOKEN_DIR=own serf tags -set a=b -rpc-addr=unix:$PWD/rpc.sock; serf tags -set a=b");
 });
 
