@@ -51,6 +51,8 @@ export class ReportIndex {
   readonly tests: readonly TestedLink[];
   /** The pings of the regular probes of the last 3 minutes. */
   readonly pingedLinks: readonly PingedLink[];
+  /** The median, because the timeout of the local agent can be the mistake. 0 if no agent reports one. */
+  readonly probeTimeoutMs: number;
   /** Members with a known problem that can explain failed pings. Some functions in `rules/` ignore these members. */
   readonly skippedMembers = new Set<string>();
   /**
@@ -70,7 +72,13 @@ export class ReportIndex {
     this.reports = [facts.self, ...facts.others];
     this.#members = new Map(facts.self.members.map((member) => [member.name, member]));
     this.#reportsByName = new Map(this.reports.map((report) => [report.name, report]));
-    this.pingedLinks = pingedLinksOf(this.reports);
+    this.probeTimeoutMs = median(
+      this.reports.map(({ probeTimeoutMs }) => probeTimeoutMs).filter((ms) => ms > 0),
+    );
+    // An agent with a shorter timeout counts answers as lost that are in time for the others.
+    this.pingedLinks = pingedLinksOf(
+      this.reports.filter(({ probeTimeoutMs }) => probeTimeoutMs >= this.probeTimeoutMs),
+    );
     const typicalMs = median(
       this.reports.flatMap(({ checks: tests }) => tests.flatMap(({ udpMs = [] }) => udpMs)),
     );

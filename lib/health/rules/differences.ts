@@ -1,6 +1,6 @@
 /** Finds agents whose clock or timings differ from those of the others. */
 import type { ReportIndex } from "../report_index.ts";
-import { findDifference } from "../difference.ts";
+import { type Difference, findDifference } from "../difference.ts";
 import type { Finding } from "../finding.ts";
 import type { AgentReport } from "../report.ts";
 import { durationText, listNames } from "../text.ts";
@@ -71,17 +71,16 @@ const EVIDENCE_MAX = 2 * TIMINGS.length;
 
 /** Finds the agents whose timings differ from those of most others. */
 export function otherTimings({ reports }: ReportIndex): Finding[] {
-  const differences = TIMINGS.flatMap(({ subject, valueIn, textOf }) => {
-    const difference = findDifference(reports.filter(valueIn), (report) => valueIn(report)!);
-    if (difference === undefined) return [];
-    const evidence = difference.groups.map(({ value, names }) =>
-      `${subject} is ${textOf(value)} on ${listNames(names)}.`
-    );
-    return { ...difference, evidence };
-  });
-  if (differences.length === 0) return [];
-  // Older agents report only the probe timeout, which comes first. The majority in a later timing can be that of a few.
-  const { hasMajority, members: names } = differences[0]!;
+  const names: string[] = [];
+  let hasMajority = true;
+  for (const timing of TIMINGS) {
+    // Older agents report only the first timing. In the later ones, those that differ in it could outvote the rest.
+    const difference = differenceIn(timing, reports.filter(({ name }) => !names.includes(name)));
+    if (difference === undefined) continue;
+    names.push(...difference.members);
+    hasMajority &&= difference.hasMajority;
+  }
+  if (names.length === 0) return [];
   return [{
     code: "timings-differ",
     severity: "warning",
@@ -90,9 +89,20 @@ export function otherTimings({ reports }: ReportIndex): Finding[] {
       : `${listNames(names)} ${
         names.length === 1 ? "has" : "have"
       } different timings from the other members.`,
-    evidence: differences.flatMap(({ evidence }) => evidence).slice(0, EVIDENCE_MAX),
+    evidence: TIMINGS.flatMap((timing) => evidenceOf(timing, reports)).slice(0, EVIDENCE_MAX),
     advice: "Set the same `profile` and the same timings on all members. Otherwise, some agents suspect " +
       "healthy members, and others notice failures late.",
     members: names,
   }];
+}
+
+function differenceIn({ valueIn }: Timing, reports: readonly AgentReport[]): Difference<number> | undefined {
+  return findDifference(reports.filter(valueIn), (report) => valueIn(report)!);
+}
+
+function evidenceOf(timing: Timing, reports: readonly AgentReport[]): string[] {
+  const groups = differenceIn(timing, reports)?.groups ?? [];
+  return groups.map(({ value, names }) =>
+    `${timing.subject} is ${timing.textOf(value)} on ${listNames(names)}.`
+  );
 }

@@ -130,12 +130,8 @@ function losesNow(facts: ReportIndex, { ends }: PingedLink): boolean {
 
 /** True if an answer of the member took longer than the probes wait. Its lost pings may then only have been late. */
 function isSlowNow(facts: ReportIndex, name: string): boolean {
-  return facts.tests.some(({ from, to, udpMs = 0 }) => to === name && udpMs > probeTimeoutOf(facts, from));
-}
-
-/** The time after which this agent counts a ping as lost, in milliseconds. */
-function probeTimeoutOf(facts: ReportIndex, name: string): number {
-  return facts.reportOf(name)?.probeTimeoutMs || facts.self.probeTimeoutMs || Infinity;
+  const timeoutMs = facts.probeTimeoutMs || Infinity;
+  return facts.tests.some(({ to, udpMs = 0 }) => to === name && udpMs > timeoutMs);
 }
 
 /**
@@ -216,9 +212,9 @@ function namesOf(links: readonly PingedLink[]): string[] {
 
 /** Leaves out links on which no packets pass now, or only slowly, and the pings that a pause of a process has lost. */
 function passingLinks(facts: ReportIndex): PingedLink[] {
+  const timeoutMs = facts.probeTimeoutMs || Infinity;
   const unproven = silentByChance(facts);
-  const isPassing = (test: TestedLink) =>
-    unproven.has(test) || (test.udpMs ?? Infinity) < probeTimeoutOf(facts, test.from);
+  const isPassing = (test: TestedLink) => unproven.has(test) || (test.udpMs ?? Infinity) < timeoutMs;
   const passing = new Set(facts.unexplainedTests().filter(isPassing).flatMap(({ from, to }) => [from, to]));
   const blocked = new Set(
     facts.tests.filter((test) => !isPassing(test)).flatMap(({ from, to }) => [

@@ -3,7 +3,6 @@ import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { advise } from "../advice.ts";
 import { findCulprits } from "../culprits.ts";
 import type { Finding } from "../finding.ts";
-import { median } from "../median.ts";
 import { durationText, listNames } from "../text.ts";
 import { answersLate } from "./late_answers.ts";
 import { hasJustPaused, reportedPauses } from "./pauses.ts";
@@ -13,8 +12,7 @@ const LAN_MS = 500;
 
 /** Finds round trips that take longer than the probe timeout. Each probe on such a link needs indirect pings. */
 export function slowNetwork(facts: ReportIndex): Finding[] {
-  // The probe timeout of the local agent can be the mistake.
-  const timeoutMs = median(facts.reports.map(({ probeTimeoutMs }) => probeTimeoutMs).filter((ms) => ms > 0));
+  const timeoutMs = facts.probeTimeoutMs;
   const isSlow = ({ udpMs }: TestedLink) => timeoutMs > 0 && udpMs !== undefined && udpMs > timeoutMs;
   // A process that pauses answers late on any network. It already has a finding, so its links are left out.
   const starved = new Set(

@@ -167,6 +167,8 @@ Deno.test("diagnose() compares each timing, but only among the agents that repor
   }
   const wan = { probeTimeoutMs: 3_000, timings: { ...LAN, suspicionMult: 6 } };
   deepEqual(codes(findingsOf({ reports: { a: { timings: LAN }, b: wan, c: wan } })), ["timings-differ bc"]);
+  const twoMistakes = { ...usual, c: wan, d: { timings: { ...LAN, gossipNodes: 1 } } };
+  deepEqual(codes(findingsOf({ reports: twoMistakes })), ["timings-differ cd"]);
 });
 
 Deno.test("diagnose() judges round trips by the probe timeout of most agents, on whichever host it runs", () => {

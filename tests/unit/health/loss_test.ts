@@ -230,7 +230,11 @@ Deno.test("diagnose() sees no loss in the pings of an agent whose probe timeout 
   const ages = Array.from({ length: 18 }, (_, i) => 10 * i);
   const pinging = (report: AgentReport) => ({
     ...report,
-    checks: report.checks.map((check) => ({ ...check, udpMs: 70 })),
+    // In a large cluster, a diagnosis tests only some links of each agent.
+    checks: report.checks.slice(0, report.name === "c" ? 2 : undefined).map((check) => ({
+      ...check,
+      udpMs: 70,
+    })),
     pings: [...NAMES].filter((to) => to !== report.name).map((to) => ({
       to,
       answeredAgoS: report.name === "c" ? [] : ages,
