@@ -6,7 +6,7 @@ import { FLAG, NUMBER, objectOf, type Of, repair, TEXT } from "../../base/schema
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { type Entry, isSamePlace, isValidPlace, PLACE, type Place } from "../retained/entry.ts";
-import { newestPlace, withMarks } from "./marks.ts";
+import { newestOf, newestPlace, withMarks } from "./marks.ts";
 import { ENDED_TEXT, isOver, type NameRecord, nextRun } from "./record.ts";
 import type { Records } from "./records.ts";
 
@@ -30,8 +30,8 @@ export function noteOf(record: NameRecord): Note | undefined {
   const any = newestPlace(record);
   const last = runs.at(-1);
   if (any === undefined) return undefined;
-  const forAll = runs.findLast(({ way, place }) => place && (way === "rollout" || way === "event"))?.place;
-  const all = forAll && !(older?.all && isNewer(older.all, forAll)) ? forAll : older?.all;
+  const forAll = runs.filter(({ way }) => way === "rollout" || way === "event").map(({ place }) => place);
+  const all = newestOf([older?.all, ...forAll].flatMap((place) => place ? [{ place }] : []))?.place;
   return {
     name,
     any,

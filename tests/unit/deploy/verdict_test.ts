@@ -1,0 +1,122 @@
+/** The table in architecture.md, row by row, and the hold. */
+import { withMarks } from "../../../lib/deploy/host/marks.ts";
+import { noteOf } from "../../../lib/deploy/host/older_agents.ts";
+import { type NameRecord, nextRun, type RecordedRun } from "../../../lib/deploy/host/record.ts";
+import { holdOf, type Occasion, type Situation, verdictOf } from "../../../lib/deploy/host/verdict.ts";
+import type { EventHandler } from "../../../lib/handlers/event_handler.ts";
+import { deepEqual, equal } from "../../support/assert.ts";
+
+const PLAIN: EventHandler = {
+  script: "log",
+  filters: [],
+  tags: new Map(),
+  timeoutMs: 0,
+  parallel: 1,
+  once: false,
+  retained: false,
+};
+const RETAINED: EventHandler = { ...PLAIN, script: "install", retained: true, retries: 10 };
+const EMPTY: NameRecord = { name: "deploy", marks: [], runs: [] };
+
+const place = (stamp: number) => ({ stamp, log: 1, number: 1 });
+/** A version has its number as its stamp and as its Lamport time. */
+const version = (n: number) => ({
+  name: "deploy",
+  payload: btoa(`v${n}`),
+  lTime: `${n}`,
+  place: place(n),
+  from: "lb",
+});
+const occasion = (way: Occasion["way"], n: number, more: Partial<Occasion> = {}) => ({
+  ...version(n),
+  way,
+  by: "",
+  ...more,
+});
+
+/** Version 2 is retained. */
+const USUAL: Situation = {
+  record: EMPTY,
+  configured: [PLAIN, RETAINED],
+  value: { ...version(2), atMs: 0, isDeleted: false },
+  knowsValues: true,
+  underWay: [],
+  hasEvents: false,
+  hasServed: true,
+  time: 10n,
+  wallMs: 60_000,
+};
+
+function ran(n: number, more: Partial<RecordedRun> = {}): { record: NameRecord } {
+  const run: RecordedRun = {
+    ...nextRun(EMPTY, 0),
+    place: place(n),
+    way: "rollout",
+    state: "ok",
+    hasRetained: true,
+    ...more,
+  };
+  return { record: { ...withMarks(EMPTY, [PLAIN, RETAINED], version(n)), runs: [run] } };
+}
+
+const failed = (retries: number) => ran(2, { way: "catch-up", state: "failed", retries });
+const CATCH_UP = occasion("catch-up", 2);
+
+const VERDICTS: readonly (readonly [string, Occasion, Partial<Situation>, string, EventHandler?])[] = [
+  ["a roll-out after a newer run", occasion("rollout", 3), ran(4), "skip"],
+  ["a roll-out beside a newer one", occasion("rollout", 3), { underWay: [place(4)] }, "skip"],
+  ["a roll-out before the values are known", occasion("rollout", 3), { knowsValues: false }, "run"],
+  ["an event that does not coalesce", occasion("event", 0), ran(4), "run"],
+  ["an event before the values are known", occasion("event", 3), { knowsValues: false }, "wait"],
+  ["the same without `retained`", occasion("event", 3), { knowsValues: false }, "run", PLAIN],
+  ["a catch-up with a replaced value", occasion("catch-up", 1), {}, "skip"],
+  ["an old event from before a restart", occasion("event", 3, { isRestored: true }), ran(4), "run", PLAIN],
+  ["the same with `retained`", occasion("event", 3, { isRestored: true }), ran(4), "skip"],
+  ["an event that is older than the value", occasion("event", 1), {}, "skip"],
+  ["an event whose catch-up has begun", occasion("event", 2), { underWay: [place(2)] }, "skip"],
+  ["a late event without a place", occasion("event", 1, { place: undefined }), ran(2), "skip"],
+  ["a new event without a place", occasion("event", 3, { place: undefined }), ran(2), "run"],
+  ["an event after a lost Lamport clock", occasion("event", 0, { place: undefined }), { time: 1n }, "run"],
+  ["a catch-up on a canary", CATCH_UP, ran(3), "skip"],
+  ["a catch-up on a current host", CATCH_UP, ran(2), "skip"],
+  ["a catch-up after a failed roll-out", CATCH_UP, ran(2, { state: "failed" }), "skip"],
+  ["a failed catch-up", CATCH_UP, failed(0), "run"],
+  ["a catch-up that has used up `retries`", CATCH_UP, failed(10), "skip"],
+  ["a catch-up beside an event", CATCH_UP, { hasEvents: true }, "wait"],
+  ["a catch-up on a host that is behind", CATCH_UP, ran(1), "run"],
+];
+
+for (const [name, given, situation, action, handler = RETAINED] of VERDICTS) {
+  Deno.test(`verdictOf(): ${name}: ${action}`, () => {
+    equal(verdictOf(given, handler, { ...USUAL, ...situation }).action, action);
+  });
+}
+
+Deno.test("verdictOf() doubles the pause between attempts up to 5 minutes, and ends it if the clock goes back", () => {
+  const verdict = (retries: number, wallMs: number) =>
+    verdictOf(CATCH_UP, RETAINED, { ...USUAL, ...failed(retries), wallMs });
+  deepEqual(
+    [0, 1, 8, 9].map((retries) => verdict(retries, 0)),
+    [1_000, 2_000, 256_000, 300_000].map((forMs) => ({ action: "wait", forMs })),
+  );
+  deepEqual(verdict(9, -3_600_000), { action: "run" });
+});
+
+Deno.test("holdOf() keeps only a new host out after a failure", () => {
+  /** The holds of a host that serves, of one that boots, and of a new one. */
+  const holds = (more: Partial<Situation>) => [
+    holdOf([RETAINED], { ...USUAL, ...more }, false),
+    holdOf([RETAINED], { ...USUAL, ...more }, true),
+    holdOf([RETAINED], { ...USUAL, ...more, hasServed: false }, true),
+  ];
+  deepEqual(holds(ran(1)), ["none", "held", "held"]);
+  deepEqual(holds(ran(2)), ["none", "none", "none"]);
+  deepEqual(holds(failed(0)), ["none", "none", "failing"]);
+  deepEqual(holds({ ...failed(0), value: undefined }), ["none", "none", "none"]);
+});
+
+Deno.test("the note for version 1.3.0 does not go back when an old event runs after a restart", () => {
+  const { record } = ran(4);
+  const runs = [...record.runs, ...ran(3, { id: 2, way: "event" }).record.runs];
+  deepEqual(noteOf({ ...record, runs })!.all, place(4));
+});
