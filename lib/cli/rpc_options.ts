@@ -168,7 +168,8 @@ function whyNoToken(context: CommandContext): string | undefined {
   const issuer = issuerAddress(context.platform);
   if (issuer === undefined) return "No tokens were found. Set SERF_TOKEN_DIR to the agent's 'token_dir'";
   if (findToken(context.platform) === undefined) return undefined;
-  return printable`Your token is sent only to ${issuer}. Give that to -rpc-addr, or set SERF_TOKEN_DIR for another agent`;
+  const unset = context.platform.env("SERF_RPC_AUTH") === undefined ? "" : "unset SERF_RPC_AUTH and ";
+  return printable`Your token is sent only to ${issuer}. Give that to -rpc-addr, or ${unset}set SERF_TOKEN_DIR for another agent`;
 }
 
 /** The flag or the variable from which {@linkcode givenToken} comes. */

@@ -92,9 +92,10 @@ testHost("the modes of the files decide who may do what", async (host) => {
   const asHandler = "SERF_EVENT=user SERF_RPC_AUTH=$(cat /run/serf/admin.token)";
   match(
     await host.run(`${asHandler} serf members -rpc-addr=unix:rpc.sock`, 1),
-    /^Your token is sent only to/m,
+    /^Your token is sent only to .* unset SERF_RPC_AUTH and set SERF_TOKEN_DIR/m,
   );
   await host.run(`${asHandler} serf tags -set a=c`);
+  await host.run(`${asHandler} env -u SERF_RPC_AUTH SERF_TOKEN_DIR=own serf members -rpc-addr=unix:rpc.sock`);
   await host.run("SERF_TOKEN_DIR=own serf tags -set a=b -rpc-addr=unix:$PWD/rpc.sock; serf tags -set a=b");
 });
 
