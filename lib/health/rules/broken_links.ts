@@ -55,7 +55,7 @@ function aboutPairs(facts: ReportIndex, tests: readonly TestedLink[]): Finding {
     advice: protocols === NEITHER
       ? "Run `serf doctor` on these hosts. Check their netmasks and routes, the firewalls between them, and whether " +
         "another host has one of their IP addresses."
-      : advise`Open ${protocols} port ${port} between these hosts in both directions.`,
+      : advise`Open ${protocols} port ${port} between these hosts in both directions. If it is open, the link may lose many packets: check again in two minutes.`,
     members: endsOf(tests),
   };
 }

@@ -5,7 +5,7 @@ import { type Culprits, findCulprits, findOneWayCulprits, type LinkState } from 
 import type { Finding } from "../finding.ts";
 import { isUnanswered, overTcp, overUdp, stuckProcess, testEvidence } from "./link_results.ts";
 import { FILES_ADVICE } from "./local_faults.ts";
-import { silentByChance } from "./silence.ts";
+import { silentByChance, timedOutByChance } from "./silence.ts";
 import { median } from "../median.ts";
 import { listNames, portOf } from "../text.ts";
 
@@ -129,9 +129,11 @@ export function blockedTcp(facts: ReportIndex): Finding[] {
   const outbound = without(culprits.outbound, opening);
   const rest = links.filter(({ from, to, isOk }) => !isOk && !inbound.has(to) && !outbound.has(from));
   // If a host accepted the connection, its port is open. So such a link is not reported as blocked.
-  const wasAccepted = ({ from, to }: LinkState) =>
-    facts.tests.some((test) => test.from === from && test.to === to && isUnanswered(test));
-  facts.brokenLinks.push(...rest.filter((link) => !isHalfAsSlow(link.to) && !wasAccepted(link)));
+  const mayBeOpen = ({ from, to }: LinkState) =>
+    facts.tests.some((test) =>
+      test.from === from && test.to === to && (isUnanswered(test) || timedOutByChance(facts, test))
+    );
+  facts.brokenLinks.push(...rest.filter((link) => !isHalfAsSlow(link.to) && !mayBeOpen(link)));
   return [
     ...Array.from(inbound.keys(), (name) => {
       const own = facts.tests.filter(({ to }) => to === name);

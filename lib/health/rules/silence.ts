@@ -1,6 +1,6 @@
 /** Decides whether a test got no answer by bad luck, or because the link is blocked. */
 import type { ReportIndex, TestedLink } from "../report_index.ts";
-import { leastAgeS, linksByMember, type PingedLink } from "../pinged_links.ts";
+import { leastAgeS, linksByMember, linksWith, type PingedLink } from "../pinged_links.ts";
 import { lateMembers } from "./late_answers.ts";
 
 /** Bad luck is accepted as the explanation of an observation only if it has at least this probability. */
@@ -11,6 +11,8 @@ export const CHANCE_MIN = 0.0001;
  * For a test to get no answer by bad luck, all of them must be lost.
  */
 const PINGS_PER_TEST = 6;
+/** A lost ping of up to this age may be the start of a loss that has no finding yet. */
+const RECENT_S = 30;
 
 /**
  * Returns the tests that got no answer over UDP, but do not prove that the link is blocked. Either the process at one end
@@ -40,6 +42,12 @@ export function silentByChance(facts: ReportIndex): ReadonlySet<TestedLink> {
       busy.has(from) || busy.has(to) || isReached(from) && isReached(to) && isLossy(from, to)
     ),
   );
+}
+
+/** True if a connection has timed out on a link that passes some pings over UDP, but has just lost others. */
+export function timedOutByChance(facts: ReportIndex, { from, to, udpMs, tcpError }: TestedLink): boolean {
+  if (udpMs === undefined || !tcpError.includes("i/o timeout")) return false;
+  return linksWith(linksWith(facts.pingedLinks, from), to).some(({ lost }) => leastAgeS(lost) < RECENT_S);
 }
 
 /**

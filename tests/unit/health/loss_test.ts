@@ -248,6 +248,19 @@ Deno.test("diagnose() sees no loss in the pings of an agent whose probe timeout 
   }
 });
 
+Deno.test("diagnose() takes a TCP timeout for no blocked port on a link that has just begun to lose pings", () => {
+  const found = (agesS: readonly number[], lossyLink = "cd", error = TIMEOUT) =>
+    findingsOf((from, to, ageS) => from + to === lossyLink && agesS.includes(ageS), {
+      tcp: (from, to) => from + to === "cd" ? error : "",
+    });
+  deepEqual(found([6, 18]), []);
+  deepEqual(found([0], "dc"), []);
+  deepEqual(codes(found([120, 132])), ["link-blocked cd"], "the loss is over");
+  deepEqual(codes(found([6, 18], "ce")), ["link-blocked cd"], "the loss is on another link");
+  deepEqual(codes(found([6, 18], "cd", "connection refused")), ["link-blocked cd"], "loss refuses nothing");
+  match(found([])[0]!.advice, /^Open TCP port 7946 .* If it is open, .* lose/);
+});
+
 Deno.test("diagnose() survives reports with as many lost pings as fit into them", () => {
   const { self, others, answeredBy } = factsOf("abcdefghijklmnopq", "a", {});
   const ages = Array.from({ length: 128 }, (_, i) => i);
