@@ -40,3 +40,8 @@ export function testEvidence(facts: ReportIndex, name: string, by?: string): str
   return Array.from(byResult, ([result, tests]) => `${listNames(tests.map(({ from }) => from))} ${result}`)
     .slice(0, 3);
 }
+
+/** True if the ping over TCP has run into its time limit. */
+export function hasTimedOut({ tcpError }: TestedLink): boolean {
+  return tcpError.includes("i/o timeout");
+}

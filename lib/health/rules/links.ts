@@ -3,7 +3,7 @@ import { advise } from "../advice.ts";
 import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { type Culprits, findCulprits, findOneWayCulprits, type LinkState } from "../culprits.ts";
 import type { Finding } from "../finding.ts";
-import { isUnanswered, overTcp, overUdp, stuckProcess, testEvidence } from "./link_results.ts";
+import { hasTimedOut, isUnanswered, overTcp, overUdp, stuckProcess, testEvidence } from "./link_results.ts";
 import { FILES_ADVICE } from "./local_faults.ts";
 import { silentByChance, timedOutByChance } from "./silence.ts";
 import { median } from "../median.ts";
@@ -61,7 +61,7 @@ function receivesOnlyReplies(facts: ReportIndex, name: string): boolean {
   // This list is empty if the request for the host's report has not arrived.
   const own = facts.tests.filter(({ from }) => from === name);
   return !facts.lossyMembers.has(name) && tests.some(overUdp) && !tests.every(overUdp) &&
-    tests.every(({ tcpMs, tcpError }) => tcpMs === undefined && tcpError.includes("i/o timeout")) &&
+    tests.every((test) => !overTcp(test) && hasTimedOut(test)) &&
     (own.length === 0 || own.some(({ tcpMs }) => tcpMs !== undefined));
 }
 
@@ -108,8 +108,7 @@ export function blockedTcp(facts: ReportIndex): Finding[] {
   const connectedMs = median(facts.tests.filter(overTcp).map(({ roundTripMs }) => roundTripMs));
   const isTooSlow = ({ to, udpMs = slow.get(to) ?? 0 }: TestedLink) =>
     udpMs >= Math.max(TCP_ROUND_TRIP_MS_MAX, EVENNESS * connectedMs);
-  const isOk = (test: TestedLink) =>
-    overTcp(test) || test.tcpError.includes("i/o timeout") && isTooSlow(test);
+  const isOk = (test: TestedLink) => overTcp(test) || hasTimedOut(test) && isTooSlow(test);
   const links = facts.steadyTests(isOk).map((test) => ({
     from: test.from,
     to: test.to,
@@ -128,7 +127,7 @@ export function blockedTcp(facts: ReportIndex): Finding[] {
   const inbound = without(culprits.inbound, accepting);
   const outbound = without(culprits.outbound, opening);
   const rest = links.filter(({ from, to, isOk }) => !isOk && !inbound.has(to) && !outbound.has(from));
-  // If a host accepted the connection, its port is open. So such a link is not reported as blocked.
+  // A link is not reported as blocked if the host accepted the connection, or if packet loss can explain the timeout.
   const mayBeOpen = ({ from, to }: LinkState) =>
     facts.tests.some((test) =>
       test.from === from && test.to === to && (isUnanswered(test) || timedOutByChance(facts, test))

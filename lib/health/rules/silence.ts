@@ -2,6 +2,7 @@
 import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { leastAgeS, linksByMember, linksWith, type PingedLink } from "../pinged_links.ts";
 import { lateMembers } from "./late_answers.ts";
+import { hasTimedOut, overUdp } from "./link_results.ts";
 
 /** Bad luck is accepted as the explanation of an observation only if it has at least this probability. */
 export const CHANCE_MIN = 0.0001;
@@ -45,9 +46,10 @@ export function silentByChance(facts: ReportIndex): ReadonlySet<TestedLink> {
 }
 
 /** True if a connection has timed out on a link that passes some pings over UDP, but has just lost others. */
-export function timedOutByChance(facts: ReportIndex, { from, to, udpMs, tcpError }: TestedLink): boolean {
-  if (udpMs === undefined || !tcpError.includes("i/o timeout")) return false;
-  return linksWith(linksWith(facts.pingedLinks, from), to).some(({ lost }) => leastAgeS(lost) < RECENT_S);
+export function timedOutByChance(facts: ReportIndex, test: TestedLink): boolean {
+  if (!overUdp(test) || !hasTimedOut(test)) return false;
+  const between = linksWith(linksWith(facts.pingedLinks, test.from), test.to);
+  return between.some(({ lost }) => leastAgeS(lost) < RECENT_S);
 }
 
 /**
