@@ -69,12 +69,12 @@ const TIMINGS: readonly Timing[] = [
 /** Enough for two profiles that differ in every timing. */
 const EVIDENCE_MAX = 2 * TIMINGS.length;
 
-/** Finds the agents whose timings differ from those of most others. */
+/** Compares the timings of the agents, and reports each agent that differs from the majority. */
 export function otherTimings({ reports }: ReportIndex): Finding[] {
   const names: string[] = [];
   let hasMajority = true;
   for (const timing of TIMINGS) {
-    // Older agents report only the first timing. In the later ones, those that differ in it could outvote the rest.
+    // Skip agents that already differ. They could form a false majority, because older agents report only the probe timeout.
     const difference = differenceIn(timing, reports.filter(({ name }) => !names.includes(name)));
     if (difference === undefined) continue;
     names.push(...difference.members);

@@ -73,7 +73,12 @@ const VERDICTS: readonly (readonly [string, Occasion, Partial<Situation>, string
   ["an old event from before a restart", occasion("event", 3, { isRestored: true }), ran(4), "run", PLAIN],
   ["the same with `retained`", occasion("event", 3, { isRestored: true }), ran(4), "skip"],
   ["an event that is older than the value", occasion("event", 1), {}, "skip"],
-  ["an event whose catch-up has begun", occasion("event", 2), { underWay: [place(2)] }, "skip"],
+  [
+    "an event arrives while a catch-up runs the same version",
+    occasion("event", 2),
+    { underWay: [place(2)] },
+    "skip",
+  ],
   ["a late event without a place", occasion("event", 1, { place: undefined }), ran(2), "skip"],
   ["a new event without a place", occasion("event", 3, { place: undefined }), ran(2), "run"],
   ["an event after a lost Lamport clock", occasion("event", 0, { place: undefined }), { time: 1n }, "run"],

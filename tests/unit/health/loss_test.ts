@@ -226,7 +226,7 @@ Deno.test("diagnose() calls no answer lost that takes longer than the probe time
   deepEqual(findings.map(({ code }) => code), ["network-slow"]);
 });
 
-Deno.test("diagnose() sees no loss in the pings of an agent whose probe timeout is too short", () => {
+Deno.test("diagnose() reports no packet loss if a short probe timeout causes the lost pings", () => {
   const ages = Array.from({ length: 18 }, (_, i) => 10 * i);
   const pinging = (report: AgentReport) => ({
     ...report,
@@ -248,7 +248,7 @@ Deno.test("diagnose() sees no loss in the pings of an agent whose probe timeout 
   }
 });
 
-Deno.test("diagnose() takes a TCP timeout for no blocked port on a link that has just begun to lose pings", () => {
+Deno.test("diagnose() reports no blocked port if recent packet loss can explain a TCP timeout", () => {
   const found = (agesS: readonly number[], lossyLink = "cd", error = TIMEOUT) =>
     findingsOf((from, to, ageS) => from + to === lossyLink && agesS.includes(ageS), {
       tcp: (from, to) => from + to === "cd" ? error : "",
