@@ -11,6 +11,7 @@ export const RELEASES = {
   "1.1.0": "783bbd45",
   "1.2.0": "e85d6fe8",
   "1.3.0": "b7d53ae0",
+  "1.4.0": "68f3c1d9",
 } as const;
 
 /** The commit of the latest release. */

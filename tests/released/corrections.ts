@@ -3,21 +3,9 @@ import { type Differences, RUNS } from "../interop/parity/differences.ts";
 import type { AgentCase } from "../interop/parity/start_runner.ts";
 
 export const CORRECTIONS: Differences = {
-  commands: [...RUNS.commands, [
-    "A removed key that is still configured has a warning.",
-    /^Warning: .* still has the removed key.*\n/gm,
-    "",
-  ], [
-    "The list of commands has new ones.",
-    /^ {4}deployed +[A-Z].*\n/gm,
-    "",
-  ]],
+  commands: [...RUNS.commands],
   starts: [...RUNS.starts],
-  records: [...RUNS.records, [
-    "Only ours warns of a removed key that is still configured.",
-    /"x":"The configuration still has the removed key[^"]*"/,
-    "",
-  ]],
+  records: [...RUNS.records],
 };
 
 /** Agents that start or end otherwise than those of the released version, and the reason. */
