@@ -1,4 +1,5 @@
 /** Finds the problems of a cluster in the reports of its agents. */
+import { type Conclusion, membersOf } from "./conclusion.ts";
 import { ReportIndex } from "./report_index.ts";
 import { differentKeyrings, wrongKeys } from "./rules/keys.ts";
 import { blockedTcp, blockedUdp } from "./rules/links.ts";
@@ -31,13 +32,11 @@ import { ExpectedRestarts } from "./rules/expected_restarts.ts";
 import { excludedMembers, loopbackMembers, refusedStrangers, wrongLabels } from "./rules/refused_members.ts";
 import { rejections } from "./rules/rejections.ts";
 
-type Rule = (facts: ReportIndex) => Finding[];
-
 /**
- * The rules whose findings can explain unanswered pings, in the order in which they run. A rule can add a member to
- * {@linkcode ReportIndex.skippedMembers}. Some later rules then skip this member.
+ * The rules whose findings can explain unanswered pings, in the order in which they run. Each one sees what the earlier
+ * ones have explained. So the rules that know a cause come before those that guess it from pings.
  */
-const LINK_RULES: readonly Rule[] = [
+const LINK_RULES: readonly ((facts: ReportIndex) => Conclusion)[] = [
   localFaults,
   wrongKeys,
   wrongLabels,
@@ -60,7 +59,7 @@ const LINK_RULES: readonly Rule[] = [
 ];
 
 /** The rules that run after them. */
-const OTHER_RULES: readonly Rule[] = [
+const OTHER_RULES: readonly ((facts: ReportIndex) => Finding[])[] = [
   openEncryption,
   differentKeyrings,
   joins,
@@ -95,9 +94,8 @@ export function examine(
   facts: Facts,
 ): { findings: Finding[]; notes: string[]; drained: string[]; remarks: Remark[] } {
   const expected = new ExpectedRestarts(facts);
-  const all = new ReportIndex(expected.withoutTheirLinks(facts));
+  const { all, aboutLinks } = examineLinks(new ReportIndex(expected.withoutTheirLinks(facts)));
   const drained = drains(all);
-  const aboutLinks = LINK_RULES.flatMap((rule) => rule(all));
   const findings = [...expected.unexplained(aboutLinks), ...OTHER_RULES.flatMap((rule) => rule(all))];
   return {
     findings: [
@@ -105,7 +103,7 @@ export function examine(
       ...findings.filter(({ severity }) => severity === "warning"),
     ],
     notes: [
-      ...unprovenLoss(all, new Set([...expected.members, ...aboutLinks.flatMap(({ members }) => members)])),
+      ...unprovenLoss(all, new Set([...expected.members, ...membersOf(aboutLinks)])),
       ...quietStorms(all),
       ...lateEvents(all),
       ...drained.map(({ note }) => note),
@@ -113,6 +111,18 @@ export function examine(
     drained: drained.map(({ member }) => member),
     remarks: [...expected.remarks, ...refusedStrangers(all), ...pendingEdits(all), ...readableKeys(all)],
   };
+}
+
+/** Runs the rules about links. @returns also the index with all that they have explained. */
+function examineLinks(index: ReportIndex): { all: ReportIndex; aboutLinks: Finding[] } {
+  const aboutLinks: Finding[] = [];
+  let all = index;
+  for (const rule of LINK_RULES) {
+    const { findings, explains = {} } = rule(all);
+    aboutLinks.push(...findings);
+    all = all.after(explains);
+  }
+  return { all, aboutLinks };
 }
 
 /**

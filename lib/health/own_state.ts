@@ -12,12 +12,12 @@ import { listNames } from "./text.ts";
 import { failedWrites } from "./rules/failed_writes.ts";
 
 /** The rules that need only an agent's own report, each with the words that follow the agent's name. */
-const PROBLEMS: readonly (readonly [rule: (facts: ReportIndex) => Finding[], words: string])[] = [
+const PROBLEMS: readonly (readonly [rule: (facts: ReportIndex) => readonly Finding[], words: string])[] = [
   [snapshots, "cannot write its snapshot"],
   [failedWrites, "cannot write a file"],
   [reloads, "could not reload its configuration"],
   [slowDisks, "has waited for its disk"],
-  [pauses, "was paused"],
+  [(facts) => pauses(facts).findings, "was paused"],
   [failingChecks, "has a failing check"],
   [flappingChecks, "has a flapping check"],
   [handlers, "has a failing or slow event handler"],

@@ -1,4 +1,5 @@
 /** Searches the reports of all agents for data that the files in `rules/` need. */
+import { type Explanation, NOTHING_EXPLAINED, withExplanation } from "./conclusion.ts";
 import type { Facts } from "./finding.ts";
 import type { LinkState } from "./culprits.ts";
 import { median } from "./median.ts";
@@ -44,6 +45,28 @@ export function hasResent({ roundTripMs, tcpMs = 0 }: TestedLink): boolean {
   return tcpMs > 2 * roundTripMs + RESEND_MS;
 }
 
+/** The data of all reports in the forms in which the rules search it. */
+function tablesOf(facts: Facts) {
+  const reports = [facts.self, ...facts.others];
+  const probeTimeoutMs = median(reports.map(({ probeTimeoutMs }) => probeTimeoutMs).filter((ms) => ms > 0));
+  const typicalMs = median(reports.flatMap(({ checks: tests }) => tests.flatMap(({ udpMs = [] }) => udpMs)));
+  const tests = reports.flatMap(({ name, checks: tests }) =>
+    tests.filter(({ to }) => to !== name).map((test): TestedLink => {
+      return { ...test, from: name, roundTripMs: test.udpMs ?? typicalMs };
+    })
+  );
+  return {
+    reports,
+    probeTimeoutMs,
+    tests,
+    // An agent with a shorter timeout counts answers as lost that are in time for the others.
+    pingedLinks: pingedLinksOf(reports.filter((report) => report.probeTimeoutMs >= probeTimeoutMs)),
+    members: new Map(facts.self.members.map((member) => [member.name, member])),
+    reportsByName: new Map(reports.map((report) => [report.name, report])),
+  };
+}
+
+/** It never changes. {@linkcode after} returns the index for the next rule. */
 export class ReportIndex {
   /** The reports of all agents. The first one is from the agent that runs the diagnosis. */
   readonly reports: readonly AgentReport[];
@@ -53,40 +76,20 @@ export class ReportIndex {
   readonly pingedLinks: readonly PingedLink[];
   /** The median, because the timeout of the local agent can be the mistake. 0 if no agent reports one. */
   readonly probeTimeoutMs: number;
-  /** Members with a known problem that can explain failed pings. Some functions in `rules/` ignore these members. */
-  readonly skippedMembers = new Set<string>();
-  /**
-   * Members that lose packets. The loss explains a failed test of their links, so that does not prove a blocked port.
-   */
-  readonly lossyMembers = new Set<string>();
-  /** Members whose firewall limits UDP. The limit explains their lost UDP packets, so other rules ignore these. */
-  readonly limitedMembers = new Set<string>();
-  /** Failed tests whose cause is a fault of the testing host. {@linkcode unexplainedTests} leaves them out. */
-  readonly explainedTests = new Set<TestedLink>();
-  /** Links that are certainly broken, although both ends reach other members. A link can be listed once for each protocol. */
-  readonly brokenLinks: LinkState[] = [];
-  readonly #members: ReadonlyMap<string, MemberReport>;
-  readonly #reportsByName: ReadonlyMap<string, AgentReport>;
+  readonly #tables: ReturnType<typeof tablesOf>;
 
-  constructor(readonly facts: Facts) {
-    this.reports = [facts.self, ...facts.others];
-    this.#members = new Map(facts.self.members.map((member) => [member.name, member]));
-    this.#reportsByName = new Map(this.reports.map((report) => [report.name, report]));
-    this.probeTimeoutMs = median(
-      this.reports.map(({ probeTimeoutMs }) => probeTimeoutMs).filter((ms) => ms > 0),
-    );
-    // An agent with a shorter timeout counts answers as lost that are in time for the others.
-    this.pingedLinks = pingedLinksOf(
-      this.reports.filter(({ probeTimeoutMs }) => probeTimeoutMs >= this.probeTimeoutMs),
-    );
-    const typicalMs = median(
-      this.reports.flatMap(({ checks: tests }) => tests.flatMap(({ udpMs = [] }) => udpMs)),
-    );
-    this.tests = this.reports.flatMap(({ name, checks: tests }) =>
-      tests.filter(({ to }) => to !== name).map((test) => {
-        return { ...test, from: name, roundTripMs: test.udpMs ?? typicalMs };
-      })
-    );
+  /** @param explained what earlier rules have established. */
+  constructor(readonly facts: Facts, readonly explained = NOTHING_EXPLAINED, tables = tablesOf(facts)) {
+    this.#tables = tables;
+    this.reports = tables.reports;
+    this.tests = tables.tests;
+    this.pingedLinks = tables.pingedLinks;
+    this.probeTimeoutMs = tables.probeTimeoutMs;
+  }
+
+  /** The same reports, with more of them explained. */
+  after(explanation: Explanation): ReportIndex {
+    return new ReportIndex(this.facts, withExplanation(this.explained, explanation), this.#tables);
   }
 
   get self(): AgentReport {
@@ -94,11 +97,11 @@ export class ReportIndex {
   }
 
   member(name: string): MemberReport | undefined {
-    return this.#members.get(name);
+    return this.#tables.members.get(name);
   }
 
   reportOf(name: string): AgentReport | undefined {
-    return this.#reportsByName.get(name);
+    return this.#tables.reportsByName.get(name);
   }
 
   /** The advertised address of a member, such as `10.0.0.5:7946`. */
@@ -117,18 +120,18 @@ export class ReportIndex {
     return this.tests.some((test) => test.to === name && isRefused(test));
   }
 
-  /** Returns the results of pings, except those from or to members in {@linkcode skippedMembers}. */
+  /** Returns the results of pings, except the explained ones, and those from or to faulty members. */
   unexplainedTests(): readonly TestedLink[] {
+    const { faultyMembers, tests } = this.explained;
     return this.tests.filter((test) =>
-      !this.skippedMembers.has(test.from) && !this.skippedMembers.has(test.to) &&
-      !this.explainedTests.has(test)
+      !faultyMembers.has(test.from) && !faultyMembers.has(test.to) && !tests.has(test)
     );
   }
 
   /** Like {@linkcode unexplainedTests}, but also leaves out the failed tests from or to members that lose packets. */
   steadyTests(isOk: (test: TestedLink) => boolean): readonly TestedLink[] {
     const tests = this.unexplainedTests();
-    const lossy = new Set([...this.lossyMembers].filter((name) => !failsOneWay(tests, name, isOk)));
+    const lossy = new Set([...this.explained.lossyMembers].filter((name) => !failsOneWay(tests, name, isOk)));
     return tests.filter((test) => isOk(test) || !lossy.has(test.from) && !lossy.has(test.to));
   }
 

@@ -1,4 +1,5 @@
 /** Reports links that are broken although both of their ends reach other members. */
+import type { Conclusion } from "../conclusion.ts";
 import { advise } from "../advice.ts";
 import type { Finding } from "../finding.ts";
 import type { ReportIndex, TestedLink } from "../report_index.ts";
@@ -10,18 +11,19 @@ const NEITHER = "UDP or TCP";
 type Protocols = "UDP" | "TCP" | typeof NEITHER;
 
 /** Returns one finding if all broken links have the same host at one end. Otherwise, returns one for each protocol. */
-export function brokenLinks(facts: ReportIndex): Finding[] {
+export function brokenLinks(facts: ReportIndex): Conclusion {
+  const links = [...facts.explained.brokenLinks];
   const broken = facts.tests.filter((test) =>
-    facts.brokenLinks.some(({ from, to }) => test.from === from && test.to === to)
+    links.some(({ from, to }) => test.from === from && test.to === to)
   );
   const names = endsOf(broken);
   // With only two members, nothing tells which of them is the cause.
   const shared = names.length > 2
     ? names.find((name) => broken.every(({ from, to }) => from === name || to === name))
     : undefined;
-  if (shared !== undefined) return [aboutHost(facts, shared, broken)];
+  if (shared !== undefined) return { findings: [aboutHost(facts, shared, broken)] };
   const groups = Map.groupBy(broken, (test) => protocolsOf([test]));
-  return Array.from(groups.values(), (tests) => aboutPairs(facts, tests));
+  return { findings: Array.from(groups.values(), (tests) => aboutPairs(facts, tests)) };
 }
 
 function aboutHost(facts: ReportIndex, name: string, tests: readonly TestedLink[]): Finding {

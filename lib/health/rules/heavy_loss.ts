@@ -2,6 +2,7 @@
  * Finds hosts that lose a large part of their packets. The pings of the regular probes do not show this, because the other
  * members often declare such a host failed, and then forget their pings to it.
  */
+import { blaming, type Conclusion, membersOf } from "../conclusion.ts";
 import { losesTcp, losesUdp, type ReportIndex, type TestedLink } from "../report_index.ts";
 import { findCulprits } from "../culprits.ts";
 import type { Finding } from "../finding.ts";
@@ -15,28 +16,32 @@ import { lossAdvice } from "./loss.ts";
 const LIMITS_MIN = 2;
 
 /** Later rules ignore the hosts that this one finds, because the loss explains all their failed links. */
-export function heavyLoss(facts: ReportIndex): Finding[] {
+export function heavyLoss(facts: ReportIndex): Conclusion {
   const links = facts.links((test) => !losesUdp(test) && !losesTcp(test));
   // If most links lose packets, the cause is the network between all members.
-  if (links.filter(({ isOk }) => isOk).length < links.length / 2) return [];
-  return [...findCulprits(links).culprits.keys()].flatMap((name) => {
-    const tests = facts.unexplainedTests().filter(({ from, to }) => from === name || to === name);
-    if (!isErratic(tests, name) || answersLate(facts, name)) return [];
-    facts.skippedMembers.add(name);
-    return {
-      code: "packet-loss",
-      severity: "warning",
-      text: `Many packets to and from ${facts.describe(name)} are lost.`,
-      evidence: [
-        `Of ${tests.length} checks between ${name} and others, ${
-          tests.filter(losesUdp).length
-        } lost packets over UDP, ` +
-        `and ${tests.filter(losesTcp).length} over TCP.`,
-      ],
-      advice: lossAdvice([name]),
-      members: [name],
-    };
-  });
+  if (links.filter(({ isOk }) => isOk).length < links.length / 2) return { findings: [] };
+  const findings: Finding[] = [];
+  for (const name of findCulprits(links).culprits.keys()) {
+    // A link to a host that was found before says nothing about this one.
+    const tests = facts.after({ faultyMembers: membersOf(findings) }).unexplainedTests()
+      .filter(({ from, to }) => from === name || to === name);
+    if (isErratic(tests, name) && !answersLate(facts, name)) findings.push(finding(facts, name, tests));
+  }
+  return blaming(findings);
+}
+
+function finding(facts: ReportIndex, name: string, tests: readonly TestedLink[]): Finding {
+  const [overUdp, overTcp] = [losesUdp, losesTcp].map((loses) => tests.filter(loses).length);
+  return {
+    code: "packet-loss",
+    severity: "warning",
+    text: `Many packets to and from ${facts.describe(name)} are lost.`,
+    evidence: [
+      `Of ${tests.length} checks between ${name} and others, ${overUdp} lost packets over UDP, and ${overTcp} over TCP.`,
+    ],
+    advice: lossAdvice([name]),
+    members: [name],
+  };
 }
 
 /** True if packets are lost at random, both over UDP and over TCP. */

@@ -1,4 +1,5 @@
 /** Finds hosts with a wrong encryption key or without one, and those that have missed a change of the keys. */
+import type { Conclusion } from "../conclusion.ts";
 import { advise } from "../advice.ts";
 import { findDifference } from "../difference.ts";
 import type { Finding } from "../finding.ts";
@@ -6,19 +7,20 @@ import { evidenceOf, findOddEnds, linksOf, type RefusedLink, refusedLinks } from
 import type { ReportIndex } from "../report_index.ts";
 import { listNames } from "../text.ts";
 
-export function wrongKeys(facts: ReportIndex): Finding[] {
+export function wrongKeys(facts: ReportIndex): Conclusion {
   const links = refusedLinks(facts, "key", "plain");
   const { odd, rival } = findOddEnds(facts, links);
   if (rival !== undefined) {
-    facts.skippedMembers.add(facts.self.name).add(rival);
-    const keyless = [facts.self.name, rival].find((name) => sendsPlain(facts, name, links));
-    return [keyless === undefined ? twoKeys(facts, rival, links) : keyFault(facts, keyless, links)];
+    const both = [facts.self.name, rival];
+    const keyless = both.find((name) => sendsPlain(facts, name, links));
+    const finding = keyless === undefined ? twoKeys(facts, rival, links) : keyFault(facts, keyless, links);
+    return { findings: [finding], explains: { faultyMembers: both } };
   }
-  return odd.map((name) => {
-    facts.skippedMembers.add(name);
+  const findings = odd.map((name) => {
     const own = linksOf(name, links);
     return facts.member(name) === undefined ? foreignSender(name, own) : keyFault(facts, name, own);
   });
+  return { findings, explains: { faultyMembers: odd } };
 }
 
 function hasNoKey(facts: ReportIndex, name: string): boolean {

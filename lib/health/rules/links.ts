@@ -1,4 +1,5 @@
 /** Finds members that can be reached over only one protocol, or in only one direction. */
+import type { Conclusion } from "../conclusion.ts";
 import { advise } from "../advice.ts";
 import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { type Culprits, findCulprits, findOneWayCulprits, type LinkState } from "../culprits.ts";
@@ -32,10 +33,10 @@ function noFiles(facts: ReportIndex, name: string): Finding {
   };
 }
 
-/** Finds members that cannot send or receive over UDP. Adds other failed links to {@linkcode ReportIndex.brokenLinks}. */
-export function blockedUdp(facts: ReportIndex): Finding[] {
+/** Finds members that cannot send or receive over UDP. The other failed links are broken links. */
+export function blockedUdp(facts: ReportIndex): Conclusion {
   const unproven = silentByChance(facts);
-  const isLimited = (name: string) => facts.limitedMembers.has(name);
+  const isLimited = (name: string) => facts.explained.limitedMembers.has(name);
   const links = facts.unexplainedTests()
     .filter((test) => overUdp(test) || !unproven.has(test) && !isLimited(test.from) && !isLimited(test.to))
     .map((test) => ({ from: test.from, to: test.to, isOk: overUdp(test) }));
@@ -46,10 +47,11 @@ export function blockedUdp(facts: ReportIndex): Finding[] {
   );
   const names = new Set(blocked.map(([name]) => name));
   const isExplained = (name: string) => names.has(name) || receivesOnlyReplies(facts, name);
-  facts.brokenLinks.push(
-    ...links.filter(({ from, to, isOk }) => !isOk && !names.has(from) && !isExplained(to)),
-  );
-  return blocked.map(([name, peers]) => blockedHost(facts, name, peers));
+  const brokenLinks = links.filter(({ from, to, isOk }) => !isOk && !names.has(from) && !isExplained(to));
+  return {
+    findings: blocked.map(([name, peers]) => blockedHost(facts, name, peers)),
+    explains: { brokenLinks },
+  };
 }
 
 /**
@@ -60,7 +62,7 @@ function receivesOnlyReplies(facts: ReportIndex, name: string): boolean {
   const tests = facts.unexplainedTests().filter(({ to }) => to === name);
   // This list is empty if the request for the host's report has not arrived.
   const own = facts.tests.filter(({ from }) => from === name);
-  return !facts.lossyMembers.has(name) && tests.some(overUdp) && !tests.every(overUdp) &&
+  return !facts.explained.lossyMembers.has(name) && tests.some(overUdp) && !tests.every(overUdp) &&
     tests.every((test) => !overTcp(test) && hasTimedOut(test)) &&
     (own.length === 0 || own.some(({ tcpMs }) => tcpMs !== undefined));
 }
@@ -98,8 +100,8 @@ function blockedHost(facts: ReportIndex, name: string, peers: readonly string[])
   };
 }
 
-/** Finds members that cannot open or accept connections. Adds other failed links to {@linkcode ReportIndex.brokenLinks}. */
-export function blockedTcp(facts: ReportIndex): Finding[] {
+/** Finds members that cannot open or accept connections. The other failed links are broken links. */
+export function blockedTcp(facts: ReportIndex): Conclusion {
   const slow = slowestAnswers(facts.tests);
   // On the way to such a slow member, one lost packet is enough for a timeout. So a single failed link proves nothing.
   const isHalfAsSlow = (name: string) => (slow.get(name) ?? 0) >= TCP_ROUND_TRIP_MS_MAX / 2;
@@ -132,19 +134,24 @@ export function blockedTcp(facts: ReportIndex): Finding[] {
     facts.tests.some((test) =>
       test.from === from && test.to === to && (isUnanswered(test) || timedOutByChance(facts, test))
     );
-  facts.brokenLinks.push(...rest.filter((link) => !isHalfAsSlow(link.to) && !mayBeOpen(link)));
-  return [
-    ...Array.from(inbound.keys(), (name) => {
-      const own = facts.tests.filter(({ to }) => to === name);
-      // If most agents get an answer over UDP at once, the process runs.
-      const prompt = own.filter(({ udpMs = Infinity }) => udpMs < PROMPT_MS);
-      if (own.every(isUnanswered) && prompt.length > own.length / 2) return noFiles(facts, name);
-      return own.some(isUnanswered)
-        ? stuckProcess(facts, name, testEvidence(facts, name))
-        : closedForTcp(facts, name, !outbound.has(name));
-    }),
-    ...Array.from(outbound, ([name, peers]) => cannotConnect(facts, name, peers)),
-  ];
+  return {
+    findings: [
+      ...Array.from(inbound.keys(), (name) => acceptsNoTcp(facts, name, !outbound.has(name))),
+      ...Array.from(outbound, ([name, peers]) => cannotConnect(facts, name, peers)),
+    ],
+    explains: { brokenLinks: rest.filter((link) => !isHalfAsSlow(link.to) && !mayBeOpen(link)) },
+  };
+}
+
+/** Chooses among the causes for which no connection to a member gets an answer. */
+function acceptsNoTcp(facts: ReportIndex, name: string, canConnect: boolean): Finding {
+  const tests = facts.tests.filter(({ to }) => to === name);
+  // If most agents get an answer over UDP at once, the process runs.
+  const prompt = tests.filter(({ udpMs = Infinity }) => udpMs < PROMPT_MS);
+  if (tests.every(isUnanswered) && prompt.length > tests.length / 2) return noFiles(facts, name);
+  return tests.some(isUnanswered)
+    ? stuckProcess(facts, name, testEvidence(facts, name))
+    : closedForTcp(facts, name, canConnect);
 }
 
 /** The longest round trip over UDP to each member, in milliseconds. */

@@ -1,6 +1,7 @@
 /** Finds hosts whose own operating system refuses to send or to connect. The errors of their tests name the cause. */
+import type { Conclusion } from "../conclusion.ts";
 import type { ReportIndex, TestedLink } from "../report_index.ts";
-import type { Finding, FindingCode } from "../finding.ts";
+import type { FindingCode } from "../finding.ts";
 import { listNames } from "../text.ts";
 
 export const FILES_ADVICE =
@@ -33,23 +34,26 @@ const FAULTS: readonly LocalFault[] = [
 ];
 
 /** The tests that failed because of these faults say nothing about the other member. So later rules ignore them. */
-export function localFaults(facts: ReportIndex): Finding[] {
+export function localFaults(facts: ReportIndex): Conclusion {
   const nowhere = membersWithoutRoute(facts);
-  return FAULTS.flatMap(({ code, pattern, text, advice }) => {
-    const failed = facts.tests.filter(({ to, tcpError }) => pattern.test(tcpError) && !nowhere.has(to));
-    return Array.from(Map.groupBy(failed, ({ from }) => from), ([name, tests]): Finding => {
-      for (const test of tests) facts.explainedTests.add(test);
-      if (code === "route-missing" && isMostOf(tests, facts, name)) facts.skippedMembers.add(name);
-      return {
-        code,
-        severity: "error",
-        text: text(facts.describe(name), listNames(tests.map(({ to }) => to))),
-        evidence: tests.slice(0, 3).map(({ to, tcpError }) => `${name} pinged ${to}: ${tcpError}.`),
-        advice,
-        members: [name],
-      };
-    });
+  const hosts = FAULTS.flatMap((fault) => {
+    const failed = facts.tests.filter(({ to, tcpError }) => fault.pattern.test(tcpError) && !nowhere.has(to));
+    return Array.from(Map.groupBy(failed, ({ from }) => from), ([name, tests]) => ({ fault, name, tests }));
   });
+  const cutOff = hosts.filter(({ fault, name, tests }) =>
+    fault.code === "route-missing" && isMostOf(tests, facts, name)
+  );
+  return {
+    findings: hosts.map(({ fault: { code, text, advice }, name, tests }) => ({
+      code,
+      severity: "error",
+      text: text(facts.describe(name), listNames(tests.map(({ to }) => to))),
+      evidence: tests.slice(0, 3).map(({ to, tcpError }) => `${name} pinged ${to}: ${tcpError}.`),
+      advice,
+      members: [name],
+    })),
+    explains: { tests: hosts.flatMap(({ tests }) => tests), faultyMembers: cutOff.map(({ name }) => name) },
+  };
 }
 
 /** If several agents have no route to a member, and none reaches it, then the member's address is wrong. */

@@ -1,4 +1,5 @@
 /** Finds members and links that lose packets, from the pings of the regular probes of the last minutes. */
+import { type Conclusion, membersOf } from "../conclusion.ts";
 import { advise } from "../advice.ts";
 import { hasResent, losesTcp, losesUdp, type ReportIndex, type TestedLink } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
@@ -41,11 +42,11 @@ const RECENT_S = 60;
 const INTERRUPTED_RATIO = 0.9;
 const INTERRUPTED_LOST_MIN = 5;
 
-export function lostPackets(facts: ReportIndex): Finding[] {
-  for (const name of membersWithSlowConnections(facts)) facts.lossyMembers.add(name);
+export function lostPackets(facts: ReportIndex): Conclusion {
+  const slow = membersWithSlowConnections(facts);
   const { culprits, rest } = findLossyMembers(
     withoutInterruptions(passingLinks(facts)),
-    (name) => facts.lossyMembers.has(name) || answersLate(facts, name),
+    (name) => slow.includes(name) || answersLate(facts, name),
   );
   const findings = Array.from(culprits, ([name, links]) => {
     if (answersLate(facts, name)) return busyHost(facts, name, links);
@@ -72,8 +73,7 @@ export function lostPackets(facts: ReportIndex): Finding[] {
       findings.push(finding([a, b], `between ${facts.describe(a)} and ${facts.describe(b)}`, [link]));
     }
   }
-  for (const name of findings.flatMap(({ members }) => members)) facts.lossyMembers.add(name);
-  return findings;
+  return { findings, explains: { lossyMembers: [...slow, ...membersOf(findings)] } };
 }
 
 /** Returns the members that are an end of at least two TCP connections that have lost packets. */
@@ -226,7 +226,7 @@ function passingLinks(facts: ReportIndex): PingedLink[] {
   return facts.pingedLinks.flatMap(({ ends, answered, lost }) => {
     const gaps = ends.map((name) => pauses.get(name) ?? []);
     const isExplained = gaps.some(({ length }) => length > PAUSES_MAX) ||
-      ends.some((name) => !passing.has(name) || facts.limitedMembers.has(name));
+      ends.some((name) => !passing.has(name) || facts.explained.limitedMembers.has(name));
     if (isExplained || blocked.has(ends.join(" "))) return [];
     const hasRun = (ageS: number) => !gaps.flat().some(({ fromS, toS }) => fromS <= ageS && ageS <= toS);
     return [{ ends, answered: answered.filter(hasRun), lost: lost.filter(hasRun) }];

@@ -1,4 +1,5 @@
 /** Finds names and addresses that two hosts use at the same time, and members with a wrong address. */
+import { blaming, type Conclusion, membersOf } from "../conclusion.ts";
 import { advise, removalAdvice } from "../advice.ts";
 import type { ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
@@ -10,7 +11,7 @@ const PRESENT_MS = 90_000;
 /** How long messages with a member's old address can still arrive after a restart with a new address. */
 const MOVE_MS = 60_000;
 
-export function nameConflicts(facts: ReportIndex): Finding[] {
+export function nameConflicts(facts: ReportIndex): Conclusion {
   const findings = new Map<string, Finding>();
   const conflicts = facts.reports.flatMap(({ name: by, startedAtMs, writtenAtMs, nameConflicts }) =>
     nameConflicts.map((conflict) => ({ ...conflict, by, startedAtMs, agoMs: writtenAtMs - conflict.atMs }))
@@ -27,7 +28,6 @@ export function nameConflicts(facts: ReportIndex): Finding[] {
     );
     if (hasMoved || isRenamed) continue;
     const isPresent = agoMs <= PRESENT_MS;
-    if (isPresent) facts.skippedMembers.add(name);
     findings.set(name, {
       code: "name-conflict",
       severity: isPresent ? "error" : "warning",
@@ -41,15 +41,17 @@ export function nameConflicts(facts: ReportIndex): Finding[] {
       members: [name],
     });
   }
-  return [...findings.values()];
+  const all = [...findings.values()];
+  const present = all.filter(({ severity }) => severity === "error");
+  return { findings: all, explains: { faultyMembers: membersOf(present) } };
 }
 
 /** Finds members that advertise an address at which they cannot be reached. */
-export function wrongAddresses(facts: ReportIndex): Finding[] {
+export function wrongAddresses(facts: ReportIndex): Conclusion {
   const testsTo = Map.groupBy(facts.tests, ({ to }) => to);
-  return facts.self.members.flatMap((member) => {
+  const findings = facts.self.members.flatMap((member) => {
     const { name, address } = member;
-    if (facts.skippedMembers.has(name)) return [];
+    if (facts.explained.faultyMembers.has(name)) return [];
     const tests = testsTo.get(name) ?? [];
     const isReached = tests.some(({ udpMs, tcpMs }) => udpMs !== undefined || tcpMs !== undefined);
     if (isReached || tests.length === 0) return [];
@@ -59,11 +61,11 @@ export function wrongAddresses(facts: ReportIndex): Finding[] {
       )?.name;
     const seenFrom = sourceOf(facts, name, address);
     if (answeredBy === undefined && seenFrom === undefined) return [];
-    facts.skippedMembers.add(name);
     return answeredBy !== undefined && seenFrom === undefined && member.status === "failed"
       ? [reusedAddress(name, address, answeredBy)]
       : [addressFinding(name, address, answeredBy, seenFrom)];
   });
+  return blaming(findings);
 }
 
 /**

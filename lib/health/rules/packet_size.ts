@@ -1,4 +1,5 @@
 /** Finds links on which small UDP packets pass, but large ones do not. The cause is a wrong MTU, or a saturated link. */
+import type { Conclusion } from "../conclusion.ts";
 import { losesUdp, type ReportIndex, type TestedLink } from "../report_index.ts";
 import { advise } from "../advice.ts";
 import { findOneWayCulprits } from "../culprits.ts";
@@ -14,17 +15,17 @@ const QUEUED_MS = 10;
 /**
  * Finds members and links that lose large UDP packets. Each ping tests only one direction, because its ack is small.
  */
-export function droppedPackets(facts: ReportIndex): Finding[] {
+export function droppedPackets(facts: ReportIndex): Conclusion {
   const answered = facts.steadyTests((test) => !losesUdp(test))
     .filter(({ udpMs }) => udpMs !== undefined);
   // The pings to a busy process fill its socket. Then any of them can be lost.
   const busy = lateMembers(facts, answered.filter(losesUdp).map(({ to }) => to));
-  const isClear = (name: string) => !busy.has(name) && !facts.limitedMembers.has(name);
+  const isClear = (name: string) => !busy.has(name) && !facts.explained.limitedMembers.has(name);
   const tests = answered.filter(({ from, to }) => isClear(from) && isClear(to));
   const { inbound, outbound, rest } = findOneWayCulprits(
     tests.map((test) => ({ from: test.from, to: test.to, isOk: !losesUdp(test) })),
   );
-  const findings = [...new Set([...inbound.keys(), ...outbound.keys()])].map((name) => {
+  const aboutHosts = [...new Set([...inbound.keys(), ...outbound.keys()])].map((name) => {
     const host = facts.describe(name);
     const where = !inbound.has(name)
       ? `from ${host}`
@@ -38,13 +39,11 @@ export function droppedPackets(facts: ReportIndex): Finding[] {
   const pairs = rest.filter(({ from, to }) =>
     from < to && rest.some((other) => other.from === to && other.to === from)
   );
-  return [
-    ...findings,
-    ...pairs.map(({ from, to }) => {
-      const short = tests.filter((test) => [test.from, test.to].every((end) => end === from || end === to));
-      return finding(facts, from, `between ${facts.describe(from)} and ${facts.describe(to)}`, short);
-    }),
-  ];
+  const aboutPairs = pairs.map(({ from, to }) => {
+    const short = tests.filter((test) => [test.from, test.to].every((end) => end === from || end === to));
+    return finding(facts, from, `between ${facts.describe(from)} and ${facts.describe(to)}`, short);
+  });
+  return { findings: [...aboutHosts, ...aboutPairs] };
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Finds agents whose process did not run for a while. */
+import type { Conclusion } from "../conclusion.ts";
 import type { Finding } from "../finding.ts";
 import { type AgentReport, type Standstill, STANDSTILL_MEMORY_MS, STANDSTILLS_MAX } from "../report.ts";
 import type { ReportIndex } from "../report_index.ts";
@@ -10,18 +11,21 @@ const TOTAL_MS_MIN = 3_000;
 const BUSY_MS = 180_000;
 
 /** Returns one finding for each agent, the one with the longest pause first. */
-export function pauses(facts: ReportIndex): Finding[] {
+export function pauses(facts: ReportIndex): Conclusion {
   const paused = facts.reports.flatMap((report) => {
     const recent = reportedPauses(report);
     if (recent.length === 0) return [];
     // If an agent paused while it pinged other members, the results of its pings are useless. So later rules ignore
     // this agent.
     const testedAtMs = Math.min(...report.checks.map(({ atMs }) => atMs));
-    if (recent.some(({ atMs }) => atMs >= testedAtMs)) facts.skippedMembers.add(report.name);
-    return [{ name: report.name, lengthsMs: recent.map(({ lengthMs }) => lengthMs) }];
+    const isDuringTests = recent.some(({ atMs }) => atMs >= testedAtMs);
+    return [{ name: report.name, isDuringTests, lengthsMs: recent.map(({ lengthMs }) => lengthMs) }];
   });
-  return paused.sort((a, b) => Math.max(...b.lengthsMs) - Math.max(...a.lengthsMs))
-    .map(({ name, lengthsMs }) => finding(facts, name, lengthsMs));
+  paused.sort((a, b) => Math.max(...b.lengthsMs) - Math.max(...a.lengthsMs));
+  return {
+    findings: paused.map(({ name, lengthsMs }) => finding(facts, name, lengthsMs)),
+    explains: { faultyMembers: paused.filter(({ isDuringTests }) => isDuringTests).map(({ name }) => name) },
+  };
 }
 
 /** Returns the pauses of the last ten minutes, or none if they are too short to be reported. */

@@ -115,7 +115,7 @@ export function reloads(facts: ReportIndex): Finding[] {
 
 export function joins(facts: ReportIndex): Finding[] {
   return facts.reports.flatMap(({ name, aliveCount, joinFault }) => {
-    if (joinFault === undefined || aliveCount > 1 || facts.skippedMembers.has(name)) return [];
+    if (joinFault === undefined || aliveCount > 1 || facts.explained.faultyMembers.has(name)) return [];
     return [{
       code: "join-failed",
       severity: "error",

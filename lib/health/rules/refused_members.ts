@@ -1,4 +1,5 @@
 /** Reports what agents refuse on purpose. These rules know the cause, so they run before those that guess from pings. */
+import { blaming, type Conclusion } from "../conclusion.ts";
 import { advise } from "../advice.ts";
 import type { Finding, Remark } from "../finding.ts";
 import {
@@ -13,11 +14,10 @@ import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { hostOf, listNames } from "../text.ts";
 import { overTcp, overUdp, testEvidence } from "./link_results.ts";
 
-export function wrongLabels(facts: ReportIndex): Finding[] {
+export function wrongLabels(facts: ReportIndex): Conclusion {
   const links = refusedLinks(facts, "label");
   const { odd, rival } = findOddEnds(facts, links);
   const finding = (members: readonly string[], text: string): Finding => {
-    for (const name of members) facts.skippedMembers.add(name);
     const advice = "Set the same `label` on all members, and restart the agents on which you change it.";
     return {
       code: "label-wrong",
@@ -31,10 +31,11 @@ export function wrongLabels(facts: ReportIndex): Finding[] {
   if (rival !== undefined) {
     const both = [facts.self.name, rival];
     const hosts = listNames(both.map((name) => facts.describe(name)));
-    return [finding(both, `${hosts} have different labels. Either can have the wrong one.`)];
+    return blaming([finding(both, `${hosts} have different labels. Either can have the wrong one.`)]);
   }
-  return odd.filter((name) => facts.member(name) !== undefined)
+  const findings = odd.filter((name) => facts.member(name) !== undefined)
     .map((name) => finding([name], `${facts.describe(name)} has a different label from the other members.`));
+  return blaming(findings);
 }
 
 const EXCLUSIONS = {
@@ -50,8 +51,8 @@ const EXCLUSIONS = {
 } as const;
 
 /** Agents that refuse the same members share a finding. It blames the smaller side, or both. */
-export function excludedMembers(facts: ReportIndex): Finding[] {
-  return (["network", "version"] as const).flatMap((reason) => {
+export function excludedMembers(facts: ReportIndex): Conclusion {
+  const findings = (["network", "version"] as const).flatMap((reason) => {
     const links = refusedLinks(facts, reason).filter((link) => isWanted(facts, link));
     const namesOf = (some: readonly RefusedLink[], end: "by" | "from") =>
       [...new Set(some.map((link) => link[end]))].sort();
@@ -65,7 +66,6 @@ export function excludedMembers(facts: ReportIndex): Finding[] {
       );
       const smallest = Math.min(refusing.length, refused.length);
       const members = [refused, refusing].filter(({ length }) => length === smallest).flat();
-      for (const name of members) facts.skippedMembers.add(name);
       return {
         code: "member-refused",
         severity: "error",
@@ -78,6 +78,7 @@ export function excludedMembers(facts: ReportIndex): Finding[] {
       };
     });
   });
+  return blaming(findings);
 }
 
 /** False for a stranger, and for a member that was removed. */
@@ -87,8 +88,9 @@ function isWanted(facts: ReportIndex, { from, isStranger }: RefusedLink): boolea
 
 /** Labels and `allowed_networks` are there to refuse strangers. But a stranger can be a new host. */
 export function refusedStrangers(facts: ReportIndex): Remark[] {
+  const { faultyMembers } = facts.explained;
   const links = refusedLinks(facts, "label", "network").filter((link) =>
-    !isWanted(facts, link) && !facts.skippedMembers.has(link.by) && !facts.skippedMembers.has(link.from)
+    !isWanted(facts, link) && !faultyMembers.has(link.by) && !faultyMembers.has(link.from)
   );
   return Array.from(Map.groupBy(links, ({ reason }) => reason), ([reason, same]) => {
     const members = [...new Set(same.map(({ from }) => from))].sort();
@@ -101,7 +103,7 @@ export function refusedStrangers(facts: ReportIndex): Remark[] {
 }
 
 /** Finds members that advertise a loopback address in a cluster of several hosts. */
-export function loopbackMembers(facts: ReportIndex): Finding[] {
+export function loopbackMembers(facts: ReportIndex): Conclusion {
   const refused = refusedLinks(facts, "loopback");
   const isLocal = (name: string) => isLoopbackAddress(facts.addressOf(name));
   // HashiCorp's agents and older versions accept such a member, and the member itself refuses nothing.
@@ -117,8 +119,7 @@ export function loopbackMembers(facts: ReportIndex): Finding[] {
     ...refused.map(({ from }) => from),
     ...cutOff.map(([name]) => name),
   ]);
-  return Array.from(names, (name) => {
-    facts.skippedMembers.add(name);
+  const findings = Array.from(names, (name): Finding => {
     const links = refused.filter(({ from }) => from === name);
     return {
       code: "address-unreachable",
@@ -132,6 +133,7 @@ export function loopbackMembers(facts: ReportIndex): Finding[] {
       members: [name],
     };
   });
+  return blaming(findings);
 }
 
 /**

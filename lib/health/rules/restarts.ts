@@ -1,4 +1,5 @@
 /** Finds agents that keep ending and restarting. */
+import { blaming, type Conclusion } from "../conclusion.ts";
 import type { ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { durationText, listNames } from "../text.ts";
@@ -26,17 +27,15 @@ interface Sighting {
   readonly returnedAgoMs: readonly number[];
 }
 
-export function restarts(facts: ReportIndex): Finding[] {
+export function restarts(facts: ReportIndex): Conclusion {
   const sightings = sightingsOf(facts);
   const names = new Set([...sightings.keys(), ...facts.reports.map(({ name }) => name)]);
-  return [...names].flatMap((name) => {
+  const findings = [...names].flatMap((name): Finding[] => {
     if (facts.member(name) === undefined) return [];
     const known = [...ownCount(facts, name), ...countsOfOthers(facts, name, sightings.get(name) ?? [])]
       .filter(({ count, lastAgoMs }) => count >= RESTARTS_MIN && lastAgoMs <= RECENT_MS);
     const [most] = known.sort((a, b) => b.count - a.count);
     if (most === undefined) return [];
-    // Links that fail now and then are explained by the restarts.
-    facts.skippedMembers.add(name);
     const isDown = facts.isRefusing(name) && facts.reportOf(name) === undefined;
     return [{
       code: "process-restarts",
@@ -54,6 +53,8 @@ export function restarts(facts: ReportIndex): Finding[] {
       members: [name],
     }];
   });
+  // Links that fail now and then are explained by the restarts.
+  return blaming(findings);
 }
 
 function timesText(count: number): string {

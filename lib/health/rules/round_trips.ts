@@ -1,4 +1,5 @@
 /** Finds members and networks with round trips that are too long for the probes. */
+import type { Conclusion } from "../conclusion.ts";
 import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { advise } from "../advice.ts";
 import { findCulprits } from "../culprits.ts";
@@ -11,7 +12,7 @@ import { hasJustPaused, reportedPauses } from "./pauses.ts";
 const LAN_MS = 500;
 
 /** Finds round trips that take longer than the probe timeout. Each probe on such a link needs indirect pings. */
-export function slowNetwork(facts: ReportIndex): Finding[] {
+export function slowNetwork(facts: ReportIndex): Conclusion {
   const timeoutMs = facts.probeTimeoutMs;
   const isSlow = ({ udpMs }: TestedLink) => timeoutMs > 0 && udpMs !== undefined && udpMs > timeoutMs;
   // A process that pauses answers late on any network. It already has a finding, so its links are left out.
@@ -29,12 +30,12 @@ export function slowNetwork(facts: ReportIndex): Finding[] {
   const names = isEverywhere
     ? [...new Set(slow.flatMap(({ from, to }) => [from, to]))]
     : [...culprits.keys()];
-  if (names.length === 0) return [];
+  if (names.length === 0) return { findings: [] };
   const longestMs = Math.max(...slow.map(({ udpMs }) => udpMs!));
   const where = isEverywhere
     ? "between most members"
     : `to ${names.map((name) => facts.describe(name)).join(", ")}`;
-  return [{
+  const finding: Finding = {
     code: "network-slow",
     severity: "warning",
     text: `Round trips ${where} take up to ${durationText(longestMs)}. The probe timeout${
@@ -47,7 +48,8 @@ export function slowNetwork(facts: ReportIndex): Finding[] {
       ? adviceForAll(facts, names, slow, longestMs)
       : advise`Check the load on ${listNames(names)}, and the network in between.`,
     members: names,
-  }];
+  };
+  return { findings: [finding] };
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Finds hosts whose firewall limits the UDP packet rate. Such a firewall drops some UDP packets, but passes TCP. */
+import { type Conclusion, membersOf } from "../conclusion.ts";
 import { advise } from "../advice.ts";
 import { hasResent, losesUdp, type ReportIndex, type TestedLink } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
@@ -16,11 +17,11 @@ const SMALL_PEERS_MIN = 2;
  * A test sends its pings all at once, so a rate limit drops some of them, on different links each time. The host with the
  * limit is the one that all these links have in common.
  */
-export function limitedUdp(facts: ReportIndex): Finding[] {
+export function limitedUdp(facts: ReportIndex): Conclusion {
   const tests = facts.unexplainedTests();
   const names = [...new Set(tests.flatMap(({ from, to }) => [from, to]))];
   const shortCount = tests.filter(losesUdp).length;
-  return names.flatMap((name) => {
+  const findings = names.flatMap((name) => {
     const own = tests.filter(({ from, to }) => from === name || to === name);
     const peerOf = ({ from, to }: TestedLink) => from === name ? to : from;
     const short = own.filter(losesUdp);
@@ -48,13 +49,13 @@ export function limitedUdp(facts: ReportIndex): Finding[] {
     }
     // A limit does not delay the packets that it passes.
     if (answersLate(facts, name)) return [];
-    facts.limitedMembers.add(name);
     return [limitFinding(facts, name, [
       `${short.length} of ${own.length} checks between ${name} and others lost UDP packets, including small ones.`,
       `All ${own.length} connections over TCP ${fast === own.length ? "were fast" : "worked"}.`,
       `The lost packets were between ${name} and ${listNames(peers)}.`,
     ])];
   });
+  return { findings, explains: { limitedMembers: membersOf(findings) } };
 }
 
 /**

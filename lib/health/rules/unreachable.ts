@@ -1,4 +1,5 @@
 /** Finds members that no agent can reach, neither over UDP nor over TCP. */
+import { blaming, type Conclusion } from "../conclusion.ts";
 import { advise, removalAdvice } from "../advice.ts";
 import type { Finding } from "../finding.ts";
 import type { AgentReport } from "../report.ts";
@@ -10,7 +11,7 @@ import { isUnanswered, overAny, stuckProcess, testEvidence } from "./link_result
 const TOGETHER_MS = 30_000;
 
 /** Finds members that answered no ping of any agent. The agents send pings over UDP and over TCP. */
-export function unreachable(facts: ReportIndex): Finding[] {
+export function unreachable(facts: ReportIndex): Conclusion {
   const { self } = facts;
   const tests = facts.unexplainedTests();
   const targets = [...new Set(tests.map(({ to }) => to))];
@@ -22,8 +23,6 @@ export function unreachable(facts: ReportIndex): Finding[] {
     ? []
     : silent.filter((name) => !ended.includes(name) && hasOwnCause(facts, name));
   const lost = silent.filter((name) => !ended.includes(name) && !known.includes(name));
-  for (const name of ended) facts.skippedMembers.add(name);
-  for (const name of known) facts.skippedMembers.add(name);
   const findings = [
     ...ended.map((name) => endedProcess(facts, name)),
     ...known.map((name) => lostHost(facts, name)),
@@ -31,16 +30,14 @@ export function unreachable(facts: ReportIndex): Finding[] {
   // True if this host receives packets, but its own packets do not arrive. Later rules of UDP and TCP report this
   // problem.
   const isMute = lost.length > 1 && reached.length === 0 && facts.heardFrom(self.name)!.length > 0;
-  if (lost.length === 0 || isMute) return findings;
-  for (const name of lost) facts.skippedMembers.add(name);
+  if (lost.length === 0 || isMute) return blaming(findings);
   if (reached.length === 0 && ended.length === 0 && lost.length > 1) {
-    facts.skippedMembers.add(self.name);
-    return [isolated(facts, lost)];
+    return { findings: [isolated(facts, lost)], explains: { faultyMembers: [self.name, ...lost] } };
   }
   if (lost.length > 1 && haveFailedTogether(facts, lost)) {
-    return [...findings, partition(facts, lost, [self.name, ...reached])];
+    return blaming([...findings, partition(facts, lost, [self.name, ...reached])]);
   }
-  return [...findings, ...lost.map((name) => lostHost(facts, name))];
+  return blaming([...findings, ...lost.map((name) => lostHost(facts, name))]);
 }
 
 /** True if the host has accepted connections, or if its own pings arrive. Then the network to it is not cut. */
