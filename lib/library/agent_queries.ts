@@ -1,4 +1,5 @@
 /** Sends the queries and requests of a client through its agent. */
+import { isHandlerFailure } from "../serf/queries/request_faults.ts";
 import { FilterCheck } from "../support/regex/filter_check.ts";
 import { CLIENT_LIMITS } from "../support/regex/re2_engine.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
@@ -58,6 +59,7 @@ export class AgentQueries {
     if (type === "response" && from !== "") results.onResponse(from, new Uint8Array(payload));
     if (type !== "done") return;
     for (const [member, why] of params.isRequest ? [] : lost ?? []) {
+      if (isHandlerFailure(why)) continue;
       this.#logger.log(LogLevel.warn, `library: Lost the response of ${member} to the query ${name}: ${why}`);
     }
     this.#running.delete(results);

@@ -1,5 +1,6 @@
 import type { QueryRecord } from "../../rpc/messages.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
+import { isHandlerFailure } from "../../serf/queries/request_faults.ts";
 import { type CommandContext, CommandFailure, defineCommand, orFail } from "../command.ts";
 import { flag, type ParsedFlags } from "../flags.ts";
 import { interruptible } from "../interruptible.ts";
@@ -146,8 +147,14 @@ async function show(
   isOver = true;
   status.hide();
   answers.onEnd();
-  for (const [from, why] of lost ?? []) ui.err(printable`The response from '${from}' was lost: ${why}\n`);
+  for (const [from, why] of lost ?? []) ui.err(silenceText(from, why));
   if (flags.bool("all") !== true || members.fault === "") return 0;
   ui.err(printable`${members.fault}\n`);
   return 1;
+}
+
+function silenceText(from: string, why: string): string {
+  return isHandlerFailure(why)
+    ? printable`No response from '${from}': ${why}\n`
+    : printable`The response from '${from}' was lost: ${why}\n`;
 }

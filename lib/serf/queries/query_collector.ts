@@ -6,6 +6,7 @@ import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { decodeText } from "../../wire/text.ts";
 import { QueryFlag, type QueryMessage, type QueryResponseMessage, ResponseFlag } from "./query_messages.ts";
+import { isHandlerFailure } from "./request_faults.ts";
 
 /** Receives the acks and responses to one query. Its methods must not throw. */
 export interface QuerySink {
@@ -15,7 +16,8 @@ export interface QuerySink {
   onResponse(from: string, payload: Uint8Array): void;
   /**
    * Called once, when the query has ended or Serf was shut down. Not called for a cancelled query.
-   * @param lost the nodes that had a response which has not arrived, each with the reason. Undefined if there is none.
+   * @param lost the nodes whose response has not arrived, or whose handler has failed, each with the reason. Undefined
+   *   if there is none.
    */
   onDone(lost?: ReadonlyMap<string, string>): void;
   /**
@@ -225,6 +227,7 @@ export class QueryCollector {
     const { name, missing, sink, isRequest } = running;
     // The caller of a request gets the reason as an error.
     for (const [from, why] of isRequest ? [] : missing) {
+      if (isHandlerFailure(why)) continue;
       this.#metrics.counter("serf.query_lost_responses", 1);
       this.#warn(`Lost the response of ${from} to the query ${name}: ${why}`);
     }

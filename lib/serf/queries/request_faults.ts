@@ -8,3 +8,8 @@ export const RequestFault = {
 
 /** The reason in a decline is cut to this length, so that it fits into a datagram. */
 export const REASON_LENGTH_MAX = 200;
+
+/** True if the reason says that the member had no response to send. After any other reason, a response was lost. */
+export function isHandlerFailure(reason: string): boolean {
+  return reason.startsWith(RequestFault.failed);
+}

@@ -129,6 +129,19 @@ Deno.test("serf query: on a terminal, a response cannot send control characters 
   );
 });
 
+Deno.test("serf query names a member whose handler has failed, on standard error alone", async () => {
+  const lost = { a: "its handler has failed: exit status 1", b: "it did not arrive" };
+  deepEqual(
+    await run(answering("query", { records: [{ ...DONE, Lost: lost }] }), "query", "-no-ack", "load"),
+    {
+      code: 0,
+      out: "Query 'load' dispatched\nTotal Responses: 0\n",
+      err: "No response from 'a': its handler has failed: exit status 1\n" +
+        "The response from 'b' was lost: it did not arrive\n",
+    },
+  );
+});
+
 Deno.test("serf query -no-ack requests no acks, and does not count them", async () => {
   const agent = answering("query", { records: [response("a", "x"), DONE] });
   equal(
