@@ -53,6 +53,11 @@ export function wrapAdvice(text: string, width: number, indent: string): string 
   return wrapWords(printableLine(text).match(/(?:`[^`]*`|[^ ])+/g) ?? [], width, indent);
 }
 
+/** Sets off the lines that a command has printed. They are never shortened, because the cause can be at their end. */
+export function quotedLines(lines: readonly string[], paint: Paint): string[] {
+  return lines.map((line) => `  ${paint("dim", "|")} ${printableLine(line)}`);
+}
+
 function wrapWords(words: readonly string[], width: number, indent: string): string {
   const lines: string[] = [];
   let line = indent;

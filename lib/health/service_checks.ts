@@ -2,7 +2,14 @@
 import { described, FLAG, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { COPY_STATES } from "../base/service_copy.ts";
 import { durationText } from "./text.ts";
-import { FAILURE } from "../base/guest_view.ts";
+import { FAILURE, OUTPUT_LINES } from "../base/guest_view.ts";
+
+/** What the command `explain` of a check has printed. */
+export const EXPLANATION = objectOf({
+  atMs: described(NUMBER, "When the command has ended, in milliseconds since the Unix epoch."),
+  lines: described(OUTPUT_LINES, "The last 20 lines of its output."),
+});
+export type Explanation = Of<typeof EXPLANATION>;
 
 export const SERVICE_CHECK = objectOf({
   name: TEXT,
@@ -23,7 +30,8 @@ export const SERVICE_CHECK = objectOf({
     NUMBER,
     "If it flaps: how often it has begun to fail within ten minutes. Otherwise missing.",
   ),
-}, ["isExcused", "falls"]);
+  explanation: described(EXPLANATION, "The output of its command 'explain'. Only while the check fails."),
+}, ["isExcused", "falls", "explanation"]);
 
 /** A copy that accepts the connections of its check, but not those of its clients. */
 export const CLOSED_COPY = objectOf({

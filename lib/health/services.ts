@@ -4,7 +4,7 @@ import { described, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../ba
 import { COPY_STATES, DEFAULT_WEIGHT, portsOf, type ServiceCopy } from "../base/service_copy.ts";
 import type { MemberReport } from "./report.ts";
 import { hostOf, listNames } from "./text.ts";
-import { FAILURE } from "../base/guest_view.ts";
+import { FAILURE, OUTPUT_LINES } from "../base/guest_view.ts";
 
 const COPY = objectOf({
   member: TEXT,
@@ -14,7 +14,11 @@ const COPY = objectOf({
   state: described(oneOf(...COPY_STATES, "down"), "It is 'down' if the member has failed."),
   weight: NUMBER,
   reason: described(FAILURE, "Why it fails. Only if one service was asked for, and the member has answered."),
-}, ["port", "reason"]);
+  explanation: described(
+    OUTPUT_LINES,
+    "What the command 'explain' of its check has printed. Only with 'reason'.",
+  ),
+}, ["port", "reason", "explanation"]);
 
 const SERVICE = objectOf({ name: TEXT, passing: NUMBER, total: NUMBER, copies: listOf(COPY) });
 

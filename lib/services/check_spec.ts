@@ -23,6 +23,8 @@ export interface CheckSpec {
   readonly kind: typeof KINDS[number];
   /** The URL, the address or the command. It can contain secrets, so no message quotes it. */
   readonly target: string;
+  /** The command whose output says why the check fails; "" if there is none. */
+  readonly explain: string;
   readonly intervalMs: number;
   readonly timeoutMs: number;
   readonly threshold: number;
@@ -51,6 +53,7 @@ const DEFAULTS: CheckSpec = {
   tags: new Map(),
   kind: "command",
   target: "",
+  explain: "",
   intervalMs: 5_000,
   timeoutMs: 2_000,
   threshold: 2,
@@ -101,6 +104,15 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
     read(value) {
       check(typeof value === "string" && value.trim() !== "", 'a string such as "pg_isready -q"');
       return { kind: "command", target: value };
+    },
+  },
+  explain: {
+    type: "string",
+    about:
+      "A shell command that shows why the service fails, such as 'journalctl -u web -n 20'. It runs when the check begins to fail.",
+    read(value) {
+      check(typeof value === "string" && value.trim() !== "", 'a string such as "journalctl -u web -n 20"');
+      return { explain: value };
     },
   },
   name: {

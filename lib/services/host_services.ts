@@ -109,6 +109,16 @@ export class HostServices {
     return this.#checks?.failureOf(targets) ?? "";
   }
 
+  /** See {@linkcode ServiceChecks.explain}. */
+  explain(targets: readonly string[]): void {
+    this.#checks?.explain(targets);
+  }
+
+  /** See {@linkcode ServiceChecks.explanationOf}. */
+  explanationOf(targets: readonly string[]): readonly string[] {
+    return this.#checks?.explanationOf(targets) ?? [];
+  }
+
   /** See {@linkcode ServiceChecks.runAnew}. */
   runAnew(targets: readonly string[]): Promise<NewResult[]> {
     return this.#checks?.runAnew(targets) ?? Promise.resolve([]);

@@ -11,6 +11,7 @@ import type { CheckSpec, Tags } from "./check_spec.ts";
 import { CheckState } from "./check_state.ts";
 import { allTagsOf, copiesOf, requireRoom } from "./copies.ts";
 import { Drains } from "./drains.ts";
+import { Explainer } from "./explainer.ts";
 import { ALL, covers, type Hold } from "./targets.ts";
 import type { ProbePlatform } from "./probes.ts";
 import { finished } from "../support/timing.ts";
@@ -39,6 +40,7 @@ interface Check {
   readonly spec: CheckSpec;
   readonly state: CheckState;
   readonly runner: CheckRunner;
+  readonly explainer: Explainer;
 }
 
 export class ServiceChecks {
@@ -128,7 +130,7 @@ export class ServiceChecks {
 
   stop(hasLeft = false): void {
     this.#isRunning = false;
-    for (const { runner } of this.#checks) runner.stop();
+    for (const check of this.#checks) stopCheck(check);
     this.#file?.close(hasLeft);
   }
 
@@ -163,7 +165,7 @@ export class ServiceChecks {
       before?.state.reset();
       return this.#create(spec, before?.state ?? new CheckState("unknown", nowMs));
     });
-    for (const check of old) if (!this.#checks.includes(check)) check.runner.stop();
+    for (const check of old) if (!this.#checks.includes(check)) stopCheck(check);
     for (const service of allTagsOf(old.map(({ spec }) => spec)).keys()) {
       if (!specs.some(({ tags }) => tags.has(service))) this.#owner.record("service-removed", service, "");
     }
@@ -213,10 +215,20 @@ export class ServiceChecks {
   /** Why a check of these services fails without an excuse, or why a hold lets them fail; "" otherwise. */
   failureOf(targets: readonly string[]): string {
     const checks = this.#checks.filter(({ spec }) => this.#counts(spec, targets));
-    const failing = checks.find(({ state }) => state.status === "failing");
+    const [failing] = this.#failing(targets);
     if (failing !== undefined) return `the check '${failing.spec.name}' fails: ${failing.state.reason}`;
     const holds = checks.flatMap(({ spec }) => [...spec.tags]).map((tag) => this.#drains.holdOf(...tag));
     return holds.find((hold) => hold?.failure)?.failure ?? "";
+  }
+
+  /** Runs the commands `explain` of the failing checks of these services again. */
+  explain(targets: readonly string[]): void {
+    if (this.#isRunning) { for (const { explainer } of this.#failing(targets)) explainer.request(); }
+  }
+
+  /** The newest output of `explain` for the first failing check of these services that has any; no lines otherwise. */
+  explanationOf(targets: readonly string[]): readonly string[] {
+    return this.#failing(targets).find(({ explainer }) => explainer.newest)?.explainer.newest?.lines ?? [];
   }
 
   /** Replaces the holds. The caller publishes the tags. */
@@ -253,14 +265,15 @@ export class ServiceChecks {
 
   report(): ChecksReport {
     const { clock } = this.#owner.platform;
-    const serviceChecks = this.#checks.map(({ spec, state }): ServiceCheck => {
+    const serviceChecks = this.#checks.map(({ spec, state, explainer }): ServiceCheck => {
       const { name, kind, tags } = spec;
       const { status, reason, delayMs, runs, failures } = state;
       const sinceMs = wallMsAt(clock, state.sinceMs);
       const isExcused = this.#isExcused(spec) || this.#isHeld(spec);
       const facts = { status, sinceMs, reason, delayMs, runs, failures, ...isExcused && { isExcused } };
       const falls = state.flapsAt(clock.nowMs());
-      return { name, kind, tags: Object.fromEntries(tags), ...facts, ...falls > 0 && { falls } };
+      const extras = { ...falls > 0 && { falls }, ...explainer.newest && { explanation: explainer.newest } };
+      return { name, kind, tags: Object.fromEntries(tags), ...facts, ...extras };
     });
     const isHeld = this.specs.some((spec) => this.#isHeld(spec));
     return { serviceChecks, ...this.#drains.report(), ...isHeld && { isHeld } };
@@ -271,7 +284,14 @@ export class ServiceChecks {
     const report = this.report();
     const isFree = ({ tags }: ServiceCheck) =>
       Object.entries(tags).every((tag) => !this.#drains.holdOf(...tag));
-    return { ...report, serviceChecks: report.serviceChecks.filter(isFree) };
+    const serviceChecks = report.serviceChecks.filter(isFree).map(({ explanation: _, ...check }) => check);
+    return { ...report, serviceChecks };
+  }
+
+  #failing(targets: readonly string[]): Check[] {
+    return this.#checks.filter(({ spec, state }) =>
+      state.status === "failing" && this.#counts(spec, targets)
+    );
   }
 
   #isExcused({ mayFail, tags }: CheckSpec): boolean {
@@ -326,13 +346,16 @@ export class ServiceChecks {
 
   #create(spec: CheckSpec, state: CheckState): Check {
     const { platform } = this.#owner;
+    const explainer = new Explainer(spec.explain, platform);
     const runner = new CheckRunner(spec, platform, (failure) => {
       const before = state.status;
       if (state.onResult(failure, spec.threshold, platform.clock.nowMs())) {
         this.#onChange(spec, state, before);
       }
+      if (state.status !== "failing") explainer.clear();
+      else if (explainer.isClear) explainer.request();
     });
-    return { spec, state, runner };
+    return { spec, state, runner, explainer };
   }
 
   #onChange(
@@ -363,6 +386,11 @@ export class ServiceChecks {
   #log(level: LogLevel, text: string): void {
     this.#owner.logger.log(level, `agent: ${text}`);
   }
+}
+
+function stopCheck({ runner, explainer }: Check): void {
+  runner.stop();
+  explainer.clear();
 }
 
 function hasAll(tags: Tags, wanted: Tags): boolean {

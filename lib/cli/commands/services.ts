@@ -6,7 +6,7 @@ import { listNames } from "../../health/text.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
 import { withEitherAgent } from "../health/agent_reports.ts";
 import { columnize, goJson, type JsonValue, nameCell, readFormat } from "../output.ts";
-import { type Paint, paintFor } from "../paint.ts";
+import { type Paint, paintFor, quotedLines } from "../paint.ts";
 import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
 
 export default defineCommand({
@@ -21,6 +21,7 @@ export default defineCommand({
   const format = readFormat(context.flags);
   const [name = "", ...more] = context.flags.rest;
   const { ui } = context.platform;
+  const paint = paintFor(context.platform);
   if (more.length > 0) throw new CommandFailure("Name at most one service, after the options");
   return withEitherAgent(
     context,
@@ -34,9 +35,7 @@ export default defineCommand({
       }
       if (format === "json") ui.out(`${goJson(found as unknown as JsonValue)}\n`);
       else if (services.length === 0) ui.err("No member reports a service. A service is a tag of a check\n");
-      else {ui.out(
-          `${name === "" ? overview(services, paintFor(context.platform)) : copiesText(services[0]!)}\n`,
-        );}
+      else ui.out(`${name === "" ? overview(services, paint) : copiesText(services[0]!, paint)}\n`);
       if (format === "text" && unreported.length > 0) {
         ui.err(`${printableLine(unreportedText(unreported))}\n`);
       }
@@ -57,7 +56,7 @@ function overview(services: readonly Service[], paint: Paint): string {
     .join("\n");
 }
 
-function copiesText({ copies }: Service): string {
+function copiesText({ copies }: Service, paint: Paint): string {
   const isWeighted = copies.some(({ weight }) => weight !== DEFAULT_WEIGHT);
   const row = ({ member, address, port, state, weight, reason }: ListedCopy) => [
     member,
@@ -66,7 +65,8 @@ function copiesText({ copies }: Service): string {
     state,
     ...reason === undefined ? [] : [reason],
   ];
-  return columnize(copies.map((copy) => row(copy).map(nameCell).join("|")));
+  const lines = columnize(copies.map((copy) => row(copy).map(nameCell).join("|"))).split("\n");
+  return lines.flatMap((line, i) => [line, ...quotedLines(copies[i]!.explanation ?? [], paint)]).join("\n");
 }
 
 function unreportedText(names: readonly string[]): string {

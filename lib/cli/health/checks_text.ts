@@ -3,7 +3,7 @@ import { printableLine } from "../../base/printable.ts";
 import type { AgentReport } from "../../health/report.ts";
 import { type CheckStatus, drainTexts, flapText, HOLD_TEXT } from "../../health/service_checks.ts";
 import { durationText } from "../../health/text.ts";
-import { type Colour, fit, type Paint, wrapText } from "../paint.ts";
+import { type Colour, fit, type Paint, quotedLines, wrapText } from "../paint.ts";
 
 /** In the order of the table. */
 const COLOURS: Readonly<Record<CheckStatus, Colour>> = {
@@ -40,6 +40,7 @@ export function checkLines(report: AgentReport, width: number, paint: Paint): st
           tags,
         ),
         ...why === "" ? [] : warning(why, "  "),
+        ...check.isExcused ? [] : quotedLines(check.explanation?.lines ?? [], paint),
       ];
     })
   );

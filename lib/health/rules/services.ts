@@ -23,6 +23,7 @@ export function failingChecks(facts: ReportIndex): Finding[] {
       evidence: evidenceOf(check),
       advice: "Repair the service, or correct the check. Its tags return by themselves when it passes.",
       members: [report.name],
+      ...check.explanation && { explanation: check.explanation.lines },
     }))
   );
 }

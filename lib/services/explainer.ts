@@ -1,0 +1,110 @@
+/** Runs the command `explain` of a failing check, and keeps the end of its output. */
+import { NO_BYTES } from "../base/bytes.ts";
+import { errorText } from "../base/error_text.ts";
+import { formatGoDuration } from "../base/go_duration.ts";
+import { Timer } from "../base/timer_heap.ts";
+import type { Explanation } from "../health/service_checks.ts";
+import type { Platform } from "../platform/platform.ts";
+import { readableOutput } from "../support/last_line.ts";
+import { OutputTail } from "../support/output_tail.ts";
+
+const TIMEOUT_MS = 5_000;
+/** The shortest time from the start of one run to the start of the next. A check can fail five times a second. */
+const PAUSE_MS = 3_000;
+const OUTPUT_BYTES_MAX = 4_096;
+const LINES_MAX = 20;
+const LINE_LENGTH_MAX = 300;
+
+type ExplainerPlatform = Pick<Platform, "clock" | "runScript">;
+
+/** At most one command runs at a time, even if it cannot be ended. A request that comes too early waits for its turn. */
+export class Explainer {
+  /** The result of the last run. */
+  newest: Explanation | undefined = undefined;
+  readonly #command: string;
+  readonly #platform: ExplainerPlatform;
+  readonly #pause = new Timer(() => this.#beginIfDue());
+  readonly #timeout = new Timer(() => this.#end(`has not ended within ${formatGoDuration(TIMEOUT_MS)}`));
+  /** The run that has no result yet. */
+  #run: { readonly abort: AbortController; readonly output: OutputTail } | undefined = undefined;
+  #beganMs = -Infinity;
+  #hasProcess = false;
+  #isWanted = false;
+
+  /** @param command "" if the check has none. Nothing runs then. */
+  constructor(command: string, platform: ExplainerPlatform) {
+    this.#command = command;
+    this.#platform = platform;
+  }
+
+  /** True if no run has been asked for since the start, or since {@linkcode clear}. */
+  get isClear(): boolean {
+    return this.newest === undefined && this.#run === undefined && !this.#isWanted;
+  }
+
+  /** Asks for a run that begins now or later. */
+  request(): void {
+    this.#isWanted = this.#command !== "";
+    this.#beginIfDue();
+  }
+
+  /** Ends the command, and forgets the result and the request. */
+  clear(): void {
+    this.#platform.clock.disarm(this.#pause);
+    this.#platform.clock.disarm(this.#timeout);
+    this.#run?.abort.abort();
+    this.#run = undefined;
+    this.#isWanted = false;
+    this.newest = undefined;
+  }
+
+  #beginIfDue(): void {
+    if (!this.#isWanted || this.#hasProcess) return;
+    const { clock } = this.#platform;
+    const waitMs = this.#beganMs + PAUSE_MS - clock.nowMs();
+    if (waitMs > 0) clock.arm(this.#pause, waitMs);
+    else void this.#runCommand();
+  }
+
+  async #runCommand(): Promise<void> {
+    const { clock } = this.#platform;
+    const run = { abort: new AbortController(), output: new OutputTail(OUTPUT_BYTES_MAX) };
+    this.#run = run;
+    this.#beganMs = clock.nowMs();
+    this.#isWanted = false;
+    this.#hasProcess = true;
+    clock.arm(this.#timeout, TIMEOUT_MS);
+    const onOutput = (chunk: Uint8Array) => run.output.write(chunk);
+    const options = { env: {}, input: NO_BYTES, onOutput, abort: run.abort.signal };
+    const failure = await this.#platform.runScript(this.#command, options)
+      .then(({ failure }) => failure, errorText);
+    this.#hasProcess = false;
+    // `systemctl status` exits with 3 for a dead service, so a failure matters only without output.
+    const silence = failure === undefined ? "has printed nothing" : `has failed: ${failure}`;
+    if (run === this.#run) this.#end(linesOf(run.output).length === 0 ? silence : "");
+    this.#beginIfDue();
+  }
+
+  /** @param remark what is wrong with the command itself; "" if nothing is. */
+  #end(remark: string): void {
+    const { clock } = this.#platform;
+    const { abort, output } = this.#run!;
+    clock.disarm(this.#timeout);
+    if (this.#hasProcess) abort.abort();
+    this.#run = undefined;
+    const lines = [...linesOf(output), ...remark === "" ? [] : [`(the command of 'explain' ${remark})`]];
+    this.newest = { atMs: clock.wallMs(), lines: lines.slice(-LINES_MAX) };
+  }
+}
+
+/** The lines keep their indentation, and the words of the command: those name the service, and so does its log. */
+function linesOf(output: OutputTail): string[] {
+  const bytes = output.bytes();
+  const lines = readableOutput(bytes, []).toWellFormed().split("\n")
+    .map((line) => line.replaceAll("\t", "  ").trimEnd()).filter((line) => line !== "");
+  const isFirstCut = output.total > bytes.length && lines.length > 1;
+  return lines.slice(isFirstCut ? 1 : 0)
+    .map((line) =>
+      line.length > LINE_LENGTH_MAX ? `${line.slice(0, LINE_LENGTH_MAX).toWellFormed()}...` : line
+    );
+}

@@ -1,0 +1,89 @@
+/** The key `explain` of a check: when its command runs, its bounds, and who sees its output. */
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { guestView, HIDDEN } from "../../../lib/base/guest_view.ts";
+import { statusText } from "../../../lib/cli/health/status_text.ts";
+import { REPORT } from "../../../lib/health/report.ts";
+import { ended, Host, WEB } from "./host.ts";
+
+const TRACEBACK = ["Traceback (most recent call last):", '  File "/srv/shop/app.py"', "KeyError: 'URL'"];
+const LOG = "journalctl -u shop";
+
+async function failingHost(check = {}): Promise<Host> {
+  const host = new Host();
+  host.hanging.add(LOG);
+  await host.start({ checks: [{ ...WEB, explain: LOG, ...check }], snapshotPath: "/s" });
+  await host.after(5_000);
+  equal(runsOf(host), 0);
+  host.failing.add("web");
+  await host.after(2_000);
+  return host;
+}
+
+async function print(host: Host, text: string | Uint8Array, failure?: string): Promise<readonly string[]> {
+  host.scripts[0]!.print(text);
+  host.scripts[0]!.end(failure);
+  await host.after(0);
+  return linesOf(host);
+}
+
+const runsOf = (host: Host) => host.runs.filter((command) => command === LOG).length;
+const linesOf = (host: Host) => host.agent.hostServices.explanationOf(["web"]);
+
+Deno.test("explain runs once when the check begins to fail, and its output ends with the failure", async () => {
+  const host = await failingHost();
+  deepEqual(await print(host, `\x1b[31m${TRACEBACK.join("\n\n")}\n`, "exit status 3"), TRACEBACK);
+  await host.after(120_000);
+  equal(runsOf(host), 1);
+  const report = host.agent.reporter.report();
+  ok(statusText(report, 80, (_, text) => text).includes(TRACEBACK.map((line) => `  | ${line}\n`).join("")));
+  deepEqual(guestView(REPORT, report).serviceChecks![0]!.explanation!.lines, [HIDDEN]);
+  ok(!host.log.join().includes("KeyError"));
+  host.failing.clear();
+  await host.after(3_000);
+  deepEqual([linesOf(host), host.agent.reporter.report().serviceChecks![0]!.explanation], [[], undefined]);
+  host.agent.hostServices.explain(["web"]);
+  equal(runsOf(host), 1);
+});
+
+Deno.test("explain runs again on request, but not twice at once, and not within 3 s", async () => {
+  const host = await failingHost();
+  for (let i = 0; i < 10; i++) host.agent.hostServices.explain(["web"]);
+  await print(host, "old");
+  equal(runsOf(host), 1);
+  await host.after(3_000);
+  deepEqual([runsOf(host), linesOf(host)], [2, ["old"]]);
+  deepEqual(await print(host, "new"), ["new"]);
+  host.agent.hostServices.explain(["db"]);
+  await host.after(10_000);
+  equal(runsOf(host), 2);
+});
+
+Deno.test("explain is ended after 5 s, and says so, as it does if it prints nothing", async () => {
+  const host = await failingHost();
+  host.scripts[0]!.print("so far");
+  await host.after(5_000);
+  deepEqual(linesOf(host), ["so far", "(the command of 'explain' has not ended within 5s)"]);
+  equal(host.scripts.length, 0);
+  host.agent.hostServices.explain(["web"]);
+  deepEqual(await print(host, "", "exit status 1"), ["(the command of 'explain' has failed: exit status 1)"]);
+});
+
+Deno.test("explain keeps the last 20 lines, each shortened, and no token", async () => {
+  const host = await failingHost();
+  const many = Array.from({ length: 50_000 }, (_, i) => `line ${i}`);
+  const lines = await print(host, [...many, "x".repeat(999), "serf-token-0123abcd"].join("\n"));
+  deepEqual(lines, [...many.slice(-18), `${"x".repeat(300)}...`, "..."]);
+});
+
+Deno.test("explain runs for a check that already failed before a restart, and ends with the agent", async () => {
+  const host = await failingHost();
+  await print(host, "a secret");
+  host.agent.shutdown();
+  await ended(host, host.agent.disk.finish());
+  await host.start({ checks: [{ ...WEB, explain: LOG }], snapshotPath: "/s" });
+  await host.after(0);
+  deepEqual([runsOf(host), linesOf(host)], [2, []]);
+  match(host.agent.hostServices.failureOf(["web"]), /fails/);
+  host.agent.shutdown();
+  equal(host.scripts.length, 0);
+});
