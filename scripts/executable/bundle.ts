@@ -6,11 +6,13 @@
  * - `brief.js` for the commands that scripts call in loops. It is the smallest, and starts fastest.
  * - `commands.js` for all other commands.
  *
- * No script has the commands of another, because V8 keeps the whole text of a script in memory.
+ * No script has the commands of another, because V8 keeps the whole text of a script in memory. A script has every
+ * module that its own commands and the platform can load.
  *
  * Each script has a code cache (code_cache.ts). V8 accepts such a cache for scripts only, not for modules.
  */
-import { build, stop } from "esbuild";
+import { basename } from "node:path";
+import { build, type OnResolveArgs, stop } from "esbuild";
 import { COMMANDS } from "../../lib/cli/command_table.ts";
 import { writeDashboard } from "./dashboard.ts";
 import { bundleParts } from "./parts.ts";
@@ -30,6 +32,9 @@ export function packedFiles(script: typeof SCRIPTS[number]): { text: string; cac
   return { text: `${script}.js.deflated`, cache: `${script}.cache.deflated` };
 }
 
+/** The file from `deno bundle` that contains `main.ts` and the table of commands. */
+const MAIN_PART = "main.js";
+
 const ENGINE_COMMANDS = ["agent", "handlers", "sim", "ui", "validate"];
 const BRIEF_COMMANDS = ["members", "event"];
 
@@ -46,28 +51,11 @@ const read = (kind) => {
 new Script(read(".js").toString(), { filename: name + ".js", cachedData: read(".cache") }).runInThisContext();
 `;
 
-/** The files that `engine.js` contains and the other scripts do not. Each entry is the beginning of a file name. */
-const ENGINE_PARTS = [
-  ...ENGINE_COMMANDS,
-  "deno_http",
-  "dashboard_file",
-  "deno_transport",
-  "deno_storage",
-  "deno_process",
-  "deno_multicast",
-  "deno_service",
-  "open_files",
-  "datagram_sender",
-];
-
-/**
- * The files of the commands that a script lacks. All have `version`, which `-v` runs in place of any command. No other file
- * that is loaded on demand may have the name of a command.
- */
-function commandsExcept(kept: readonly string[]): string[] {
-  return COMMANDS.map(({ name }) => name.replace("-", "_")).filter((name) =>
-    ![...kept, "version"].includes(name)
-  );
+/** The names of the commands that a script lacks. All have `version`, which `-v` runs in place of any command. */
+function commandsOutside(script: typeof SCRIPTS[number]): string[] {
+  const scriptFor = (name: string) =>
+    ENGINE_COMMANDS.includes(name) ? "engine" : BRIEF_COMMANDS.includes(name) ? "brief" : "commands";
+  return COMMANDS.map(({ name }) => name).filter((name) => name !== "version" && scriptFor(name) !== script);
 }
 
 /**
@@ -98,18 +86,9 @@ export async function bundle(root: string, directory: string): Promise<void> {
   await writeParts(parts, await bundleParts(root, parts, ["main"]));
   try {
     await writeDashboard(root, directory);
-    await Deno.writeTextFile(
-      `${directory}/engine.js`,
-      await scriptOf(parts, commandsExcept(ENGINE_COMMANDS)),
-    );
-    await Deno.writeTextFile(
-      `${directory}/brief.js`,
-      await scriptOf(parts, [...ENGINE_PARTS, ...commandsExcept(BRIEF_COMMANDS)]),
-    );
-    await Deno.writeTextFile(
-      `${directory}/commands.js`,
-      await scriptOf(parts, [...ENGINE_PARTS, ...BRIEF_COMMANDS]),
-    );
+    for (const script of SCRIPTS) {
+      await Deno.writeTextFile(`${directory}/${script}.js`, await scriptOf(parts, commandsOutside(script)));
+    }
   } finally {
     await stop();
   }
@@ -134,35 +113,46 @@ async function writeParts(directory: string, texts: ReadonlyMap<string, string>)
  * is minified, because V8 keeps its text in memory. Stack traces still have the names of methods.
  *
  * @param directory the directory with the files from `deno bundle`.
- * @param omitted the script does not contain files with a name that begins with one of these words.
- * @throws {BuildError} when a file to leave out does not exist, or when the script imports another file at run time.
+ * @param omitted the names of the commands that the table of commands cannot load in this script.
+ * @throws {BuildError} when the script can reach any other module that it lacks.
  */
-async function scriptOf(directory: string, omitted: readonly string[]): Promise<string> {
-  const missing = new Set(omitted);
+export async function scriptOf(directory: string, omitted: readonly string[]): Promise<string> {
   const result = await build({
     format: "iife",
     target: "esnext",
     minify: true,
     legalComments: "none",
     banner: { js: REQUIRE },
-    entryPoints: [`${directory}/main.js`],
+    entryPoints: [`${directory}/${MAIN_PART}`],
     bundle: true,
     write: false,
     external: ["node:*"],
     plugins: [{
       name: "omit",
       setup: ({ onResolve }) =>
-        onResolve({ filter: /^\.\// }, ({ path }) => {
-          const part = omitted.find((each) => path.startsWith(`./${each}-`));
-          if (part === undefined) return undefined;
-          missing.delete(part);
-          return { path, external: true };
+        onResolve({ filter: /^\.\// }, (load) => {
+          const command = omitted.find((name) => isRowOfTable(load, name));
+          return command === undefined ? undefined : { path: command, external: true };
         }),
     }],
   });
-  if (missing.size > 0) throw new BuildError(`no part of the bundle is called ${[...missing].join(", ")}`);
   const { text } = result.outputFiles[0]!;
-  const stray = text.match(/\bimport\((?!"\.\/)[^)]*\)/);
-  if (stray !== null) throw new BuildError(`a script cannot import: ${stray[0]}`);
+  checkImports(text, omitted);
   return text;
+}
+
+/** The importer decides, because other modules can have the same file name as a command. */
+function isRowOfTable({ importer, kind, path }: OnResolveArgs, command: string): boolean {
+  return basename(importer) === MAIN_PART && kind === "dynamic-import" &&
+    path.startsWith(`./${command.replaceAll("-", "_")}-`);
+}
+
+/** A script cannot import at run time. So only one `import()` may remain for each omitted command: that of its row. */
+function checkImports(text: string, omitted: readonly string[]): void {
+  const expected = new Set(omitted.map((command) => `import("${command}")`));
+  for (const [call] of text.matchAll(/\bimport\([^)]*\)/g)) {
+    if (!expected.delete(call)) throw new BuildError(`a script can reach a module that it lacks: ${call}`);
+  }
+  const [missing] = expected;
+  if (missing !== undefined) throw new BuildError(`the table of commands in ${MAIN_PART} has no ${missing}`);
 }
