@@ -1,7 +1,7 @@
 /** What a rule about links returns: its findings, and the observations that later rules need not explain again. */
 import type { LinkState } from "./culprits.ts";
 import type { Finding } from "./finding.ts";
-import type { TestedLink } from "./report_index.ts";
+import type { LinkTest } from "./report.ts";
 
 /** What the rules have established so far. */
 export interface Explained {
@@ -12,7 +12,7 @@ export interface Explained {
   /** Members whose firewall limits UDP. The limit explains their lost UDP packets. */
   readonly limitedMembers: ReadonlySet<string>;
   /** Failed tests whose cause is known, and is not the network. */
-  readonly tests: ReadonlySet<TestedLink>;
+  readonly tests: ReadonlySet<LinkTest>;
   /** Links that are certainly broken, although both ends reach other members. One rule reports them for all protocols. */
   readonly brokenLinks: ReadonlySet<LinkState>;
 }
