@@ -10,6 +10,7 @@ import {
   type Schema,
   TEXT,
 } from "../base/schema.ts";
+import { OUTPUT_LINES } from "../base/guest_view.ts";
 import { type AgentReport, LINK_TEST, TIME } from "./report.ts";
 
 /**
@@ -88,7 +89,8 @@ const FINDING = objectOf({
   advice: TEXT,
   /** The names of the members that have the problem. For a host that is no member, its address. */
   members: listOf(TEXT),
-});
+  explanation: described(OUTPUT_LINES, "What the command 'explain' of a failing check has printed."),
+}, ["explanation"]);
 export type Finding = Of<typeof FINDING>;
 
 /** Something that an operator should know, but that is no fault. It changes no exit code and no metric. */

@@ -21,7 +21,12 @@ export async function findServices(own: AgentReport, peers: Peers, name: string)
     const check = checksOf.get(copy.member)?.find(({ status, tags }) =>
       status === "failing" && tags[name] === copy.value
     );
-    return check === undefined || copy.state !== "failing" ? copy : { ...copy, reason: check.reason };
+    if (check === undefined || copy.state !== "failing") return copy;
+    return {
+      ...copy,
+      reason: check.reason,
+      ...check.explanation && { explanation: check.explanation.lines },
+    };
   };
   return { ...found, services: [{ ...service, copies: service.copies.map(withReason) }] };
 }

@@ -38,13 +38,17 @@ export function encodeReport(report: AgentReport): Uint8Array {
 }
 
 /**
- * Encodes a report. Removes the first half of its long lists until the report fits into a message.
+ * Encodes a report. Removes the explanations of its checks, and then the first half of its long lists, until it fits.
  * The newest link tests, which a diagnosis needs, are at the end of their list.
  * @returns no bytes if the report never fits.
  */
 function encodeWithin(report: AgentReport): Uint8Array {
   const bytes = encodeText(JSON.stringify(report));
   if (bytes.length <= ANSWER_BYTES_MAX) return bytes;
+  if (report.serviceChecks?.some(({ explanation }) => explanation !== undefined)) {
+    const serviceChecks = report.serviceChecks.map(({ explanation: _, ...check }) => check);
+    return encodeWithin({ ...report, serviceChecks });
+  }
   const { members, checks, handlers, pings = [] } = report;
   const half = <T>(list: readonly T[]) => list.slice(Math.ceil(list.length / 2));
   if (members.length + checks.length + handlers.length + pings.length === 0) return new Uint8Array(0);
