@@ -331,6 +331,13 @@ export class FakePlatform implements Platform {
     return Promise.resolve({ open: 30, max: 1_024 });
   }
 
+  /** Undefined for a system that does not list its sockets. */
+  ports: Set<number> | undefined = undefined;
+
+  listeningPorts(): Promise<ReadonlySet<number> | undefined> {
+    return Promise.resolve(this.ports);
+  }
+
   cpuTimeMs(): number {
     return 0;
   }
