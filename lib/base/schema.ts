@@ -114,18 +114,24 @@ export function faultOf(schema: Schema, value: unknown, path: string): string | 
     return isWithin ? undefined : `${path} must be between ${minimum} and ${maximum}.`;
   }
   if (type === "array") {
-    const faults = (value as unknown[]).values().map((item) => faultOf(schema.items!, item, `${path}[]`));
-    return faults.find((fault) => fault !== undefined);
+    return firstFault(value as unknown[], (item) => faultOf(schema.items!, item, `${path}[]`));
   }
   if (type !== "object") return undefined;
   const fields = value as Record<string, unknown>;
   const missing = schema.required?.find((key) => !Object.hasOwn(fields, key));
   if (missing !== undefined) return `${path} needs the field '${missing}'.`;
-  const faults = Object.entries(fields).values().map(([key, field]) => {
+  return firstFault(Object.entries(fields), ([key, field]) => {
     const properties = schema.properties ?? {};
     const fieldSchema = Object.hasOwn(properties, key) ? properties[key] : schema.additionalProperties;
     if (!fieldSchema) return `${path} has the unknown field '${key.slice(0, 64)}'.`;
     return faultOf(fieldSchema, field, `'${key.slice(0, 64)}'`);
   });
-  return faults.find((fault) => fault !== undefined);
+}
+
+function firstFault<T>(items: readonly T[], check: (item: T) => string | undefined): string | undefined {
+  for (const item of items) {
+    const fault = check(item);
+    if (fault !== undefined) return fault;
+  }
+  return undefined;
 }

@@ -1,4 +1,5 @@
 /** A service is a tag of a check. Each value that the checks of a member give to this tag is one copy. See checks.md. */
+import { groupBy } from "./group_by.ts";
 
 /** The states of a copy, by their numbers on the wire. A `standby` copy fails, and its check says that this is normal. */
 export const COPY_STATES = ["passing", "failing", "drained", "unknown", "standby"] as const;
@@ -27,7 +28,7 @@ export function portsOf(value: string): number[] {
 
 /** The tags that the passing copies give to their member. */
 export function tagsOf(copies: readonly ServiceCopy[]): Map<string, string> {
-  const passing = Map.groupBy(copies.filter(({ state }) => state === "passing"), ({ service }) => service);
+  const passing = groupBy(copies.filter(({ state }) => state === "passing"), ({ service }) => service);
   return new Map(Array.from(passing, ([service, same]) => {
     return [service, same.map(({ value }) => value).sort((a, b) => +a - +b).join(PORT_SEPARATOR)];
   }));
