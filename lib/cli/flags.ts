@@ -17,8 +17,8 @@ import { hideKeys } from "./hidden_key.ts";
  */
 export type FlagKind = "bool" | "int" | "duration" | "text" | "list";
 
-/** What a shell offers to complete the flag's value: one of these words, a file or a directory. */
-export type FlagValues = readonly string[] | "file" | "directory";
+/** What a shell offers to complete the flag's value: one of these words, a file, a directory, or a cluster of the host. */
+export type FlagValues = readonly string[] | "file" | "directory" | "cluster";
 
 export interface FlagSpec {
   /** Without the leading dash. */

@@ -16,6 +16,15 @@ _serf_paths() {
   while IFS= read -r path; do COMPREPLY+=("$path"); done < <(compgen "$1" -- "$2")
 }
 
+# The clusters of this host that begin with $1.
+_serf_clusters() {
+  local path names=default
+  for path in /etc/serf@*; do
+    if [[ -d $path ]]; then names+=" \${path#*@}"; fi
+  done
+  _serf_words "$names" "$1"
+}
+
 # The value of flag $2 of command $1, as far as $3. Fails when that flag has no value.
 _serf_value() {
   case "$1 $2" in
@@ -81,5 +90,6 @@ function valueAction(flag: FlagSpec): string {
   if (flag.values === undefined) return ":";
   if (flag.values === "file") return '_serf_paths -f "$3"';
   if (flag.values === "directory") return '_serf_paths -d "$3"';
+  if (flag.values === "cluster") return '_serf_clusters "$3"';
   return `_serf_words "${flag.values.join(" ")}" "$3"`;
 }

@@ -14,6 +14,13 @@ export function fishCompletion(commands: readonly CommandDoc[]): string {
   ]);
   return `# fish completion for serf(1). ${GENERATED}
 
+function __serf_clusters
+    echo default
+    for path in /etc/serf@*
+        string replace /etc/serf@ '' $path
+    end
+end
+
 complete -c serf -f
 complete -c serf -n __fish_use_subcommand -l version -d 'Prints the Serf version'
 complete -c serf -n __fish_use_subcommand -l help -d 'Lists the commands'
@@ -26,6 +33,7 @@ function value(flag: FlagSpec): string {
   if (flag.values === undefined) return " -x";
   if (flag.values === "file") return " -r -F";
   if (flag.values === "directory") return ` -x -a ${quote("(__fish_complete_directories)")}`;
+  if (flag.values === "cluster") return ` -x -a ${quote("(__serf_clusters)")}`;
   return ` -x -a ${quote(flag.values.join(" "))}`;
 }
 

@@ -12,6 +12,12 @@ export function zshCompletion(commands: readonly CommandDoc[]): string {
   return `#compdef serf
 # zsh completion for serf(1). ${GENERATED}
 
+_serf_clusters() {
+  local -a directories
+  directories=(/etc/serf@*(N))
+  compadd "$@" -- default \${directories#*@}
+}
+
 _serf() {
   local -a commands
   commands=(
@@ -53,6 +59,7 @@ function action(flag: FlagSpec): string {
   if (flag.values === undefined) return " ";
   if (flag.values === "file") return "_files";
   if (flag.values === "directory") return "_files -/";
+  if (flag.values === "cluster") return "_serf_clusters";
   return `(${flag.values.join(" ")})`;
 }
 

@@ -35,7 +35,7 @@ export interface AgentOption {
   /** The lowest and the highest value that can be set, in the syntax of a configuration file. */
   readonly range?: readonly [least: string | number, most: string | number];
   /** The values that a shell offers for completion. */
-  readonly values?: readonly string[] | "file" | "directory";
+  readonly values?: readonly string[] | "file" | "directory" | "cluster";
   /** True if a reload (SIGHUP) can change the option. */
   readonly reload?: true;
   readonly secret?: true;
