@@ -141,10 +141,11 @@ export async function runScriptFor(
   };
 }
 
-/** Tells the sender of a request why it gets no response. @param failure "" if the script has succeeded. */
+/** Tells the sender of a query why it gets no response. @param failure "" if the script has succeeded. */
 function explainSilence(event: SerfEvent, failure: string): void {
-  if (event.type !== "query" || !event.isRequest) return;
-  event.reportUnsent?.(failure === "" ? RequestFault.declined : `${RequestFault.failed}: ${failure}`);
+  if (event.type !== "query") return;
+  if (failure !== "") event.reportUnsent?.(`${RequestFault.failed}: ${failure}`);
+  else if (event.isRequest) event.reportUnsent?.(RequestFault.declined);
 }
 
 /** The warning about a background process that has lost its output. See `cutOff` in lib/platform/platform.ts. */
