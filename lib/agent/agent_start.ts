@@ -21,6 +21,7 @@ import { readKeyringFile, writeKeyringFile } from "./keyring_file.ts";
 import { createKeyring } from "./gossip_keys.ts";
 import { type LaunchedSerf, launchSerf, type SerfLaunch } from "./serf_launch.ts";
 import { readTagsFile } from "./tags_file.ts";
+import { ExtraFile } from "../support/extra_file.ts";
 import type { RecordStorage } from "../deploy/host/records.ts";
 
 /** Receives notifications from Serf. */
@@ -33,6 +34,7 @@ export interface StartedSerf extends LaunchedSerf, DeployFiles {
   /** Its checks do not run yet. */
   readonly tags: AgentTags;
   readonly recordStorage: RecordStorage | undefined;
+  readonly extras: ExtraFile;
 }
 
 /**
@@ -63,6 +65,7 @@ export async function startSerf(
       const tagsConfig = files.isUsable ? config : { ...config, snapshotPath: "" };
       const tags = new AgentTags(own, tagsConfig, platform, disk, logger);
       try {
+        const extras = new ExtraFile(await files.openExtras(), platform.clock, logger);
         await tags.restore(checks);
         const recordStorage = await files.openRecords();
         const keyring = await createKeyring(keys);
@@ -74,7 +77,13 @@ export async function startSerf(
           ports: { ...files.forSerf, ...callbacks, metrics, saveKeys: keySaver(config, platform, disk) },
           onEvent,
         };
-        return { tags, recordStorage, ...files.forDeploy, ...await launchSerf(launch, platform, logger) };
+        return {
+          tags,
+          recordStorage,
+          extras,
+          ...files.forDeploy,
+          ...await launchSerf(launch, platform, logger),
+        };
       } catch (error) {
         tags.stop();
         throw error;

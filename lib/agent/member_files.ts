@@ -19,6 +19,8 @@ export interface MemberFiles {
   readonly isUsable: boolean;
   /** Only an agent has handlers, and so a record of their runs. */
   openRecords(): Promise<RecordStorage | undefined>;
+  /** For an `ExtraFile`. */
+  openExtras(): Promise<Storage | undefined>;
 }
 
 /**
@@ -42,13 +44,18 @@ export async function withMemberFiles<T>(
   };
   const forDeploy = { retainedStorage: await open(".retained", "Retained values") };
   const opened = Object.values({ ...forSerf, ...forDeploy });
-  const openRecords = async () => {
-    const storage = await open(".deployed", "The records of deployments");
+  const openLater = async (suffix: string, loss: string) => {
+    const storage = await open(suffix, loss);
     opened.push(storage);
+    return storage;
+  };
+  const openRecords = async () => {
+    const storage = await openLater(".deployed", "The records of deployments");
     return storage && { storage, isNewHost: snapshot!.size === 0 };
   };
+  const openExtras = () => openLater(".extra", "The details of deployments and of this host");
   try {
-    return await start({ forSerf, forDeploy, isUsable, openRecords });
+    return await start({ forSerf, forDeploy, isUsable, openRecords, openExtras });
   } catch (error) {
     for (const file of opened) file?.close();
     throw error;

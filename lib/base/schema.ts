@@ -101,6 +101,28 @@ export function repair(schema: Schema, value: unknown, limits = REPAIR_LIMITS): 
 }
 
 /**
+ * Reads a value that an earlier or a later release has stored. Missing fields get a default as in {@linkcode repair}, and
+ * unknown fields are left out. Nothing is cut.
+ * @returns undefined if the value or one of its known fields has a wrong type, which only damage can cause.
+ */
+export function readStored<T>(schema: Schema<T>, value: unknown): T | undefined {
+  return hasTypes(schema, value)
+    ? repair(schema, value, { entries: Infinity, textLength: Infinity })
+    : undefined;
+}
+
+function hasTypes({ type, items, properties, additionalProperties }: Schema, value: unknown): boolean {
+  if (Array.isArray(value)) return type === "array" && value.every((item) => hasTypes(items!, item));
+  if (typeof value !== "object") return type === typeof value as string;
+  return type === "object" && value !== null && Object.entries(value).every(([key, field]) => {
+    const schema = properties !== undefined && Object.hasOwn(properties, key)
+      ? properties[key]
+      : additionalProperties;
+    return !schema || hasTypes(schema, field);
+  });
+}
+
+/**
  * Checks a value from a client against a schema. Does not check {@linkcode Schema.enum}.
  * @param path the name of the value in the returned sentence.
  * @returns what is wrong, as a sentence; undefined for a valid value.

@@ -11,6 +11,7 @@ import { isNewer } from "../serf/event_log/newest_events.ts";
 import type { UserEvent } from "../serf/events.ts";
 import type { Serf } from "../serf/serf.ts";
 import type { HostServices } from "../services/host_services.ts";
+import type { ExtraFile } from "../support/extra_file.ts";
 import { EventOrder, newId } from "./cluster.ts";
 import { Deployer } from "./host/deployer.ts";
 import { HostState } from "./host/host_state.ts";
@@ -44,6 +45,8 @@ export interface DeploymentParts {
   /** Both are undefined without a snapshot. */
   readonly retainedStorage: Storage | undefined;
   readonly recordStorage: RecordStorage | undefined;
+  /** Deployments close it. */
+  readonly extras: ExtraFile;
   /** Why the agent would not start again; "" if it would. */
   startFault(): Promise<string>;
 }
@@ -154,6 +157,7 @@ export class Deployments implements RunGate {
     this.#deployer.close();
     this.#records.close();
     this.retained.close();
+    this.#parts.extras.close();
   }
 
   #openRecords(): Records {

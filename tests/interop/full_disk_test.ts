@@ -16,7 +16,15 @@ const KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 const NEW_KEY = "AAECAwQFBgcICQoLDA0ODw==";
 /** After this number of events, HashiCorp's agent has filled the buffer of its snapshot. */
 const EVENTS = 600;
-const FILES = ["keys", "snapshot", "snapshot.deployed", "snapshot.events", "snapshot.retained", "tags"];
+const FILES = [
+  "keys",
+  "snapshot",
+  "snapshot.deployed",
+  "snapshot.events",
+  "snapshot.extra",
+  "snapshot.retained",
+  "tags",
+];
 
 /** Runs agents one after the other on one small disk. */
 class DiskAgent {

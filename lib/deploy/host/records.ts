@@ -1,8 +1,8 @@
 /** The records of all names, and `SNAPSHOT.deployed`. See interfaces.md 5. */
 import { Buffer } from "node:buffer";
 import type { Clock, Logger, Storage } from "../../base/ports.ts";
-import { faultOf, FLAG, listOf, objectOf, type Of, TEXT } from "../../base/schema.ts";
-import { LineFile, type LineFormat } from "../line_file.ts";
+import { FLAG, listOf, objectOf, type Of, readStored, TEXT } from "../../base/schema.ts";
+import { LineFile, type LineFormat } from "../../support/line_file.ts";
 import { isLamportTime, isValidPlace } from "../retained/entry.ts";
 import { NAME_RECORD, type NameRecord, type RecordedRun } from "./record.ts";
 
@@ -28,10 +28,13 @@ type Line = Host | NameRecord;
 
 const FORMAT: LineFormat<Line> = {
   header: "serf-deployed 1",
-  isValid: (line): line is Line =>
-    faultOf(HOST, line, "") === undefined ||
-    faultOf(NAME_RECORD, line, "") === undefined &&
-      (line as NameRecord).marks.every(({ place, lTime }) => isValidPlace(place) && isLamportTime(lTime)),
+  read(line) {
+    if ("node" in Object(line)) return readStored(HOST, line);
+    const record = "name" in Object(line) ? readStored(NAME_RECORD, line) : undefined;
+    return record?.marks.every(({ place, lTime }) => isValidPlace(place) && isLamportTime(lTime))
+      ? record
+      : undefined;
+  },
   subject: "The records of deployments",
   damageText: "The runs in its damaged lines are forgotten",
   // Only ordinary events leave their lines unsaved. After a kill, their notes still tell that they have run.

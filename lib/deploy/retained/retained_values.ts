@@ -21,9 +21,9 @@ import {
 } from "./entry.ts";
 import { RetainedSync } from "./retained_sync.ts";
 import { RetainedTable, VALUES_MAX } from "./retained_table.ts";
-import { faultOf } from "../../base/schema.ts";
+import { readStored } from "../../base/schema.ts";
 import { EventOrder, type Roster } from "../cluster.ts";
-import { LineFile, type LineFormat } from "../line_file.ts";
+import { LineFile, type LineFormat } from "../../support/line_file.ts";
 
 /** The maximum burst and rate of log lines about dropped and replaced values. */
 const LINES_BURST = VALUES_MAX;
@@ -33,7 +33,10 @@ const CLOCKS_DIFFER_MS = 1_000;
 
 const FORMAT: LineFormat<Entry> = {
   header: "serf-retained 1",
-  isValid: (line): line is Entry => faultOf(ENTRY, line, "") === undefined && isValidEntry(line as Entry),
+  read(line) {
+    const entry = readStored(ENTRY, line);
+    return entry !== undefined && isValidEntry(entry) ? entry : undefined;
+  },
   subject: "Retained values",
   damageText: "Its lost values come back if another member has them",
 };

@@ -3,7 +3,7 @@ import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
 import { type Clock, type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import { StateFile } from "../base/state_file.ts";
-import { finished, waitAtMost } from "../support/timing.ts";
+import { finished, waitAtMost } from "./timing.ts";
 
 /** The size above which the file is written anew, if it has doubled too. */
 const BYTES_MAX = 1024 * 1024;
@@ -13,7 +13,8 @@ const SAVE_MS = 5_000;
 export interface LineFormat<Line> {
   /** Without the line end. */
   readonly header: string;
-  isValid(line: unknown): line is Line;
+  /** @param line any JSON. @returns undefined for a damaged line. */
+  read(line: unknown): Line | undefined;
   /** What the file has, as the subject of a sentence. */
   readonly subject: string;
   /** What follows from a damage. */
@@ -40,7 +41,7 @@ export class LineFile<Line> {
     const header = `${format.header}\n`;
     const text = new TextDecoder().decode(storage.read());
     const lines = text.startsWith(header) ? text.slice(header.length).split("\n").slice(0, -1) : [];
-    this.saved = lines.map((line): unknown => attempt(() => JSON.parse(line))).filter(format.isValid);
+    this.saved = lines.flatMap((line) => format.read(attempt(() => JSON.parse(line))) ?? []);
     const isWhole = text.startsWith(header) && text.endsWith("\n") && this.saved.length === lines.length;
     if (!isWhole && text !== "") {
       logger.log(LogLevel.warn, `agent: ${storage.path} is damaged. ${format.damageText}`);

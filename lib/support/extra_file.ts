@@ -1,0 +1,62 @@
+/**
+ * `SNAPSHOT.extra`: JSON values by their keys. It has all that an agent stores beyond the formats of version 1.4.0, which
+ * discards a line with an unknown field. A release keeps the keys that it does not know. See interfaces.md 5.
+ */
+import type { Clock, Logger, Storage } from "../base/ports.ts";
+import { readStored, type Schema } from "../base/schema.ts";
+import { LineFile, type LineFormat } from "./line_file.ts";
+
+/** A line without a value deletes the key. */
+interface Line {
+  readonly key: string;
+  readonly value?: unknown;
+}
+
+const FORMAT: LineFormat<Line> = {
+  header: "serf-extra 1",
+  read: (line) => typeof Object(line).key === "string" ? line as Line : undefined,
+  subject: "The details of deployments and of this host",
+  damageText: "The details in its damaged lines are forgotten",
+};
+
+export class ExtraFile {
+  readonly #file: LineFile<Line> | undefined;
+  /** The owner of a key bounds the number and the size of its values. */
+  readonly #lines = new Map<string, Line>();
+
+  /** @param storage undefined without a snapshot. The values then last until the agent ends. */
+  constructor(storage: Storage | undefined, clock: Clock, logger: Logger) {
+    this.#file = storage && new LineFile(FORMAT, storage, clock, logger, () => [...this.#lines.values()]);
+    for (const line of this.#file?.saved.splice(0) ?? []) this.#take(line);
+  }
+
+  /** @returns undefined for a missing or damaged value. See {@linkcode readStored}. */
+  get<T>(key: string, schema: Schema<T>): T | undefined {
+    return readStored(schema, this.#lines.get(key)?.value);
+  }
+
+  keys(prefix: string): string[] {
+    return [...this.#lines.keys()].filter((key) => key.startsWith(prefix));
+  }
+
+  /** Writes a change soon, without waiting for the disk. @param value undefined deletes the key. */
+  set(key: string, value: unknown): void {
+    if (JSON.stringify(value) === JSON.stringify(this.#lines.get(key)?.value)) return;
+    this.#take({ key, value });
+    this.#file?.append([{ key, value }]);
+  }
+
+  /** See {@linkcode LineFile.save}. */
+  save(): Promise<string> {
+    return this.#file?.save() ?? Promise.resolve("the agent has no snapshot");
+  }
+
+  close(): void {
+    this.#file?.close();
+  }
+
+  #take(line: Line): void {
+    if (line.value === undefined) this.#lines.delete(line.key);
+    else this.#lines.set(line.key, line);
+  }
+}
