@@ -108,13 +108,15 @@ export class Deployments implements RunGate {
 
   /** For the report of the agent. */
   report(): DeploymentReport {
-    const { failures, versions } = this.#state;
+    const { failures, versions, unhandled, undeployed } = this.#state;
     const restarting = this.#leases.running.flatMap(({ name, restarting }) =>
       restarting.map((member) => ({ member, name }))
     );
     return {
       ...failures.length > 0 && { failedRuns: failures },
       deployed: versions,
+      ...unhandled.length > 0 && { unhandled },
+      ...undeployed.length > 0 && { undeployed },
       ...restarting.length > 0 && { restarting: restarting.slice(0, 64) },
     };
   }

@@ -27,6 +27,14 @@ export const DEPLOYMENT_FIELDS = {
     listOf(DEPLOYED_VERSION),
     "The last run of up to 16 names. Missing before version 1.4.0.",
   ),
+  unhandled: described(
+    listOf(TEXT),
+    "The retained names that this host has run, but has no handler for any more. Missing for none.",
+  ),
+  undeployed: described(
+    listOf(TEXT),
+    "The names that its handlers would deploy, but that are not retained and have never run here. Missing for none.",
+  ),
   restarting: described(
     listOf(objectOf({ member: TEXT, name: TEXT })),
     "The members that restart for a roll-out, with its name. Missing for none.",

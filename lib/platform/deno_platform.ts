@@ -62,6 +62,7 @@ export function createPlatform(): Platform {
     memoryRoom,
     memoryUsage,
     openFiles: async () => (await import("./process/c_library.ts")).readOpenFiles(),
+    listeningPorts: async () => (await import("./listening_ports.ts")).listeningPorts(),
     cpuTimeMs,
     collectGarbage,
     openMulticast: async (options, onPacket) =>

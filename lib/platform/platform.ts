@@ -394,6 +394,8 @@ export interface Platform {
   memoryRoom(): MemoryRoom;
   /** Undefined where the system does not tell it. */
   openFiles(): Promise<OpenFiles | undefined>;
+  /** The ports of this host's TCP listeners and UDP sockets. Undefined where the system does not tell them. */
+  listeningPorts(): Promise<ReadonlySet<number> | undefined>;
   /** Processor time of the process since its start, user and system together, in milliseconds. */
   cpuTimeMs(): number;
   /** Collects all garbage now. Does nothing if the runtime was started without the V8 flag `--expose-gc`. */

@@ -131,6 +131,26 @@ export class HostState {
     );
   }
 
+  /** The retained names that this host has run, but whose roll-outs skip it now, because it has no handler for them. */
+  get unhandled(): string[] {
+    const { records, retained } = this.#parts;
+    const isHandled = (name: string) => this.handlersOf(name).some((handler) => deploys(handler, name));
+    return retained.table.values.map(({ name }) => name)
+      .filter((name) => records.of(name).runs.length > 0 && !isHandled(name)).slice(-REPORTED_MAX);
+  }
+
+  /** The names that this host's handlers would deploy, but that are not retained and have never run here. */
+  get undeployed(): string[] {
+    const { records, retained, handlers } = this.#parts;
+    const deploying = handlers.configured.filter(({ retained, drainMs, restarts }) =>
+      retained || drainMs !== undefined || restarts !== undefined
+    );
+    return namesOf(deploying)
+      .filter((name) => this.handlersOf(name).length > 0)
+      .filter((name) => retained.table.valueOf(name) === undefined && records.of(name).runs.length === 0)
+      .slice(0, REPORTED_MAX);
+  }
+
   /** The retained names whose last run has failed. */
   get failures(): FailedRun[] {
     const { records, retained } = this.#parts;
