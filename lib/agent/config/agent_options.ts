@@ -15,6 +15,12 @@ const NODE = {
     { key: "node_name", flag: "node", hint: "=hostname", type: "text" },
     "The name of this node. It must be unique in the cluster. The default is the host's name.",
   ),
+  cluster: option(
+    { key: "cluster", flag: "cluster", hint: "=name", type: "text", values: "cluster", since: false },
+    "The name of the cluster, for a host that is in several. 'serf init -cluster' sets it. Handlers and checks then get " +
+      "SERF_CLUSTER and SERF_RPC_ADDR. Without -config-file and -config-dir, the flag reads /etc/serf@NAME. The name " +
+      "is not sent to other members: keys keep clusters apart.",
+  ),
   tags: option(
     { key: "tags", flag: "tag", hint: " key=value", type: "map", reload: true },
     "A tag that describes this node to all members, such as its role or its datacenter. 'serf members' and " +
