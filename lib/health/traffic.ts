@@ -1,4 +1,5 @@
 /** Counts user events and queries by sender, so that the doctor can say who floods the cluster, and with what. */
+import { groupBy } from "../base/group_by.ts";
 import type { Clock } from "../base/ports.ts";
 import { described, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 
@@ -83,7 +84,7 @@ export class Traffic {
     const windows = this.#windows.filter(({ index }) => index >= this.#index() - 1);
     const count = sumOf(windows);
     if (count < STORM_COUNT_MIN) return undefined;
-    const byName = Map.groupBy(
+    const byName = groupBy(
       windows.flatMap(({ senders }) => [...senders]),
       ([key]) => typeof key === "number" ? nameOf(key) : key,
     );
