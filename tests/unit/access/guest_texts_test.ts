@@ -10,14 +10,14 @@ import { deepEqual } from "../../support/assert.ts";
  * guest_view.ts. The texts of `diagnose` are safe because the rules get only what a guest may see.
  */
 const HARMLESS: Readonly<Record<string, string>> = {
-  "report": `name address version keys undecryptable.address nameConflicts.name
+  "report": `name address cluster version keys undecryptable.address nameConflicts.name
     nameConflicts.addresses storms.senders.name storms.senders.example losses.kind
     losses.reason losses.senders.name handlers.command failedRuns.name serviceChecks.name
     serviceChecks.tags drains.target snapshot.path snapshot.error slowWrites.path
     failedWrites.path failedWrites.error nextStart.fault.text nextStart.toReload
     nextStart.toRestart nextStart.keys closedCopies.service closedCopies.address
     joinFault.addresses joinFault.error joined.addresses members.name members.address
-    members.seenFrom members.reason members.tags members.copies.service members.copies.value
+    members.seenFrom members.reason members.tags members.copies.service members.copies.value members.failedRuns
     members.version members.accusers.name members.tcpError checks.to checks.address
     checks.tcpError pings.to refusals.host refusals.member deployed.name deployed.version deployed.state restarting.member
     restarting.name`,
@@ -26,7 +26,7 @@ const HARMLESS: Readonly<Record<string, string>> = {
     version`,
   "history": `witnesses.name silent incidents.about incidents.reason incidents.seenBy splits.sides`,
   "services": `services.name services.copies.member services.copies.address services.copies.value
-    unreported`,
+    unreported absent.member absent.services failedRuns.name failedRuns.members`,
   "rollout-progress": `results.member running.member running.step waiting end.retainFault end.skipped.member
     plan.targets plan.failing plan.interrupted plan.down plan.silent plan.older plan.left plan.withOnce
     plan.current plan.outside plan.previous.version plan.previous.payload plan.warnings`,
@@ -41,9 +41,9 @@ const HARMLESS: Readonly<Record<string, string>> = {
   "retained": `values.name values.payload values.from`,
   "/v1/members": `members.name members.address members.seenFrom members.reason members.tags
     members.copies.service members.copies.value members.version members.accusers.name
-    members.tcpError`,
+    members.tcpError members.failedRuns`,
   "/v1/members/{name}": `name address seenFrom reason tags copies.service copies.value version accusers.name
-    tcpError`,
+    tcpError failedRuns`,
   "/v1/targets": `targets labels`,
   "/v1/coordinates": `coordinates.name`,
   "/v1/keys": `keys.fingerprint`,
