@@ -3,7 +3,7 @@ import { printableLine } from "../../base/printable.ts";
 import type { Diagnosis, Finding } from "../../health/finding.ts";
 import type { LinkTest } from "../../health/report.ts";
 import { isAllClear, verdictOf } from "../../health/verdict.ts";
-import { type Paint, wrapAdvice, wrapText } from "../paint.ts";
+import { type Paint, quotedLines, wrapAdvice, wrapText } from "../paint.ts";
 
 /** The maximum number of problems with the same code that are shown in full. One cause often affects many members. */
 const ALIKE_MAX = 3;
@@ -43,7 +43,7 @@ function othersText(findings: readonly Finding[], code: string, width: number): 
 }
 
 function findingText(
-  { code, severity, text, evidence, advice }: Finding,
+  { code, severity, text, evidence, advice, explanation = [] }: Finding,
   width: number,
   paint: Paint,
 ): string {
@@ -53,6 +53,7 @@ function findingText(
     paint(severity === "error" ? "red" : "yellow", word) + head!.slice(word.length),
     ...rest,
     ...evidence.map((line) => paint("dim", wrapText(`- ${line}`, width, "  "))),
+    ...quotedLines(explanation, paint),
     wrapAdvice(`To do: ${advice}`, width, "  "),
     paint("dim", `  Code: ${code}`),
   ].join("\n") + "\n";
