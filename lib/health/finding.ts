@@ -96,7 +96,14 @@ export type Finding = Of<typeof FINDING>;
 /** Something that an operator should know, but that is no fault. It changes no exit code and no metric. */
 const REMARK = objectOf({
   code: described(
-    oneOf("edit-pending", "host-refused", "host-restarts", "key-readable", "service-tried"),
+    oneOf(
+      "edit-pending",
+      "host-refused",
+      "host-restarts",
+      "key-readable",
+      "service-reduced",
+      "service-tried",
+    ),
     "Later versions can add codes.",
   ),
   text: TEXT,

@@ -44,6 +44,10 @@ export const MEMBER = objectOf({
   ),
   tags: mapOf(TEXT),
   copies: described(listOf(SERVICE_COPY), "The copies of its services. Missing if it cannot report them."),
+  failedRuns: described(
+    listOf(TEXT),
+    "The retained names whose last run has failed on it; '' for names without room in gossip. Missing for none.",
+  ),
   /** The version of the Serf protocol that the member uses. */
   protocol: NUMBER,
   version: described(TEXT, "The version of its program; '' while unknown, as for HashiCorp's agents."),
@@ -65,7 +69,7 @@ export const MEMBER = objectOf({
   tcpFailedAtMs: described(NUMBER, "When the last probe over TCP failed."),
   /** The error of the last failed probe over TCP. */
   tcpError: TEXT,
-}, ["reason", "copies", "returnedAtMs", "roundTripMs", "roundTripMaxMs"]);
+}, ["reason", "copies", "failedRuns", "returnedAtMs", "roundTripMs", "roundTripMaxMs"]);
 
 /** The result of pings from an agent to another member, in several sizes over UDP, and over TCP. */
 export const LINK_TEST = objectOf({
@@ -165,6 +169,7 @@ export const REPORT = objectOf({
   name: TEXT,
   /** The address that the agent advertises to other members. */
   address: ADDRESS,
+  cluster: described(TEXT, "The name of its cluster on its host. Missing for the plain service."),
   /** The version of the agent, such as `1.0.0`. */
   version: TEXT,
   startedAtMs: TIME,
@@ -247,6 +252,7 @@ export const REPORT = objectOf({
   /** Undefined in the reports of versions without this field. At most 256 pings. */
   pings: described(listOf(PINGS), "Which pings of the last 3 minutes were answered, by member."),
 }, [
+  "cluster",
   "restartedAtMs",
   "timings",
   "encryption",

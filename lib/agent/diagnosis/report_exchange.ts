@@ -27,7 +27,10 @@ export function decodeRequest(bytes: Uint8Array): readonly string[] {
 
 /** Encodes a report for another agent. To save space, the encoded report leaves out the tags and copies of members, and the checks that pass steadily or may fail. */
 export function encodeReport(report: AgentReport): Uint8Array {
-  const members = report.members.map(({ copies: _, ...member }) => ({ ...member, tags: {} }));
+  const members = report.members.map(({ copies: _, failedRuns: _runs, ...member }) => ({
+    ...member,
+    tags: {},
+  }));
   const serviceChecks = report.serviceChecks?.filter(({ status, falls = 0, isExcused }) =>
     (status === "failing" || falls > 0) && !isExcused
   ).slice(

@@ -20,6 +20,7 @@ import {
 const SAME_AS: Readonly<Partial<Record<FindingCode, readonly (EntryKind | "split")[]>>> = {
   "handler-failed": ["handler-failed"],
   "check-failing": ["check-failed"],
+  "service-down": ["check-failed"],
   "check-flapping": ["check-failed"],
   "reload-failed": ["reload-failed"],
   "events-missed": ["events-missed"],
