@@ -32,16 +32,21 @@ export interface ForeignAgent {
   diagnose(client: RpcClient, wallMs: number): Promise<Diagnosis>;
 }
 
+/** HashiCorp's agents have neither of these. Early versions of this program have only reports. */
+type Ability = "reports" | "history";
+
+/** What is known about an agent ends with the connection, because another program can answer the next one. */
+interface Connection {
+  readonly client: RpcClient;
+  readonly lacks: readonly Ability[];
+}
+
 /** Asks an agent over RPC. Connects at the first request, and again after the connection was closed. */
 export class RpcSource implements ClusterSource {
   readonly #connect: () => Promise<RpcClient>;
   readonly #clock: Pick<Clock, "wallMs">;
   readonly #foreign: ForeignAgent;
-  #connection: Promise<RpcClient> | undefined;
-  /** True if the agent is HashiCorp's. */
-  #isForeign = false;
-  /** False after the agent has refused the command `history`. Early versions do not have it. */
-  #hasHistory = true;
+  #connection: Promise<Connection> | undefined;
 
   /** @param connect opens a new connection to the agent, see {@linkcode RpcClient.connect}. */
   constructor(connect: () => Promise<RpcClient>, clock: Pick<Clock, "wallMs">, foreign: ForeignAgent) {
@@ -51,11 +56,11 @@ export class RpcSource implements ClusterSource {
   }
 
   close(): void {
-    this.#connection?.then((client) => client.close(), () => {});
+    this.#connection?.then(({ client }) => client.close(), () => {});
   }
 
   report(): Promise<AgentReport> {
-    return this.#ask((client) => client.report(), this.#foreign.report);
+    return this.#ask("reports", (client) => client.report(), this.#foreign.report);
   }
 
   async services(name: string): Promise<Services> {
@@ -92,30 +97,21 @@ export class RpcSource implements ClusterSource {
   }
 
   async readiness(): Promise<string> {
-    const ask = (client: RpcClient) => client.stats();
-    return readinessOf(Object.fromEntries((await this.#ask(ask, ask)).get("serf") ?? []));
+    const stats = await (await this.#client()).stats();
+    return readinessOf(Object.fromEntries(stats.get("serf") ?? []));
   }
 
   diagnose(all: boolean): Promise<Diagnosis> {
-    return this.#ask((client) => client.diagnose(all), this.#foreign.diagnose);
+    return this.#ask("reports", (client) => client.diagnose(all), this.#foreign.diagnose);
   }
 
-  async history(period: HistoryPeriod): Promise<ClusterHistory> {
-    const client = await this.#client();
-    if (this.#hasHistory && !this.#isForeign) {
-      try {
-        return await client.history(period);
-      } catch (error) {
-        if (!isUnsupported(error)) throw error;
-        this.#hasHistory = false;
-        client.close();
-        await client.closed;
-      }
-    }
-    throw new HttpError(
-      501,
-      "This agent keeps no history. Ask one that runs a newer version of this program.",
-    );
+  history(period: HistoryPeriod): Promise<ClusterHistory> {
+    return this.#ask("history", (client) => client.history(period), () => {
+      throw new HttpError(
+        501,
+        "This agent keeps no history. Ask one that runs a newer version of this program.",
+      );
+    });
   }
 
   async coordinates(): Promise<readonly MemberCoordinate[]> {
@@ -159,43 +155,47 @@ export class RpcSource implements ClusterSource {
     return () => {};
   }
 
-  /** Calls `theirs` if the agent is HashiCorp's, else `ours`. */
+  /** Calls `ask` if the agent has the ability, else `instead`. */
   async #ask<T>(
-    ours: (client: RpcClient) => Promise<T>,
-    theirs: (client: RpcClient, wallMs: number) => Promise<T>,
+    ability: Ability,
+    ask: (client: RpcClient) => Promise<T>,
+    instead: (client: RpcClient, wallMs: number) => Promise<T>,
   ): Promise<T> {
-    const client = await this.#client();
-    if (this.#isForeign) return theirs(client, this.#clock.wallMs());
+    const connection = this.#connected();
+    const { client, lacks } = await connection;
+    if (lacks.includes(ability)) return instead(client, this.#clock.wallMs());
     try {
-      return await ours(client);
+      return await ask(client);
     } catch (error) {
       if (!isUnsupported(error)) throw error;
-      this.#isForeign = true;
-      // The agent closes the connection after an unsupported command. The next request opens a new one.
+      // The agent closes the connection after an unknown command. Only a connection that follows at once inherits this.
+      if (this.#connection === connection || this.#connection === undefined) {
+        this.#open(ability === "reports" ? ["reports", "history"] : [...lacks, ability]);
+      }
       client.close();
-      await client.closed;
-      return await this.#ask(ours, theirs);
+      return await this.#ask(ability, ask, instead);
     }
   }
 
-  #client(): Promise<RpcClient> {
-    this.#connection ??= this.#open();
-    return this.#connection;
+  async #client(): Promise<RpcClient> {
+    return (await this.#connected()).client;
   }
 
-  async #open(): Promise<RpcClient> {
-    const forget = () => {
-      this.#connection = undefined;
-    };
-    try {
-      const client = await this.#connect();
+  #connected(): Promise<Connection> {
+    return this.#connection ?? this.#open([]);
+  }
+
+  #open(lacks: readonly Ability[]): Promise<Connection> {
+    const connection = this.#connect().then(async (client) => {
       await client.accepted;
-      void client.closed.then(forget);
-      return client;
-    } catch (error) {
-      forget();
-      throw error;
-    }
+      return { client, lacks };
+    });
+    const forget = () => {
+      if (this.#connection === connection) this.#connection = undefined;
+    };
+    connection.then(({ client }) => client.closed.then(forget), forget);
+    this.#connection = connection;
+    return connection;
   }
 }
 

@@ -251,3 +251,38 @@ Deno.test("HTTP sources: an invalid expression for tags is refused before the qu
   await rejects(source.sendQuery(query, () => {}), /missing closing \)/);
   deepEqual(backend.querySinks, []);
 });
+
+for (
+  const [older, unknown] of [["HashiCorp's", ["report", "diagnose", "history"]], ["an early", ["history"]]]
+) {
+  Deno.test(`HTTP sources: what ${older} agent lacks is forgotten when a new agent replaces it`, async () => {
+    const commands = SERVED_COMMANDS as Map<string, ServedCommand>;
+    const known = [...commands];
+    const restore = () => known.forEach(([name, command]) => commands.set(name, command));
+    const period = { beginAgeMs: 1, endAgeMs: 0, member: "" };
+    const platform = createPlatform();
+    let { server, address } = serve(new FakeBackend());
+    const source = new RpcSource(() => RpcClient.connect(platform, address, ""), CLOCK, {
+      ...NOT_FOREIGN,
+      report: () => Promise.resolve(fakeReport({ name: "foreign" })),
+    });
+    try {
+      for (const name of unknown) commands.delete(name);
+      equal((await source.report()).name, unknown.includes("report") ? "foreign" : "x");
+      await rejects(source.history(period), /This agent keeps no history/);
+      const { promise: ended, resolve: onEnd } = Promise.withResolvers<void>();
+      await source.watch(() => {}, onEnd);
+      server.close();
+      await ended;
+      restore();
+      const backend = new FakeBackend();
+      ({ server, address } = serve(backend));
+      deepEqual(await source.history(period), await backend.findHistory(period));
+      equal((await source.report()).name, "x");
+    } finally {
+      restore();
+      source.close();
+      server.close();
+    }
+  });
+}
