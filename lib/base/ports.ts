@@ -18,6 +18,11 @@ export interface Clock {
   /** Milliseconds since the Unix epoch. May jump. Only for values that people read, such as log timestamps. */
   wallMs(): number;
   /**
+   * The processor time that the process has used, in milliseconds. A simulated clock has none, because virtual time
+   * does not pass during a call.
+   */
+  cpuMs?(): number;
+  /**
    * Makes `timer` fire after `delayMs` milliseconds (0 or more). If the timer is already armed, only the new deadline
    * counts.
    */

@@ -2,12 +2,19 @@
  * Limits the part of the time that one kind of work takes. After long work, new work has to wait.
  *
  * Work that took `t` ms adds `t / share` ms to a debt. Each millisecond, the debt decreases by 1 ms. New work has to
- * wait while the debt is more than `burstMs / share`.
+ * wait while the debt is more than `burstMs / share`. Time in which the process is paused, or waits for a processor,
+ * is not work.
  */
 import type { Clock } from "./ports.ts";
 
+/** What is needed to measure work. */
+export type WorkClock = Pick<Clock, "nowMs" | "cpuMs">;
+
+/** Windows counts processor time in steps of 15.6 ms, so shorter work can seem to take none. */
+const CPU_STEP_MS = 16;
+
 export class TimeShare {
-  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #clock: WorkClock;
   readonly #share: number;
   readonly #unpaidMsMax: number;
   /**
@@ -20,7 +27,7 @@ export class TimeShare {
    * @param share the maximum part of the time that work can take, between 0 and 1.
    * @param burstMs the time that work can take without a pause. The last piece of work can exceed this time.
    */
-  constructor(clock: Pick<Clock, "nowMs">, share: number, burstMs: number) {
+  constructor(clock: WorkClock, share: number, burstMs: number) {
     this.#clock = clock;
     this.#share = share;
     this.#unpaidMsMax = burstMs / share;
@@ -33,15 +40,22 @@ export class TimeShare {
 
   /**
    * Calls `work` and counts its duration, even if `work` throws.
-   * @param work receives a function that returns the milliseconds since the start of `work`.
+   * @param work receives a function that returns for how many milliseconds `work` has worked so far.
    */
   spend<T>(work: (elapsedMs: () => number) => T): T {
     const beganMs = this.#clock.nowMs();
-    const elapsedMs = () => this.#clock.nowMs() - beganMs;
+    const beganCpuMs = this.#clock.cpuMs?.();
+    const elapsedMs = () => this.#withoutStalls(this.#clock.nowMs() - beganMs, beganCpuMs);
     try {
       return work(elapsedMs);
     } finally {
       this.#paidAtMs = Math.max(this.#paidAtMs, beganMs) + elapsedMs() / this.#share;
     }
+  }
+
+  /** The processor time includes that of other threads, so it is only an upper bound. */
+  #withoutStalls(passedMs: number, beganCpuMs: number | undefined): number {
+    if (beganCpuMs === undefined || passedMs <= CPU_STEP_MS) return passedMs;
+    return Math.min(passedMs, this.#clock.cpuMs!() - beganCpuMs + CPU_STEP_MS);
   }
 }

@@ -37,11 +37,6 @@ export function memoryRoom(): MemoryRoom {
   return { machineBytes: Deno.systemMemoryInfo().available, heapBytes: limit - used };
 }
 
-export function cpuTimeMs(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) / 1_000;
-}
-
 /** Collects all garbage now. Does nothing without the V8 flag `--expose-gc`. */
 export function collectGarbage(): void {
   const { gc } = globalThis as { gc?: (options: Readonly<Record<string, string>>) => void };

@@ -3,15 +3,7 @@ import { once } from "../base/once.ts";
 import { SystemClock } from "./system_clock.ts";
 import { DenoFiles } from "./files/deno_files.ts";
 import { defaultRoute } from "./default_route.ts";
-import {
-  collectGarbage,
-  cpuTimeMs,
-  hasInterface,
-  memoryRoom,
-  memoryUsage,
-  onSignal,
-  runtimeInfo,
-} from "./deno_host.ts";
+import { collectGarbage, hasInterface, memoryRoom, memoryUsage, onSignal, runtimeInfo } from "./deno_host.ts";
 import { createPorts } from "./deno_ports.ts";
 import { listenStream } from "./net/deno_stream.ts";
 import { DenoUi } from "./terminal/deno_ui.ts";
@@ -63,7 +55,7 @@ export function createPlatform(): Platform {
     memoryUsage,
     openFiles: async () => (await import("./process/c_library.ts")).readOpenFiles(),
     listeningPorts: async () => (await import("./listening_ports.ts")).listeningPorts(),
-    cpuTimeMs,
+    cpuTimeMs: () => clock.cpuMs(),
     collectGarbage,
     openMulticast: async (options, onPacket) =>
       (await import("./net/deno_multicast.ts")).openMulticast(options, onPacket, faults),

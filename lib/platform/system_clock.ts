@@ -63,6 +63,11 @@ export class SystemClock implements Clock {
     return Date.now();
   }
 
+  cpuMs(): number {
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1_000;
+  }
+
   arm(timer: Timer, delayMs: number): void {
     this.#heap.set(timer, performance.now() + delayMs);
     this.#moveWake();

@@ -7,8 +7,8 @@
  */
 import { CLIENT_LIMITS, ExpressionBudget, isLiteral } from "../support/regex/re2_engine.ts";
 import { errorText } from "../base/error_text.ts";
-import type { Clock } from "../base/ports.ts";
 import type { Steps } from "../base/sliced_work.ts";
+import type { WorkClock } from "../base/time_share.ts";
 import { type ListedMember, MEMBER_STATUS_NAMES } from "../serf/members/member.ts";
 import type { MembersFilter } from "./messages.ts";
 import { RpcError } from "./rpc_error.ts";
@@ -22,7 +22,7 @@ type Matcher = (text: string) => boolean;
 export class MemberFilter {
   readonly #budget: ExpressionBudget;
 
-  constructor(clock: Pick<Clock, "nowMs">) {
+  constructor(clock: WorkClock) {
     this.#budget = new ExpressionBudget(clock, CLIENT_LIMITS);
   }
 

@@ -1,6 +1,6 @@
 /** Checks the tag filters of a query at its sender. Members ignore a query with a bad filter, and do not say so. */
-import type { Clock } from "../../base/ports.ts";
 import { printableLine } from "../../base/printable.ts";
+import type { WorkClock } from "../../base/time_share.ts";
 import {
   CLIENT_LIMITS,
   type ExpressionLimits,
@@ -15,7 +15,7 @@ export class FilterCheck {
   readonly #lengthMax: number;
 
   /** @param limits the size of the expressions that the receivers accept. */
-  constructor(clock: Pick<Clock, "nowMs">, limits: ExpressionLimits = PEER_LIMITS) {
+  constructor(clock: WorkClock, limits: ExpressionLimits = PEER_LIMITS) {
     this.#matcher = new Re2Matcher(clock, { ...limits, timeShare: CLIENT_LIMITS.timeShare });
     this.#lengthMax = limits.lengthMax;
   }

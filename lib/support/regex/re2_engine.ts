@@ -11,8 +11,7 @@
  * Plain words need no engine, and these bounds do not apply to them.
  */
 import type { RE2JS } from "npm:re2js@2.10.0";
-import type { Clock } from "../../base/ports.ts";
-import { TimeShare } from "../../base/time_share.ts";
+import { TimeShare, type WorkClock } from "../../base/time_share.ts";
 
 /**
  * The maximum number of instructions in all compiled regular expressions of one request. 5000 instructions take about
@@ -72,7 +71,7 @@ export class ExpressionBudget {
   readonly #limits: ExpressionLimits;
   readonly #time: TimeShare;
 
-  constructor(clock: Pick<Clock, "nowMs">, limits: ExpressionLimits) {
+  constructor(clock: WorkClock, limits: ExpressionLimits) {
     this.#limits = limits;
     this.#time = new TimeShare(clock, limits.timeShare, BURST_MS);
   }
@@ -105,7 +104,7 @@ export class Expressions {
   #effort = 0;
   #instructions = 0;
 
-  /** @param elapsedMs returns the time since {@linkcode ExpressionBudget.use} was called. */
+  /** @param elapsedMs returns the time of work since {@linkcode ExpressionBudget.use} was called. */
   constructor(limits: ExpressionLimits, readonly elapsedMs: () => number) {
     this.#limits = limits;
   }

@@ -1,9 +1,11 @@
 /** Regular expressions of RE2 for the filters of queries. */
-import type { Clock, RegexMatcher } from "../../base/ports.ts";
+import type { RegexMatcher } from "../../base/ports.ts";
 import { errorText } from "../../base/error_text.ts";
+import type { WorkClock } from "../../base/time_share.ts";
 import {
   ExpressionBudget,
   type ExpressionLimits,
+  type Expressions,
   isLiteral,
   isRe2Loaded,
   loadRe2,
@@ -25,7 +27,7 @@ type Done = Parameters<RegexMatcher["matches"]>[2];
 export class Re2Matcher implements RegexMatcher {
   readonly #budget: ExpressionBudget;
 
-  constructor(clock: Pick<Clock, "nowMs">, limits: ExpressionLimits = PEER_LIMITS) {
+  constructor(clock: WorkClock, limits: ExpressionLimits = PEER_LIMITS) {
     this.#budget = new ExpressionBudget(clock, limits);
   }
 
@@ -41,18 +43,23 @@ export class Re2Matcher implements RegexMatcher {
   #match(expression: string, texts: readonly string[], done: Done): void {
     let matched: boolean[];
     try {
-      matched = this.#budget.use((expressions) => {
-        const compiled = expressions.compile(expression, expression);
-        return texts.map((text, index) => {
-          if (index > 0 && expressions.elapsedMs() > MATCH_MS_MAX) {
-            throw new Error("the expression takes too much time");
-          }
-          return compiled.matcher(text).find();
-        });
-      });
+      matched = this.#budget.use((expressions) => matchAll(expressions, expression, texts));
     } catch (error) {
       return done(undefined, errorText(error));
     }
     done(matched);
   }
+}
+
+/** Compares equal texts once, because the members of a large cluster share a few values of a tag. */
+function matchAll(expressions: Expressions, expression: string, texts: readonly string[]): boolean[] {
+  const compiled = expressions.compile(expression, expression);
+  const results = new Map<string, boolean>();
+  for (const text of new Set(texts)) {
+    if (results.size > 0 && expressions.elapsedMs() > MATCH_MS_MAX) {
+      throw new Error("the expression takes too much time");
+    }
+    results.set(text, compiled.matcher(text).find());
+  }
+  return texts.map((text) => results.get(text)!);
 }

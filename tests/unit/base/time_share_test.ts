@@ -34,3 +34,23 @@ Deno.test("TimeShare: work that throws is charged, too", () => {
     }), /after 300 ms/);
   equal(share.waitMs, 100); // 300 ms of work / 0.5, minus the 300 ms that have passed, minus the burst of 100 ms / 0.5
 });
+
+Deno.test("TimeShare: time in which the process stands still is not charged", () => {
+  let nowMs = 0;
+  let cpuMs = 0;
+  const share = new TimeShare({ nowMs: () => nowMs, cpuMs: () => cpuMs }, 0.05, 200);
+  share.spend(() => nowMs += 10_000);
+  equal(share.waitMs, 0);
+  share.spend(() => [nowMs += 1_000, cpuMs += 1_000]);
+  equal(share.waitMs, 15_000);
+});
+
+Deno.test("TimeShare: other threads, and a coarse count of processor time, do not change the charge", () => {
+  for (const cpuPerWorkMs of [0, 50]) {
+    let nowMs = 0;
+    let cpuMs = 0;
+    const share = new TimeShare({ nowMs: () => nowMs, cpuMs: () => cpuMs }, 0.5, 0);
+    share.spend(() => [nowMs += 10, cpuMs += cpuPerWorkMs]);
+    equal(share.waitMs, 10);
+  }
+});

@@ -88,3 +88,26 @@ Deno.test("Re2Matcher: after a slow expression all expressions are rejected for 
   nowMs += 1_400;
   deepEqual(await match("a+", "a", matcher), [true, undefined]);
 });
+
+function matchAll(matcher: Re2Matcher, expression: string, texts: string[]) {
+  return new Promise((resolve) =>
+    matcher.matches(expression, texts, (matched, fault) => resolve(fault ?? matched))
+  );
+}
+
+Deno.test("Re2Matcher: a stall of the process counts neither against an expression nor against the next", async () => {
+  let nowMs = 0;
+  const matcher = new Re2Matcher({ nowMs: () => nowMs += 5_000, cpuMs: () => 0 });
+  for (let round = 0; round < 3; round++) {
+    deepEqual(await matchAll(matcher, "^b$", ["a", "b", "c"]), [false, true, false]);
+  }
+});
+
+Deno.test("Re2Matcher stops an expression that computes for long, and compares equal texts once", async () => {
+  let nowMs = 0;
+  const slow = () => new Re2Matcher({ nowMs: () => nowMs += 10, cpuMs: () => nowMs });
+  const names = Array.from({ length: 100 }, (_, index) => `zone${index}`);
+  equal(await matchAll(slow(), "^b$", names), "the expression takes too much time");
+  const zones = names.map((_, index) => index % 2 === 0 ? "a" : "b");
+  deepEqual(await matchAll(slow(), "^b$", zones), zones.map((zone) => zone === "b"));
+});
