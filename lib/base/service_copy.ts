@@ -15,6 +15,15 @@ export interface ServiceCopy {
   readonly value: string;
   readonly state: CopyState;
   readonly weight: number;
+  /** True if it does not pass because a roll-out or a catch-up is at work on it. */
+  readonly isAtWork?: boolean;
+}
+
+/** What a member gossips beside its tags. */
+export interface ServiceNews {
+  readonly copies: readonly ServiceCopy[];
+  /** The retained names whose last run has failed on the member. "" stands for those that had no room. */
+  readonly failedRuns: readonly string[];
 }
 
 /** Lists of tags separate them with commas. */
