@@ -61,6 +61,7 @@ export const CHECK_CHANGES = [
   "check-failed",
   "check-passed",
   "service-removed",
+  "service-vanished",
   "drained",
   "undrained",
 ] as const;

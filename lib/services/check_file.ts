@@ -27,6 +27,8 @@ export type FileHost = Pick<Platform, "clock" | "uptimeMs">;
 export class CheckFile {
   /** What the file had when it was opened. It has the results only if nothing but the agent has restarted since. */
   saved: ChecksReport = { serviceChecks: [] };
+  /** The services that the file had when it was opened, however old it was. */
+  savedServices: readonly string[] = [];
   readonly #host: FileHost;
   readonly #heartbeat = new Timer(() => this.save());
   #hasLeft = false;
@@ -53,6 +55,7 @@ export class CheckFile {
     }
     const { savedAt, ...saved } = repair(SAVED, json);
     this.saved = savedAt === undefined || this.#isRecent(savedAt) ? saved : { ...saved, serviceChecks: [] };
+    this.savedServices = [...new Set(saved.serviceChecks.flatMap(({ tags }) => Object.keys(tags)))];
     this.#file = new StateFile(this.#host.clock, storage, {
       flushMs: 0,
       content: () =>

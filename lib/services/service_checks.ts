@@ -124,7 +124,13 @@ export class ServiceChecks {
         : `The service ${target} is still drained. 'serf drain -off ${target}' ends that`;
       this.#log(LogLevel.warn, text);
     }
-    if (this.#checks.length > 0) this.#file?.save();
+    const present = allTagsOf(this.specs);
+    const vanished = this.#file?.savedServices.filter((service) => !present.has(service)) ?? [];
+    for (const service of vanished) {
+      this.#log(LogLevel.warn, `The service ${service} had a check before this start, and has none now`);
+      this.#owner.record("service-vanished", service, "");
+    }
+    if (this.#checks.length > 0 || vanished.length > 0) this.#file?.save();
     for (const { runner } of this.#checks) void runner.runNow();
   }
 
