@@ -43,9 +43,9 @@ export class AgentTags {
   /** Both are set by {@linkcode start}. */
   #serf: Serf | undefined = undefined;
   #listener: TagsListener | undefined = undefined;
-  /** The gossip of the last change, and its copies as JSON. */
+  /** The gossip of the last change, and what it had beside the tags, as JSON. */
   #sent = Promise.resolve();
-  #sentCopies = "";
+  #sentNews = "";
 
   /** @param config `snapshotPath` is "" if nothing may be saved beside the snapshot. */
   constructor(own: Tags, config: TagsConfig, platform: Platform, disk: DiskWatch, logger: Logger) {
@@ -81,7 +81,7 @@ export class AgentTags {
   start(serf: Serf, listener: TagsListener): void {
     this.#serf = serf;
     this.#listener = listener;
-    this.#sentCopies = JSON.stringify(this.services.copies);
+    this.#sentNews = JSON.stringify(this.services.news);
     this.services.start();
   }
 
@@ -160,16 +160,16 @@ export class AgentTags {
     if (this.#serf?.state !== "alive") throw new StateError("Tags can't be set after Leave or Shutdown");
   }
 
-  /** Gossips only if the copies have changed, or if the last gossip has failed. */
+  /** Gossips only if the copies or the failed runs have changed, or if the last gossip has failed. */
   #publish(): Promise<void> {
-    const isSame = JSON.stringify(this.services.copies) === this.#sentCopies;
+    const isSame = JSON.stringify(this.services.news) === this.#sentNews;
     return isSame ? this.#sent.catch(() => this.#gossip()) : this.#gossip();
   }
 
   #gossip(): Promise<void> {
-    const { all, services: { copies } } = this;
-    this.#sentCopies = JSON.stringify(copies);
-    this.#sent = finished((done) => this.#serf!.setTags(all, done, copies));
+    const { all, services: { news } } = this;
+    this.#sentNews = JSON.stringify(news);
+    this.#sent = finished((done) => this.#serf!.setTags(all, done, news.copies, news.failedRuns));
     // The listener can change the holds, which must not happen in the middle of another change.
     queueMicrotask(() => this.#listener?.onChanged());
     return this.#sent;

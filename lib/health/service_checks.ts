@@ -46,12 +46,18 @@ export const STEADY_MS = 300_000;
 /** The drain of a service such as `web`, or of a copy such as `web=5001`. */
 export const DRAIN = objectOf({ target: TEXT, sinceMs: NUMBER });
 
+export const AT_WORK = described(
+  FLAG,
+  "True if it does not pass because a roll-out or a catch-up is at work on it. Otherwise missing.",
+);
+
 export const SERVICE_COPY = objectOf({
   service: TEXT,
   value: TEXT,
   state: oneOf(...COPY_STATES),
   weight: NUMBER,
-});
+  isAtWork: AT_WORK,
+}, ["isAtWork"]);
 
 export type ServiceCheck = Of<typeof SERVICE_CHECK>;
 export type CheckStatus = ServiceCheck["status"];

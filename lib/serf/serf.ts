@@ -261,10 +261,11 @@ export class Serf {
     tags: ReadonlyMap<string, string>,
     done: (error?: Error) => void,
     copies: readonly ServiceCopy[] = [],
+    failedRuns: readonly string[] = [],
   ): void {
     const { state, options } = this.#engine;
     if (state !== "alive") throw new StateError("Tags can't be set after Leave or Shutdown");
-    const meta = encodeMeta(tags, options.memberlist.delegateProtocol, copies);
+    const meta = encodeMeta(tags, options.memberlist.delegateProtocol, copies, failedRuns);
     if (meta.length > META_BYTES_MAX) throw new SizeLimitError(TAGS_TOO_LONG_TEXT);
     this.#engine.tags = new Map(tags);
     this.memberlist.updateMeta(meta, options.broadcastTimeoutMs, this.#pending.guard(done, wasShutDown));

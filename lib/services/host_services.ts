@@ -1,8 +1,8 @@
 /** The services of this host. Most agents have none, so the code of the checks is loaded with the first one. */
-import { type ServiceCopy, tagsOf } from "../base/service_copy.ts";
+import { type ServiceCopy, type ServiceNews, tagsOf } from "../base/service_copy.ts";
 import type { CheckSpec, Tags } from "./check_spec.ts";
 import type { ChecksOwner, NewResult, ServiceChecks } from "./service_checks.ts";
-import { ALL, covers, type Hold } from "./targets.ts";
+import { ALL, covers, type Hold, NO_RUNS, type Runs } from "./targets.ts";
 
 export interface ServicesOwner extends ChecksOwner {
   /** @throws {StateError} after a leave or a shutdown. */
@@ -20,7 +20,8 @@ export class HostServices {
   #opened: Promise<ServiceChecks> | undefined = undefined;
   #state: "new" | "running" | "stopped" = "new";
   #holds: readonly Hold[] = [];
-  /** The gossip of the last change of the holds. */
+  #runs = NO_RUNS;
+  /** The gossip of the last change of the holds or the runs. */
   #sent = Promise.resolve();
 
   /** @param snapshotPath "" if nothing may be saved beside the snapshot. */
@@ -36,6 +37,10 @@ export class HostServices {
 
   get copies(): ServiceCopy[] {
     return this.#checks?.copies ?? [];
+  }
+
+  get news(): ServiceNews {
+    return { copies: this.copies, failedRuns: this.#runs.failed };
   }
 
   /** The services that are in DNS. */
@@ -77,12 +82,13 @@ export class HostServices {
   }
 
   /** Replaces all holds. The drains of operators are not affected. Resolves when the change is sent. */
-  hold(all: readonly Hold[]): Promise<void> {
+  hold(all: readonly Hold[], runs: Runs = NO_RUNS): Promise<void> {
     const holds = all.filter(({ targets }) => targets.length > 0);
-    if (JSON.stringify(holds) === JSON.stringify(this.#holds)) return this.#sent;
+    if (JSON.stringify([holds, runs]) === JSON.stringify([this.#holds, this.#runs])) return this.#sent;
     this.#holds = holds;
-    this.#checks?.hold(holds);
-    if (this.#checks !== undefined) this.#sent = this.#owner.publish().catch(() => {});
+    this.#runs = runs;
+    this.#checks?.hold(holds, runs.atWork);
+    this.#sent = this.#owner.publish().catch(() => {});
     return this.#sent;
   }
 
@@ -133,7 +139,7 @@ export class HostServices {
     const { ServiceChecks } = await loadChecks();
     const checks = await ServiceChecks.open(this.#owner, this.#snapshotPath, specs);
     this.#checks = checks;
-    checks.hold(this.#holds);
+    checks.hold(this.#holds, this.#runs.atWork);
     if (this.#state === "stopped") checks.stop();
     else if (this.#state === "running") checks.start();
     return checks;

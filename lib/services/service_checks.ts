@@ -52,6 +52,8 @@ export class ServiceChecks {
   #atReload: Tags = new Map();
   /** For each call that ends drains and waits for new results: the targets that were drained again meanwhile. */
   readonly #endings = new Set<string[]>();
+  /** The targets at which deployments are at work, and when the first of them began. */
+  #work = { targets: [] as readonly string[], sinceMs: 0 };
   #isRunning = false;
 
   /**
@@ -92,7 +94,7 @@ export class ServiceChecks {
   }
 
   get copies(): ServiceCopy[] {
-    return copiesOf(this.specs, (index, service, value) => {
+    const copies = copiesOf(this.specs, (index, service, value) => {
       const { spec, state: { status } } = this.#checks[index]!;
       const before = this.#atReload.get(service);
       const hold = this.#drains.holdOf(service, value);
@@ -101,6 +103,7 @@ export class ServiceChecks {
       if (status !== "unknown") return status === "failing" && spec.mayFail ? "standby" : status;
       return before === value || portsOf(before ?? "").includes(Number(value)) ? "passing" : "unknown";
     });
+    return copies.map((copy) => this.#isAtWork(copy) ? { ...copy, isAtWork: true } : copy);
   }
 
   /**
@@ -237,8 +240,10 @@ export class ServiceChecks {
     return this.#failing(targets).find(({ explainer }) => explainer.newest)?.explainer.newest?.lines ?? [];
   }
 
-  /** Replaces the holds. The caller publishes the tags. */
-  hold(holds: readonly Hold[]): void {
+  /** Replaces the holds. The caller publishes the tags. @param atWork see `Runs`. */
+  hold(holds: readonly Hold[], atWork: readonly string[]): void {
+    const sinceMs = this.#work.targets.length > 0 ? this.#work.sinceMs : this.#owner.platform.clock.nowMs();
+    this.#work = { targets: atWork, sinceMs };
     const held = this.#checks.filter(({ spec }) => this.#isHeld(spec));
     this.#drains.holds = holds;
     if (!this.#isRunning) return;
@@ -310,6 +315,15 @@ export class ServiceChecks {
       [...tags].some((tag) =>
         !this.#drains.covers(...tag) && targets.some((target) => covers(target, ...tag))
       );
+  }
+
+  /** A deployment is no excuse for a check that was failing before it began. */
+  #isAtWork({ service, value, state }: ServiceCopy): boolean {
+    if (state === "drained") return !this.#drains.covers(service, value);
+    const { targets, sinceMs } = this.#work;
+    if (state !== "failing" || !targets.some((target) => covers(target, service, value))) return false;
+    const failing = this.#failing([`${service}=${value}`]);
+    return failing.length > 0 && failing.every((check) => check.state.sinceMs >= sinceMs);
   }
 
   #isHeld({ tags }: CheckSpec): boolean {

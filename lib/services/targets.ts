@@ -9,6 +9,16 @@ export interface Hold {
   readonly failure: string;
 }
 
+/** What the deployments on this host mean for its services, beside the holds. */
+export interface Runs {
+  /** The targets whose checks a roll-out or a catch-up that has begun will wait for. */
+  readonly atWork: readonly string[];
+  /** The retained names whose last run has failed. */
+  readonly failed: readonly string[];
+}
+
+export const NO_RUNS: Runs = { atWork: [], failed: [] };
+
 /** True if a target includes this copy. */
 export function covers(target: string, service: string, value: string): boolean {
   return target === ALL || target === service || target === `${service}=${value}`;

@@ -7,9 +7,19 @@
  * value     a string, or nil for the value of that tag
  * number    state + 8 * weight; the default weight is 0
  * ```
+ *
+ * A second array follows if it is not empty. It has the index of each copy at which a deployment is at work, and then the
+ * retained names whose last run has failed. Versions before 1.5.0 stop reading before it.
  */
+import { NO_BYTES } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
-import { COPY_STATES, DEFAULT_WEIGHT, type ServiceCopy, WEIGHT_MAX } from "../../base/service_copy.ts";
+import {
+  COPY_STATES,
+  DEFAULT_WEIGHT,
+  type ServiceCopy,
+  type ServiceNews,
+  WEIGHT_MAX,
+} from "../../base/service_copy.ts";
 import { MsgpackReader } from "../../wire/msgpack_reader.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 
@@ -21,8 +31,36 @@ const INDEX_LIMIT = 0x80;
 
 const reader = new MsgpackReader();
 
-/** @param tags in the order in which they are encoded. */
-export function encodeCopies(copies: readonly ServiceCopy[], tags: TagList): Uint8Array {
+/**
+ * Leaves out what does not fit: first the names of the failed runs, then the second array, and then everything.
+ * @param tags in the order in which they are encoded.
+ */
+export function encodeNews({ copies, failedRuns }: ServiceNews, tags: TagList, bytesMax: number): Uint8Array {
+  const first = encodeCopies(copies, tags);
+  const seconds = [
+    encodeRuns(copies, failedRuns),
+    encodeRuns(copies, failedRuns.length > 0 ? [""] : []),
+    NO_BYTES,
+  ];
+  const second = seconds.find(({ length }) => first.length + length <= bytesMax);
+  return second === undefined ? NO_BYTES : Uint8Array.of(...first, ...second);
+}
+
+/** @returns undefined if the copies are missing or malformed. Never throws. */
+export function decodeNews(bytes: Uint8Array, tags: TagList): ServiceNews | undefined {
+  reader.reset(bytes, 0);
+  const all = bytes.length === 0 ? undefined : unlessMalformed(() => readCopies(bytes, tags));
+  if (all === undefined) return undefined;
+  const runs = reader.position < bytes.length ? unlessMalformed(() => readRuns(bytes)) ?? [] : [];
+  // Three bytes can repeat a long value.
+  const copies = all.map((copy, i) => runs.includes(i) ? { ...copy, isAtWork: true } : copy).filter((
+    copy,
+    i,
+  ) => all.findIndex(({ service, value }) => service === copy.service && value === copy.value) === i);
+  return { copies, failedRuns: [...new Set(runs.filter((entry) => typeof entry === "string"))] };
+}
+
+function encodeCopies(copies: readonly ServiceCopy[], tags: TagList): Uint8Array {
   const writer = new MsgpackWriter().arrayHeader(3 * copies.length);
   for (const { service, value, state, weight } of copies) {
     const index = tags.findIndex(([key]) => key === service);
@@ -36,23 +74,36 @@ export function encodeCopies(copies: readonly ServiceCopy[], tags: TagList): Uin
   return writer.copy();
 }
 
-/** @returns undefined if the bytes are missing or malformed. Never throws. */
-export function decodeCopies(bytes: Uint8Array, tags: TagList): ServiceCopy[] | undefined {
-  if (bytes.length === 0) return undefined;
+function encodeRuns(copies: readonly ServiceCopy[], failedRuns: readonly string[]): Uint8Array {
+  const atWork = copies.flatMap(({ isAtWork }, index) => isAtWork && index < INDEX_LIMIT ? index : []);
+  if (atWork.length + failedRuns.length === 0) return NO_BYTES;
+  const writer = new MsgpackWriter().arrayHeader(atWork.length + failedRuns.length);
+  for (const index of atWork) writer.uint(index);
+  for (const name of failedRuns) writer.string(name);
+  return writer.copy();
+}
+
+function readCopies(bytes: Uint8Array, tags: TagList): ServiceCopy[] {
+  return Array.from({ length: Math.floor(reader.arrayHeader() / 3) }, () => {
+    const tag = bytes[reader.position]! < INDEX_LIMIT ? tags[reader.uint(INDEX_LIMIT)] : undefined;
+    const service = tag?.[0] ?? reader.string();
+    const value = tag !== undefined && reader.takeNil() ? tag[1] : reader.string();
+    const number = reader.uint(STATES_MAX * (WEIGHT_MAX + 1) - 1);
+    const state = COPY_STATES[number % STATES_MAX] ?? "unknown";
+    return { service, value, state, weight: Math.floor(number / STATES_MAX) || DEFAULT_WEIGHT };
+  });
+}
+
+function readRuns(bytes: Uint8Array): (number | string)[] {
+  return Array.from(
+    { length: reader.arrayHeader() },
+    () => bytes[reader.position]! < INDEX_LIMIT ? reader.uint(INDEX_LIMIT) : reader.string(),
+  );
+}
+
+function unlessMalformed<T>(read: () => T): T | undefined {
   try {
-    reader.reset(bytes, 0);
-    const copies = Array.from({ length: Math.floor(reader.arrayHeader() / 3) }, () => {
-      const tag = bytes[reader.position]! < INDEX_LIMIT ? tags[reader.uint(INDEX_LIMIT)] : undefined;
-      const service = tag?.[0] ?? reader.string();
-      const value = tag !== undefined && reader.takeNil() ? tag[1] : reader.string();
-      const number = reader.uint(STATES_MAX * (WEIGHT_MAX + 1) - 1);
-      const state = COPY_STATES[number % STATES_MAX] ?? "unknown";
-      return { service, value, state, weight: Math.floor(number / STATES_MAX) || DEFAULT_WEIGHT };
-    });
-    // Three bytes can repeat a long value.
-    return copies.filter((copy, i) =>
-      copies.findIndex(({ service, value }) => service === copy.service && value === copy.value) === i
-    );
+    return read();
   } catch (error) {
     if (!(error instanceof WireError)) throw error;
     return undefined;

@@ -3,12 +3,12 @@ import type { Address } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
 import type { MemberObserver } from "../../base/member_observer.ts";
 import type { Clock, CorePorts, RecordMap } from "../../base/ports.ts";
-import type { ServiceCopy } from "../../base/service_copy.ts";
+import type { ServiceCopy, ServiceNews } from "../../base/service_copy.ts";
 import { ANNOUNCED, type StatusReason } from "../../base/status_reason.ts";
 import type { NodeState, NodeVersions } from "../../memberlist/state/node_state.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { type ListedMember, MEMBER_STATUS_NAMES, MemberStatus } from "./member.ts";
-import { decodeTags, isMarked, readCopies } from "./tags.ts";
+import { decodeTags, isMarked, readCopies, readNews } from "./tags.ts";
 
 /** The kind of a join or leave message. */
 export type Intent = "join" | "leave";
@@ -67,6 +67,11 @@ export class MemberRecord implements ListedMember {
   /** The copies of its services; undefined if it cannot report them. Decoded at each access. */
   get copies(): readonly ServiceCopy[] | undefined {
     return readCopies(this.meta);
+  }
+
+  /** Its copies, and the retained names whose last run has failed on it. Decoded at each access. */
+  get news(): ServiceNews | undefined {
+    return readNews(this.meta);
   }
 }
 

@@ -11,13 +11,13 @@
 import { bytesEqual } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
 import { compareBytewise } from "../../base/go_text.ts";
-import type { ServiceCopy } from "../../base/service_copy.ts";
+import type { ServiceCopy, ServiceNews } from "../../base/service_copy.ts";
 import { FULL_META_PROTOCOL_MIN } from "../../memberlist/membership/local_member.ts";
 import { META_BYTES_MAX, type NodeState } from "../../memberlist/state/node_state.ts";
 import { MsgpackReader } from "../../wire/msgpack_reader.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { decodeText, encodeText } from "../../wire/text.ts";
-import { decodeCopies, encodeCopies } from "./copies.ts";
+import { decodeNews, encodeNews } from "./copies.ts";
 
 const TAGS_MAGIC = 0xff;
 /** The first Serf protocol with tags other than "role". */
@@ -46,11 +46,12 @@ export function encodeMeta(
   tags: ReadonlyMap<string, string>,
   protocol: number,
   copies: readonly ServiceCopy[] = [],
+  failedRuns: readonly string[] = [],
 ): Uint8Array {
   const meta = encodeTags(tags, protocol);
-  const rest = encodeCopies(copies, sorted(tags));
   if (protocol < TAGS_PROTOCOL_MIN || meta.length >= META_BYTES_MAX) return meta;
-  return Uint8Array.of(...meta, Mark.services, ...meta.length + rest.length < META_BYTES_MAX ? rest : []);
+  const news = encodeNews({ copies, failedRuns }, sorted(tags), META_BYTES_MAX - meta.length - 1);
+  return Uint8Array.of(...meta, Mark.services, ...news);
 }
 
 /** The mark in the metadata; 0 for none. */
@@ -59,11 +60,16 @@ export function markOf(meta: Uint8Array): number {
 }
 
 /** The copies of the member's services. Undefined if it cannot report them. Never throws. */
-export function readCopies(meta: Uint8Array): ServiceCopy[] | undefined {
+export function readCopies(meta: Uint8Array): readonly ServiceCopy[] | undefined {
+  return readNews(meta)?.copies;
+}
+
+/** The copies and the failed runs of the member. Undefined if it cannot report them. Never throws. */
+export function readNews(meta: Uint8Array): ServiceNews | undefined {
   const end = tagsEnd(meta);
   return (meta[end] ?? 0) < Mark.services
     ? undefined
-    : decodeCopies(meta.subarray(end + 1), [...decodeTags(meta)]);
+    : decodeNews(meta.subarray(end + 1), [...decodeTags(meta)]);
 }
 
 /** True if the node announces that it knows the extensions: by the mark, or by its versions if the mark has no room. */
