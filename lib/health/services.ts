@@ -1,8 +1,10 @@
-/** The services of a cluster, from the member list of one agent. See checks.md. */
+/** The services of a cluster and their state, from what gossip has brought to one agent. See checks.md. */
 import { compareBytewise } from "../base/go_text.ts";
-import { described, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
+import { groupBy } from "../base/group_by.ts";
+import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { COPY_STATES, DEFAULT_WEIGHT, portsOf, type ServiceCopy } from "../base/service_copy.ts";
-import type { MemberReport } from "./report.ts";
+import type { AgentReport, MemberReport } from "./report.ts";
+import { AT_WORK } from "./service_checks.ts";
 import { hostOf, listNames } from "./text.ts";
 import { FAILURE, OUTPUT_LINES } from "../base/guest_view.ts";
 
@@ -13,44 +15,63 @@ const COPY = objectOf({
   port: described(NUMBER, "Missing if the value is no port."),
   state: described(oneOf(...COPY_STATES, "down"), "It is 'down' if the member has failed."),
   weight: NUMBER,
+  isAtWork: AT_WORK,
   reason: described(FAILURE, "Why it fails. Only if one service was asked for, and the member has answered."),
   explanation: described(
     OUTPUT_LINES,
     "What the command 'explain' of its check has printed. Only with 'reason'.",
   ),
-}, ["port", "reason", "explanation"]);
+}, ["port", "isAtWork", "reason", "explanation"]);
 
 const SERVICE = objectOf({ name: TEXT, passing: NUMBER, total: NUMBER, copies: listOf(COPY) });
+
+const ABSENT_MEMBER = objectOf({
+  member: TEXT,
+  services: listOf(TEXT),
+  isRestarting: described(FLAG, "True if a roll-out waits for its return. False if it has left."),
+});
 
 export const SERVICES = objectOf({
   services: listOf(SERVICE),
   unreported: described(listOf(TEXT), "The live members of which only the passing copies are known."),
-});
+  absent: described(
+    listOf(ABSENT_MEMBER),
+    "The members with services that restart, or have left in the last ten minutes. Missing for none.",
+  ),
+  failedRuns: described(
+    listOf(objectOf({ name: TEXT, members: listOf(TEXT) })),
+    "The retained names whose last run has failed on live members; '' if unknown. Missing for none.",
+  ),
+}, ["absent", "failedRuns"]);
 
 export type ListedCopy = Of<typeof COPY>;
 export type Service = Of<typeof SERVICE>;
 export type Services = Of<typeof SERVICES>;
+export type AbsentMember = Of<typeof ABSENT_MEMBER>;
+export type FailedRuns = NonNullable<Services["failedRuns"]>[number];
 type ServiceMember = Pick<MemberReport, "name" | "address" | "status" | "tags" | "copies">;
 
-/** For one member, and for several. */
-const STATE_TEXTS: Readonly<Record<Exclude<ListedCopy["state"], "passing">, readonly [string, string]>> = {
-  failing: ["fails", "fail"],
-  down: ["is down", "are down"],
-  drained: ["is drained", "are drained"],
-  unknown: ["has no result yet", "have no result yet"],
-  standby: ["stands by", "stand by"],
-};
+type Gossip = Pick<AgentReport, "members" | "writtenAtMs" | "restarting">;
+
+/** A leave is shown for this time. There is no desired number of copies, so nothing is missing after it. */
+const LEAVE_MS = 600_000;
+
+/** Like {@linkcode servicesOf}, with the absent members and the failed runs. It is the input of `stateOf`. */
+export function clusterServices(gossip: Gossip, only = ""): Services {
+  const found = servicesOf(gossip.members, only);
+  const absent = absentMembers(gossip, only);
+  const failedRuns = failedRunsOf(gossip.members);
+  return { ...found, ...absent.length > 0 && { absent }, ...failedRuns.length > 0 && { failedRuns } };
+}
 
 /**
  * A member that has the tag of a service without a check is in DNS, so it counts as passing. One that left does not count.
  * @param only the name of a service. With it, the tag counts even if no member has a check for it.
  */
 export function servicesOf(all: readonly ServiceMember[], only = ""): Services {
-  const members = all.filter(({ status }) => status === "alive" || status === "failed")
+  const members = all.filter(isCounted)
     .sort((a, b) => compareBytewise(a.name, b.name));
-  const names = only === ""
-    ? members.flatMap(({ copies = [] }) => copies.map(({ service }) => service))
-    : [only];
+  const names = only === "" ? members.flatMap(checkedOn) : [only];
   const byName = new Map(names.sort(compareBytewise).map((name) => [name, [] as ListedCopy[]]));
   for (const member of members) {
     for (const copy of copiesOn(member)) byName.get(copy.service)?.push(listed(member, copy));
@@ -70,21 +91,38 @@ export function servicesOf(all: readonly ServiceMember[], only = ""): Services {
   };
 }
 
-/** True if no copy passes, and that is neither maintenance nor the start of the agents. */
-export function isDown({ passing, copies }: Service): boolean {
-  return passing === 0 && copies.some(({ state }) => state !== "drained" && state !== "unknown");
+function absentMembers({ members, writtenAtMs, restarting = [] }: Gossip, only: string): AbsentMember[] {
+  const expected = new Set(restarting.map(({ member }) => member));
+  const gone = members.filter(({ name, status, statusAtMs }) => {
+    const hasLeft = status === "leaving" || status === "left" && writtenAtMs - statusAtMs <= LEAVE_MS;
+    return hasLeft || status !== "alive" && expected.has(name);
+  });
+  if (gone.length === 0) return [];
+  const names = new Set(only === "" ? [...members.filter(isCounted), ...gone].flatMap(checkedOn) : [only]);
+  return gone.sort((a, b) => compareBytewise(a.name, b.name)).flatMap((member) => {
+    const services = [...new Set(copiesOn(member).map(({ service }) => service))].filter((name) =>
+      names.has(name)
+    );
+    return services.length === 0
+      ? []
+      : { member: member.name, services, isRestarting: expected.has(member.name) };
+  });
 }
 
-/** Such as `web1 fails, web2 is drained`. A copy has its value if its member has several. */
-export function troubleText({ copies }: Service): string {
-  const byMember = Map.groupBy(copies, ({ member }) => member);
-  return Object.entries(STATE_TEXTS).flatMap(([state, [one, several]]) => {
-    const names = copies.filter((copy) => copy.state === state).map(({ member, value }) => {
-      return byMember.get(member)!.every((copy) => copy.state === state) ? member : `${member}:${value}`;
-    });
-    const unique = [...new Set(names)];
-    return unique.length === 0 ? [] : `${listNames(unique)} ${unique.length === 1 ? one : several}`;
-  }).join(", ");
+function failedRunsOf(members: readonly MemberReport[]): FailedRuns[] {
+  const runs = members.filter(({ status }) => status === "alive")
+    .flatMap(({ name: member, failedRuns = [] }) => failedRuns.map((name) => ({ name, member })));
+  return Array.from(groupBy(runs, ({ name }) => name), ([name, same]) => {
+    return { name, members: same.map(({ member }) => member).sort(compareBytewise) };
+  }).sort((a, b) => compareBytewise(a.name, b.name));
+}
+
+function isCounted({ status }: ServiceMember): boolean {
+  return status === "alive" || status === "failed";
+}
+
+function checkedOn({ copies = [] }: ServiceMember): string[] {
+  return copies.map(({ service }) => service);
 }
 
 function copiesOn({ tags, copies = [] }: ServiceMember): ServiceCopy[] {
@@ -97,7 +135,8 @@ function copiesOn({ tags, copies = [] }: ServiceMember): ServiceCopy[] {
   return [...copies, ...plain];
 }
 
-function listed({ name, address, status }: ServiceMember, { value, state, weight }: ServiceCopy): ListedCopy {
+function listed({ name, address, status }: ServiceMember, copy: ServiceCopy): ListedCopy {
+  const { value, state, weight, isAtWork } = copy;
   const [port] = portsOf(value);
   return {
     member: name,
@@ -106,5 +145,32 @@ function listed({ name, address, status }: ServiceMember, { value, state, weight
     ...port !== undefined && { port },
     state: status === "failed" ? "down" : state,
     weight,
+    ...isAtWork && status === "alive" && { isAtWork },
   };
+}
+
+/** For one member, and for several. */
+const STATE_TEXTS: Readonly<Record<Exclude<ListedCopy["state"], "passing">, readonly [string, string]>> = {
+  failing: ["fails", "fail"],
+  down: ["is down", "are down"],
+  drained: ["is drained", "are drained"],
+  unknown: ["has no result yet", "have no result yet"],
+  standby: ["stands by", "stand by"],
+};
+
+/** True if no copy passes, and that is neither maintenance nor the start of the agents. */
+export function isDown({ passing, copies }: Service): boolean {
+  return passing === 0 && copies.some(({ state }) => state !== "drained" && state !== "unknown");
+}
+
+/** Such as `web1 fails, web2 is drained`. A copy has its value if its member has several. */
+export function troubleText({ copies }: Service): string {
+  const byMember = groupBy(copies, ({ member }) => member);
+  return Object.entries(STATE_TEXTS).flatMap(([state, [one, several]]) => {
+    const names = copies.filter((copy) => copy.state === state).map(({ member, value }) => {
+      return byMember.get(member)!.every((copy) => copy.state === state) ? member : `${member}:${value}`;
+    });
+    const unique = [...new Set(names)];
+    return unique.length === 0 ? [] : `${listNames(unique)} ${unique.length === 1 ? one : several}`;
+  }).join(", ");
 }

@@ -2,15 +2,28 @@
 import { COPY_STATES } from "../base/service_copy.ts";
 import type { AgentReport } from "../health/report.ts";
 import type { ServiceCheck } from "../health/service_checks.ts";
-import { servicesOf } from "../health/services.ts";
+import { clusterServices, type FailedRuns, type Service } from "../health/services.ts";
 import type { Labelled, Metrics } from "./metric_text.ts";
 
 /** The maximum number of services that have metrics. Other members choose their names. */
 const SERVICES_MAX = 256;
 
-/** A cluster without services has none of these metrics. */
-export function serviceMetrics({ members }: AgentReport): Metrics {
-  const services = servicesOf(members).services.slice(0, SERVICES_MAX);
+/** Both come from gossip. A cluster without services, or without failed runs, lacks the metric for them. */
+export function serviceMetrics(report: AgentReport): Metrics {
+  const { services, failedRuns = [] } = clusterServices(report);
+  return {
+    ...copyMetrics(services.slice(0, SERVICES_MAX)),
+    ...failedRunMetrics(failedRuns.slice(0, SERVICES_MAX)),
+  };
+}
+
+function failedRunMetrics(failedRuns: readonly FailedRuns[]): Metrics {
+  const values = failedRuns.map(({ name, members }) => [name.toWellFormed(), members.length] as const);
+  const about = "The number of live members on which the last run of a retained name has failed.";
+  return values.length === 0 ? {} : { serf_retained_failed_members: [about, { by: "name", values }] };
+}
+
+function copyMetrics(services: readonly Service[]): Metrics {
   const values = services.flatMap(({ name, copies }) =>
     [...COPY_STATES, "down"].map((state) => {
       return [[name.toWellFormed(), state], copies.filter((copy) => copy.state === state).length] as const;
