@@ -1,0 +1,24 @@
+/** Judges all that has happened in a world. The rules at rest are in rest_rules.ts, because they need commands. */
+import type { World } from "../world/world.ts";
+import { turnsOf, Verdicts } from "./facts.ts";
+import { OrderRules } from "./order_rules.ts";
+import { PaceRules } from "./pace_rules.ts";
+import { ResultRules } from "./result_rules.ts";
+
+export function judge(world: World, verdicts = new Verdicts()): Verdicts {
+  const turns = turnsOf(world);
+  for (const Rules of [PaceRules, ResultRules, OrderRules]) new Rules(world, turns, verdicts).judge();
+  for (const crash of world.crashes) verdicts.expect("crash", false, world.nowMs, crash);
+  for (const run of world.runs) {
+    const isOwn = turns.some((turn) => turn.run === run);
+    verdicts.count(`run ${isOwn ? "of a roll-out" : "without a roll-out"}: ${run.outcome}`);
+  }
+  for (const { results, exitCode, isRetained, output } of world.rollouts) {
+    for (const { status } of results) verdicts.count(`result ${status}`);
+    verdicts.count(`roll-out ${exitCode === undefined ? "killed" : `exits with ${exitCode}`}`);
+    if (isRetained) verdicts.count("roll-out retained");
+    if (output.includes("Waiting for")) verdicts.count("roll-out waits");
+  }
+  verdicts.breaches.sort((a, b) => a.atMs - b.atMs);
+  return verdicts;
+}

@@ -1,0 +1,87 @@
+/** No host runs a deployment twice, or after a newer one. */
+import type { Command } from "../world/command.ts";
+import type { Run } from "../world/host.ts";
+import { CHECK_INTERVAL_MS } from "../world/host_spec.ts";
+import type { World } from "../world/world.ts";
+import type { Turn, Verdicts } from "./facts.ts";
+
+/** An agent cannot remember a run on a full disk over its restart, and its log says so. */
+export function isForgotten(run: Run, agent: Run["agent"] | undefined): boolean {
+  return run.hadFullDisk && run.agent !== agent;
+}
+
+export class OrderRules {
+  constructor(readonly world: World, readonly turns: readonly Turn[], readonly verdicts: Verdicts) {}
+
+  judge(): void {
+    for (const run of this.world.runs) {
+      const earlier = run.host.runs.filter((other) =>
+        other.number < run.number && other.name === run.name && other.image === run.image &&
+        !isForgotten(other, run.agent)
+      );
+      const place = `${run.host.name} runs ${run.payload} (run #${run.number})`;
+      const newer = earlier.find(({ payload }) => this.isOlder(run.payload, payload, run.startMs));
+      this.verdicts.expect("order", newer === undefined, run.startMs, `${place} after ${newer?.payload}`);
+      this.#once(run, earlier, place);
+    }
+  }
+
+  /** True if each command for the first payload has taken its place in the order before any command for the second one. */
+  isOlder(first: string, second: string, nowMs: number): boolean {
+    if (this.world.hosts.some(({ skewMs }) => skewMs !== 0)) return false;
+    const beginMs = Math.min(...this.#sendersOf(second, nowMs).map(({ startMs }) => startMs));
+    const senders = this.#sendersOf(first, nowMs);
+    return beginMs < Infinity && senders.length > 0 &&
+      senders.every((command) => this.#placedMs(command) < beginMs);
+  }
+
+  #once(run: Run, earlier: readonly Run[], place: string): void {
+    const same = earlier.filter(({ payload }) => payload === run.payload);
+    const last = same.at(-1);
+    const count = same.filter((other) => !this.#mayBeRepeated(other)).length;
+    const kind = last !== undefined && this.#wasKilled(last) ? "killed-twice" : "twice";
+    this.verdicts.expect(
+      kind,
+      count < this.#sendersOf(run.payload, run.startMs).length,
+      run.startMs,
+      `${place} again`,
+    );
+  }
+
+  /** `retries` repeats a catch-up that has failed by itself. */
+  #mayBeRepeated(run: Run): boolean {
+    const { host, handler, services, backMs, outcome } = run;
+    if (!handler.retries || this.turns.some((turn) => turn.run === run) || this.#wasKilled(run)) return false;
+    const checkedMs = backMs + run.release.startMs + 2 * CHECK_INTERVAL_MS;
+    const hasPassed = run.release.startMs < 50_000 && handler.check_timeout === undefined &&
+      services.every((service) =>
+        host.application.answering.get(service)!.always(backMs + run.release.startMs + 1, checkedMs)
+      );
+    return outcome !== "ok" || !hasPassed || host.troubled.ever(run.startMs, checkedMs);
+  }
+
+  #wasKilled({ outcome, endMs, host, name }: Run): boolean {
+    const hasKilled = (command: Command) =>
+      command.has("kill") && command.name === name && command.startMs <= endMs &&
+      endMs <= command.endMs + 100;
+    return outcome === "aborted" && this.world.commands.some(hasKilled) &&
+      !host.troubled.ever(endMs, endMs + 1_000);
+  }
+
+  #sendersOf(payload: string, nowMs: number): Command[] {
+    return this.world.commands.filter((command) =>
+      (command.isRollout || command.args[0] === "event") && command.payload === payload &&
+      command.startMs <= nowMs
+    );
+  }
+
+  /** A roll-out takes its place when its turn comes, and again after it has given way. */
+  #placedMs(command: Command): number {
+    const own = this.turns.filter((turn) => turn.command === command);
+    const turn = command.output.includes("Waiting for") ? undefined : own[0];
+    return turn?.goMs ??
+      (command.exitCode === undefined || command.host.troubled.ever(command.startMs, command.endMs)
+        ? Infinity
+        : command.endMs);
+  }
+}

@@ -1,0 +1,132 @@
+/** What operators do in a random run. Several of them work at once, and none waits for another. */
+import type { Dice } from "./dice.ts";
+import { beside, drawFlags, drawRelease, LIMITS } from "./plan.ts";
+import type { Command } from "./world/command.ts";
+import type { Host } from "./world/host.ts";
+import { ASSETS, servicesOf } from "./world/host_spec.ts";
+import type { World } from "./world/world.ts";
+
+export type Actions = Record<string, () => unknown>;
+
+export class Operator {
+  readonly #world: World;
+  readonly #dice: Dice;
+  readonly #versions: string[] = [];
+  #others = 0;
+
+  constructor(world: World, dice: Dice) {
+    this.#world = world;
+    this.#dice = dice;
+  }
+
+  get #names(): string[] {
+    return this.#world.hosts.filter(({ isUp }) => isUp).map(({ name }) => name);
+  }
+
+  /** @param isGood false for a version with random behaviour. */
+  newVersion(isGood = false): string {
+    const version = `v${this.#versions.length + 1}`;
+    this.#versions.push(version);
+    if (!isGood) this.#world.release(version, drawRelease(this.#dice, this.#names));
+    return version;
+  }
+
+  /** A new version, or sometimes one of the last three again. */
+  deploy(host: Host): Command {
+    const isAgain = this.#versions.length > 0 && this.#dice.oneIn(4);
+    if (!isAgain) return this.#rollOut(host, `deploy ${this.newVersion()}`);
+    return this.#rollOut(host, `-skip-current deploy ${this.#dice.pick(this.#versions.slice(-3))}`);
+  }
+
+  /** Further ways to change the hosts. */
+  changes(host: Host): Actions {
+    const world = this.#world;
+    return {
+      "configures": () => this.#rollOut(host, `configure c${++this.#others}`),
+      "reboots": () => this.#rollOut(host, `reboot r${++this.#others}`),
+      "lets each host lead its own run": () => this.#leadOwnRuns(),
+      "repairs a host": () => this.#repair(host),
+      "sends an event": () => world.type(host, `event deploy ${this.newVersion()}`),
+      "retains an event": () => world.type(host, `event -retain deploy ${this.newVersion()}`),
+    };
+  }
+
+  /** What gets in the way of a roll-out, without being a fault. */
+  interventions(host: Host): Actions {
+    const world = this.#world;
+    const running = world.rollouts.filter(({ isOver }) => !isOver);
+    const command = running.length > 0 ? this.#dice.pick(running) : undefined;
+    const [deploy, ...others] = host.spec.handlers;
+    const edited = deploy && [{ ...deploy, command: `deploy -${this.#dice.below(3)}` }, ...others];
+    // With tags, it does not count as a part of the first handler, and catches up by itself.
+    const assets = { ...ASSETS, ...!this.#dice.oneIn(3) && { tags: host.spec.tags ?? {} } };
+    const hasAssets = host.spec.handlers.some(({ command }) => command === ASSETS.command);
+    return {
+      "presses Ctrl-C": () => command?.pressCtrlC(),
+      "kills a command": () => command?.kill(),
+      "stops": () => this.#stop(host, `rollout -stop ${command?.name ?? "deploy"}`),
+      "stops and kills": () => this.#stop(host, "rollout -stop -kill deploy"),
+      "watches": () => world.type(host, `rollout -watch ${command?.name ?? "deploy"}`),
+      "plans": () => world.type(host, `rollout -dry-run ${drawFlags(this.#dice, this.#names)} deploy v0`),
+      "deletes the value": () => world.type(host, "retained -delete=deploy"),
+      "reloads": () => host.reconfigure({}),
+      "edits a command": () => edited && host.reconfigure({ handlers: edited }),
+      "adds a handler": () =>
+        deploy && !hasAssets &&
+        host.reconfigure({ handlers: [...host.spec.handlers, beside(deploy, assets)] }),
+      "drains": () => this.#drain(host),
+    };
+  }
+
+  /** The roll-outs that the command names as stopped must start no further host. */
+  #stop(host: Host, line: string): void {
+    const world = this.#world;
+    const stop = world.type(host, line);
+    const running = world.rollouts.filter(({ isOver, name }) => !isOver && name === stop.name);
+    for (const command of running) command.askedToStopMs = Math.min(command.askedToStopMs, world.nowMs);
+    const begun = running.filter(({ lines }) => lines.some(({ text }) => /^\w+: |^Waiting/.test(text)));
+    void stop.ended.then(() => {
+      const leaders = /^Stopped the roll-outs? of \S+ on ([^.]*)/m.exec(stop.output)?.[1]?.split(/\W+/) ?? [];
+      for (const command of begun.filter(({ host }) => leaders.includes(host.name))) {
+        command.stoppedMs = Math.min(command.stoppedMs, world.nowMs);
+      }
+    });
+  }
+
+  #rollOut(host: Host, rest: string): Command {
+    const flags = drawFlags(this.#dice, this.#names);
+    return this.#world.type(
+      host,
+      `rollout ${rest.includes("deploy") ? flags : flags.replace(/-retain\S* /g, "")} ${rest}`,
+    );
+  }
+
+  /** As from a timer on each host. */
+  #leadOwnRuns(): void {
+    const dice = this.#dice;
+    const name = dice.pick(["reboot", "configure"]);
+    const flags = [...dice.sometimes(2, "-min-healthy=1", "-min-healthy=50%"), LIMITS].join(" ");
+    for (const host of this.#world.hosts.filter(({ isUp }) => isUp).slice(0, 3)) {
+      const line = `rollout -node=${host.name} ${flags} ${name} ${name[0]}${++this.#others}`;
+      this.#world.after(dice.pick([0, 0, 100, 3_000]), () => this.#world.type(host, line));
+    }
+  }
+
+  #repair(leader: Host): void {
+    const isBroken = ({ isUp, application }: Host) =>
+      isUp && application.copies.some(({ answers, mayFail }) => !answers && !mayFail);
+    const host = this.#world.hosts.find(isBroken) ?? leader;
+    this.#world.type(leader, `rollout -node=${host.name} ${LIMITS} deploy ${this.newVersion(true)}`);
+  }
+
+  /** A drain on a full disk would not survive a restart. */
+  async #drain(host: Host): Promise<void> {
+    const world = this.#world;
+    const services = servicesOf(host.spec);
+    if (services.length === 0 || host.hasFullDisk || host.troubled.isOn || host.isRestarting) return;
+    const service = this.#dice.pick(services);
+    const command = world.type(host, `drain ${service}`);
+    host.drained.get(service)!.set(true, world.nowMs);
+    await world.finish(command);
+  }
+}

@@ -1,0 +1,213 @@
+/** One seed of the checker of roll-outs: a random fleet, random deployments and faults, rest, and a good version. */
+import { Dice } from "./dice.ts";
+import { applicationFaults, healNetwork, hostFaults, networkFaults } from "./faults.ts";
+import { type Breach, handlerOf, Verdicts } from "./judge/facts.ts";
+import { judge } from "./judge/judge.ts";
+import { RestRules } from "./judge/rest_rules.ts";
+import { type Actions, Operator } from "./operator.ts";
+import { drawFleet, LIMITS } from "./plan.ts";
+import type { Command } from "./world/command.ts";
+import type { Host } from "./world/host.ts";
+import { World } from "./world/world.ts";
+
+/**
+ * Faults of agents and of the network excuse much, so some runs have none. In `dwindling`, hosts die one by one.
+ */
+const WEATHERS = ["calm", "calm", "calm", "hosts", "hosts", "stormy", "stormy"] as const;
+type Weather = typeof WEATHERS[number] | "dwindling";
+
+const STEPS = 8;
+const PAUSES_MS = [50, 300, 2_000, 2_000, 6_000, 6_000, 15_000, 25_000];
+/** The fleet is at rest if nothing has happened for this long. */
+const REST_MS = 20_000;
+/** Members find each other and compare their values within this time after a fault. */
+const HEALING_MS = 45_000;
+
+export interface Outcome {
+  readonly seed: number;
+  readonly breaches: readonly Breach[];
+  readonly counts: Readonly<Record<string, number>>;
+}
+
+export class RandomRun {
+  readonly world: World;
+  readonly #verdicts = new Verdicts();
+  readonly #dice: Dice;
+  readonly #weather: Weather;
+  readonly #operator: Operator;
+  readonly #rest: RestRules;
+  readonly #examined = new Set<Command>();
+
+  constructor(readonly seed: number) {
+    const dice = this.#dice = new Dice(seed, "roll-outs");
+    this.#weather = dice.oneIn(40) ? "dwindling" : dice.pick(WEATHERS);
+    this.world = new World(drawFleet(dice, this.#weather === "dwindling" ? 5 : undefined), seed);
+    this.#operator = new Operator(this.world, dice);
+    this.#rest = new RestRules(this.world, this.#verdicts);
+  }
+
+  async play(): Promise<Outcome> {
+    const { world, seed } = this;
+    this.#verdicts.count(`weather ${this.#weather}`);
+    for (const { name, spec } of world.hosts) world.tell(name, JSON.stringify(spec));
+    try {
+      await this.#begin();
+      await (this.#weather === "dwindling" ? this.#dwindle() : this.#disturb());
+      await this.#endFaults();
+      await this.#rest.judge();
+      await this.#deployGoodVersion();
+    } catch (error) {
+      this.#verdicts.expect(
+        "error",
+        false,
+        world.nowMs,
+        error instanceof Error ? `${error.stack}` : `${error}`,
+      );
+    }
+    const { breaches, counts } = judge(world, this.#verdicts);
+    return { seed, breaches, counts };
+  }
+
+  get #live(): Host[] {
+    return this.world.hosts.filter(({ isUp }) => isUp);
+  }
+
+  /** Most fleets have a retained version already. */
+  async #begin(): Promise<void> {
+    const { world } = this;
+    await world.start();
+    if (this.#dice.oneIn(4)) return;
+    const version = this.#operator.newVersion(true);
+    world.release(version, { runMs: 300, handler: "needsNoRestart" });
+    await world.run(world.hosts[0]!, `rollout -batch=100% -observe=0s -retain deploy ${version}`);
+    await world.pass(2_000);
+  }
+
+  async #disturb(): Promise<void> {
+    for (let step = 0; step < STEPS; step++) {
+      await this.#act(this.#dice.pick(this.world.hosts));
+      await this.#pass(this.#dice.pick(PAUSES_MS));
+    }
+  }
+
+  async #dwindle(): Promise<void> {
+    const { world } = this;
+    for (const host of world.hosts) host.start();
+    await world.pass(HEALING_MS);
+    for (const host of world.hosts.slice(2)) {
+      host.terminate();
+      await world.pass(150_000);
+    }
+    await world.run(world.hosts[0]!, `rollout -retain ${LIMITS} deploy ${this.#operator.newVersion(true)}`);
+  }
+
+  async #act(host: Host): Promise<void> {
+    const { world } = this;
+    const dice = this.#dice;
+    if (!host.isUp) return host.isRestarting ? undefined : host.start();
+    const isIdle = world.rollouts.every(({ isOver }) => isOver);
+    if (dice.oneIn(isIdle ? 2 : 5)) return void this.#operator.deploy(host);
+    const kinds: Actions[] = [
+      this.#operator.changes(host),
+      this.#operator.interventions(host),
+      applicationFaults(world, dice, host),
+      ...this.#weather === "calm" ? [] : [hostFaults(world, dice, host), hostFaults(world, dice, host)],
+      ...this.#weather === "stormy" ? [networkFaults(world, host)] : [],
+    ];
+    const [what, action] = dice.pick(Object.entries(dice.pick(kinds)));
+    world.tell(host.name, `* ${what}`);
+    this.#verdicts.count(`action ${what}`);
+    await action();
+  }
+
+  /** Lets time pass, and looks at each roll-out that fails meanwhile. */
+  async #pass(durationMs: number): Promise<void> {
+    const { world } = this;
+    const endMs = world.nowMs + durationMs;
+    const findFailed = () =>
+      world.commands.find((command) =>
+        command.exitCode === 1 && command.endMs + 2_000 <= world.nowMs && !this.#examined.has(command) &&
+        command.isRollout
+      );
+    while (world.nowMs < endMs) {
+      await world.reach(() => world.nowMs >= endMs || findFailed());
+      const failed = findFailed();
+      if (failed === undefined) return;
+      this.#examined.add(failed);
+      if (failed.host.isUp && !failed.host.troubled.isOn) await this.#rest.judgeFailure(failed);
+    }
+  }
+
+  async #endFaults(): Promise<void> {
+    const { world } = this;
+    world.tell("", "* the faults end");
+    healNetwork(world);
+    for (let calmMs = 0; calmMs < REST_MS;) {
+      if (world.nowMs > 3_600_000) throw new Error("The fleet does not come to rest");
+      for (const host of world.hosts) this.#mend(host);
+      await this.#pass(1_000);
+      calmMs = world.nowMs - this.#lastActivityMs();
+    }
+  }
+
+  #mend(host: Host): void {
+    host.setDiskFull(false);
+    host.handlerFault = undefined;
+    host.endHangs();
+    if (!host.isRestarting) host.start();
+  }
+
+  #lastActivityMs(): number {
+    const { hosts, rollouts, runs, cut, nowMs } = this.world;
+    const faults = [
+      cut,
+      ...hosts.filter(({ isTerminated }) => !isTerminated).map(({ troubled }) => troubled),
+    ];
+    const services = hosts.flatMap((
+      { listed, application },
+    ) => [...listed.values(), ...application.answering.values()]);
+    const times = [
+      ...rollouts.map(({ endMs }) => endMs),
+      ...runs.filter(({ host }) => !host.isTerminated).map((run) => run.backMs + settlingMs(run)),
+      ...faults.map((spans) =>
+        spans.isOn ? nowMs : (spans.changesMs.at(-1) ?? -Infinity) + HEALING_MS - REST_MS
+      ),
+      ...services.map((spans) => spans.changesMs.at(-1) ?? 0),
+    ];
+    return Math.min(nowMs, Math.max(...times));
+  }
+
+  async #deployGoodVersion(): Promise<void> {
+    const { world } = this;
+    if (!this.#live.some((host) => handlerOf(host, "deploy"))) return;
+    for (const host of this.#live.filter(({ drained }) => drained.values().some(({ isOn }) => isOn))) {
+      await world.run(host, "drain -off");
+      for (const spans of host.drained.values()) spans.set(false, world.nowMs);
+    }
+    const version = this.#operator.newVersion(true);
+    world.release(version, { runMs: 100, startMs: 100, handler: "needsNoRestart" });
+    const observe = this.#dice.pick(["0s", "0s", "3s"]);
+    const command = await world.run(
+      this.#dice.pick(this.#live),
+      `rollout -retain -observe=${observe} deploy ${version}`,
+    );
+    await world.pass(3_000);
+    await this.#rest.judgeGoodVersion(command);
+  }
+}
+
+/** The time after a run in which its service can still start or crash, or its host can still wait for the checks. */
+function settlingMs({ release, host, services, backMs, outcome }: Host["runs"][number]): number {
+  const isWell = services.every((service) =>
+    host.application.answering.get(service)!.always(
+      backMs + release.startMs + 1,
+      backMs + release.startMs + 4_000,
+    )
+  );
+  if (outcome !== "ok") return 0;
+  return isWell ? release.startMs + (release.crashMs < Infinity ? release.crashMs : 0) : 75_000;
+}
+
+export function runSeed(seed: number): Promise<Outcome> {
+  return new RandomRun(seed).play();
+}

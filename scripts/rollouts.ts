@@ -1,0 +1,55 @@
+/**
+ * Tests roll-outs in simulated fleets of whole agents, one fleet for each seed. A simulated application knows the
+ * truth, and lab/rollouts/judge holds DNS and the output of the commands against it.
+ *
+ * ```
+ * deno run -A scripts/rollouts.ts --seeds 2000 --from 1
+ * deno run -A scripts/rollouts.ts --seed 14
+ * ```
+ * The first command prints each breach, how often each rule has judged, and the seeds by the kind of their breach.
+ * `--from` is the first seed: a number or a commit's hash. The second command prints the timeline of one seed. In it,
+ * `$3` is the third command, and `*` marks a random action. `--logs` adds the logs of the agents.
+ *
+ * The exit code is 1 after a breach.
+ */
+import { parseArgs } from "node:util";
+import type { Breach } from "../lab/rollouts/judge/facts.ts";
+import { type Outcome, RandomRun, runSeed } from "../lab/rollouts/run.ts";
+import { breachLines, totalsOf } from "../lab/rollouts/summary.ts";
+import { timeText } from "../lab/rollouts/world/stage.ts";
+import { parseSeed } from "./arguments.ts";
+
+function lineOf({ kind, atMs, text }: Breach): string {
+  return `BREACH ${kind} at ${timeText(atMs)}: ${text}`;
+}
+
+async function runOne(seed: number, withLogs: boolean): Promise<boolean> {
+  const run = new RandomRun(seed);
+  const { breaches } = await run.play();
+  console.log([run.world.timeline(withLogs), ...breaches.map(lineOf)].join("\n"));
+  return breaches.length === 0;
+}
+
+async function runMany(from: number, count: number): Promise<boolean> {
+  const outcomes: Outcome[] = [];
+  for (let seed = from; seed < from + count; seed++) {
+    const outcome = await runSeed(seed);
+    outcomes.push(outcome);
+    for (const breach of outcome.breaches) console.log(`seed ${seed}: ${lineOf(breach)}`);
+  }
+  const failed = outcomes.filter(({ breaches }) => breaches.length > 0);
+  for (const [what, total] of totalsOf(outcomes)) console.log(`${`${total}`.padStart(7)}  ${what}`);
+  console.log([...breachLines(outcomes), `${failed.length} of ${count} seeds have a breach`].join("\n"));
+  return failed.length === 0;
+}
+
+function main(): Promise<boolean> {
+  const text = { type: "string" } as const;
+  const { values } = parseArgs({
+    options: { seed: text, seeds: text, from: text, logs: { type: "boolean" } },
+  });
+  if (values.seed !== undefined) return runOne(parseSeed(values.seed), values.logs ?? false);
+  return runMany(parseSeed(values.from ?? "1"), Number(values.seeds ?? 100));
+}
+
+if (import.meta.main) Deno.exitCode = await main() ? 0 : 1;

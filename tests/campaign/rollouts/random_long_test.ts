@@ -1,0 +1,23 @@
+import { TEST_SEED } from "../../support/property.ts";
+import { assertSeeds } from "./seeds.ts";
+
+Deno.test("Roll-outs keep their rules in many random fleets", async () => {
+  const rules = [
+    "spare",
+    "proof",
+    "evidence",
+    "turns",
+    "order",
+    "twice",
+    "dns",
+    "good",
+    "failures",
+    "stop",
+    "deployed",
+  ];
+  await assertSeeds(TEST_SEED, 200, [
+    ...rules.map((rule) => `rule ${rule}`),
+    "result UNKNOWN",
+    "roll-out killed",
+  ]);
+});
