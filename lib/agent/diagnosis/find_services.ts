@@ -1,6 +1,6 @@
 /** Lists the services of the cluster, and asks the members of one service why their copies fail. */
 import type { AgentReport } from "../../health/report.ts";
-import { type ListedCopy, type Services, servicesOf } from "../../health/services.ts";
+import { clusterServices, type ListedCopy, type Services } from "../../health/services.ts";
 import type { Peers } from "./peers.ts";
 
 /** The maximum number of members that are asked, all at the same time. */
@@ -8,7 +8,7 @@ const ASKED_MAX = 32;
 
 /** @param own the report of this agent. @param name "" for all services, which needs no request. */
 export async function findServices(own: AgentReport, peers: Peers, name: string): Promise<Services> {
-  const found = servicesOf(own.members, name);
+  const found = clusterServices(own, name);
   const [service] = found.services;
   if (name === "" || service === undefined) return found;
   const failing = new Set(

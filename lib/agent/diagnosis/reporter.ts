@@ -246,7 +246,7 @@ export class Reporter {
   #memberReport(member: MemberRecord): MemberReport {
     const status = MEMBER_STATUS_NAMES[member.status];
     const reason = reasonText(status, member.reason);
-    const { copies } = member;
+    const { copies, failedRuns = [] } = member.news ?? {};
     return {
       name: member.name,
       address: joinHostPort(member.ip.length === 0 ? "" : ipText(member.ip), member.port),
@@ -254,6 +254,7 @@ export class Reporter {
       ...(reason !== "" && { reason }),
       tags: Object.fromEntries(member.tags),
       ...(copies !== undefined && { copies }),
+      ...(failedRuns.length > 0 && { failedRuns }),
       protocol: member.versions.dCur,
       ...this.#sources.history.of(member.name),
     };
