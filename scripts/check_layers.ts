@@ -15,7 +15,7 @@ import { ROOT } from "./root.ts";
 const ENGINE = ["base", "wire", "health", "coordinate", "memberlist", "serf"];
 const CORE = [...ENGINE, "sim"];
 /** The agent, and the layers of its parts. */
-const AGENT = ["support", "services", "handlers", "deploy", "agent"];
+const AGENT = ["support", "services", "handlers", "files", "deploy", "agent"];
 
 /** The layers that each layer may import, besides itself. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
@@ -32,7 +32,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   support: ENGINE,
   services: [...ENGINE, "support"],
   handlers: [...ENGINE, "support"],
-  deploy: [...ENGINE, "support", "services", "handlers"],
+  files: [...ENGINE, "support"],
+  deploy: [...ENGINE, "support", "services", "handlers", "files"],
   agent: [...ENGINE, "access", ...AGENT],
   rpc: [...ENGINE, "access", ...AGENT],
   http: ["base", "wire", "health", "coordinate", "serf", "dns", "access", ...AGENT, "rpc"],

@@ -29,6 +29,7 @@ import { StorageError, TransportError } from "../../lib/base/errors.ts";
 import { SimClock } from "../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../lib/sim/sim_network.ts";
 import { SimDisk } from "../../lib/sim/sim_storage.ts";
+import { MemoryFilePorts } from "../files/memory_disk.ts";
 import { FakeFiles } from "./fake_files.ts";
 // An RPC client loads these on demand, which would take real time.
 import "../../lib/rpc/json_result.ts";
@@ -205,6 +206,9 @@ export class FakePlatform implements Platform {
     this.disks.set(path, disk);
     return Promise.resolve(disk.open());
   }
+
+  readonly largeFiles = new MemoryFilePorts();
+  readonly filePorts = (): Promise<MemoryFilePorts> => Promise.resolve(this.largeFiles);
 
   /** Accepts no requests. */
   serveHttp(host: string, port: number): Promise<HttpListener> {

@@ -1,6 +1,6 @@
 /** Binds the sockets and starts Serf, for an agent and for a member in a user's program. */
 import type { Address } from "../base/address.ts";
-import { type Logger, LogLevel } from "../base/ports.ts";
+import { type Logger, LogLevel, type TransportSink } from "../base/ports.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
 import type { GossipTransport, PacketLoss, Platform } from "../platform/platform.ts";
 import type { SerfEvent } from "../serf/events.ts";
@@ -30,6 +30,8 @@ export interface SerfLaunch {
   readonly onEvent: (event: SerfEvent) => void;
   /** Called when Serf has joined a member in its snapshot, or has none left to try. */
   readonly onRejoined?: () => void;
+  /** Returns what receives the traffic of the port, if that is not only gossip. */
+  readonly sharePort?: (gossip: TransportSink) => TransportSink;
 }
 
 export interface LaunchedSerf {
@@ -51,7 +53,7 @@ export async function launchSerf(
     const ports = { clock, random, transport, logger, regex: new Re2Matcher(clock), ...launch.ports };
     const serf = createSerf(launch, await launch.identify(transport.bound), transport.bound.port, ports);
     serf.start(launch.onRejoined);
-    transport.start(serf.memberlist);
+    transport.start(launch.sharePort?.(serf.memberlist) ?? serf.memberlist);
     if (launch.keyring !== undefined) supportAes192Soon(launch.keyring, logger);
     return { serf, transport };
   } catch (error) {

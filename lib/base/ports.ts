@@ -72,9 +72,19 @@ export interface TransportSink {
    * @param stream valid only during this call. Use it to request that the connection stays open after the reply.
    * @returns the reply, which must not change later, or null to close the connection without a reply.
    */
-  onExchange(from: Address, request: Uint8Array, stream: ExchangeStream): Uint8Array | null;
+  onExchange(from: Address, request: Uint8Array, stream: ExchangeStream): Uint8Array | LateReply | null;
   /** An inbound connection ended before its request was complete, after `received` bytes. */
   onExchangeFailed(from: Address, received: number, error: TransportError): void;
+}
+
+/** A reply that takes time, for example because it is read from a disk. */
+export interface LateReply {
+  /** The time for creating and sending it. It replaces the usual time limit. */
+  readonly timeoutMs: number;
+  /** Called once. @param done must be called once, with the reply, or with null for none. */
+  create(done: (reply: Uint8Array | null) => void): void;
+  /** Called once, when the reply is sent or the stream has ended. */
+  onEnd(): void;
 }
 
 /**

@@ -36,6 +36,7 @@ export function createPlatform(): Platform {
     socketLimits,
     uptimeMs: () => Deno.osUptime() * 1_000,
     systemMonotonicUs: async () => (await import("./process/c_library.ts")).systemMonotonicUs(),
+    filePorts: async () => (await import("./files/deno_file_ports.ts")).FILE_PORTS,
     listenStream,
     bindService: async (host, port) =>
       (await import("./net/deno_service.ts")).bindService(host, port, faults),

@@ -6,9 +6,11 @@ import type { Address } from "../base/address.ts";
 import type { ServiceSockets, StreamConnection, StreamListener } from "./net/service_sockets.ts";
 import type { Clock, Random, Storage, Transport, TransportSink } from "../base/ports.ts";
 import type { TransportCounters } from "../base/transport_counters.ts";
+import type { FilePorts } from "./files/file_ports.ts";
 import type { Files, StorageOptions } from "./files/files.ts";
 import type { ClientStream, TlsOptions } from "./net/client_stream.ts";
 
+export type { FileCrypto, FileDisk, FileInput, FilePorts } from "./files/file_ports.ts";
 export type { FileFacts, Files, NewFile, StorageOptions } from "./files/files.ts";
 export type { ClientStream } from "./net/client_stream.ts";
 
@@ -334,6 +336,8 @@ export interface Platform {
    * @throws {StorageError} `open PATH: permission denied`.
    */
   openStorage(path: string, options?: StorageOptions): Promise<Storage>;
+  /** For the files that travel with a roll-out. */
+  filePorts(): Promise<FilePorts>;
   /** Listens on a TCP port. @throws {TransportError} `listen tcp 127.0.0.1:7373: bind: address already in use`. */
   listenStream(host: string, port: number): StreamListener;
   /** Listens on UDP and TCP. @param host an IP literal. @throws {TransportError} like {@linkcode bindGossip}. */

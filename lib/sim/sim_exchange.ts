@@ -1,6 +1,6 @@
 /** A request over a simulated TCP connection, and at most one reply. */
 import { TransportError } from "../base/errors.ts";
-import type { ExchangeSink, FrameReader, TransportSink } from "../base/ports.ts";
+import type { ExchangeSink, FrameReader, LateReply, TransportSink } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { StreamShare } from "../base/transport_limits.ts";
 import type { Listener, SimHost } from "./sim_host.ts";
@@ -56,6 +56,7 @@ export class SimExchange {
   #reader: FrameReader | null = null;
   #request: Uint8Array;
   #reply: Uint8Array | null = null;
+  #late: LateReply | undefined = undefined;
   /** The opener's side of the connection. Undefined until the peer has received the request. */
   #stream: SimStreamEnd | undefined = undefined;
 
@@ -157,21 +158,28 @@ export class SimExchange {
   #onRequest(): void {
     const sink = this.#peer!.sink;
     if (sink === undefined || !this.#peer!.process.alive) return this.#abort();
-    const { counters, dice } = this.#world;
+    const { dice } = this.#world;
     const broken = this.#breaks === "request";
     const length = broken ? Math.floor(this.#breakAt * this.#request.length) : this.#request.length;
     const reader = sink.newFrameReader(this.#openerHost.address);
     if (reader === null) return this.#abort();
     const found = dice.scanInChunks(reader, this.#request, length);
     if (found === undefined) return this.#onIncompleteRequest(length, broken);
-    this.#reply = this.#serve(sink, found.slice());
+    const answer = this.#serve(sink, found.slice());
     dice.release();
+    if (answer === null || !("create" in answer)) return this.#sendReply(answer);
+    this.#late = answer;
+    answer.create((reply) => this.#peer!.process.alive ? this.#sendReply(reply) : this.#abort());
+  }
+
+  #sendReply(reply: Uint8Array | null): void {
+    this.#reply = reply;
     if (this.#reader === null) return this.#finish();
-    counters.exchangeBytesSent += this.#reply?.length ?? 0;
+    this.#world.counters.exchangeBytesSent += reply?.length ?? 0;
     this.#transmit("reply", DATA_RESEND_MS);
   }
 
-  #serve(sink: TransportSink, request: Uint8Array): Uint8Array | null {
+  #serve(sink: TransportSink, request: Uint8Array): Uint8Array | LateReply | null {
     const hosts = [this.#openerHost, this.#peerHost] as const;
     const processes = [this.#opener.process, this.#peer!.process] as const;
     const [openerEnd, peerEnd] = SimStreamEnd.pair(this.#world, hosts, processes);
@@ -256,6 +264,8 @@ export class SimExchange {
     this.#leg = "done";
     this.#segment.cancel();
     this.#stream?.release();
+    this.#late?.onEnd();
+    this.#late = undefined;
   }
 
   #traceLeg(trace: TraceHash): void {

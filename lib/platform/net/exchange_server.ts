@@ -2,7 +2,7 @@
 import type { Address } from "../../base/address.ts";
 import { TransportError } from "../../base/errors.ts";
 import { PacedWork } from "../../base/paced_work.ts";
-import type { TransportSink } from "../../base/ports.ts";
+import type { LateReply, TransportSink } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { StreamShare } from "../../base/transport_limits.ts";
 import type { TransportCounters } from "../../base/transport_counters.ts";
@@ -31,6 +31,8 @@ const QUICK_REQUEST_BYTES_MAX = 4096;
 const WORK_MS = 5;
 /** The length of a pause. Several hundred packets can be handled in this time. */
 const PAUSE_MS = 5;
+
+type Answer = ReturnType<TransportSink["onExchange"]>;
 
 export interface ServerOptions extends ExchangeContext {
   /**
@@ -125,6 +127,7 @@ class InboundStream {
   readonly #held: HoldableConnection;
   readonly #write = new PendingWrite();
   readonly #deadline = new Timer(() => this.#onDeadline());
+  #late: LateReply | undefined = undefined;
   #expired = false;
   #closed = false;
 
@@ -163,6 +166,7 @@ class InboundStream {
     closeQuietly(this.#conn);
     this.#write.interrupt();
     void this.#write.ended.then(() => this.#share.endWrite());
+    this.#late?.onEnd();
   }
 
   async #readRequest(): Promise<boolean> {
@@ -197,10 +201,11 @@ class InboundStream {
   async #answer(): Promise<void> {
     const { clock, counters, longRequests, timeoutMs } = this.#context;
     const isQuick = this.#buffer.message.length <= QUICK_REQUEST_BYTES_MAX;
-    const reply = isQuick ? this.#handle() : await new Promise<Uint8Array | null>((resolve) => {
+    const answer = isQuick ? this.#handle() : await new Promise<Answer>((resolve) => {
       // The async function turns an error into a rejection. Node.js 20 lacks Promise.try().
       longRequests.run(() => resolve((async () => await this.#handle())()));
     });
+    const reply = answer !== null && "create" in answer ? await this.#awaitReply(answer) : answer;
     const hasMore = this.#buffer.received > this.#buffer.message.length;
     this.#buffer.release(this.#share);
     if (reply === null || this.#closed) return;
@@ -209,7 +214,7 @@ class InboundStream {
       counters.streamsRefused++;
       return;
     }
-    clock.arm(this.#deadline, timeoutMs);
+    if (this.#late === undefined) clock.arm(this.#deadline, timeoutMs);
     try {
       await this.#write.wait(writeAll(this.#conn, reply, this.#share));
       if (this.#held.isHeld) await this.#watch(hasMore);
@@ -223,9 +228,16 @@ class InboundStream {
    * Passes the request to the callback, and returns its reply; null when there is no reply, or when the stream has
    * already ended.
    */
-  #handle(): Uint8Array | null {
+  #handle(): Answer {
     if (this.#closed || this.#expired) return null;
     return this.#context.sink.onExchange(this.#from, this.#buffer.message, this.#held);
+  }
+
+  #awaitReply(late: LateReply): Promise<Uint8Array | null> {
+    this.#late = late;
+    if (this.#closed) late.onEnd();
+    else this.#context.clock.arm(this.#deadline, late.timeoutMs);
+    return new Promise((resolve) => late.create(resolve));
   }
 
   async #watch(hasMore: boolean): Promise<void> {

@@ -11,6 +11,7 @@ import { SAVED_RECORDS_TARGET } from "./saved_records_target.ts";
 import { SERF_TARGETS } from "./serf_targets.ts";
 import { MEMBERLIST_PEER_TARGETS } from "./memberlist_peer_targets.ts";
 import { TEXT_TARGETS } from "./text_targets.ts";
+import { TRANSFER_TARGETS } from "./transfer_targets.ts";
 import { WRAPPER_TARGETS } from "./wrapper_targets.ts";
 
 /** The targets, in the order in which they run and are reported. */
@@ -27,4 +28,5 @@ export const TARGETS: readonly Target[] = [
   ...TEXT_TARGETS,
   ...FOREIGN_TARGETS,
   DNS_TARGET,
+  ...TRANSFER_TARGETS,
 ];

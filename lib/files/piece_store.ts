@@ -1,0 +1,138 @@
+/**
+ * Keeps each piece, and each list, in a file whose name is its SHA-256. So sets share their equal pieces, and a transfer
+ * resumes with whatever the directory has. Each read verifies the content.
+ */
+import { errorText } from "../base/error_text.ts";
+import type { FileCrypto, FileDisk } from "../platform/platform.ts";
+import { hexOf } from "./file_list.ts";
+import { isHash, sizeText } from "./file_set.ts";
+
+/** This much of the disk stays free for the snapshot, the records and the service itself. */
+export const RESERVE_BYTES = 32_000_000;
+
+export class NoRoomError extends Error {
+  override readonly name = "NoRoomError";
+}
+
+export interface StoreParts {
+  readonly disk: FileDisk;
+  readonly crypto: FileCrypto;
+  /** A piece was missing or changed when it was read. */
+  onDamaged(hash: string): void;
+  warn(text: string): void;
+}
+
+export class PieceStore {
+  readonly #parts: StoreParts;
+  readonly #present = new Set<string>();
+  /** How many sets and uploads need each piece. All others may be deleted. */
+  readonly #pins = new Map<string, number>();
+  /** The last change of each file that is being changed. Changes of one file take turns. */
+  readonly #changes = new Map<string, Promise<void>>();
+  #sweep: Promise<void> = Promise.resolve();
+
+  constructor(parts: StoreParts) {
+    this.#parts = parts;
+  }
+
+  /** Finds the pieces, and deletes what an earlier process has left besides: halves of pieces, and private copies. */
+  async load(): Promise<void> {
+    for (const name of await this.#parts.disk.list()) {
+      if (isHash(name)) this.#present.add(name);
+      else await this.removeEntry(name);
+    }
+  }
+
+  has(hash: string): boolean {
+    return this.#present.has(hash);
+  }
+
+  async hashOf(bytes: Uint8Array): Promise<string> {
+    return hexOf(await this.#parts.crypto.sha256(bytes));
+  }
+
+  /** @returns undefined if the piece is missing. A damaged one is deleted. */
+  async read(hash: string, bytesMax: number): Promise<Uint8Array | undefined> {
+    if (!this.has(hash)) return undefined;
+    const bytes = await this.#parts.disk.read(hash, bytesMax);
+    if (bytes !== undefined && await this.hashOf(bytes) === hash) return bytes;
+    if (!this.has(hash)) return undefined;
+    await this.#remove(hash);
+    this.#parts.onDamaged(hash);
+    return undefined;
+  }
+
+  /** @param hash the caller has verified it, and has pinned it. @throws {NoRoomError} */
+  write(hash: string, bytes: Uint8Array): Promise<void> {
+    return this.#change(hash, async () => {
+      await this.checkRoom(bytes.length);
+      await this.#parts.disk.write(hash, bytes);
+      this.#present.add(hash);
+    });
+  }
+
+  /** @throws {NoRoomError} */
+  async checkRoom(bytes: number): Promise<void> {
+    const { disk } = this.#parts;
+    const needed = bytes + RESERVE_BYTES;
+    if (await disk.freeBytes() >= needed) return;
+    await this.#sweep;
+    const free = await disk.freeBytes();
+    if (free >= needed) return;
+    throw new NoRoomError(
+      `the files need ${sizeText(needed)} on its disk. Free at least ${sizeText(needed - free)} there`,
+    );
+  }
+
+  pin(hash: string): void {
+    this.#pins.set(hash, (this.#pins.get(hash) ?? 0) + 1);
+  }
+
+  unpin(hash: string): void {
+    const count = this.#pins.get(hash)! - 1;
+    if (count === 0) this.#pins.delete(hash);
+    else this.#pins.set(hash, count);
+  }
+
+  /**
+   * Deletes the pieces that are not pinned. Never rejects.
+   * @param mayDelete is asked before each piece.
+   */
+  sweep(mayDelete: () => Promise<boolean>): Promise<void> {
+    this.#sweep = this.#sweep.then(async () => {
+      await Promise.all(this.#changes.values());
+      for (const hash of this.#present) {
+        if (this.#pins.has(hash)) continue;
+        if (!await mayDelete()) return;
+        if (!this.#pins.has(hash)) await this.#remove(hash);
+      }
+    });
+    return this.#sweep;
+  }
+
+  /** Never rejects. */
+  async removeEntry(name: string): Promise<void> {
+    try {
+      await this.#parts.disk.remove(name);
+    } catch (error) {
+      this.#parts.warn(`Unused files stay on the disk: ${errorText(error)}. Delete them`);
+    }
+  }
+
+  #remove(hash: string): Promise<void> {
+    this.#present.delete(hash);
+    return this.#change(hash, () => {
+      this.#present.delete(hash);
+      return this.removeEntry(hash);
+    });
+  }
+
+  #change(hash: string, work: () => Promise<void>): Promise<void> {
+    const result = (this.#changes.get(hash) ?? Promise.resolve()).then(work);
+    const ended = result.catch(() => {}).then(() => {
+      if (this.#changes.get(hash) === ended) this.#changes.delete(hash);
+    });
+    this.#changes.set(hash, ended);
+    return result;
+  }
+}

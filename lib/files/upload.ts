@@ -1,0 +1,125 @@
+/** Cuts the files that a command sends into pieces, and makes a set of them. */
+import { compareBytewise } from "../base/go_text.ts";
+import type { Random } from "../base/ports.ts";
+import { PARALLEL } from "./choice.ts";
+import { encodeFileList, type Piece, PIECES_MAX } from "./file_list.ts";
+import { faultOfFiles, type FileSet, type NamedSize, newSetId } from "./file_set.ts";
+import type { PieceStore } from "./piece_store.ts";
+
+export interface UploadParts {
+  readonly store: PieceStore;
+  readonly random: Random;
+  readonly pieceBytes: number;
+  readonly setBytesMax: number;
+  /** Its pieces are no longer pinned. */
+  onClosed(): void;
+}
+
+interface UploadedFile {
+  readonly name: string;
+  bytes: number;
+  /** They never reject. */
+  readonly pieces: Promise<Piece>[];
+}
+
+/** Call one method at a time. After an error, only {@linkcode close} is of use. */
+export class Upload {
+  readonly #parts: UploadParts;
+  readonly #files: UploadedFile[] = [];
+  /** The pieces that are being stored, the oldest first. */
+  readonly #storing: Promise<Piece>[] = [];
+  readonly #pinned: string[] = [];
+  #piece: Uint8Array;
+  #pieceLength = 0;
+  #error: unknown = undefined;
+  #isClosed = false;
+
+  constructor(parts: UploadParts) {
+    this.#parts = parts;
+    this.#piece = new Uint8Array(parts.pieceBytes);
+  }
+
+  /** Refuses files before their content is sent. @param files with the size 0 where it is unknown. */
+  async announce(files: readonly NamedSize[]): Promise<void> {
+    this.#check(files);
+    await this.#parts.store.checkRoom(files.reduce((sum, { bytes }) => sum + bytes, 0));
+  }
+
+  /** Adds bytes to the last file, or begins the next one. @param bytes must not change until the promise settles. */
+  async append(name: string, bytes: Uint8Array): Promise<void> {
+    if (this.#files.at(-1)?.name !== name) {
+      await this.#endPiece();
+      this.#files.push({ name, bytes: 0, pieces: [] });
+    }
+    this.#files.at(-1)!.bytes += bytes.length;
+    this.#check(this.#files);
+    for (let at = 0; at < bytes.length;) {
+      const part = bytes.subarray(at, at + this.#piece.length - this.#pieceLength);
+      this.#piece.set(part, this.#pieceLength);
+      this.#pieceLength += part.length;
+      at += part.length;
+      if (this.#pieceLength === this.#piece.length) await this.#endPiece();
+    }
+  }
+
+  /** The store keeps the set until {@linkcode close}. Its digest does not depend on the order of the files. */
+  async finish(): Promise<FileSet> {
+    const { pieceBytes, random } = this.#parts;
+    await this.#endPiece();
+    const sorted = this.#files.toSorted((a, b) => compareBytewise(a.name, b.name));
+    const files = await Promise.all(
+      sorted.map(async (file) => ({ ...file, pieces: await Promise.all(file.pieces) })),
+    );
+    this.#check(files);
+    const { hash: digest } = await this.#store(encodeFileList({ pieceBytes, files }));
+    this.#check(files);
+    return { id: newSetId(random), digest, files: files.map(({ name, bytes }) => ({ name, bytes })) };
+  }
+
+  /** Idempotent. */
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#error ??= new Error("the upload has ended");
+    void Promise.all(this.#storing).then(() => {
+      for (const hash of this.#pinned.splice(0)) this.#parts.store.unpin(hash);
+      this.#parts.onClosed();
+    });
+  }
+
+  #check(files: readonly NamedSize[]): void {
+    const { setBytesMax, pieceBytes } = this.#parts;
+    const fault = faultOfFiles(files, Math.min(setBytesMax, PIECES_MAX * pieceBytes));
+    if (fault !== "") this.#error ??= new Error(fault);
+    if (this.#error !== undefined) throw this.#error;
+  }
+
+  async #endPiece(): Promise<void> {
+    if (this.#pieceLength === 0) return;
+    const piece = this.#store(this.#piece.subarray(0, this.#pieceLength));
+    this.#piece = new Uint8Array(this.#parts.pieceBytes);
+    this.#pieceLength = 0;
+    this.#files.at(-1)!.pieces.push(piece);
+    if (this.#storing.length < PARALLEL) return;
+    await this.#storing[0];
+    this.#storing.shift();
+  }
+
+  /** Also writes a piece that the store has, because the kept one may be damaged, and nobody else may have it. */
+  #store(bytes: Uint8Array): Promise<Piece> {
+    const { store } = this.#parts;
+    const work = async () => {
+      const hash = await store.hashOf(bytes);
+      store.pin(hash);
+      this.#pinned.push(hash);
+      await store.write(hash, bytes);
+      return { hash, bytes: bytes.length };
+    };
+    const stored = (this.#isClosed ? Promise.reject(this.#error) : work()).catch((error) => {
+      this.#error ??= error;
+      return { hash: "", bytes: 0 };
+    });
+    this.#storing.push(stored);
+    return stored;
+  }
+}

@@ -1,0 +1,29 @@
+/** Large files with Deno's functions. */
+import { WebCrypto } from "../web_crypto.ts";
+import { systemErrorText } from "../go_errors.ts";
+import { DenoFileDisk, fill } from "./deno_file_disk.ts";
+import type { FileInput, FilePorts } from "./file_ports.ts";
+import { absolutePath, fromStartDirectory } from "./working_directory.ts";
+
+export const FILE_PORTS: FilePorts = {
+  crypto: new WebCrypto(),
+  openDisk: (path) => new DenoFileDisk(path === undefined ? undefined : absolutePath(path)),
+  openInput,
+};
+
+async function openInput(path: string): Promise<FileInput> {
+  const explain = (operation: string) => (error: unknown) => {
+    throw new Error(`${operation} ${path}: ${systemErrorText(error)}`, { cause: error });
+  };
+  const file = path === "-" ? undefined : await Deno.open(fromStartDirectory(path)).catch(explain("open"));
+  const info = await file?.stat();
+  if (info?.isDirectory) {
+    file!.close();
+    throw new Error(`${path} is a directory. Pack it into an archive, for example with tar`);
+  }
+  return {
+    size: info?.isFile ? info.size : undefined,
+    read: (buffer) => fill(file ?? Deno.stdin, buffer).catch(explain("read")),
+    close: () => file?.close(),
+  };
+}

@@ -1,0 +1,54 @@
+/** The interfaces that lib/files uses for large files. This file has only types. platform.ts exports them. */
+
+export interface FilePorts {
+  readonly crypto: FileCrypto;
+  /**
+   * Creates nothing before the first write.
+   * @param path undefined for a temporary directory, which {@linkcode FileDisk.close} removes.
+   */
+  openDisk(path: string | undefined): FileDisk;
+  /** @param path `-` means standard input. @throws {Error} `open PATH: no such file or directory`. */
+  openInput(path: string): Promise<FileInput>;
+}
+
+/** Works outside the main thread, so that gossip does not wait. Arguments must not change until the result is there. */
+export interface FileCrypto {
+  sha256(bytes: Uint8Array): Promise<Uint8Array>;
+  /** AES-GCM. @returns the ciphertext and the tag. */
+  seal(key: Uint8Array, nonce: Uint8Array, plaintext: Uint8Array, aad: Uint8Array): Promise<Uint8Array>;
+  /** @returns undefined if the key is wrong, or the data was changed. */
+  open(
+    key: Uint8Array,
+    nonce: Uint8Array,
+    sealed: Uint8Array,
+    aad: Uint8Array,
+  ): Promise<Uint8Array | undefined>;
+}
+
+/**
+ * A directory that only this user can enter. Names are single entries, never paths. Errors have Go's text, such as
+ * `write PATH: no space left on device`.
+ */
+export interface FileDisk {
+  list(): Promise<string[]>;
+  /** @returns undefined if the file is missing, or the device cannot read it. Reads at most `bytesMax` bytes. */
+  read(name: string, bytesMax: number): Promise<Uint8Array | undefined>;
+  /** Replaces a file atomically, and syncs its content. */
+  write(name: string, bytes: Uint8Array): Promise<void>;
+  /** Adds bytes to a file in a subdirectory, and creates both if necessary. @returns the subdirectory's absolute path. */
+  append(directory: string, name: string, bytes: Uint8Array): Promise<string>;
+  /** Removes a file, or a subdirectory with its content. A missing one is no error. */
+  remove(name: string): Promise<void>;
+  /** Infinity if the system does not tell it. */
+  freeBytes(): Promise<number>;
+  close(): Promise<void>;
+}
+
+/** A file that a command reads once. */
+export interface FileInput {
+  /** Undefined for a pipe. */
+  readonly size: number | undefined;
+  /** Fills `buffer`. @returns the number of bytes, which is smaller only at the end of the file. */
+  read(buffer: Uint8Array): Promise<number>;
+  close(): void;
+}

@@ -1,0 +1,90 @@
+/** lib/files on real sockets, a real disk and WebCrypto. */
+import { IMMEDIATE_CRYPTO } from "../../../lab/files/memory_disk.ts";
+import { NO_METRICS } from "../../../lib/base/metrics.ts";
+import { PIECE_BYTES, SET_BYTES_DEFAULT } from "../../../lib/files/file_set.ts";
+import { FileSets } from "../../../lib/files/file_sets.ts";
+import { SharedPort } from "../../../lib/files/shared_port.ts";
+import { Keyring } from "../../../lib/memberlist/network/keyring.ts";
+import { createPlatform } from "../../../lib/platform/deno_platform.ts";
+import { deepEqual, equal, ok, rejects } from "../../support/assert.ts";
+
+const platform = createPlatform();
+const ports = await platform.filePorts();
+const NO_GOSSIP = { newFrameReader: () => ({ scan: () => 0 }), onExchangeFailed() {} };
+
+Deno.test("files: a set travels between two real hosts, and only their user can read it", {
+  sanitizeOps: false,
+  sanitizeResources: false,
+}, async () => {
+  const directory = await Deno.makeTempDir();
+  const addresses = new Map();
+  const start = async (self: string, path: string | undefined) => {
+    const transport = await platform.bindGossip("127.0.0.1", 0, { tcpTimeoutMs: 60_000 });
+    const port = new SharedPort();
+    transport.start(port.around(NO_GOSSIP));
+    addresses.set(self, transport.bound);
+    const sets = await FileSets.open({
+      ...platform,
+      self,
+      port,
+      transport,
+      crypto: ports.crypto,
+      disk: ports.openDisk(path),
+      keyring: new Keyring([new Uint8Array(16).fill(7)]),
+      label: "",
+      logger: { enabled: () => false, log() {} },
+      metrics: NO_METRICS,
+      setBytesMax: SET_BYTES_DEFAULT,
+      addressOf: (name) => name === self ? undefined : addresses.get(name),
+      findHolders: () => Promise.resolve(["leader"]),
+    }, []);
+    return { sets, close: () => (transport.close(), sets.close()) };
+  };
+  const leader = await start("leader", undefined);
+  const host = await start("host", `${directory}/files`);
+  try {
+    deepEqual([...Deno.readDirSync(directory)], []);
+    const content = new Uint8Array(9.5 * PIECE_BYTES).map((_, at) => at % 251);
+    const upload = leader.sets.upload();
+    await upload.append("app", content);
+    const origin = leader.sets.claim(await upload.finish(), true);
+    const claim = host.sets.claim(origin.set);
+    const copy = await claim.copy();
+    deepEqual(await Deno.readFile(`${copy.path}/app`), content);
+    const paths = [
+      `${directory}/files`,
+      `${directory}/files/${origin.set.digest}`,
+      copy.path,
+      `${copy.path}/app`,
+    ];
+    for (const path of paths) equal(Deno.statSync(path).mode & 0o077, 0, path);
+    await Deno.remove(`${directory}/files`, { recursive: true });
+    const again = await claim.copy();
+    deepEqual(await Deno.readFile(`${again.path}/app`), content);
+    const temporary = await origin.copy();
+    await leader.close();
+    await rejects(Deno.stat(`${temporary.path}/..`));
+    await again.remove();
+    claim.release();
+    await host.sets.keep([]);
+    deepEqual([...Deno.readDirSync(`${directory}/files`)], []);
+  } finally {
+    await Promise.all([leader.close(), host.close()]);
+    await Deno.remove(directory, { recursive: true });
+  }
+});
+
+Deno.test("files: WebCrypto agrees with the cipher of gossip, and an error of the disk has no hash", async () => {
+  const [key, nonce, text, aad] = [32, 12, 1_000, 6].map((length) => new Uint8Array(length).fill(length));
+  const sealed = await ports.crypto.seal(key, nonce, text, aad);
+  deepEqual(await IMMEDIATE_CRYPTO.open(key, nonce, sealed, aad), text);
+  equal(await ports.crypto.open(key, nonce, sealed, text), undefined);
+  const directory = await Deno.makeTempDir();
+  const hash = "a".repeat(64);
+  await Deno.mkdir(`${directory}/${hash}`);
+  await rejects(
+    ports.openDisk(directory).read(hash, 1),
+    ({ message }) => (ok(!message.includes(hash), message), true),
+  );
+  await Deno.remove(directory, { recursive: true });
+});
