@@ -31,6 +31,11 @@ export class Operator {
     return version;
   }
 
+  /** For a name without versions. Each payload is used once, so that a second run shows. */
+  newPayload(prefix: string): string {
+    return `${prefix}${++this.#others}`;
+  }
+
   /** A new version, or sometimes one of the last three again. */
   deploy(host: Host): Command {
     const isAgain = this.#versions.length > 0 && this.#dice.oneIn(4);
@@ -42,10 +47,10 @@ export class Operator {
   changes(host: Host): Actions {
     const world = this.#world;
     return {
-      "configures": () => this.#rollOut(host, `configure c${++this.#others}`),
-      "reboots": () => this.#rollOut(host, `reboot r${++this.#others}`),
+      "configures": () => this.#rollOut(host, `configure ${this.newPayload("c")}`),
+      "reboots": () => this.#rollOut(host, `reboot ${this.newPayload("r")}`),
       "lets each host lead its own run": () => this.#leadOwnRuns(),
-      "repairs a host": () => this.#repair(host),
+      "repairs a host": () => this.repair(host, world.hosts.find(isBroken) ?? host),
       "sends an event": () => world.type(host, `event deploy ${this.newVersion()}`),
       "retains an event": () => world.type(host, `event -retain deploy ${this.newVersion()}`),
     };
@@ -56,30 +61,23 @@ export class Operator {
     const world = this.#world;
     const running = world.rollouts.filter(({ isOver }) => !isOver);
     const command = running.length > 0 ? this.#dice.pick(running) : undefined;
-    const [deploy, ...others] = host.spec.handlers;
-    const edited = deploy && [{ ...deploy, command: `deploy -${this.#dice.below(3)}` }, ...others];
-    // With tags, it does not count as a part of the first handler, and catches up by itself.
-    const assets = { ...ASSETS, ...!this.#dice.oneIn(3) && { tags: host.spec.tags ?? {} } };
-    const hasAssets = host.spec.handlers.some(({ command }) => command === ASSETS.command);
     return {
       "presses Ctrl-C": () => command?.pressCtrlC(),
       "kills a command": () => command?.kill(),
-      "stops": () => this.#stop(host, `rollout -stop ${command?.name ?? "deploy"}`),
-      "stops and kills": () => this.#stop(host, "rollout -stop -kill deploy"),
+      "stops": () => this.stop(host, `rollout -stop ${command?.name ?? "deploy"}`),
+      "stops and kills": () => this.stop(host, "rollout -stop -kill deploy"),
       "watches": () => world.type(host, `rollout -watch ${command?.name ?? "deploy"}`),
       "plans": () => world.type(host, `rollout -dry-run ${drawFlags(this.#dice, this.#names)} deploy v0`),
       "deletes the value": () => world.type(host, "retained -delete=deploy"),
       "reloads": () => host.reconfigure({}),
-      "edits a command": () => edited && host.reconfigure({ handlers: edited }),
-      "adds a handler": () =>
-        deploy && !hasAssets &&
-        host.reconfigure({ handlers: [...host.spec.handlers, beside(deploy, assets)] }),
+      "edits a command": () => this.#editCommand(host),
+      "adds a handler": () => this.addHandler(host),
       "drains": () => this.#drain(host),
     };
   }
 
   /** The roll-outs that the command names as stopped must start no further host. */
-  #stop(host: Host, line: string): void {
+  stop(host: Host, line: string): void {
     const world = this.#world;
     const stop = world.type(host, line);
     const running = world.rollouts.filter(({ isOver, name }) => !isOver && name === stop.name);
@@ -107,16 +105,27 @@ export class Operator {
     const name = dice.pick(["reboot", "configure"]);
     const flags = [...dice.sometimes(2, "-min-healthy=1", "-min-healthy=50%"), LIMITS].join(" ");
     for (const host of this.#world.hosts.filter(({ isUp }) => isUp).slice(0, 3)) {
-      const line = `rollout -node=${host.name} ${flags} ${name} ${name[0]}${++this.#others}`;
+      const line = `rollout -node=${host.name} ${flags} ${name} ${this.newPayload(name[0]!)}`;
       this.#world.after(dice.pick([0, 0, 100, 3_000]), () => this.#world.type(host, line));
     }
   }
 
-  #repair(leader: Host): void {
-    const isBroken = ({ isUp, application }: Host) =>
-      isUp && application.copies.some(({ answers, mayFail }) => !answers && !mayFail);
-    const host = this.#world.hosts.find(isBroken) ?? leader;
+  repair(leader: Host, host: Host): void {
     this.#world.type(leader, `rollout -node=${host.name} ${LIMITS} deploy ${this.newVersion(true)}`);
+  }
+
+  /** With tags, the handler does not count as a part of the first one, and catches up by itself. */
+  addHandler(host: Host): void {
+    const { handlers, tags = {} } = host.spec;
+    if (handlers.length === 0 || handlers.some(({ command }) => command === ASSETS.command)) return;
+    const assets = { ...ASSETS, ...!this.#dice.oneIn(3) && { tags } };
+    host.reconfigure({ handlers: [...handlers, beside(handlers[0]!, assets)] });
+  }
+
+  #editCommand(host: Host): void {
+    const [deploy, ...others] = host.spec.handlers;
+    if (deploy === undefined) return;
+    host.reconfigure({ handlers: [{ ...deploy, command: `deploy -${this.#dice.below(3)}` }, ...others] });
   }
 
   /** A drain on a full disk would not survive a restart. */
@@ -129,4 +138,8 @@ export class Operator {
     host.drained.get(service)!.set(true, world.nowMs);
     await world.finish(command);
   }
+}
+
+function isBroken({ isUp, application }: Host): boolean {
+  return isUp && application.copies.some(({ answers, mayFail }) => !answers && !mayFail);
 }

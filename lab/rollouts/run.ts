@@ -1,6 +1,7 @@
 /** One seed of the checker of roll-outs: a random fleet, random deployments and faults, rest, and a good version. */
 import { Dice } from "./dice.ts";
 import { applicationFaults, healNetwork, hostFaults, networkFaults } from "./faults.ts";
+import { Incidents } from "./incidents.ts";
 import { type Breach, handlerOf, Verdicts } from "./judge/facts.ts";
 import { judge } from "./judge/judge.ts";
 import { RestRules } from "./judge/rest_rules.ts";
@@ -84,10 +85,19 @@ export class RandomRun {
   }
 
   async #disturb(): Promise<void> {
-    for (let step = 0; step < STEPS; step++) {
+    const hasIncident = this.#dice.oneIn(4);
+    if (hasIncident) await this.#playIncident();
+    for (let step = 0; step < (hasIncident ? STEPS / 4 : STEPS); step++) {
       await this.#act(this.#dice.pick(this.world.hosts));
       await this.#pass(this.#dice.pick(PAUSES_MS));
     }
+  }
+
+  async #playIncident(): Promise<void> {
+    const host = this.#dice.pick(this.#live.filter((each) => handlerOf(each, "deploy")));
+    const leader = this.#dice.pick(this.#live.filter((each) => each !== host));
+    await this.#choose(host, new Incidents(this.world, this.#dice, this.#operator).actions(leader, host));
+    await this.#pass(this.#dice.pick(PAUSES_MS));
   }
 
   async #dwindle(): Promise<void> {
@@ -114,8 +124,12 @@ export class RandomRun {
       ...this.#weather === "calm" ? [] : [hostFaults(world, dice, host), hostFaults(world, dice, host)],
       ...this.#weather === "stormy" ? [networkFaults(world, host)] : [],
     ];
-    const [what, action] = dice.pick(Object.entries(dice.pick(kinds)));
-    world.tell(host.name, `* ${what}`);
+    await this.#choose(host, dice.pick(kinds));
+  }
+
+  async #choose(host: Host, actions: Actions): Promise<void> {
+    const [what, action] = this.#dice.pick(Object.entries(actions));
+    this.world.tell(host.name, `* ${what}`);
     this.#verdicts.count(`action ${what}`);
     await action();
   }

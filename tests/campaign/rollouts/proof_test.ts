@@ -103,3 +103,24 @@ scenario(
     ok(w3.runs[0].startMs - w2.runs[0].startMs < 30_000);
   },
 );
+
+for (
+  const [what, others] of [["one handler", []], ["a handler for all events", [{
+    command: "logger",
+    events: ["user"],
+  }]]]
+) {
+  const hosts = webHosts(2, {
+    copies: [WEB, WORKER],
+    handlers: [{ ...DEPLOY, services: ["web"] }, ...others],
+  });
+  scenario(
+    `A service outside the handler's services does not count, with ${what}`,
+    hosts,
+    async (world, lb, w1) => {
+      w1.application.stop(["worker"]);
+      await world.pass(7_000);
+      equal((await world.run(lb, "rollout -observe=2s deploy v2")).summary, "Done: 2 ok");
+    },
+  );
+}
