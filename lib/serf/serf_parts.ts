@@ -32,7 +32,7 @@ export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
   const querySender = new QuerySender(engine, router);
   const keys = new KeyManager(engine, querySender);
   const conflicts = new NameConflicts(engine, querySender, onVoteLost);
-  const leaver = new Leaver(engine, intents, eventLog.sender);
+  const leaver = new Leaver(engine, intents, eventLog.sender, conflicts);
   engine.table.onGone = (member) => {
     reaper.onGone(member);
     doubts.onFailed();

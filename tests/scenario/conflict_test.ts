@@ -2,6 +2,7 @@ import { deepEqual, equal, ok } from "../support/assert.ts";
 import { LogLevel } from "../../lib/base/ports.ts";
 import { versionBytes } from "../../lib/memberlist/messages/messages.ts";
 import { encodeAlive } from "../../lib/memberlist/messages/state_messages.ts";
+import { MemberStatus } from "../../lib/serf/members/member.ts";
 import { MemberlistLife } from "../../lib/sim/memberlist_life.ts";
 import { memberlistCluster } from "../../lib/sim/sim_cluster.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
@@ -45,8 +46,8 @@ Deno.test("serf: name conflict: of two agents with the same name, the members ke
   }
 });
 
-Deno.test("serf: name conflict: if the second agent leaves, the first one is soon alive again", () => {
-  for (const seed of [2, 3, 5]) {
+Deno.test("serf: name conflict: if the second agent leaves, the first one stays alive", () => {
+  for (const [seed, afterMs] of [[2, 500], [3, 2_000], [5, 100]]) {
     const cluster = new SerfCluster({ seed, size: 10, checked: false });
     cluster.formAtOnce();
     cluster.runFor(5_000);
@@ -54,11 +55,25 @@ Deno.test("serf: name conflict: if the second agent leaves, the first one is soo
     const twin = cluster.twinOf(first, cluster.world.address(70));
     twin.start();
     cluster.join(twin, cluster.node(0));
-    cluster.runFor(500);
+    cluster.runFor(afterMs);
     cluster.leave(twin);
-    // The leave message has no address, so the members list the first agent as gone.
-    cluster.runFor(500);
-    ok(cluster.runUntil(() => cluster.allSeeMember(first, "alive"), 2_000), cluster.describeMembers());
+    ok(!cluster.runUntil(() => !cluster.allSeeMember(first, "alive"), 20_000), cluster.describeMembers());
+  }
+});
+
+Deno.test("serf: name conflict: the first agent can leave while the second one runs, and after its end", () => {
+  for (const afterMs of [2_000, 60_000]) {
+    const cluster = new SerfCluster({ seed: 1, size: 10, checked: false });
+    cluster.formAtOnce();
+    cluster.runFor(5_000);
+    const first = cluster.node(1);
+    const twin = cluster.twinOf(first, cluster.world.address(70));
+    twin.start();
+    cluster.join(twin, first);
+    cluster.runFor(afterMs);
+    cluster.leave(first);
+    const hasLeft = () => cluster.node(0).life.serf.member("n1")!.status === MemberStatus.left;
+    ok(cluster.runUntil(hasLeft, 5_000), cluster.describeMembers());
   }
 });
 

@@ -54,6 +54,8 @@ export class NameConflicts {
   #nextVoteMs = 0;
   /** The address of the node that has the same name as this node. */
   #other: Address | undefined;
+  /** True if most of the responses in the last vote, as far as they have arrived, have the address of this node. */
+  #hasMajority = false;
 
   /** @param onVoteLost called when this node has lost the vote. This node must then shut down. */
   constructor(engine: SerfEngine, querySender: QuerySender, onVoteLost: () => void) {
@@ -79,6 +81,18 @@ export class NameConflicts {
     clock.arm(this.#timer, Math.max(0, this.#nextVoteMs - clock.nowMs()));
   }
 
+  /**
+   * Finds out whether the name may belong to another node that runs.
+   * @param done called once, at once if there was no conflict. Not called after a shutdown.
+   */
+  findRival(done: (rival: Address | undefined) => void): void {
+    const other = this.#other;
+    if (other === undefined || this.#hasMajority) return done(undefined);
+    this.#engine.memberlist.checkNamesake(other, (isRunning) => {
+      if (this.#engine.state !== "shutdown") done(isRunning && !this.#hasMajority ? other : undefined);
+    });
+  }
+
   /** Cancels the next vote, if one is planned. */
   stop(): void {
     this.#engine.clock.disarm(this.#timer);
@@ -97,6 +111,7 @@ export class NameConflicts {
           const isAboutUs = this.#readAnswer(payload);
           if (isAboutUs !== undefined) answers++;
           if (isAboutUs) matching++;
+          this.#hasMajority = matching > answers / 2;
         },
         onDone: () => this.#onVoted(answers, matching),
       });
