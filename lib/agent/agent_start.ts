@@ -17,6 +17,7 @@ import { AGENT_OPTIONS } from "./config/agent_options.ts";
 import { orExplain, orExplainAsync, toConfigError } from "../support/config_error.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
 import { type DeployFiles, withMemberFiles } from "./member_files.ts";
+import { HostIdentity } from "./host_identity.ts";
 import { readKeyringFile, writeKeyringFile } from "./keyring_file.ts";
 import { createKeyring } from "./gossip_keys.ts";
 import { type LaunchedSerf, launchSerf, type SerfLaunch } from "./serf_launch.ts";
@@ -66,24 +67,29 @@ export async function startSerf(
       const tags = new AgentTags(own, tagsConfig, platform, disk, logger);
       try {
         const extras = new ExtraFile(await files.openExtras(), platform.clock, logger);
+        const identity = new HostIdentity(config.nodeName, extras, platform.files);
+        const { isFromImage } = identity;
+        await identity.discardImageState(config.snapshotPath, logger);
         await tags.restore(checks);
-        const recordStorage = await files.openRecords();
+        const recordStorage = await files.openRecords(isFromImage);
         const keyring = await createKeyring(keys);
         if (keyring !== undefined) setVerification(keyring, config, logger);
         const launch: SerfLaunch = {
           ...launchSteps(config, platform, logger),
           options: { ...options, tags: tags.all, copies: tags.services.copies },
           keyring,
-          ports: { ...files.forSerf, ...callbacks, metrics, saveKeys: keySaver(config, platform, disk) },
+          ports: {
+            ...files.forSerf,
+            ...callbacks,
+            isFromImage,
+            metrics,
+            saveKeys: keySaver(config, platform, disk),
+          },
           onEvent,
         };
-        return {
-          tags,
-          recordStorage,
-          extras,
-          ...files.forDeploy,
-          ...await launchSerf(launch, platform, logger),
-        };
+        const launched = await launchSerf(launch, platform, logger);
+        identity.save(launched.serf.events.journal);
+        return { tags, recordStorage, extras, ...files.forDeploy, ...launched };
       } catch (error) {
         tags.stop();
         throw error;

@@ -18,7 +18,7 @@ export interface MemberFiles {
   /** False if there is no snapshot, or if its path names another kind of file. */
   readonly isUsable: boolean;
   /** Only an agent has handlers, and so a record of their runs. */
-  openRecords(): Promise<RecordStorage | undefined>;
+  openRecords(isFromImage: boolean): Promise<RecordStorage | undefined>;
   /** For an `ExtraFile`. */
   openExtras(): Promise<Storage | undefined>;
 }
@@ -49,9 +49,9 @@ export async function withMemberFiles<T>(
     opened.push(storage);
     return storage;
   };
-  const openRecords = async () => {
+  const openRecords = async (isFromImage: boolean) => {
     const storage = await openLater(".deployed", "The records of deployments");
-    return storage && { storage, isNewHost: snapshot!.size === 0 };
+    return storage && { storage, isNewHost: snapshot!.size === 0, isFromImage };
   };
   const openExtras = () => openLater(".extra", "The details of deployments and of this host");
   try {

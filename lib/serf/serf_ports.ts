@@ -15,6 +15,8 @@ export interface SerfPorts extends CorePorts {
   readonly storage?: Storage | undefined;
   /** The file beside the snapshot, for the positions of user events. It is closed at shutdown. */
   readonly eventStorage?: Storage | undefined;
+  /** True if both files come from the image of another host. Then only the members in the snapshot count. */
+  readonly isFromImage?: boolean | undefined;
   /** Called after Serf has lost the vote in a name conflict and has shut down. */
   readonly onSelfShutdown?: (() => void) | undefined;
 }

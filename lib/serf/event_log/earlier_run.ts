@@ -7,6 +7,7 @@
  * any other       whole                     continues
  * has events      lost, or older            continues. Its floor is this start, and the snapshot's Lamport time
  * has none        lost, or of another node  begins anew
+ * from an image   of another node           begins anew
  * ```
  */
 import { setNewest } from "../../base/newest_entries.ts";

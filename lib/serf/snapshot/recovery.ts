@@ -16,7 +16,7 @@ const LEFT_BEFORE_TEXT =
 
 /** What the snapshot says about the earlier run. */
 export interface SnapshotEnd {
-  /** `none` if the snapshot is new. */
+  /** `none` if the snapshot is new, or from the image of another host. */
   readonly ending: "none" | "left" | "stopped";
   readonly eventTime: LamportTime;
 }
@@ -68,6 +68,7 @@ export class Recovery {
   /** How the earlier run ended, and its last Lamport time for events. Read it before memberlist starts. */
   get earlier(): SnapshotEnd {
     const { state: { alive, eventClock }, earlierRunLeft } = this.#snapshot;
+    if (this.#engine.isFromImage) return { ending: "none", eventTime: eventClock };
     return { ending: earlierRunLeft ? "left" : alive.size > 0 ? "stopped" : "none", eventTime: eventClock };
   }
 
