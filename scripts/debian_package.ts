@@ -17,6 +17,7 @@ const ARCHITECTURES: Readonly<Record<string, string>> = {
 const PLACES: Readonly<Record<string, string>> = {
   "serf": "usr/bin/serf",
   "serf.service": "usr/lib/systemd/system/serf.service",
+  "serf@.service": "usr/lib/systemd/system/serf@.service",
   "serf.json.example": "etc/serf/serf.json.example",
   "serf.1": "usr/share/man/man1/serf.1.gz",
   "changelog": "usr/share/doc/serf/changelog.gz",
@@ -82,7 +83,7 @@ export async function packDebian(
 function placed({ path, bytes, mode }: ReleaseFile): ReleaseFile {
   const place = PLACES[path] ?? `${DOCUMENTATION}/${path}`;
   if (place.endsWith(".gz")) return { path: place, bytes: gzipSync(bytes, { level: 9 }), mode };
-  if (path !== "serf.service") return { path: place, bytes, mode };
+  if (!path.endsWith(".service")) return { path: place, bytes, mode };
   const unit = new TextDecoder().decode(bytes).replaceAll("/usr/local/bin/", "/usr/bin/");
   return { path: place, bytes: new TextEncoder().encode(unit), mode };
 }

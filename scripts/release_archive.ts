@@ -80,7 +80,27 @@ export async function readReleaseFiles(
       ...read(root, [...FILES, ...pages.sort()]),
       ...read(`${root}/packaging`, packaging),
     ]),
+    ...target.includes("linux") ? [await readTemplateUnit(root)] : [],
   ];
+}
+
+async function readTemplateUnit(root: string): Promise<ReleaseFile> {
+  const text = templateUnit(await Deno.readTextFile(`${root}/packaging/serf.service`));
+  return { path: "serf@.service", bytes: new TextEncoder().encode(text), mode: 0o644 };
+}
+
+/** Makes the unit of named clusters from the plain one. lib/access/clusters.ts has the same directories. */
+export function templateUnit(plain: string): string {
+  const description = [
+    "Description=Serf agent of the cluster %i",
+    "# Without its configuration, the agent would have no key, and the ports of the plain service. See `serf init -cluster`.",
+    "AssertDirectoryNotEmpty=/etc/serf@%i",
+  ];
+  return plain
+    .replace(/(\/(?:etc|var\/lib|run)\/serf|^\w+Directory=serf)\b/gm, "$1@%i")
+    .replace("serf agent ", "serf agent -cluster=%i ")
+    .replace("systemctl edit serf", "systemctl edit serf@NAME")
+    .replace(/^Description=.*/m, description.join("\n"));
 }
 
 /**

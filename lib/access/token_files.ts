@@ -14,7 +14,10 @@ export const TOKEN_FILES = [
   { name: "admin.token", role: "admin", mode: 0o600 },
   { name: `${GROUP_DIRECTORY}/token`, role: "write", mode: 0o640 },
 ] as const;
-/** Has the RPC address of the agent, as {@linkcode comparableAddress} writes it. */
+/**
+ * Has the RPC address of the agent, as {@linkcode comparableAddress} writes it. The service of a named cluster has this
+ * file also without tokens.
+ */
 export const ADDRESS_FILE = "address";
 
 export const TOKEN_PREFIX = "serf-token-";
@@ -24,7 +27,10 @@ export const HOW_TO_GET_A_TOKEN = "Use sudo, or run 'sudo usermod -aG serf USER'
 /** What a client needs of its host to find a token. */
 export interface TokenHost {
   env(name: string): string | undefined;
-  readonly files: Pick<Files, "readText" | "absolutePath"> & { stat(path: string): object | undefined };
+  readonly files: Pick<Files, "readText" | "absolutePath"> & {
+    listDirectory(path: string): readonly { name: string }[];
+    stat(path: string): object | undefined;
+  };
 }
 
 export interface FoundToken {

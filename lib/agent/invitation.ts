@@ -1,9 +1,13 @@
 /** What a new host needs to join a cluster. `serf init` passes it from host to host as one secret. */
+import type { Address } from "../base/address.ts";
 import { encodeBase64 } from "../base/go_base64.ts";
-import { FLAG, listOf, objectOf, type Of, TEXT } from "../base/schema.ts";
+import { lacksPort } from "../base/host_port.ts";
+import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import { MemberStatus } from "../serf/members/member.ts";
 import type { Serf } from "../serf/serf.ts";
+import { DEFAULT_PORT } from "./config/address_choice.ts";
 import type { AgentConfig } from "./config/agent_config.ts";
+import { literalJoinAddress, SRV_NAME } from "./resolver.ts";
 
 /** With more addresses, the secret would be hard to paste. A host needs only one that answers. */
 const ADDRESSES_MAX = 3;
@@ -14,12 +18,17 @@ export const INVITATION = objectOf({
   profile: TEXT,
   /** "" for none. */
   label: TEXT,
-  /** Those of members, each with its port. */
+  /** DNS names, and the addresses of members. */
   addresses: listOf(TEXT),
   /** True if the new host gets `token_dir`, as with `serf init -access=group`. */
   isRestricted: FLAG,
-}, ["isRestricted"]);
+  /** The name of the cluster, and its gossip port. The default cluster has neither. */
+  cluster: TEXT,
+  port: NUMBER,
+}, ["isRestricted", "cluster", "port"]);
 export type Invitation = Of<typeof INVITATION>;
+
+type InvitingConfig = Pick<AgentConfig, "profile" | "label" | "tokenDir" | "cluster" | "bind" | "retryJoin">;
 
 /**
  * Returns the present key, and the addresses of this member and of other live ones.
@@ -27,7 +36,7 @@ export type Invitation = Of<typeof INVITATION>;
  */
 export function invitationOf(
   serf: Pick<Serf, "memberlist" | "members">,
-  { profile, label, tokenDir }: Pick<AgentConfig, "profile" | "label" | "tokenDir">,
+  config: InvitingConfig,
 ): Invitation {
   const { keyring, local } = serf.memberlist;
   if (keyring === undefined) {
@@ -39,12 +48,42 @@ export function invitationOf(
     throw new Error("the agent does not enforce encryption yet. Finish the change to encryption first");
   }
   const alive = serf.members().filter(({ status }) => status === MemberStatus.alive);
-  const addresses = new Set([local, ...alive].map(({ address }) => String(address)));
+  return invitationTo(keyring.primary, [local, ...alive].map(({ address }) => address), config);
+}
+
+/**
+ * The DNS names in `retry_join` come first, because they outlast the members. Its addresses are left out: most come from an
+ * earlier secret.
+ */
+export function invitationTo(
+  key: Uint8Array,
+  members: readonly Address[],
+  { profile, label, tokenDir, cluster, bind: { port }, retryJoin }: InvitingConfig,
+): Invitation {
+  const names = retryJoin.filter((text) => literalJoinAddress(text, port) === undefined);
+  const first = (texts: readonly string[]) => [...new Set(texts)].slice(0, ADDRESSES_MAX);
   return {
-    key: encodeBase64(keyring.primary),
+    key: encodeBase64(key),
     profile,
     label,
-    addresses: [...addresses].slice(0, ADDRESSES_MAX),
+    addresses: [...first(withPort(names, port)), ...first(members.map(String))],
     ...tokenDir !== "" && { isRestricted: true },
+    ...cluster !== "" && { cluster, port },
   };
+}
+
+/**
+ * Adds the port to the addresses that have none, because an agent would take its own.
+ * @param ownPort that of the agent that is to join.
+ */
+export function withPort(addresses: readonly string[], port: number, ownPort = DEFAULT_PORT): string[] {
+  return addresses.map((text) =>
+    port !== ownPort && lacksPort(text) && !SRV_NAME.test(text) ? `${text}:${port}` : text
+  );
+}
+
+/** Puts further addresses before those of an invitation. */
+export function withAddresses(invitation: Invitation, more: readonly string[]): Invitation {
+  const { addresses, port = DEFAULT_PORT } = invitation;
+  return { ...invitation, addresses: [...new Set([...withPort(more, port), ...addresses])] };
 }

@@ -1,17 +1,26 @@
 /** Flags and functions for commands that connect to an agent over RPC. */
+import { DEFAULT_RPC_ADDRESS } from "../access/clusters.ts";
 import { readSecretFile } from "../access/secret_file.ts";
-import { findToken, HOW_TO_GET_A_TOKEN, issuerAddress } from "../access/token_files.ts";
+import {
+  findToken,
+  HOW_TO_GET_A_TOKEN,
+  issuerAddress,
+  TOKEN_FILES,
+  tokenDirectory,
+  type TokenHost,
+} from "../access/token_files.ts";
 import { sleep } from "../support/timing.ts";
+import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
 import type { Platform } from "../platform/platform.ts";
 import { connectWithFoundToken } from "../rpc/local_login.ts";
+import { clustersInsteadOf, type LocalAgent, StoppedClusterError } from "../rpc/named_agent.ts";
 import { RpcClient } from "../rpc/rpc_client.ts";
 import { RpcErrorText } from "../rpc/rpc_error.ts";
+import { chosenAgent, clusterFlag } from "./chosen_agent.ts";
 import { type CommandContext, CommandFailure, orFail } from "./command.ts";
 import { flag, type FlagSpec } from "./flags.ts";
 import { printable } from "./output.ts";
-
-const DEFAULT_ADDRESS = "127.0.0.1:7373";
 
 /** How long a command that changes something waits for an agent that was started at the same time. */
 const START_MS_MAX = 1_000;
@@ -30,12 +39,15 @@ const PASS_TOKEN =
 /** The start of the error message after a failed connection. */
 export const NOT_CONNECTED = "Error connecting to Serf agent";
 
-/** The flags `-rpc-addr` and `-rpc-auth`, which all commands that connect to an agent have. */
+/** The flags `-cluster`, `-rpc-addr` and `-rpc-auth`, which all commands that connect to an agent have. */
 export const RPC_FLAGS: readonly FlagSpec[] = [
+  clusterFlag(
+    "The cluster, if this host is in several. 'default' is that of the plain service. Overrides SERF_CLUSTER and SERF_RPC_ADDR.",
+  ),
   flag(
     "rpc-addr",
     "text",
-    `=${DEFAULT_ADDRESS}`,
+    `=${DEFAULT_RPC_ADDRESS}`,
     "The agent's RPC address: 'host:port' or 'unix:/path/to/socket'. Overrides SERF_RPC_ADDR.",
   ),
   {
@@ -75,33 +87,35 @@ function tokenFromFile(platform: Platform): string | undefined {
   }
 }
 
-/** Ignores the token that the agent has given to a handler. Like its file, that token is meant for this agent alone. */
-function userVariable(platform: Platform, name: string): string | undefined {
+/** Ignores the token that the agent has given to a script. Like its file, that token is meant for this agent alone. */
+function userVariable({ flags, platform }: CommandContext, name: string): string | undefined {
   const value = platform.env(name);
-  const isInherited = platform.env("SERF_EVENT") !== undefined && value === findToken(platform)?.token;
+  const mayAskAnother = platform.env("SERF_EVENT") ?? platform.env("SERF_CLUSTER") ?? flags.text("cluster");
+  const isInherited = mayAskAnother !== undefined && value === findToken(platform)?.token;
   return isInherited ? undefined : value;
 }
 
 /** Returns the RPC token from the flags or the environment, which can be "". Undefined if none of them is set. */
-export function givenToken({ flags, platform }: CommandContext): string | undefined {
-  const variable = userVariable(platform, "SERF_RPC_AUTH");
+export function givenToken(context: CommandContext): string | undefined {
+  const { flags, platform } = context;
+  const variable = userVariable(context, "SERF_RPC_AUTH");
   return flags.text("rpc-auth") ?? (variable || (tokenFromFile(platform) ?? variable));
 }
 
-/** Returns the agent's RPC address from the flags or the environment, else the default. */
-export function rpcAddress({ flags, platform }: CommandContext): string {
-  return flags.text("rpc-addr") ?? (platform.env("SERF_RPC_ADDR") || DEFAULT_ADDRESS);
+/** Returns the agent's RPC address from the flags or the environment, else the default. @throws {CommandFailure} */
+export function rpcAddress(context: CommandContext): string {
+  return chosenAgent(context).address;
 }
 
 /** Connects to the agent, with the given token or with one from its `token_dir`. The caller closes the connection. */
-export function connectToAgent(
+export async function connectToAgent(
   context: CommandContext,
-  address: string = rpcAddress(context),
+  { address, host }: LocalAgent = chosenAgent(context),
 ): Promise<RpcClient> {
   const { platform } = context;
   const token = givenToken(context);
-  if (token === undefined) return connectWithFoundToken(platform, platform, address);
-  return RpcClient.connect(platform, address, token);
+  if (token === undefined) return await connectWithFoundToken(platform, host, address);
+  return await RpcClient.connect(platform, address, token);
 }
 
 /**
@@ -115,28 +129,33 @@ export async function connectToStartingAgent(context: CommandContext): Promise<R
     try {
       return await connectToAgent(context);
     } catch (error) {
-      if (!isAbsence(errorText(error)) || clock.nowMs() >= endMs) throw error;
+      if (!isAbsence(error) || clock.nowMs() >= endMs) throw error;
     }
     await sleep(clock, START_POLL_MS);
   }
 }
 
 /** True if a connection failed because no agent listens at its address. A Unix socket then often does not exist. */
-export function isAbsence(failure: string): boolean {
-  return /\bdial .*(?:refused|no such file)/.test(failure);
+export function isAbsence(error: unknown): boolean {
+  if (error instanceof Error && error.cause instanceof StoppedClusterError) return true;
+  return /\bdial .*(?:refused|no such file)/.test(errorText(error));
 }
 
 /** Says what to do after a failed connection. The error itself goes to standard output, see interfaces.md 1.3. */
-function advise(context: CommandContext, failure: string): void {
-  const address = rpcAddress(context);
+function advise(context: CommandContext, failure: unknown): void {
+  // If no agent could be chosen, the error has its own advice.
+  const address = attempt(() => rpcAddress(context));
+  if (address === undefined) return;
   const { flags, platform: { ui } } = context;
   if (STRAY_QUOTE.test(address)) {
     const source = flags.text("rpc-addr") === undefined ? "SERF_RPC_ADDR" : "-rpc-addr";
     ui.err(`Remove the quotes and spaces in the value of ${source}\n`);
   } else if (isAbsence(failure)) {
-    ui.err(
-      printable`No agent runs at ${address}. 'serf agent' starts one, and -rpc-addr names another address\n`,
-    );
+    const running = clustersInsteadOf(address, context.platform);
+    const advice = running === ""
+      ? "'serf agent' starts one, and -rpc-addr names another address"
+      : `Use -cluster with one of the clusters that run here: ${running}`;
+    ui.err(printable`No agent runs at ${address}. ${advice}\n`);
   }
 }
 
@@ -147,7 +166,6 @@ export function adviseOnToken(context: CommandContext, error: unknown): void {
 }
 
 function tokenAdvice(context: CommandContext, failure: string): string | undefined {
-  const { platform } = context;
   const source = tokenSource(context);
   if (failure.endsWith(RpcErrorText.invalidToken)) {
     return `The agent does not know the token from ${
@@ -156,7 +174,7 @@ function tokenAdvice(context: CommandContext, failure: string): string | undefin
   }
   if (failure.endsWith(RpcErrorText.authRequired)) {
     if (source === "-rpc-auth") return "-rpc-auth has no value. Check the variable that it comes from";
-    return issuerAddress(platform) === undefined ? PASS_TOKEN : whyNoToken(context) ?? HOW_TO_GET_A_TOKEN;
+    return tokenIssuer(context) === undefined ? PASS_TOKEN : whyNoToken(context) ?? HOW_TO_GET_A_TOKEN;
   }
   return GUEST_REFUSAL.test(failure) ? whyNoToken(context) : undefined;
 }
@@ -165,18 +183,30 @@ function tokenAdvice(context: CommandContext, failure: string): string | undefin
 function whyNoToken(context: CommandContext): string | undefined {
   const source = tokenSource(context);
   if (source !== undefined) return `${source} is empty, so no token was sent. Remove it`;
-  const issuer = issuerAddress(context.platform);
+  const issuer = tokenIssuer(context);
   if (issuer === undefined) return "No tokens were found. Set SERF_TOKEN_DIR to the agent's 'token_dir'";
-  if (findToken(context.platform) === undefined) return undefined;
+  if (findToken(tokenHost(context)) === undefined) return undefined;
   const unset = context.platform.env("SERF_RPC_AUTH") === undefined ? "" : "unset SERF_RPC_AUTH and ";
   return printable`Your token is sent only to ${issuer}. Give that to -rpc-addr, or ${unset}set SERF_TOKEN_DIR for another agent`;
 }
 
+function tokenHost(context: CommandContext): TokenHost {
+  return attempt(() => chosenAgent(context).host) ?? context.platform;
+}
+
+/** The address of the agent that has tokens where the command looks for them. A named cluster can have an address alone. */
+function tokenIssuer(context: CommandContext): string | undefined {
+  const host = tokenHost(context);
+  const hasTokens = attempt(() => host.files.stat(`${tokenDirectory(host)}/${TOKEN_FILES[0].name}`));
+  return hasTokens && issuerAddress(host);
+}
+
 /** The flag or the variable from which {@linkcode givenToken} comes. */
-function tokenSource({ flags, platform }: CommandContext): string | undefined {
+function tokenSource(context: CommandContext): string | undefined {
+  const { flags, platform } = context;
   if (flags.text("rpc-auth") !== undefined) return "-rpc-auth";
   const set = ["SERF_RPC_AUTH", "SERF_RPC_AUTH_FILE"].filter((name) =>
-    userVariable(platform, name) !== undefined
+    userVariable(context, name) !== undefined
   );
   return set.find((name) => platform.env(name) !== "") ?? set[0];
 }
@@ -207,7 +237,7 @@ export async function withPipelinedClient(
   connect = connectToAgent,
 ): Promise<number> {
   const client = await orFail(NOT_CONNECTED, connect(context)).catch((error) => {
-    advise(context, error.message);
+    advise(context, error);
     throw error;
   });
   try {

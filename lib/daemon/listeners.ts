@@ -1,4 +1,6 @@
 /** Starts the listeners of an agent (mDNS, RPC, DNS and HTTP), and takes the other steps of its start and its end. */
+import { runtimeDirectory } from "../access/clusters.ts";
+import { ADDRESS_FILE, comparableAddress } from "../access/token_files.ts";
 import { warnIfOpen } from "../access/open_server_warning.ts";
 import type { Agent } from "../agent/agent.ts";
 import type { AgentConfig, AgentSettings, CommandLine } from "../agent/config/agent_config.ts";
@@ -101,7 +103,7 @@ export async function startRpc(process: AgentProcess, onSessionEnd: () => void):
     "Error starting RPC listener",
     () => listenForRpc(process),
   );
-  await process.tokens?.publish(address).catch((error) => {
+  await publish(process, address).catch((error) => {
     listener.close();
     throw error;
   });
@@ -126,7 +128,25 @@ async function listenForRpc(
   const { host, port } = await resolveListenAddress(rpcAddr, platform);
   const listener = platform.listenStream(host, port);
   warnIfOpen(logger, access, host, `RPC server at ${rpcAddr}`, "control this agent");
-  return { listener, address: joinHostPort(LOOPBACK_OF_WILDCARD[host] ?? host, listener.port) };
+  return { listener, address: localAddress(host, listener.port) };
+}
+
+/** The address at which clients on this host reach a listener. */
+export function localAddress(host: string, port: number): string {
+  return joinHostPort(LOOPBACK_OF_WILDCARD[host] ?? host, port);
+}
+
+/** Writes the files by which commands find their token, and the service of a named cluster. */
+async function publish({ config, platform, tokens }: AgentProcess, address: string): Promise<void> {
+  await tokens?.publish(address);
+  const directory = runtimeDirectory(config.cluster);
+  // Only the service may write it, because nothing else removes the file after a crash.
+  if (config.cluster === "" || platform.env("RUNTIME_DIRECTORY") !== directory) return;
+  const path = `${directory}/${ADDRESS_FILE}`;
+  const text = `${comparableAddress(address, platform)}\n`;
+  await orExplainAsync("Error publishing the RPC address", async () => {
+    if (platform.files.stat(path) === undefined) await platform.files.create([{ path, text, mode: 0o644 }]);
+  });
 }
 
 /**

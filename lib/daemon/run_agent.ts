@@ -15,6 +15,7 @@ import { isFaulty } from "./validate/start_check.ts";
 import type { Mdns } from "./join/mdns.ts";
 import { IdleCollector } from "./idle_collector.ts";
 import { AgentJoins } from "./join/agent_joins.ts";
+import { clusterVariables, withScriptVariables } from "./script_variables.ts";
 import { ServiceManager } from "./service_manager.ts";
 import { SIGNAL_TEXTS, type SignalWatch, START_EXIT_CODES } from "./signals.ts";
 import { Syslog } from "../agent/log/syslog.ts";
@@ -84,7 +85,8 @@ async function startAndRun(
     const config = await resolveConfig(settings, platform, say);
     say("Starting Serf agent...");
     const tokens = await openTokens(config, platform);
-    const agent = await Agent.create(config, tokens?.scriptPlatform() ?? platform, logger);
+    const variables = { ...await clusterVariables(config, platform), ...tokens?.scriptVariables };
+    const agent = await Agent.create(config, withScriptVariables(platform, variables), logger);
     const service = await ServiceManager.open(platform, logger);
     return await serve(
       { commandLine, settings, config, agent, logger, output, platform, say, service, tokens },

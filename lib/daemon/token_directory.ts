@@ -49,18 +49,11 @@ export class TokenDirectory {
     this.#tokens = TOKEN_FILES.map((file) => ({ ...file, token: newToken(platform.random) }));
   }
 
-  /** Returns a platform whose scripts get the token in `SERF_RPC_AUTH`, because HashiCorp's client finds no files. */
-  scriptPlatform(): Platform {
-    const platform = this.#platform;
-    if (platform.env("SERF_RPC_AUTH") !== undefined || platform.env("SERF_RPC_AUTH_FILE") !== undefined) {
-      return platform;
-    }
-    const { token } = this.#tokens.find(({ role }) => role === "admin")!;
-    return {
-      ...platform,
-      runScript: (script, options) =>
-        platform.runScript(script, { ...options, env: { ...options.env, SERF_RPC_AUTH: token } }),
-    };
+  /** Scripts get the token in `SERF_RPC_AUTH`, because HashiCorp's client finds no files. */
+  get scriptVariables(): Record<string, string> {
+    const isSet = (name: string) => this.#platform.env(name) !== undefined;
+    if (isSet("SERF_RPC_AUTH") || isSet("SERF_RPC_AUTH_FILE")) return {};
+    return { SERF_RPC_AUTH: this.#tokens.find(({ role }) => role === "admin")!.token };
   }
 
   /**

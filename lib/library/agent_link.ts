@@ -2,7 +2,9 @@
 import { waitAtMost } from "../support/timing.ts";
 import { errorText } from "../base/error_text.ts";
 import { Timer } from "../base/timer_heap.ts";
-import { connectWithFoundToken } from "../rpc/local_login.ts";
+import { connectWithFoundToken, type TokenHost } from "../rpc/local_login.ts";
+import { clustersInsteadOf } from "../rpc/named_agent.ts";
+import type { AgentLocator } from "./agent_locator.ts";
 import { CLIENT_CLOSED, RpcClient } from "../rpc/rpc_client.ts";
 import { RpcError, RpcErrorText } from "../rpc/rpc_error.ts";
 import { SerfError } from "./errors.ts";
@@ -46,7 +48,9 @@ export class AgentLink {
   /** The name of the agent, as of the last login. */
   name = "";
   readonly #platform: LibraryPlatform;
-  readonly #address: string;
+  readonly #locate: AgentLocator;
+  /** That of the last attempt to connect. */
+  #address = "";
   readonly #authKey: string | undefined;
   readonly #listener: LinkListener;
   #client: RpcClient | undefined = undefined;
@@ -64,12 +68,12 @@ export class AgentLink {
   /** Connects for the first time. @throws {Error} one line that says what to do. */
   static async open(
     platform: LibraryPlatform,
-    address: string,
+    locate: AgentLocator,
     authKey: string | undefined,
     listener: LinkListener,
     signal: AbortSignal | undefined,
   ): Promise<AgentLink> {
-    const link = new AgentLink(platform, address, authKey, listener);
+    const link = new AgentLink(platform, locate, authKey, listener);
     link.#client = await link.#connect().finally(onAbort(signal, () => link.close()));
     void link.#renew(link.#client);
     platform.clock.arm(link.#check, CHECK_INTERVAL_MS);
@@ -78,12 +82,12 @@ export class AgentLink {
 
   private constructor(
     platform: LibraryPlatform,
-    address: string,
+    locate: AgentLocator,
     authKey: string | undefined,
     listener: LinkListener,
   ) {
     this.#platform = platform;
-    this.#address = address;
+    this.#locate = locate;
     this.#authKey = authKey;
     this.#listener = listener;
     this.#expectChange();
@@ -195,19 +199,23 @@ export class AgentLink {
   }
 
   /** Looks for the token each time, because an agent makes new ones at each start. */
-  #dial(): Promise<RpcClient> {
+  #dial(tokenHost: TokenHost | undefined): Promise<RpcClient> {
     const platform = this.#platform;
     const { signal } = this.#closing;
-    if (this.#authKey === undefined && platform.tokenHost !== undefined) {
-      return connectWithFoundToken(platform, platform.tokenHost, this.#address, signal);
+    if (this.#authKey === undefined && tokenHost !== undefined) {
+      return connectWithFoundToken(platform, tokenHost, this.#address, signal);
     }
     return RpcClient.connect(platform, this.#address, this.#authKey ?? "", signal);
   }
 
   async #connect(): Promise<RpcClient> {
-    const address = this.#address;
-    const client = await this.#dial().catch((error) => {
-      const advice = 'Start "serf agent" there, or set "address" to host:port or unix:PATH';
+    const { address, host } = this.#locate();
+    this.#address = address;
+    const client = await this.#dial(host).catch((error) => {
+      const running = host && clustersInsteadOf(address, host);
+      const advice = running
+        ? `Set "cluster" to one of the clusters that run here: ${running}`
+        : 'Start "serf agent" there, or set "address" to host:port or unix:PATH';
       throw new SerfError(
         "SERF_AGENT_UNREACHABLE",
         `No agent answers at ${address} (${errorText(error)}). ${advice}`,

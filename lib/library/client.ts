@@ -4,6 +4,7 @@ import { type Logger, LogLevel } from "../base/ports.ts";
 import type { EventRecord, RpcClient } from "../rpc/rpc_client.ts";
 import { RpcError } from "../rpc/rpc_error.ts";
 import { USER_EVENT_BYTES_LIMIT } from "../serf/options.ts";
+import { agentLocator } from "./agent_locator.ts";
 import { AgentLink, clientClosed } from "./agent_link.ts";
 import { AgentQueries } from "./agent_queries.ts";
 import { AgentStreams } from "./agent_streams.ts";
@@ -52,6 +53,11 @@ export interface ClientOptions extends CallOptions {
   /** The RPC address of the agent: `host:port` or `unix:PATH`. @default {"127.0.0.1:7373"} */
   readonly address?: string | undefined;
   /**
+   * The name of a cluster of this host, in place of `address`, as for `serf members -cluster`.
+   * @default {without `address`, the one in `SERF_CLUSTER`}
+   */
+  readonly cluster?: string | undefined;
+  /**
    * A token of the agent, such as `rpc_auth`. "" sends none.
    * @default {the one that an agent with `token_dir` has left for this user in `SERF_TOKEN_DIR` or `/run/serf`}
    */
@@ -86,10 +92,22 @@ export class Client implements ExtendedCluster, RetainingCluster {
   static {
     // Only this class can call its constructor.
     connectClient = async (options, platform) => {
-      checkOptions(options, { address: "string", authKey: "string", log: "function", signal: "object" });
+      checkOptions(options, {
+        address: "string",
+        cluster: "string",
+        authKey: "string",
+        log: "function",
+        signal: "object",
+      });
       const client = new Client(platform, createLogger(options.log));
-      const { address = "127.0.0.1:7373", authKey } = options;
-      client.#link = await AgentLink.open(platform, address, authKey, client.#listener, options.signal);
+      const locate = agentLocator(options, platform.tokenHost);
+      client.#link = await AgentLink.open(
+        platform,
+        locate,
+        options.authKey,
+        client.#listener,
+        options.signal,
+      );
       return client;
     };
   }

@@ -1,5 +1,5 @@
-/** Lets the library's client find the tokens of an agent with `token_dir`, in Node.js, Bun and Deno. */
-import { readFileSync, statSync } from "node:fs";
+/** Lets the library's client find the agent of a named cluster, and the tokens of an agent, in Node.js, Bun and Deno. */
+import { readdirSync, readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import process from "node:process";
 import type { TokenHost } from "../rpc/local_login.ts";
@@ -14,6 +14,8 @@ export const TOKEN_HOST: TokenHost = {
   env: (variable) => isGranted({ name: "env", variable }) ? process.env[variable] : undefined,
   files: {
     stat: (path) => isGranted({ name: "read", path }) ? statSync(path) : undefined,
+    listDirectory: (path) =>
+      isGranted({ name: "read", path }) ? readdirSync(path, { withFileTypes: true }) : [],
     readText: (path) => readFileSync(path, "utf8"),
     absolutePath: (path) => resolve(path),
   },

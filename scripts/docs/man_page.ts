@@ -26,6 +26,10 @@ const CLOSING: readonly (readonly [title: string, blocks: readonly string[]])[] 
   ]],
   ["ENVIRONMENT", [
     tagged(
+      "SERF_CLUSTER",
+      "The cluster for commands without -cluster and -rpc-addr. 'serf agent' ignores it.",
+    ),
+    tagged(
       "SERF_RPC_ADDR",
       "The RPC address of the agent for commands without -rpc-addr. 'serf agent' ignores it.",
     ),
@@ -42,6 +46,7 @@ const CLOSING: readonly (readonly [title: string, blocks: readonly string[]])[] 
       "The configuration of the agent in the systemd service: one JSON object per file, in alphabetical order. Later " +
         "files override earlier ones.",
     ),
+    tagged("/etc/serf@NAME/*.json", "The same for the cluster NAME, whose service is serf@NAME."),
   ]],
   ["SIGNALS", [
     tagged("SIGINT", "The agent leaves the cluster and exits, unless skip_leave_on_interrupt is set."),

@@ -163,7 +163,11 @@ testInit("a secret that is damaged or in the wrong place is refused, and not sho
     ["serf init -dir=d -join=", /^-join has no value/],
     ["serf init -dir=d join", /^'serf init' has only flags/],
     [join(secret, "-label=x"), /^-label does not go with -join/],
-    ["serf init -dir=d -print", /^-dir does not go with -print/],
+    ["serf init -dir=d -print -tag a=b", /^-tag does not go with -print/],
+    ["serf init -dir=d -cluster=", /^-cluster has no value/],
+    ["serf init -dir=d -cluster=../x", /^The name of a cluster has 1 to 32/],
+    ["serf init -dir=d -port=70000", /^-port must be between/],
+    ["serf init -dir=d -retry-join=", /^-retry-join has no value/],
   ];
   for (const [command, line] of cases) {
     ok(!(await two.refuses(command, line)).includes(body.slice(8, 24)), command);
@@ -178,7 +182,10 @@ testInit("after a change of the key, only the newly printed secret works", async
   await one.run(`echo ${decodeSecret(old).key} | serf keys -remove=-`);
   await two.refuses(join(old), /^The agent at 192\.168\.7\.1:7946 has another key, .* 'serf init -print'/);
 
+  await one.refuses(join(old), /^This host has another key in \S+\. The secret may be outdated: /);
+
   const printed = decodeSecret(await one.run("serf init -print"));
+  equal(decodeSecret(await one.run("serf init -dir=d -print")).key, printed.key);
   equal(`${printed.key}\n`, await one.run("cat new"));
   const mislabelled = await two.run(`${join(encodeSecret({ ...printed, label: "old" }))}; rm -r d`);
   match(mislabelled, /^Warning: 192\.168\.7\.1:7946 has closed the connection\. Compare its 'label'/);
@@ -210,10 +217,10 @@ testInit("only those who may list the keys get the secret", async (one, two) => 
 testInit("a host in a cluster without a key is refused until it gives that up", async (one, two) => {
   await one.startAgent("serf agent");
   await one.refuses("serf init -print", /^Error getting the secret: the agent runs without a key/);
-  await two.run(`mkdir d; echo '{"retry_join": ["192.168.7.1"]}' >d/own.json`);
-  await two.refuses("serf init -dir=d", /in a cluster without a key: its configuration has 'retry_join'\./);
 
-  await two.run(`echo '{"snapshot_path": "${two.home}/snapshot", "rejoin_after_leave": true}' >d/own.json`);
+  await two.run(
+    `mkdir d; echo '{"snapshot_path": "${two.home}/snapshot", "rejoin_after_leave": true}' >d/own.json`,
+  );
   const agent = await two.startAgent("serf agent -config-dir=d -join=192.168.7.1");
   await two.refuses("serf init -dir=d", /in a cluster without a key: the agent at \S+ has other members\./);
   await two.run("serf leave");
@@ -292,4 +299,59 @@ testInit("-access=group warns of an RPC socket that the group cannot open", asyn
     );
   match(await initWith("0600"), /^Warning: The mode of the RPC socket may keep the group out/m);
   ok(!(await initWith("0666")).includes("Warning"));
+});
+
+testInit("options to join can be there before, and a name outlasts the members", async (one, two, three) => {
+  await one.asRoot("echo 192.168.7.2 seeds.example >>/etc/hosts");
+  await one.run(`mkdir d; echo '{"retry_join": ["192.168.7.2"]}' >d/own.json`);
+  const first = await one.run("serf init -dir=d -retry-join=seeds.example");
+  match(first, /^Warning: The configuration names hosts to join/m);
+  const secret = secretIn(first);
+  deepEqual(decodeSecret(secret).addresses, ["seeds.example", "192.168.7.1:7946"]);
+  await two.run(`mkdir d; echo '{"join_command": "echo 192.168.7.1"}' >d/own.json; ${join(secret)}`);
+  await two.startAgent();
+
+  // The first host never starts.
+  match(await three.run(join(secret)), /^The member at seeds\.example accepts the key/m);
+  const agent = await three.startAgent();
+  await three.untilAlive(2);
+  const addresses = ["10.9.9.9", "seeds.example", "192.168.7.3:7946", "192.168.7.2:7946"];
+  deepEqual(decodeSecret(await three.run("serf init -print -retry-join=10.9.9.9")).addresses, addresses);
+  await three.run("serf leave");
+  await agent.ended();
+  const stopped = await three.run("serf init -dir=d -print -retry-join=10.9.9.9");
+  match(stopped, /^Warning: .* the secret is outdated$/m);
+  deepEqual(decodeSecret(stopped), { ...decodeSecret(secret), addresses });
+  match(await three.run("serf init -print -rpc-addr=127.0.0.1:7373", 1), /connection refused/);
+});
+
+testInit("a named cluster runs beside another one, and its scripts act on it", async (one, two) => {
+  await one.run("serf init -dir=plain");
+  await one.startAgent("serf agent -config-dir=plain");
+  const taken = await one.run("serf init -dir=second -access=group");
+  match(taken, /^Warning: The port 7946 is taken\..*\nWarning: The port 7373 is taken\./);
+
+  const output = await one.run("serf init -dir=d -cluster=cache -access=group");
+  ok(!output.includes("Warning"), output);
+  match(output, /^The cluster 'cache' uses the port 24719\./m);
+  const [exports] = /export SERF_RPC_ADDR=\S+ SERF_TOKEN_DIR=\S+/.exec(output)!;
+  const scripts = {
+    event_handlers: ["query:mark=serf tags -set own=1 && serf tags -rpc-addr=127.0.0.1:7373 -set other=1"],
+    checks: [{ name: "c", command: "serf tags -set checked=1", interval: "1s", tags: { up: "1" } }],
+  };
+  await one.run(`echo ${quoted(JSON.stringify(scripts))} >d/scripts.json`);
+  await one.startAgent();
+  await two.refuses(
+    `echo ${quoted(output)} | serf init -dir=d -join=- -cluster=web`,
+    /belongs to the cluster 'cache'/,
+  );
+  await two.run(`echo ${quoted(output)} | serf init -dir=d -join=-`);
+  await two.startAgent();
+  await one.run(`${exports}; serf query -first -timeout=5m -node=host1 mark`);
+  await eventually("the scripts have set their tags", PATIENCE_MS, async () => {
+    return /checked=1.*own=1.*\nhost2 +192\.168\.7\.2:24719/.test(await one.run(`${exports}; serf members`));
+  });
+  match(await one.run("serf members"), /^host1 +192\.168\.7\.1:7946 +alive +other=1\n$/);
+  const { cluster, port } = decodeSecret(await one.run(`${exports}; serf init -print`));
+  deepEqual([cluster, port], ["cache", 24_719]);
 });

@@ -33,7 +33,9 @@ testParity(
     for (const command of lines.COMMANDS) {
       const [own, their] = await parity.help(command);
       equal(own!.split("\n")[0], their!.split("\n")[0]);
-      const shown = flagsOf(own!).filter((flag) => !OWN_FLAGS[command]?.includes(flag));
+      const shown = flagsOf(own!).filter((flag) =>
+        !["-cluster=name", ...OWN_FLAGS[command] ?? []].includes(flag)
+      );
       deepEqual(shown.sort(), flagsOf(their!).sort(), command);
     }
   },

@@ -3,6 +3,7 @@
  * files, host name, handlers, interface, intervals, `history_path`, log level, syslog, addresses, key, profile, tags
  * file, keyring file, sockets, mDNS, RPC, `start_join`.
  */
+import { DEFAULT_CLUSTER, isClusterName, NAME_RULE } from "../../access/clusters.ts";
 import type { AddressFamily } from "../../base/address.ts";
 import type { LogLevel } from "../../base/ports.ts";
 import { type ProfileName, PROFILES } from "../../memberlist/options.ts";
@@ -71,6 +72,7 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
     ...readSecrets(values, platform, (path) => notice(readableSecretText(path))),
     configFiles: [],
     nodeName,
+    cluster: requireClusterName(values.cluster),
     eventHandlers,
     reconnectTimeoutByTag: parseTagTimeouts(values.reconnectTimeoutByTag),
     startJoin: values.startJoin.filter(isGiven),
@@ -100,6 +102,12 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
     notice("Warning: 'RejoinAfterLeave' enabled without snapshot file");
   }
   return settings;
+}
+
+/** @returns "" for the default cluster. */
+function requireClusterName(name: string): string {
+  if (name !== "" && !isClusterName(name)) throw new ConfigError(`Invalid 'cluster': ${NAME_RULE}`);
+  return name === DEFAULT_CLUSTER ? "" : name;
 }
 
 /**

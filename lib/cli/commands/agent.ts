@@ -1,9 +1,11 @@
+import { configDirectory } from "../../access/clusters.ts";
 import type { CommandLine } from "../../agent/config/agent_config.ts";
 import type { AgentOption, OptionType } from "../../agent/config/agent_option.ts";
 import { AGENT_OPTIONS } from "../../agent/config/agent_options.ts";
 import { SignalWatch } from "../../daemon/signals.ts";
 import { errorText } from "../../base/error_text.ts";
 import { parseGoDuration } from "../../base/go_duration.ts";
+import { flaggedCluster } from "../chosen_agent.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
 import type { FlagKind, FlagSpec, ParsedFlags } from "../flags.ts";
 import { parseTags } from "../tag_flags.ts";
@@ -101,7 +103,9 @@ export function readCommandLine(flags: ParsedFlags): CommandLine {
     const value = flag === undefined ? undefined : valueOf(type, flag, flags);
     return value === undefined ? [] : [[field, value]];
   });
-  const configPaths = flags.list(CONFIG_PATHS);
+  const cluster = flaggedCluster({ flags });
+  const configPaths = flags.list(CONFIG_PATHS) ??
+    (cluster === undefined ? undefined : [configDirectory(cluster)]);
   return { ...Object.fromEntries(given), ...(configPaths !== undefined && { configPaths }) };
 }
 

@@ -20,7 +20,16 @@ import { flag, type ParsedFlags } from "../flags.ts";
 import agent, { readCommandLine } from "./agent.ts";
 
 /** The flags of `serf agent` that have an effect on event handlers. `serf handlers test` accepts them too. */
-const AGENT_FLAGS = ["config-file", "config-dir", "event-handler", "node", "tag", "tags-file", "role"];
+const AGENT_FLAGS = [
+  "cluster",
+  "config-file",
+  "config-dir",
+  "event-handler",
+  "node",
+  "tag",
+  "tags-file",
+  "role",
+];
 
 const test = defineCommand({
   name: "handlers",
@@ -29,7 +38,7 @@ const test = defineCommand({
     "Shows which event handlers this member would run at an event, with their environment and standard input. The event " +
     "is 'user:NAME', 'query:NAME' or a member event such as 'member-join'. For a member event, the " +
     "test uses this node as the member that joins, leaves or fails.",
-    "Use the same -config-file, -config-dir, -event-handler, -node, -tag and -tags-file as for 'serf agent'. No " +
+    "Use the same -cluster, -config-file, -config-dir, -event-handler, -node, -tag and -tags-file as for 'serf agent'. No " +
     "running agent is needed, and all checks count as passing. Without -run, the handlers are only shown.",
   ],
   flags: [

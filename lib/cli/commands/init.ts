@@ -2,12 +2,11 @@ import type { ConfigLayer } from "../../agent/config/config_layer.ts";
 import type { Invitation } from "../../agent/invitation.ts";
 import { errorText } from "../../base/error_text.ts";
 import type { Platform } from "../../platform/platform.ts";
-import { type CommandContext, CommandFailure, defineCommand, orFail } from "../command.ts";
+import { CommandFailure, defineCommand, orFail } from "../command.ts";
 import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";
 import { hasKey, HIDDEN } from "../hidden_key.ts";
-import { decodeSecret, encodeSecret, hasSecret, hasWholeSecret } from "../init/secret.ts";
-import { orFailIfOlder } from "../newer_command.ts";
-import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
+import { decodeSecret, hasSecret, hasWholeSecret } from "../init/secret.ts";
+import { RPC_FLAGS } from "../rpc_options.ts";
 import { parseTags } from "../tag_flags.ts";
 
 const HOW_TO_JOIN = "Use -join=- and paste the secret, or -join=FILE";
@@ -23,13 +22,6 @@ const SET_UP_FLAGS: readonly FlagSpec[] = [
     "file",
   ),
   flag(
-    "dir",
-    "text",
-    "=DIR",
-    "Keep all files in this directory, for an agent that is not the systemd service. This needs no root.",
-    "directory",
-  ),
-  flag(
     "access",
     "text",
     "=open",
@@ -41,6 +33,12 @@ const SET_UP_FLAGS: readonly FlagSpec[] = [
   flag("node", "text", "=hostname", "The name of this node. The default is the host's name."),
   flag("tag", "list", " key=value", "A tag of this node. May be repeated."),
   flag("advertise", "text", "=addr", "The address at which other members reach this host."),
+  flag(
+    "port",
+    "int",
+    "=7946",
+    "The port for other agents. That of a named cluster follows from its name, or comes from the secret.",
+  ),
   flag("profile", "text", "=lan", "The timings of a new cluster, as for 'serf agent'.", [
     "lan",
     "wan",
@@ -58,14 +56,29 @@ export default defineCommand({
     "nothing, except that -access=group adds /etc/serf/access.json.",
     "On the first host, it makes a key, and prints a secret. Give that to 'serf init -join=-' on each further host. " +
     "The secret contains the key of the cluster, and does not expire.",
+    "With -cluster=NAME, it adds a further cluster to this host: the service serf@NAME, with ports of its own, and its files " +
+    "in /etc/serf@NAME and /var/lib/serf@NAME. The secret carries the name.",
   ],
   flags: [
     ...SET_UP_FLAGS,
     flag(
+      "dir",
+      "text",
+      "=DIR",
+      "Keep all files in this directory, for an agent that is not the systemd service. This needs no root.",
+      "directory",
+    ),
+    flag(
+      "retry-join",
+      "list",
+      "=addr",
+      "A DNS name or an address at which members can always be found. It goes into the configuration and the secret. May be repeated.",
+    ),
+    flag(
       "print",
       "bool",
       "",
-      "Only print the secret, with the present key and members of the running agent.",
+      "Only print the secret, with the present key and members of the running agent. If the agent is stopped, they come from its files.",
     ),
     ...RPC_FLAGS,
   ],
@@ -78,7 +91,14 @@ export default defineCommand({
   if (flags.rest.length > 0) {
     throw new CommandFailure(`'serf init' has only flags. To join a cluster: ${HOW_TO_JOIN}`);
   }
-  if (flags.bool("print") === true) return await print(context);
+  if (flags.list("retry-join")?.some((address) => address.trim() === "")) {
+    throw new CommandFailure("-retry-join has no value. Check the variable that it comes from");
+  }
+  if (flags.bool("print") === true) {
+    refuseFlags(flags, SET_UP_FLAGS.map(({ name }) => name), "-print, which changes nothing");
+    const { printSecret } = await import("../init/print_secret.ts");
+    return await printSecret(context);
+  }
   if (path !== undefined) refuseFlags(flags, ["profile", "label"], "-join, which takes it from the secret");
   if (!ACCESS_VALUES.includes(flags.text("access") ?? "open")) {
     throw new CommandFailure("-access must be 'group' or 'open'");
@@ -89,18 +109,6 @@ export default defineCommand({
   await setUp(context, flagged, invitation);
   return 0;
 });
-
-function print(context: CommandContext): Promise<number> {
-  refuseFlags(
-    context.flags,
-    SET_UP_FLAGS.map(({ name }) => name),
-    "-print, which only asks the running agent",
-  );
-  return withClient(context, async (client) => {
-    const invitation = await orFailIfOlder("Error getting the secret", client.invitation());
-    context.platform.ui.out(`${encodeSecret(invitation)}\n`);
-  }, connectToStartingAgent);
-}
 
 function refuseFlags(flags: ParsedFlags, names: readonly string[], other: string): void {
   const given = names.find((name) => flags.get(name) !== undefined);

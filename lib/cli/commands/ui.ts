@@ -64,7 +64,7 @@ async function serve(context: CommandContext): Promise<number> {
   let hasToken: boolean | undefined;
   const connect = async () => {
     // A page that is open to all must not gain the rights of a token that appears when the agent restarts.
-    if (hasToken === false) return await RpcClient.connect(platform, address, "");
+    if (hasToken === false) return await RpcClient.connect(platform, rpcAddress(context), "");
     const client = await connectToAgent(context);
     hasToken ??= client.hasToken;
     return client;
@@ -99,7 +99,7 @@ function accessRules(context: CommandContext, token: string): Pick<HttpServerOpt
   if (token === "") return { access: AccessTokens.of(token) };
   const visitors = new Visitors(
     token,
-    (other) => RpcClient.connect(context.platform, rpcAddress(context), other),
+    async (other) => await RpcClient.connect(context.platform, rpcAddress(context), other),
   );
   return { access: visitors.access, admit: (other) => visitors.admit(other) };
 }

@@ -1,3 +1,4 @@
+import { clusterFlag, existingDirectory, flaggedCluster } from "../chosen_agent.ts";
 import { defineCommand, UsageFailure } from "../command.ts";
 import { flag } from "../flags.ts";
 import { CONFIG_FLAGS, CONFIG_PATHS } from "./agent.ts";
@@ -14,6 +15,7 @@ export default defineCommand(
     ],
     flags: [
       ...CONFIG_FLAGS,
+      clusterFlag("Check the files of this cluster's service."),
       flag(
         "rollback",
         "bool",
@@ -23,7 +25,9 @@ export default defineCommand(
     ],
   },
   async ({ flags, platform }) => {
-    const paths = [...flags.list(CONFIG_PATHS) ?? [], ...flags.rest];
+    const cluster = flaggedCluster({ flags });
+    const ofCluster = cluster === undefined ? [] : [existingDirectory(cluster, { platform })];
+    const paths = [...ofCluster, ...flags.list(CONFIG_PATHS) ?? [], ...flags.rest];
     if (paths.length === 0) throw new UsageFailure("Name the files or directories, such as /etc/serf");
     const { checkFiles, findingText } = await import("../../daemon/validate/config_faults.ts");
     const { files, findings } = await checkFiles(paths, platform, flags.get("rollback") === true);

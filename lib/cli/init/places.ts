@@ -1,5 +1,5 @@
 /** Where `serf init` writes, and how the agent is started with these files. */
-import { SERVICE_TOKEN_DIR } from "../../access/token_files.ts";
+import { configDirectory, DEFAULT_CLUSTER, runtimeDirectory, unitOf } from "../../access/clusters.ts";
 import { SERVICE_USER } from "../../daemon/validate/service_access.ts";
 import { attempt } from "../../base/attempt.ts";
 import { shellCommand } from "../../base/shell_command.ts";
@@ -8,6 +8,7 @@ import { CommandFailure } from "../command.ts";
 
 /** All paths are absolute, because an agent resolves the others in the directory in which it starts. */
 export interface Places {
+  readonly cluster: string;
   /** The directory of the configuration. */
   readonly directory: string;
   readonly config: string;
@@ -22,34 +23,46 @@ export interface Places {
   /** The user of the service; undefined if the agent runs as the owner of the files. */
   readonly user: string | undefined;
   readonly startCommand: string;
+  readonly restartCommand: string;
   /** The command for further hosts. */
   readonly joinCommand: string;
   /** The command that keeps other users from deploying. */
   readonly accessCommand: string;
+  /** The command that prints the secret. */
+  readonly printCommand: string;
 }
 
-const SERVICE: Places = {
-  directory: "/etc/serf",
-  config: "/etc/serf/cluster.json",
-  keyring: "/var/lib/serf/keyring.json",
-  snapshot: "/var/lib/serf/snapshot",
-  history: "",
-  access: "/etc/serf/access.json",
-  tokens: SERVICE_TOKEN_DIR,
-  user: SERVICE_USER,
-  startCommand: "systemctl restart serf",
-  joinCommand: "sudo serf init -join=-",
-  accessCommand: "sudo serf init -access=group",
-};
+function placesOfService(cluster: string): Places {
+  const unit = unitOf(cluster);
+  const directory = configDirectory(cluster);
+  const isNamed = cluster !== DEFAULT_CLUSTER;
+  return {
+    cluster,
+    directory,
+    config: `${directory}/cluster.json`,
+    keyring: `/var/lib/${unit}/keyring.json`,
+    snapshot: `/var/lib/${unit}/snapshot`,
+    history: "",
+    access: `${directory}/access.json`,
+    tokens: runtimeDirectory(cluster),
+    user: SERVICE_USER,
+    startCommand: isNamed ? `systemctl enable --now ${unit}` : "systemctl restart serf",
+    restartCommand: `systemctl restart ${unit}`,
+    joinCommand: "sudo serf init -join=-",
+    accessCommand: `sudo serf init${isNamed ? ` -cluster=${cluster}` : ""} -access=group`,
+    printCommand: `serf init${isNamed ? ` -cluster=${cluster}` : ""} -print`,
+  };
+}
 
 /**
  * @param dir the value of the flag `-dir`.
  * @throws {CommandFailure} without a directory, on a host without the service.
  */
-export function choosePlaces(dir: string | undefined, { files, runtime }: Platform): Places {
+export function choosePlaces(cluster: string, dir: string | undefined, { files, runtime }: Platform): Places {
   if (dir === "") throw new CommandFailure("-dir has no value. Check the variable that it comes from");
-  const directory = dir === undefined ? SERVICE.directory : files.absolutePath(dir);
-  if (directory === SERVICE.directory && hasService(files)) return SERVICE;
+  const service = placesOfService(cluster);
+  const directory = dir === undefined ? service.directory : files.absolutePath(dir);
+  if (directory === service.directory && hasService(files)) return service;
   if (dir === undefined) {
     throw new CommandFailure(
       `This host has no user ${SERVICE_USER}, so the service is not installed. Install it, or name a directory with -dir`,
@@ -57,7 +70,11 @@ export function choosePlaces(dir: string | undefined, { files, runtime }: Platfo
   }
   const isWindows = runtime.os === "windows";
   const inside = (name: string) => files.absolutePath(`${directory}/${name}`);
+  const startCommand = isWindows
+    ? `serf agent -config-dir "${directory}"`
+    : shellCommand("serf agent -config-dir", { path: directory });
   return {
+    cluster,
     directory,
     config: inside("cluster.json"),
     // With the ending `.json`, the agent would read the keyring as a configuration.
@@ -67,11 +84,11 @@ export function choosePlaces(dir: string | undefined, { files, runtime }: Platfo
     access: inside("access.json"),
     tokens: isWindows ? undefined : inside("run"),
     user: undefined,
-    startCommand: isWindows
-      ? `serf agent -config-dir "${directory}"`
-      : shellCommand("serf agent -config-dir", { path: directory }),
+    startCommand,
+    restartCommand: startCommand,
     joinCommand: "serf init -dir=DIR -join=-",
     accessCommand: shellCommand("serf init -access=group -dir", { path: directory }),
+    printCommand: cluster === DEFAULT_CLUSTER ? "serf init -print" : "serf init -dir=DIR -print",
   };
 }
 

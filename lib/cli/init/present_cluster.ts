@@ -1,12 +1,16 @@
 /** Finds out whether a host has a key or a cluster already, from its files and from its running agent. */
+import { DEFAULT_CLUSTER } from "../../access/clusters.ts";
 import { readSecretFile } from "../../access/secret_file.ts";
 import type { ConfigValues } from "../../agent/config/config_layer.ts";
 import { readKeyringFile } from "../../agent/keyring_file.ts";
 import { keyFingerprint } from "../../agent/diagnosis/key_fingerprint.ts";
+import type { Address } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";
 import { encodeText } from "../../base/byte_text.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";
 import type { Files } from "../../platform/platform.ts";
+import { connectWithFoundToken } from "../../rpc/local_login.ts";
+import { agentOfCluster, type LocalAgent } from "../../rpc/named_agent.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { replaySnapshot } from "../../serf/snapshot/snapshot_lines.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
@@ -39,15 +43,16 @@ export function keysInFiles(
  */
 export async function keysOfAgent(
   context: CommandContext,
-  address: string,
+  agent: LocalAgent,
 ): Promise<PresentKeys | undefined> {
+  const { address } = agent;
   let client: RpcClient | undefined;
   try {
-    client = await connectToAgent(context, address);
+    client = await connectToAgent(context, agent);
     await client.accepted;
     return await askForKeys(client, `the agent at ${address}`);
   } catch (error) {
-    if (error instanceof Error && isAbsence(error.message)) return undefined;
+    if (isAbsence(error)) return undefined;
     adviseOnToken(context, error);
     return await orFail(
       `Error asking the agent at ${address} whether it is in a cluster`,
@@ -67,17 +72,29 @@ async function askForKeys(client: RpcClient, source: string): Promise<PresentKey
   throw inOpenCluster(`${source} has other members`, "run 'serf leave'");
 }
 
-/** @param values have no key. @throws {CommandFailure} if an agent with them would join others. */
+/** @param values have no key. @throws {CommandFailure} if an agent with them has been a member of a cluster. */
 export function requireNoCluster(values: ConfigValues, files: Files): void {
-  const { retryJoin, startJoin, joinCommand, discover, snapshotPath, rejoinAfterLeave } = values;
-  const joins = { retry_join: retryJoin, start_join: startJoin, join_command: joinCommand, discover };
-  const key = Object.entries(joins).find(([, value]) => value.length > 0)?.[0];
-  if (key !== undefined) throw inOpenCluster(`its configuration has '${key}'`, "remove that option");
+  if (rememberedMembers(values, files).length <= 1) return;
+  throw inOpenCluster(`${values.snapshotPath} has other members`, "stop the agent and remove that file");
+}
+
+/** The addresses in the snapshot, with that of the agent itself. */
+export function rememberedMembers(
+  { snapshotPath, rejoinAfterLeave }: Pick<ConfigValues, "snapshotPath" | "rejoinAfterLeave">,
+  files: Files,
+): Address[] {
   const snapshot = encodeText(attempt(() => files.readText(snapshotPath)) ?? "");
   const { state } = replaySnapshot(snapshot, { rejoinAfterLeave, warn: () => {}, onLeave: () => {} });
-  if (state.alive.size > 1) {
-    throw inOpenCluster(`${snapshotPath} has other members`, "stop the agent and remove that file");
-  }
+  return [...state.alive.values()];
+}
+
+/** True if the plain service runs without a key, as it does after the installation of the package. */
+export async function isPlainAgentOpen({ platform }: CommandContext): Promise<boolean> {
+  const { address, host } = agentOfCluster(DEFAULT_CLUSTER, platform);
+  const client = await connectWithFoundToken(platform, host, address).catch(() => undefined);
+  const stats = await client?.accepted.then(() => client.stats()).catch(() => undefined);
+  client?.close();
+  return stats?.get("serf")?.get("encrypted") === "false";
 }
 
 function inOpenCluster(sign: string, exit: string): CommandFailure {

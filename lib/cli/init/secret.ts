@@ -3,25 +3,36 @@
  * base64, and the checksum is the CRC-32 of that base64. The checksum only finds accidents, and nothing is encrypted.
  *
  * `serf2:` is the same for a cluster with `-access=group`. Version 1.3.0 refuses it, and so cannot set up an open host.
+ *
+ * `serf3:` is for a named cluster. Its list begins with `NAME, PORT, ACCESS`. Version 1.4.0 refuses it, and so cannot put the
+ * plain service into that cluster.
  */
+import { isClusterName } from "../../access/clusters.ts";
 import type { Invitation } from "../../agent/invitation.ts";
 import { attempt } from "../../base/attempt.ts";
 import { decodeGoBase64, encodeBase64 } from "../../base/go_base64.ts";
 import { crc32 } from "../../wire/crc32.ts";
 import { CommandFailure } from "../command.ts";
+import { isPort } from "./ports.ts";
 
 const OPEN = "1";
 const RESTRICTED = "2";
+const NAMED = "3";
 /** Every body begins with `["`, which is `Wy` in base64. So a host with the name `serf1` is no start of a secret. */
-const COMPLETE = /serf([12]):(Wy[A-Za-z0-9+/=]+):([0-9a-f]{8})/;
+const COMPLETE = /serf([123]):(Wy[A-Za-z0-9+/=]+):([0-9a-f]{8})/;
 const START = /serf\d+:/;
-const LATER = /serf(?![12]:)\d+:[\w+/=-]{40}/;
+const LATER = /serf(?![123]:)\d+:[\w+/=-]{40}/;
 /** What mail, terminals and JSON put into a long line: breaks, marks of a quotation, and escapes. */
 const WRAPPING = /\\+[nrt]?|[\s>]/g;
 
-export function encodeSecret({ key, profile, label, addresses, isRestricted }: Invitation): string {
-  const body = encodeBase64(new TextEncoder().encode(JSON.stringify([key, profile, label, ...addresses])));
-  const version = isRestricted ? RESTRICTED : OPEN;
+export function encodeSecret(
+  { key, profile, label, addresses, isRestricted, cluster, port }: Invitation,
+): string {
+  const head = cluster === undefined ? [] : [cluster, `${port}`, isRestricted ? "group" : "open"];
+  const body = encodeBase64(
+    new TextEncoder().encode(JSON.stringify([...head, key, profile, label, ...addresses])),
+  );
+  const version = cluster !== undefined ? NAMED : isRestricted ? RESTRICTED : OPEN;
   return `serf${version}:${body}:${checksumOf(version, body)}`;
 }
 
@@ -42,25 +53,41 @@ export function hasWholeSecret(text: string): boolean {
 export function decodeSecret(text: string): Invitation {
   const plain = text.replace(WRAPPING, "");
   const [, version = "", body = "", checksum] = COMPLETE.exec(plain) ?? [];
-  const invitation = checksum === checksumOf(version, body) ? attempt(() => decodeBody(body)) : undefined;
+  const invitation = checksum === checksumOf(version, body)
+    ? attempt(() => decodeBody(version, body))
+    : undefined;
   if (invitation === undefined) throw new CommandFailure(faultOf(plain));
-  return version === RESTRICTED ? { ...invitation, isRestricted: true } : invitation;
+  return invitation;
 }
 
 function faultOf(text: string): string {
   if (LATER.test(text)) return "The secret comes from a later version of Serf. Install that version here";
   if (hasSecret(text)) return "The secret is incomplete or damaged. Copy all of it again, as one line";
-  return "The input has no secret, which begins with 'serf1:' or 'serf2:'. 'serf init -print' on a member prints it";
+  return "The input has no secret, which begins with 'serf1:', 'serf2:' or 'serf3:'. 'serf init -print' on a member prints it";
 }
 
-function decodeBody(body: string): Invitation | undefined {
+function decodeBody(version: string, body: string): Invitation | undefined {
   const parts: unknown = JSON.parse(new TextDecoder().decode(decodeGoBase64(body)));
   if (!Array.isArray(parts) || !parts.every((part) => typeof part === "string")) return undefined;
+  const head = version === NAMED
+    ? decodeHead(parts.splice(0, 3))
+    : version === RESTRICTED
+    ? { isRestricted: true }
+    : {};
   const [key = "", profile = "", label = "", ...addresses] = parts;
-  return addresses.length === 0 ? undefined : { key, profile, label, addresses };
+  return head === undefined || addresses.length === 0
+    ? undefined
+    : { key, profile, label, addresses, ...head };
 }
 
-/** Covers the digit of `serf2:` too, so that no slip opens a host. */
+/** The name becomes a part of paths that root writes to. */
+function decodeHead([cluster = "", portText, access]: readonly string[]): Partial<Invitation> | undefined {
+  const port = Number(portText);
+  if (!isClusterName(cluster) || !isPort(port)) return undefined;
+  return { cluster, port, ...access !== "open" && { isRestricted: true } };
+}
+
+/** Covers the digit of the later versions too, so that no slip opens a host. */
 function checksumOf(version: string, body: string): string {
   const covered = version === OPEN ? body : `${version}:${body}`;
   return crc32(new TextEncoder().encode(covered)).toString(16).padStart(8, "0");

@@ -1,4 +1,6 @@
 /** Prepares a host for a new cluster, or for the cluster of a secret. Writes nothing until all checks have passed. */
+import { DEFAULT_CLUSTER, isClusterName, NAME_RULE, publishedAddress } from "../../access/clusters.ts";
+import { DEFAULT_PORT } from "../../agent/config/address_choice.ts";
 import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import { readConfigPaths } from "../../agent/config/config_file.ts";
 import {
@@ -8,22 +10,29 @@ import {
   mergeLayers,
   OPTION_ENTRIES,
 } from "../../agent/config/config_layer.ts";
-import type { Invitation } from "../../agent/invitation.ts";
+import { type Invitation, invitationTo, withAddresses, withPort } from "../../agent/invitation.ts";
 import { keyFingerprint } from "../../agent/diagnosis/key_fingerprint.ts";
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";
 import { unixPath } from "../../base/host_port.ts";
-import { printableLine } from "../../base/printable.ts";
-import { shellCommand } from "../../base/shell_command.ts";
 import type { Files, NewFile } from "../../platform/platform.ts";
+import { withTokenDirectory } from "../../rpc/named_agent.ts";
+import { flaggedCluster } from "../chosen_agent.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
 import { newKey } from "../commands/keygen.ts";
 import { accessFile, NewFiles } from "./new_files.ts";
-import { findOwnAddress, type OwnAddress } from "./own_address.ts";
+import { findOwnAddress } from "./own_address.ts";
 import { choosePlaces, type Places } from "./places.ts";
-import { keysInFiles, keysOfAgent, type PresentKeys, requireNoCluster } from "./present_cluster.ts";
-import { encodeSecret } from "./secret.ts";
+import { checkPorts, choosePorts, portOf } from "./ports.ts";
+import {
+  isPlainAgentOpen,
+  keysInFiles,
+  keysOfAgent,
+  type PresentKeys,
+  requireNoCluster,
+} from "./present_cluster.ts";
+import { Report } from "./report.ts";
 import { FAULTS, tryAddresses } from "./try_addresses.ts";
 
 /**
@@ -36,7 +45,11 @@ export async function setUp(
   flagged: ConfigLayer,
   invitation: Invitation | undefined,
 ): Promise<void> {
-  const places = choosePlaces(context.flags.text("dir"), context.platform);
+  const places = choosePlaces(
+    clusterToSetUp(context, invitation),
+    context.flags.text("dir"),
+    context.platform,
+  );
   const work = new SetUp(context, places, flagged, invitation).run().catch((error) => {
     if (!/: (?:permission denied|read-only file system)$/.test(errorText(error))) throw error;
     const advice = places.user === undefined ? "Give -dir a directory of your own" : "Use sudo, or -dir";
@@ -45,11 +58,28 @@ export async function setUp(
   await orFail("Error setting up this host", work);
 }
 
+/** A secret decides. One without a name can get one from the flag, on a host whose plain service is in another cluster. */
+function clusterToSetUp(context: CommandContext, invitation: Invitation | undefined): string {
+  const flagged = flaggedCluster(context);
+  const invited = invitation?.cluster;
+  if (flagged !== undefined && invited !== undefined && flagged !== invited) {
+    throw new CommandFailure(
+      `The secret belongs to the cluster '${invited}'. Remove -cluster, or use another secret`,
+    );
+  }
+  const takesVariable = invitation === undefined && context.flags.text("dir") === undefined;
+  const cluster = flagged ?? invited ??
+    (takesVariable && context.platform.env("SERF_CLUSTER") || DEFAULT_CLUSTER);
+  if (!isClusterName(cluster)) throw new CommandFailure(NAME_RULE);
+  return cluster;
+}
+
 class SetUp {
   readonly #context: CommandContext;
   readonly #files: Files;
   readonly #places: Places;
   readonly #flagged: ConfigLayer;
+  readonly #report: Report;
   readonly #invitation: Invitation | undefined;
 
   constructor(
@@ -61,7 +91,8 @@ class SetUp {
     this.#context = context;
     this.#files = context.platform.files;
     this.#places = places;
-    this.#flagged = flagged;
+    this.#flagged = { ...flagged, ...places.cluster !== DEFAULT_CLUSTER && { cluster: places.cluster } };
+    this.#report = new Report(context.platform, places);
     this.#invitation = invitation;
   }
 
@@ -73,7 +104,7 @@ class SetUp {
     }
     const layer = facts === undefined ? {} : readConfigPaths([directory], this.#files, () => {});
     const present = mergeLayers(DEFAULTS, layer);
-    const keys = await this.#findKeys(present, Object.keys(layer).length > 0);
+    const keys = await this.#findKeys(present, layer);
     if (keys !== undefined) return await this.#keep(keys, present);
     requireNoCluster(present, this.#files);
     this.#requireNoFile(this.#places.config, "gives the agent no key");
@@ -81,17 +112,26 @@ class SetUp {
     await this.#create(present, layer);
   }
 
-  async #findKeys(present: ConfigValues, isConfigured: boolean): Promise<PresentKeys | undefined> {
-    const { config, keyring, user } = this.#places;
-    const { flags } = this.#context;
+  async #findKeys(present: ConfigValues, layer: ConfigLayer): Promise<PresentKeys | undefined> {
+    const { cluster, config, keyring, tokens, user } = this.#places;
+    const { flags, platform } = this.#context;
     // A purge of the package removes the keyring, and leaves the configuration.
     if (present.keyringFile === keyring && this.#files.stat(keyring) === undefined) {
       this.#requireNoFile(config, `${keyring} does not`);
     }
     const keys = keysInFiles(present, this.#files);
+    if (keys !== undefined) return keys;
     // No agent can have started with a directory that has no configuration.
-    if (keys !== undefined || user === undefined && !isConfigured) return keys;
-    return await keysOfAgent(this.#context, flags.text("rpc-addr") ?? present.rpcAddr);
+    if (user === undefined && Object.keys(layer).length === 0) return undefined;
+    // The default address is that of another cluster.
+    const own = cluster === DEFAULT_CLUSTER
+      ? present.rpcAddr
+      : user
+      ? publishedAddress(cluster, platform)
+      : layer.rpcAddr;
+    const address = flags.text("rpc-addr") ?? own;
+    const host = user === undefined ? platform : withTokenDirectory(platform, tokens!);
+    return address === undefined ? undefined : await keysOfAgent(this.#context, { address, host });
   }
 
   #requireNoFile(path: string, fault: string): void {
@@ -104,7 +144,7 @@ class SetUp {
     const { access, directory, tokens } = this.#places;
     const chosen = this.#context.flags.text("access");
     if (present.tokenDir !== "") {
-      if (chosen === "open") this.#warn(`'token_dir' was not removed. Edit it in ${directory}`);
+      if (chosen === "open") this.#report.warn(`'token_dir' was not removed. Edit it in ${directory}`);
       return [];
     }
     const isWanted = chosen === undefined ? this.#invitation?.isRestricted : chosen === "group";
@@ -116,7 +156,7 @@ class SetUp {
     }
     this.#requireNoFile(access, "has no 'token_dir'");
     if (present.rpcAddr.startsWith("unix:") && !/[67]$/.test(present.rpcSocketMode)) {
-      this.#warn(
+      this.#report.warn(
         "The mode of the RPC socket may keep the group out. Set 'rpc_socket_mode' to 0666 to let the tokens decide",
       );
     }
@@ -125,7 +165,7 @@ class SetUp {
 
   /** Changes nothing on a host that has a key, except who may use its agent. */
   async #keep({ source, fingerprints }: PresentKeys, present: ConfigValues): Promise<void> {
-    const { config, keyring, snapshot, startCommand } = this.#places;
+    const { config, keyring, snapshot, restartCommand, printCommand } = this.#places;
     const invitation = this.#invitation;
     const wanted = invitation && attempt(() => keyFingerprint(decodeGoBase64(invitation.key)));
     if (invitation !== undefined && !fingerprints.includes(wanted ?? "")) {
@@ -133,31 +173,42 @@ class SetUp {
         ? `remove that file and ${config}`
         : "remove that key and the options to join";
       throw new CommandFailure(
-        `This host has another key in ${source}. To use the secret, stop the agent, ${exit}, and repeat this ` +
-          `command. If this host moves to another cluster, also remove ${present.snapshotPath || snapshot}*`,
+        `This host has another key in ${source}. The secret may be outdated: '${printCommand}' on a member prints the ` +
+          `present one. Only if this host is to move to another cluster, stop the agent, ${exit}, remove ` +
+          `${present.snapshotPath || snapshot}*, and repeat this command`,
       );
     }
-    const differing = firstDifference(this.#flagged, present);
+    const differing = firstDifference(this.#flagged, present) ?? this.#otherAddresses(present);
     if (differing !== undefined) {
-      this.#warn(`'${differing}' was not changed. Edit it in ${this.#places.directory}`);
+      this.#report.warn(`'${differing}' was not changed. Edit it in ${this.#places.directory}`);
     }
     const added = this.#accessFiles(present);
     if (added.length > 0) {
       await this.#files.create(added);
-      this.#reportAccess();
-      this.#say(`This takes effect when the agent starts again: ${startCommand}`);
+      this.#report.access();
+      this.#report.variables(present.rpcAddr, true);
+      this.#report.say(`This takes effect when the agent starts again: ${restartCommand}`);
       if (!invitation?.isRestricted) {
-        this.#say(
-          "Do the same on the other hosts. For new hosts, get a new secret with 'serf init -print' after the restart.",
+        this.#report.say(
+          `Do the same on the other hosts. For new hosts, get a new secret with '${printCommand}' after the restart.`,
         );
       }
       return;
     }
-    this.#say(
+    this.#report.say(
       `This host has ${invitation === undefined ? "a" : "this"} key in ${source}. Nothing was changed.`,
     );
-    if (source === keyring) this.#say(`If the agent does not use it yet: ${startCommand}`);
-    if (invitation === undefined) this.#say("'serf init -print' prints the secret for further hosts.");
+    if (source === keyring) this.#report.say(`If the agent does not use it yet: ${restartCommand}`);
+    if (invitation === undefined) this.#report.say(`'${printCommand}' prints the secret for further hosts.`);
+  }
+
+  /** The key of the option that `-port` or `-retry-join` would change. */
+  #otherAddresses({ bind, retryJoin }: ConfigValues): string | undefined {
+    const { flags } = this.#context;
+    const port = portOf(bind);
+    if ((flags.int("port") ?? port) !== port) return "bind";
+    const isPresent = (address: string) => withPort(retryJoin, port, 0).includes(address);
+    return withPort(flags.list("retry-join") ?? [], port, 0).every(isPresent) ? undefined : "retry_join";
   }
 
   async #create(present: ConfigValues, layer: ConfigLayer): Promise<void> {
@@ -168,29 +219,58 @@ class SetUp {
     const chosen = {
       ...this.#flagged,
       ...invitation && { profile: invitation.profile, label: invitation.label },
+      ...choosePorts(places, this.#context.flags.int("port"), invitation?.port, layer, platform),
     };
     this.#requireAgreement(chosen, layer);
     const added = this.#accessFiles(present);
     const isRestricted = added.length > 0 || present.tokenDir !== "";
-    const files = new NewFiles(
-      key,
-      { ...chosen, retryJoin: invitation?.addresses ?? [] },
-      present,
-      places,
-      platform,
-    );
+    const retryJoin = this.#addressesToJoin(portOf(chosen.bind ?? present.bind));
+    const files = new NewFiles(key, { ...chosen, retryJoin }, present, places, platform);
     const { config, warnings } = await files.check();
     const own = await findOwnAddress(config, platform);
-    const faults = invitation === undefined ? [] : await this.#tryKey(invitation);
+    const faults = [
+      ...await checkPorts(config, places, platform),
+      ...invitation ? await this.#tryKey({ ...invitation, addresses: retryJoin }, config.bind.port) : [],
+      ...await this.#otherClusters(present),
+      ...isRestricted ? [] : this.#openAccess(config),
+    ];
     await files.write(added);
     for (const line of warnings) platform.ui.err(`${line}\n`);
-    for (const text of [...faults, ...isRestricted ? [] : this.#openAccess(config)]) this.#warn(text);
-    if (added.length > 0) this.#reportAccess();
-    this.#report(own);
+    for (const text of faults) this.#report.warn(text);
+    if (added.length > 0) this.#report.access();
+    this.#report.variables(config.rpcAddr, added.length > 0);
+    this.#report.files(own, invitation === undefined);
     if (invitation !== undefined) return;
-    this.#say(`On each further host, run \`${places.joinCommand}\` and paste this secret:`);
-    const { profile, label } = config;
-    this.#say(encodeSecret({ key, profile, label, addresses: [`${own.address}`], isRestricted }));
+    const made = { ...invitationTo(decodeGoBase64(key), [own.address], config), isRestricted };
+    this.#report.secret(withAddresses(made, retryJoin));
+  }
+
+  /** Those of the flag and of the secret. @param ownPort the port of this host, which counts for an address without one. */
+  #addressesToJoin(ownPort: number): string[] {
+    const invitation = this.#invitation;
+    const flagged = this.#context.flags.list("retry-join") ?? [];
+    if (invitation === undefined) return withPort(flagged, ownPort);
+    const addresses = [...withPort(flagged, invitation.port ?? DEFAULT_PORT), ...invitation.addresses];
+    return [...new Set(withPort(addresses, invitation.port ?? DEFAULT_PORT, ownPort))];
+  }
+
+  /** Warns of clusters without a key, in which the user may not expect this host, or may expect it to stay. */
+  async #otherClusters({ retryJoin, startJoin, joinCommand, discover }: ConfigValues): Promise<string[]> {
+    const { cluster, user } = this.#places;
+    const warnings: string[] = [];
+    if (
+      this.#invitation === undefined &&
+      [retryJoin, startJoin, joinCommand, discover].some(({ length }) => length > 0)
+    ) {
+      warnings.push("The configuration names hosts to join. They need the new key: give them the secret");
+    }
+    if (cluster !== DEFAULT_CLUSTER && user !== undefined && await isPlainAgentOpen(this.#context)) {
+      warnings.push(
+        "The plain agent runs without a key, as the same user, so every host can join it. If you do not need it, " +
+          "run: systemctl disable --now serf",
+      );
+    }
+    return warnings;
   }
 
   /** Otherwise, the names of the files would decide which value counts. */
@@ -203,12 +283,12 @@ class SetUp {
   }
 
   /** @returns the warnings. @throws {CommandFailure} if no agent accepts the key, and one has another. */
-  async #tryKey(invitation: Invitation): Promise<string[]> {
-    const trials = await tryAddresses(invitation, this.#context.platform);
+  async #tryKey(invitation: Invitation, port: number): Promise<string[]> {
+    const trials = await tryAddresses(invitation, this.#context.platform, port);
     const warnings = trials.flatMap(({ address, fault }) => fault === undefined ? [] : `${address} ${fault}`);
     const accepting = trials.find(({ fault }) => fault === undefined);
     if (accepting !== undefined) {
-      this.#say(`The member at ${accepting.address} accepts the key.`);
+      this.#report.say(`The member at ${accepting.address} accepts the key.`);
       return warnings;
     }
     const refusing = trials.find(({ fault }) => fault === FAULTS.otherKey);
@@ -217,7 +297,7 @@ class SetUp {
     }
     throw new CommandFailure(
       `The agent at ${refusing.address} has another key, so the key of the secret was probably replaced. ` +
-        "Get the present secret with 'serf init -print' on a member",
+        `Get the present secret with '${this.#places.printCommand}' on a member`,
     );
   }
 
@@ -226,34 +306,6 @@ class SetUp {
     const { tokens, accessCommand } = this.#places;
     const remedy = tokens === undefined ? "set 'rpc_auth'" : `run: ${accessCommand}`;
     return [`Every user of this host can get the key from the agent, and deploy. To prevent that, ${remedy}`];
-  }
-
-  #reportAccess(): void {
-    const { access, tokens, user } = this.#places;
-    if (user !== undefined) {
-      this.#say(`Wrote ${access}. Only root and the group serf can deploy: usermod -aG serf USER`);
-      return;
-    }
-    this.#say(`Wrote ${access}. Only root and the agent's user can deploy.`);
-    this.#say(`Their commands need: ${shellCommand("export", { path: `SERF_TOKEN_DIR=${tokens}` })}`);
-  }
-
-  #report({ address, others }: OwnAddress): void {
-    const { config, keyring, startCommand } = this.#places;
-    this.#say(`Wrote ${config} and ${keyring}. This host is ${address.host}.`);
-    if (others !== "") {
-      this.#say(`It also has ${others}. If the other hosts reach it there, set 'advertise' in ${config}.`);
-      if (this.#invitation === undefined) this.#say("Then get a new secret with 'serf init -print'.");
-    }
-    this.#say(`Start the agent: ${startCommand}`);
-  }
-
-  #say(line: string): void {
-    this.#context.platform.ui.out(`${printableLine(line)}\n`);
-  }
-
-  #warn(text: string): void {
-    this.#context.platform.ui.err(`Warning: ${printableLine(text)}\n`);
   }
 }
 

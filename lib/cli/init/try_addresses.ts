@@ -1,12 +1,12 @@
 /** Tries the key of an invitation at its addresses. A ping over TCP does that without joining. */
 import { createKeyring } from "../../agent/gossip_keys.ts";
 import type { Invitation } from "../../agent/invitation.ts";
+import { resolveJoinAddress } from "../../agent/resolver.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { errorText } from "../../base/error_text.ts";
 import { TransportError, WireError } from "../../base/errors.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";
-import { splitJoinAddress } from "../../base/host_port.ts";
 import { DEFAULT_PORT } from "../../agent/config/address_choice.ts";
 import { createPing, encodePing, MessageType } from "../../memberlist/messages/messages.ts";
 import { StreamFrames, WrongKeyError } from "../../memberlist/network/stream_frames.ts";
@@ -39,20 +39,26 @@ export interface Trial {
 export async function tryAddresses(
   { key, label, addresses }: Invitation,
   platform: Platform,
+  defaultPort = DEFAULT_PORT,
 ): Promise<Trial[]> {
   const keyring = await createKeyring([decodeGoBase64(key)]);
   const { random } = platform;
   const frames = new StreamFrames({ label: new Label(label), compression: false, keyring, random });
   return await Promise.all(addresses.map(async (address) => {
-    return { address, fault: await ping(address, frames, platform) };
+    return { address, fault: await ping(address, defaultPort, frames, platform) };
   }));
 }
 
-async function ping(address: string, frames: StreamFrames, platform: Platform): Promise<string | undefined> {
+async function ping(
+  address: string,
+  defaultPort: number,
+  frames: StreamFrames,
+  platform: Platform,
+): Promise<string | undefined> {
   let connection: StreamConnection;
   try {
-    const { host, port } = splitJoinAddress(address, DEFAULT_PORT);
-    connection = await platform.dialStream(host, port, TIMEOUT_MS);
+    const [first] = await resolveJoinAddress(address, { defaultPort, family: undefined }, platform);
+    connection = await platform.dialStream(first!.host, first!.port, TIMEOUT_MS);
   } catch (error) {
     const kind = error instanceof TransportError ? error.kind : "local";
     if (kind === "local") return `cannot be contacted: ${errorText(error)}`;

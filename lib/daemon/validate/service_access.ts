@@ -6,8 +6,8 @@ import type { FileFinding, Setting } from "./file_faults.ts";
 
 /** The user of the service. */
 export const SERVICE_USER = "_serf";
-/** The directories of the service's files. */
-const DIRECTORIES = /^\/(?:etc|var\/lib)\/serf\//;
+/** The directories of the service's files, also for a named cluster. */
+const DIRECTORIES = /^\/(?:etc|var\/lib)\/serf(?:@[^/]+)?\//;
 
 /** The options with a file that the agent reads. */
 const READ: readonly OptionField[] = ["encryptKeyFile", "rpcAuthFile"];

@@ -18,6 +18,7 @@ Deno.test("readCommandLine() returns only the options that were given", () => {
 Deno.test("readCommandLine() returns each flag under its option's name, without validation", () => {
   const cases: [string[], CommandLine][] = [
     [["-node=n"], { nodeName: "n" }],
+    [["-cluster=c", "-config-dir=d"], { cluster: "c", configPaths: ["d"] }],
     [["-bind", "1.2.3.4:5"], { bind: "1.2.3.4:5" }],
     [["-advertise=x"], { advertise: "x" }],
     [["-iface=lo"], { interfaceName: "lo" }],
@@ -55,7 +56,8 @@ Deno.test("readCommandLine() returns each flag under its option's name, without 
   const given = new Set(cases.flatMap(([args]) => args.map((arg) => /^-([a-z0-9-]+)/.exec(arg)?.[1])));
   for (const flag of FLAGS) equal(given.has(flag.name), true, `-${flag.name} is tested`);
   const all = Object.assign({}, ...cases.map(([, commandLine]) => commandLine));
-  deepEqual(parse(...cases.flatMap(([args]) => args)), all);
+  deepEqual(parse(...cases.flatMap(([args]) => args)), { ...all, configPaths: ["d", "a", "b", "c"] });
+  deepEqual(parse("-cluster=c"), { cluster: "c", configPaths: ["/etc/serf@c"] });
   deepEqual(parse("-retry-interval="), {}, "an empty duration is none");
 });
 

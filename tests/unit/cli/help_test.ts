@@ -55,7 +55,7 @@ Deno.test("every command's help contains its name and all its flags, and fits in
 });
 
 Deno.test("the usage lines and flags in the help are those of HashiCorp's Serf", async () => {
-  const common = ["-rpc-addr=127.0.0.1:7373", '-rpc-auth=""'];
+  const common = ["-cluster=name", "-rpc-addr=127.0.0.1:7373", '-rpc-auth=""'];
   const known: Record<string, [usage: string, flags: string[]]> = {
     "force-leave": ["Usage: serf force-leave [options] name", [...common, "-prune"]],
     info: ["Usage: serf info [options]", ["-format", ...common]],
@@ -78,6 +78,7 @@ Deno.test("the usage lines and flags in the help are those of HashiCorp's Serf",
       "-config-file=foo",
       "-config-dir=foo",
       "-node=hostname",
+      "-cluster=name",
       "-tag key=value",
       "-tags-file=/path/to/file",
       "-role=foo",

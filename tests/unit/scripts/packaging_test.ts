@@ -6,7 +6,13 @@ import { Agent } from "../../../lib/agent/agent.ts";
 import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
 import { FakePlatform } from "../agent/fake_platform.ts";
 import { maintainerOf, packageName, packDebian } from "../../../scripts/debian_package.ts";
-import { archiveNames, packRelease, readReleaseFiles, sumsOf } from "../../../scripts/release_archive.ts";
+import {
+  archiveNames,
+  packRelease,
+  readReleaseFiles,
+  sumsOf,
+  templateUnit,
+} from "../../../scripts/release_archive.ts";
 import { ROOT } from "../../../scripts/root.ts";
 import { RELEASE } from "../../../lib/version.ts";
 import { executableFor, TARGETS } from "../../../scripts/targets.ts";
@@ -14,7 +20,12 @@ import { executableFor, TARGETS } from "../../../scripts/targets.ts";
 const EXAMPLE = Deno.readTextFileSync(`${ROOT}/packaging/serf.json.example`);
 const UNIT = Deno.readTextFileSync(`${ROOT}/packaging/serf.service`);
 
-const UNIT_FILES = ["serf.service", "serf.service.d/10-strict.conf", "serf.service.d/20-handlers.conf"];
+const UNIT_FILES = [
+  "serf.service",
+  "serf@.service",
+  "serf.service.d/10-strict.conf",
+  "serf.service.d/20-handlers.conf",
+];
 
 /** Debian packages are tested where Debian's tools are. */
 const HAS_DPKG = ["/usr/bin/dpkg-deb", "/bin/dpkg-deb"].some((path) => {
@@ -63,6 +74,19 @@ Deno.test("serf.service starts, reloads and stops the agent with the right signa
   // systemd creates /etc/serf if it does not exist, so that an agent without a configuration can start.
   deepEqual(setting("ConfigurationDirectory"), ["serf"]);
   await verifyUnit();
+});
+
+Deno.test("serf@.service shares no directory with the plain service, and differs in nothing else", () => {
+  const settings = (unit: string) => unit.split("\n").filter((line) => !line.startsWith("#"));
+  deepEqual(settings(templateUnit(UNIT)).filter((line) => !settings(UNIT).includes(line)), [
+    "Description=Serf agent of the cluster %i",
+    "AssertDirectoryNotEmpty=/etc/serf@%i",
+    "ConfigurationDirectory=serf@%i",
+    "StateDirectory=serf@%i",
+    "RuntimeDirectory=serf@%i",
+    "ExecStart=/usr/local/bin/serf agent -cluster=%i -config-dir=/etc/serf@%i/ -history=/var/lib/serf@%i/history",
+    "ExecReload=/usr/local/bin/serf validate -config-dir=/etc/serf@%i/",
+  ]);
 });
 
 /** Checks the unit with systemd-analyze, if it is installed. That tool requires that the program in the unit exists. */
@@ -173,6 +197,7 @@ Deno.test({
         const line of [
           "-rwxr-xr-x root/root ./usr/bin/serf",
           "-rw-r--r-- root/root ./usr/lib/systemd/system/serf.service",
+          "-rw-r--r-- root/root ./usr/lib/systemd/system/serf@.service",
           "-rw-r--r-- root/root ./etc/serf/serf.json.example",
           "-rw-r--r-- root/root ./usr/share/doc/serf/copyright",
           "-rw-r--r-- root/root ./usr/share/doc/serf/changelog.gz",

@@ -37,7 +37,7 @@ Deno.test("each cut, each lost character and each changed one is noticed", () =>
 
 Deno.test("a secret without an address, and one of a later version, are refused", () => {
   throws(() => decodeSecret(encodeSecret({ ...INVITATION, addresses: [] })), /incomplete or damaged/);
-  throws(() => decodeSecret(SECRET.replace("serf1", "serf3")), /later version/);
+  throws(() => decodeSecret(SECRET.replace("serf1", "serf4")), /later version/);
 });
 
 Deno.test("a secret carries -access=group, and no changed digit removes that", () => {
@@ -61,4 +61,18 @@ Deno.test("a secret is found in JSON, in Markdown, in a quoted mail, and after h
     deepEqual(decodeSecret(text), INVITATION, text);
   }
   equal(hasWholeSecret(`${SECRET.slice(0, -1)}\n`), false);
+});
+
+Deno.test("a secret carries the name and the port of a cluster, and no name that leads to another directory", () => {
+  for (const named of [{ cluster: "cache", port: 20_001 }, { cluster: "a_1", port: 1, isRestricted: true }]) {
+    const secret = encodeSecret({ ...INVITATION, ...named });
+    equal(secret.slice(0, 6), "serf3:");
+    deepEqual(decodeSecret(secret), { ...INVITATION, ...named });
+    throws(() => decodeSecret(secret.replace("serf3", "serf1")), /incomplete or damaged/);
+  }
+  for (
+    const [cluster, port] of [["x/../../root", 1], ["", 1], ["cache", 0], ["cache", 65_536], ["cache", 1.5]]
+  ) {
+    throws(() => decodeSecret(encodeSecret({ ...INVITATION, cluster, port })), /incomplete or damaged/);
+  }
 });

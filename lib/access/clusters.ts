@@ -1,0 +1,49 @@
+/**
+ * The clusters of a host. The one with the name `cache` has the unit `serf@cache`, and directories with the name of that
+ * unit in /etc, /var/lib and /run. The plain service `serf` is the default cluster.
+ */
+import { attempt } from "../base/attempt.ts";
+import { ADDRESS_FILE, type TokenHost } from "./token_files.ts";
+
+/** Chooses the plain service where a name is expected. */
+export const DEFAULT_CLUSTER = "default";
+export const DEFAULT_RPC_ADDRESS = "127.0.0.1:7373";
+
+/** Such a name needs no quotes in a shell, and no escapes in the name of a unit. */
+const NAME = /^[a-z0-9][a-z0-9_-]{0,31}$/;
+export const NAME_RULE =
+  "The name of a cluster has 1 to 32 small letters, digits, '-' and '_', and begins with a letter or a digit";
+
+export function isClusterName(text: string): boolean {
+  return NAME.test(text);
+}
+
+export function unitOf(cluster: string): string {
+  return cluster === DEFAULT_CLUSTER ? "serf" : `serf@${cluster}`;
+}
+
+export function configDirectory(cluster: string): string {
+  return `/etc/${unitOf(cluster)}`;
+}
+
+/** systemd removes it when the agent ends. */
+export function runtimeDirectory(cluster: string): string {
+  return `/run/${unitOf(cluster)}`;
+}
+
+/** The named clusters that are set up on this host. */
+export function namedClusters({ files }: TokenHost): string[] {
+  const entries = attempt(() => files.listDirectory("/etc")) ?? [];
+  const names = entries.map(({ name }) => /^serf@(.*)/.exec(name)?.[1] ?? "");
+  return names.filter(isClusterName).sort();
+}
+
+/** The RPC address that the agent of a cluster has published; undefined if that agent does not run. */
+export function publishedAddress(cluster: string, { files }: TokenHost): string | undefined {
+  const path = `${runtimeDirectory(cluster)}/${ADDRESS_FILE}`;
+  return attempt(() => files.stat(path) && files.readText(path).trim()) || undefined;
+}
+
+export function runningClusters(host: TokenHost): string[] {
+  return namedClusters(host).filter((name) => publishedAddress(name, host) !== undefined);
+}

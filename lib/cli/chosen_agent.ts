@@ -1,0 +1,59 @@
+/** Decides from the flags and the environment which agent a command asks. See interfaces.md 1.4. */
+import { configDirectory, DEFAULT_RPC_ADDRESS } from "../access/clusters.ts";
+import { errorText } from "../base/error_text.ts";
+import {
+  agentOfCluster,
+  clusterAt,
+  clusterOfVariables,
+  type LocalAgent,
+  requireCluster,
+} from "../rpc/named_agent.ts";
+import { type CommandContext, CommandFailure } from "./command.ts";
+import { flag, type FlagSpec } from "./flags.ts";
+
+export function clusterFlag(about: string): FlagSpec {
+  // As a payload, it would send the event to the wrong cluster.
+  return { ...flag("cluster", "text", "=name", about, "cluster"), isNeverPayload: true };
+}
+
+/** The value of `-cluster`. @throws {CommandFailure} if it is empty, which would choose another cluster in silence. */
+export function flaggedCluster({ flags }: Pick<CommandContext, "flags">): string | undefined {
+  const cluster = flags.text("cluster");
+  if (cluster !== "") return cluster;
+  throw new CommandFailure("-cluster has no value. Check the variable that it comes from");
+}
+
+/** @throws {CommandFailure} if the choice is contradictory, or if its cluster is unknown or stopped. */
+export function chosenAgent(context: CommandContext): LocalAgent {
+  const { flags, platform } = context;
+  const cluster = chosenCluster(context);
+  if (cluster !== undefined) return orCommandFailure(() => agentOfCluster(cluster, platform));
+  const address = flags.text("rpc-addr") ?? (platform.env("SERF_RPC_ADDR") || DEFAULT_RPC_ADDRESS);
+  // A handler of a named cluster has the `SERF_TOKEN_DIR` of its own agent, and can ask another one by its address.
+  const owner = platform.env("SERF_CLUSTER") ? clusterAt(address, platform) : undefined;
+  return owner === undefined ? { address, host: platform } : agentOfCluster(owner, platform);
+}
+
+/** The cluster that a command is to find by its name; undefined if an address counts. @throws {CommandFailure} */
+export function chosenCluster(context: CommandContext): string | undefined {
+  const flagged = flaggedCluster(context);
+  if (context.flags.text("rpc-addr") === undefined) {
+    return flagged ?? orCommandFailure(() => clusterOfVariables(context.platform));
+  }
+  if (flagged === undefined) return undefined;
+  throw new CommandFailure("-cluster does not go with -rpc-addr. Remove one of them");
+}
+
+/** @throws {CommandFailure} if the host has no such cluster. */
+export function existingDirectory(cluster: string, { platform }: Pick<CommandContext, "platform">): string {
+  orCommandFailure(() => requireCluster(cluster, platform));
+  return configDirectory(cluster);
+}
+
+function orCommandFailure<T>(find: () => T): T {
+  try {
+    return find();
+  } catch (error) {
+    throw new CommandFailure(errorText(error), { cause: error });
+  }
+}

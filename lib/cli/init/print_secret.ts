@@ -1,0 +1,86 @@
+/** `serf init -print`: asks the running agent, or reads the files of a stopped one. */
+import { DEFAULT_CLUSTER } from "../../access/clusters.ts";
+import type { AgentConfig } from "../../agent/config/agent_config.ts";
+import { readSettings, resolveConfig } from "../../agent/config/config_validate.ts";
+import { type Invitation, invitationTo, withAddresses } from "../../agent/invitation.ts";
+import { readKeyringFile } from "../../agent/keyring_file.ts";
+import { attempt } from "../../base/attempt.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { chosenCluster } from "../chosen_agent.ts";
+import { type CommandContext, CommandFailure, orFail } from "../command.ts";
+import { orFailIfOlder } from "../newer_command.ts";
+import { connectToStartingAgent, isAbsence, withClient } from "../rpc_options.ts";
+import { findOwnAddress } from "./own_address.ts";
+import { choosePlaces } from "./places.ts";
+import { rememberedMembers } from "./present_cluster.ts";
+import { encodeSecret } from "./secret.ts";
+
+const FAILURE = "Error getting the secret";
+
+export async function printSecret(context: CommandContext): Promise<number> {
+  const { flags, platform } = context;
+  const print = (invitation: Invitation) =>
+    platform.ui.out(`${encodeSecret(withAddresses(invitation, flags.list("retry-join") ?? []))}\n`);
+  const directory = await directoryToRead(context);
+  if (directory === undefined) {
+    return await withClient(
+      context,
+      async (client) => print(await orFailIfOlder(FAILURE, client.invitation())),
+      connectToStartingAgent,
+    );
+  }
+  print(await orFail(FAILURE, invitationInFiles(directory, platform)));
+  platform.ui.err(
+    `Warning: The secret comes from the files of ${directory}. If the cluster has changed its key while this agent was ` +
+      "stopped, the secret is outdated\n",
+  );
+  return 0;
+}
+
+/**
+ * With `-dir`, no agent is asked, because the one at the address in those files can belong to another directory. A running
+ * agent keeps its files up to date.
+ * @returns undefined if an agent is to be asked.
+ */
+async function directoryToRead(context: CommandContext): Promise<string | undefined> {
+  const { flags, platform } = context;
+  const dir = flags.text("dir");
+  if (dir !== undefined) {
+    if (flags.text("rpc-addr") !== undefined) {
+      throw new CommandFailure("-dir does not go with -rpc-addr. Remove one of them");
+    }
+    return choosePlaces(DEFAULT_CLUSTER, dir, platform).directory;
+  }
+  const hasAddress = flags.text("cluster") === undefined && !!platform.env("SERF_RPC_ADDR");
+  if (hasAddress || flags.text("rpc-addr") !== undefined) return undefined;
+  const places = attempt(() => choosePlaces(chosenCluster(context) ?? DEFAULT_CLUSTER, undefined, platform));
+  if (places === undefined) return undefined;
+  const isStopped = await connectToStartingAgent(context).then((client) => void client.close(), isAbsence);
+  return isStopped ? places.directory : undefined;
+}
+
+async function invitationInFiles(directory: string, platform: Platform): Promise<Invitation> {
+  const config = await resolveConfig(
+    readSettings({ configPaths: [directory] }, platform, ignore),
+    platform,
+    ignore,
+  );
+  const key = primaryKey(config, directory, platform);
+  const { address } = await findOwnAddress(config, platform);
+  return invitationTo(key, [address, ...rememberedMembers(config, platform.files)], config);
+}
+
+function primaryKey(config: AgentConfig, directory: string, { files }: Platform): Uint8Array {
+  const key = config.keyringFile === "" ? config.encryptKey : readKeyringFile(config.keyringFile, files)[0];
+  if (key === undefined) {
+    throw new Error(
+      `the files of ${directory} have no key. Start the agent, or run 'serf init' for a new cluster`,
+    );
+  }
+  if (!config.encryptVerifyIncoming || !config.encryptVerifyOutgoing) {
+    throw new Error("the agent does not enforce encryption yet. Finish the change to encryption first");
+  }
+  return key;
+}
+
+function ignore(): void {}

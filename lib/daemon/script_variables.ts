@@ -1,0 +1,43 @@
+/** The variables that lead the commands in handlers and checks to the agent that runs them. */
+import { comparableAddress } from "../access/token_files.ts";
+import { resolveListenAddress } from "../agent/config/address_choice.ts";
+import type { AgentConfig } from "../agent/config/agent_config.ts";
+import { unixPath } from "../base/host_port.ts";
+import type { Platform } from "../platform/platform.ts";
+import { orExplainAsync } from "../support/config_error.ts";
+import { localAddress } from "./listeners.ts";
+
+/** Other agents set none, as HashiCorp's: their handlers may ask the agent at the default address on purpose. */
+export async function clusterVariables(
+  { cluster, rpcAddr, tokenDir }: AgentConfig,
+  platform: Platform,
+): Promise<Record<string, string>> {
+  if (cluster === "") return {};
+  return {
+    SERF_CLUSTER: cluster,
+    SERF_RPC_ADDR: await orExplainAsync("Error starting RPC listener", () => addressOf(rpcAddr, platform)),
+    // By this directory, a command knows that its token is inherited, and to which address it belongs.
+    ...tokenDir !== "" && { SERF_TOKEN_DIR: platform.files.absolutePath(tokenDir) },
+  };
+}
+
+/** Checks run before the agent listens, so the address must follow from the configuration. */
+async function addressOf(rpcAddr: string, platform: Platform): Promise<string> {
+  if (unixPath(rpcAddr) !== undefined) return comparableAddress(rpcAddr, platform);
+  const { host, port } = await resolveListenAddress(rpcAddr, platform);
+  if (port === 0) throw new Error("the agent of a named cluster needs a fixed port in 'rpc_addr'");
+  return localAddress(host, port);
+}
+
+/** Returns a platform whose scripts get these variables. */
+export function withScriptVariables(
+  platform: Platform,
+  variables: Readonly<Record<string, string>>,
+): Platform {
+  if (Object.keys(variables).length === 0) return platform;
+  return {
+    ...platform,
+    runScript: (script, options) =>
+      platform.runScript(script, { ...options, env: { ...options.env, ...variables } }),
+  };
+}

@@ -1,0 +1,38 @@
+/** Finds the agent that the options of a client name. */
+import { errorText } from "../base/error_text.ts";
+import type { TokenHost } from "../rpc/local_login.ts";
+import { agentOfCluster, clusterOfVariables, DEFAULT_RPC_ADDRESS } from "../rpc/named_agent.ts";
+import { SerfError } from "./errors.ts";
+
+/**
+ * It is called for each connection, because the agent of a named cluster can return at another address.
+ * @throws {SerfError} if the cluster is unknown or stopped.
+ */
+export type AgentLocator = () => { readonly address: string; readonly host: TokenHost | undefined };
+
+/** @param host undefined where a client must not look into files. */
+export function agentLocator(
+  { address, cluster: given }: {
+    readonly address?: string | undefined;
+    readonly cluster?: string | undefined;
+  },
+  host: TokenHost | undefined,
+): AgentLocator {
+  if (address !== undefined && given !== undefined) {
+    throw new TypeError('Set "address" or "cluster", not both');
+  }
+  if (address !== undefined || given === undefined && !host?.env("SERF_CLUSTER")) {
+    return () => ({ address: address ?? DEFAULT_RPC_ADDRESS, host });
+  }
+  if (host === undefined) throw new TypeError('This network has no named clusters. Set "address"');
+  return () => {
+    try {
+      const cluster = given ?? clusterOfVariables(host);
+      return cluster === undefined
+        ? { address: host.env("SERF_RPC_ADDR")!, host }
+        : agentOfCluster(cluster, host);
+    } catch (error) {
+      throw new SerfError("SERF_AGENT_UNREACHABLE", errorText(error), { cause: error });
+    }
+  };
+}
