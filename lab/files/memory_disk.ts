@@ -28,7 +28,7 @@ export const IMMEDIATE_CRYPTO: FileCrypto = {
 export class MemoryDisk {
   /** By the path within the directory. */
   readonly files = new Map<string, Uint8Array>();
-  capacityBytes = 1e12;
+  capacityBytes = Infinity;
   /** If it is not "", each read fails with this text. */
   readFault = "";
   #process: object = {};
@@ -77,9 +77,13 @@ export class MemoryDisk {
           return `${this.path}/${directory}`;
         }),
       remove: (name) => act(() => this.#remove(name)),
-      freeBytes: () => act(() => Math.max(0, this.capacityBytes - this.usedBytes)),
+      freeBytes: () => act(() => this.#freeBytes),
       close: () => act(() => void (isTemporary && this.files.clear())),
     };
+  }
+
+  get #freeBytes(): number {
+    return this.capacityBytes === Infinity ? Infinity : Math.max(0, this.capacityBytes - this.usedBytes);
   }
 
   #read(name: string): Uint8Array | undefined {
@@ -88,7 +92,7 @@ export class MemoryDisk {
   }
 
   #put(name: string, bytes: Uint8Array): void {
-    if (this.usedBytes - (this.files.get(name)?.length ?? 0) + bytes.length > this.capacityBytes) {
+    if (bytes.length - (this.files.get(name)?.length ?? 0) > this.#freeBytes) {
       throw new Error(`write ${this.path}: no space left on device`);
     }
     this.files.set(name, bytes);

@@ -21,7 +21,7 @@ import { EXCHANGE_MS, type TransferParts } from "./parts.ts";
 import { NAMED_MAX } from "./peer_table.ts";
 
 /** The pause after a reply without a piece. It grows with each such reply in a row. */
-const PAUSE_MS_MIN = 10;
+const PAUSE_MS_MIN = 40;
 const PAUSE_MS_MAX = 500;
 const PAUSE_GROWTH = 1.15;
 /** A peer is not asked for this time after a failed exchange, or after a wrong piece. */
@@ -138,7 +138,6 @@ export class Download {
   #onProgress(): void {
     this.progressAtMs = this.#parts.clock.nowMs();
     this.#misses = 0;
-    this.#pausedUntilMs = -Infinity;
     this.#searchMs = SEARCH_MS_MIN;
     if (this.#searchAtMs < Infinity) this.#searchAtMs = this.progressAtMs + SEARCH_MS_MIN;
   }

@@ -56,6 +56,8 @@ export interface Progress {
 export interface Claim {
   readonly set: FileSet;
   readonly progress: Progress;
+  /** Resolves when the set is whole for the first time, or its download has failed. */
+  readonly firstEnd: Promise<unknown>;
   /**
    * Waits without a time limit until the set is whole, and makes a verified copy.
    * @throws {Error} without room, after another failure of the disk, and after {@linkcode release}.
@@ -121,6 +123,10 @@ export class FileSets {
     return this.#entries.get(digest)?.held.isWhole ?? false;
   }
 
+  hasPart({ digest }: Pick<FileSet, "digest">): boolean {
+    return this.#entries.has(digest) && this.#store.has(digest);
+  }
+
   /** Begins a new set. Claim it before the upload is closed. */
   upload(): Upload {
     const { random, setBytesMax, pieceBytes = PIECE_BYTES } = this.#parts;
@@ -140,6 +146,7 @@ export class FileSets {
     const progressOf = () => this.#progressOf(entry);
     const claim: Claim = {
       set,
+      firstEnd: this.#fetch(entry),
       get progress() {
         return progressOf();
       },
@@ -154,7 +161,6 @@ export class FileSets {
     };
     entry.claims.add(claim);
     entry.held.isOrigin ||= isOrigin;
-    void this.#fetch(entry);
     return claim;
   }
 

@@ -1,8 +1,9 @@
 /**
  * Keeps each piece, and each list, in a file whose name is its SHA-256. So sets share their equal pieces, and a transfer
- * resumes with whatever the directory has. Each read verifies the content.
+ * resumes with whatever the directory has. Reads verify the content.
  */
 import { errorText } from "../base/error_text.ts";
+import type { Clock } from "../base/ports.ts";
 import type { FileCrypto, FileDisk } from "../platform/platform.ts";
 import { hexOf } from "./file_list.ts";
 import { isHash, sizeText } from "./file_set.ts";
@@ -10,11 +11,8 @@ import { isHash, sizeText } from "./file_set.ts";
 /** This much of the disk stays free for the snapshot, the records and the service itself. */
 export const RESERVE_BYTES = 32_000_000;
 
-export class NoRoomError extends Error {
-  override readonly name = "NoRoomError";
-}
-
 export interface StoreParts {
+  readonly clock: Pick<Clock, "nowMs">;
   readonly disk: FileDisk;
   readonly crypto: FileCrypto;
   /** A piece was missing or changed when it was read. */
@@ -24,7 +22,8 @@ export interface StoreParts {
 
 export class PieceStore {
   readonly #parts: StoreParts;
-  readonly #present = new Set<string>();
+  /** When each piece on the disk was last verified. */
+  readonly #present = new Map<string, number>();
   /** How many sets and uploads need each piece. All others may be deleted. */
   readonly #pins = new Map<string, number>();
   /** The last change of each file that is being changed. Changes of one file take turns. */
@@ -38,7 +37,7 @@ export class PieceStore {
   /** Finds the pieces, and deletes what an earlier process has left besides: halves of pieces, and private copies. */
   async load(): Promise<void> {
     for (const name of await this.#parts.disk.list()) {
-      if (isHash(name)) this.#present.add(name);
+      if (isHash(name)) this.#present.set(name, -Infinity);
       else await this.removeEntry(name);
     }
   }
@@ -51,27 +50,35 @@ export class PieceStore {
     return hexOf(await this.#parts.crypto.sha256(bytes));
   }
 
-  /** @returns undefined if the piece is missing. A damaged one is deleted. */
-  async read(hash: string, bytesMax: number): Promise<Uint8Array | undefined> {
+  /**
+   * @param trustMs a piece that was verified less than this time ago is not hashed again.
+   * @returns undefined if the piece is missing. A damaged one is deleted.
+   */
+  async read(hash: string, bytesMax: number, trustMs = 0): Promise<Uint8Array | undefined> {
+    const { clock, disk } = this.#parts;
+    const verifiedAtMs = this.#present.get(hash);
+    if (verifiedAtMs === undefined) return undefined;
+    const bytes = await disk.read(hash, bytesMax);
+    if (bytes?.length === bytesMax && clock.nowMs() - verifiedAtMs < trustMs) return bytes;
+    const isIntact = bytes !== undefined && await this.hashOf(bytes) === hash;
     if (!this.has(hash)) return undefined;
-    const bytes = await this.#parts.disk.read(hash, bytesMax);
-    if (bytes !== undefined && await this.hashOf(bytes) === hash) return bytes;
-    if (!this.has(hash)) return undefined;
+    this.#present.set(hash, clock.nowMs());
+    if (isIntact) return bytes;
     await this.#remove(hash);
     this.#parts.onDamaged(hash);
     return undefined;
   }
 
-  /** @param hash the caller has verified it, and has pinned it. @throws {NoRoomError} */
+  /** @param hash the caller has verified it, and has pinned it. @throws {Error} without room. */
   write(hash: string, bytes: Uint8Array): Promise<void> {
     return this.#change(hash, async () => {
       await this.checkRoom(bytes.length);
       await this.#parts.disk.write(hash, bytes);
-      this.#present.add(hash);
+      this.#present.set(hash, this.#parts.clock.nowMs());
     });
   }
 
-  /** @throws {NoRoomError} */
+  /** @throws {Error} without room. */
   async checkRoom(bytes: number): Promise<void> {
     const { disk } = this.#parts;
     const needed = bytes + RESERVE_BYTES;
@@ -79,7 +86,7 @@ export class PieceStore {
     await this.#sweep;
     const free = await disk.freeBytes();
     if (free >= needed) return;
-    throw new NoRoomError(
+    throw new Error(
       `the files need ${sizeText(needed)} on its disk. Free at least ${sizeText(needed - free)} there`,
     );
   }
@@ -101,7 +108,7 @@ export class PieceStore {
   sweep(mayDelete: () => Promise<boolean>): Promise<void> {
     this.#sweep = this.#sweep.then(async () => {
       await Promise.all(this.#changes.values());
-      for (const hash of this.#present) {
+      for (const hash of this.#present.keys()) {
         if (this.#pins.has(hash)) continue;
         if (!await mayDelete()) return;
         if (!this.#pins.has(hash)) await this.#remove(hash);

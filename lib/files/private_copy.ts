@@ -1,7 +1,8 @@
 /** Puts the files of a set together for a handler, which may then change or move them. */
 import { NO_BYTES } from "../base/bytes.ts";
 import type { FileDisk } from "../platform/platform.ts";
-import type { FileList } from "./file_list.ts";
+import { PARALLEL } from "./choice.ts";
+import type { FileList, Piece } from "./file_list.ts";
 import { totalBytes } from "./file_set.ts";
 import type { PieceStore } from "./piece_store.ts";
 
@@ -40,15 +41,23 @@ async function writeFiles(parts: CopyParts, { files }: FileList): Promise<string
   let isIntact = true;
   for (const { name, pieces } of files) {
     path = await disk.append(directory, name, NO_BYTES);
-    for (const { hash, bytes } of pieces) {
+    for (let at = 0; at < pieces.length; at += PARALLEL) {
       if (!isWanted()) return undefined;
-      const content = await store.read(hash, bytes);
-      if (content !== undefined && content.length !== bytes) {
-        throw new Error(`the list has a wrong size for ${name}`);
-      }
-      isIntact &&= content !== undefined;
-      if (isIntact) await disk.append(directory, name, content!);
+      const contents = await Promise.all(
+        pieces.slice(at, at + PARALLEL).map((piece) => readExactly(store, piece)),
+      );
+      isIntact &&= !contents.includes(undefined);
+      if (!isIntact) continue;
+      for (const content of contents) await disk.append(directory, name, content!);
     }
   }
   return isIntact ? path : undefined;
+}
+
+async function readExactly(store: PieceStore, { hash, bytes }: Piece): Promise<Uint8Array | undefined> {
+  const content = await store.read(hash, bytes);
+  if (content !== undefined && content.length !== bytes) {
+    throw new Error("the list of the files has a wrong size");
+  }
+  return content;
 }

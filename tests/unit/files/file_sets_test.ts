@@ -109,6 +109,7 @@ Deno.test("files: a damaged kept copy is noticed by its own copy, or by a reques
   await second.sets.keep([set]);
   claim.release();
   for (const name of second.disk.pieces) second.disk.damage(swarm.random, name);
+  await swarm.time.run(MINUTE);
   swarm.holders = [second];
   await receive(host);
   equal(host.sets.counters.rejectedPieces, 0);
