@@ -9,7 +9,14 @@ import { printableLine } from "./lib/base/printable.ts";
 import { runCli } from "./lib/cli/dispatcher.ts";
 import { createPlatform } from "./lib/platform/deno_platform.ts";
 
+/** Short commands end before this time. The threads that have written the first output still exist then. */
+const LONG_RUN_MS = 2_000;
+
 const platform = createPlatform();
+
+// Unlike `setTimeout`, this timer loads none of Deno's modules.
+const longRun = AbortSignal.timeout(LONG_RUN_MS);
+longRun.onabort = async () => (await import("./lib/platform/process/spare_threads.ts")).keepThreads();
 
 let isDying = false;
 

@@ -1,6 +1,6 @@
 /**
  * Calls the C library of Linux, where Deno has no function: for the process's limit of open files, the
- * receive buffer of a UDP socket, and the system's monotonic clock. No other file calls it.
+ * receive buffer of a UDP socket, the system's monotonic clock, and a thread that waits. No other file calls it.
  *
  * On another system, without Deno's permission, or with another C library, the functions return undefined. The agent
  * then runs with the values that the system gave it.
@@ -26,6 +26,7 @@ const FUNCTIONS = {
   getsockopt: { parameters: ["i32", "i32", "i32", "buffer", "buffer"], result: "i32" },
   setsockopt: { parameters: ["i32", "i32", "i32", "buffer", "u32"], result: "i32" },
   clock_gettime: { parameters: ["i32", "buffer"], result: "i32" },
+  pause: { parameters: [], result: "i32", nonblocking: true },
 } as const;
 type Library = Deno.DynamicLibrary<typeof FUNCTIONS>;
 
@@ -109,6 +110,13 @@ export function systemMonotonicUs(): number | undefined {
     if (getTime(CLOCK_MONOTONIC, time) !== 0) return undefined;
     return Number(time[0]! * 1_000_000n + time[1]! / 1_000n);
   });
+}
+
+/** Makes a thread of Deno's pool wait until the process ends. */
+export async function occupyThread(): Promise<void> {
+  const library = open();
+  // `pause` returns when its thread receives a signal.
+  while (library !== undefined) await library.symbols.pause();
 }
 
 /** The memory in which the system keeps the packets that a UDP socket has not read yet. */
