@@ -7,7 +7,7 @@ import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
 import type { Diagnosis } from "../health/finding.ts";
 import type { ClusterHistory } from "../health/history/schema.ts";
 import type { AgentReport } from "../health/report.ts";
-import { type Services, servicesOf } from "../health/services.ts";
+import { clusterServices, type Services } from "../health/services.ts";
 import type { EventRecord, RpcClient } from "../rpc/rpc_client.ts";
 import { isUnsupported } from "../rpc/rpc_error.ts";
 import type {
@@ -64,10 +64,10 @@ export class RpcSource implements ClusterSource {
   }
 
   async services(name: string): Promise<Services> {
-    const { members } = await this.report();
-    return name !== "" && hasCopies(members)
+    const report = await this.report();
+    return name !== "" && hasCopies(report.members)
       ? await (await this.#client()).services(name)
-      : servicesOf(members, name);
+      : clusterServices(report, name);
   }
 
   /** An older agent would close the connection. Only the reports of newer ones have the field `deployed`. */
