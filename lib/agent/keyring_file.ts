@@ -1,5 +1,6 @@
 /** The keyring file: a JSON array of base64 keys, the primary key first. See interfaces.md 2.10. */
 import { errorText } from "../base/error_text.ts";
+import { FileError } from "../base/errors.ts";
 import { isKeyLength, KEY_SIZE_TEXT } from "../memberlist/network/keyring.ts";
 import type { Files } from "../platform/platform.ts";
 import { decodeGoBase64, encodeBase64 } from "../base/go_base64.ts";
@@ -12,7 +13,7 @@ import { readJsonFile, writeJsonFile } from "./json_file.ts";
  *   key from keyring: ...`, `Keyring file contains no keys`, `Failed to restore keyring: ...`.
  */
 export function readKeyringFile(path: string, files: Files): Uint8Array[] {
-  if (files.stat(path) === undefined) throw new Error(`stat ${path}: no such file or directory`);
+  if (files.stat(path) === undefined) throw new FileError("stat", path, "no such file or directory");
   const keys = readJsonFile("keyring", path, files, decodeTexts).map(decodeKey);
   if (keys.length === 0) throw new Error("Keyring file contains no keys");
   if (keys[0]!.length === 0) throw new Error("Failed to restore keyring: Empty primary key not allowed");

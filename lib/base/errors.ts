@@ -60,6 +60,34 @@ export class TransportError extends Error {
  */
 export type TransportErrorKind = "refused" | "unreachable" | "timeout" | "closed" | "local";
 
+/** A socket cannot listen. */
+export class ListenError extends TransportError {
+  /** @param isInUse true if another socket has the address. */
+  constructor(
+    readonly network: "tcp" | "udp" | "unix",
+    readonly isInUse: boolean,
+    message: string,
+    init?: ErrorOptions,
+  ) {
+    super("local", message, init);
+  }
+}
+
+/** The reason of a {@linkcode FileError} for a pipe or a device. */
+export const NOT_REGULAR_TEXT = "not a regular file";
+
+/** An operation on a file failed. The message has Go's form: `open PATH: permission denied`. */
+export class FileError extends Error {
+  constructor(
+    readonly operation: string,
+    readonly path: string,
+    readonly reason: string,
+    init?: ErrorOptions,
+  ) {
+    super(`${operation} ${path}: ${reason}`, init);
+  }
+}
+
 /** The snapshot file could not be opened, read or written. Other files cause other errors. */
 export class StorageError extends Error {
   override readonly name = "StorageError";
@@ -98,4 +126,13 @@ export function joinErrorText(failures: readonly JoinFailure[]): string {
 /** A key is missing, malformed or not allowed. The keyring is unchanged. */
 export class KeyringError extends Error {
   override readonly name = "KeyringError";
+}
+
+/** Finds the first error of a class among an error and its causes. Use it in place of a search in the message. */
+export function causeOf<E extends Error>(
+  error: unknown,
+  type: abstract new (...args: never[]) => E,
+): E | undefined {
+  if (error instanceof type) return error;
+  return error instanceof Error ? causeOf(error.cause, type) : undefined;
 }

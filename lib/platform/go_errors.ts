@@ -2,7 +2,7 @@
  * Formats system errors as Go programs do, because users and scripts search for these texts. A Go error
  * contains the operation, the endpoint or path, the system call, and the system's text in lower case.
  */
-import { TransportError, type TransportErrorKind } from "../base/errors.ts";
+import { ListenError, TransportError, type TransportErrorKind } from "../base/errors.ts";
 
 /** Go's error text for a call on a connection that this process has already closed. */
 export const CLOSED_TEXT = "use of closed network connection";
@@ -78,7 +78,13 @@ export function listenError(network: "tcp" | "udp" | "unix", host: string, endpo
   const message = isLookupFailure(cause)
     ? `listen ${network}: lookup ${host}: no such host`
     : `listen ${network} ${endpoint}: bind: ${systemErrorText(cause)}`;
-  return new TransportError("local", message, { cause });
+  return new ListenError(network, isAddressInUse(cause), message, { cause });
+}
+
+/** Deno's errors have the name, and those of Node.js the code. */
+function isAddressInUse(error: unknown): boolean {
+  return error instanceof Error &&
+    (error.name === "AddrInUse" || (error as { code?: unknown }).code === "EADDRINUSE");
 }
 
 /**

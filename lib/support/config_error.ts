@@ -14,6 +14,17 @@ export class ConfigError extends Error {
 /** A configuration file that cannot be read or decoded. Flags cannot correct this. */
 export class ConfigFileError extends ConfigError {}
 
+/** The filter of an event handler names an event that does not exist. */
+export class UnknownEventError extends ConfigError {}
+
+/** A server of the agent cannot start. */
+export class ServerError extends ConfigError {
+  /** @param flag the flag with the server's address. */
+  constructor(readonly flag: string, message: string, init?: ErrorOptions) {
+    super(message, init);
+  }
+}
+
 /** Returns the result of `action`. @throws {ConfigError} if it fails: `PREFIX: CAUSE`, see {@linkcode toConfigError}. */
 export function orExplain<T>(prefix: string, action: () => T): T {
   try {

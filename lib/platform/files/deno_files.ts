@@ -1,4 +1,5 @@
 /** Reads and writes small files, with Go's error texts. */
+import { FileError, NOT_REGULAR_TEXT } from "../../base/errors.ts";
 import { decodeFileText } from "../../base/file_text.ts";
 import { compareBytewise } from "../../base/go_text.ts";
 import type { FileInfo } from "./disk.ts";
@@ -94,7 +95,7 @@ export class DenoFiles implements Files {
         await removeQuietly(Deno, sample);
       } else if (present.isFile || present.isDirectory) {
         (await Deno.open(target, { read: true, append: true })).close();
-      } else throw new Error("not a regular file");
+      } else throw new Error(NOT_REGULAR_TEXT);
     } catch (error) {
       throw pathError("open", path, error);
     }
@@ -177,7 +178,7 @@ function hasSameOwnerAndMode(a: FileInfo, b: FileInfo): boolean {
 /** @throws {Error} if `path` is a pipe or a device. */
 function refusePipe(path: string): void {
   const { isFile, isDirectory } = Deno.statSync(path);
-  if (!isFile && !isDirectory) throw new Error("not a regular file");
+  if (!isFile && !isDirectory) throw new Error(NOT_REGULAR_TEXT);
 }
 
 /**
@@ -204,8 +205,8 @@ function forbidsReplacing(error: unknown): boolean {
   return code === "EPERM" || code === "EACCES" || code === "EBUSY" || code === "EROFS";
 }
 
-function pathError(operation: string, path: string, cause: unknown): Error {
+function pathError(operation: string, path: string, cause: unknown): FileError {
   // For an empty path, Deno has its own error text. Use the system's error text instead.
-  if (path === "") return new Error(`${operation} : no such file or directory`, { cause });
-  return new Error(`${operation} ${path}: ${systemErrorText(cause)}`, { cause });
+  if (path === "") return new FileError(operation, path, "no such file or directory", { cause });
+  return new FileError(operation, path, systemErrorText(cause), { cause });
 }
