@@ -5,7 +5,7 @@ import { distanceSeconds } from "../../coordinate/coordinate.ts";
 import { type AgentReport, MEMBER, type MemberReport, REPORT } from "../../health/report.ts";
 import type { RpcMember } from "../../rpc/messages.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
-import { RpcError, RpcErrorText } from "../../rpc/rpc_error.ts";
+import { isUnsupported } from "../../rpc/rpc_error.ts";
 import { type CommandContext, orFail } from "../command.ts";
 import { withClient } from "../rpc_options.ts";
 
@@ -30,16 +30,14 @@ export function withEitherAgent(
     return await (isHashicorp(await client.stats()) ? theirs : ours)(client);
   }).catch((error) => {
     // The agent has closed the connection after this error.
-    if (error instanceof RpcError && error.message === RpcErrorText.unsupportedCommand) {
-      return withClient(context, theirs);
-    }
+    if (isUnsupported(error)) return withClient(context, theirs);
     throw error;
   });
   return orFail("Error querying agent", work);
 }
 
 /** Only the statistics of HashiCorp's agents contain the version of Go. */
-function isHashicorp(stats: Awaited<ReturnType<RpcClient["stats"]>>): boolean {
+export function isHashicorp(stats: Awaited<ReturnType<RpcClient["stats"]>>): boolean {
   return stats.get("runtime")?.get("version")?.startsWith("go") === true;
 }
 

@@ -1,14 +1,16 @@
 /** `serf status -watch`: asks the agent at regular intervals, and connects again after a restart of the agent. */
 import { sleep } from "../../support/timing.ts";
 import { errorText } from "../../base/error_text.ts";
+import type { Clock } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { Diagnosis } from "../../health/finding.ts";
 import type { AgentReport } from "../../health/report.ts";
-import type { RpcClient } from "../../rpc/rpc_client.ts";
+import { CLIENT_CLOSED, type RpcClient } from "../../rpc/rpc_client.ts";
 import type { CommandContext } from "../command.ts";
 import { interruptible } from "../interruptible.ts";
 import { paintFor } from "../paint.ts";
 import { connectToAgent } from "../rpc_options.ts";
+import { hashicorpReport, isHashicorp } from "./agent_reports.ts";
 import { WatchScreen } from "./watch_screen.ts";
 
 /** The minimum pause between two requests for a report. The clock is drawn in the same interval. */
@@ -40,6 +42,20 @@ export interface Questions {
   problems(client: RpcClient): Promise<Problems>;
 }
 
+/** For an agent of this program. */
+export const OWN_QUESTIONS: Questions = {
+  report: (client) => client.report(),
+  problems: (client) => client.diagnose(false),
+};
+
+export function hashicorpQuestions(clock: Pick<Clock, "wallMs">): Questions {
+  return {
+    report: (client) => hashicorpReport(client, clock.wallMs()),
+    // HashiCorp's agents cannot search for problems, and a query to all members each minute would cost too much.
+    problems: () => Promise.resolve({ findings: [] }),
+  };
+}
+
 /** Shows the state of the cluster until the user quits. @param client is connected to the agent. */
 export async function watchStatus(
   client: RpcClient,
@@ -52,7 +68,8 @@ export async function watchStatus(
 }
 
 class Watch {
-  readonly #questions: Questions;
+  /** They are chosen again for each connection, because another program can answer it. */
+  #questions: Questions;
   readonly #context: CommandContext;
   readonly #screen = new WatchScreen();
   /** Undefined after the connection was lost. */
@@ -127,7 +144,7 @@ class Watch {
         this.#client?.close();
         this.#client = undefined;
         const text = errorText(error);
-        this.#fault = text === "client closed" ? "the connection was closed" : text;
+        this.#fault = text === CLIENT_CLOSED ? "the connection was closed" : text;
         tookMs = 0;
       }
       this.#draw();
@@ -135,7 +152,11 @@ class Watch {
   }
 
   async #nextReport(): Promise<AgentReport> {
-    this.#client ??= await connectToAgent(this.#context);
+    if (this.#client === undefined) {
+      this.#client = await connectToAgent(this.#context);
+      const stats = await this.#ask(this.#client, (client) => client.stats(), REPORT_MS_MAX);
+      this.#questions = isHashicorp(stats) ? hashicorpQuestions(this.#context.platform.clock) : OWN_QUESTIONS;
+    }
     return await this.#ask(this.#client, this.#questions.report, REPORT_MS_MAX);
   }
 

@@ -83,11 +83,18 @@ Deno.test("many problems leave room for the members, on a small terminal too", (
   shown(new WatchScreen(), "refused", findings, { columns: 20, rows: 4 });
 });
 
-function watch() {
+function watch(program = { isHashicorp: false }) {
   /** The commands that the agent does not answer. */
   const unanswered = new Set<string>();
   const agent = new FakeAgent(({ command }) => {
     if (unanswered.has(command)) return { isMissing: true };
+    if (program.isHashicorp && command !== "handshake") {
+      if (command === "stats") return { body: { runtime: { version: "go1.19" } } };
+      if (command === "get-coordinate") return { body: { Ok: false } };
+      return command === "members"
+        ? { body: { Members: [] } }
+        : { error: "Unsupported command", close: true };
+    }
     if (command === "stats") return { body: { runtime: { version: "deno 2.9.6" } } };
     if (command === "report") return { body: { Report: JSON.stringify(REPORT) } };
     const diagnosis = { writtenAtMs: NOW_MS, findings: [FINDING], links: {} };
@@ -118,6 +125,21 @@ Deno.test("status -watch ends and restores the terminal after q, signals, and th
     equal(await ended, 0);
     equal(fake.type, undefined);
   }
+});
+
+Deno.test("status -watch follows when HashiCorp's agent and this one replace each other", async () => {
+  const program = { isHashicorp: true };
+  const { agent, fake, ended, pass } = watch(program);
+  await pass(2);
+  for (const isHashicorp of [false, true]) {
+    program.isHashicorp = isHashicorp;
+    agent.hangUp();
+    await pass(4);
+    ok(!fake.stdout.includes("does not answer"), fake.stdout);
+    equal(fake.stdout.includes("100 members"), !isHashicorp, fake.stdout);
+  }
+  fake.type!("q");
+  equal(await ended, 0);
 });
 
 Deno.test("status -watch connects again after a restart of the agent, and says how old its data is", async () => {
