@@ -3,6 +3,7 @@ import { errorText } from "../base/error_text.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
 import { REASON_LENGTH_MAX, RequestFault } from "../serf/queries/request_faults.ts";
+import { codeOf } from "./error_codes.ts";
 import type { Cluster, Question, Reply } from "./cluster.ts";
 import { encodePayload } from "./payload.ts";
 import { checkQueryName } from "./query_options.ts";
@@ -79,7 +80,7 @@ export class Answers {
     } catch (error) {
       // An answer that comes late, or after that of another client of the agent, is no mistake of the program.
       const text = errorText(error);
-      const isMistake = bytes === undefined || text.includes("exceeds limit");
+      const isMistake = bytes === undefined || codeOf(text) === "SERF_TOO_LARGE";
       this.#onFailure(isMistake ? LogLevel.error : LogLevel.warn, name, text);
       if (bytes !== undefined) return "";
       return reply !== undefined && error instanceof RangeError ? text : `${RequestFault.failed}: ${text}`;

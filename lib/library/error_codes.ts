@@ -39,11 +39,16 @@ export function withCode<E extends Error>(error: E, code: SerfErrorCode): E {
   return Object.assign(error, { code });
 }
 
+/** The code for the text of an error; undefined if it has no special one. */
+export function codeOf(text: string): SerfErrorCode | undefined {
+  return CODES.find(([pattern]) => pattern.test(text))?.[1];
+}
+
 /** @param sizeAdvice what to do if something is too large. @returns the same error. */
 export function coded<E>(error: E, sizeAdvice = ""): E {
   if (!(error instanceof Error) || error instanceof SerfError) return error;
   const isRefusal = [SizeLimitError, StateError, RpcError].some((type) => error instanceof type);
-  const code = CODES.find(([pattern]) => pattern.test(error.message))?.[1];
+  const code = codeOf(error.message);
   if (code === "SERF_TOO_LARGE" && sizeAdvice !== "") error.message += `. ${sizeAdvice}`;
   return code !== undefined || isRefusal ? withCode(error, code ?? "SERF_REFUSED") : error;
 }

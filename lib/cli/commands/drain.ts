@@ -1,6 +1,6 @@
-import { errorText } from "../../base/error_text.ts";
 import { printableLine } from "../../base/printable.ts";
-import { RpcErrorText } from "../../rpc/rpc_error.ts";
+import type { AgentReport } from "../../health/report.ts";
+import { isUnsupported } from "../../rpc/rpc_error.ts";
 import { CommandFailure, defineCommand, orFail } from "../command.ts";
 import { flag } from "../flags.ts";
 import { printable } from "../output.ts";
@@ -40,23 +40,29 @@ export default defineCommand({
     for (const note of notes) ui.err(`${printableLine(note)}\n`);
     if (targets.length === 0) {
       ui.out(isOn ? "Drained: the tags of all checks are removed\n" : "The agent is not drained\n");
+      return;
     }
+    const report = isOn ? undefined : await orFail("Error asking for the remaining drains", client.report());
     const stateOf = (target: string) =>
-      isOn ? "Drained" : isStillDrained(target, notes) ? "Still drained" : "The drain has ended";
+      report === undefined
+        ? "Drained"
+        : isStillDrained(target, report)
+        ? "Still drained"
+        : "The drain has ended";
     for (const [state, same] of Map.groupBy(targets, stateOf)) {
       ui.out(printable`${state}: ${same.join(", ")}\n`);
     }
   }, connectToStartingAgent);
 });
 
-/** True if a wider drain includes the target. The reply, also that of version 1.3.0, says this only in its notes. */
-function isStillDrained(target: string, notes: readonly string[]): boolean {
-  const wider = ["all services", target.split("=")[0]];
-  return wider.some((drain) => notes.some((note) => note.startsWith(`The drain of ${drain} goes on`)));
+/** True if the drain of all services, or that of the target's service, includes the target. */
+function isStillDrained(target: string, { drainedAtMs, drains = [] }: AgentReport): boolean {
+  const [service] = target.split("=");
+  return drainedAtMs !== undefined || drains.some((drain) => drain.target === service);
 }
 
 function explainOlderAgent(error: unknown, targets: readonly string[]): never {
-  if (errorText(error) !== RpcErrorText.unsupportedCommand) throw error;
+  if (!isUnsupported(error)) throw error;
   if (targets.length > 0) {
     throw new Error("this agent is older than 1.3.0, and cannot drain a single service", { cause: error });
   }

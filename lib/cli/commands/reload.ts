@@ -1,6 +1,5 @@
-import { errorText } from "../../base/error_text.ts";
 import { printableLine } from "../../base/printable.ts";
-import { RpcErrorText } from "../../rpc/rpc_error.ts";
+import { isUnsupported } from "../../rpc/rpc_error.ts";
 import { CommandFailure, defineCommand, orFail } from "../command.ts";
 import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
 
@@ -30,7 +29,7 @@ export default defineCommand({
   }, connectToStartingAgent));
 
 function explainOlderAgent(error: unknown): never {
-  if (errorText(error) !== RpcErrorText.unsupportedCommand) throw error;
+  if (!isUnsupported(error)) throw error;
   throw new Error("this agent does not have the command. Send SIGHUP to its process instead", {
     cause: error,
   });

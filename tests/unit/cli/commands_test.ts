@@ -1,6 +1,7 @@
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { runCli } from "../../../lib/cli/dispatcher.ts";
 import { type Answer, FakeAgent, type Request } from "./fake_agent.ts";
+import { fakeReport } from "../health/fake_reports.ts";
 import { FakePlatform } from "./fake_platform.ts";
 
 interface Outcome {
@@ -554,6 +555,27 @@ Deno.test("serf drain refuses 'serf drain off', and names an agent that cannot d
     (await run(agent(), "drain", "web", "-off")).out,
     /^Error ending the drain: this agent is older than 1\.3\.0/,
   );
+});
+
+Deno.test("serf drain -off takes from the agent's state, not from its notes, what is still drained", async () => {
+  const ended = async (state) => {
+    const report = { body: { Report: JSON.stringify(fakeReport("a", state)) } };
+    const agent = new FakeAgent(({ command }) =>
+      command === "report"
+        ? report
+        : command === "drain-services"
+        ? { body: { Notes: ["Other words"] } }
+        : undefined
+    );
+    return (await run(agent, "drain", "-off", "web=80", "db")).out;
+  };
+  equal(await ended({}), "The drain has ended: web=80, db\n");
+  equal(await ended({ drainedAtMs: 1 }), "Still drained: web=80, db\n");
+  equal(
+    await ended({ drains: [{ target: "web", sinceMs: 1 }] }),
+    "Still drained: web=80\nThe drain has ended: db\n",
+  );
+  equal(await ended({ drains: [{ target: "web=81", sinceMs: 1 }] }), "The drain has ended: web=80, db\n");
 });
 
 Deno.test("serf reload says what to do if the agent does not have the command", async () => {
