@@ -7,6 +7,7 @@ export interface LinkEffect {
   /** Added to the latency. */
   readonly delayMs?: number;
   readonly datagramBytesMax?: number;
+  readonly messageBytesMax?: number;
 }
 
 interface AppliedEffect extends LinkEffect {
@@ -54,6 +55,7 @@ export class LinkEffects {
           lossRatio: 1 - effects.reduce((passed, { lossRatio = 0 }) => passed * (1 - lossRatio), 1),
           latencyMs: effects.reduce((sum, { delayMs = 0 }) => sum + delayMs, QUIET_LINK.latencyMs),
           datagramBytesMax: Math.min(...effects.map(({ datagramBytesMax = Infinity }) => datagramBytesMax)),
+          messageBytesMax: Math.min(...effects.map(({ messageBytesMax = Infinity }) => messageBytesMax)),
         });
       }
     }

@@ -15,6 +15,8 @@ export interface LinkConditions {
   lossRatio: number;
   /** Maximum payload of a datagram in bytes. Larger datagrams are dropped. @default {Infinity} */
   datagramBytesMax: number;
+  /** Maximum length of a request or a reply over TCP. A longer one never arrives, as with a wrong MTU. @default {Infinity} */
+  messageBytesMax: number;
   /** Probability that a datagram arrives twice. Each copy has its own random delay. @default {0} */
   duplicateRatio: number;
   /** Probability that a datagram is delayed, so that later datagrams can overtake it. @default {0} */
@@ -49,6 +51,7 @@ export const QUIET_LINK: Readonly<LinkConditions> = Object.freeze({
   jitterMs: 0.5,
   lossRatio: 0,
   datagramBytesMax: Infinity,
+  messageBytesMax: Infinity,
   duplicateRatio: 0,
   reorderRatio: 0,
   reorderDelayMs: 50,

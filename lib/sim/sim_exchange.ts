@@ -102,6 +102,7 @@ export class SimExchange {
       // The peer's operating system handles the first segment, even if the peer's process is blocked.
       handler: leg === "syn" ? undefined : toPeer ? this.#peer?.process : this.#opener.process,
       isHandshake: leg === "syn",
+      bytes: (leg === "request" ? this.#request : leg === "reply" ? this.#reply : null)?.length,
       giveUpAtMs: this.#deadlineMs,
     }, resendMs);
   }

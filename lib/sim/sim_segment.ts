@@ -33,6 +33,8 @@ export interface SegmentRoute {
   readonly handler?: SimProcess | undefined;
   /** True for the first segment of a connection. */
   readonly isHandshake?: boolean;
+  /** The length of the message that it carries. @default {0} */
+  readonly bytes?: number | undefined;
   /** Virtual time after which a lost segment is not sent again. */
   readonly giveUpAtMs: number;
 }
@@ -72,10 +74,10 @@ export class SimSegment {
     this.#world.clock.disarm(this.#timer);
   }
 
-  #attempt({ from, to, sender, isHandshake = false }: SegmentRoute): void {
+  #attempt({ from, to, sender, isHandshake = false, bytes = 0 }: SegmentRoute): void {
     const { clock, faults, counters, dice } = this.#world;
     const conditions = faults.conditions(from.index, to.index);
-    const lost = dice.chance(conditions.lossRatio);
+    const lost = dice.chance(conditions.lossRatio) || bytes > conditions.messageBytesMax;
     const delayMs = conditions.latencyMs + dice.upTo(conditions.jitterMs);
     const cuts = isHandshake ? CutKind.exchanges | CutKind.handshakes : CutKind.exchanges;
     this.#inFlight = !lost && !faults.isCut(from.index, to.index, cuts);
