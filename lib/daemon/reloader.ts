@@ -32,6 +32,10 @@ export class Reloader {
       const { tryNextStart } = await import("./validate/next_start.ts");
       return await tryNextStart(process, this.settings);
     };
+    process.agent.inquiries.findWarnings = async () => {
+      const { findRunningWarnings } = await import("./validate/running_warnings.ts");
+      return await findRunningWarnings(process, this.settings);
+    };
   }
 
   /**

@@ -13,6 +13,7 @@ import { ReplyBudget } from "./reply_budget.ts";
 import { RESPONSE_CODES, UNFRAGMENTED_BYTES } from "./reply_writer.ts";
 import { type Reply, Responder, type ZoneOptions } from "./responder.ts";
 import { TcpClients } from "./tcp_clients.ts";
+import { UnknownNames } from "./unknown_names.ts";
 import { Zone } from "./zone.ts";
 
 /** The longest datagram for a client on this host. HAProxy asks for this size, and macOS sends at most 9216 bytes. */
@@ -57,6 +58,7 @@ export class DnsCounters {
 
 export class DnsServer {
   readonly counters: DnsCounters = new DnsCounters();
+  readonly unknownNames: UnknownNames;
   readonly #sockets: ServiceSockets;
   readonly #options: () => DnsOptions;
   readonly #zone: Zone;
@@ -72,6 +74,7 @@ export class DnsServer {
   constructor(sockets: ServiceSockets, parts: DnsParts) {
     const { clock } = parts;
     const joinEndMs = parts.expectsMembers ? clock.nowMs() + JOIN_MS : -Infinity;
+    this.unknownNames = new UnknownNames(clock);
     this.#sockets = sockets;
     this.#options = parts.options;
     this.#zone = new Zone(parts.serf, parts.random);
@@ -122,7 +125,9 @@ export class DnsServer {
   /** @returns undefined if `request` is no query. */
   #answer(request: Uint8Array, datagramBytesMax?: number): Reply | undefined {
     if (!isQuery(request)) return undefined;
-    const reply = this.#responder.answer(request, this.#options(), datagramBytesMax);
+    const options = this.#options();
+    const reply = this.#responder.answer(request, options, datagramBytesMax);
+    if (reply.code === "NXDOMAIN") this.unknownNames.add(reply.name, options.dnsDomain);
     const { leftOut } = this.#zone;
     if (leftOut > 0) {
       this.#warn(`The members have too many tags: ${leftOut} members are missing in the answers`);

@@ -31,6 +31,8 @@ export interface Reply {
   readonly bytes: Uint8Array;
   readonly code: ResponseCode;
   readonly isTruncated: boolean;
+  /** The name that was asked for; "" if the query is malformed. */
+  readonly name: string;
 }
 
 export class Responder {
@@ -65,7 +67,7 @@ export class Responder {
       : query === undefined
       ? "FORMERR"
       : refusalOf(query, dnsDomain) ?? this.#addRecords(query, dnsDomain, dnsFallback);
-    return { bytes: writer.finish(code), code, isTruncated: writer.isTruncated };
+    return { bytes: writer.finish(code), code, isTruncated: writer.isTruncated, name: query?.name ?? "" };
   }
 
   #addRecords(query: Query, domain: string, fallsBack: boolean): ResponseCode {

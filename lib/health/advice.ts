@@ -13,3 +13,12 @@ export function advise(parts: TemplateStringsArray, ...values: readonly (string 
 export function removalAdvice(name: string, subject = name): string {
   return advise`If ${subject} will not return, remove it: \`${shellCommand("serf force-leave", { name })}\`.`;
 }
+
+/** Says how to remove members whose hosts no longer exist. They stay in the list for a day by default. */
+export function terminationAdvice(names: readonly string[]): string {
+  const command = shellCommand("serf force-leave -prune", { name: names[0]! });
+  return (names.length === 1
+    ? advise`If the host was terminated, remove it: \`${command}\`.`
+    : advise`If these hosts were terminated, remove each of them, as in \`${command}\`.`) +
+    " A shorter `reconnect_timeout` removes failed members by itself.";
+}

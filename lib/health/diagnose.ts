@@ -27,9 +27,12 @@ import { queues, quietStorms } from "./rules/queues.ts";
 import type { Facts, Finding, Remark } from "./finding.ts";
 import type { AgentReport } from "./report.ts";
 import { failedWrites } from "./rules/failed_writes.ts";
-import { nextStarts, pendingEdits } from "./rules/next_starts.ts";
+import { missingServers, nextStarts, pendingEdits } from "./rules/next_starts.ts";
 import { ExpectedRestarts } from "./rules/expected_restarts.ts";
 import { excludedMembers, loopbackMembers, refusedStrangers, wrongLabels } from "./rules/refused_members.ts";
+import { longRuns, misspeltHandlers, removedHandlers } from "./rules/deployments.ts";
+import { endedMeanwhile, failingReports } from "./rules/failed_requests.ts";
+import { configWarnings, unboundCopies, unknownNames, vanishedServices } from "./rules/setup_slips.ts";
 import { rejections } from "./rules/rejections.ts";
 
 /**
@@ -46,6 +49,7 @@ const LINK_RULES: readonly ((facts: ReportIndex) => Conclusion)[] = [
   wrongAddresses,
   pauses,
   restarts,
+  endedMeanwhile,
   rejections,
   unreachable,
   heavyLoss,
@@ -56,6 +60,7 @@ const LINK_RULES: readonly ((facts: ReportIndex) => Conclusion)[] = [
   blockedTcp,
   brokenLinks,
   slowNetwork,
+  failingReports,
 ];
 
 /** The rules that run after them. */
@@ -67,18 +72,33 @@ const OTHER_RULES: readonly ((facts: ReportIndex) => Finding[])[] = [
   failedWrites,
   reloads,
   nextStarts,
+  missingServers,
   slowDisks,
   failingChecks,
   flappingChecks,
   closedCopies,
   servicesDown,
   failedRuns,
+  misspeltHandlers,
   handlers,
   lostEvents,
   queues,
   wrongClocks,
   otherTimings,
   mergedClusters,
+];
+
+/** The rules for what is worth knowing, but is no fault. */
+const REMARK_RULES: readonly ((facts: ReportIndex) => Remark[])[] = [
+  longRuns,
+  vanishedServices,
+  removedHandlers,
+  unboundCopies,
+  unknownNames,
+  refusedStrangers,
+  pendingEdits,
+  configWarnings,
+  readableKeys,
 ];
 
 /**
@@ -109,7 +129,7 @@ export function examine(
       ...drained.map(({ note }) => note),
     ],
     drained: drained.map(({ member }) => member),
-    remarks: [...expected.remarks, ...refusedStrangers(all), ...pendingEdits(all), ...readableKeys(all)],
+    remarks: [...expected.remarks, ...REMARK_RULES.flatMap((rule) => rule(all))],
   };
 }
 

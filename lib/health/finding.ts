@@ -31,6 +31,7 @@ export const FINDING_CODES = [
   "events-missed",
   "files-exhausted",
   "handler-failed",
+  "handler-missing",
   "handler-slow",
   "host-unreachable",
   "inbound-blocked",
@@ -55,9 +56,11 @@ export const FINDING_CODES = [
   "queries-unanswered",
   "queue-long",
   "reload-failed",
+  "report-failed",
   "retained-failed",
   "route-missing",
   "runs-dropped",
+  "server-missing",
   "service-down",
   "service-unreachable",
   "snapshot-failed",
@@ -93,17 +96,26 @@ const FINDING = objectOf({
 }, ["explanation"]);
 export type Finding = Of<typeof FINDING>;
 
+/** docs/troubleshooting.md describes them. */
+export const REMARK_CODES = [
+  "config-warning",
+  "edit-pending",
+  "handler-removed",
+  "host-refused",
+  "host-restarts",
+  "key-readable",
+  "name-unknown",
+  "port-unused",
+  "run-long",
+  "service-reduced",
+  "service-tried",
+  "service-vanished",
+] as const;
+
 /** Something that an operator should know, but that is no fault. It changes no exit code and no metric. */
 const REMARK = objectOf({
   code: described(
-    oneOf(
-      "edit-pending",
-      "host-refused",
-      "host-restarts",
-      "key-readable",
-      "service-reduced",
-      "service-tried",
-    ),
+    oneOf(...REMARK_CODES),
     "Later versions can add codes.",
   ),
   text: TEXT,
@@ -123,6 +135,8 @@ export interface Facts {
   readonly others: readonly AgentReport[];
   /** The key is the name of a member. The value is the name of another agent, which answers at the member's address. */
   readonly answeredBy: Readonly<Record<string, string>>;
+  /** For each member whose last request for a report has failed: the errors since its last answer, the oldest first. */
+  readonly failedRequests?: Readonly<Record<string, readonly string[]>>;
 }
 
 export const DIAGNOSIS = objectOf({

@@ -10,8 +10,12 @@ export const NEXT_START = objectOf({
   fault: described(START_FAULT, "Why the agent would not return to its cluster. Missing if it would."),
   toReload: described(listOf(TEXT), "The options that were edited, and wait for a reload."),
   toRestart: described(listOf(TEXT), "The options that were edited, and wait for a restart."),
+  missingServers: described(
+    listOf(TEXT),
+    "Those of them that a reload has read, and that name a server that does not run. Missing for none.",
+  ),
   keys: described(listOf(TEXT), "Fingerprints of the keys that the agent would have."),
-}, ["fault"]);
+}, ["fault", "missingServers"]);
 
 export type StartFault = Of<typeof START_FAULT>;
 export type NextStart = Of<typeof NEXT_START>;

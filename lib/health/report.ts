@@ -6,6 +6,7 @@ import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT 
 import { DEPLOYMENT_FIELDS } from "./deployments.ts";
 import { LOSS } from "./loss_report.ts";
 import { CLOSED_COPY, DRAIN, SERVICE_CHECK, SERVICE_COPY } from "./service_checks.ts";
+import { SETUP_FIELDS } from "./setup_report.ts";
 import { FAILED_WRITE, SLOW_WRITE } from "./slow_write.ts";
 import { STORM } from "./traffic.ts";
 import { FAILURE, OUTPUT } from "../base/guest_view.ts";
@@ -227,6 +228,7 @@ export const REPORT = objectOf({
     listOf(CLOSED_COPY),
     "Passing copies that refuse connections at the published address.",
   ),
+  ...SETUP_FIELDS,
   isKeyReadable: described(
     FLAG,
     "True if every user of the host can get the key from the agent. Otherwise missing.",
@@ -267,6 +269,7 @@ export const REPORT = objectOf({
   "failedWrites",
   "nextStart",
   "closedCopies",
+  ...Object.keys(SETUP_FIELDS) as (keyof typeof SETUP_FIELDS)[],
   "isKeyReadable",
   "storms",
   "losses",

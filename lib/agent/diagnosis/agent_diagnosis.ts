@@ -1,8 +1,10 @@
 /** The diagnosis of an agent: that of its cluster, and a look at the addresses of `retry_join` for another cluster. */
 import type { Address } from "../../base/address.ts";
+import type { Clock } from "../../base/ports.ts";
 import { type Outsider, separateClusters } from "../../health/rules/separate_clusters.ts";
 import type { Diagnosis } from "../../health/finding.ts";
 import type { GossipTransport, Platform } from "../../platform/platform.ts";
+import { MemberStatus } from "../../serf/members/member.ts";
 import type { Serf } from "../../serf/serf.ts";
 import type { AgentConfig } from "../config/agent_config.ts";
 import { outsiderFilter } from "../join/outsiders.ts";
@@ -14,7 +16,7 @@ import { type DiagnosingAgent, runDiagnosis } from "./run_diagnosis.ts";
 import { guestView } from "../../base/guest_view.ts";
 import type { Deployments } from "../../deploy/deployments.ts";
 import { versionsDiffer } from "../../deploy/versions_differ.ts";
-import { type Refusal, REPORT } from "../../health/report.ts";
+import { type AgentReport, type Refusal, REPORT } from "../../health/report.ts";
 import { REFUSAL_MS } from "../../health/refusals.ts";
 import { DEPLOYED } from "../../deploy/inventory.ts";
 
@@ -75,7 +77,7 @@ async function findOutsiders(
     const addresses = await resolveJoinAddress(text, options, platform).catch(() => []);
     await Promise.all(
       addresses.filter((to) => isOutsider(to) && !refused.has(to.host) && room-- > 0).map(async (to) => {
-        const outsider = await outsiderAt(serf, to);
+        const outsider = await outsiderAt(serf, platform.clock, to);
         if (outsider !== undefined) found.push(outsider);
       }),
     );
@@ -85,11 +87,11 @@ async function findOutsiders(
 }
 
 /** A member can have a second address, so its name decides. */
-async function outsiderAt(serf: Serf, address: Address): Promise<Outsider | undefined> {
+async function outsiderAt(serf: Serf, clock: Clock, address: Address): Promise<Outsider | undefined> {
   const ask = (name: string) =>
     reportFrom((done) => serf.memberlist.ask({ name, address }, encodeRequest([]), LOOK_MS, done));
   const report = await ask("");
-  if (report === null || report !== undefined && serf.memberlist.liveNode(report.name)) return undefined;
+  if (report === null || report !== undefined && isOfMember(report, serf, clock)) return undefined;
   if (report === undefined) {
     // HashiCorp's agents and the library send no report, but they answer only a ping with their own name.
     const live = serf.members().filter(({ name }) => serf.memberlist.liveNode(name) !== undefined);
@@ -97,4 +99,12 @@ async function outsiderAt(serf: Serf, address: Address): Promise<Outsider | unde
     for (const { name } of live) if (await ask(name) !== null) return undefined;
   }
   return { address: String(address), report };
+}
+
+/** True for a live member, and for one that has left, but whose process has not ended yet. */
+function isOfMember({ name, startedAtMs, writtenAtMs }: AgentReport, serf: Serf, clock: Clock): boolean {
+  const member = serf.member(name);
+  const isEnding = member?.status === MemberStatus.left &&
+    writtenAtMs - startedAtMs > clock.nowMs() - member.goneMs;
+  return isEnding || serf.memberlist.liveNode(name) !== undefined;
 }

@@ -4,6 +4,12 @@ import type { ClusterHistory } from "../../health/history/schema.ts";
 import type { MemberHistory } from "../../health/member_history.ts";
 import type { NextStart } from "../../health/next_start.ts";
 import type { AgentReport } from "../../health/report.ts";
+import {
+  type ConfigWarning,
+  SLIPS_MAX,
+  type UnboundCopy,
+  type UnknownName,
+} from "../../health/setup_report.ts";
 import type { Services } from "../../health/services.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { waitAtMost } from "../../support/timing.ts";
@@ -22,6 +28,7 @@ import type { Logger } from "../../base/ports.ts";
 import type { ClosedCopy } from "../../health/service_checks.ts";
 
 export type { NextStart, StartFault } from "../../health/next_start.ts";
+export { type ConfigWarning, SLIP_LENGTH_MAX } from "../../health/setup_report.ts";
 
 /**
  * A new report waits at most this time for the program versions of other members. Versions that arrive later are in the
@@ -44,6 +51,10 @@ interface AskedAgent extends AgentParts {
 export class Inquiries {
   /** Tries what a start would do. The code that has read the configuration sets this function. */
   tryStart = (): Promise<NextStart | undefined> => Promise.resolve(undefined);
+  /** Finds the warnings about the configuration. The same code sets this function. */
+  findWarnings = (): Promise<ConfigWarning[]> => Promise.resolve([]);
+  /** The code that starts the DNS server sets this function. */
+  unknownNames = (): UnknownName[] => [];
   /** Its result is undefined if the configuration cannot be read a second time. */
   readonly nextStart: PacedTrial<NextStart | undefined>;
   readonly reporter: Reporter;
@@ -51,6 +62,8 @@ export class Inquiries {
   readonly #platform: Platform;
   readonly #turns: Turns;
   readonly #closedCopies: PacedTrial<ClosedCopy[]>;
+  readonly #unboundCopies: PacedTrial<UnboundCopy[]>;
+  readonly #warnings: PacedTrial<ConfigWarning[]>;
   /** The running diagnoses: at most one for each combination of their two parameters. */
   readonly #diagnoses = new Map<string, Promise<Diagnosis>>();
 
@@ -61,6 +74,8 @@ export class Inquiries {
     this.#turns = new Turns(clock);
     this.nextStart = new PacedTrial(clock, agent.logger, () => this.tryStart());
     this.#closedCopies = new PacedTrial(clock, agent.logger, () => this.#findClosedCopies());
+    this.#unboundCopies = new PacedTrial(clock, agent.logger, () => this.#findUnboundCopies());
+    this.#warnings = new PacedTrial(clock, agent.logger, () => this.findWarnings());
     this.reporter = new Reporter({
       clock,
       serf: agent.serf,
@@ -134,8 +149,9 @@ export class Inquiries {
   }
 
   #beginTrials(): void {
-    this.nextStart.begin();
-    this.#closedCopies.begin();
+    for (const trial of [this.nextStart, this.#closedCopies, this.#unboundCopies, this.#warnings]) {
+      trial.begin();
+    }
   }
 
   async #findClosedCopies(): Promise<ClosedCopy[]> {
@@ -143,6 +159,30 @@ export class Inquiries {
     if (checks === undefined) return [];
     const { findClosedCopies } = await import("../../services/closed_copies.ts");
     return await findClosedCopies(checks, this.#agent.serf.memberlist.local.address, this.#platform);
+  }
+
+  async #findUnboundCopies(): Promise<UnboundCopy[]> {
+    const checks = this.#agent.hostServices.checks;
+    if (checks === undefined) return [];
+    const { findUnboundCopies } = await import("./unbound_copies.ts");
+    return await findUnboundCopies(checks, this.#agent.serf.memberlist.local.address, this.#platform);
+  }
+
+  #setupReport(): HostReport {
+    const { history, hostServices, serf } = this.#agent;
+    const isBack = (name: string) =>
+      serf.tags.has(name) || hostServices.copies.some(({ service }) => service === name);
+    const lists = {
+      vanishedServices: history.vanishedServices.filter(({ service }) => !isBack(service)),
+      unknownNames: this.unknownNames(),
+      configWarnings: this.#warnings.recent ?? [],
+      unboundCopies: this.#unboundCopies.recent ?? [],
+    } satisfies HostReport;
+    return Object.fromEntries(
+      Object.entries(lists).flatMap(([key, list]) =>
+        list.length === 0 ? [] : [[key, list.slice(0, SLIPS_MAX)]]
+      ),
+    );
   }
 
   #hostReport(): HostReport {
@@ -153,6 +193,7 @@ export class Inquiries {
       ...failedWrites.length > 0 && { failedWrites },
       ...nextStart !== undefined && { nextStart },
       ...closedCopies.length > 0 && { closedCopies },
+      ...this.#setupReport(),
       ...isKeyReadable(this.#agent) && { isKeyReadable: true },
     };
   }

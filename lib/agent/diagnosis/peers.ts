@@ -70,12 +70,22 @@ export class Peers {
   /**
    * Requests a report from another agent.
    * @param test the other agent tests its links to these members after its answer. Its next report has the results.
+   * @param onEnd receives the error of the connection, or undefined if the member has answered.
    * @returns undefined if the member is unknown or sends no report.
    */
-  async askFor(name: string, test: readonly string[]): Promise<AgentReport | undefined> {
+  async askFor(
+    name: string,
+    test: readonly string[],
+    onEnd?: (error: Error | undefined) => void,
+  ): Promise<AgentReport | undefined> {
     if (!this.#isOther(name)) return undefined;
     const limitMs = REPORT_MS + this.slackMs;
-    const report = await reportFrom((done) => this.#serf.ask(name, encodeRequest(test), limitMs, done));
+    const report = await reportFrom((done) =>
+      this.#serf.ask(name, encodeRequest(test), limitMs, (error, answer) => {
+        onEnd?.(error);
+        done(error, answer);
+      })
+    );
     if (report === null) this.#history.askLater(name);
     else this.#history.setVersion(name, report?.version ?? "");
     return report ? { ...report, name } : undefined;

@@ -18,6 +18,7 @@ import {
   STANDSTILL_MEMORY_MS,
   STANDSTILLS_MAX,
 } from "../../health/report.ts";
+import type { SETUP_FIELDS } from "../../health/setup_report.ts";
 import type { SlowWrite } from "../../health/slow_write.ts";
 import type { Timings } from "../../memberlist/options.ts";
 import { MEMBER_STATUS_NAMES } from "../../serf/members/member.ts";
@@ -35,7 +36,10 @@ import { RequestedTests } from "./requested_tests.ts";
 /** The upper limits, in milliseconds, of the ranges in which pauses of the process are counted. */
 const PAUSE_LIMITS = [1_000, 5_000, 30_000];
 
-export type HostReport = Pick<AgentReport, "failedWrites" | "nextStart" | "closedCopies" | "isKeyReadable">;
+export type HostReport = Pick<
+  AgentReport,
+  "failedWrites" | "nextStart" | "closedCopies" | "isKeyReadable" | keyof typeof SETUP_FIELDS
+>;
 
 export interface ReportSources {
   readonly clock: Clock;

@@ -6,6 +6,7 @@
  * 1.8 s   This agent requests the results. If all links work, the diagnosis is complete.
  *         Else all agents test their failed links again, and their links to the members with the most failures.
  * 3.6 s   This agent requests the results of the second test.
+ * 4.8 s   By now, a member whose report has timed out was asked twice more.
  * 9.0 s   If slow hosts have delayed these steps until now, the diagnosis ends with the reports that have arrived.
  * ```
  */
@@ -20,6 +21,7 @@ import { uncheckedAgents } from "../../health/unchecked.ts";
 import { RELEASE } from "../../version.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
 import type { Peers } from "./peers.ts";
+import { ReportRequests } from "./report_requests.ts";
 import { REPEAT_MS } from "./requested_tests.ts";
 
 /** The maximum number of members to which links are tested. */
@@ -123,8 +125,9 @@ async function collectFacts(
   const ownReport = () => newPart(agent.report());
   const alive = chosen.filter(({ status }) => status === "alive").map(({ name }) => name);
   let helpers = alive.slice(0, HELPERS_MAX);
+  const requests = new ReportRequests(agent.peers);
   const askAll = async (test: (helper: string) => readonly string[]) => {
-    const reports = await Promise.all(helpers.map((name) => agent.peers.askFor(name, test(name))));
+    const reports = await Promise.all(helpers.map((name) => requests.ask(name, test(name))));
     const answers = reports.filter((report) => report !== undefined).map(newPart);
     helpers = answers.map(({ name }) => name);
     progress.others = answers;
@@ -140,6 +143,7 @@ async function collectFacts(
   let others = await askAll(() => []);
   let answeredBy: Record<string, string> = {};
   const first = [ownReport(), ...others];
+  const repeated = requests.repeatStalled(first[0]!.checks);
   const testedMs = clock.nowMs() - beginMs;
   const failed = failedLinksOf(first);
   if (failed.size > 0) {
@@ -148,10 +152,9 @@ async function collectFacts(
     const suspects = suspectsOf(failed);
     // A member with blocked UDP counts as failed, but its agent can still be asked over TCP. Other agents may have
     // missed the first request because a packet was lost.
-    const reachable = first[0]!.checks.filter(({ to, tcpMs }) =>
-      tcpMs !== undefined && !helpers.includes(to)
-    );
-    helpers = [...helpers, ...reachable.slice(0, SUSPECTS_MAX).map(({ to }) => to)];
+    const reachable = first[0]!.checks.filter(({ to, tcpMs }) => tcpMs !== undefined && !helpers.includes(to))
+      .map(({ to }) => to).sort((a, b) => Number(suspects.includes(b)) - Number(suspects.includes(a)));
+    helpers = [...helpers, ...reachable.slice(0, SUSPECTS_MAX)];
     const again = (name: string) => [...new Set([self, ...failed.get(name) ?? [], ...suspects])];
     await Promise.all([
       sleep(clock, testMs),
@@ -161,7 +164,8 @@ async function collectFacts(
     [others, answeredBy] = await Promise.all([askAll(() => []), findAnswerers(agent, ownReport())]);
   }
   const [own, ...helped] = [ownReport(), ...others].map((report) => withBestTests(report, first, testedMs));
-  progress.facts = { self: own!, others: helped, answeredBy };
+  await repeated;
+  progress.facts = { self: own!, others: helped, answeredBy, failedRequests: requests.failures };
 }
 
 /**

@@ -14,6 +14,7 @@ import type { LossKind } from "../../health/loss_report.ts";
 import { reasonText } from "../../health/reason_text.ts";
 import type { NameConflict } from "../../health/report.ts";
 import type { CheckChange } from "../../health/service_checks.ts";
+import type { VanishedService } from "../../health/setup_report.ts";
 import { durationText } from "../../health/text.ts";
 import type { SkipCause } from "../../serf/event_log/event_log.ts";
 import type { SerfEvent } from "../../serf/events.ts";
@@ -92,6 +93,13 @@ export class AgentHistory {
     return this.#journal.between(nowMs - HOUR_MS, nowMs)
       .filter(({ kind, detail }) => kind === "started" && detail !== "")
       .map(({ atMs }) => atMs).reverse().slice(0, RESTARTS_MAX);
+  }
+
+  /** The services that have lost their checks at a start in the last hour, the newest first. */
+  get vanishedServices(): VanishedService[] {
+    const nowMs = this.#clock.wallMs();
+    return this.#journal.between(nowMs - HOUR_MS, nowMs).filter(({ kind }) => kind === "service-vanished")
+      .map(({ about: service, atMs }) => ({ service, atMs })).reverse();
   }
 
   /** The agent shuts down. */

@@ -3,6 +3,7 @@ import { attempt } from "../../base/attempt.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import { printableLine } from "../../base/printable.ts";
 import type { Platform } from "../../platform/platform.ts";
+import type { AgentSettings } from "../../agent/config/agent_config.ts";
 import { AGENT_OPTIONS } from "../../agent/config/agent_options.ts";
 import { ConfigError, ConfigFileError } from "../../support/config_error.ts";
 import { type ConfigFile, readConfigFiles } from "../../agent/config/config_file.ts";
@@ -55,6 +56,27 @@ export async function findFirstFault(
   const isFault = ({ isWarning }: FileFinding) => isWarning !== true;
   const { findings, settings } = readAll(paths.flatMap((path) => readConfigFiles(path, platform.files)));
   return findings.find(isFault) ?? (await findInvalidSettings(settings, withMemory(platform))).find(isFault);
+}
+
+/**
+ * The warnings of {@linkcode checkFiles} that matter for an agent that runs. It leaves out the files that are meant to be
+ * skipped, the rights of the service's user, and invalid settings that later ones override, whose texts can quote a secret.
+ * @param valid the result of these files and the flags.
+ */
+export async function findWarnings(
+  paths: readonly string[],
+  valid: AgentSettings,
+  platform: Platform,
+): Promise<FileFinding[]> {
+  const found = paths.flatMap((path) => readConfigFiles(path, platform.files));
+  const { findings, settings } = readAll(found.filter((each) => !("skipped" in each) || each.isSlip));
+  return [
+    ...findings,
+    ...findCheckWarnings(settings, valid, platform.files),
+    ...await findCommandFaults(settings, platform),
+    ...await findJoinFaults(settings, platform),
+    ...settings.flatMap((setting) => warningsAbout(setting, settings, platform, false)),
+  ].filter(({ isWarning }) => isWarning === true);
 }
 
 function readAll(

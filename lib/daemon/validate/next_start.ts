@@ -1,5 +1,6 @@
 /** Tries what the next start of a running agent would do. Other members get the result, so it quotes no value. */
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
+import { AGENT_OPTIONS } from "../../agent/config/agent_options.ts";
 import { OPTION_ENTRIES } from "../../agent/config/config_layer.ts";
 import { readSettings } from "../../agent/config/config_validate.ts";
 import { keyFingerprint } from "../../agent/diagnosis/key_fingerprint.ts";
@@ -17,6 +18,8 @@ import { findReturnFault } from "./return_faults.ts";
 import { GROUP_DIRECTORY } from "../../access/token_files.ts";
 
 type RunningAgent = Pick<AgentProcess, "agent" | "commandLine" | "platform" | "settings">;
+
+const SERVERS = ["dnsAddr", "httpAddr"] as const;
 
 /** Matches the errors about a pipe, or about a descriptor that the agent has inherited. */
 const READ_ONCE = /not a regular file$|(?:open|read|stat) \/(?:dev\/(?:fd\/|stdin)|proc\/self\/fd\/)/;
@@ -42,10 +45,12 @@ export async function tryNextStart(
     const keys = orExplain("", () => keysOf(next, files)).map(keyFingerprint);
     const fault = await findFileFault(next, files) ??
       await findReturnFault({ serf: agent.serf, atStart, next, keys }, platform);
+    const missingServers = missingServersOf(atStart, applied, next);
     return {
       ...fault && { fault },
       toReload: reloadKeys(applied, next),
       toRestart: restartKeys(atStart, next),
+      ...missingServers.length > 0 && { missingServers },
       keys,
     };
   } catch (error) {
@@ -56,8 +61,15 @@ export async function tryNextStart(
   }
 }
 
+/** The options of the servers that a reload has read and the files still ask for, but that the start did not have. */
+function missingServersOf(atStart: AgentSettings, applied: AgentSettings, next: AgentSettings): string[] {
+  const isMissing = (field: typeof SERVERS[number]) =>
+    applied[field] !== "" && applied[field] !== atStart[field] && applied[field] === next[field];
+  return SERVERS.filter(isMissing).map((field) => AGENT_OPTIONS[field].key);
+}
+
 /** These files are read synchronously. So another thread looks at them first, and waits if their disk does not answer. */
-async function waitForDisks(
+export async function waitForDisks(
   { configFiles, tagsFile, keyringFile }: AgentSettings,
   files: Files,
 ): Promise<void> {

@@ -1,6 +1,8 @@
 /** Finds agents that would not return after a restart, and edits of the configuration that are not applied yet. */
+import { advise } from "../advice.ts";
 import type { Finding, Remark } from "../finding.ts";
 import type { StartFault } from "../next_start.ts";
+import { sharedRemarks } from "../remarks.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { listNames } from "../text.ts";
 
@@ -32,17 +34,28 @@ export function nextStarts(facts: ReportIndex): Finding[] {
   });
 }
 
-/** Hosts with the same edit share a remark. */
+/** A reload succeeds although it starts no server. So the operator believes that the server runs. */
+export function missingServers(facts: ReportIndex): Finding[] {
+  return facts.reports.flatMap(({ name, nextStart }) =>
+    (nextStart?.missingServers ?? []).map((key): Finding => ({
+      code: "server-missing",
+      severity: "warning",
+      text: `No server runs at the ${key} of ${facts.describe(name)}: a reload does not apply this option.`,
+      evidence: [],
+      advice: advise`Restart the agent on ${name}.`,
+      members: [name],
+    }))
+  );
+}
+
 export function pendingEdits({ reports }: ReportIndex): Remark[] {
-  const edits = reports.flatMap(({ name, nextStart }) => {
+  const edits = reports.flatMap(({ name: member, nextStart }) => {
     if (nextStart === undefined || nextStart.fault !== undefined) return [];
-    const { toReload, toRestart } = nextStart;
-    const keys = [...toRestart, ...toReload];
+    const { toReload, toRestart, missingServers = [] } = nextStart;
+    const keys = [...toRestart, ...toReload].filter((key) => !missingServers.includes(key));
     const step = toRestart.length > 0 ? "a restart of the agent" : "'serf reload'";
-    return keys.length === 0 ? [] : { name, edit: `An edit of ${listNames(keys)} waits for ${step}` };
+    const text = (hosts: string) => `An edit of ${listNames(keys)} waits for ${step} on ${hosts}.`;
+    return keys.length === 0 ? [] : { member, text };
   });
-  return Array.from(Map.groupBy(edits, ({ edit }) => edit), ([edit, same]) => {
-    const members = same.map(({ name }) => name).sort();
-    return { code: "edit-pending", text: `${edit} on ${listNames(members)}.`, members };
-  });
+  return sharedRemarks("edit-pending", edits);
 }

@@ -89,12 +89,16 @@ function finding(facts: ReportIndex, name: string, where: string, short: readonl
   };
 }
 
-/** The agents do not know the MTU of the interface. If it is right, the network drops the fragments. */
+/**
+ * The MTU comes first, because `packet_size` ends the finding while the services on the path still hang. The agents do not
+ * know the MTU of the interface. If it is right, the network drops the fragments.
+ */
 function sizeAdvice(name: string, passingBytes: number): string {
   const network =
-    advise`firewall pass fragments and ICMP, and check that the MTU on ${name} is not above what the network carries.`;
-  if (passingBytes < PACKET_SIZE_MIN) return `Let the ${network}`;
-  return `Set the option packet_size to ${passingBytes} on all agents, and restart them. Or let the ${network}`;
+    advise`Set the MTU on ${name} to what the network carries, and let the firewall pass fragments and ICMP.`;
+  if (passingBytes < PACKET_SIZE_MIN) return network;
+  return `${network} If you cannot, set the option packet_size to ${passingBytes} on all agents, and restart them. ` +
+    "That helps only gossip, and not the services on this path.";
 }
 
 /**

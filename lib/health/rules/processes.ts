@@ -1,8 +1,10 @@
 /** Finds the problems that an agent reports about itself: handlers, snapshot, reloads and joins. */
+import { advise } from "../advice.ts";
 import type { ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { type AgentReport, type HandlerReport, NOT_A_SNAPSHOT } from "../report.ts";
 import { durationText } from "../text.ts";
+import { killCommand, runningNames } from "./deployments.ts";
 
 const RECENT_MS = 600_000;
 const SLOW_HANDLER_MS = 5_000;
@@ -10,6 +12,8 @@ const SLOW_HANDLER_MS = 5_000;
 const SLOW_DEPLOYMENT_MS = 600_000;
 /** Two times in a report can differ by this much for the same moment. */
 const SAME_RUN_MS = 1_000;
+const PREVENTION =
+  "For later runs, give the handler a `timeout`, or let it start long work in the background.";
 const RECOVERED = "Its last run has succeeded. This warning ends ten minutes after the failure.";
 
 /** Finds event handlers that fail or are slow, the slowest first. */
@@ -64,12 +68,24 @@ function handlerFindings(facts: ReportIndex, report: AgentReport, handler: Handl
         ? `The event handler \`${command}\` has been running for ${durationText(runningMs)} on ${host}.`
         : `The event handler \`${command}\` took ${durationText(lastMs)} on ${host}.`,
       evidence: waiting === 0 ? [] : [`${waiting} events wait for it.`],
-      advice:
-        "Later events wait until it has ended. Give the handler a `timeout`, or let it start long work in the background.",
+      advice: slowMs === runningMs
+        ? hangAdvice(report, handler)
+        : `Later events have waited for it. ${PREVENTION}`,
       members,
     });
   }
   return findings;
+}
+
+/** A new `timeout` applies only to later runs, so the advice first says how to end this one. */
+function hangAdvice(report: AgentReport, { isDeployment }: HandlerReport): string {
+  // The run of a plain event is recorded too. It belongs to this handler if no other one runs.
+  const isAlone = report.handlers.filter(({ runningSinceMs }) => runningSinceMs > 0).length === 1;
+  const [name] = isDeployment || isAlone ? runningNames(report) : [];
+  const end = name === undefined
+    ? advise`end its process on ${report.name}`
+    : advise`end it: \`${killCommand(name)}\``;
+  return `Later events wait until it has ended. If it hangs, ${end}. ${PREVENTION}`;
 }
 
 export function snapshots(facts: ReportIndex): Finding[] {

@@ -1,6 +1,6 @@
 /** Finds members that no agent can reach, neither over UDP nor over TCP. */
 import { blaming, type Conclusion } from "../conclusion.ts";
-import { advise, removalAdvice } from "../advice.ts";
+import { advise, removalAdvice, terminationAdvice } from "../advice.ts";
 import type { Finding } from "../finding.ts";
 import type { AgentReport } from "../report.ts";
 import { isRefused, type ReportIndex } from "../report_index.ts";
@@ -100,9 +100,10 @@ function isolated(facts: ReportIndex, lost: readonly string[]): Finding {
       facts.describe(facts.self.name)
     } reaches none of the ${lost.length} other members that it knows.`,
     evidence: lost.slice(0, 3).flatMap((name) => testEvidence(facts, name)),
-    advice: advise`Check the network of this host, and that UDP and TCP port ${
-      portOf(facts.self.address)
-    } are open in both directions.`,
+    advice:
+      advise`Check the network of this host, and that UDP and TCP port ${
+        portOf(facts.self.address)
+      } are open in both directions.` + adviceIfFailed(facts, lost),
     members: [facts.self.name],
   };
 }
@@ -115,7 +116,9 @@ function partition(facts: ReportIndex, lost: readonly string[], reached: readonl
       listNames(lost)
     }: the network between them is cut, or these hosts are down.`,
     evidence: lost.slice(0, 8).flatMap((name) => statusEvidence(facts, name)),
-    advice: "Check the network between the two groups. Run `serf doctor` on a member of the other group too.",
+    advice:
+      "Check the network between the two groups. Run `serf doctor` on a member of the other group too." +
+      adviceIfFailed(facts, lost),
     members: lost,
   };
 }
@@ -145,9 +148,16 @@ function lostHost(facts: ReportIndex, name: string): Finding {
     text: `${host} cannot be reached: neither over UDP nor over TCP.`,
     evidence,
     advice:
-      advise`Check that the host runs, that it has this address and the right netmask, and that UDP and TCP port ${port} are open.`,
+      advise`Check that the host runs, that it has this address and the right netmask, and that UDP and TCP port ${port} are open.` +
+      adviceIfFailed(facts, [name]),
     members: [name],
   };
+}
+
+/** No ping tells a terminated host from a cut network. @returns "", or sentences that begin with a space. */
+function adviceIfFailed(facts: ReportIndex, names: readonly string[]): string {
+  const failed = names.filter((name) => facts.member(name)?.status === "failed");
+  return failed.length === 0 ? "" : ` ${terminationAdvice(failed)}`;
 }
 
 function statusEvidence(facts: ReportIndex, name: string): string[] {

@@ -1,8 +1,13 @@
 import { deepEqual } from "../../support/assert.ts";
-import { FINDING_CODES } from "../../../lib/health/finding.ts";
+import { FINDING_CODES, REMARK_CODES } from "../../../lib/health/finding.ts";
 
 Deno.test("docs/troubleshooting.md has one entry for each code", async () => {
   const page = await Deno.readTextFile(new URL("../../../docs/troubleshooting.md", import.meta.url));
   const codes = [...page.split("\n## Findings\n")[1]!.matchAll(/^\| `([a-z-]+)`/gm)].map(([, code]) => code);
   deepEqual(codes.sort(), [...FINDING_CODES]);
+});
+
+Deno.test("docs/troubleshooting.md has one entry for each note", async () => {
+  const page = await Deno.readTextFile(new URL("../../../docs/troubleshooting.md", import.meta.url));
+  deepEqual([...page.matchAll(/^- `([a-z-]+)`: /gm)].map(([, code]) => code), [...REMARK_CODES]);
 });

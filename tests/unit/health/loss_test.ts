@@ -397,7 +397,7 @@ Deno.test("diagnose() tells a saturated link from a wrong MTU", () => {
   const [near] = diagnose(limitedAtC(ALMOST_EVEN, 0.5));
   const [far] = diagnose(limitedAtC({ ...ALMOST_EVEN, d: 1_000 }, 50));
   deepEqual(codes([near!, far!]), ["large-packets-dropped c", "large-packets-dropped c"]);
-  match(near!.advice, /^Set the option packet_size to 576 on all agents/);
+  match(near!.advice, /^Set the MTU on c .* set the option packet_size to 576 on all agents/);
   match(far!.advice, /^First check whether the link is saturated/);
 });
 

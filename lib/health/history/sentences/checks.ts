@@ -18,19 +18,18 @@ import {
 export function tellChecks(incidents: readonly Incident[], timeText: TimeText): Sentence[] {
   const results = incidents.filter((each) => isFailure(each) || each.kind === "check-passed");
   const drains = incidents.filter(({ kind }) => kind === "drained" || kind === "undrained");
+  const removals = incidents.filter(({ kind }) => kind === "service-removed" || kind === "service-vanished");
   return [
     ...seriesOf(results, (each) => [subjectOf(each), each.about])
       .map((same) => sentenceOf(same, checkText(same, timeText), same.some(isFailure))),
-    ...togetherOf(incidents.filter(({ kind }) => kind === "service-removed"), ({ about }) => about).map(
-      (group) => {
-        const where = namesText(group.map(subjectOf));
-        return sentenceOf(
-          group,
-          `The last check of the service \`${group[0]!.about}\` was removed on ${where}.`,
-          true,
-        );
-      },
-    ),
+    ...togetherOf(removals, ({ kind, about }) => [kind, about]).map((group) => {
+      const { kind, about } = group[0]!;
+      const where = namesText(group.map(subjectOf));
+      const text = kind === "service-removed"
+        ? `The last check of the service \`${about}\` was removed on ${where}.`
+        : `The service \`${about}\` vanished at a restart on ${where}: no check had its tag any more.`;
+      return sentenceOf(group, text, true);
+    }),
     ...togetherOf(drains, ({ kind, about }) => [kind, about]).map((group) => {
       const { kind, about } = group[0]!;
       const what = `${about === "" ? "" : `of \`${about}\` `}${kind === "drained" ? "began" : "ended"}`;

@@ -1,0 +1,40 @@
+/** Finds what `serf validate` warns of in the files of a running agent, for the doctor. */
+import type { AgentSettings } from "../../agent/config/agent_config.ts";
+import { OPTION_ENTRIES } from "../../agent/config/config_layer.ts";
+import { readSettings } from "../../agent/config/config_validate.ts";
+import { type ConfigWarning, SLIP_LENGTH_MAX } from "../../agent/diagnosis/inquiries.ts";
+import { ConfigError } from "../../support/config_error.ts";
+import type { AgentProcess } from "../listeners.ts";
+import { findWarnings } from "./config_faults.ts";
+import type { FileFinding } from "./file_faults.ts";
+import { waitForDisks } from "./next_start.ts";
+
+/**
+ * @param applied the settings of the start, or of the last reload.
+ * @returns nothing for a configuration with a fault. The trial of the next start reports that.
+ */
+export async function findRunningWarnings(
+  { commandLine, platform }: Pick<AgentProcess, "commandLine" | "platform">,
+  applied: AgentSettings,
+): Promise<ConfigWarning[]> {
+  platform.files.refusePipes();
+  await waitForDisks(applied, platform.files);
+  try {
+    const next = readSettings(commandLine, platform, () => {});
+    const warnings = await findWarnings(commandLine.configPaths ?? [], next, platform);
+    return warnings.map(warningOf);
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    return [];
+  }
+}
+
+/** Guests see the place. So it has the name of the option, but no key inside its value, such as the name of a tag. */
+function warningOf({ file, line, key, text, advice }: FileFinding): ConfigWarning {
+  const option = OPTION_ENTRIES.map(([, { key }]) => key).find((name) => name === key?.split(/[.[]/)[0]);
+  const place = `${file}${line === undefined ? "" : `:${line}`}${option === undefined ? "" : `: ${option}`}`;
+  return {
+    place: place.slice(-SLIP_LENGTH_MAX),
+    text: (advice === undefined ? text : `${text}. ${advice}`).slice(0, SLIP_LENGTH_MAX),
+  };
+}

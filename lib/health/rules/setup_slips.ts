@@ -1,0 +1,72 @@
+/** Remarks on what is probably a slip in the setup of a host, but can also be intended. */
+import { nearestWord } from "../../base/spelling.ts";
+import type { Remark } from "../finding.ts";
+import { sharedRemarks } from "../remarks.ts";
+import type { ReportIndex } from "../report_index.ts";
+import { listNames } from "../text.ts";
+import { portsOf } from "../../base/service_copy.ts";
+
+export function vanishedServices({ reports }: ReportIndex): Remark[] {
+  const remarks = reports.flatMap(({ name: member, vanishedServices = [] }) =>
+    vanishedServices.map(({ service }) => ({
+      member,
+      text: (hosts: string) =>
+        `The service ${service} has vanished from ${hosts} at a restart in the last hour: no check has its tag any more. ` +
+        "If you did not want that, restore the check in a file that ends in .json or .serf, and run 'serf reload' there.",
+    }))
+  );
+  return sharedRemarks("service-vanished", remarks);
+}
+
+export function configWarnings({ reports }: ReportIndex): Remark[] {
+  const remarks = reports.flatMap(({ name: member, configWarnings = [] }) =>
+    configWarnings.map(({ place, text }) => ({
+      member,
+      text: (hosts: string) => `'serf validate' warns on ${hosts}: ${place}: ${text}`,
+    }))
+  );
+  return sharedRemarks("config-warning", remarks);
+}
+
+/** The value of a tag can be a number without being a port, and a firewall can forward a port that has no socket. */
+export function unboundCopies({ reports }: ReportIndex): Remark[] {
+  const remarks = reports.flatMap(({ name: member, unboundCopies = [] }) =>
+    unboundCopies.map(({ service, port }) => ({
+      member,
+      text: (hosts: string) =>
+        `The service ${service} is published with the port ${port} on ${hosts}, but no TCP or UDP socket there has this port. ` +
+        "If the service has moved, correct the tag of its check, and run 'serf reload' there.",
+    }))
+  );
+  return sharedRemarks("port-unused", remarks);
+}
+
+/** A service without a passing copy is missing in DNS too. That is no slip, and has its own finding. */
+export function unknownNames({ self, reports }: ReportIndex): Remark[] {
+  const asked = reports.flatMap(({ name: member, unknownNames = [] }) =>
+    unknownNames.map((unknown) => ({ member, ...unknown }))
+  );
+  if (asked.length === 0) return [];
+  const tags = self.members.flatMap(({ tags }) => Object.entries(tags));
+  const checked = self.members.flatMap(({ copies = [] }) => copies.map(({ service }) => service));
+  const withPorts = tags.filter(([, value]) => portsOf(value).length > 0).map(([key]) => key);
+  const services = [...new Set([...checked, ...withPorts].map((name) => name.toLowerCase()))].sort();
+  const remarks = asked.filter(({ service }) => !services.includes(service)).map((
+    { member, name, service },
+  ) => ({
+    member,
+    text: (hosts: string) =>
+      `A client keeps asking the DNS server on ${hosts} for ${name}, which does not exist. ${
+        choicesText(service, services)
+      }`,
+  }));
+  return sharedRemarks("name-unknown", remarks);
+}
+
+function choicesText(wanted: string, services: readonly string[]): string {
+  if (services.length === 0) return "The cluster has no services.";
+  const list = `The ${services.length === 1 ? "only service is" : "services are"} ${listNames(services)}.`;
+  if (wanted === "") return `${list} Their names have the forms NAME.service and _NAME._tcp.`;
+  const nearest = services.length > 1 ? nearestWord(wanted, services) : undefined;
+  return nearest === undefined ? list : `${list} Does it mean ${nearest}?`;
+}

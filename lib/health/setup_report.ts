@@ -1,0 +1,41 @@
+/** The part of an agent's report about slips in the setup of its host, which no check notices. */
+import { OUTPUT } from "../base/guest_view.ts";
+import { described, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
+
+/** The maximum length of each list, and of each text in it. So they need only a small part of a report. */
+export const SLIPS_MAX = 8;
+export const SLIP_LENGTH_MAX = 256;
+
+const VANISHED_SERVICE = objectOf({ service: TEXT, atMs: described(NUMBER, "When the agent started.") });
+export type VanishedService = Of<typeof VANISHED_SERVICE>;
+
+const CONFIG_WARNING = objectOf({
+  place: described(TEXT, "The file, with the line and the option if they are known."),
+  text: OUTPUT,
+});
+export type ConfigWarning = Of<typeof CONFIG_WARNING>;
+
+const UNBOUND_COPY = objectOf({ service: TEXT, port: NUMBER });
+export type UnboundCopy = Of<typeof UNBOUND_COPY>;
+
+const UNKNOWN_NAME = objectOf({
+  name: described(TEXT, "Such as '_wbe._tcp.serf'."),
+  service: described(TEXT, "The service that it stands for; '' if no service can have such a name."),
+  count: described(NUMBER, "The number of queries."),
+});
+export type UnknownName = Of<typeof UNKNOWN_NAME>;
+
+/** All fields are missing if their list is empty, and before version 1.5.0. */
+export const SETUP_FIELDS = {
+  vanishedServices: described(
+    listOf(VANISHED_SERVICE),
+    "The services that have lost their checks at a restart of the agent in the last hour.",
+  ),
+  unknownNames: described(
+    listOf(UNKNOWN_NAME),
+    "DNS names that do not exist, and that clients keep asking for.",
+  ),
+  /** This field and the next one exist only for some seconds after a diagnosis has asked for them. */
+  configWarnings: described(listOf(CONFIG_WARNING), "What 'serf validate' warns of."),
+  unboundCopies: described(listOf(UNBOUND_COPY), "Passing copies whose port no socket of the host has."),
+};
