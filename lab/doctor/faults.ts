@@ -1,9 +1,9 @@
 /** How the faults of `fault_list.ts` happen in a simulated cluster. */
 import type { Random } from "../../lib/base/ports.ts";
 import { ANY_HOST, CutKind } from "../../lib/sim/faults.ts";
-import type { Member } from "./agent.ts";
+import type { Machine } from "./machine.ts";
 import type { FAULT_LIST } from "./fault_list.ts";
-import type { DoctorWorld } from "./world.ts";
+import { type DoctorWorld, SNAPSHOT_PATH } from "./world.ts";
 
 /**
  * Begins a fault.
@@ -13,10 +13,10 @@ import type { DoctorWorld } from "./world.ts";
  */
 export type BeginFault = (
   world: DoctorWorld,
-  hosts: readonly Member[],
+  hosts: readonly Machine[],
   random: Random,
-  bystander: Member,
-) => readonly Member[] | void;
+  bystander: Machine,
+) => readonly Machine[] | void;
 
 /** The time until the end of every run. */
 export const FOREVER_MS = 1e9;
@@ -31,8 +31,7 @@ export function loseAtHost(lossRatio: number): BeginFault {
 
 /** Drops what arrives at a host, what leaves it, or both. */
 export function cutHost(kind: CutKind, directions: "in" | "out" | "both"): BeginFault {
-  return ({ cluster }, [member]) => {
-    const { faults } = cluster.world;
+  return ({ faults }, [member]) => {
     const { host } = member!;
     if (directions !== "out") faults.cut(ANY_HOST, host, kind);
     if (directions !== "in") faults.cut(host, ANY_HOST, kind);
@@ -49,7 +48,7 @@ export const FAULTS: Readonly<Record<keyof typeof FAULT_LIST, BeginFault>> = {
   "tcp-blocked": cutHost(CutKind.exchanges, "both"),
   "all-in-blocked": cutHost(CutKind.all, "in"),
   "replies-only": (world, hosts, random, bystander) => {
-    const { network } = world.cluster.world;
+    const { network } = world;
     cutHost(CutKind.handshakes, "in")(world, hosts, random, bystander);
     network.replyFirewalls.protect(network.host(hosts[0]!.address).index);
   },
@@ -78,24 +77,24 @@ export const FAULTS: Readonly<Record<keyof typeof FAULT_LIST, BeginFault>> = {
   },
   "crashed": (_, [host]) => host!.crash(),
   "cut-host": cutHost(CutKind.all, "both"),
-  "cut-link": ({ cluster }, [a, b]) => {
-    cluster.world.faults.cut(a!.host, b!.host);
-    cluster.world.faults.cut(b!.host, a!.host);
+  "cut-link": ({ faults }, [a, b]) => {
+    faults.cut(a!.host, b!.host);
+    faults.cut(b!.host, a!.host);
   },
-  "twins": (world, [host]) => world.start(world.cluster.twinOf(host!, world.freeAddress())),
-  "no-key": (world, [host]) => world.restart(host!, { keyring: undefined }),
-  "full-disk": (world, [host]) => {
-    const disk = world.diskOf(host!);
+  "twins": (world, [host]) => world.startTwin(host!),
+  "no-key": (world, [host]) => world.restart(host!, { keyring_file: undefined }),
+  "full-disk": (_, [host]) => {
+    const disk = host!.disks.get(SNAPSHOT_PATH)!;
     disk.capacityBytes = disk.content.length;
   },
-  "handler-fails": (world, [host]) => {
-    world.agentOf(host!).handlerEnd = "failed";
+  "handler-fails": (_, [host]) => {
+    host!.notifyEnd = "failed";
   },
   "lost-join": (world) => {
     const newcomer = world.spares[0]!;
-    world.start(newcomer, { joins: [world.emptyAddress()] });
+    world.start(newcomer, { retry_join: [`${world.emptyAddress()}`] });
     return [newcomer];
   },
   "isolated": cutHost(CutKind.all, "both"),
-  "hashicorp": (world, [host]) => world.restart(host!, { isHashicorp: true }),
+  "hashicorp": (world, [host]) => world.replaceByHashicorp(host!),
 };

@@ -1,7 +1,6 @@
 /** How the faults of `held_out.ts` happen in a simulated cluster. */
 import { CutKind } from "../../lib/sim/faults.ts";
-import { PROFILES } from "../../lib/memberlist/options.ts";
-import { Keyring } from "../../lib/memberlist/network/keyring.ts";
+import { encodeBase64 } from "../../lib/base/go_base64.ts";
 import { type BeginFault, between, cutHost, loseAtHost } from "./faults.ts";
 import type { HELD_OUT } from "./held_out.ts";
 
@@ -22,9 +21,9 @@ export const HELD_OUT_FAULTS: Readonly<Record<keyof typeof HELD_OUT, BeginFault>
     const far = new Set(group.map(({ host }) => host));
     links.change({ lossRatio: 1 }, (from, to) => far.has(from) !== far.has(to));
   },
-  "wrong-address": (world, [host]) => world.restart(host!, { advertise: world.emptyAddress() }),
+  "wrong-address": (world, [host]) => world.restart(host!, { advertise: `${world.emptyAddress()}` }),
   "taken-address": (world, [host], _, bystander) => {
-    world.restart(host!, { advertise: bystander.address });
+    world.restart(host!, { advertise: bystander.host });
   },
   "moved": (world, [host]) => {
     host!.crash();
@@ -34,19 +33,19 @@ export const HELD_OUT_FAULTS: Readonly<Record<keyof typeof HELD_OUT, BeginFault>
   "wrong-key": (world, [host], random) => {
     const key = new Uint8Array(16);
     random.fill(key);
-    world.restart(host!, { keyring: new Keyring([key]) });
+    world.restart(host!, { keyring_file: undefined, encrypt_key: encodeBase64(key) });
   },
   "clock-off": (_, [host], random) => {
     host!.process.wallSkewMs = (random.below(2) === 0 ? -1 : 1) * between(random, 1, 12) * HOUR_MS;
   },
-  "handler-hangs": (world, [host]) => {
-    world.agentOf(host!).handlerEnd = "never";
+  "handler-hangs": (_, [host]) => {
+    host!.notifyEnd = "never";
   },
   "other-profile": (world, [host], random) => {
-    world.restart(host!, { memberlist: PROFILES[random.below(2) === 0 ? "wan" : "local"] });
+    world.restart(host!, { profile: random.below(2) === 0 ? "wan" : "local" });
   },
   "merged": (world) => {
-    world.cluster.join(world.spares[0]!, world.members[0]!);
-    return world.cluster.nodes;
+    void world.spares[0]!.agent.join([world.members[0]!.host], false);
+    return world.machines;
   },
 };

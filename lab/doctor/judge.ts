@@ -1,6 +1,9 @@
 /** Decides which findings of the doctor are right, and which faults it has missed. */
-import type { Finding } from "../../lib/health/finding.ts";
+import type { Finding, Remark } from "../../lib/health/finding.ts";
 import type { ExpectedFindings, FindingPattern } from "./expected.ts";
+
+/** A finding or a note. */
+export type Statement = (Finding | Remark) & Pick<Finding, "evidence">;
 
 /** A fault that has happened. */
 export interface Truth {
@@ -15,12 +18,12 @@ export interface Verdict {
   readonly named: readonly string[];
   readonly missed: readonly string[];
   /** Findings that accuse an innocent member, or give a cause that is not there. */
-  readonly falseFindings: readonly Finding[];
+  readonly falseFindings: readonly Statement[];
   /** Of these, the findings that accuse a member without a fault of its own. */
-  readonly accusations: readonly Finding[];
+  readonly accusations: readonly Statement[];
 }
 
-export function judge(findings: readonly Finding[], truths: readonly Truth[]): Verdict {
+export function judge(findings: readonly Statement[], truths: readonly Truth[]): Verdict {
   const reportable = truths.filter(({ expected }) => expected.right.length > 0);
   const isNamed = (truth: Truth) => findings.some((finding) => fits(finding, truth, truth.expected.right));
   // A fault of a group lies in the network between its members, so none of them is guilty.
@@ -37,7 +40,7 @@ export function judge(findings: readonly Finding[], truths: readonly Truth[]): V
 }
 
 /** True if the faults explain the finding, and each member that it accuses. */
-function isTrue(finding: Finding, truths: readonly Truth[]): boolean {
+function isTrue(finding: Statement, truths: readonly Truth[]): boolean {
   const causes = truths.filter((truth) => {
     const { right, alsoTrue = [] } = truth.expected;
     return fits(finding, truth, [...right, ...alsoTrue]);
@@ -47,7 +50,11 @@ function isTrue(finding: Finding, truths: readonly Truth[]): boolean {
 }
 
 /** True if the finding has one of these codes or texts, and names the members with the fault. */
-function fits(finding: Finding, { expected, members }: Truth, patterns: readonly FindingPattern[]): boolean {
+function fits(
+  finding: Statement,
+  { expected, members }: Truth,
+  patterns: readonly FindingPattern[],
+): boolean {
   const { code, text } = finding;
   const matches = patterns.some((pattern) =>
     typeof pattern === "string" ? pattern === code : pattern.test(text)

@@ -1,10 +1,9 @@
 /** One run of the doctor's campaign: a cluster with faults, one diagnosis, and the verdict. It depends on its seed only. */
-import { runDiagnosis } from "../../lib/agent/diagnosis/run_diagnosis.ts";
 import { shuffle } from "../../lib/base/sampling.ts";
-import type { Finding } from "../../lib/health/finding.ts";
+import type { Diagnosis } from "../../lib/health/finding.ts";
 import { hostOf } from "../../lib/health/text.ts";
-import type { Member } from "./agent.ts";
-import { judge, type Truth, type Verdict } from "./judge.ts";
+import type { Machine } from "./machine.ts";
+import { judge, type Statement, type Truth, type Verdict } from "./judge.ts";
 import { doctorPlanOf, type FaultName } from "./plan.ts";
 import { DoctorWorld } from "./world.ts";
 import { contradictionsOf } from "./contradictions.ts";
@@ -13,8 +12,6 @@ import { contradictionsOf } from "./contradictions.ts";
 const HEALTHY_MS = 30_000;
 /** The same with another cluster beside it. Clusters that people merge by accident are not new. */
 const HEALTHY_BESIDE_OTHERS_MS = 300_000;
-/** The virtual time between two steps of a diagnosis. */
-const DIAGNOSIS_STEP_MS = 5;
 /** The time limit of the command. */
 const DIAGNOSIS_MS_MAX = 9_500;
 
@@ -34,15 +31,16 @@ export interface DoctorOutcome extends Verdict {
   readonly size: number;
   /** The member at which the doctor was asked. */
   readonly askedAt: string;
-  readonly findings: readonly Finding[];
+  /** The findings, and then the notes. */
+  readonly findings: readonly Statement[];
 }
 
 export async function runDoctor({ seed, among, count }: DoctorTask): Promise<DoctorOutcome> {
   const plan = doctorPlanOf(seed, among, count);
-  const world = new DoctorWorld(plan);
-  world.form();
+  const world = new DoctorWorld({ ...plan, hasServices: true });
+  await world.form();
   const hasOthers = plan.faults.some(({ expected }) => expected.needsOthers);
-  if (hasOthers) world.form(world.spares);
+  if (hasOthers) await world.form(world.spares);
   world.beginEvents();
   await world.run(hasOthers ? HEALTHY_BESIDE_OTHERS_MS : HEALTHY_MS);
   const cast = [...world.members];
@@ -58,8 +56,8 @@ export async function runDoctor({ seed, among, count }: DoctorTask): Promise<Doc
   }
   await world.run(plan.faultyMs);
   const alone = truths.find(({ expected }) => expected.isAlone);
-  const observer = alone === undefined ? cast[0]! : world.cluster.named(alone.members[0]!);
-  const findings = (await askDoctor(world, observer)).map((finding) => withNames(finding, world));
+  const observer = alone === undefined ? cast[0]! : world.named(alone.members[0]!);
+  const findings = statementsOf(await askDoctor(world, observer)).map((finding) => withNames(finding, world));
   return {
     seed,
     faults: plan.faults.map(({ name }) => name),
@@ -71,25 +69,24 @@ export async function runDoctor({ seed, among, count }: DoctorTask): Promise<Doc
   };
 }
 
-/** @returns nothing if the command `serf doctor` would have given up. @throws {Error} for a contradiction. */
-export async function askDoctor(world: DoctorWorld, observer: Member): Promise<readonly Finding[]> {
-  const { reporter } = world.agentOf(observer);
-  const ports = { clock: observer.process, random: world.random("diagnosis") };
-  let findings: readonly Finding[] | undefined;
-  const diagnosis = runDiagnosis(reporter, ports, false).then((result) => {
-    const [wrong] = contradictionsOf(result);
-    if (wrong !== undefined) throw new Error(`A finding does not fit its evidence: ${JSON.stringify(wrong)}`);
-    findings = result.findings;
-  });
-  for (let ms = 0; findings === undefined && ms < DIAGNOSIS_MS_MAX; ms += DIAGNOSIS_STEP_MS) {
-    await Promise.race([diagnosis, world.run(DIAGNOSIS_STEP_MS, DIAGNOSIS_STEP_MS)]);
-  }
-  return findings ?? [];
+/** @returns undefined if the command `serf doctor` would have given up. @throws {Error} for a contradiction. */
+export async function askDoctor(world: DoctorWorld, { agent }: Machine): Promise<Diagnosis | undefined> {
+  const diagnosis = await world.until(agent.diagnose(false), DIAGNOSIS_MS_MAX);
+  const [wrong] = diagnosis === undefined ? [] : contradictionsOf(diagnosis);
+  if (wrong !== undefined) throw new Error(`A finding does not fit its evidence: ${JSON.stringify(wrong)}`);
+  return diagnosis;
+}
+
+/** The note `service-reduced` only repeats the member list, and gives no cause. So it is not judged. */
+function statementsOf(diagnosis: Diagnosis | undefined): Statement[] {
+  const { findings = [], remarks = [] } = diagnosis ?? {};
+  const notes = remarks.filter(({ code }) => code !== "service-reduced");
+  return [...findings, ...notes.map((remark) => ({ ...remark, evidence: [] }))];
 }
 
 /** Replaces the addresses among the accused by the names of the hosts that have them. */
-function withNames(finding: Finding, { cluster }: DoctorWorld): Finding {
+function withNames(finding: Statement, { machines }: DoctorWorld): Statement {
   const nameOf = (member: string) =>
-    cluster.nodes.find(({ address }) => address.host === hostOf(member))?.name ?? member;
+    machines.find(({ address }) => address.host === hostOf(member))?.name ?? member;
   return { ...finding, members: finding.members.map(nameOf) };
 }

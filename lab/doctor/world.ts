@@ -1,15 +1,27 @@
-/** A simulated cluster whose members answer the doctor. Time is virtual, also for the promises of the agents. */
+/** A simulated cluster of whole agents. Time is virtual, also for the promises of the agents. */
 import type { Address } from "../../lib/base/address.ts";
 import { assert } from "../../lib/base/assert.ts";
+import { encodeBase64 } from "../../lib/base/go_base64.ts";
+import { LogLevel } from "../../lib/base/ports.ts";
 import { SeededRandom } from "../../lib/base/seeded_random.ts";
 import { Timer } from "../../lib/base/timer_heap.ts";
 import { Keyring } from "../../lib/memberlist/network/keyring.ts";
 import { ANY_HOST } from "../../lib/sim/faults.ts";
-import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
-import type { SerfLifeOptions } from "../../lib/sim/serf_life.ts";
-import { SimDisk } from "../../lib/sim/sim_storage.ts";
-import { type AgentSettings, type Member, SimAgent } from "./agent.ts";
+import { SerfLife } from "../../lib/sim/serf_life.ts";
+import { SimNode } from "../../lib/sim/sim_node.ts";
+import { SimWorld } from "../../lib/sim/sim_world.ts";
 import { LinkEffects } from "./link_effects.ts";
+import { Machine, type Options } from "./machine.ts";
+import { APP_PORT, DEPLOY, NOTIFY } from "./process_platform.ts";
+
+export const SNAPSHOT_PATH = "/var/lib/serf/snapshot";
+const HISTORY_PATH = "/var/lib/serf/history";
+export const KEYRING_PATH = "/var/lib/serf/keyring";
+
+/** The file of the service `web`, and its content. */
+export const WEB_FILE = "web.json";
+export const WEB_CHECK = { tags: { web: `${APP_PORT}` }, tcp: `127.0.0.1:${APP_PORT}` };
+export const WEB_HANDLER = { command: DEPLOY, events: ["user:deploy"], drain: "2s", retained: true };
 
 /** Machines that are no members at the start. */
 const SPARES = 3;
@@ -17,98 +29,131 @@ const SPARES = 3;
 const FIRST_FREE_ADDRESS = 1_000;
 /** systemd starts an agent again after this time. */
 const RESTART_MS = 500;
-/** Agents that wait for nothing but time, such as event handlers, continue after steps of this length. */
-const STEP_MS = 1_000;
-/** The time between two user events. Each runs the event handlers and changes the snapshots. */
+/** The promises of the agents continue after steps of this length, or of the next one while somebody waits for them. */
+const STEP_MS = 200;
+const FINE_STEP_MS = 5;
+/** The time between two user events. Each runs an event handler and changes the snapshots. */
 const EVENT_INTERVAL_MS = 15_000;
+/** The time in which new agents join each other, and in which they run their first deployment. */
+const SETTLE_MS = 10_000;
 
 export interface WorldOptions {
   readonly seed: number;
   readonly size: number;
   readonly isEncrypted: boolean;
+  /** True if each machine has the service `web`, with a check and a handler that deploys it. @default {false} */
+  readonly hasServices?: boolean;
 }
 
-export class DoctorWorld {
-  readonly cluster: SerfCluster;
-  readonly links: LinkEffects;
+export class DoctorWorld extends SimWorld {
+  readonly links: LinkEffects = new LinkEffects(this.faults);
+  readonly members: readonly Machine[];
   /** Machines that are no members. */
-  readonly spares: readonly Member[];
-  readonly members: readonly Member[];
+  readonly spares: readonly Machine[];
+  /** The members and the spares. */
+  readonly machines: readonly Machine[];
   /** The number of user events that {@linkcode beginEvents} has sent. */
   eventsSent = 0;
-  readonly #seed: number;
   readonly #key: Uint8Array | undefined;
-  // These four have an entry for each machine.
-  readonly #settings = new Map<Member, AgentSettings>();
-  readonly #agents = new Map<Member, SimAgent>();
-  /** The disks with the snapshots, and those with the histories. */
-  readonly #disks = new Map<Member, SimDisk>();
-  readonly #histories = new Map<Member, SimDisk>();
+  readonly #hasServices: boolean;
+  /** The starts of agents that have begun in this step. */
+  readonly #starts: Promise<void>[] = [];
   #freeAddress = FIRST_FREE_ADDRESS;
 
-  constructor({ seed, size, isEncrypted }: WorldOptions) {
-    this.#seed = seed;
+  constructor({ seed, size, isEncrypted, hasServices = false }: WorldOptions) {
+    super(seed, "ipv4", false);
+    this.#hasServices = hasServices;
     if (isEncrypted) this.random("key").fill(this.#key = new Uint8Array(16));
-    const options = { seed, size: size + SPARES, checked: false, traced: false };
-    this.cluster = new SerfCluster(options, (member) => this.#optionsOf(member));
-    this.members = this.cluster.nodes.slice(0, size);
-    this.spares = this.cluster.nodes.slice(size);
-    this.links = new LinkEffects(this.cluster.world.faults);
-    for (const { host } of this.cluster.nodes) this.links.addHost(host);
+    this.machines = Array.from(
+      { length: size + SPARES },
+      (_, i) => new Machine(this, `n${i}`, this.address(i)),
+    );
+    this.members = this.machines.slice(0, size);
+    this.spares = this.machines.slice(size);
+    for (const machine of this.machines) {
+      this.links.addHost(machine.host);
+      this.#install(machine);
+    }
   }
 
   /** A sequence of random numbers that depends only on the seed and the name. */
   random(stream: string): SeededRandom {
-    return new SeededRandom(this.#seed, `doctor: ${stream}`);
+    return new SeededRandom(this.seed, `doctor: ${stream}`);
   }
 
-  /** Starts machines as one cluster. */
-  form(members: readonly Member[] = this.members): void {
-    this.cluster.formAtOnce(members);
-    for (const member of members) {
-      this.#onStarted(member);
-      // The member lists were written before the agents existed.
-      this.agentOf(member).past.onEvent({ type: "member-join", members: member.life.serf.members() });
-    }
+  named(name: string): Machine {
+    const machine = this.machines.find((each) => each.name === name);
+    assert(machine !== undefined, `there is no machine ${name}`);
+    return machine;
   }
 
-  start(member: Member, changes: Partial<AgentSettings> = {}): void {
-    this.#settings.set(member, { ...this.#settingsOf(member), ...changes });
-    member.start();
-    this.#onStarted(member);
+  /** Starts machines as one cluster. With services, they then run the retained version `v1`. */
+  async form(machines: readonly Machine[] = this.members): Promise<void> {
+    for (const machine of machines) this.start(machine, { retry_join: seedsFor(machine, machines) });
+    await this.run(SETTLE_MS);
+    if (!this.#hasServices) return;
+    await this.until(machines[0]!.agent.deployments.retained.send("deploy", new TextEncoder().encode("v1")));
+    await this.run(SETTLE_MS);
   }
 
-  /** Ends an agent in an orderly way, and starts it with other settings. */
-  restart(member: Member, changes: Partial<AgentSettings> = {}, awayMs = RESTART_MS): void {
-    this.agentOf(member).past.onStop();
-    member.shutdown();
-    this.later(awayMs, () => this.start(member, changes));
+  /** The agent runs before any more time passes. @param changes to its configuration. */
+  start(machine: Machine, changes: Options = {}): void {
+    machine.configure(changes);
+    this.#starts.push(
+      machine.start().then(() => {
+        const { agent } = machine;
+        // An agent that loses the vote about its name ends, and systemd starts it again.
+        void agent.finished.then(() => agent.hasLostName && this.restart(machine));
+      }),
+    );
+  }
+
+  /** Ends an agent in an orderly way, and starts it with a changed configuration. */
+  restart(machine: Machine, changes: Options = {}, awayMs = RESTART_MS): void {
+    machine.shutdown();
+    this.later(awayMs, () => this.start(machine, changes));
   }
 
   /** Kills an agent. systemd starts it again. */
-  crashAndRestart(member: Member, awayMs = RESTART_MS): void {
-    member.crash();
-    this.later(awayMs, () => this.start(member));
+  crashAndRestart(machine: Machine, awayMs = RESTART_MS): void {
+    machine.crash();
+    this.later(awayMs, () => this.start(machine));
   }
 
-  /** Makes the next agent of a member start without the history of the earlier ones. */
-  removeHistory(member: Member): void {
-    this.#histories.delete(member);
+  /** Starts a second machine with the name of `original`. */
+  startTwin(original: Machine): void {
+    const twin = new Machine(this, original.name, this.freeAddress());
+    this.#install(twin);
+    this.start(twin);
   }
 
-  agentOf(member: Member): SimAgent {
-    const agent = this.#agents.get(member);
-    assert(agent !== undefined, `${member.name} has no agent`);
-    return agent;
+  /** Replaces an agent by a member that behaves like HashiCorp's: it gives no reports, and has no death watch. */
+  replaceByHashicorp(machine: Machine): void {
+    const options = {
+      keyring: this.#key && new Keyring([this.#key]),
+      memberlist: { deathWatch: false, eagerGossip: false, finalPings: false },
+      storage: machine.disks.get(SNAPSHOT_PATH)!.open(),
+    };
+    const { name, address } = machine;
+    const node: SimNode<SerfLife> = new SimNode(
+      this,
+      name,
+      address,
+      (_, ports) => new SerfLife(node, ports, options),
+      LogLevel.error,
+    );
+    machine.shutdown();
+    this.later(RESTART_MS, () => node.start());
   }
 
-  diskOf(member: Member): SimDisk {
-    return diskIn(this.#disks, member);
+  /** Makes the next agent of a machine start without the history of the earlier ones. */
+  removeHistory(machine: Machine): void {
+    machine.disks.delete(HISTORY_PATH);
   }
 
   /** An address that no machine has had. */
   freeAddress(): Address {
-    const address = this.cluster.world.address(this.#freeAddress++);
+    const address = this.address(this.#freeAddress++);
     this.links.addHost(address.toString());
     return address;
   }
@@ -116,20 +161,18 @@ export class DoctorWorld {
   /** An address that nobody has. Packets to it are lost, and not refused. */
   emptyAddress(): Address {
     const address = this.freeAddress();
-    this.cluster.world.faults.cut(ANY_HOST, address.toString());
+    this.faults.cut(ANY_HOST, address.toString());
     return address;
   }
 
   later(delayMs: number, action: () => void): void {
-    this.cluster.world.clock.arm(new Timer(action), delayMs);
+    this.clock.arm(new Timer(action), delayMs);
   }
 
   /** Stops a process for a time, as SIGSTOP and a busy host do. Its agent notices the pause afterwards. */
-  pause(member: Member, lengthMs: number): void {
-    const { process } = member;
-    const agent = this.agentOf(member);
+  pause({ platform, process }: Machine, lengthMs: number): void {
     this.later(lengthMs, () => {
-      if (process.alive) agent.onStall(lengthMs);
+      if (process.alive) platform.stall(lengthMs);
     });
     process.blockFor(lengthMs);
   }
@@ -138,10 +181,10 @@ export class DoctorWorld {
   beginEvents(): void {
     const random = this.random("events");
     const send = () => {
-      const { running } = this.cluster;
-      const { life } = running[random.below(running.length)]!;
-      if (life.serf.state === "alive") {
-        life.serf.userEvent("deploy", null, false);
+      const running = this.machines.filter(({ running }) => running);
+      const { agent } = running[random.below(running.length)]!;
+      if (agent.serf.state === "alive") {
+        agent.userEvent("notify", null, false);
         this.eventsSent++;
       }
       this.later(EVENT_INTERVAL_MS, send);
@@ -152,49 +195,40 @@ export class DoctorWorld {
   /** Simulates some virtual time. Promises continue after each step. */
   async run(lengthMs: number, stepMs = STEP_MS): Promise<void> {
     for (let leftMs = lengthMs; leftMs > 0; leftMs -= stepMs) {
-      this.cluster.runFor(Math.min(leftMs, stepMs));
+      await Promise.all(this.#starts.splice(0));
+      this.clock.runFor(Math.min(leftMs, stepMs));
       await new Promise(setImmediate);
     }
   }
 
-  #onStarted(member: Member): void {
-    const storage = diskIn(this.#histories, member).open();
-    this.#agents.set(member, new SimAgent(member, this.#settingsOf(member), storage));
+  /** Lets the time pass until `work` has ended. @returns undefined after `limitMs`. */
+  async until<T>(work: Promise<T>, limitMs = 600_000): Promise<T | undefined> {
+    let isOver = false;
+    const end = () => isOver = true;
+    work.then(end, end);
+    for (let ms = 0; !isOver && ms < limitMs; ms += FINE_STEP_MS) await this.run(FINE_STEP_MS);
+    return isOver ? await work : undefined;
   }
 
-  #settingsOf(member: Member): AgentSettings {
-    const others = this.members.filter(({ name }) => name !== member.name).slice(0, 2);
-    return this.#settings.get(member) ?? {
-      keyring: this.#key && new Keyring([this.#key]),
-      joins: others.map(({ address }) => address),
-    };
-  }
-
-  #optionsOf(member: Member): SerfLifeOptions {
-    const { keyring, advertise, memberlist, isHashicorp = false } = this.#settingsOf(member);
-    this.#agents.delete(member);
-    return {
-      remembers: true,
-      keyring,
-      advertise,
-      memberlist: isHashicorp
-        ? { ...memberlist, deathWatch: false, eagerGossip: false, finalPings: false }
-        : memberlist,
-      storage: this.diskOf(member).open(),
-      onReportRequest: isHashicorp
-        ? undefined
-        : (request) => this.#agents.get(member)?.answer(request) ?? null,
-      onEvent: (event) => this.#agents.get(member)?.onEvent(event),
-      onNameConflict: (conflict) => this.#agents.get(member)?.past.onNameConflict(conflict),
-      // The agent lost the vote about its name, and ends.
-      onQuit: () => this.later(0, () => this.restart(member)),
-    };
+  /** Writes the files of a new machine. */
+  #install(machine: Machine): void {
+    if (this.#key !== undefined) machine.files.set(KEYRING_PATH, JSON.stringify([encodeBase64(this.#key)]));
+    machine.configure({
+      snapshot_path: SNAPSHOT_PATH,
+      history_path: HISTORY_PATH,
+      keyring_file: this.#key && KEYRING_PATH,
+      retry_join: seedsFor(machine, this.members),
+      rejoin_after_leave: true,
+      rpc_auth: "a token for the lab",
+      event_handlers: [`user:notify=${NOTIFY}`],
+    });
+    if (this.#hasServices) {
+      machine.configure({ checks: [WEB_CHECK], event_handlers: [WEB_HANDLER] }, WEB_FILE);
+    }
   }
 }
 
-/** The disk of a member; a new one at the first call. */
-function diskIn(disks: Map<Member, SimDisk>, member: Member): SimDisk {
-  const disk = disks.get(member) ?? new SimDisk();
-  disks.set(member, disk);
-  return disk;
+/** The addresses that a machine joins. */
+function seedsFor({ name }: Machine, cluster: readonly Machine[]): string[] {
+  return cluster.filter((other) => other.name !== name).slice(0, 2).map(({ host }) => host);
 }

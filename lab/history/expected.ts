@@ -1,6 +1,10 @@
 /** What the history must say about each fault of the doctor's campaign, and what else it may say. */
 import type { FaultName } from "../doctor/plan.ts";
+import type { SERVICE_FAULT_LIST } from "../doctor/service_fault_list.ts";
 import type { ClaimKind } from "./claims.ts";
+
+/** The clusters of this campaign have no services. */
+export type AgentFault = Exclude<FaultName, keyof typeof SERVICE_FAULT_LIST>;
 
 export interface ExpectedClaims {
   /** One sentence of these kinds tells the incident. It is empty if the incident need not leave a trace. */
@@ -20,7 +24,7 @@ const RESTART: readonly ClaimKind[] = ["restarted", "stopped", "started"];
 const LOCKED_OUT: ExpectedClaims = { right: ["failed"], alsoTrue: [...RESTART, ...UNREACHABLE] };
 const PAUSED: ExpectedClaims = { right: ["paused"], alsoTrue: ["failed", "returned", "doubt"] };
 
-export const EXPECTED_CLAIMS: Readonly<Record<FaultName, ExpectedClaims>> = {
+export const EXPECTED_CLAIMS: Readonly<Record<AgentFault, ExpectedClaims>> = {
   "host-loss-5": WEAK,
   "host-loss-10": WEAK,
   "host-loss-30": WEAK,

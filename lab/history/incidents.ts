@@ -1,6 +1,6 @@
 /** Incidents that are over when somebody asks. The doctor's campaign has none, because they leave no problem behind. */
 import type { Random } from "../../lib/base/ports.ts";
-import type { Member } from "../doctor/agent.ts";
+import type { Machine } from "../doctor/machine.ts";
 import { between } from "../doctor/faults.ts";
 import type { DoctorWorld } from "../doctor/world.ts";
 import type { ExpectedClaims } from "./expected.ts";
@@ -11,7 +11,7 @@ export interface PastIncident extends ExpectedClaims {
   /** How often it happens. The sentence that tells it must have this number. */
   readonly times?: number;
   /** @returns the members that it happens to, if these are not `hosts`. */
-  begin(world: DoctorWorld, hosts: readonly Member[], random: Random): readonly Member[] | void;
+  begin(world: DoctorWorld, hosts: readonly Machine[], random: Random): readonly Machine[] | void;
 }
 
 /** Each incident is over after this time, and the members have found each other again. */
@@ -20,10 +20,10 @@ export const INCIDENT_MS = 180_000;
 const CRASHES = 4;
 const RELOADS = 2;
 
-function cutOff(world: DoctorWorld, hosts: readonly Member[], random: Random): void {
-  const { faults } = world.cluster.world;
+function cutOff(world: DoctorWorld, hosts: readonly Machine[], random: Random): void {
+  const { faults } = world;
   const links = hosts.flatMap((a) =>
-    world.cluster.nodes.filter((b) => !hosts.includes(b)).flatMap((b) =>
+    world.machines.filter((b) => !hosts.includes(b)).flatMap((b) =>
       [[a.host, b.host], [b.host, a.host]] as const
     )
   );
@@ -71,24 +71,23 @@ export const PAST_INCIDENTS = {
     right: ["reload"],
     alsoTrue: [],
     begin(world, [host]): void {
-      const fail = () => world.agentOf(host!).past.onReloadFailure("a.json:3: retry_jion: unknown key");
-      for (let i = 0; i < RELOADS; i++) world.later(i * 20_000, fail);
+      host!.configure({ retry_jion: [] });
+      for (let i = 0; i < RELOADS; i++) world.later(i * 20_000, () => void host!.agent.reload());
     },
   },
   "leave": {
     hosts: 1,
     right: ["left"],
     alsoTrue: [],
-    begin: (_, [host]) => host!.life.leave(() => host!.shutdown()),
+    begin: (_, [host]) => void host!.agent.leave().catch(() => {}).then(() => host!.shutdown()),
   },
   "new-member": {
     hosts: 0,
     right: ["joined"],
     alsoTrue: ["started"],
-    begin(world): Member[] {
+    begin(world): Machine[] {
       const newcomer = world.spares.at(-1)!;
-      world.start(newcomer);
-      world.cluster.join(newcomer, ...world.members);
+      world.start(newcomer, { retry_join: world.members.map(({ host }) => host) });
       return [newcomer];
     },
   },

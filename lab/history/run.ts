@@ -1,22 +1,24 @@
 /** One run of the history's campaign: a cluster with incidents, one question, and the verdict. It depends only on its seed. */
-import { findClusterHistory } from "../../lib/agent/history/cluster_history.ts";
 import { shuffle } from "../../lib/base/sampling.ts";
 import { SeededRandom } from "../../lib/base/seeded_random.ts";
 import type { ClusterHistory } from "../../lib/health/history/schema.ts";
 import { tellHistory } from "../../lib/health/history/story.ts";
-import type { Member } from "../doctor/agent.ts";
-import { doctorPlanOf, type FaultName, HELD_OUT_NAMES, KNOWN_FAULTS } from "../doctor/plan.ts";
+import type { Machine } from "../doctor/machine.ts";
+import { doctorPlanOf } from "../doctor/plan.ts";
 import { askDoctor } from "../doctor/run.ts";
 import { DoctorWorld } from "../doctor/world.ts";
 import { type Claim, claimOf } from "./claims.ts";
-import { EXPECTED_CLAIMS } from "./expected.ts";
+import { type AgentFault, EXPECTED_CLAIMS } from "./expected.ts";
 import { INCIDENT_MS, PAST_INCIDENTS, type PastIncident } from "./incidents.ts";
 import { judge, type Truth, type Verdict } from "./judge.ts";
 
-export type IncidentName = FaultName | keyof typeof PAST_INCIDENTS;
+export type IncidentName = AgentFault | keyof typeof PAST_INCIDENTS;
 
 const PAST_NAMES = Object.keys(PAST_INCIDENTS) as IncidentName[];
-export const INCIDENT_NAMES: readonly IncidentName[] = [...KNOWN_FAULTS, ...HELD_OUT_NAMES, ...PAST_NAMES];
+export const INCIDENT_NAMES: readonly IncidentName[] = [
+  ...Object.keys(EXPECTED_CLAIMS) as AgentFault[],
+  ...PAST_NAMES,
+];
 
 /** The time in which the cluster runs without incidents. */
 const HEALTHY_MS = 70_000;
@@ -30,8 +32,6 @@ const SIZE_MIN = 6;
 const SIZE_MAX = 12;
 /** At least this many members have no incident. */
 const HEALTHY_MIN = 3;
-/** The virtual time between two steps while the history is requested. */
-const STEP_MS = 50;
 
 export interface HistoryTask {
   readonly seed: number;
@@ -65,9 +65,9 @@ export async function runHistory({ seed, among, count }: HistoryTask): Promise<H
     size,
     isEncrypted: planned.some(({ name }) => name.endsWith("-key")),
   });
-  const { clock } = world.cluster.world;
-  world.form();
-  if (planned.some(({ name }) => name === "merged")) world.form(world.spares);
+  const { clock } = world;
+  await world.form();
+  if (planned.some(({ name }) => name === "merged")) await world.form(world.spares);
   await world.run(HEALTHY_MS);
   world.beginEvents();
   const cast = [...world.members];
@@ -83,7 +83,7 @@ export async function runHistory({ seed, among, count }: HistoryTask): Promise<H
     });
   }
   await runWithCron(world, cast[0]!, random.uniform() < CRON_SHARE);
-  const observer = planned[0]?.isAlone ? world.cluster.named(truths[0]!.members[0]!) : cast[0]!;
+  const observer = planned[0]?.isAlone ? world.named(truths[0]!.members[0]!) : cast[0]!;
   const history = await askHistory(world, observer, clock.wallMs() - beginMs);
   const claims = tellHistory(history, (ms) => `${Math.round((ms - beginMs) / 1000)} s`)
     .map(({ atMs, text }) => claimOf(atMs, text));
@@ -106,31 +106,28 @@ function plan(seed: number, name: IncidentName): Planned {
   if (PAST_NAMES.includes(name)) {
     return { name, isAlone: false, ...PAST_INCIDENTS[name as keyof typeof PAST_INCIDENTS] };
   }
-  const { hosts, begin } = doctorPlanOf(seed, [name as FaultName], 1).faults[0]!;
+  const { hosts, begin } = doctorPlanOf(seed, [name as AgentFault], 1).faults[0]!;
   return {
     name,
     hosts,
     isAlone: name === "lost-join" || name === "isolated",
-    ...EXPECTED_CLAIMS[name as FaultName],
+    ...EXPECTED_CLAIMS[name as AgentFault],
     begin: (world, chosen, random) =>
       begin(world, chosen, random, world.members.find((member) => !chosen.includes(member))!),
   };
 }
 
-async function runWithCron(world: DoctorWorld, host: Member, hasCron: boolean): Promise<void> {
+async function runWithCron(world: DoctorWorld, host: Machine, hasCron: boolean): Promise<void> {
   for (let ms = 0; ms < BEGIN_MS + INCIDENT_MS; ms += CRON_MS) {
     await world.run(CRON_MS);
-    if (hasCron) world.agentOf(host).past.onDiagnosis(await askDoctor(world, host));
+    if (hasCron) await askDoctor(world, host);
   }
 }
 
-async function askHistory(world: DoctorWorld, observer: Member, beginAgeMs: number): Promise<ClusterHistory> {
-  const ports = { clock: observer.process, random: world.random("witnesses") };
-  const period = { beginAgeMs, endAgeMs: 0, member: "" };
-  const { past } = world.agentOf(observer);
-  let history: ClusterHistory | undefined;
-  const found = findClusterHistory(past, observer.life.serf, ports, period, (work) => Promise.resolve(work()))
-    .then((result) => history = result);
-  while (history === undefined) await Promise.race([found, world.run(STEP_MS, STEP_MS)]);
-  return history;
+async function askHistory(
+  world: DoctorWorld,
+  { agent }: Machine,
+  beginAgeMs: number,
+): Promise<ClusterHistory> {
+  return (await world.until(agent.findHistory({ beginAgeMs, endAgeMs: 0, member: "" })))!;
 }

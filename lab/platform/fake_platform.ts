@@ -16,6 +16,7 @@ import type {
   RuntimeInfo,
   ScriptOptions,
   ScriptResult,
+  ServiceSockets,
   ServiceTarget,
   SignalName,
   SocketLimits,
@@ -254,23 +255,23 @@ export class FakePlatform implements Platform {
       : undefined;
   }
 
-  dialStream(): Promise<StreamConnection> {
+  dialStream(_host: string, _port: number): Promise<StreamConnection> {
     return Promise.reject(new Error("this world has no streams"));
   }
 
   startTls(): Promise<StreamConnection> {
-    return this.dialStream();
+    return this.dialStream("", 0);
   }
 
   dialUnix(): Promise<StreamConnection> {
-    return this.dialStream();
+    return this.dialStream("", 0);
   }
 
   /** The running scripts, in the order of their start. */
   readonly scripts: FakeScript[] = [];
   /** If set, no script can be started, and this is the error. */
   shellFault: Error | undefined = undefined;
-  bindService(): Promise<never> {
+  bindService(_host: string, _port: number): Promise<ServiceSockets> {
     return Promise.reject(new Error("this world has no DNS"));
   }
 

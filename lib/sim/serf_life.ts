@@ -3,7 +3,6 @@ import type { Address } from "../base/address.ts";
 import type { JoinFailure } from "../base/errors.ts";
 import type { CorePorts, Storage } from "../base/ports.ts";
 import { MemberHistory } from "../health/member_history.ts";
-import type { NameConflict } from "../health/report.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
 import type { Memberlist } from "../memberlist/memberlist.ts";
 import type { MemberlistOptions } from "../memberlist/options.ts";
@@ -33,8 +32,6 @@ export interface SerfLifeOptions {
    * True if the node records what it observes about other members, in {@linkcode SerfLife.history}. @default {false}
    */
   readonly remembers?: boolean;
-  /** Called when two hosts use one name. It needs `remembers`. */
-  readonly onNameConflict?: ((conflict: NameConflict) => void) | undefined;
   readonly onQuery?: ((query: QueryEvent) => void) | undefined;
   readonly onEvent?: ((event: SerfEvent) => void) | undefined;
   /** Called when the node has shut itself down, because another node with the same name won the vote. */
@@ -62,9 +59,7 @@ export class SerfLife implements SimLife {
       ...chosen.options,
       memberlist: { ...chosen.memberlist, name: node.name },
     });
-    this.history = chosen.remembers === true
-      ? new MemberHistory(ports.clock, chosen.onNameConflict)
-      : undefined;
+    this.history = chosen.remembers === true ? new MemberHistory(ports.clock) : undefined;
     const serfPorts = {
       ...ports,
       regex: SIM_REGEX,

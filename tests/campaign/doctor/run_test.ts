@@ -2,9 +2,11 @@ import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { doctorPlanOf, type FaultName, HELD_OUT_NAMES, KNOWN_FAULTS } from "../../../lab/doctor/plan.ts";
 import { askDoctor, runDoctor } from "../../../lab/doctor/run.ts";
 import { DoctorWorld } from "../../../lab/doctor/world.ts";
+import { FAULT_LIST } from "../../../lab/doctor/fault_list.ts";
 import { type BeginFault, FAULTS } from "../../../lab/doctor/faults.ts";
 
-for (const name of KNOWN_FAULTS) {
+// The faults of services are in service_faults_long_test.ts.
+for (const name of Object.keys(FAULT_LIST) as FaultName[]) {
   Deno.test(`doctor: it names the fault ${name}, and nothing else`, async () => {
     const { missed, falseFindings, truths } = await runDoctor({ seed: 2, among: [name], count: 1 });
     equal(truths.length, 1);
@@ -36,14 +38,16 @@ const ORDERS: readonly (readonly [readonly BeginFault[], codes: readonly string[
 for (const [faults, codes] of ORDERS) {
   Deno.test(`doctor: a healthy member and the faulty one both print ${codes.join(", then ")}`, async () => {
     const world = new DoctorWorld({ seed: 1, size: 10, isEncrypted: true });
-    world.form();
+    await world.form();
     world.beginEvents();
     await world.run(30_000);
     const [healthy, faulty] = [world.members[3]!, world.members[2]!];
     for (const begin of faults) begin(world, [faulty], world.random("fault"), healthy);
     await world.run(30_000);
     for (const asker of [healthy, faulty]) {
-      const found = (await askDoctor(world, asker)).map(({ code, members }) => `${code} ${members}`);
+      const found = (await askDoctor(world, asker))!.findings.map(({ code, members }) =>
+        `${code} ${members}`
+      );
       deepEqual(found, codes.map((code) => `${code} ${faulty.name}`), `at ${asker.name}`);
     }
   });
@@ -52,10 +56,10 @@ for (const [faults, codes] of ORDERS) {
 Deno.test("doctor: it answers within its time limit on the slowest networks, too", async () => {
   for (const delayMs of [500, 550, 600]) {
     const world = new DoctorWorld({ seed: 3, size: 6, isEncrypted: false });
-    world.form();
+    await world.form();
     world.links.change({ delayMs }, () => true);
     await world.run(60_000);
-    const findings = await askDoctor(world, world.members[0]!);
+    const { findings } = (await askDoctor(world, world.members[0]!))!;
     deepEqual(findings.map(({ code }) => code), ["network-slow"]);
   }
 });
@@ -70,5 +74,8 @@ Deno.test("doctor: the plans have one to three faults, each kind, and nothing th
   deepEqual([...new Set(plans.map(({ faults }) => faults.length))].sort(), [1, 2, 3]);
   const drawn = new Set(plans.flatMap(({ faults }) => faults.map(({ name }) => name)));
   deepEqual([...drawn].sort(), [...KNOWN_FAULTS].sort());
-  ok(HELD_OUT_NAMES.length >= KNOWN_FAULTS.length / 2 && !HELD_OUT_NAMES.some((name) => drawn.has(name)));
+  ok(
+    HELD_OUT_NAMES.length >= Object.keys(FAULT_LIST).length / 2 &&
+      !HELD_OUT_NAMES.some((name) => drawn.has(name)),
+  );
 });
