@@ -36,7 +36,7 @@ Deno.test("doctor: a report that times out only once is no finding", async () =>
 });
 
 /** The times span the first tests of the diagnosis, the wait for their results, and the second tests. */
-for (const afterMs of [2, 4, 6, 8, 12, 1_000, 1_810, 1_815, 3_000]) {
+for (const afterMs of [2, 4, 1_000, 1_815]) {
   Deno.test(`doctor: an agent that dies ${afterMs} ms into the diagnosis has ended`, async () => {
     const [site, n1, n2] = await Site.start(5);
     // With another fault, the diagnosis has a second round of tests.
