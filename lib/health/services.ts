@@ -5,7 +5,7 @@ import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from 
 import { COPY_STATES, DEFAULT_WEIGHT, portsOf, type ServiceCopy } from "../base/service_copy.ts";
 import type { AgentReport, MemberReport } from "./report.ts";
 import { AT_WORK } from "./service_checks.ts";
-import { hostOf, listNames } from "./text.ts";
+import { hostOf } from "./text.ts";
 import { FAILURE, OUTPUT_LINES } from "../base/guest_view.ts";
 
 const COPY = objectOf({
@@ -147,30 +147,4 @@ function listed({ name, address, status }: ServiceMember, copy: ServiceCopy): Li
     weight,
     ...isAtWork && status === "alive" && { isAtWork },
   };
-}
-
-/** For one member, and for several. */
-const STATE_TEXTS: Readonly<Record<Exclude<ListedCopy["state"], "passing">, readonly [string, string]>> = {
-  failing: ["fails", "fail"],
-  down: ["is down", "are down"],
-  drained: ["is drained", "are drained"],
-  unknown: ["has no result yet", "have no result yet"],
-  standby: ["stands by", "stand by"],
-};
-
-/** True if no copy passes, and that is neither maintenance nor the start of the agents. */
-export function isDown({ passing, copies }: Service): boolean {
-  return passing === 0 && copies.some(({ state }) => state !== "drained" && state !== "unknown");
-}
-
-/** Such as `web1 fails, web2 is drained`. A copy has its value if its member has several. */
-export function troubleText({ copies }: Service): string {
-  const byMember = groupBy(copies, ({ member }) => member);
-  return Object.entries(STATE_TEXTS).flatMap(([state, [one, several]]) => {
-    const names = copies.filter((copy) => copy.state === state).map(({ member, value }) => {
-      return byMember.get(member)!.every((copy) => copy.state === state) ? member : `${member}:${value}`;
-    });
-    const unique = [...new Set(names)];
-    return unique.length === 0 ? [] : `${listNames(unique)} ${unique.length === 1 ? one : several}`;
-  }).join(", ");
 }

@@ -112,7 +112,7 @@ testHost(
     echo '${JSON.stringify(config)}' >web.json; ${AGENT} -config-file=web.json -http-addr=:7380`);
     await host.run("serf rollout web v1 || serf event -retain web v2; serf query load");
     await host.until(
-      "serf doctor -format=json >found || grep retained-failed found && grep check-failing found",
+      "serf doctor -format=json >found || grep retained-failed found && grep service-down found",
     );
     const commands = [
       "info",
@@ -138,7 +138,7 @@ testHost(
     for (const script of [asked, `curl -s ${paths}`]) {
       const shown = await host.run(`${GUEST} sh -c ${quoted(script)}`);
       equal(/.{0,200}CANARY/s.exec(shown)?.[0], undefined);
-      match(shown, /check-failing/);
+      match(shown, /service-down/);
       match(shown, /exit status 3 \(hidden without a token\)/);
     }
   },

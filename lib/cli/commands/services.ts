@@ -1,10 +1,12 @@
 import { joinHostPort } from "../../base/address.ts";
 import { printableLine } from "../../base/printable.ts";
 import { DEFAULT_WEIGHT } from "../../base/service_copy.ts";
-import { isDown, type ListedCopy, type Service, troubleText } from "../../health/services.ts";
+import { failedRunsText, partOf, stateOf, textOf } from "../../health/service_state.ts";
+import type { FailedRuns, ListedCopy, Services } from "../../health/services.ts";
 import { listNames } from "../../health/text.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
 import { withEitherAgent } from "../health/agent_reports.ts";
+import { serviceLines } from "../health/services_text.ts";
 import { columnize, goJson, type JsonValue, nameCell, readFormat } from "../output.ts";
 import { type Paint, paintFor, quotedLines } from "../paint.ts";
 import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
@@ -33,9 +35,10 @@ export default defineCommand({
           `No member has the service '${printableLine(name)}'. 'serf services' lists all`,
         );
       }
+      const lines = name === "" ? overview(found, paint) : copyLines(found, paint);
       if (format === "json") ui.out(`${goJson(found as unknown as JsonValue)}\n`);
-      else if (services.length === 0) ui.err("No member reports a service. A service is a tag of a check\n");
-      else ui.out(`${name === "" ? overview(services, paint) : copiesText(services[0]!, paint)}\n`);
+      else if (lines.length === 0) ui.err("No member reports a service. A service is a tag of a check\n");
+      else ui.out(`${lines.join("\n")}\n`);
       if (format === "text" && unreported.length > 0) {
         ui.err(`${printableLine(unreportedText(unreported))}\n`);
       }
@@ -46,27 +49,36 @@ export default defineCommand({
   );
 });
 
-function overview(services: readonly Service[], paint: Paint): string {
-  const rows = services.map((each) =>
-    [nameCell(each.name), `${each.passing} of ${each.total}`, nameCell(troubleText(each))].join("|")
-  );
-  return columnize(rows).split("\n").map((line, i) =>
-    isDown(services[i]!) ? paint("red", line.trimEnd()) : line.trimEnd()
-  )
-    .join("\n");
+function overview(found: Services, paint: Paint): string[] {
+  const { services, failedRuns } = stateOf(found);
+  return [...serviceLines(services, Infinity, paint), ...failedRunLines(failedRuns, paint)];
 }
 
-function copiesText({ copies }: Service, paint: Paint): string {
+/** Lists the copies of the only service, and then the members that had one. */
+function copyLines({ services, absent = [], failedRuns = [] }: Services, paint: Paint): string[] {
+  const { copies } = services[0]!;
   const isWeighted = copies.some(({ weight }) => weight !== DEFAULT_WEIGHT);
-  const row = ({ member, address, port, state, weight, reason }: ListedCopy) => [
+  const row = ({ member, address, port, state, weight, isAtWork, reason }: ListedCopy) => [
     member,
     port === undefined ? address : joinHostPort(address, port),
     ...isWeighted ? [`weight ${weight}`] : [],
     state,
-    ...reason === undefined ? [] : [reason],
+    ...isAtWork
+      ? [`while it deploys${reason === undefined ? "" : `: ${reason}`}`]
+      : reason === undefined
+      ? []
+      : [reason],
   ];
   const lines = columnize(copies.map((copy) => row(copy).map(nameCell).join("|"))).split("\n");
-  return lines.flatMap((line, i) => [line, ...quotedLines(copies[i]!.explanation ?? [], paint)]).join("\n");
+  return [
+    ...lines.flatMap((line, i) => [line, ...quotedLines(copies[i]!.explanation ?? [], paint)]),
+    ...absent.length === 0 ? [] : [printableLine(`${textOf(absent.map(partOf))}.`)],
+    ...failedRunLines(failedRuns, paint),
+  ];
+}
+
+function failedRunLines(failedRuns: readonly FailedRuns[], paint: Paint): string[] {
+  return failedRuns.map((runs) => paint("yellow", printableLine(failedRunsText(runs))));
 }
 
 function unreportedText(names: readonly string[]): string {

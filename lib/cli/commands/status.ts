@@ -15,7 +15,7 @@ export default defineCommand({
   args: "[options]",
   ignoresArguments: true,
   about: [
-    "Shows the state of the cluster, as the agent sees it: a summary, then the members, those with problems first. The column SINCE shows how long a member has had its status. The column RTT shows the round-trip time between the agent and the member.",
+    "Shows the state of the cluster, as the agent sees it: a summary, the services, then the members, those with problems first. The column SINCE shows how long a member has had its status. The column RTT shows the round-trip time between the agent and the member.",
     "'serf doctor' looks for the causes of problems. For scripts, use 'serf members' or -format=json.",
   ],
   flags: [

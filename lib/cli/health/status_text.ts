@@ -3,11 +3,14 @@ import { printableLine } from "../../base/printable.ts";
 import { encryptionOf, type EncryptionState } from "../../health/encryption.ts";
 import { ownStateOf } from "../../health/own_state.ts";
 import type { AgentReport, MemberReport } from "../../health/report.ts";
+import { LEVELS, type ServicesState, stateOf } from "../../health/service_state.ts";
+import { clusterServices } from "../../health/services.ts";
 import { durationText } from "../../health/text.ts";
 import { sortByTrouble, troubleOf } from "../../health/trouble.ts";
 import { nameCell } from "../output.ts";
 import { type Colour, fit, fitName, type Paint, wrapText } from "../paint.ts";
 import { checkLines } from "./checks_text.ts";
+import { serviceLines } from "./services_text.ts";
 
 const COLOURS: Readonly<Record<MemberReport["status"], Colour>> = {
   alive: "green",
@@ -26,6 +29,10 @@ const ENCRYPTION_TEXTS: Readonly<Record<EncryptionState, string>> = {
 
 /** The minimum width of the column of tags. If there is less space, no tags are shown. */
 const TAGS_WIDTH_MIN = 10;
+
+/** `serf services` and `serf doctor` have the rest. */
+const SERVICES_MAX = 10;
+const PROBLEMS_MAX = 3;
 
 interface Column {
   readonly title: string;
@@ -52,16 +59,31 @@ const COLUMNS: readonly Column[] = [
   { title: "TAGS", widthMax: Infinity, of: ({ tags }) => tagsText(tags) },
 ];
 
-/** Formats a report as a summary, and tables of the checks and the members. @param width see {@linkcode statusTable}. */
+/** Formats a report as a summary, and tables of the services, the checks and the members. @param width see {@linkcode statusTable}. */
 export function statusText(report: AgentReport, width: number, paint: Paint): string {
   const { head, members } = statusTable(report, width, paint);
+  const state = stateOf(clusterServices(report));
+  const summary = wrapText(summaryOf(report, state), width).split("\n");
   return [
-    wrapText(summaryOf(report), width),
+    ...state.problems.length === 0 ? summary : summary.map((line) => paint("yellow", line)),
     "",
+    ...worstServiceLines(state, width, paint),
     ...checkLines(report, width, paint),
     head,
     ...members.flat(),
   ].join("\n") + "\n";
+}
+
+/** @returns the lines with an empty one after them; no lines for a cluster without services. */
+function worstServiceLines({ services }: ServicesState, width: number, paint: Paint): string[] {
+  if (services.length === 0) return [];
+  const worst = services.toSorted((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
+  const rest = services.length - SERVICES_MAX;
+  return [
+    ...serviceLines(worst.slice(0, SERVICES_MAX), width, paint),
+    ...rest > 0 ? [fit(`${rest} more: run 'serf services'`, width, true)] : [],
+    "",
+  ];
 }
 
 /**
@@ -132,7 +154,7 @@ function widthsOf(
 }
 
 /** Describes the cluster in a few words. */
-export function summaryOf(report: AgentReport): string {
+export function summaryOf(report: AgentReport, { problems } = stateOf(clusterServices(report))): string {
   const { members } = report;
   const count = (status: string) => members.filter((member) => member.status === status).length;
   const statuses = ["failed", "leaving", "alive", "left"].filter((status) => count(status) > 0)
@@ -143,11 +165,23 @@ export function summaryOf(report: AgentReport): string {
   );
   const hasVersions = members.some(({ version }) => version !== "");
   return [
+    ...report.cluster === undefined ? [] : [`Cluster ${report.cluster}.`],
     `${members.length} ${members.length === 1 ? "member" : "members"}: ${statuses.join(", ")}.`,
     ...hasVersions ? [`Versions: ${versions.join(", ")}.`] : [],
     ENCRYPTION_TEXTS[encryptionOf(report)],
-    ownStateOf(report),
+    ...problems.length === 0 ? [ownStateOf(report)] : problemTexts(report, problems),
   ].join(" ");
+}
+
+/** Beside a broken service, it would mislead to say that the agent is healthy. */
+function problemTexts(report: AgentReport, problems: readonly string[]): string[] {
+  const own = ownStateOf(report);
+  return [
+    ...problems.slice(0, PROBLEMS_MAX),
+    ...problems.length > PROBLEMS_MAX ? ["There are more problems."] : [],
+    ...own === `${report.name} is healthy.` ? [] : [own],
+    ...own.includes("'serf doctor'") ? [] : ["Run 'serf doctor'."],
+  ];
 }
 
 /** Counts the members with each version, except members that have left. The key for an unknown version is "". */

@@ -3,9 +3,33 @@ import { shellCommand, shellWord } from "../../base/shell_command.ts";
 import { advise } from "../advice.ts";
 import type { Finding } from "../finding.ts";
 import type { ReportIndex } from "../report_index.ts";
-import { durationText } from "../text.ts";
+import { clusterServices } from "../services.ts";
+import { durationText, listNames } from "../text.ts";
+
+/** Other members choose the names. */
+const UNASKED_NAMES_MAX = 16;
 
 export function failedRuns(facts: ReportIndex): Finding[] {
+  return [...reportedRuns(facts), ...unaskedRuns(facts).slice(0, UNASKED_NAMES_MAX)];
+}
+
+/** A large cluster has members that a diagnosis does not ask. Gossip tells that their runs have failed, but not why. */
+function unaskedRuns(facts: ReportIndex): Finding[] {
+  return (clusterServices(facts.self).failedRuns ?? []).flatMap(({ name, members: all }): Finding[] => {
+    const members = all.filter((member) => facts.reportOf(member) === undefined);
+    const subject = name === "" ? "a retained event" : `the event \`${name}\``;
+    return members.length === 0 ? [] : [{
+      code: "retained-failed",
+      severity: "warning",
+      text: `The last run of ${subject} has failed on ${listNames(members)}.`,
+      evidence: ["This is known from gossip alone. The diagnosis has no report with the reason."],
+      advice: "`serf deployed` shows the reason and the versions.",
+      members,
+    }];
+  });
+}
+
+function reportedRuns(facts: ReportIndex): Finding[] {
   return facts.reports.flatMap(({ name: member, writtenAtMs, failedRuns = [] }) =>
     failedRuns.map(({ name, atMs, failure, isRepeated, isKeptOut }): Finding => ({
       code: "retained-failed",

@@ -1,31 +1,59 @@
 /** Finds the checks that fail, the services without a passing copy, and the drains. */
-import type { Finding } from "../finding.ts";
+import type { Finding, Remark } from "../finding.ts";
+import type { AgentReport } from "../report.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { drainTexts, flapText, type ServiceCheck, STEADY_MS } from "../service_checks.ts";
-import { isDown, servicesOf, troubleText } from "../services.ts";
+import { type ServicesState, type ServiceState, stateOf, textOf } from "../service_state.ts";
+import { clusterServices } from "../services.ts";
 import { durationText, hostOf, listNames } from "../text.ts";
 import { advise } from "../advice.ts";
 
 /** A failed host can take many services with it. */
-const DOWN_MAX = 16;
+const SERVICES_MAX = 16;
+const EVIDENCE_MAX = 8;
+const REPAIR_ADVICE =
+  "Repair the service, or correct the check. Its tags return by themselves when it passes.";
 
-/** Returns one finding for each failing check. During a drain, a service is expected to be down. */
+interface Failure {
+  readonly report: AgentReport;
+  readonly check: ServiceCheck;
+}
+
+/** Returns one finding for each failing check, unless {@linkcode servicesDown} tells of it. */
 export function failingChecks(facts: ReportIndex): Finding[] {
-  return facts.reports.filter(({ drainedAtMs }) => drainedAtMs === undefined).flatMap((report) =>
-    (report.serviceChecks ?? []).filter(({ status, isExcused }) => status === "failing" && !isExcused).map((
-      check,
-    ): Finding => ({
+  const { services } = stateIn(facts);
+  const down = downAmong(services);
+  const told = failuresOf(facts, services).filter((failure) =>
+    !down.some(({ name }) => isAbout(failure, name))
+  );
+  return [
+    ...told.map((failure): Finding => ({
       code: "check-failing",
       severity: "warning",
-      text: `The check \`${check.name}\` has failed on ${facts.describe(report.name)} for ${
-        durationText(Math.max(0, report.writtenAtMs - check.sinceMs))
-      }: ${check.reason.replace(/\.$/, "")}.`,
-      evidence: evidenceOf(check),
-      advice: "Repair the service, or correct the check. Its tags return by themselves when it passes.",
-      members: [report.name],
-      ...check.explanation && { explanation: check.explanation.lines },
-    }))
-  );
+      text: failureText(facts, failure),
+      evidence: evidenceOf(failure.check),
+      advice: REPAIR_ADVICE,
+      members: [failure.report.name],
+      ...failure.check.explanation && { explanation: failure.check.explanation.lines },
+    })),
+    ...services.filter((service) => !down.includes(service)).flatMap((service) =>
+      unaskedFailures(facts, service)
+    )
+      .slice(0, SERVICES_MAX),
+  ];
+}
+
+/** A large cluster has members that a diagnosis does not ask. Gossip tells that their copies fail, but not why. */
+function unaskedFailures(facts: ReportIndex, service: ServiceState): Finding[] {
+  const members = failingMembers(service).filter((member) => facts.reportOf(member) === undefined);
+  return members.length === 0 ? [] : [{
+    code: "check-failing",
+    severity: "warning",
+    text: `The service \`${service.name}\` fails on ${listNames(members)}.`,
+    evidence: ["This is known from gossip alone. The diagnosis has no report with the reason."],
+    advice: advise`\`${servicesCommand(service)}\` asks for the reason. ` + REPAIR_ADVICE,
+    members,
+  }];
 }
 
 /** Finds the checks that pass at this moment, but have failed again and again. */
@@ -71,19 +99,84 @@ export function unreachableCopyText(service: string, member: string, address: st
   return `The service \`${service}\` on ${member} is published at ${address}, but connections to it fail.`;
 }
 
-/** Returns one finding for each service without a passing copy, unless {@linkcode failingChecks} tells the cause. */
+/** Returns one finding for each service without a passing copy. Its failing checks are the evidence. */
 export function servicesDown(facts: ReportIndex): Finding[] {
-  const asked = new Set(facts.reports.map(({ name }) => name));
-  return servicesOf(facts.facts.self.members).services.filter(isDown)
-    .filter(({ copies }) => !copies.some(({ member, state }) => state === "failing" && asked.has(member)))
-    .slice(0, DOWN_MAX).map((service) => ({
+  const { services } = stateIn(facts);
+  const failures = failuresOf(facts, services);
+  return downAmong(services).map((service) => {
+    const own = failures.filter((failure) => isAbout(failure, service.name));
+    const members = failingMembers(service);
+    const [reason, ...others] = new Set(own.map(({ check }) => check.reason.replace(/\.$/, "")));
+    const cause = reason === undefined || others.length > 0 ? "" : `: ${reason}`;
+    const explanation = own.find(({ check }) => check.explanation)?.check.explanation?.lines;
+    return {
       code: "service-down",
       severity: "warning",
-      text: `No copy of the service \`${service.name}\` passes.`,
-      evidence: [`${troubleText(service)}.`],
-      advice: "`serf services NAME` lists the copies. Start or repair one of them.",
-      members: [],
-    }));
+      text: `No copy of the service \`${service.name}\` passes.` +
+        (members.length === 0 ? "" : ` It fails on ${listNames(members)}${cause}.`),
+      evidence: [`${service.trouble}.`, ...own.map((failure) => failureText(facts, failure))].slice(
+        0,
+        EVIDENCE_MAX,
+      ),
+      advice: advise`\`${servicesCommand(service)}\` lists the copies. Start or repair one of them.`,
+      members,
+      ...explanation && { explanation },
+    };
+  });
+}
+
+/** A deployment and a leave are on purpose. Drains and restarts have their own notes. */
+export function reducedServices(facts: ReportIndex): Remark[] {
+  return stateIn(facts).services.flatMap(({ name, passing, parts }): Remark[] => {
+    const away = parts.filter(({ condition }) => condition === "deploying" || condition === "left");
+    return away.length === 0 ? [] : [{
+      code: "service-reduced",
+      text: `The service ${name} has ${passing} passing ${passing === 1 ? "copy" : "copies"}: ${
+        textOf(away, parts)
+      }.`,
+      members: [...new Set(away.map(({ member }) => member))],
+    }];
+  }).slice(0, SERVICES_MAX);
+}
+
+function stateIn(facts: ReportIndex): ServicesState {
+  return stateOf(clusterServices(facts.self));
+}
+
+function downAmong(services: readonly ServiceState[]): ServiceState[] {
+  return services.filter(({ level }) => level === "down").slice(0, SERVICES_MAX);
+}
+
+function failingMembers({ parts }: ServiceState): string[] {
+  return [...new Set(parts.filter(({ condition }) => condition === "failing").map(({ member }) => member))];
+}
+
+/** During a drain, and while a deployment is at work on it, a service is expected to be down. */
+function failuresOf(facts: ReportIndex, services: readonly ServiceState[]): Failure[] {
+  const isDeployed = (member: string, [service, value]: [string, string]) =>
+    services.find(({ name }) => name === service)?.parts.some((part) =>
+      part.member === member && part.value === value && part.condition === "deploying"
+    );
+  return facts.reports.filter(({ drainedAtMs }) => drainedAtMs === undefined).flatMap((report) =>
+    (report.serviceChecks ?? []).filter(({ status, isExcused }) => status === "failing" && !isExcused)
+      .filter(({ tags }) => !Object.entries(tags).some((tag) => isDeployed(report.name, tag)))
+      .map((check) => ({ report, check }))
+  );
+}
+
+function isAbout({ check }: Failure, service: string): boolean {
+  return Object.hasOwn(check.tags, service);
+}
+
+function failureText(facts: ReportIndex, { report, check }: Failure): string {
+  return `The check \`${check.name}\` has failed on ${facts.describe(report.name)} for ${
+    durationText(Math.max(0, report.writtenAtMs - check.sinceMs))
+  }: ${check.reason.replace(/\.$/, "")}.`;
+}
+
+/** Another member has chosen the name, so only a plain one goes into a command. */
+function servicesCommand({ name }: ServiceState): string {
+  return /^\w[\w.-]*$/.test(name) ? `serf services ${name}` : "serf services";
 }
 
 function evidenceOf({ tags, runs, failures, delayMs }: ServiceCheck): string[] {

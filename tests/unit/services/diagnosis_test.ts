@@ -50,9 +50,9 @@ Deno.test("serf status and the metrics say which check fails, since when, and wh
 Deno.test("The doctor and the history of another member name a failing check, but not during a drain", async () => {
   const [a, b] = await startPair();
   const { findings } = await ended(b, b.agent.diagnose(false));
-  deepEqual(findings.map(({ code, members }) => [code, members]), [["check-failing", ["a"]]]);
+  deepEqual(findings.map(({ code, members }) => [code, members]), [["service-down", ["a"]]]);
   match(
-    findings[0]!.text,
+    findings[0]!.evidence[1]!,
     /^The check `web` has failed on a \(10\.1\.0\.1:7946\) for 6\d s: exit status 1\.$/,
   );
   deepEqual(await story(b), ["The check `web` failed on a: exit status 1."]);

@@ -1,7 +1,7 @@
 /** Several copies of a service, drains of single ones, and what other members know about them. */
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import { diagnoseWithoutLinks } from "../../../lib/health/diagnose.ts";
-import { troubleText } from "../../../lib/health/services.ts";
+import { stateOf } from "../../../lib/health/service_state.ts";
 import { reportMetrics } from "../../../lib/http/report_metrics.ts";
 import { targetsOf } from "../../../lib/http/targets.ts";
 import { DB, ended, Host, WEB } from "./host.ts";
@@ -27,8 +27,8 @@ async function cluster(...lists: (readonly Record<string, unknown>[])[]): Promis
 
 async function overview(host: Host): Promise<string[]> {
   await host.after(4_000);
-  const { services } = await ended(host, host.agent.services(""));
-  return services.map((each) => `${each.name} ${each.passing} of ${each.total} ${troubleText(each)}`.trim());
+  const { services } = stateOf(await ended(host, host.agent.services("")));
+  return services.map((each) => `${each.name} ${each.passing} of ${each.total} ${each.trouble}`.trim());
 }
 
 const drain = (host: Host, isOn: boolean, ...targets: string[]) =>
@@ -68,7 +68,10 @@ Deno.test("Other members see failing, drained and new copies, ask for reasons, a
   b.agent.shutdown();
   await ended(c, c.agent.leave());
   await a.after(30_000);
-  deepEqual(await overview(a), ["db 0 of 2 b is down, d has no result yet", "web 1 of 2 b is down"]);
+  deepEqual(await overview(a), [
+    "db 0 of 2 b is down, d has no result yet",
+    "web 1 of 2 b is down, c has left",
+  ]);
   const metrics = reportMetrics(a.agent.reporter.report(), true);
   match(metrics, /^serf_service_copies\{service="db",state="passing"\} 0$/m);
   match(metrics, /^serf_service_copies\{service="web",state="down"\} 1$/m);
