@@ -32,7 +32,7 @@ export interface Activity {
    * query.
    */
   readonly names: readonly string[];
-  /** The payload of a user event or a query, as text, or the sentence of a note. For all other entries, "". */
+  /** The payload of a user event or a query, as text, the sentence of a note, or what an update has changed. Otherwise "". */
   readonly payload: string;
   /** True for user events that the page has not received itself. The agents remember only their names and number. */
   readonly isRemembered?: true;
@@ -74,6 +74,18 @@ export function activityOf(event: SourceEvent, id: number): Activity {
     names: names.slice(0, NAMES_MAX),
     payload: "payload" in event ? payloadText(event.payload) : "",
   };
+}
+
+/** Creates one entry for the members with the same change. */
+export function updatesOf(
+  changes: readonly { readonly name: string; readonly text: string }[],
+  atMs: number,
+  nextId: () => number,
+): Activity[] {
+  return Array.from(Map.groupBy(changes, ({ text }) => text), ([payload, same]) => {
+    const names = same.slice(0, NAMES_MAX).map(({ name }) => name);
+    return { id: nextId(), kind: "update", atMs, count: same.length, names, payload };
+  });
 }
 
 /** Creates a timeline entry for the last status change of each member, so that the timeline is not empty at first. */
@@ -132,7 +144,7 @@ export function isMessage({ kind }: Activity): boolean {
 
 function canMerge(last: Activity, next: Activity): boolean {
   return last.kind === next.kind && last.isRemembered === undefined && next.atMs - last.atMs < MERGE_MS &&
-    (!isMessage(next) || last.names[0] === next.names[0] && last.payload === next.payload);
+    last.payload === next.payload && (!isMessage(next) || last.names[0] === next.names[0]);
 }
 
 /** Decodes a payload as UTF-8. If the payload is not valid UTF-8, the result is its length, such as `20 bytes`. */

@@ -2,12 +2,13 @@
  * Stores the state of the cluster for the page. Each event changes this state. The page also requests regular reports,
  * because events do not contain everything.
  */
-import { repair } from "../lib/base/schema.ts";
 import type { Diagnosis, Finding } from "../lib/health/finding.ts";
 import type { ClusterHistory } from "../lib/health/history/schema.ts";
-import { type AgentReport, MEMBER, type MemberReport } from "../lib/health/report.ts";
+import type { AgentReport, MemberReport } from "../lib/health/report.ts";
 import type { MemberCoordinate, SourceEvent } from "../lib/http/cluster_source.ts";
-import { type Activity, activityOf, rememberedActivities, withReceived } from "./activity.ts";
+import { type Announced, changeText } from "./member_change.ts";
+import { type Activity, activityOf, rememberedActivities, updatesOf, withReceived } from "./activity.ts";
+import { applyChange, keysOf, membersOf } from "./member_list.ts";
 import { withHistory } from "./told_history.ts";
 import { eventStream, get, hasToken, RequestError, setToken } from "./api.ts";
 
@@ -90,6 +91,10 @@ export class ClusterFeed {
   /** When the last report arrived, by the same clock. */
   #reportAtMs = 0;
   #historyAtMs = 0;
+  #isReloading = false;
+  #troubles = "";
+  /** The tags and addresses as the events have told them. A report can be ahead of the events, which are coalesced. */
+  #announced = new Map<string, Announced>();
   /** Ends the connection that {@linkcode #followOnce} uses. */
   #connection = new AbortController();
 
@@ -131,6 +136,7 @@ export class ClusterFeed {
       const events = await eventStream(AbortSignal.any([signal, connection.signal]), onHeard);
       // Request the report after the event stream has begun, so that no change is missed.
       await this.#load();
+      this.#announced = new Map(this.state.members);
       void this.check();
       void this.#loadHistory(); // Also has what happened while the page was not connected.
       for await (const { data } of events) this.#onEvent(JSON.parse(data));
@@ -179,6 +185,26 @@ export class ClusterFeed {
     if (member !== undefined) this.#set({ members: new Map(this.state.members).set(name, member) });
   }
 
+  /** Requests the report alone, which costs no traffic between agents. The regular request notices a lost agent. */
+  async reloadReport(): Promise<void> {
+    if (this.#isReloading) return;
+    this.#isReloading = true;
+    const signal = AbortSignal.timeout(SILENCE_MS);
+    const self = await get<AgentReport>("report", signal).catch(() => undefined);
+    this.#isReloading = false;
+    if (self !== undefined) this.#set({ self, members: membersOf(self) });
+  }
+
+  /** Requests new findings if something has broken or recovered. @param troubles describes all that is broken. */
+  onTroubles(troubles: string): void {
+    if (troubles === this.#troubles) return;
+    this.#troubles = troubles;
+    // The first diagnosis is on its way.
+    if (this.state.diagnosis === undefined) return;
+    this.#changedAtMs = Math.max(this.#changedAtMs, this.state.self!.writtenAtMs);
+    if (!document.hidden) void this.check();
+  }
+
   async #load(): Promise<void> {
     const [self, { coordinates }] = await Promise.all([
       get<AgentReport>("report"),
@@ -190,7 +216,7 @@ export class ClusterFeed {
       link: "live",
       linkError: "",
       self,
-      members: new Map(self.members.map((member) => [member.name, member])),
+      members: membersOf(self),
       coordinates,
       activities: isFirst ? rememberedActivities(self.members) : this.state.activities,
     });
@@ -244,8 +270,12 @@ export class ClusterFeed {
     const members = new Map(this.state.members);
     let activities = this.state.activities;
     for (const event of this.#events) {
-      activities = withReceived(activities, activityOf(event, ++this.#activityId));
+      for (const next of this.#activitiesOf(event)) activities = withReceived(activities, next);
       if (!("members" in event)) continue;
+      for (const member of event.members) {
+        if (event.event === "member-reap") this.#announced.delete(member.name);
+        else this.#announced.set(member.name, member);
+      }
       // On a member of version 1.2.0, a check that begins to fail or to pass, and a drain, show only as tags that go or come.
       const hasOtherKeys = event.members.some(({ name, tags }) =>
         keysOf(members.get(name)?.tags) !== keysOf(tags)
@@ -263,6 +293,15 @@ export class ClusterFeed {
     this.#set({ members, activities });
   }
 
+  #activitiesOf(event: SourceEvent): Activity[] {
+    if (event.event !== "member-update") return [activityOf(event, ++this.#activityId)];
+    const changes = event.members.map((member) => {
+      const services = this.state.members.get(member.name)?.copies?.map(({ service }) => service) ?? [];
+      return { name: member.name, text: changeText(this.#announced.get(member.name), member, services) };
+    });
+    return updatesOf(changes, event.atMs, () => ++this.#activityId);
+  }
+
   /** Events have tags, but no copies. Until the next report, a member would be shown as drained beside its tag. */
   #reloadCopies(): void {
     const { members } = this.state;
@@ -278,38 +317,6 @@ export class ClusterFeed {
   }
 }
 
-/** Changes the member list after an event. The next report adds what the event does not contain. */
-function applyChange(
-  members: Map<string, MemberReport>,
-  { atMs, event, members: changed }: Extract<SourceEvent, { members: unknown }>,
-): void {
-  for (const { name, address, tags } of changed) {
-    const known: MemberReport = { ...(members.get(name) ?? repair(MEMBER, {})), name, address, tags };
-    // The reason belongs to the previous status.
-    const { reason: _reason, ...member } = known;
-    if (event === "member-reap") members.delete(name);
-    else if (event === "member-update") members.set(name, known);
-    else if (event === "member-join") {
-      members.set(name, {
-        ...member,
-        status: "alive",
-        statusAtMs: atMs,
-        returns: member.returns + returned(member),
-      });
-    } else if (event === "member-failed") {
-      members.set(name, { ...member, status: "failed", statusAtMs: atMs, failures: member.failures + 1 });
-    } else members.set(name, { ...member, status: "left", statusAtMs: atMs });
-  }
-}
-
-function keysOf(tags: MemberReport["tags"] = {}): string {
-  return JSON.stringify(Object.keys(tags).sort());
-}
-
 function subjectOf({ code, members }: Finding): string {
   return JSON.stringify([code, members]);
-}
-
-function returned({ status }: MemberReport): number {
-  return status === "failed" ? 1 : 0;
 }

@@ -1,39 +1,77 @@
 /** Shows the roll-outs, and which version runs where, in the words of `serf deployed`. */
 import type { Deployed, Deployment, RunGroup } from "../lib/deploy/inventory.ts";
+import type { RolloutView } from "../lib/deploy/rollout/progress.ts";
 import { runText, versionText } from "../lib/deploy/run_text.ts";
+import type { Finding } from "../lib/health/finding.ts";
+import { isTold } from "./faults.ts";
 import { clockText } from "./format.ts";
 import { Icon } from "./icons.tsx";
 import { MemberLinks, type OnMember } from "./member_links.tsx";
-import { Rollout } from "./rollout.tsx";
+import { type IsNew, Rollout } from "./rollout.tsx";
 import type { Survey } from "./use_deployed.ts";
+import { useFirst } from "./use_first.tsx";
 import { Sentence } from "./visible_text.tsx";
 
-export function Deployments({ survey, nowMs, onMember }: { survey: Survey; nowMs: number } & OnMember) {
-  const { deployed, atMs, fault } = survey;
+/** The number of names that the page shows until the user asks for all. */
+const NAMES_MAX = 3;
+
+interface DeploymentsProps extends OnMember {
+  readonly survey: Survey;
+  /** An error that one of them has is not repeated here. */
+  readonly findings: readonly Finding[];
+  readonly nowMs: number;
+}
+
+export function Deployments(
+  { survey: { deployed, atMs, fault }, findings, nowMs, onMember }: DeploymentsProps,
+) {
+  const rollouts = [
+    ...deployed?.rollouts.filter(({ end }) => end === undefined) ?? [],
+    ...failedRollouts(deployed),
+  ];
+  const isCalm = ({ runs }: Deployment) =>
+    Number(runs.length <= 1 && runs.every(({ state }) => state === "ok"));
+  const [names, more] = useFirst(
+    deployed?.deployments.toSorted((a, b) => isCalm(a) - isCalm(b)) ?? [],
+    NAMES_MAX,
+    "name",
+  );
+  const isNew = (failure: string) => !isTold(failure, findings);
+  const isInNoRollout = (failure: string) =>
+    !rollouts.some(({ results }) => results.some((result) => result.failure === failure));
   return (
-    <section class="pane deployments" aria-labelledby="deployments-title">
-      <header>
-        <h2 id="deployments-title">Versions</h2>
-        {deployed && <span class="quiet">as of {clockText(atMs, nowMs)}</span>}
-      </header>
+    <section class="deployments" aria-label="Versions">
       {fault !== "" && (
         <p class="reason" role="status">
-          <Icon name="warning" /> Not up to date: {fault}
+          <Icon name="warning" /> The versions are {deployed ? `as of ${clockText(atMs, nowMs)}` : "unknown"}:
+          {" "}
+          {fault}
         </p>
       )}
       {deployed && (
         <div class={fault === "" ? "body" : "body is-stale"}>
-          <Absent deployed={deployed} onMember={onMember} />
-          {deployed.rollouts.filter(({ end }) => end === undefined || end.exitCode === 1).map((view) => (
-            <Rollout key={view.id} view={view} onMember={onMember} />
-          ))}
-          {deployed.deployments.map((each) => (
-            <Versions key={each.name} deployment={each} onMember={onMember} />
-          ))}
+          {rollouts.map((view) => <Rollout key={view.id} {...{ view, isNew, onMember }} />)}
+          <div class="names">
+            {names.map((each) => (
+              <Versions
+                key={each.name}
+                deployment={each}
+                isNew={(failure) => isNew(failure) && isInNoRollout(failure)}
+                onMember={onMember}
+              />
+            ))}
+            {more}
+            <Absent deployed={deployed} onMember={onMember} />
+          </div>
         </div>
       )}
     </section>
   );
+}
+
+/** The last roll-outs of their names that have failed. */
+export function failedRollouts(deployed: Deployed | undefined): RolloutView[] {
+  return deployed?.rollouts.filter(({ end }) => end?.exitCode === 1) ?? [];
 }
 
 /** The members whose versions are missing. */
@@ -52,16 +90,18 @@ function Absent({ deployed: { down, silent, older, cut }, onMember }: { deployed
   );
 }
 
-function Versions({ deployment, onMember }: { deployment: Deployment } & OnMember) {
+function Versions({ deployment, isNew, onMember }: { deployment: Deployment } & IsNew & OnMember) {
   const { name, runs, retained, withoutRun } = deployment;
   const isUnused = retained !== undefined && !runs.some(({ isRetained }) => isRetained);
   return (
     <article class="versions">
       <h3>
-        <bdi>{name}</bdi>
+        <span class="quiet">Versions of</span> <bdi>{name}</bdi>
       </h3>
       <ul>
-        {runs.map((run) => <Run key={`${run.state} ${run.version}`} run={run} onMember={onMember} />)}
+        {runs.map((run) => (
+          <Run key={`${run.state} ${run.version}`} run={run} isNew={isNew} onMember={onMember} />
+        ))}
         {isUnused && (
           <li>
             <Icon name="left" />
@@ -83,7 +123,7 @@ function Versions({ deployment, onMember }: { deployment: Deployment } & OnMembe
   );
 }
 
-function Run({ run, onMember }: { run: RunGroup } & OnMember) {
+function Run({ run, isNew, onMember }: { run: RunGroup } & IsNew & OnMember) {
   const { state, members, isRetained } = run;
   return (
     <li>
@@ -93,7 +133,7 @@ function Run({ run, onMember }: { run: RunGroup } & OnMember) {
         <MemberLinks names={members} onMember={onMember} />
       </p>
       <p class="detail quiet">
-        <Sentence text={runText(run)} />
+        <Sentence text={runText(isNew(run.failure) ? run : { ...run, failure: "" })} />
         {isRetained && ". Retained"}
       </p>
     </li>

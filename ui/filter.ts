@@ -8,7 +8,15 @@ import { STATUS_RANK } from "../lib/health/trouble.ts";
  * The columns by which the table can be sorted. Sorted by `status`, the table begins with the members that have
  * problems.
  */
-export type SortKey = "status" | "name" | "address" | "since" | "failures" | "roundTrip" | "version";
+export type SortKey =
+  | "status"
+  | "name"
+  | "deployed"
+  | "address"
+  | "since"
+  | "failures"
+  | "roundTrip"
+  | "version";
 
 /** The order of the rows in the table of members. */
 export interface Sort {
@@ -59,7 +67,9 @@ function compareEntries([a]: readonly [string, unknown], [b]: readonly [string, 
  * For each column, the order of the members after a click on the heading. A second click reverses the order. Members
  * that compare as equal are sorted by name.
  */
-const COMPARE: Readonly<Record<Exclude<SortKey, "status">, (a: MemberReport, b: MemberReport) => number>> = {
+const COMPARE: Readonly<
+  Record<Exclude<SortKey, "status" | "deployed">, (a: MemberReport, b: MemberReport) => number>
+> = {
   name: () => 0,
   address: (a, b) => compareAddresses(a.address, b.address),
   since: (a, b) => b.statusAtMs - a.statusAtMs,
@@ -85,21 +95,25 @@ export function problemsOf(findings: readonly Finding[]): Problems {
 }
 
 /** @returns a sorted copy of `members`. Sorted by status, it begins with the failed members. Then come the
- * members with errors, and then those with warnings. */
+ * members with errors, and then those with warnings. Among the rest, the hosts that deploy something come first. */
 export function sortMembers(
   members: readonly MemberReport[],
   { key, isDescending }: Sort,
   problems: Problems = new Map(),
+  deployedOn: (name: string) => string = () => "",
 ): MemberReport[] {
   const hasFailed = ({ status }: MemberReport) => Number(status === "failed");
+  const hasVersion = ({ name }: MemberReport) => Number(deployedOn(name) !== "");
   const gravity = ({ name }: MemberReport) =>
     ({ error: 2, warning: 1, none: 0 })[problems.get(name)?.severity ?? "none"];
   const byStatus = (a: MemberReport, b: MemberReport) =>
     hasFailed(b) - hasFailed(a) || gravity(b) - gravity(a) || STATUS_RANK[a.status] - STATUS_RANK[b.status] ||
-    b.failures - a.failures;
-  const compare = key === "status" ? byStatus : COMPARE[key];
-  const sign = isDescending ? -1 : 1;
+    b.failures - a.failures || hasVersion(b) - hasVersion(a);
   const names = new Intl.Collator("en", { numeric: true });
+  const byDeployed = (a: MemberReport, b: MemberReport) =>
+    names.compare(deployedOn(b.name), deployedOn(a.name));
+  const compare = { ...COMPARE, status: byStatus, deployed: byDeployed }[key];
+  const sign = isDescending ? -1 : 1;
   return [...members].sort((a, b) => sign * (compare(a, b) || names.compare(a.name, b.name)));
 }
 

@@ -1,41 +1,46 @@
 /** Shows the findings: the problems that the agent has found in the cluster. */
 import type { ComponentChildren } from "preact";
-import { useMemo, useState } from "preact/hooks";
-import type { Finding } from "../lib/health/finding.ts";
-import { type FindingGroup, groupAlike } from "../lib/health/finding_groups.ts";
+import type { FindingGroup } from "../lib/health/finding_groups.ts";
 import { isAllClear, verdictOf } from "../lib/health/verdict.ts";
 import type { ClusterState } from "./cluster.ts";
+import { type Faults, splitCause } from "./faults.ts";
 import { ageText, countText } from "./format.ts";
 import { Icon } from "./icons.tsx";
 import { Name } from "./name.tsx";
+import { Output } from "./output.tsx";
+import { useFirst } from "./use_first.tsx";
 import { Sentence } from "./visible_text.tsx";
 
 /** The maximum number of members that a finding shows as buttons. */
 const MEMBERS_MAX = 6;
 /** The number of entries that the list shows until the user asks for all. Each entry is always shown whole. */
 const ENTRIES_MAX = 3;
-/** A cluster of up to this many members needs little room for its table. The list then shows twice as many entries. */
-const SMALL_CLUSTER_MAX = 12;
 
 interface FindingsProps {
   readonly cluster: ClusterState;
+  readonly faults: Faults;
+  /** What the page knows to be broken, even if the diagnosis is older. */
+  readonly troubles: readonly string[];
+  /** A small cluster needs little room for its table. The list then shows twice as many entries. */
+  readonly isSmall: boolean;
   readonly nowMs: number;
   readonly onCheck: () => void;
   readonly onMember: (name: string) => void;
 }
 
 /** Shows one line for a healthy cluster, else one entry for each problem. */
-export function Findings({ cluster, nowMs, onCheck, onMember }: FindingsProps) {
+export function Findings({ cluster, faults, troubles, isSmall, nowMs, onCheck, onMember }: FindingsProps) {
   const { diagnosis, isChecking, checkError } = cluster;
-  const findings = diagnosis?.findings ?? [];
-  const isCalm = diagnosis !== undefined && isAllClear(diagnosis) && checkError === "";
-  const entriesMax = cluster.members.size <= SMALL_CLUSTER_MAX ? 2 * ENTRIES_MAX : ENTRIES_MAX;
+  const isCalm = diagnosis !== undefined && isAllClear(diagnosis) && checkError === "" &&
+    troubles.length === 0;
+  const [groups, more] = useFirst(faults.groups, isSmall ? 2 * ENTRIES_MAX : ENTRIES_MAX, "problem");
   return (
     <section class={isCalm ? "findings calm" : "findings"} aria-labelledby="findings-title">
       <header>
         <h2 id="findings-title">
           {isCalm && <Icon name="ok" />}
-          <span role="status">{titleOf(cluster)}</span>
+          {groups.length === 0 && troubles.length > 0 && <Icon name="warning" />}
+          <span role="status">{titleOf(cluster, faults, troubles)}</span>
         </h2>
         {checkError === "" && diagnosis !== undefined && !isChecking && (
           <span class="quiet">{ageText(diagnosis.writtenAtMs, nowMs)} ago</span>
@@ -59,45 +64,27 @@ export function Findings({ cluster, nowMs, onCheck, onMember }: FindingsProps) {
           <Sentence text={diagnosis.unchecked} />
         </p>
       )}
-      {findings.length > 0 && <FindingList findings={findings} entriesMax={entriesMax} onMember={onMember} />}
+      <ul>
+        {groups.map((group) => <FindingEntry key={keyOf(group)} group={group} onMember={onMember} />)}
+      </ul>
+      {more}
     </section>
   );
 }
 
-interface ListProps extends Pick<FindingsProps, "onMember"> {
-  readonly findings: readonly Finding[];
-  readonly entriesMax: number;
+/** The numbers in a text change with each diagnosis. An entry that the user has opened must stay open. */
+function keyOf([{ code, text, members }]: FindingGroup): string {
+  return JSON.stringify([code, members, text.replace(/\d[\d.]* (?:ms|s|min|h|days)\b/g, "")]);
 }
 
-function FindingList({ findings, entriesMax, onMember }: ListProps) {
-  const [isExpanded, setExpanded] = useState(false);
-  const groups = useMemo(() => groupAlike(findings), [findings]);
-  return (
-    <>
-      <ul>
-        {(isExpanded ? groups : groups.slice(0, entriesMax)).map((group) => (
-          <FindingEntry key={`${group[0].code} ${group[0].text}`} group={group} onMember={onMember} />
-        ))}
-      </ul>
-      {groups.length > entriesMax && (
-        <button
-          type="button"
-          class="plain more"
-          aria-expanded={isExpanded}
-          onClick={() => setExpanded(!isExpanded)}
-        >
-          {isExpanded
-            ? "Show fewer problems"
-            : `Show ${countText(groups.length - entriesMax, "more problem")}`}
-        </button>
-      )}
-    </>
-  );
-}
-
-function titleOf({ diagnosis, checkError }: ClusterState): string {
+function titleOf(
+  { diagnosis, checkError }: ClusterState,
+  { findings }: Faults,
+  troubles: readonly string[],
+): string {
   if (checkError !== "") return `The check failed: ${checkError}`;
-  return diagnosis === undefined ? "Looking for problems\u2026" : verdictOf(diagnosis);
+  if (findings.length === 0 && troubles.length > 0) return troubles[0]!;
+  return diagnosis === undefined ? "Looking for problems\u2026" : verdictOf({ ...diagnosis, findings });
 }
 
 /** Formats the commands in advice as code. In other texts, a backtick can be part of a name. */
@@ -118,16 +105,22 @@ export function FindingEntry({ group, onMember }: EntryProps) {
   const [{ severity, text, advice, evidence, code }, ...others] = group;
   const details = [...evidence, ...others.flatMap((other) => [other.text, ...other.evidence])];
   const members = [...new Set(group.flatMap(({ members }) => members))];
+  const { headline, cause } = splitCause(text);
+  const explanation = group.find((finding) => finding.explanation)?.explanation ?? [];
   return (
     <li class={`finding is-${severity}`}>
       <Icon name={severity} />
       <div>
         <p class="text">
           <strong class="severity">{severity === "error" ? "Error" : "Warning"}</strong>
-          <Sentence text={text} />
-          {members.length > 1 && others.length > 0 &&
-            ` Also on ${countText(members.length - 1, "other member")}.`}
+          <b>
+            <Sentence text={headline} />
+          </b>
+          <Sentence text={cause} />
+          {members.length > group[0].members.length &&
+            ` Also on ${countText(members.length - group[0].members.length, "other member")}.`}
         </p>
+        <Output lines={explanation} />
         <p class="advice">{withCode(advice)}</p>
         <details>
           <summary>

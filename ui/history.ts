@@ -12,7 +12,6 @@ const TEXTS: Readonly<Partial<Record<ActivityKind, string>>> = {
   join: "Joined",
   fail: "Failed",
   leave: "Left",
-  update: "Changed its tags or address",
   reap: "Removed from the list",
 };
 
@@ -27,7 +26,14 @@ export function historyOf(member: MemberReport, activities: readonly Activity[])
     if (isMessage(activity) || !activity.names.includes(member.name)) continue;
     // Skip the last change of the member's status. The code after this loop adds it with its exact time.
     const isLast = activity.kind === lastKind && Math.abs(activity.atMs - statusAtMs) < MERGE_MS;
-    if (!isLast) entries.push({ atMs: activity.atMs, kind: activity.kind, text: TEXTS[activity.kind]! });
+    const { atMs, kind, payload } = activity;
+    if (!isLast) {
+      entries.push({
+        atMs,
+        kind,
+        text: TEXTS[kind] ?? payload.replace(/^./, (c) => c.toUpperCase()),
+      });
+    }
   }
   if (lastKind !== undefined && statusAtMs > 0) {
     entries.push({ atMs: statusAtMs, kind: lastKind, text: TEXTS[lastKind]! });

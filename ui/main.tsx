@@ -4,29 +4,34 @@
 import { render } from "preact";
 import { useCallback, useEffect, useMemo, useState } from "preact/hooks";
 import { printableLine } from "../lib/base/printable.ts";
-import { encryptionOf, type EncryptionState } from "../lib/health/encryption.ts";
 import { filterMembers } from "../lib/health/member_filter.ts";
+import { stateOf } from "../lib/health/service_state.ts";
+import { clusterServices } from "../lib/health/services.ts";
 import { useView } from "./address.ts";
 import { ClusterFeed, type ClusterState, INITIAL } from "./cluster.ts";
-import { Deployments } from "./deployments.tsx";
+import { Deployments, failedRollouts } from "./deployments.tsx";
+import { faultsOf } from "./faults.ts";
 import { problemsOf } from "./filter.ts";
 import { Findings } from "./findings.tsx";
-import { clockText } from "./format.ts";
-import { Icon } from "./icons.tsx";
+import { Header } from "./header.tsx";
+import { hostVersionsOf } from "./host_versions.tsx";
 import { Login } from "./login.tsx";
 import { ClusterMap } from "./map.tsx";
 import { Member } from "./member.tsx";
 import { Members } from "./members.tsx";
+import { Services } from "./services.tsx";
 import { Timeline } from "./timeline.tsx";
-import { hasDeployments, useDeployed } from "./use_deployed.ts";
+import { hasDeployments, type Survey, useDeployed } from "./use_deployed.ts";
 import { escapeAllText } from "./visible_text.tsx";
 
 /** The interval at which the page updates durations such as `12 min`. */
 const TICK_MS = 10_000;
 /** A member must be selected for this time before the page requests the member's history. */
 const SELECTION_MS = 150;
-/** The parts of the page. A narrow screen shows one at a time. */
-const PANES = ["Members", "Versions", "Timeline", "Map"] as const;
+/** The lower parts of the page. A narrow screen shows one at a time. */
+const PANES = ["Members", "Timeline", "Map"] as const;
+/** A table of up to this many members takes only the room that it needs. */
+const SMALL_CLUSTER_MAX = 12;
 
 function App() {
   const [state, setState] = useState(INITIAL);
@@ -52,17 +57,98 @@ interface DashboardProps {
 }
 
 function Dashboard({ cluster, state, isOld, nowMs }: DashboardProps) {
-  const [chosenPane, setPane] = useState<typeof PANES[number]>("Members");
-  const survey = useDeployed(state.link === "live", state.members.size);
-  const hasVersions = hasDeployments(survey, state.self);
-  const panes = PANES.filter((each) => each !== "Versions" || hasVersions);
-  const pane = panes.includes(chosenPane) ? chosenPane : "Members";
+  const [pane, setPane] = useState<typeof PANES[number]>("Members");
   const [{ member: selected, status, search }, show] = useView();
+  const select = useCallback((member: string) => show({ member }), []);
+  const onSearch = (search: string) => show({ search });
   const members = useMemo(() => [...state.members.values()], [state.members]);
   const matching = useMemo(() => {
     return new Set(filterMembers(members, search, status).map(({ name }) => name));
   }, [members, search, status]);
-  const select = useCallback((member: string) => show({ member }), []);
+  const survey = useDeployed(state.link === "live", members.length);
+  const versions = useMemo(() => hostVersionsOf(survey.deployed), [survey.deployed]);
+  const { services, troubles } = useServices(cluster, state, survey);
+  const findings = state.diagnosis?.findings ?? [];
+  const faults = useMemo(() => faultsOf(findings), [state.diagnosis]);
+  const problems = useMemo(() => problemsOf(findings), [state.diagnosis]);
+  const isSmall = members.length <= SMALL_CLUSTER_MAX;
+  useSelection(cluster, selected, select);
+  useTitle(state, isOld, faults.findings.length || troubles.length);
+  return (
+    <div class={isOld ? "page is-old" : "page"} data-pane={pane}>
+      <Header state={state} />
+      <Services {...{ services, search, onSearch }} />
+      {hasDeployments(survey, state.self) && (
+        <Deployments {...{ survey, findings, nowMs }} onMember={select} />
+      )}
+      <Findings
+        {...{ faults, troubles, isSmall, nowMs }}
+        cluster={state}
+        onCheck={() => void cluster.check()}
+        onMember={select}
+      />
+      <nav>
+        {PANES.map((each) => (
+          <button
+            type="button"
+            key={each}
+            aria-pressed={pane === each}
+            onClick={() => setPane(each)}
+          >
+            {each}
+          </button>
+        ))}
+      </nav>
+      <main class={isSmall ? "is-small" : ""}>
+        <Members
+          {...{ members, problems, versions, nowMs, search, status, selected, onSearch }}
+          onStatus={(status) => show({ status })}
+          onSelect={select}
+        />
+        {selected !== "" && (
+          <Member
+            name={selected}
+            member={state.members.get(selected)}
+            versions={versions.get(selected)}
+            findings={findings}
+            activities={state.activities}
+            nowMs={nowMs}
+            onClose={() => select("")}
+          />
+        )}
+        <Timeline activities={state.activities} nowMs={nowMs} onMember={select} />
+        <ClusterMap
+          coordinates={state.coordinates}
+          members={state.members}
+          matching={matching}
+          self={state.self?.name ?? ""}
+          onMember={select}
+        />
+      </main>
+    </div>
+  );
+}
+
+/**
+ * Follows the state of the services. No event announces it unless a tag changes, so it is requested with each survey.
+ * @returns also `troubles`, the sentences about what is broken. The page knows them before a diagnosis finds the causes.
+ */
+function useServices(cluster: ClusterFeed, { self, members }: ClusterState, survey: Survey) {
+  const { services, problems } = useMemo(
+    () => stateOf(clusterServices({ ...self!, members: [...members.values()] })),
+    [self, members],
+  );
+  const failed = failedRollouts(survey.deployed).map(({ name }) => `The roll-out of ${name} has failed.`);
+  const troubles = [...problems, ...failed];
+  useEffect(() => {
+    if (survey.atMs > 0 && (services.length > 0 || hasDeployments(survey, self))) void cluster.reloadReport();
+  }, [survey.atMs]);
+  useEffect(() => cluster.onTroubles(troubles.join()), [troubles.join()]);
+  return { services, troubles };
+}
+
+/** Loads the history of the selected member. Escape ends the selection. */
+function useSelection(cluster: ClusterFeed, selected: string, select: (member: string) => void): void {
   useEffect(() => {
     if (selected === "") return;
     // Wait before the request, because an arrow key that is held down selects many members in a second.
@@ -74,97 +160,12 @@ function Dashboard({ cluster, state, isOld, nowMs }: DashboardProps) {
     addEventListener("keydown", onKeyDown);
     return () => removeEventListener("keydown", onKeyDown);
   }, []);
-  const findings = state.diagnosis?.findings ?? [];
-  const problems = useMemo(() => problemsOf(findings), [state.diagnosis]);
-  useEffect(() => {
-    const count = findings.length > 0 ? `(${findings.length}) ` : "";
-    document.title = `${isOld ? "Disconnected: " : count}${printableLine(state.self?.name ?? "")} - Serf`;
-  }, [isOld, findings.length, state.self?.name]);
-  return (
-    <div class={isOld ? "page is-old" : "page"} data-pane={pane}>
-      <Header state={state} />
-      <Findings cluster={state} nowMs={nowMs} onCheck={() => void cluster.check()} onMember={select} />
-      <nav>
-        {panes.map((each) => (
-          <button
-            type="button"
-            key={each}
-            aria-pressed={pane === each}
-            onClick={() => setPane(each)}
-          >
-            {each}
-          </button>
-        ))}
-      </nav>
-      <main class={hasVersions ? "has-deployments" : ""}>
-        <Members
-          {...{ members, problems, nowMs, search, status, selected }}
-          onSearch={(search) => show({ search })}
-          onStatus={(status) => show({ status })}
-          onSelect={select}
-        />
-        {selected !== "" && (
-          <Member
-            name={selected}
-            member={state.members.get(selected)}
-            findings={findings}
-            activities={state.activities}
-            nowMs={nowMs}
-            onClose={() => select("")}
-          />
-        )}
-        {hasVersions && <Deployments survey={survey} nowMs={nowMs} onMember={select} />}
-        <ClusterMap
-          coordinates={state.coordinates}
-          members={state.members}
-          matching={matching}
-          self={state.self?.name ?? ""}
-          onMember={select}
-        />
-        <Timeline activities={state.activities} nowMs={nowMs} onMember={select} />
-      </main>
-    </div>
-  );
 }
 
-const LINK_TEXT: Readonly<Record<ClusterState["link"], string>> = {
-  connecting: "Connecting\u2026",
-  live: "Live",
-  lost: "Disconnected",
-  locked: "Locked",
-};
-
-const ENCRYPTION_TEXT: Readonly<Record<EncryptionState, string>> = {
-  none: "not encrypted",
-  not_enforced: "encryption not enforced",
-  enforced: "encrypted",
-  unknown: "has an encryption key",
-};
-
-function Header({ state: { self, link, linkError, lostAtMs } }: { state: ClusterState }) {
-  return (
-    <header class="top">
-      <h1>serf</h1>
-      {self !== undefined && (
-        <p>
-          <b>
-            <bdi>{self.name}</bdi>
-          </b>{" "}
-          <span>{self.address}</span>
-          {self.version !== "" && <span>version {self.version}</span>}
-          <span class={`encryption is-${encryptionOf(self)}`}>{ENCRYPTION_TEXT[encryptionOf(self)]}</span>
-        </p>
-      )}
-      <p class={`connection is-${link}`} role="status">
-        <Icon name={link === "live" ? "alive" : link === "lost" ? "failed" : "left"} />{" "}
-        <span title={linkError}>
-          {LINK_TEXT[link]}
-          {link === "lost" &&
-            (lostAtMs > 0 ? `, as of ${clockText(lostAtMs, Date.now())}` : `: ${linkError}`)}
-        </span>
-      </p>
-    </header>
-  );
+function useTitle({ self }: ClusterState, isOld: boolean, problemCount: number): void {
+  const prefix = isOld ? "Disconnected: " : problemCount > 0 ? `(${problemCount}) ` : "";
+  const title = printableLine(`${prefix}${self?.name ?? ""} - Serf ${self?.cluster ?? ""}`.trim());
+  useEffect(() => void (document.title = title), [title]);
 }
 
 /** The current time. It is updated when `state` changes, and every {@linkcode TICK_MS}. */

@@ -3,12 +3,14 @@ import { useEffect, useRef } from "preact/hooks";
 import type { Finding } from "../lib/health/finding.ts";
 import type { MemberReport } from "../lib/health/report.ts";
 import type { Activity } from "./activity.ts";
+import { faultsOf } from "./faults.ts";
 import { FindingEntry } from "./findings.tsx";
 import { ageText, countText, roundTripText } from "./format.ts";
 import { historyOf } from "./history.ts";
+import { type HostVersion, versionsText } from "./host_versions.tsx";
 import { Icon } from "./icons.tsx";
 import { LogEntry } from "./log_entry.tsx";
-import { STATUS_TEXT } from "./member_table.tsx";
+import { STATUS_TEXT } from "./member_row.tsx";
 import { MissingCopies } from "./services.tsx";
 import { Sentence } from "./visible_text.tsx";
 
@@ -16,6 +18,7 @@ interface MemberProps {
   readonly name: string;
   /** Undefined if the member was removed from the list. */
   readonly member: MemberReport | undefined;
+  readonly versions: readonly HostVersion[] | undefined;
   /** The findings of the whole cluster. */
   readonly findings: readonly Finding[];
   readonly activities: readonly Activity[];
@@ -27,14 +30,14 @@ interface MemberProps {
  * Shows one member in a panel beside the table, or below it. On a narrow screen the panel covers the
  * page.
  */
-export function Member({ name, member, findings, activities, nowMs, onClose }: MemberProps) {
+export function Member({ name, member, versions, findings, activities, nowMs, onClose }: MemberProps) {
   const panel = useRef<HTMLElement>(null);
   useEffect(() => {
     panel.current!.scrollTo(0, 0);
     // A long list of findings can push the panel out of the window.
     panel.current!.scrollIntoView({ block: "nearest" });
   }, [name]);
-  const own = findings.filter(({ members }) => members.includes(name));
+  const own = faultsOf(findings.filter(({ members }) => members.includes(name))).groups;
   return (
     <aside class="member" aria-label={`Member ${name}`} ref={panel}>
       <header>
@@ -45,12 +48,12 @@ export function Member({ name, member, findings, activities, nowMs, onClose }: M
       </header>
       {own.length > 0 && (
         <ul class="problems" aria-label="Problems">
-          {own.map((finding) => <FindingEntry key={`${finding.code} ${finding.text}`} group={[finding]} />)}
+          {own.map((group) => <FindingEntry key={`${group[0].code} ${group[0].text}`} group={group} />)}
         </ul>
       )}
       {member === undefined ? <p class="empty">This member is not in the list.</p> : (
         <div class="parts">
-          <Facts member={member} nowMs={nowMs} />
+          <Facts member={member} deployed={versionsText(versions)} nowMs={nowMs} />
           <History member={member} activities={activities} nowMs={nowMs} />
         </div>
       )}
@@ -58,13 +61,14 @@ export function Member({ name, member, findings, activities, nowMs, onClose }: M
   );
 }
 
-function Facts({ member, nowMs }: { member: MemberReport; nowMs: number }) {
+function Facts({ member, deployed, nowMs }: { member: MemberReport; deployed: string; nowMs: number }) {
   const { status, statusAtMs, reason, tags } = member;
   const facts: readonly (readonly [title: string, value: string])[] = [
+    ["Deployed", deployed],
     ["Address", member.address],
     ["Seen from", member.seenFrom],
     ["Round trip", roundTripsOf(member)],
-    ["Version", member.version || "unknown"],
+    ["Serf version", member.version || "unknown"],
     ["Protocol", String(member.protocol)],
     ["Failed", countText(member.failures, "time")],
     ["Came back", countText(member.returns, "time")],

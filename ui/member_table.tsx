@@ -1,40 +1,16 @@
 /** The table of members. It renders only the rows that can be seen. */
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { Finding } from "../lib/health/finding.ts";
 import type { MemberReport } from "../lib/health/report.ts";
+import { type Column, columnsWithin, gridOf } from "./columns.ts";
 import { type Problems, type Sort, type SortKey, toggleTag } from "./filter.ts";
-import { ageText, NONE, roundTripText } from "./format.ts";
-import { Icon } from "./icons.tsx";
-import { Name } from "./name.tsx";
-import { isDrained, MissingCopies } from "./services.tsx";
+import type { HostVersions } from "./host_versions.tsx";
+import { Row } from "./member_row.tsx";
 
 /** The height of a row with one line, and with two lines. styles/members.css has the same numbers. */
 const ROW_PX = 32;
 const TALL_ROW_PX = 54;
-/** The minimum width of a table with one line in each row. In a narrower table, each row has two lines. */
-const NARROW_PX = 780;
 /** The number of rows that are rendered above and below the visible rows, for smooth scrolling. */
 const SPARE_ROWS = 6;
-
-const COLUMNS: readonly (readonly [key: SortKey | "tags", title: string])[] = [
-  ["status", "Status"],
-  ["name", "Name"],
-  ["address", "Address"],
-  ["since", "Since"],
-  ["failures", "Failures"],
-  ["roundTrip", "Round trip"],
-  ["version", "Version"],
-  ["tags", "Tags"],
-];
-
-/** The word that the page shows for each status. */
-export const STATUS_TEXT: Readonly<Record<MemberReport["status"], string>> = {
-  alive: "Alive",
-  failed: "Failed",
-  leaving: "Leaving",
-  left: "Left",
-  none: "Unknown",
-};
 
 /** The filters, and the selected member. */
 export interface Selection {
@@ -49,7 +25,9 @@ export interface Selection {
 
 interface TableProps extends Selection {
   readonly rows: readonly MemberReport[];
+  readonly columns: readonly Column[];
   readonly problems: Problems;
+  readonly versions: HostVersions;
   readonly sort: Sort;
   readonly onSort: (sort: Sort) => void;
 }
@@ -58,11 +36,13 @@ interface TableProps extends Selection {
  * The table of members. A click on a heading sorts the table. The arrow keys move to a row, and Enter selects the row.
  */
 export function MemberTable(props: TableProps) {
-  const { rows, problems, nowMs, search, onSearch, selected, onSelect, sort, onSort } = props;
+  const { rows, problems, versions, nowMs, search, onSearch, selected, onSelect, sort, onSort } = props;
   const body = useRef<HTMLDivElement>(null);
   const [view, setView] = useState({ top: 0, height: 0, width: 0 });
   const [active, setActive] = useState(-1);
-  const rowPx = view.width < NARROW_PX ? TALL_ROW_PX : ROW_PX;
+  const fitting = columnsWithin(props.columns, view.width);
+  const columns = fitting ?? props.columns;
+  const rowPx = fitting === undefined ? TALL_ROW_PX : ROW_PX;
   useLayoutEffect(() => observeView(body.current!, setView), []);
   // Another filter or order shows other rows, so the table begins at the top again.
   useEffect(() => {
@@ -97,6 +77,7 @@ export function MemberTable(props: TableProps) {
   return (
     <div
       class={rowPx === TALL_ROW_PX ? "table is-narrow" : "table"}
+      style={{ "--columns": gridOf(columns) }}
       role="grid"
       tabIndex={0}
       aria-label="Members"
@@ -106,7 +87,7 @@ export function MemberTable(props: TableProps) {
     >
       <div role="rowgroup">
         <div role="row" aria-rowindex={1} class="head" style={{ width: `${view.width}px` }}>
-          {COLUMNS.map(([key, title]) => (
+          {columns.map(({ key, title }) => (
             <Heading key={key} column={key} title={title} sort={sort} onSort={onSort} />
           ))}
         </div>
@@ -121,6 +102,8 @@ export function MemberTable(props: TableProps) {
                 // sometimes paints moved rows wrongly.
                 key={index}
                 member={member}
+                columns={columns}
+                versions={versions.get(member.name)}
                 problem={problems.get(member.name)}
                 nowMs={nowMs}
                 index={index}
@@ -161,74 +144,6 @@ function Heading({ column, title, sort, onSort }: HeadingProps) {
       >
         {title}
       </button>
-    </div>
-  );
-}
-
-interface RowProps {
-  readonly member: MemberReport;
-  readonly problem: Finding | undefined;
-  readonly nowMs: number;
-  readonly index: number;
-  readonly topPx: number;
-  readonly isActive: boolean;
-  readonly isSelected: boolean;
-  readonly onClick: () => void;
-  readonly onTag: (tag: string) => void;
-}
-
-function Row({ member, problem, nowMs, index, topPx, isActive, isSelected, onClick, onTag }: RowProps) {
-  const { name, address, status, statusAtMs, failures, roundTripMs, version, tags } = member;
-  return (
-    <div
-      role="row"
-      id={`row-${index}`}
-      class={`row is-${status}${problem === undefined ? "" : ` has-${problem.severity}`}${
-        isActive ? " is-active" : ""
-      }`}
-      aria-rowindex={index + 2}
-      aria-selected={isSelected}
-      style={{ transform: `translateY(${topPx}px)` }}
-      onClick={onClick}
-    >
-      <div role="gridcell" class="status" title={problem?.text}>
-        <Icon
-          name={status === "alive" && problem !== undefined
-            ? problem.severity
-            : isDrained(member)
-            ? "leave"
-            : status}
-        />{" "}
-        <span>{isDrained(member) ? "Drained" : STATUS_TEXT[status]}</span>
-      </div>
-      <div role="gridcell" class="name" title={name}>
-        <Name name={name} />
-      </div>
-      <div role="gridcell" class="address" title={address}>{address}</div>
-      <div role="gridcell" class="since">{ageText(statusAtMs, nowMs)}</div>
-      <div role="gridcell" class={failures > 0 ? "failures" : "failures is-zero"}>
-        {failures} <span class="unit">{failures === 1 ? "failure" : "failures"}</span>
-      </div>
-      <div role="gridcell" class="roundTrip">{status === "alive" ? roundTripText(roundTripMs) : NONE}</div>
-      <div role="gridcell" class="version">{version || NONE}</div>
-      <div role="gridcell" class="tags">
-        <MissingCopies member={member} />
-        {Object.entries(tags).map(([key, value]) => (
-          <button
-            type="button"
-            class="tag"
-            tabIndex={-1}
-            key={key}
-            title={`Show members with ${key}=${value}`}
-            onClick={(event) => {
-              event.stopPropagation();
-              onTag(`${key}=${value}`);
-            }}
-          >
-            {key}={value}
-          </button>
-        ))}
-      </div>
     </div>
   );
 }

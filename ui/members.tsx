@@ -2,44 +2,49 @@
 import { useMemo, useState } from "preact/hooks";
 import { filterMembers } from "../lib/health/member_filter.ts";
 import type { MemberReport } from "../lib/health/report.ts";
+import { columnsFor } from "./columns.ts";
 import { type Problems, type Sort, sortMembers, tagChoices, toggleTag } from "./filter.ts";
 import { numberText } from "./format.ts";
+import { type HostVersions, versionsText } from "./host_versions.tsx";
 import { Icon } from "./icons.tsx";
-import { MemberTable, type Selection, STATUS_TEXT } from "./member_table.tsx";
-import { Services } from "./services.tsx";
-
-/** The width of a character in pixels, and the maximum length of an address before it is cut off. */
-const CHAR_PX = 7.3;
-const ADDRESS_CHARS_MAX = 32;
+import { STATUS_TEXT } from "./member_row.tsx";
+import { MemberTable, type Selection } from "./member_table.tsx";
 
 const STATUSES = ["alive", "failed", "leaving", "left", "none"] as const;
 
 interface MembersProps extends Selection {
   readonly members: readonly MemberReport[];
   readonly problems: Problems;
+  readonly versions: HostVersions;
   readonly onStatus: (status: string) => void;
 }
 
 /** Shows the filters, and a table of the members that match them. */
 export function Members(props: MembersProps) {
-  const { members, problems, search, status } = props;
+  const { members, problems, versions, search, status } = props;
   const [sort, setSort] = useState<Sort>({ key: "status", isDescending: false });
   const searched = useMemo(() => filterMembers(members, search, ""), [members, search]);
-  const rows = useMemo(() => sortMembers(filterMembers(searched, "", status), sort, problems), [
-    searched,
-    problems,
-    status,
-    sort,
-  ]);
-  const addressPx = useMemo(() => {
-    const longest = members.reduce((length, { address }) => Math.max(length, address.length), 15);
-    return CHAR_PX * Math.min(ADDRESS_CHARS_MAX, longest);
-  }, [members]);
+  const rows = useMemo(
+    () =>
+      sortMembers(
+        filterMembers(searched, "", status),
+        sort,
+        problems,
+        (name) => versionsText(versions.get(name)),
+      ),
+    [
+      searched,
+      problems,
+      versions,
+      status,
+      sort,
+    ],
+  );
+  const columns = useMemo(() => columnsFor(members, versions), [members, versions]);
   return (
-    <section class="pane members" aria-label="Members" style={{ "--address": `${addressPx}px` }}>
-      <Services {...props} />
+    <section class="pane members" aria-label="Members">
       <Filters {...props} searched={searched} />
-      <MemberTable {...props} rows={rows} sort={sort} onSort={setSort} />
+      <MemberTable {...props} rows={rows} columns={columns} sort={sort} onSort={setSort} />
     </section>
   );
 }

@@ -8,7 +8,7 @@ import { MemberLink, type OnMember } from "./member_links.tsx";
 import { Sentence } from "./visible_text.tsx";
 
 /** The number of hosts that the list shows until the user asks for more. */
-const ROWS_MAX = 5;
+const ROWS_MAX = 4;
 const RESULT_ICONS = { ok: "ok", failed: "failed", unknown: "warning" } as const;
 
 interface HostRow extends Partial<RunningHost> {
@@ -16,7 +16,12 @@ interface HostRow extends Partial<RunningHost> {
   readonly icon: IconName;
 }
 
-export function Rollout({ view, onMember }: { view: RolloutView } & OnMember) {
+export interface IsNew {
+  /** False for an error that another part of the page tells. */
+  readonly isNew: (failure: string) => boolean;
+}
+
+export function Rollout({ view, isNew, onMember }: { view: RolloutView } & IsNew & OnMember) {
   const { name, version, total, done, waiting, end } = view;
   const reason = end?.fault ?? waiting;
   // Without its leader, neither the size nor the age of a roll-out is known.
@@ -45,7 +50,13 @@ export function Rollout({ view, onMember }: { view: RolloutView } & OnMember) {
           <Sentence text={reason} />
         </p>
       )}
-      <Hosts rows={rowsOf(view)} total={total} onMember={onMember} />
+      <Hosts
+        rows={rowsOf(view).map((row) =>
+          isNew(row.failure ?? "") ? row : { ...row, failure: "", lastLine: "" }
+        )}
+        total={end ? 0 : total}
+        onMember={onMember}
+      />
     </article>
   );
 }
@@ -92,11 +103,12 @@ function Host({ row, onMember }: { row: HostRow } & OnMember) {
   );
 }
 
-/** Failed hosts come first, then those at work, the newest successes, and the next hosts. */
-function rowsOf({ results, running, pending }: RolloutView): HostRow[] {
+/** Failed hosts come first. Until the end, those at work follow, the newest successes, and the next hosts. */
+function rowsOf({ results, running, pending, end }: RolloutView): HostRow[] {
   const ended = results.map(resultRow).reverse();
-  return [
-    ...ended.filter(({ step }) => step !== "ok"),
+  const failed = ended.filter(({ step }) => step !== "ok");
+  return end ? failed : [
+    ...failed,
     ...running.map((host): HostRow => ({ ...host, icon: "running" })),
     ...ended.filter(({ step }) => step === "ok"),
     ...pending.map((member): HostRow => ({ member, icon: "left", step: "not started" })),

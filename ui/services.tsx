@@ -1,13 +1,24 @@
 /** The services of the cluster, and the copies of a member that have no tag. */
-import { useMemo } from "preact/hooks";
 import { SERVICE_TERM, termsOf } from "../lib/health/member_filter.ts";
 import type { MemberReport } from "../lib/health/report.ts";
-import { isDown, type Service, servicesOf, troubleText } from "../lib/health/services.ts";
+import { type Level, levelOf, LEVELS, type ServiceState } from "../lib/health/service_state.ts";
 import { toggleTag } from "./filter.ts";
-import { Icon } from "./icons.tsx";
+import { numberText } from "./format.ts";
+import { Icon, type IconName } from "./icons.tsx";
+import { useFirst } from "./use_first.tsx";
+import { Sentence } from "./visible_text.tsx";
 
-/** The icons of services, the worst first. */
-const LEVELS = ["error", "warning", "left", "ok"] as const;
+/** The number of services that the page shows until the user asks for all. */
+const SHOWN_MAX = 8;
+/** The bar of a service with up to this many copies has a piece for each. */
+const PIECES_MAX = 24;
+
+const ICONS: Readonly<Record<Level, IconName>> = {
+  down: "error",
+  failing: "warning",
+  reduced: "leave",
+  ok: "ok",
+};
 
 const COPY_TEXT = {
   failing: "fails",
@@ -17,34 +28,72 @@ const COPY_TEXT = {
 } as const;
 
 interface ServicesProps {
-  readonly members: readonly MemberReport[];
+  readonly services: readonly ServiceState[];
   readonly search: string;
   readonly onSearch: (search: string) => void;
 }
 
-/** One button for each service. A click shows only its members. */
-export function Services({ members, search, onSearch }: ServicesProps) {
-  const services = useMemo(() => {
-    const rank = (service: Service) => LEVELS.indexOf(levelOf(service));
-    return servicesOf(members).services.toSorted((a, b) => rank(a) - rank(b));
-  }, [members]);
+/** One button for each service, the worst first. A click shows only its members. */
+export function Services({ services, search, onSearch }: ServicesProps) {
+  const sorted = services.toSorted((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
+  const [shown, more] = useFirst(sorted, SHOWN_MAX, "service");
   if (services.length === 0) return null;
   return (
-    <div class="services" role="group" aria-label="Services">
-      {services.map((service) => (
-        <button
-          type="button"
-          key={service.name}
-          class={`is-${levelOf(service)}`}
-          title={troubleText(service) || "All copies pass"}
-          aria-pressed={termsOf(search).includes(SERVICE_TERM + service.name)}
-          onClick={() => onSearch(toggleTag(search, SERVICE_TERM + service.name))}
-        >
-          <Icon name={levelOf(service)} /> <bdi>{service.name}</bdi>{" "}
-          <b>{service.passing} of {service.total}</b>
-        </button>
+    <section class="services" aria-label="Services">
+      <div class="list">
+        {shown.map((service) => (
+          <button
+            type="button"
+            key={service.name}
+            class={`service is-${service.level}`}
+            aria-pressed={termsOf(search).includes(SERVICE_TERM + service.name)}
+            onClick={() => onSearch(toggleTag(search, SERVICE_TERM + service.name))}
+          >
+            <span class="head">
+              <Icon name={iconOf(service)} /> <bdi>{service.name}</bdi>{" "}
+              <b>{numberText(service.passing)} of {numberText(service.total)}</b>
+            </span>
+            <Bar service={service} />
+            <span class="trouble">
+              <Sentence text={troubleOf(service)} />
+            </span>
+          </button>
+        ))}
+      </div>
+      {more}
+    </section>
+  );
+}
+
+function iconOf({ level, parts }: ServiceState): IconName {
+  const isAtWork = parts.some(({ condition }) => condition === "deploying" || condition === "restarting");
+  return level === "reduced" && isAtWork ? "running" : ICONS[level];
+}
+
+function troubleOf({ level, trouble }: ServiceState): string {
+  return level === "down" ? `No copy passes: ${trouble}` : trouble || "All copies pass";
+}
+
+/** The text beside it says the same. */
+function Bar({ service: { parts } }: { service: ServiceState }) {
+  const kinds = parts.map((part) =>
+    part.condition === "passing" ? "passing" : levelOf(part) === "failing" ? "failing" : "away"
+  );
+  const pieces = ["passing", "away", "failing"].flatMap((kind) => {
+    const { length } = kinds.filter((each) => each === kind);
+    if (parts.length <= PIECES_MAX) return Array.from({ length }, () => ({ kind, size: 1 }));
+    return length === 0 ? [] : [{ kind, size: length }];
+  });
+  return (
+    <span class="bar" aria-hidden="true">
+      {pieces.map(({ kind, size }, index) => (
+        <i
+          key={index}
+          class={`is-${kind}`}
+          style={{ flexGrow: size }}
+        />
       ))}
-    </div>
+    </span>
   );
 }
 
@@ -53,10 +102,11 @@ export function MissingCopies({ member: { copies = [], status } }: { member: Mem
   const counts = Map.groupBy(copies, ({ service }) => service);
   return (
     <>
-      {status === "alive" && copies.map(({ service, value, state }) =>
+      {status === "alive" && copies.map(({ service, value, state, isAtWork }) =>
         state !== "passing" && (
-          <span class={`tag is-${state}`} key={`${service}=${value}`}>
-            <bdi>{counts.get(service)!.length > 1 ? `${service}=${value}` : service}</bdi> {COPY_TEXT[state]}
+          <span class={`tag is-${isAtWork ? "drained" : state}`} key={`${service}=${value}`}>
+            <bdi>{counts.get(service)!.length > 1 ? `${service}=${value}` : service}</bdi>{" "}
+            {isAtWork ? "deploys" : COPY_TEXT[state]}
           </span>
         )
       )}
@@ -64,18 +114,8 @@ export function MissingCopies({ member: { copies = [], status } }: { member: Mem
   );
 }
 
-/** True if the member is alive, and all its services are drained. */
+/** True if the member is alive, and an operator has drained all its services. */
 export function isDrained({ copies = [], status }: MemberReport): boolean {
-  return status === "alive" && copies.length > 0 && copies.every(({ state }) => state === "drained");
-}
-
-function levelOf(service: Service): typeof LEVELS[number] {
-  const has = (...states: string[]) => service.copies.some(({ state }) => states.includes(state));
-  return isDown(service)
-    ? "error"
-    : has("failing", "down")
-    ? "warning"
-    : has("drained", "unknown")
-    ? "left"
-    : "ok";
+  return status === "alive" && copies.length > 0 &&
+    copies.every(({ state, isAtWork }) => state === "drained" && !isAtWork);
 }

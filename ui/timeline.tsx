@@ -1,4 +1,4 @@
-/** What happened in the cluster: a chart of the last hour with one row for each kind of event, and a list. */
+/** What happened in the cluster: a chart of the last hour with one row for each kind of event in it, and a list. */
 import type { ComponentChildren } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
 import { type Activity, type ActivityKind, isMessage, membersText } from "./activity.ts";
@@ -73,12 +73,12 @@ const VERBS: Readonly<Partial<Record<ActivityKind, string>>> = {
   join: "joined",
   fail: "failed",
   leave: "left",
-  update: "changed",
   reap: "removed from the list",
 };
 
 function Change({ onMember, ...activity }: Activity & { onMember: (name: string) => void }) {
-  const { kind, count, names } = activity;
+  const { kind, count, names, payload } = activity;
+  const what = <Sentence text={VERBS[kind] ?? payload} />;
   const shown = names.slice(0, names.length > NAMES_SHOWN + 1 ? NAMES_SHOWN : NAMES_SHOWN + 1);
   const buttons = shown.flatMap((name, index): ComponentChildren[] => [
     index === 0 ? "" : ", ",
@@ -86,9 +86,9 @@ function Change({ onMember, ...activity }: Activity & { onMember: (name: string)
       <Name name={name} />
     </button>,
   ]);
-  if (names.length === 1) return <>{buttons} {VERBS[kind]}{count > 1 && ` ${numberText(count)} times`}</>;
+  if (names.length === 1) return <>{buttons} {what}{count > 1 && ` ${numberText(count)} times`}</>;
   const rest = names.length - shown.length;
-  return <>{membersText(activity)} {VERBS[kind]}: {buttons}{rest > 0 && ", \u2026"}</>;
+  return <>{membersText(activity)} {what}: {buttons}{rest > 0 && ", \u2026"}</>;
 }
 
 function Message({ kind, names, payload, count }: Activity) {
@@ -114,10 +114,10 @@ function Strip({ activities, nowMs }: Omit<TimelineProps, "onMember">) {
       kind,
       title,
       entries: recent.filter((each) => each.kind === kind),
-    }));
+    })).filter(({ entries }) => entries.length > 0);
   }, [activities, nowMs]);
   return (
-    <div class="strip">
+    <div class="strip" hidden={lanes.length === 0}>
       {lanes.map(({ kind, title, entries }) => {
         const count = entries.reduce((sum, { count }) => sum + count, 0);
         return (

@@ -1,7 +1,7 @@
 /** A cluster in memory, for tests of the HTTP server and of the dashboard: three sites, flapping and failed members. */
 import type { Diagnosis, Finding } from "../../lib/health/finding.ts";
 import type { ClusterHistory, Incident } from "../../lib/health/history/schema.ts";
-import { servicesOf } from "../../lib/health/services.ts";
+import { clusterServices } from "../../lib/health/services.ts";
 import type { AgentReport, MemberReport } from "../../lib/health/report.ts";
 import type { ClusterSource, MemberCoordinate, SourceEvent } from "../../lib/http/cluster_source.ts";
 import { type ServiceCopy, tagsOf } from "../../lib/base/service_copy.ts";
@@ -144,7 +144,7 @@ export function exampleFindings({ members }: AgentReport): readonly Finding[] {
 
 /** The last failures, and a member that failed and returned 7 times within an hour, because it was paused. */
 function exampleHistory({ name, members, startedAtMs, writtenAtMs }: AgentReport): ClusterHistory {
-  const flapping = members[4]!.name;
+  const flapping = members[4]?.name;
   const beginMs = writtenAtMs - 44.2 * MINUTE_MS;
   const incident = (atMs: number, kind: Incident["kind"], about: string, seenBy = name, detail = "") => {
     return { atMs, kind, about, detail, seenBy: [seenBy], witnesses: 1 };
@@ -152,7 +152,11 @@ function exampleHistory({ name, members, startedAtMs, writtenAtMs }: AgentReport
   const incidents = members.filter(({ status }) => status === "failed").map((member) =>
     incident(member.statusAtMs, "failed", member.name)
   );
-  for (let atMs = beginMs; atMs < beginMs + 7 * 7 * MINUTE_MS; atMs += 7 * MINUTE_MS) {
+  for (
+    let atMs = beginMs;
+    flapping !== undefined && atMs < beginMs + 7 * 7 * MINUTE_MS;
+    atMs += 7 * MINUTE_MS
+  ) {
     incidents.push(
       incident(atMs, "failed", flapping),
       incident(atMs + MINUTE_MS / 5, "returned", flapping),
@@ -184,7 +188,7 @@ export class ExampleSource implements ClusterSource {
   }
 
   report = () => Promise.resolve(this.example.report);
-  services = (name: string) => Promise.resolve(servicesOf(this.example.report.members, name));
+  services = (name: string) => Promise.resolve(clusterServices(this.example.report, name));
   readiness = () => Promise.resolve("");
   diagnose = () => Promise.resolve(this.example.diagnosis);
   history = () => Promise.resolve(exampleHistory(this.example.report));

@@ -12,7 +12,8 @@ const PREVIOUS = "2026.12.1";
 export function exampleRollout({ name: from, members }: AgentReport): Deployed {
   const inStatus = (wanted: string) =>
     members.filter(({ status }) => status === wanted).map(({ name }) => name);
-  const targets = [...inStatus("alive").filter((name) => name !== from), from];
+  // The leader comes last.
+  const targets = inStatus("alive").toSorted((a, b) => Number(a === from) - Number(b === from));
   const finished = targets.slice(0, 2);
   const working = targets[2]!;
   const pending = targets.slice(3);
@@ -60,7 +61,7 @@ export function exampleRollout({ name: from, members }: AgentReport): Deployed {
   return {
     deployments: [{
       name: "deploy",
-      runs,
+      runs: runs.filter(({ members }) => members.length > 0),
       retained: { version: PREVIOUS },
       catchingUp: targets,
       withoutRun: [],

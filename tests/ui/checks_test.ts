@@ -74,7 +74,7 @@ Deno.test({
             const atMs = report.writtenAtMs;
             const text = page.getByText(/The check web has failed on .* for 4 min: HTTP status 503\./);
             source.emit({ event: "member-update", atMs, members: [{ name, address, tags: {} }] });
-            await runUntilShown(page, page.locator(".timeline li").getByText(/changed/));
+            await runUntilShown(page, page.locator(".timeline li").getByText(/removed the tag dc/));
             equal(await text.count(), 0);
             await page.clock.runFor(10_000);
             await text.waitFor();
@@ -92,7 +92,7 @@ Deno.test({
       Object.assign(source.example, { report: withServices(source.example.report, 3) });
       return withBrowser((browser) =>
         withPage(browser, url, {}, async (page) => {
-          const services = page.locator(".services button");
+          const services = page.locator(".service .head");
           await services.first().waitFor();
           deepEqual((await services.allTextContents()).map((text) => text.trim()), [
             "db 0 of 5",

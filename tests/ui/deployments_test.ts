@@ -67,7 +67,7 @@ async function followRollout(page: Page, deployed: Deployed): Promise<void> {
   await page.clock.runFor(1_000);
   await shows(
     page,
-    /Failed roll-out .* 1 failed Its command has ended db failed 3 s exit status 3: full web/,
+    /Failed roll-out .* 1 failed Its command has ended db failed 3 s exit status 3: full Versions of/,
   );
   await change({ end: { ...END, exitCode: 2 } });
   equal(await requestsIn(page, 10_000), 2);
@@ -82,13 +82,13 @@ async function becomeStale(page: Page, deployed: Deployed): Promise<void> {
   await load(page, deployed);
   await answer(page, { error: "it is busy" }, 503);
   await page.clock.runFor(1_000);
-  await shows(page, /as of [\d:]+ Not up to date: it is busy .*Rolling out/);
+  await shows(page, /The versions are as of [\d:]+: it is busy Rolling out/);
   await hide(true);
   equal(await requestsIn(page, 20_000), 0);
   equal(await page.locator(".is-stale").count(), 1);
   await answer(page, { ...deployed, silent: ["a"], older: ["b"] });
   await hide(false);
-  await shows(page, /as of [\d:]+ Down: web-nyc-08 No answer: a Too old: b/);
+  await shows(page, /^ Rolling out .* Down: web-nyc-08 No answer: a Too old: b/);
   equal(await page.locator(".is-stale").count(), 0);
 }
 
@@ -121,14 +121,12 @@ async function showLarge(page: Page, source: ExampleSource): Promise<void> {
   equal(await page.locator("img").count(), 0);
   for (const width of [1600, 800, 320]) {
     await page.setViewportSize({ width, height: 800 });
-    if (width === 320) await page.getByRole("button", { name: "Versions" }).click();
     const overflows = await page.locator("html, .deployments .body").evaluateAll((parts) =>
       parts.map((part) => part.scrollWidth - part.clientWidth)
     );
     deepEqual(overflows, [0, 0]);
     const panel = (await page.locator(".deployments").boundingBox())!;
-    ok(panel.height > 200 && panel.height < 800, `the panel is ${panel.height} high`);
-    if (width > 320) ok(panel.y + panel.height < (await page.locator(".map").boundingBox())!.y);
+    ok(panel.y + panel.height < (await page.locator(".pane.members").boundingBox())!.y);
   }
 }
 
