@@ -8,7 +8,7 @@ import {
   parseEventFilters,
 } from "../../handlers/event_filter.ts";
 import { type EventHandler, NO_RESTART_CODE } from "../../handlers/event_handler.ts";
-import { ConfigError } from "../../support/config_error.ts";
+import { ConfigError, UnknownEventError } from "../../support/config_error.ts";
 import {
   booleanOf,
   check,
@@ -150,7 +150,7 @@ function parseString(spec: string): EventHandler {
   const filters = parseEventFilters(filterText);
   if (filters !== undefined) return { ...DEFAULTS, script, filters };
   const bad = filterText.split(",").find((entry) => parseEventFilter(entry) === undefined);
-  throw new ConfigError(`Invalid event script: Event '${bad}' invoking '${script}'`);
+  throw new UnknownEventError(`Invalid event script: Event '${bad}' invoking '${script}'`);
 }
 
 /**
