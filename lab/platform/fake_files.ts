@@ -1,4 +1,5 @@
 /** The files of a simulated host. */
+import { FileError, NOT_REGULAR_TEXT } from "../../lib/base/errors.ts";
 import type { FileFacts, Files, NewFile } from "../../lib/platform/platform.ts";
 
 /** Files in memory. A path that ends in `/` is an empty directory. */
@@ -33,10 +34,10 @@ export class FakeFiles implements Files {
   }
 
   readText(path: string): string {
-    if (this.#refusesPipes && this.pipes.has(path)) throw new Error(`open ${path}: not a regular file`);
-    if (this.#isDirectory(path)) throw new Error(`read ${path}: is a directory`);
+    if (this.#refusesPipes && this.pipes.has(path)) throw new FileError("open", path, NOT_REGULAR_TEXT);
+    if (this.#isDirectory(path)) throw new FileError("read", path, "is a directory");
     const text = this.#contents.get(path);
-    if (text === undefined) throw new Error(`open ${path}: no such file or directory`);
+    if (text === undefined) throw new FileError("open", path, "no such file or directory");
     return text;
   }
 
@@ -77,7 +78,7 @@ export class FakeFiles implements Files {
 
   checkLinks(path: string): Promise<void> {
     if (!this.strayLinks.has(path)) return Promise.resolve();
-    return Promise.reject(new Error(`open ${path}: the symbolic link belongs to another user`));
+    return Promise.reject(new FileError("open", path, "the symbolic link belongs to another user"));
   }
 
   /** Writes wait for this promise. */
@@ -86,7 +87,7 @@ export class FakeFiles implements Files {
   async writeText(path: string, text: string, mode: number): Promise<void> {
     if (this.stall !== undefined) await this.stall;
     const cause = this.unwritable.get(path);
-    if (cause !== undefined) throw new Error(`open ${path}: ${cause}`);
+    if (cause !== undefined) throw new FileError("open", path, cause);
     this.writes.push({ path, text, mode });
     this.#contents.set(path, text);
   }

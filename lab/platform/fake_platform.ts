@@ -26,7 +26,7 @@ import type {
 } from "../../lib/platform/platform.ts";
 import { TransportCounters } from "../../lib/base/transport_counters.ts";
 import { Address, joinHostPort } from "../../lib/base/address.ts";
-import { StorageError, TransportError } from "../../lib/base/errors.ts";
+import { ListenError, StorageError, TransportError } from "../../lib/base/errors.ts";
 import { SimClock } from "../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../lib/sim/sim_network.ts";
 import { SimDisk } from "../../lib/sim/sim_storage.ts";
@@ -248,10 +248,10 @@ export class FakePlatform implements Platform {
     return Promise.resolve({ port: 0, accept: () => promise, close });
   }
 
-  #takenError(protocol: string, host: string, port: number): TransportError | undefined {
+  #takenError(protocol: "tcp" | "udp", host: string, port: number): TransportError | undefined {
     const endpoint = joinHostPort(host, port);
     return this.#world.taken?.includes(endpoint) === true
-      ? new TransportError("local", `listen ${protocol} ${endpoint}: bind: address already in use`)
+      ? new ListenError(protocol, true, `listen ${protocol} ${endpoint}: bind: address already in use`)
       : undefined;
   }
 
