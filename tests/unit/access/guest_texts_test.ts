@@ -20,7 +20,8 @@ const HARMLESS: Readonly<Record<string, string>> = {
     members.seenFrom members.reason members.tags members.copies.service members.copies.value members.failedRuns
     members.version members.accusers.name members.tcpError checks.to checks.address
     checks.tcpError pings.to refusals.host refusals.member deployed.name deployed.version deployed.state restarting.member
-    restarting.name unhandled undeployed`,
+    restarting.name nextStart.missingServers vanishedServices.service unknownNames.name
+    unknownNames.service configWarnings.place unboundCopies.service unhandled undeployed`,
   "diagnose": `findings.code findings.text findings.evidence findings.advice findings.members links.to
     links.address links.tcpError unchecked notes drained remarks.text remarks.members
     version`,
