@@ -1,4 +1,5 @@
 /** The tags of an agent: its own, which the tags file stores, and those of its checks. */
+import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
 import { StateError } from "../base/errors.ts";
 import type { JsonObject } from "../base/go_json.ts";
@@ -72,9 +73,15 @@ export class AgentTags {
       : new Map([...this.#own, ...tagsOf(this.services.copies)]);
   }
 
-  /** Gives the checks their last results, so that Serf starts with their tags. Call it before {@linkcode start}. */
+  /**
+   * Gives the checks their last results, so that Serf starts with their tags. Call it before {@linkcode start}. An agent
+   * that has lost all its checks reads their file too, so that it notices the loss.
+   */
   async restore(specs: readonly CheckSpec[]): Promise<void> {
-    if (specs.length > 0) await this.services.open(specs);
+    const { snapshotPath } = this.#config;
+    const hadChecks = () =>
+      snapshotPath !== "" && attempt(() => this.#platform.files.stat(`${snapshotPath}.checks`));
+    if (specs.length > 0 || hadChecks()) await this.services.open(specs);
   }
 
   /** Begins to run the checks. */
