@@ -2,10 +2,10 @@ import type { AgentReport } from "../../health/report.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, defineCommand } from "../command.ts";
 import { flag } from "../flags.ts";
-import { hashicorpReport, withEitherAgent } from "../health/agent_reports.ts";
+import { withEitherAgent } from "../health/agent_reports.ts";
 import { paintFor } from "../paint.ts";
 import { statusText } from "../health/status_text.ts";
-import { type Questions, watchStatus } from "../health/watch.ts";
+import { hashicorpQuestions, OWN_QUESTIONS, type Questions, watchStatus } from "../health/watch.ts";
 import { goJson, type JsonValue, readFormat } from "../output.ts";
 import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
 
@@ -36,18 +36,7 @@ export default defineCommand({
     isWatching
       ? await watchStatus(client, questions, context)
       : show(await questions.report(client), format, context);
-  return withEitherAgent(
-    context,
-    use({
-      report: (client) => client.report(),
-      problems: (client) => client.diagnose(false),
-    }),
-    use({
-      report: (client) => hashicorpReport(client, context.platform.clock.wallMs()),
-      // HashiCorp's agents cannot search for problems, and a query to all members each minute would cost too much.
-      problems: () => Promise.resolve({ findings: [] }),
-    }),
-  );
+  return withEitherAgent(context, use(OWN_QUESTIONS), use(hashicorpQuestions(context.platform.clock)));
 });
 
 function show(report: AgentReport, format: string, { platform }: CommandContext): number {
