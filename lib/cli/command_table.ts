@@ -42,6 +42,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   entry("reachability", "Test network reachability", () => import("./commands/reachability.ts")),
   entry("reload", "Makes the agent read its configuration again", () => import("./commands/reload.ts")),
   entry("retained", "Lists or deletes the retained events", () => import("./commands/retained.ts")),
+  entry("rollback", "Takes the newest version back", () => import("./commands/rollback.ts")),
   entry("rollout", "Runs an event on one host after the other", () => import("./commands/rollout.ts")),
   entry("rtt", "Estimates network round trip time between nodes", () => import("./commands/rtt.ts")),
   entry(
@@ -61,7 +62,7 @@ export const COMMANDS: readonly CommandEntry[] = [
 export const COMMAND_GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Set up and run an agent": ["init", "validate", "agent", "reload", "keygen", "keys"],
   "Members": ["members", "join", "tags", "leave", "force-leave"],
-  "Services and deployments": ["services", "drain", "rollout", "deployed", "retained"],
+  "Services and deployments": ["services", "drain", "rollout", "rollback", "deployed", "retained"],
   "Events and queries": ["event", "query", "handlers"],
   "Watch and diagnose": ["status", "doctor", "history", "ui", "monitor", "info", "reachability", "rtt"],
   "Other commands": ["sim", "version"],

@@ -1,19 +1,24 @@
-/** Writes the commands that advice suggests. */
+/** Writes the command that advice suggests for a roll-out. lib/health/deployments.ts has the one for going back. */
 import { decodeGoBase64 } from "../base/go_base64.ts";
 import { attempt } from "../base/attempt.ts";
 import { shellWord } from "../base/shell_command.ts";
 import { decodeText } from "../wire/text.ts";
 import type { Version } from "./rollout/progress.ts";
 
-/** Such as `serf rollout -skip-current deploy v1`. A payload that a command line cannot carry becomes `PAYLOAD`. */
+/**
+ * Such as `serf rollout -skip-current deploy v1`.
+ * @param flags as they are typed.
+ * @returns undefined if no command line can carry the name or the payload.
+ */
 export function rolloutCommand(
   flags: readonly string[],
   name: string,
   { payload }: Pick<Version, "payload">,
-): string {
+): string | undefined {
   const bytes = payload === undefined ? undefined : attempt(() => decodeGoBase64(payload));
-  const text = bytes === undefined ? "PAYLOAD" : decodeText(bytes, 0, bytes.length).replace(/\n$/, "");
+  if (bytes === undefined) return undefined;
+  const text = decodeText(bytes, 0, bytes.length).replace(/\n$/, "");
   const end = [name, text].some((word) => /^[\p{Pd}\u2212]/u.test(word)) ? ["--"] : [];
-  const operands = [shellWord(name) ?? "NAME", ...text === "" ? [] : [shellWord(text) ?? "PAYLOAD"]];
-  return ["serf rollout", ...flags, ...end, ...operands].join(" ");
+  const operands = [name, ...text === "" ? [] : [text]].map(shellWord);
+  return operands.includes(undefined) ? undefined : ["serf rollout", ...flags, ...end, ...operands].join(" ");
 }

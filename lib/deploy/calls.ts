@@ -1,6 +1,9 @@
-/** The requests between members about deployments. See protocol.md D.15. Version 1.3.0 has only the first three. */
+/** The requests between members about deployments. See protocol.md D.15. */
 import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
+import { OWN_CAPABILITY } from "./capability.ts";
+import { CAUSE } from "./failure.ts";
 import { RUN_SUMMARY } from "./inventory.ts";
+import { STEP } from "./phases.ts";
 import { EVENT_FIELDS } from "./retained/entry.ts";
 import { ROLLOUT_VIEW, VERSION } from "./rollout/progress.ts";
 import type { PeerCalls } from "./peer_calls.ts";
@@ -20,16 +23,21 @@ const LEASE = objectOf({
   /** The leader. */
   from: TEXT,
   claims: NAMES,
-  /** Claims that no other lease may have. Several leases can reserve the same one. */
+  /** Only from a leader of version 1.4.0: claims that no other lease may have. Several leases can reserve the same one. */
   reserves: NAMES,
   /** The hosts that are expected to restart now. */
   restarting: NAMES,
   /** How much longer than usual the lease lasts, because the leader itself restarts. */
   awayMs: NUMBER,
-});
+  /** False if the leader could start no host with the lease, because none is spare. */
+  canStart: FLAG,
+  /** True once the leader has started a host with a new version. */
+  hasBegun: FLAG,
+}, ["canStart", "hasBegun"]);
 export type Lease = Of<typeof LEASE>;
 
 const HOST_FACTS = objectOf({
+  capability: NUMBER,
   isTarget: FLAG,
   hasOnce: FLAG,
   isFailing: FLAG,
@@ -41,7 +49,7 @@ const HOST_FACTS = objectOf({
   process: NUMBER,
   /** Why it fails. */
   failure: TEXT,
-  /** The services that the run would drain, and those that it would check. */
+  /** The services that the run would drain, and those that it would check. Only those that count for the rules. */
   drains: NAMES,
   checks: NAMES,
   /** The services that a deployment keeps out of DNS for now. */
@@ -51,16 +59,23 @@ const HOST_FACTS = objectOf({
   /** The tags of its checks that count for deployments. */
   tags: mapOf(TEXT),
   isLeaving: FLAG,
+  /** True if a handler restarts the agent or the host, and true if it restarts the host. */
   restarts: FLAG,
+  reboots: FLAG,
+  /** The time for the checks that its handlers ask for; 0 for the default. */
+  checkMs: NUMBER,
   /** The version of its last run, if that has succeeded. */
   current: TEXT,
   /** Its last successful run with another version than that of the request. */
   previous: VERSION,
-  /** True if another roll-out waits for the requested lease. */
+  /** True if another roll-out waits for the requested lease, and true if that one could start a host. */
   isWanted: FLAG,
+  isWantedToStart: FLAG,
+  /** True if the requested lease had run out, and was taken away. It is refused until the leader gives it back. */
+  isLost: FLAG,
   /** The lease that stands in the way of the requested one. */
   holder: LEASE,
-}, ["lastStamp", "drains", "checks", "tags", "current", "previous", "holder"]);
+}, ["lastStamp", "drains", "checks", "tags", "reboots", "current", "previous", "isWantedToStart", "holder"]);
 export type HostFacts = Of<typeof HOST_FACTS>;
 
 /** Asks a member for its present state. With {@linkcode NO_STAMP} and without a lease, it changes nothing. */
@@ -70,18 +85,19 @@ export const PLAN = {
   reply: HOST_FACTS,
 };
 
-/** The steps that version 1.3.0 knows. */
-export const STEPS = ["draining", "running", "checking"] as const;
-
 const RUN_STATE = objectOf({
-  /** `unknown`: the member has restarted, or has never got the request to start. */
-  step: oneOf(...STEPS, "ok", "failed", "unknown"),
-  /** A more exact step, for people. */
+  step: STEP,
+  /** More exact than the step. See phases.ts. */
   phase: TEXT,
   /** Before the end, what the run waits for. */
   failure: TEXT,
+  cause: CAUSE,
   output: listOf(TEXT),
-}, ["phase"]);
+  /** What the command `explain` of a failing check has printed. */
+  explanation: listOf(TEXT),
+  /** True while a run that has failed waits for that command. */
+  isExplaining: FLAG,
+}, ["phase", "cause", "explanation", "isExplaining"]);
 export type RunState = Of<typeof RUN_STATE>;
 
 /** The time for the checks to pass, the time for which they are then run often, and the time for a restart. */
@@ -99,6 +115,20 @@ export const STATUS = {
   kind: "rollout-status",
   request: objectOf({ stamp: NUMBER, log: NUMBER, number: NUMBER, name: TEXT }),
   reply: RUN_STATE,
+};
+
+/** Tells a host whose last run had succeeded with this version that a leader has seen it fail since. Idempotent. */
+export const RELAPSE = {
+  kind: "rollout-relapse",
+  request: objectOf({ name: TEXT, version: TEXT, failure: TEXT }),
+  reply: RUN_STATE,
+};
+
+/** Lets a host run its checks often for a further time, because its observation was postponed. */
+export const OBSERVE = {
+  kind: "rollout-observe",
+  request: objectOf({ name: TEXT, forMs: NUMBER }),
+  reply: objectOf({}),
 };
 
 /** Tells the leader to ask for the status now. If it is lost, the leader asks a little later. */
@@ -124,12 +154,41 @@ export const WATCH = {
   reply: objectOf({ view: ROLLOUT_VIEW }, ["view"]),
 };
 
-/** Stops the roll-outs with this name that the member leads. With `kill`, it also ends its own runs. */
+/**
+ * Stops the roll-outs with this name that the member leads. With `sparesWaiting`, one goes on if a host of it waits for an
+ * earlier run, and `spared` has its stamp. With `kill`, the member also ends its runs, except those with these stamps.
+ * `away` names the absent leaders whose leases it has ended.
+ */
 export const STOP = {
   kind: "rollout-stop",
-  request: objectOf({ name: TEXT, kill: FLAG, by: TEXT, from: TEXT }),
-  reply: objectOf({ isKnown: FLAG, hasStopped: FLAG, hasKilled: FLAG }),
+  request: objectOf({
+    name: TEXT,
+    kill: FLAG,
+    by: TEXT,
+    from: TEXT,
+    sparesWaiting: FLAG,
+    spared: listOf(NUMBER),
+  }),
+  reply: objectOf({
+    capability: NUMBER,
+    isKnown: FLAG,
+    hasStopped: FLAG,
+    hasKilled: FLAG,
+    spared: listOf(NUMBER),
+    away: NAMES,
+  }),
 };
+
+/** A roll-out that has started a host. `isTarget` is true if the member that tells of it was one of its targets. */
+const HEARD_ROLLOUT = objectOf({
+  version: TEXT,
+  by: TEXT,
+  from: TEXT,
+  stamp: NUMBER,
+  ageMs: NUMBER,
+  isTarget: FLAG,
+});
+export type HeardRollout = Of<typeof HEARD_ROLLOUT>;
 
 const HOST_RUNS = objectOf({
   name: TEXT,
@@ -142,23 +201,35 @@ export type HostRuns = Of<typeof HOST_RUNS>;
 
 /**
  * Asks for the last run of each name, or of one. `detail` asks for all runs of that name, or for the output of the last.
- * `isKnown` is false in the reply of version 1.3.0.
+ * With all runs comes `heard`. `isKnown` is for version 1.4.0, which reads no capability.
  */
 export const RUNS = {
   kind: "deployed",
   request: objectOf({ name: TEXT, detail: oneOf("history", "output", "") }),
   reply: objectOf({
+    capability: NUMBER,
     isKnown: FLAG,
     isCut: FLAG,
     names: listOf(HOST_RUNS),
     rollouts: listOf(ROLLOUT_VIEW),
     output: TEXT,
+    heard: listOf(HEARD_ROLLOUT),
   }),
 };
 export type RunsReply = Of<typeof RUNS.reply>;
 
+/** Asks for a recorded payload that is too long for a list of runs. */
+export const PAYLOAD = {
+  kind: "deployed-payload",
+  request: objectOf({ name: TEXT, version: TEXT }),
+  reply: objectOf({ payload: TEXT }, ["payload"]),
+};
+
+/** What each answer to a survey has. */
+export const KNOWN = { capability: OWN_CAPABILITY, isKnown: true };
+
 /** For a member of the library, which deploys nothing. Without these answers, it would count as too old. */
 export function answerWithoutHandlers(calls: Pick<PeerCalls, "serve">): void {
-  calls.serve(RUNS, () => ({ isKnown: true, isCut: false, names: [], rollouts: [], output: "" }));
-  calls.serve(STOP, () => ({ isKnown: true, hasStopped: false, hasKilled: false }));
+  calls.serve(RUNS, () => ({ ...KNOWN, isCut: false, names: [], rollouts: [], output: "", heard: [] }));
+  calls.serve(STOP, () => ({ ...KNOWN, hasStopped: false, hasKilled: false, spared: [], away: [] }));
 }

@@ -1,4 +1,5 @@
 /** Builds the parts of deployments for an agent, and connects them. architecture.md has the way of a deployment. */
+import { errorText } from "../base/error_text.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { once } from "../base/once.ts";
 import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
@@ -14,7 +15,10 @@ import type { HostServices } from "../services/host_services.ts";
 import type { ExtraFile } from "../support/extra_file.ts";
 import { EventOrder, newId } from "./cluster.ts";
 import { Deployer } from "./host/deployer.ts";
+import { Explanations } from "./host/explanations.ts";
+import { HeardRollouts } from "./host/heard_rollouts.ts";
 import { HostState } from "./host/host_state.ts";
+import { LateResults } from "./host/late_results.ts";
 import { Leases } from "./host/leases.ts";
 import { newestPlace } from "./host/marks.ts";
 import { mergeOlderState, noteOf } from "./host/older_agents.ts";
@@ -26,7 +30,7 @@ import { Leader, type RolloutHistory } from "./leader.ts";
 import { PeerCalls } from "./peer_calls.ts";
 import type { Entry } from "./retained/entry.ts";
 import { checkDeployable, RetainedValues } from "./retained/retained_values.ts";
-import type { RolloutRequest } from "./rollout/request.ts";
+import type { RollbackRequest, RolloutRequest } from "./rollout/request.ts";
 import type { Rollout } from "./rollout/led_rollout.ts";
 import type { Survey } from "./survey.ts";
 import { answerSurveys } from "./survey_answers.ts";
@@ -66,7 +70,7 @@ export class Deployments implements RunGate {
 
   /** Create it before the handlers restore their events, and before the first result of a check. */
   constructor(parts: DeploymentParts) {
-    const { serf, handlers, services, platform, startFault } = parts;
+    const { serf, handlers, services, platform, extras, startFault } = parts;
     const { clock, random } = platform;
     const calls = new PeerCalls(serf, clock);
     const order = new EventOrder(serf);
@@ -78,7 +82,7 @@ export class Deployments implements RunGate {
     this.#order = order;
     this.retained = retained;
     this.#records = this.#openRecords();
-    this.#leases = new Leases(clock, calls);
+    this.#leases = new Leases({ clock, calls, roster: serf });
     // Each part declares which of these it uses.
     const cluster = { roster: serf, calls, order, clock, random, retained, leases: this.#leases };
     const host = { ...cluster, handlers, services, records: this.#records };
@@ -86,20 +90,32 @@ export class Deployments implements RunGate {
     this.#state = state;
     this.#mergeOlderState();
     const awayMs = awayTimes(this.#records.all, clock.wallMs());
+    const heard = new HeardRollouts(clock, extras);
+    const explanations = new Explanations(clock, services);
+    const runs = {
+      ...host,
+      state,
+      heard,
+      explanations,
+      late: new LateResults({ ...host, state, explanations }),
+    };
     this.#deployer = new Deployer({
-      ...{ ...host, state, platform, logger, startFault },
+      ...runs,
+      platform,
+      logger,
+      startFault,
       senderOf: (event) => sourceOf(serf, event) ?? "",
       whenSpare: (...request) => whenSpare(cluster, ...request),
     });
     const save = (text: string) => this.#records.saveLeading(text);
     this.#leader = new Leader(
-      { ...cluster, save, awayMs },
+      { ...cluster, save, extras, awayMs },
       parts.logger,
       parts.history,
       this.#records.leading,
     );
-    new RolloutTarget({ ...host, state, deployer: this.#deployer, process: newId(random) }).serve();
-    answerSurveys(calls, { ...host, state, leader: this.#leader });
+    new RolloutTarget({ ...runs, deployer: this.#deployer, process: newId(random) }).serve();
+    answerSurveys(calls, { ...runs, leader: this.#leader });
     this.survey = once(async () =>
       new (await import("./survey.ts")).Survey({ ...cluster, table: retained.table })
     );
@@ -128,6 +144,18 @@ export class Deployments implements RunGate {
     this.#parts.serf.checkEventSize(name, payload);
     if (retain) this.retained.checkRoom(name);
     return await this.#leader.plan(request);
+  }
+
+  /** Stops the roll-outs of the name, unless it is a dry run, and then plans the way back. @throws like {@linkcode plan}. */
+  async planRollback(request: RollbackRequest): Promise<Rollout> {
+    const { name, dryRun, user = "" } = request;
+    checkDeployable(this.#parts.serf, name);
+    const { leaders = [] } = dryRun ? {} : await (await this.survey()).stop(name, false, user);
+    return await this.#leader.planRollback(request).catch((cause) => {
+      throw leaders.length === 0
+        ? cause
+        : new Error(`${errorText(cause)}. The running roll-out is stopped`, { cause });
+    });
   }
 
   /** A roll-out that this agent leads, or has led lately. */
@@ -163,10 +191,13 @@ export class Deployments implements RunGate {
   }
 
   #openRecords(): Records {
-    const { serf, platform: { clock }, logger, recordStorage } = this.#parts;
+    const { serf, platform: { clock }, logger, extras, recordStorage } = this.#parts;
     const isKept = (name: string) => this.retained.table.valueOf(name) !== undefined;
     const onChanged = (record: NameRecord) => this.#onRecord(record);
-    return new Records({ clock, logger, node: serf.localMember().name, isKept, onChanged }, recordStorage);
+    return new Records(
+      { clock, logger, extras, node: serf.localMember().name, isKept, onChanged },
+      recordStorage,
+    );
   }
 
   #mergeOlderState(): void {

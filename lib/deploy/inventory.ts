@@ -1,6 +1,7 @@
 /** What agents tell their clients about the versions in the cluster. See deploy.md. */
 import { FAILURE, OUTPUT } from "../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
+import { RESULT } from "./phases.ts";
 import { ROLLOUT_VIEW, VERSION, VERSION_FIELDS } from "./rollout/progress.ts";
 
 const NAMES = listOf(TEXT);
@@ -16,7 +17,6 @@ export type RetainedValue = Of<typeof RETAINED_VALUE>;
 
 /** `unknown` is for the runs of older agents. */
 export const WAY = oneOf("rollout", "catch-up", "event", "unknown");
-export const RESULT = oneOf("running", "restarting", "checking", "ok", "failed");
 
 /** `version` and `payload` are missing for a run of an older agent, which has not recorded them. */
 const RUN_FIELDS = {
@@ -27,12 +27,24 @@ const RUN_FIELDS = {
   by: described(TEXT, "The user, as the client has claimed it; '' if unknown."),
   from: described(TEXT, "The member that has sent it; '' if unknown."),
   ageMs: described(NUMBER, "The time since the run began."),
+  failedAgeMs: described(
+    NUMBER,
+    "The time since it has failed. Only for a failed run, and not from version 1.4.0.",
+  ),
 };
-export const RUN_SUMMARY = objectOf(RUN_FIELDS, ["version", "payload"]);
+export const RUN_SUMMARY = objectOf(RUN_FIELDS, ["version", "payload", "failedAgeMs"]);
 export type RunSummary = Of<typeof RUN_SUMMARY>;
 
 /** The hosts with one version and state. The other fields are those of their newest run that is no catch-up. */
-const RUN_GROUP = objectOf({ ...RUN_FIELDS, members: NAMES, isRetained: FLAG }, ["version", "payload"]);
+const RUN_GROUP = objectOf({
+  ...RUN_FIELDS,
+  members: NAMES,
+  isRetained: FLAG,
+  isTakenBack: described(
+    FLAG,
+    "Only with the earlier runs: true if the version was taken back. Otherwise missing.",
+  ),
+}, ["version", "payload", "failedAgeMs", "isTakenBack"]);
 export type RunGroup = Of<typeof RUN_GROUP>;
 
 const DEPLOYMENT = objectOf({

@@ -2,8 +2,9 @@
 import { createHash } from "node:crypto";
 import { printableLine } from "../base/printable.ts";
 import { decodeText } from "../wire/text.ts";
+import { requesterText } from "./run_text.ts";
 
-export { requesterText } from "./run_text.ts";
+export { requesterText };
 
 const SHOWN_BYTES_MAX = 64;
 const HASH_DIGITS = 16;
@@ -43,10 +44,7 @@ export function auditText({ name, payload = null, user }: AuditedRequest): strin
   return deploymentText(name.slice(0, 256), versionOf(payload)) + (user && ` for ${userOf(user)}`);
 }
 
-/** The beginning of the failure of a host that stays away. */
-export const NOT_RETURNED_TEXT = "it has not returned from its restart";
-
-/** The failure of a host that had succeeded. */
-export function relapseText(failure: string): string {
-  return `it has passed at first, but now ${failure}`.slice(0, 512);
+/** Such as `the roll-out of 'deploy v2' by alice on lb`. */
+export function rolloutText(rollout: Record<"name" | "version" | "by" | "from", string>): string {
+  return `the roll-out of ${deploymentText(rollout.name, rollout.version)} ${requesterText(rollout)}`;
 }

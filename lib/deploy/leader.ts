@@ -2,7 +2,7 @@
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { deploymentText, requesterText } from "./labels.ts";
 import type { RolloutView } from "./rollout/progress.ts";
-import type { RolloutRequest } from "./rollout/request.ts";
+import type { RollbackRequest, RolloutRequest } from "./rollout/request.ts";
 import type { LeaderParts, Rollout } from "./rollout/led_rollout.ts";
 import { listNames } from "../health/text.ts";
 
@@ -48,14 +48,26 @@ export class Leader {
 
   /** See {@linkcode Rollout.plan}. */
   async plan(request: RolloutRequest): Promise<Rollout> {
-    if (this.#running.length >= RUNNING_MAX) {
-      throw new Error(`This agent leads ${RUNNING_MAX} roll-outs, which is the limit. Wait for their end`);
-    }
+    this.#checkRoom();
     return await (await load()).Rollout.plan(this.#parts, request);
+  }
+
+  /** See {@linkcode Rollout.planRollback}. */
+  async planRollback(request: RollbackRequest): Promise<Rollout> {
+    this.#checkRoom();
+    return await (await load()).Rollout.planRollback(this.#parts, request);
   }
 
   find(id: number): Rollout | undefined {
     return this.#rollouts.find(({ plan }) => plan.id === id);
+  }
+
+  /** For a member that follows a roll-out, or asks whether a lease is still needed. @param id that of either. */
+  watch(id: number, known: number): RolloutView | undefined {
+    const rollout = this.find(id) ?? this.#rollouts.find(({ leaseId }) => leaseId === Math.abs(id));
+    const isLease = rollout?.leaseId === Math.abs(id);
+    return rollout &&
+      { ...rollout.view(known), ...isLease && { hasLease: this.#running.some((each) => each.holds(id)) } };
   }
 
   /** The running ones, and then the last ended one of each name. @param name "" for all. */
@@ -71,11 +83,21 @@ export class Leader {
     for (const rollout of this.#running) if (rollout.name === name) rollout.onHostEnded(member);
   }
 
-  /** @returns false if none with this name runs. */
-  stop(name: string, why: string): boolean {
+  /**
+   * Stops the roll-outs with this name.
+   * @param sparesWaiting true to let those go on of which a host waits for an earlier run. Their stamps are in `spared`.
+   */
+  stop(name: string, why: string, sparesWaiting: boolean): { hasStopped: boolean; spared: number[] } {
     const rollouts = this.#running.filter((rollout) => rollout.name === name);
-    for (const rollout of rollouts) rollout.dismiss(why);
-    return rollouts.length > 0;
+    const spared = sparesWaiting ? rollouts.flatMap(({ waitingStamp }) => waitingStamp ?? []) : [];
+    const stopped = rollouts.filter(({ waitingStamp }) => !spared.includes(waitingStamp!));
+    for (const rollout of stopped) rollout.dismiss(why);
+    return { hasStopped: stopped.length > 0, spared };
+  }
+
+  #checkRoom(): void {
+    if (this.#running.length < RUNNING_MAX) return;
+    throw new Error(`This agent leads ${RUNNING_MAX} roll-outs, which is the limit. Wait for their end`);
   }
 
   get #running(): Rollout[] {
@@ -89,7 +111,8 @@ export class Leader {
   }
 
   #onEnded(rollout: Rollout): void {
-    const { name, version, by, end, done, results } = rollout.view();
+    const { name, version, by, end, done } = rollout.view();
+    const { counts, remarks, results } = rollout.outcome;
     const ended = this.#rollouts.filter((other) => other.isOver && other !== rollout);
     this.#rollouts = [...ended.slice(1 - ENDED_MAX), rollout, ...this.#running];
     if (this.#parts.roster.state === "shutdown") return;
@@ -97,12 +120,18 @@ export class Leader {
       [`The roll-out of ${deploymentText(name, version)} has ended`, end!.summary, end!.fault].filter(Boolean)
         .join(". "),
     );
-    // An entry of the history is cut at its end, and readers take the result from its beginning.
-    const [counts, ...rest] = end!.summary.split(". ");
-    const origin = [version && `Payload \`${version}\``, by && `Requested by ${by}`].filter(Boolean);
     const failed = results.filter(({ status }) => status !== "ok").map(({ member }) => member);
-    if (failed.length > 0) rest.unshift(`Not ok: ${listNames(failed)}`);
-    if (done > 0) this.#history.onRollout(name, [counts, ...origin, ...rest].join(". "));
+    const takenBack = rollout.plan.wayBack?.from.map((origin) => `\`${origin.version}\``) ?? [];
+    // The counts come first, because the history cuts a long entry at its end.
+    const entry = [
+      counts,
+      version && `Payload \`${version}\``,
+      takenBack.length > 0 && `A rollback of ${listNames(takenBack)}`,
+      by && `Requested by ${by}`,
+      failed.length > 0 && `Not ok: ${listNames(failed)}`,
+      ...remarks,
+    ];
+    if (done > 0) this.#history.onRollout(name, entry.filter(Boolean).join(". "));
   }
 
   #log(text: string): void {

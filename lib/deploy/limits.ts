@@ -1,4 +1,5 @@
 /** The time limits of a run on a host. */
+import { ROLLOUT_OPTIONS } from "./rollout/options.ts";
 
 export interface RunLimits {
   /** The time that the checks have to pass after the handlers. */
@@ -9,9 +10,19 @@ export interface RunLimits {
   readonly restartMs: number;
 }
 
+const { checkTimeout, observe, restartTimeout } = ROLLOUT_OPTIONS;
+
 /** For a catch-up, and for a leader that names none. */
-export const DEFAULT_LIMITS: RunLimits = { checkMs: 60_000, observeMs: 0, restartMs: 600_000 };
-export const LIMITS_MAX: RunLimits = { checkMs: 3_600_000, observeMs: 3_600_000, restartMs: 86_400_000 };
+export const DEFAULT_LIMITS: RunLimits = {
+  checkMs: checkTimeout.defaultMs,
+  observeMs: 0,
+  restartMs: restartTimeout.defaultMs,
+};
+export const LIMITS_MAX: RunLimits = {
+  checkMs: checkTimeout.msMax,
+  observeMs: observe.msMax,
+  restartMs: restartTimeout.msMax,
+};
 
 /** Bounds the limits that another member has sent. */
 export function boundedLimits(limits: RunLimits): RunLimits {

@@ -14,10 +14,13 @@ export function versionText({ version }: Pick<RunSummary, "version">): string {
 
 /** Such as `FAILED 5 min ago, by alice on lb: exit status 3`. */
 export function runText(run: RunSummary): string {
-  const { state, way, ageMs, failure } = run;
+  const { state, ageMs, failedAgeMs = ageMs, failure } = run;
   const stateText = state === "ok" ? "" : state === "failed" ? "FAILED " : `${state.toUpperCase()}, began `;
-  const wayText = way === "catch-up"
-    ? "caught up"
-    : `${way === "event" ? "an event " : ""}${requesterText(run)}`.trim();
-  return `${stateText}${ageText(ageMs)}${wayText && `, ${wayText}`}${failure && `: ${failure}`}`;
+  const way = wayText(run);
+  return `${stateText}${ageText(failedAgeMs)}${way && `, ${way}`}${failure && `: ${failure}`}`;
+}
+
+function wayText(run: RunSummary): string {
+  if (run.way === "catch-up") return run.state === "ok" ? "caught up" : "in a catch-up";
+  return `${run.way === "event" ? "an event " : ""}${requesterText(run)}`.trim();
 }

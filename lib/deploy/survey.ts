@@ -4,6 +4,7 @@ import type { Clock } from "../base/ports.ts";
 import { hasExtension } from "../serf/extension.ts";
 import { MemberStatus } from "../serf/members/member.ts";
 import { type HostRuns, type Lease, RUNS, type RunsReply, STOP, WATCH } from "./calls.ts";
+import { Capability, capabilityOf } from "./capability.ts";
 import { isCallable, type Roster } from "./cluster.ts";
 import type { Deployed, Deployment, RunGroup, RunLog, RunSummary } from "./inventory.ts";
 import type { Leases } from "./host/leases.ts";
@@ -13,6 +14,7 @@ import { versionIn } from "./retained/entry.ts";
 import type { RetainedTable } from "./retained/retained_table.ts";
 import type { RolloutStopped, RolloutView, Version } from "./rollout/progress.ts";
 import { checkName } from "./retained/retained_values.ts";
+import { VersionOrder } from "./way_back.ts";
 
 /** The time for one member, and for all. A diagnosis includes a survey, and must end within 10 s. */
 const ANSWER_MS = 2_000;
@@ -29,6 +31,7 @@ export interface SurveyParts {
 }
 
 type Answers<Reply> = Pick<Deployed, "down" | "silent" | "older"> & { readonly replies: [string, Reply][] };
+type Answer = Pick<RunsReply, "capability" | "isKnown">;
 type OfMember<T> = T & { readonly member: string };
 
 export class Survey {
@@ -64,7 +67,7 @@ export class Survey {
     if (reply === undefined && hasExtension(record)) {
       throw new Error(`${member} does not answer. Run 'serf doctor'`);
     }
-    if (!reply?.isKnown) {
+    if (reply === undefined || !hasRecords(reply)) {
       throw new Error(`${member} is older than 1.4.0, and keeps no output. Read the log of its agent`);
     }
     const run = reply.names[0]?.runs[0];
@@ -87,16 +90,25 @@ export class Survey {
     );
   }
 
-  async stop(name: string, kill: boolean, user: string): Promise<RolloutStopped> {
+  /** With `kill`, a roll-out that waits for a run goes on if that run is ended. */
+  async stop(name: string, kill: boolean, user: string, sparesWaiting = kill): Promise<RolloutStopped> {
     checkName(name);
-    const request = { name, kill, by: userOf(user), from: this.#parts.roster.localMember().name };
-    // Otherwise a leader could start the next host in the place of one whose run was ended.
-    const stopped = await this.#askAll(STOP, { ...request, kill: false }, Infinity);
-    const { replies, silent, older } = kill ? await this.#askAll(STOP, request, Infinity) : stopped;
-    const leaders = stopped.replies.filter(([, { hasStopped }]) => hasStopped).map(([member]) => member);
+    const request = { name, by: userOf(user), from: this.#parts.roster.localMember().name, sparesWaiting };
+    // The leaders stop first, or else one could start the next host in the place of one whose run was ended.
+    const stopped = await this.#askAll(STOP, { ...request, kill: false, spared: [] }, Infinity);
+    const spared = stopped.replies.flatMap(([, reply]) => reply.spared);
+    const { replies, silent, older } = kill
+      ? await this.#askAll(STOP, { ...request, kill, spared }, Infinity)
+      : stopped;
+    const killed = replies.filter(([, { hasKilled }]) => hasKilled).map(([member]) => member);
+    if (spared.length > 0 && killed.length === 0) return await this.stop(name, kill, user, false);
+    const leaders = stopped.replies.flatMap((
+      [member, { hasStopped, away }],
+    ) => [...hasStopped ? [member] : [], ...away]);
     return {
-      leaders,
-      killed: replies.filter(([, { hasKilled }]) => hasKilled).map(([member]) => member),
+      leaders: [...new Set(leaders)],
+      killed,
+      spared: stopped.replies.filter(([, reply]) => reply.spared.length > 0).map(([member]) => member),
       silent,
       older,
     };
@@ -111,7 +123,8 @@ export class Survey {
     const hosts = replies.flatMap(([member, { names }]) => names.map((runs) => ({ member, ...runs })));
     const deployments = Array.from(Map.groupBy(hosts, (host) => host.name), ([name, same]) => {
       const value = this.#parts.table.valueOf(name);
-      return deploymentOf(name, same, value && versionIn(value));
+      const deployment = deploymentOf(name, same, value && versionIn(value));
+      return withHistory ? withTakenBack(deployment, same) : deployment;
     });
     return {
       deployments: deployments.sort((a, b) => compareBytewise(a.name, b.name)),
@@ -135,7 +148,7 @@ export class Survey {
     return [...running, ...ended.values()];
   }
 
-  async #askAll<Request, Reply extends { readonly isKnown: boolean }>(
+  async #askAll<Request, Reply extends Answer>(
     call: PeerCall<Request, Reply>,
     request: NoInfer<Request>,
     limitMs: number,
@@ -150,13 +163,15 @@ export class Survey {
     );
     const inStatus = (wanted: MemberStatus) => members.filter(({ status }) => status === wanted);
     return {
-      replies: asked.filter((member) => answers.get(member)?.isKnown).map((
+      replies: asked.filter((member) => answers.has(member) && hasRecords(answers.get(member)!)).map((
         member,
       ) => [member, answers.get(member)!]),
       down: inStatus(MemberStatus.failed).map(({ name }) => name),
       silent: asked.filter((member) => !answers.has(member)),
       older: inStatus(MemberStatus.alive)
-        .filter((member) => !hasExtension(member) || answers.get(member.name)?.isKnown === false).map((
+        .filter((member) =>
+          !hasExtension(member) || answers.has(member.name) && !hasRecords(answers.get(member.name)!)
+        ).map((
           { name },
         ) => name),
     };
@@ -180,7 +195,19 @@ function deploymentOf(
   };
 }
 
-/** A catch-up knows neither the user, nor the time at which the version was released. */
+function withTakenBack(deployment: Deployment, hosts: readonly OfMember<HostRuns>[]): Deployment {
+  const order = new VersionOrder(new Map(hosts.map(({ member, runs }) => [member, runs])));
+  const runs = deployment.runs.map((group) =>
+    group.version !== undefined && order.isTakenBack(group.version) ? { ...group, isTakenBack: true } : group
+  );
+  return { ...deployment, runs };
+}
+
+function hasRecords(answer: Answer): boolean {
+  return capabilityOf(answer) >= Capability.records;
+}
+
+/** Describes the runs by the newest that is no catch-up, because a catch-up knows neither the user nor the time of the release. */
 function groupOf(runs: readonly OfMember<RunSummary>[], retained: Version | undefined): RunGroup {
   const rank = ({ way }: RunSummary) => Number(way === "catch-up");
   const { member: _, ...newest } = runs.toSorted((a, b) => rank(a) - rank(b) || a.ageMs - b.ageMs)[0]!;
@@ -188,7 +215,7 @@ function groupOf(runs: readonly OfMember<RunSummary>[], retained: Version | unde
   return { ...newest, members: [...new Set(runs.map(({ member }) => member))], isRetained };
 }
 
-/** All that a lease tells. */
+/** The view of a roll-out whose leader is away, as far as its lease tells it. */
 function viewWithoutLeader({ id, name, version, by, from, awayMs }: Lease): RolloutView {
   const waiting = `Waiting for the leader ${from}, which ${awayMs > 0 ? "restarts" : "does not answer"}`;
   const hosts = { total: 0, done: 0, results: [], running: [], pending: [] };

@@ -1,10 +1,13 @@
 /** Answers the requests of survey.ts, and those of other members to a leader. */
 import type { Of } from "../base/schema.ts";
 import type { EventHandlers } from "../handlers/event_handlers.ts";
-import { ENDED, REPLY_BYTES_MAX, RUNS, type RunsReply, STOP, WATCH } from "./calls.ts";
+import { ENDED, KNOWN, PAYLOAD, REPLY_BYTES_MAX, RUNS, type RunsReply, STOP, WATCH } from "./calls.ts";
 import { isCallable, type Roster } from "./cluster.ts";
+import { failureOf } from "./failure.ts";
+import type { HeardRollouts } from "./host/heard_rollouts.ts";
 import type { HostState } from "./host/host_state.ts";
 import type { Leases } from "./host/leases.ts";
+import type { Occasion } from "./host/verdict.ts";
 import { requesterText, userOf } from "./labels.ts";
 import type { Leader } from "./leader.ts";
 import { fitting, type PeerCalls } from "./peer_calls.ts";
@@ -16,52 +19,66 @@ const NAMES_MAX = 256;
 export interface AnswerParts {
   readonly roster: Roster;
   readonly state: HostState;
-  readonly leader: Pick<Leader, "find" | "views" | "stop" | "onHostEnded">;
-  readonly leases: Pick<Leases, "running" | "release">;
+  readonly leader: Pick<Leader, "watch" | "views" | "stop" | "onHostEnded">;
+  readonly leases: Pick<Leases, "running" | "revoke">;
+  readonly heard: Pick<HeardRollouts, "of">;
   readonly handlers: Pick<EventHandlers, "startAll">;
 }
 
 export function answerSurveys(calls: Pick<PeerCalls, "serve">, parts: AnswerParts): void {
   calls.serve(RUNS, (request) => tellRuns(parts, request));
   calls.serve(STOP, (request) => stop(parts, request));
+  calls.serve(PAYLOAD, ({ name, version }) => {
+    const payload = parts.state.payloadOf(name, version);
+    return payload === undefined ? {} : { payload };
+  });
   calls.serve(ENDED, ({ name, member }) => {
     parts.leader.onHostEnded(name, member);
     return {};
   });
   calls.serve(WATCH, ({ id, known }) => {
-    const view = parts.leader.find(id)?.view(known);
+    const view = parts.leader.watch(id, known);
     return view === undefined ? {} : { view };
   });
 }
 
-function tellRuns({ state, leader }: AnswerParts, { name, detail }: Of<typeof RUNS.request>): RunsReply {
+function tellRuns(
+  { state, leader, heard }: AnswerParts,
+  { name, detail }: Of<typeof RUNS.request>,
+): RunsReply {
   const all = name === "" ? state.names : [name];
   const hosts = all.slice(0, NAMES_MAX).map((each) =>
-    state.runsOf(each, detail === "history" && name ? Infinity : 1)
+    state.runsOf(each, detail === "history" && name ? "all" : "present")
   )
     .filter(({ runs, hasRetained }) => runs.length > 0 || hasRetained)
     .map((host) => ({ ...host, runs: fitting(host.runs, REPLY_BYTES_MAX) }));
   const names = fitting(hosts, REPLY_BYTES_MAX / 2);
   return {
-    isKnown: true,
+    ...KNOWN,
     isCut: names.length < hosts.length || all.length > NAMES_MAX,
     names,
     rollouts: detail === "" ? fitting(leader.views(name), REPLY_BYTES_MAX / 2) : [],
     output: detail === "output" ? state.outputOf(name) : "",
+    heard: detail === "history" ? heard.of(name) : [],
   };
 }
 
-function stop(parts: AnswerParts, { name, kill, by, from }: Of<typeof STOP.request>): Of<typeof STOP.reply> {
+function stop(parts: AnswerParts, request: Of<typeof STOP.request>): Of<typeof STOP.reply> {
   const { roster, state, leader, leases, handlers } = parts;
+  const { name, kill, by, from, sparesWaiting, spared } = request;
   const requester = requesterText({ by: userOf(by), from: from.slice(0, SENDER_LENGTH_MAX) });
-  const hasStopped = leader.stop(name, `It was stopped ${requester}`);
-  // A leader that does not return from its restart cannot give its lease back.
-  for (const lease of leases.running.filter((each) => each.name === name)) {
+  const stopped = leader.stop(name, `It was stopped ${requester}`, sparesWaiting);
+  // The leases of an absent leader end here, because it may never return to give them back.
+  const orphans = leases.running.filter((lease) => {
     const member = roster.member(lease.from);
-    if (member === undefined || !isCallable(member)) leases.release(lease.id);
-  }
-  const runs = kill ? state.runs.all.filter(({ occasion }) => occasion.name === name) : [];
-  for (const run of runs) run.kill(`killed ${requester}`);
+    return lease.name === name && (member === undefined || !isCallable(member));
+  });
+  for (const { id } of orphans) leases.revoke(id);
+  const isSpared = ({ way, place }: Occasion) => way === "rollout" && spared.includes(place!.stamp);
+  const runs = kill
+    ? state.runs.all.filter(({ occasion }) => occasion.name === name && !isSpared(occasion))
+    : [];
+  for (const run of runs) run.kill(failureOf(`killed ${requester}`, "killed"));
   handlers.startAll();
-  return { isKnown: true, hasStopped, hasKilled: runs.length > 0 };
+  return { ...KNOWN, ...stopped, hasKilled: runs.length > 0, away: orphans.map((lease) => lease.from) };
 }

@@ -1,5 +1,6 @@
 /** The doctor's rule for a roll-out that was neither finished nor taken back. */
 import { advise } from "../health/advice.ts";
+import { rollbackCommand } from "../health/deployments.ts";
 import type { Finding } from "../health/finding.ts";
 import { durationText, listNames } from "../health/text.ts";
 import { rolloutCommand } from "./advised_command.ts";
@@ -18,7 +19,7 @@ export function versionsDiffer(
   return deployments.filter(({ name }) => !isRolledOut(name)).flatMap(findingOf).slice(0, FINDINGS_MAX);
 }
 
-/** An unknown version counts neither as equal nor as different. */
+/** Hosts whose version is unknown are left out. */
 function findingOf({ name, runs, catchingUp, retained }: Deployment): Finding[] {
   const counted = new Set(catchingUp);
   const groups = runs.map((group) => ({
@@ -33,6 +34,10 @@ function findingOf({ name, runs, catchingUp, retained }: Deployment): Finding[] 
   const earlier = others.find(({ isRetained }) => isRetained) ?? others.find(({ state }) => state === "ok") ??
     others[0]!;
   const flags = ["-skip-current", ...retained ? ["-retain"] : []];
+  const finish = rolloutCommand(flags, name, newest);
+  const finishText = finish === undefined
+    ? "To finish, repeat the roll-out with -skip-current."
+    : advise`To finish, run \`${finish}\`.`;
   const versions = [...new Set(groups.map(({ version }) => `'${version}'`))];
   return [{
     code: "versions-differ",
@@ -44,9 +49,7 @@ function findingOf({ name, runs, catchingUp, retained }: Deployment): Finding[] 
       } ago.` +
       (isRetained ? " It is retained." : "")
     ),
-    advice: advise`To finish, run \`${rolloutCommand(flags, name, newest)}\`. To go back, run \`${
-      rolloutCommand(flags, name, earlier)
-    }\`.`,
+    advice: finishText + advise` To go back, run \`${rollbackCommand(name)}\`.`,
     members: groups.filter(({ version }) => version !== earlier.version).flatMap(({ members }) => members),
   }];
 }

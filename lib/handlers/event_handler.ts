@@ -3,8 +3,8 @@ import type { SerfEvent } from "../serf/events.ts";
 import { acceptsEvent, type EventFilter } from "./event_filter.ts";
 import type { TaggedNode } from "./script_input.ts";
 
-/** With this exit code, a handler with `restarts` says that it has succeeded, and that no restart is needed. */
-export const NO_RESTART_CODE = 99;
+/** With this exit code, a handler with `restarts` says that no restart is needed, and `only_if` that no run is needed. */
+export const NOT_NEEDED_CODE = 99;
 
 export interface EventHandler {
   readonly script: string;
@@ -28,6 +28,10 @@ export interface EventHandler {
   readonly retries?: number;
   /** What must start anew before a roll-out or a catch-up counts as a success. */
   readonly restarts?: "agent" | "host";
+  /** The time that the checks have to pass, unless a roll-out names one. Missing for the default. */
+  readonly checkMs?: number;
+  /** A command that runs before the script, and before any drain. It says whether the script is needed. */
+  readonly onlyIf?: string;
 }
 
 /** True if the handler has the filter `user:NAME`. */

@@ -7,13 +7,13 @@ import type { EventReports } from "../serf/event_log/event_log.ts";
 import type { SerfEvent, UserEvent } from "../serf/events.ts";
 import { type Candidates, localShare } from "./chosen_member.ts";
 import { type DroppedRun, DroppedRuns } from "./dropped_runs.ts";
-import { explainFailure, lastLinesOf } from "../support/last_line.ts";
 import { SavedEvents, type SavedNotes } from "./saved_events.ts";
 import { hashScript, type SavedEvent } from "./saved_records.ts";
 import { commandOf, nameScripts } from "./script_names.ts";
 import { ScriptQueue, type ScriptRun } from "./script_queue.ts";
 import { type EventHandler, handlersFor, hasTags } from "./event_handler.ts";
-import { runScriptFor, type ScriptPlatform } from "./script_runner.ts";
+import { runHandler, type RunHost, testCondition } from "./handler_run.ts";
+import type { ScriptPlatform, ScriptWatcher } from "./script_runner.ts";
 import { ScriptHistory } from "./script_history.ts";
 
 /**
@@ -32,9 +32,6 @@ const DROP_TEXTS: Readonly<Record<DroppedRun["cause"], string>> = {
   full: "too many events wait for the handler",
   discarded: "its file was discarded",
 };
-
-/** The number of lines of output that a watcher can get. */
-const LINES_MAX = 10;
 
 /** What handlers use of the log of user events. */
 export type HandledLog = Pick<EventReports, "journal" | "senderOf">;
@@ -222,6 +219,11 @@ export class EventHandlers {
     else this.#enqueue(run);
   }
 
+  /** Runs the command `only_if` of a handler at once, outside its queue. */
+  testCondition(run: ScriptRun, watcher: ScriptWatcher): ReturnType<typeof testCondition> {
+    return testCondition(this.#host, run, watcher);
+  }
+
   /** Asks the watchers of the waiting runs again. */
   startAll(): void {
     for (const queue of this.#queues.values()) this.#startWaiting(queue);
@@ -384,33 +386,25 @@ export class EventHandlers {
     this.#runs.add(ended);
   }
 
-  async #run({ handler, event, watcher, tags, isDeployment }: ScriptRun, queue: ScriptQueue): Promise<void> {
-    const { script } = handler;
+  async #run(run: ScriptRun, queue: ScriptQueue): Promise<void> {
+    const { handler: { script }, event, watcher, isDeployment } = run;
     const history = this.#histories.get(script) ?? new ScriptHistory(this.#platform.clock);
     this.#histories.set(script, history);
     const start = history.onStart(isDeployment);
     queue.running++;
-    const self = this.#cluster.localMember();
-    const { failure, isRestarting = false, lastLine, output, answered } = await runScriptFor(
-      event,
-      handler,
-      tags === undefined ? self : { name: self.name, tags: new Map([...self.tags, ...tags]) },
-      this.#platform,
-      this.#runLines,
-      () => this.#isStopped,
-      watcher,
-    );
+    const { failure, lastLine, answered, end } = await runHandler(this.#host, run);
     void answered.then(() => releaseQuery(event));
     queue.running--;
     this.#metrics.sample(`agent.invoke.${script}`, history.onEnd(start, failure, lastLine));
     if (failure !== "") this.onFailure(queue.name, failure);
-    watcher?.onEnd({
-      isRestarting,
-      failure: failure && explainFailure(failure, output.bytes(), script),
-      lines: () => lastLinesOf(output.bytes(), script, LINES_MAX),
-    });
+    watcher?.onEnd(end);
     this.#startWaiting(queue);
     if (queue.isIdle) this.#queues.delete(script);
+  }
+
+  get #host(): RunHost {
+    const self = () => this.#cluster.localMember();
+    return { platform: this.#platform, logger: this.#runLines, self, isStopped: () => this.#isStopped };
   }
 }
 

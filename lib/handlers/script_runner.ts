@@ -6,7 +6,7 @@ import type { Platform } from "../platform/platform.ts";
 import { formatGoDuration } from "../base/go_duration.ts";
 import type { SerfEvent } from "../serf/events.ts";
 import { decodeText } from "../wire/text.ts";
-import { type EventHandler, NO_RESTART_CODE } from "./event_handler.ts";
+import { type EventHandler, NOT_NEEDED_CODE } from "./event_handler.ts";
 import { LONG_MESSAGE_BYTES_MAX } from "../serf/options.ts";
 import { RequestFault } from "../serf/queries/request_faults.ts";
 import { explainFailure, lastLineOf } from "../support/last_line.ts";
@@ -25,13 +25,21 @@ const SLOW_MS = 1_000;
 
 export type ScriptPlatform = Pick<Platform, "clock" | "runScript">;
 
+export interface Script extends Pick<EventHandler, "script" | "timeoutMs" | "restarts"> {
+  /** True for the command `only_if`, whose output is no response to a query. */
+  readonly isCondition?: boolean;
+}
+
+export type ScriptWatcher = Partial<Pick<RunWatcher, "signal" | "onOutput">>;
+
 type Log = (level: LogLevel, text: string, lines?: string) => void;
 
 /** The result of {@linkcode runScriptFor}. */
 export interface ScriptOutcome {
   /** The reason of a failure, such as `exit status 3`; "" for success. */
   readonly failure: string;
-  readonly isRestarting?: boolean;
+  /** True if a handler with `restarts` or a condition has ended with {@linkcode NOT_NEEDED_CODE}, which is no failure. */
+  readonly hasDeclined?: boolean;
   /** The last line that the script printed before it failed; "" if it printed nothing, or has succeeded. */
   readonly lastLine: string;
   /** The end of what it has printed so far, also on standard error. */
@@ -63,12 +71,12 @@ const QUIET_MS = 1_000;
  */
 export async function runScriptFor(
   event: SerfEvent,
-  { script, timeoutMs, restarts }: Pick<EventHandler, "script" | "timeoutMs" | "restarts">,
+  { script, timeoutMs, restarts, isCondition = false }: Script,
   self: TaggedNode,
   platform: ScriptPlatform,
   logger: Logger,
   isStopped: () => boolean,
-  watcher: Partial<Pick<RunWatcher, "signal" | "onOutput">> = {},
+  watcher: ScriptWatcher = {},
 ): Promise<ScriptOutcome> {
   const abort = new AbortController();
   const onAbort = () => abort.abort(watcher.signal!.reason);
@@ -115,10 +123,11 @@ export async function runScriptFor(
     platform.clock.disarm(timeout);
     watcher.signal?.removeEventListener("abort", onAbort);
   }
-  const isRestarting = restarts !== undefined && failure === "";
-  if (restarts !== undefined && failure === `exit status ${NO_RESTART_CODE}`) failure = "";
+  const hasDeclined = (restarts !== undefined || isCondition) && failure === `exit status ${NOT_NEEDED_CODE}`;
+  if (hasDeclined) failure = "";
   const finish = () => {
     const bytes = reportOutput(script, event, output, log);
+    if (isCondition && failure === "") return hasDeclined ? explainSilence(event, "") : undefined;
     if (failure !== "" || output.total === 0) explainSilence(event, failure);
     if (failure !== "") {
       fail(abort.signal.aborted ? failure : explainFailure(failure, output.bytes(), script));
@@ -130,11 +139,11 @@ export async function runScriptFor(
   if (outputEnd === undefined || failure !== "") {
     finish();
     const lastLine = failure === "" ? "" : lastLineOf(output.bytes(), script);
-    return { failure, isRestarting, lastLine, output, answered: Promise.resolve() };
+    return { failure, hasDeclined, lastLine, output, answered: Promise.resolve() };
   }
   return {
     failure,
-    isRestarting,
+    hasDeclined,
     lastLine: "",
     output,
     answered: untilComplete(outputEnd, output, event, platform.clock).then(finish),

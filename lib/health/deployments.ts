@@ -1,18 +1,23 @@
 /** The part of an agent's report that is about deployments. */
 import { FAILURE } from "../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
+import { shellCommand } from "../base/shell_command.ts";
 
 /** The last run of a retained event on a host, which has failed. */
 const FAILED_RUN = objectOf({
   name: TEXT,
   atMs: NUMBER,
   failure: FAILURE,
+  repeat: described(
+    TEXT,
+    "The command that runs the retained payload on this host again. Missing if none can carry it.",
+  ),
   isRepeated: described(FLAG, "True if the host will try again. Otherwise missing."),
   isKeptOut: described(
     FLAG,
     "True if the host stays out of DNS, because it has never served. Otherwise missing.",
   ),
-}, ["isRepeated", "isKeptOut"]);
+}, ["repeat", "isRepeated", "isKeptOut"]);
 export type FailedRun = Of<typeof FAILED_RUN>;
 
 const DEPLOYED_VERSION = objectOf({ name: TEXT, version: TEXT, state: TEXT }, ["version"]);
@@ -43,3 +48,8 @@ export const DEPLOYMENT_FIELDS = {
 export type DeploymentReport = {
   readonly [Key in keyof typeof DEPLOYMENT_FIELDS]?: Of<typeof DEPLOYMENT_FIELDS[Key]>;
 };
+
+/** The command that all advice names for going back. @param flags as they are typed, such as those of a selection. */
+export function rollbackCommand(name: string, flags: readonly string[] = []): string {
+  return shellCommand(["serf rollback", ...flags].join(" "), { name });
+}

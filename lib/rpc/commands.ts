@@ -7,6 +7,7 @@ import {
   int,
   list,
   map,
+  optional,
   payload,
   record,
   single,
@@ -24,6 +25,7 @@ import {
   STREAM,
   version,
 } from "./messages.ts";
+import { OPTION_FIELDS } from "../deploy/rollout/options.ts";
 import type { AuditedRequest } from "../deploy/labels.ts";
 
 /** Names the payload and the user of a deployment. The server provides it, because a client needs no hash function. */
@@ -55,6 +57,14 @@ function json<T>(
 }
 
 const JSON_FLAG = json(async () => (await import("../base/schema.ts")).FLAG);
+/** What a roll-out and a rollback have in common. */
+const ROLLOUT_FIELDS = {
+  filterNodes: ["FilterNodes", list(text)],
+  filterTags: ["FilterTags", map(text)],
+  ...OPTION_FIELDS,
+  dryRun: ["DryRun", flag],
+  user: ["User", text],
+} as const;
 /** Lines for the user. */
 const NOTES = single("Notes", list(text));
 
@@ -167,26 +177,22 @@ export const RPC_COMMANDS = {
     request: record({
       name: ["Name", text],
       payload: ["Payload", payload],
-      filterNodes: ["FilterNodes", list(text)],
-      filterTags: ["FilterTags", map(text)],
-      batch: ["Batch", text],
-      maxFailures: ["MaxFailures", text],
-      checkMs: ["CheckTimeout", int],
-      retain: ["Retain", flag],
-      minHealthy: ["MinHealthy", text],
-      observe: ["Observe", text],
-      wait: ["Wait", text],
-      restartTimeout: ["RestartTimeout", text],
-      skipCurrent: ["SkipCurrent", flag],
-      retainMinority: ["RetainMinority", flag],
-      dryRun: ["DryRun", flag],
-      user: ["User", text],
+      ...ROLLOUT_FIELDS,
     }),
     audit: (request: AuditedRequest & { dryRun: boolean }, describe) =>
       `rollout ${request.dryRun ? "-dry-run " : ""}${describe(request)}`,
     ...json(async () => (await import("../deploy/rollout/progress.ts")).ROLLOUT_PLAN),
   },
-  /** Starts, follows or stops the roll-out that this client has planned. After a restart of the agent, its id finds it. */
+  /** Stops the roll-outs of the name, unless it is a dry run, and plans the way back. */
+  "rollback": {
+    role: "write",
+    since: "1.5.0",
+    request: record({ name: ["Name", text], version: ["Version", optional(text)], ...ROLLOUT_FIELDS }),
+    audit: (request: AuditedRequest & { dryRun: boolean }, describe) =>
+      `rollback ${request.dryRun ? "-dry-run " : ""}${describe(request)}`,
+    ...json(async () => (await import("../deploy/rollout/progress.ts")).ROLLOUT_PLAN),
+  },
+  /** Starts, follows or stops the roll-out that this client has planned. Its id finds it after a restart, and finds an automatic rollback. */
   "rollout-progress": {
     role: "guest",
     roleOf: ({ stop }: { stop: boolean }) => stop ? "write" : "guest",

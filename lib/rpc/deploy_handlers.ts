@@ -1,17 +1,18 @@
 /** Handles the RPC commands for roll-outs and retained values. */
+import type { Rollout } from "../deploy/rollout/led_rollout.ts";
+import type { RolloutPlan } from "../deploy/rollout/progress.ts";
+import type { RpcBackend } from "./rpc_backend.ts";
+import type { RpcSession } from "./rpc_session.ts";
 import type { Handlers } from "./served_commands.ts";
 
 export const DEPLOY_HANDLERS = {
-  async rollout(session, request) {
-    session.rollout?.abandon();
-    const rollout = await session.context.backend.deployments.plan(request);
-    // The audit log has called it a dry run, so it must not be started.
-    session.rollout = request.dryRun ? undefined : rollout;
-    return rollout.plan;
-  },
+  rollout: (session, request) => plan(session, request.dryRun, (deployments) => deployments.plan(request)),
+
+  rollback: (session, request) =>
+    plan(session, request.dryRun, (deployments) => deployments.planRollback(request)),
 
   async "rollout-progress"(session, { known, stop, id }) {
-    const rollout = session.rollout ?? await session.context.backend.deployments.rollout(id);
+    const rollout = await session.context.backend.deployments.rollout(id) ?? session.rollout;
     if (rollout === undefined) throw new Error("this connection has planned no roll-out");
     if (stop) rollout.stop();
     rollout.start();
@@ -39,3 +40,15 @@ export const DEPLOY_HANDLERS = {
 
   "retained-delete": ({ context }, name) => context.backend.deployments.retained.delete(name),
 } satisfies Partial<Handlers>;
+
+/** Replaces the roll-out of a session. The audit log has called a dry run so, and therefore it cannot be started. */
+async function plan(
+  session: RpcSession,
+  isDryRun: boolean,
+  make: (deployments: RpcBackend["deployments"]) => Promise<Rollout>,
+): Promise<RolloutPlan> {
+  session.rollout?.abandon();
+  const rollout = await make(session.context.backend.deployments);
+  session.rollout = isDryRun ? undefined : rollout;
+  return rollout.plan;
+}

@@ -12,12 +12,22 @@ _serf_paths() {
   while IFS= read -r path; do COMPREPLY+=("$path"); done < <(compgen "$1" -- "$2")
 }
 
+# The clusters of this host that begin with $1.
+_serf_clusters() {
+  local path names=default
+  for path in /etc/serf@*; do
+    if [[ -d $path ]]; then names+=" ${path#*@}"; fi
+  done
+  _serf_words "$names" "$1"
+}
+
 # The value of flag $2 of command $1, as far as $3. Fails when that flag has no value.
 _serf_value() {
   case "$1 $2" in
     "agent -config-file") _serf_paths -f "$3" ;;
     "agent -config-dir") _serf_paths -d "$3" ;;
     "agent -node") : ;;
+    "agent -cluster") _serf_clusters "$3" ;;
     "agent -tag") : ;;
     "agent -tags-file") _serf_paths -f "$3" ;;
     "agent -role") : ;;
@@ -45,22 +55,28 @@ _serf_value() {
     "agent -log-level") _serf_words "trace debug info warn err" "$3" ;;
     "deployed -log") : ;;
     "deployed -format") _serf_words "text json" "$3" ;;
+    "deployed -cluster") _serf_clusters "$3" ;;
     "deployed -rpc-addr") : ;;
     "deployed -rpc-auth") : ;;
     "doctor -service") : ;;
     "doctor -format") _serf_words "text json" "$3" ;;
+    "doctor -cluster") _serf_clusters "$3" ;;
     "doctor -rpc-addr") : ;;
     "doctor -rpc-auth") : ;;
+    "drain -cluster") _serf_clusters "$3" ;;
     "drain -rpc-addr") : ;;
     "drain -rpc-auth") : ;;
     "event -payload-file") _serf_paths -f "$3" ;;
+    "event -cluster") _serf_clusters "$3" ;;
     "event -rpc-addr") : ;;
     "event -rpc-auth") : ;;
+    "force-leave -cluster") _serf_clusters "$3" ;;
     "force-leave -rpc-addr") : ;;
     "force-leave -rpc-auth") : ;;
     "handlers -config-file") _serf_paths -f "$3" ;;
     "handlers -config-dir") _serf_paths -d "$3" ;;
     "handlers -node") : ;;
+    "handlers -cluster") _serf_clusters "$3" ;;
     "handlers -tag") : ;;
     "handlers -tags-file") _serf_paths -f "$3" ;;
     "handlers -role") : ;;
@@ -69,28 +85,36 @@ _serf_value() {
     "history -until") : ;;
     "history -member") : ;;
     "history -format") _serf_words "text json" "$3" ;;
+    "history -cluster") _serf_clusters "$3" ;;
     "history -rpc-addr") : ;;
     "history -rpc-auth") : ;;
     "info -format") _serf_words "text json" "$3" ;;
+    "info -cluster") _serf_clusters "$3" ;;
     "info -rpc-addr") : ;;
     "info -rpc-auth") : ;;
     "init -join") _serf_paths -f "$3" ;;
-    "init -dir") _serf_paths -d "$3" ;;
     "init -access") _serf_words "group open" "$3" ;;
     "init -node") : ;;
     "init -tag") : ;;
     "init -advertise") : ;;
+    "init -port") : ;;
     "init -profile") _serf_words "lan wan local" "$3" ;;
     "init -label") : ;;
+    "init -dir") _serf_paths -d "$3" ;;
+    "init -retry-join") : ;;
+    "init -cluster") _serf_clusters "$3" ;;
     "init -rpc-addr") : ;;
     "init -rpc-auth") : ;;
+    "join -cluster") _serf_clusters "$3" ;;
     "join -rpc-addr") : ;;
     "join -rpc-auth") : ;;
     "keys -install") : ;;
     "keys -use") : ;;
     "keys -remove") : ;;
+    "keys -cluster") _serf_clusters "$3" ;;
     "keys -rpc-addr") : ;;
     "keys -rpc-auth") : ;;
+    "leave -cluster") _serf_clusters "$3" ;;
     "leave -rpc-addr") : ;;
     "leave -rpc-auth") : ;;
     "members -format") _serf_words "text json" "$3" ;;
@@ -98,9 +122,11 @@ _serf_value() {
     "members -role") : ;;
     "members -status") : ;;
     "members -tag") : ;;
+    "members -cluster") _serf_clusters "$3" ;;
     "members -rpc-addr") : ;;
     "members -rpc-auth") : ;;
     "monitor -log-level") _serf_words "trace debug info warn err" "$3" ;;
+    "monitor -cluster") _serf_clusters "$3" ;;
     "monitor -rpc-addr") : ;;
     "monitor -rpc-auth") : ;;
     "query -format") _serf_words "text json" "$3" ;;
@@ -110,16 +136,33 @@ _serf_value() {
     "query -min") : ;;
     "query -relay-factor") : ;;
     "query -payload-file") _serf_paths -f "$3" ;;
+    "query -cluster") _serf_clusters "$3" ;;
     "query -rpc-addr") : ;;
     "query -rpc-auth") : ;;
+    "reachability -cluster") _serf_clusters "$3" ;;
     "reachability -rpc-addr") : ;;
     "reachability -rpc-auth") : ;;
+    "reload -cluster") _serf_clusters "$3" ;;
     "reload -rpc-addr") : ;;
     "reload -rpc-auth") : ;;
     "retained -delete") : ;;
     "retained -format") _serf_words "text json" "$3" ;;
+    "retained -cluster") _serf_clusters "$3" ;;
     "retained -rpc-addr") : ;;
     "retained -rpc-auth") : ;;
+    "rollback -batch") : ;;
+    "rollback -max-failures") : ;;
+    "rollback -check-timeout") : ;;
+    "rollback -observe") : ;;
+    "rollback -min-healthy") : ;;
+    "rollback -wait") : ;;
+    "rollback -restart-timeout") : ;;
+    "rollback -node") : ;;
+    "rollback -tag") : ;;
+    "rollback -format") _serf_words "text json" "$3" ;;
+    "rollback -cluster") _serf_clusters "$3" ;;
+    "rollback -rpc-addr") : ;;
+    "rollback -rpc-auth") : ;;
     "rollout -batch") : ;;
     "rollout -max-failures") : ;;
     "rollout -check-timeout") : ;;
@@ -131,11 +174,14 @@ _serf_value() {
     "rollout -tag") : ;;
     "rollout -payload-file") _serf_paths -f "$3" ;;
     "rollout -format") _serf_words "text json" "$3" ;;
+    "rollout -cluster") _serf_clusters "$3" ;;
     "rollout -rpc-addr") : ;;
     "rollout -rpc-auth") : ;;
+    "rtt -cluster") _serf_clusters "$3" ;;
     "rtt -rpc-addr") : ;;
     "rtt -rpc-auth") : ;;
     "services -format") _serf_words "text json" "$3" ;;
+    "services -cluster") _serf_clusters "$3" ;;
     "services -rpc-addr") : ;;
     "services -rpc-auth") : ;;
     "sim -nodes") : ;;
@@ -153,17 +199,21 @@ _serf_value() {
     "sim -seed") : ;;
     "sim -format") _serf_words "text json svg" "$3" ;;
     "status -format") _serf_words "text json" "$3" ;;
+    "status -cluster") _serf_clusters "$3" ;;
     "status -rpc-addr") : ;;
     "status -rpc-auth") : ;;
+    "tags -cluster") _serf_clusters "$3" ;;
     "tags -rpc-addr") : ;;
     "tags -rpc-auth") : ;;
     "tags -set") : ;;
     "tags -delete") : ;;
     "ui -http-addr") : ;;
+    "ui -cluster") _serf_clusters "$3" ;;
     "ui -rpc-addr") : ;;
     "ui -rpc-auth") : ;;
     "validate -config-file") _serf_paths -f "$3" ;;
     "validate -config-dir") _serf_paths -d "$3" ;;
+    "validate -cluster") _serf_clusters "$3" ;;
     *) return 1 ;;
   esac
 }
@@ -184,7 +234,7 @@ _serf() {
     fi
   done
   if [[ -z $command ]]; then
-    _serf_words "agent deployed doctor drain event force-leave handlers history info init join keygen keys leave members monitor query reachability reload retained rollout rtt services sim status tags ui validate version --help --version" "$current"
+    _serf_words "agent deployed doctor drain event force-leave handlers history info init join keygen keys leave members monitor query reachability reload retained rollback rollout rtt services sim status tags ui validate version --help --version" "$current"
     return
   fi
   if [[ $previous == --* ]]; then previous=${previous#-}; fi
@@ -195,33 +245,34 @@ _serf() {
   [[ $current == --* ]] && dash=--
   if [[ $current == -* ]]; then
     case $command in
-      agent) _serf_words "${dash}config-file ${dash}config-dir ${dash}node ${dash}tag ${dash}tags-file ${dash}role ${dash}bind ${dash}iface ${dash}advertise ${dash}rpc-addr ${dash}http-addr ${dash}profile ${dash}protocol ${dash}disable-compression ${dash}token-dir ${dash}encrypt ${dash}keyring-file ${dash}join ${dash}replay ${dash}retry-join ${dash}retry-interval ${dash}retry-max ${dash}discover ${dash}mdns-iface ${dash}mdns-disable-ipv4 ${dash}mdns-disable-ipv6 ${dash}broadcast-timeout ${dash}snapshot ${dash}history ${dash}rejoin ${dash}event-handler ${dash}dns-addr ${dash}log-level ${dash}syslog" "$current" ;;
-      deployed) _serf_words "${dash}history ${dash}log ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      doctor) _serf_words "${dash}all ${dash}service ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      drain) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}off" "$current" ;;
-      event) _serf_words "${dash}coalesce ${dash}retain ${dash}payload-file ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      force-leave) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}prune" "$current" ;;
-      handlers) _serf_words "${dash}run ${dash}config-file ${dash}config-dir ${dash}node ${dash}tag ${dash}tags-file ${dash}role ${dash}event-handler" "$current" ;;
-      history) _serf_words "${dash}since ${dash}until ${dash}member ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      info) _serf_words "${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      init) _serf_words "${dash}join ${dash}dir ${dash}access ${dash}node ${dash}tag ${dash}advertise ${dash}profile ${dash}label ${dash}print ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      join) _serf_words "${dash}replay ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      keys) _serf_words "${dash}install ${dash}use ${dash}remove ${dash}list ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      leave) _serf_words "${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      members) _serf_words "${dash}detailed ${dash}format ${dash}name ${dash}role ${dash}status ${dash}tag ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      monitor) _serf_words "${dash}log-level ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      query) _serf_words "${dash}format ${dash}node ${dash}tag ${dash}timeout ${dash}first ${dash}min ${dash}all ${dash}no-ack ${dash}relay-factor ${dash}payload-file ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      reachability) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}verbose" "$current" ;;
-      reload) _serf_words "${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      retained) _serf_words "${dash}delete ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      rollout) _serf_words "${dash}batch ${dash}max-failures ${dash}check-timeout ${dash}observe ${dash}min-healthy ${dash}wait ${dash}restart-timeout ${dash}skip-current ${dash}retain ${dash}retain-minority ${dash}dry-run ${dash}node ${dash}tag ${dash}payload-file ${dash}watch ${dash}stop ${dash}kill ${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      rtt) _serf_words "${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      services) _serf_words "${dash}format ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      agent) _serf_words "${dash}config-file ${dash}config-dir ${dash}node ${dash}cluster ${dash}tag ${dash}tags-file ${dash}role ${dash}bind ${dash}iface ${dash}advertise ${dash}rpc-addr ${dash}http-addr ${dash}profile ${dash}protocol ${dash}disable-compression ${dash}token-dir ${dash}encrypt ${dash}keyring-file ${dash}join ${dash}replay ${dash}retry-join ${dash}retry-interval ${dash}retry-max ${dash}discover ${dash}mdns-iface ${dash}mdns-disable-ipv4 ${dash}mdns-disable-ipv6 ${dash}broadcast-timeout ${dash}snapshot ${dash}history ${dash}rejoin ${dash}event-handler ${dash}dns-addr ${dash}log-level ${dash}syslog" "$current" ;;
+      deployed) _serf_words "${dash}history ${dash}log ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      doctor) _serf_words "${dash}all ${dash}service ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      drain) _serf_words "${dash}cluster ${dash}rpc-addr ${dash}rpc-auth ${dash}off" "$current" ;;
+      event) _serf_words "${dash}coalesce ${dash}retain ${dash}payload-file ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      force-leave) _serf_words "${dash}cluster ${dash}rpc-addr ${dash}rpc-auth ${dash}prune" "$current" ;;
+      handlers) _serf_words "${dash}run ${dash}config-file ${dash}config-dir ${dash}node ${dash}cluster ${dash}tag ${dash}tags-file ${dash}role ${dash}event-handler" "$current" ;;
+      history) _serf_words "${dash}since ${dash}until ${dash}member ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      info) _serf_words "${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      init) _serf_words "${dash}join ${dash}access ${dash}node ${dash}tag ${dash}advertise ${dash}port ${dash}profile ${dash}label ${dash}dir ${dash}retry-join ${dash}print ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      join) _serf_words "${dash}replay ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      keys) _serf_words "${dash}install ${dash}use ${dash}remove ${dash}list ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      leave) _serf_words "${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      members) _serf_words "${dash}detailed ${dash}format ${dash}name ${dash}role ${dash}status ${dash}tag ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      monitor) _serf_words "${dash}log-level ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      query) _serf_words "${dash}format ${dash}node ${dash}tag ${dash}timeout ${dash}first ${dash}min ${dash}all ${dash}no-ack ${dash}relay-factor ${dash}payload-file ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      reachability) _serf_words "${dash}cluster ${dash}rpc-addr ${dash}rpc-auth ${dash}verbose" "$current" ;;
+      reload) _serf_words "${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      retained) _serf_words "${dash}delete ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      rollback) _serf_words "${dash}batch ${dash}max-failures ${dash}check-timeout ${dash}observe ${dash}min-healthy ${dash}wait ${dash}restart-timeout ${dash}retain-minority ${dash}dry-run ${dash}node ${dash}tag ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      rollout) _serf_words "${dash}batch ${dash}max-failures ${dash}check-timeout ${dash}observe ${dash}min-healthy ${dash}wait ${dash}restart-timeout ${dash}skip-current ${dash}retain ${dash}retain-minority ${dash}auto-rollback ${dash}dry-run ${dash}node ${dash}tag ${dash}payload-file ${dash}watch ${dash}stop ${dash}kill ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      rtt) _serf_words "${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      services) _serf_words "${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       sim) _serf_words "${dash}nodes ${dash}profile ${dash}loss ${dash}latency ${dash}duplicate ${dash}reorder ${dash}partition ${dash}slow ${dash}kill ${dash}churn ${dash}event ${dash}duration ${dash}seed ${dash}format" "$current" ;;
-      status) _serf_words "${dash}format ${dash}watch ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      tags) _serf_words "${dash}rpc-addr ${dash}rpc-auth ${dash}set ${dash}delete" "$current" ;;
-      ui) _serf_words "${dash}http-addr ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      validate) _serf_words "${dash}config-file ${dash}config-dir ${dash}rollback" "$current" ;;
+      status) _serf_words "${dash}format ${dash}watch ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      tags) _serf_words "${dash}cluster ${dash}rpc-addr ${dash}rpc-auth ${dash}set ${dash}delete" "$current" ;;
+      ui) _serf_words "${dash}http-addr ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      validate) _serf_words "${dash}config-file ${dash}config-dir ${dash}cluster ${dash}rollback" "$current" ;;
     esac
   fi
 }

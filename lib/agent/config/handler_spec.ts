@@ -7,7 +7,7 @@ import {
   parseEventFilter,
   parseEventFilters,
 } from "../../handlers/event_filter.ts";
-import { type EventHandler, NO_RESTART_CODE } from "../../handlers/event_handler.ts";
+import { type EventHandler, NOT_NEEDED_CODE } from "../../handlers/event_handler.ts";
 import { ConfigError, UnknownEventError } from "../../support/config_error.ts";
 import {
   booleanOf,
@@ -98,7 +98,7 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
     type: "string",
     about:
       "'agent' or 'host', if the command asks for a restart of one of them. A roll-out or a catch-up then succeeds " +
-      `only after that restart. The exit code ${NO_RESTART_CODE} says that none is needed this time. It needs 'snapshot_path'.`,
+      `only after that restart. The exit code ${NOT_NEEDED_CODE} says that none is needed this time. It needs 'snapshot_path'.`,
     read(value) {
       check(value === "agent" || value === "host", '"agent" or "host"');
       return { restarts: value };
@@ -110,6 +110,23 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
       "In a roll-out, and when the host catches up, its services are drained for this time before the command runs, " +
       "and until their checks pass again. From 0s to 1h. Without this key, nothing is drained.",
     read: (value) => ({ drainMs: boundedDurationOf(value, "0s", "1h") }),
+  },
+  check_timeout: {
+    type: "duration",
+    about:
+      "The time that the checks have to pass after the command, in a catch-up, and in a roll-out without -check-timeout. " +
+      "From 1s to 1h. The default is 1m.",
+    read: (value) => ({ checkMs: boundedDurationOf(value, "1s", "1h") }),
+  },
+  only_if: {
+    type: "string",
+    about:
+      "A command that runs first, before any drain, with the same input and 'timeout'. With the exit code 0, the handler " +
+      `runs. With ${NOT_NEEDED_CODE}, it is skipped. Any other end counts as a failure of the handler.`,
+    read(value) {
+      check(typeof value === "string" && value.trim() !== "", "a command");
+      return { onlyIf: value };
+    },
   },
   services: {
     type: "array of strings",

@@ -1,5 +1,6 @@
 import { type CommandContext, CommandFailure, defineCommand } from "../command.ts";
 import { leadRollout } from "../deploy/lead_rollout.ts";
+import { optionFlags } from "../deploy/option_flags.ts";
 import { stopRollout, watchRollout } from "../deploy/other_rollout.ts";
 import { flag } from "../flags.ts";
 import { PAYLOAD_FLAG } from "../name_and_payload.ts";
@@ -7,73 +8,13 @@ import { readFormat } from "../output.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
 
 /** The flags of a new roll-out. */
-const START_FLAGS = [
-  flag(
-    "batch",
-    "text",
-    "=1",
-    "How many hosts are at work at a time: a number, or a share of the targets such as 25%.",
-  ),
-  flag(
-    "max-failures",
-    "text",
-    "=0",
-    "How many hosts may fail before no further one starts: a number or a share.",
-  ),
-  flag(
-    "check-timeout",
-    "duration",
-    "=1m",
-    "The time that the checks of a host have to pass after its handlers.",
-  ),
-  flag(
-    "observe",
-    "duration",
-    "=10s",
-    "How long the checks must keep passing after the first batch, and before the end.",
-  ),
-  flag(
-    "min-healthy",
-    "text",
-    "=1",
-    "How many hosts must keep serving each service: a number or a share. 0 turns this off.",
-  ),
-  flag(
-    "wait",
-    "duration",
-    "=10m",
-    "How long to wait for another roll-out, or for a host that the service can spare.",
-  ),
-  flag(
-    "restart-timeout",
-    "duration",
-    "=10m",
-    "How long to wait for the restart of a handler with 'restarts'.",
-  ),
-  flag("skip-current", "bool", "", "Skip healthy hosts whose last run had this payload and succeeded."),
-  flag(
-    "retain",
-    "bool",
-    "",
-    "If all targets succeed, retain the event, so that new and absent hosts catch up.",
-  ),
-  flag("retain-minority", "bool", "", "With -retain: retain even if most possible targets are out of reach."),
-  flag("dry-run", "bool", "", "Show the plan, and start nothing."),
-  flag("node", "list", "=NAME", "Select only this member. May be repeated."),
-  flag(
-    "tag",
-    "list",
-    " key=regexp",
-    "Select only members with a matching tag, as in 'serf query'. May be repeated.",
-  ),
-  PAYLOAD_FLAG,
-];
+const START_FLAGS = [...optionFlags("forward"), PAYLOAD_FLAG];
 
 export default defineCommand({
   name: "rollout",
   args: "[options] name payload",
   about: [
-    "Runs the handlers for a user event on one host after the other, and stops at the first failure. The targets are the members with a handler for 'user:NAME'. A host has succeeded when its handlers end with exit code 0, and its checks then pass. A host goes only while its services can spare it, and while the finished hosts are still well.",
+    "Runs the handlers for a user event on one host after the other, and stops at the first failure. The targets are the members with a handler for 'user:NAME'. A host has succeeded when its handlers end with exit code 0, and it is then seen serving. A host goes only while its services can spare it, and only one batch goes until the version is proven. 'serf rollback' takes a version back.",
     "The exit code is 1 if a target has failed or was not started. It is 2 if all targets have succeeded, but selected members are down, do not answer, or are too old. Ctrl-C starts no further host, and waits for the running ones.",
   ],
   flags: [
@@ -85,7 +26,12 @@ export default defineCommand({
       "Follow the running roll-out with this name, or show the last one, and end with its exit code.",
     ),
     flag("stop", "bool", "", "Stop the roll-outs with this name, whichever member leads them."),
-    flag("kill", "bool", "", "With -stop: also end the handlers that run for this name."),
+    flag(
+      "kill",
+      "bool",
+      "",
+      "With -stop: also end the handlers that run for this name. A roll-out that waits for one of them goes on.",
+    ),
     FORMAT_FLAG,
     ...RPC_FLAGS,
   ],

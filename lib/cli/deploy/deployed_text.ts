@@ -33,7 +33,7 @@ function rowsOf({ name, runs, retained, withoutRun }: Deployment): string[][] {
       name,
       versionText(run),
       membersText(run.members),
-      runText(run) + (run.isRetained ? ". Retained" : ""),
+      runText(run) + (run.isTakenBack ? ". Taken back" : "") + (run.isRetained ? ". Retained" : ""),
     ]),
     ...isUnused ? [[name, retained.version || "(no payload)", "-", "Retained"]] : [],
     ...withoutRun.length > 0 ? [[name, "-", membersText(withoutRun), "no run so far"]] : [],

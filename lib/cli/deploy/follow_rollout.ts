@@ -1,12 +1,14 @@
 /** Starts a planned roll-out, and follows it to its end, also over a restart of the agent that leads it. */
 import { errorText } from "../../base/error_text.ts";
 import { DEFAULT_LIMITS } from "../../deploy/limits.ts";
+import { flagOf } from "../../deploy/rollout/options.ts";
 import type { HostResult, RolloutEnd, RolloutPlan, RolloutProgress } from "../../deploy/rollout/progress.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { sleep } from "../../support/timing.ts";
 import { type CommandContext, CommandFailure } from "../command.ts";
 import { readFormat } from "../output.ts";
 import { connectToAgent } from "../rpc_options.ts";
+import { takingBackText } from "./advice_text.ts";
 import { ProgressScreen } from "./progress_screen.ts";
 
 /** The time between two requests for the progress grows within these limits, so that a short roll-out ends at once. */
@@ -25,35 +27,35 @@ export interface Followed {
 
 export class RolloutFollower {
   readonly #context: CommandContext;
-  readonly #screen: ProgressScreen;
-  readonly #results: HostResult[] = [];
   readonly #abandoned = Promise.withResolvers<undefined>();
+  readonly #unlisteners: readonly (() => void)[];
   #client: RpcClient;
-  #plan: RolloutPlan;
   #interrupts = 0;
 
-  constructor(context: CommandContext, client: RpcClient, plan: RolloutPlan) {
+  /** Call {@linkcode close} afterwards. */
+  constructor(context: CommandContext, client: RpcClient) {
     this.#context = context;
     this.#client = client;
-    this.#plan = plan;
-    this.#screen = new ProgressScreen(context.platform, readFormat(context.flags) === "text");
+    this.#unlisteners = [
+      context.platform.onSignal("SIGINT", () => this.#onInterrupt()),
+      // SIGHUP is ignored, because a dropped terminal must not leave half a deployment.
+      context.platform.onSignal("SIGHUP", () => {}),
+    ];
   }
 
-  async follow(): Promise<Followed> {
-    const { platform } = this.#context;
-    const unlisteners = [
-      platform.onSignal("SIGINT", () => this.#onInterrupt()),
-      // A dropped terminal must not leave half a deployment.
-      platform.onSignal("SIGHUP", () => {}),
-    ];
-    try {
-      const end = await Promise.race([this.#abandoned.promise, this.#poll()]);
-      return { plan: this.#plan, results: this.#results, end };
-    } finally {
-      this.#screen.close();
-      this.#client.close();
-      for (const unlisten of unlisteners) unlisten();
-    }
+  async follow(plan: RolloutPlan): Promise<Followed> {
+    const { platform, flags } = this.#context;
+    const screen = new ProgressScreen(platform, readFormat(flags) === "text");
+    const followed = { plan, results: [] };
+    const end = await Promise.race([this.#abandoned.promise, this.#poll(followed, screen)]).finally(() =>
+      screen.close()
+    );
+    return { ...followed, end };
+  }
+
+  close(): void {
+    this.#client.close();
+    for (const unlisten of this.#unlisteners) unlisten();
   }
 
   /** The second one must also end the wait for an agent that does not answer. */
@@ -62,20 +64,32 @@ export class RolloutFollower {
     if (this.#interrupts > 1) this.#abandoned.resolve(undefined);
   }
 
-  async #poll(): Promise<RolloutEnd> {
-    const { clock } = this.#context.platform;
+  /** @param followed gets the newest plan, and the results. */
+  async #poll(
+    followed: { plan: RolloutPlan; readonly results: HostResult[] },
+    screen: ProgressScreen,
+  ): Promise<RolloutEnd> {
+    const { platform: { clock, ui }, flags } = this.#context;
+    const { results } = followed;
     const beganMs = clock.nowMs();
-    for (;;) {
+    for (let isFirst = true;; isFirst = false) {
       const stop = this.#interrupts > 0;
-      const progress = await this.#ask(stop);
-      this.#plan = progress.plan ?? this.#plan;
-      this.#results.push(...progress.results);
-      const { targets, current } = this.#plan;
-      this.#screen.expect(targets);
-      this.#screen.show(progress, this.#results.length + current.length, targets.length);
+      const progress = await this.#ask(followed.plan, results.length, stop, screen);
+      followed.plan = progress.plan ?? followed.plan;
+      results.push(...progress.results);
+      const { targets, current, wayBack } = followed.plan;
+      if (isFirst && wayBack !== undefined && readFormat(flags) === "text") {
+        ui.out(`${takingBackText(wayBack)}\n`);
+      }
+      screen.expect(targets);
+      screen.show(
+        progress,
+        new Set([...results.map(({ member }) => member), ...current]).size,
+        targets.length,
+      );
       if (progress.end !== undefined) return progress.end;
       if (stop) {
-        this.#screen.tell(
+        screen.tell(
           "stop",
           "No further host starts. The running ones finish, also if you press Ctrl-C again",
         );
@@ -84,15 +98,19 @@ export class RolloutFollower {
     }
   }
 
-  async #ask(stop: boolean): Promise<RolloutProgress> {
-    const ask = () =>
-      this.#client.ask("rollout-progress", { known: this.#results.length, stop, id: this.#plan.id });
+  async #ask(
+    plan: RolloutPlan,
+    known: number,
+    stop: boolean,
+    screen: ProgressScreen,
+  ): Promise<RolloutProgress> {
+    const ask = () => this.#client.ask("rollout-progress", { known, stop, id: plan.id });
     const fail = (cause: unknown) =>
       Promise.reject(new CommandFailure(`${LOST_TEXT}: ${errorText(cause)}`, { cause }));
     return await ask().catch(async (error) => {
-      if (!this.#plan.restartsLeader || this.#interrupts > 1) return await fail(error);
-      const restartMs = Number(this.#context.flags.durationNs("restart-timeout") ?? 0n) / 1e6;
-      this.#screen.tell("wait", "Waiting for this agent to restart. -restart-timeout ends the wait");
+      if (!plan.restartsLeader || this.#interrupts > 1) return await fail(error);
+      const restartMs = Number(this.#context.flags.durationNs(flagOf("restartTimeout")) ?? 0n) / 1e6;
+      screen.tell("wait", "Waiting for this agent to restart. -restart-timeout ends the wait");
       this.#client.close();
       this.#client = await reconnect(this.#context, restartMs || DEFAULT_LIMITS.restartMs);
       return await ask().catch(fail);

@@ -68,11 +68,12 @@ export async function stopRollout(
   const kill = flags.bool("kill") ?? false;
   const asked = client.ask("rollout-stop", { name, kill, user: requesterOf(platform) });
   const stopped = await orFailIfOlder("Error stopping the roll-out", asked);
-  const { leaders, killed } = stopped;
+  const { leaders, killed, spared } = stopped;
   if (leaders.length + killed.length === 0) throw noRollout(name, absentTexts(stopped));
   const text = [
     ...leaders.length > 0 ? [`Stopped the roll-out of '${name}' on ${listNames(leaders)}`] : [],
     ...killed.length > 0 ? [`Ended the run on ${listNames(killed)}`] : [],
+    ...spared.length > 0 ? [`The roll-out on ${listNames(spared)} has waited for that, and goes on`] : [],
     ...kill ? absentTexts(stopped) : ["Running hosts finish, unless you add -kill"],
   ].join(". ");
   platform.ui.out(

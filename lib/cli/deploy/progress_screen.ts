@@ -1,10 +1,13 @@
 /** Shows a roll-out while it runs. A terminal gets a status line, and a log gets a line for each step on standard error. */
 import { printableLine } from "../../base/printable.ts";
-import type { RolloutProgress } from "../../deploy/rollout/progress.ts";
+import type { RolloutProgress, RunningHost } from "../../deploy/rollout/progress.ts";
 import type { Platform } from "../../platform/platform.ts";
-import { paintFor } from "../paint.ts";
+import { paintFor, quotedLines } from "../paint.ts";
 import { StatusLine } from "../status_line.ts";
 import { nameWidth, progressText, resultLines } from "./rollout_text.ts";
+
+/** A service that crashes in a loop has new lines for ever. */
+const EXPLAINED_LINES_MAX = 40;
 
 type Steps = Pick<RolloutProgress, "results" | "running" | "waiting">;
 
@@ -14,6 +17,8 @@ export class ProgressScreen {
   readonly #status: StatusLine;
   /** The last line about each topic. There are at most two topics for each host. */
   readonly #told = new Map<string, string>();
+  /** The lines of `explain` that were shown for each host. */
+  readonly #explained = new Map<string, ReadonlySet<string>>();
   #width = 0;
 
   /** @param isText false if standard output is reserved for JSON. */
@@ -40,7 +45,10 @@ export class ProgressScreen {
         );}
     }
     this.tell("wait", steps.waiting);
-    if (this.#isText && ui.isTerminal) return this.#status.show(progressText(done, total, steps.running));
+    for (const host of steps.running) this.#explain(host);
+    if (this.#isText && ui.isTerminal) {
+      return this.#status.show(progressText(done, total, steps.running, ui.size?.columns));
+    }
     for (const { member, step, failure, lastLine } of steps.running) {
       if (step !== "starting") this.tell(`step ${member}`, `${member}: ${step}${failure && ` (${failure})`}`);
       this.tell(`line ${member}`, lastLine && `${member}> ${lastLine}`);
@@ -57,5 +65,15 @@ export class ProgressScreen {
 
   close(): void {
     this.#status.hide();
+  }
+
+  /** Prints the lines of a failing check's explanation that are new. */
+  #explain({ member, failure, explanation = [] }: RunningHost): void {
+    const shown = this.#explained.get(member) ?? new Set();
+    const lines = explanation.filter((line) => !shown.has(line));
+    if (lines.length === 0 || shown.size >= EXPLAINED_LINES_MAX) return;
+    this.#explained.set(member, new Set([...shown, ...lines]));
+    const head = printableLine(`${member}: ${failure || "a check has failed"}. It explains:`);
+    this.#platform.ui.err(`${[head, ...quotedLines(lines, paintFor(this.#platform))].join("\n")}\n`);
   }
 }

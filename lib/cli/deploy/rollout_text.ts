@@ -1,29 +1,31 @@
 /** Formats the plan, the progress and the results of a roll-out. */
 import { printableLine } from "../../base/printable.ts";
 import { shellCommand } from "../../base/shell_command.ts";
-import type { RetainedValue } from "../../deploy/inventory.ts";
-import { NOT_RETURNED_TEXT } from "../../deploy/labels.ts";
-import { absentTexts, MINORITY_TEXT, type Outcome } from "../../deploy/rollout/outcome.ts";
+import { absentTexts, MINORITY_TEXT } from "../../deploy/rollout/outcome.ts";
 import type { HostResult, RolloutPlan, RunningHost } from "../../deploy/rollout/progress.ts";
+import { versionText } from "../../deploy/run_text.ts";
 import { listNames } from "../../health/text.ts";
-import type { Paint } from "../paint.ts";
-import { shortPayload } from "./retained_text.ts";
+import { type Paint, quotedLines } from "../paint.ts";
 
 const STATUS_TEXT = { ok: "ok     ", failed: "FAILED ", unknown: "UNKNOWN" } as const;
 const NAME_WIDTH_MAX = 40;
+const DETAIL_WIDTH_MIN = 24;
 
 export function planLines(plan: RolloutPlan): string[] {
   const { targets, failing, current, batch } = plan;
   const hosts = targets.length === 1 ? "1 host" : `${targets.length} hosts`;
+  const [skipped, fails] = plan.wayBack === undefined
+    ? ["it has this payload", "a check fails already"]
+    : ["it has nothing to take back", "it is failing already"];
   const noteOf = (name: string) =>
-    failing.includes(name)
-      ? "  (a check fails already)"
-      : current.includes(name)
-      ? "  (skipped: it has this payload)"
-      : "";
+    current.includes(name) ? `  (skipped: ${skipped})` : failing.includes(name) ? `  (${fails})` : "";
   return [
     ...targets.map((name) => name + noteOf(name)),
-    [`Plan: ${hosts}, ${Math.min(batch, targets.length)} at a time`, ...absentTexts(plan)].join(". "),
+    [
+      `Plan: ${hosts}, ${Math.min(batch, targets.length)} at a time`,
+      ...absentTexts(plan),
+      ...plan.fallback ? [`After a failure, it goes back to ${versionText(plan.fallback)}`] : [],
+    ].join(". "),
   ].map((line) => printableLine(line));
 }
 
@@ -49,36 +51,6 @@ export function planWarnings(plan: RolloutPlan, name: string): string[] {
   ].map((line) => printableLine(line));
 }
 
-/** Says what to do after a roll-out in which a host has failed. @param back undefined if no earlier version is known. */
-export function failureText(
-  { results, notStarted }: Pick<Outcome, "results" | "notStarted">,
-  hasPayload: boolean,
-  back: string | undefined,
-): string {
-  const rest = notStarted.length === 0 ? [] : [`Not started: ${listNames(notStarted)}`];
-  const away = results.filter(({ failure }) => failure.startsWith(NOT_RETURNED_TEXT)).map(({ member }) =>
-    member
-  );
-  // Going back cannot reach these hosts, and could restart further ones.
-  if (away.length > 0) {
-    return printableLine(
-      [...rest, `Bring ${listNames(away)} back before you restart further hosts`].join(". "),
-    );
-  }
-  const state = [...rest, ...hasPayload ? [] : ["The payload was empty"], "Nothing is undone"].join(". ");
-  const advice = `To go back, ${back === undefined ? "roll out the earlier version" : `run: ${back}`}`;
-  return `${printableLine(state)}\n${printableLine(advice)}`;
-}
-
-/** For a roll-out after which a different payload stays retained. */
-export function stillRetainedText(retained: RetainedValue): string {
-  return printableLine(
-    `Warning: '${
-      shortPayload(retained)
-    }' is still retained, so new hosts will get it. To replace it, roll out to all hosts with -retain`,
-  );
-}
-
 export function nameWidth(names: readonly string[]): number {
   return Math.min(
     NAME_WIDTH_MAX,
@@ -86,9 +58,9 @@ export function nameWidth(names: readonly string[]): number {
   );
 }
 
-/** One line for the host. After a failure, the earlier lines of its output follow. */
+/** One line for the host. After a failure, the earlier lines of its output follow, and what its check explains. */
 export function resultLines(
-  { member, status, durationMs, failure, output }: HostResult,
+  { member, status, durationMs, failure, output, explanation = [] }: HostResult,
   width: number,
   paint: Paint,
 ): string[] {
@@ -103,21 +75,43 @@ export function resultLines(
   return [
     head.join("  ").trimEnd(),
     ...isTold ? [] : output.map((line) => paint("dim", `    ${printableLine(line)}`)),
+    ...quotedLines(explanation, paint),
   ];
 }
 
-/** Such as `2 of 7 done. web3 draining 2 s, web4 running 14 s`. */
-export function progressText(done: number, total: number, running: readonly RunningHost[]): string {
+/**
+ * Such as `2 of 7 done. web3 draining 2 s, web4 running 14 s`.
+ * @param columns the width of the terminal. A detail that is too long loses its middle, because its end has the cause.
+ */
+export function progressText(
+  done: number,
+  total: number,
+  running: readonly RunningHost[],
+  columns = Infinity,
+): string {
   const observed = running.filter(({ step }) => step === "observing");
   const atWork = running.filter(({ step }) => step !== "observing");
-  const hosts = (atWork.length > 0 ? atWork : observed.slice(-1)).map(
-    ({ member, step, durationMs, failure, lastLine }) => {
-      const detail = failure || (step === "running" ? lastLine : "");
-      return `${member} ${step} ${secondsText(durationMs)}${detail && ` (${detail})`}`;
-    },
-  );
   const more = atWork.length > 0 ? observed.length : observed.length - 1;
-  return `${done} of ${total} done${more > 0 ? `, ${more} observed` : ""}. ${hosts.join(", ")}`;
+  const hosts = (atWork.length > 0 ? atWork : observed.slice(-1)).map((
+    { member, step, durationMs, failure, lastLine },
+  ) => ({
+    head: `${member} ${step} ${secondsText(durationMs)}`,
+    detail: printableLine(failure || (step === "running" ? lastLine : "")),
+  }));
+  const textWith = (cut: (detail: string) => string) =>
+    `${done} of ${total} done${more > 0 ? `, ${more} observed` : ""}. ` +
+    hosts.map(({ head, detail }) => `${head}${detail && ` (${cut(detail)})`}`).join(", ");
+  const room = (columns - 1 - textWith(() => "").length) / hosts.filter(({ detail }) => detail !== "").length;
+  return textWith((detail) => withEnd(detail, Math.max(DETAIL_WIDTH_MIN, Math.floor(room))));
+}
+
+/** Shortens a text to this width. Its end keeps two thirds of that. */
+function withEnd(text: string, width: number): string {
+  const chars = [...text];
+  const head = Math.floor((width - 3) / 3);
+  return chars.length <= width
+    ? text
+    : `${chars.slice(0, head).join("")}...${chars.slice(head + 3 - width).join("")}`;
 }
 
 function secondsText(ms: number): string {

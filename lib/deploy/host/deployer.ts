@@ -9,13 +9,15 @@ import type { Tags } from "../../services/check_spec.ts";
 import type { HostServices } from "../../services/host_services.ts";
 import { ALL, type Hold } from "../../services/targets.ts";
 import { isAlone, peersOf, type Roster } from "../cluster.ts";
-import { deploymentText, relapseText, requesterText } from "../labels.ts";
+import { ENDED, type Failure, failureOf } from "../failure.ts";
+import { deploymentText, requesterText } from "../labels.ts";
 import { DEFAULT_LIMITS, type RunLimits } from "../limits.ts";
 import { encodePayload, type Entry, NAME_BYTES_MAX, placeOf, versionIn } from "../retained/entry.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
 import type { HostState } from "./host_state.ts";
-import { deploys, drainedBy } from "./own_handlers.ts";
-import { ENDED_TEXT, isOver, type NameRecord, type RecordedRun } from "./record.ts";
+import type { LateResults } from "./late_results.ts";
+import { checkMsOf, deploys, drainedBy } from "./own_handlers.ts";
+import { isOver, type NameRecord, type RecordedRun } from "./record.ts";
 import type { Records } from "./records.ts";
 import { Run, type RunParts } from "./run.ts";
 import { RunSteps, type StepParts } from "./run_steps.ts";
@@ -25,14 +27,17 @@ import { catchUpWith, failedAttempt, holdOf, type Occasion, type Situation, verd
 const EVENT_MS = 5_000;
 /** The pause after a catch-up that has not begun. */
 const AGAIN_MS = 1_000;
+/** How often a host looks whether late checks pass. Gossip does not change while they are held, so nothing else tells. */
+const LATE_CHECKS_MS = 1_000;
 
 export interface DeployerParts extends Omit<StepParts, "publishHolds"> {
   readonly roster: Roster;
   readonly state: HostState;
   readonly records: Records;
   readonly retained: Pick<RetainedValues, "table" | "isKnown" | "isSynced" | "hurry">;
-  readonly handlers: Pick<EventHandlers, "add" | "startAll" | "configured">;
-  readonly services: StepParts["services"] & Pick<HostServices, "hold" | "serving" | "failureOf">;
+  readonly handlers: Pick<EventHandlers, "add" | "testCondition" | "startAll" | "configured">;
+  readonly services: StepParts["services"] & Pick<HostServices, "hold" | "serving">;
+  readonly late: LateResults;
   readonly logger: Logger;
   /** The member that has sent an event; "" if it is unknown. */
   senderOf(event: UserEvent): string;
@@ -75,17 +80,21 @@ export class Deployer {
 
   /** Call this method after a change of the values, the handlers, the tags or the checks. */
   review(): void {
-    const { platform: { clock }, roster, retained, records, handlers } = this.#parts;
+    const { platform: { clock }, roster, retained, records, handlers, late } = this.#parts;
     if (this.#isClosed || roster.state !== "alive") return;
     this.#noteServing();
-    this.#noteRelapses();
+    if (this.holds.length === 0) late.noteRelapses();
+    const waiting = retained.table.values.filter(({ name }) => late.notePass(records.of(name)));
     void this.#publishHolds();
     if (this.#catchingUp.length === 0) return;
     retained.hurry();
     handlers.startAll();
     if (!records.isSaved) return;
     const values = retained.table.values.sort((a, b) => a.place.stamp - b.place.stamp);
-    const waitMs = Math.min(...values.map((value) => this.#catchUp(value)));
+    const waitMs = Math.min(
+      ...values.map((value) => this.#catchUp(value)),
+      waiting.length > 0 ? LATE_CHECKS_MS : Infinity,
+    );
     if (waitMs < Infinity) clock.arm(this.#timer, waitMs);
   }
 
@@ -96,8 +105,14 @@ export class Deployer {
     }
     const { name, id, lTime, payload } = event;
     const run = this.#open({
-      ...{ way: "event", name, isRestored, by: "", from: this.#parts.senderOf(event) } as const,
-      ...{ payload: encodePayload(payload), lTime: `${lTime}`, place: id && placeOf(id) },
+      way: "event",
+      name,
+      payload: encodePayload(payload),
+      lTime: `${lTime}`,
+      place: id && placeOf(id),
+      by: "",
+      from: this.#parts.senderOf(event),
+      isRestored,
     });
     const admitted = handlers.map((handler) =>
       handler.once ? { handler } : { handler, watcher: run.watch(handler) }
@@ -106,12 +121,16 @@ export class Deployer {
     return admitted;
   }
 
-  /** Starts this host's part of a roll-out. */
+  /** Starts this host's part of a roll-out. It replaces the earlier runs of the name that only wait, drain or check. */
   rollOut(occasion: Occasion, limits: RunLimits, onEnded: () => void): Run {
     const find = (tags: Tags) =>
       this.#parts.state.handlersOf(occasion.name, tags).filter(({ once }) => !once);
+    const earlier = this.#parts.state.runs.paced.filter((other) =>
+      other.occasion.name === occasion.name && !other.hasRunningHandler && other.phase !== "restarting"
+    );
     const run = this.#open(occasion);
     void this.#deploy(run, limits, find).then(onEnded);
+    for (const other of earlier) other.kill(failureOf("a newer roll-out has replaced it", "replaced"));
     return run;
   }
 
@@ -161,25 +180,6 @@ export class Deployer {
     if (counts) records.onServed(services.serving);
   }
 
-  /** A version that crashes while it is observed must not count as current, or as the one to go back to. */
-  #noteRelapses(): void {
-    const { platform: { clock }, state: { runs }, records, services } = this.#parts;
-    const busy = services.namesOf(runs.paced.flatMap(({ checks }) => checks));
-    for (
-      const run of runs.ended.filter(({ phase, observedUntilMs }) =>
-        phase === "ok" && clock.nowMs() < observedUntilMs
-      )
-    ) {
-      const failure = services.failureOf(run.checks);
-      const isExcused = records.of(run.occasion.name).runs.at(-1)?.id !== run.id ||
-        services.namesOf(run.checks).some((service) => busy.includes(service));
-      if (failure === "" || isExcused || this.holds.length > 0) continue;
-      run.phase = "failed";
-      run.failure = relapseText(failure);
-      run.record("failed", run.failure);
-    }
-  }
-
   #publishHolds(): Promise<void> {
     const { state, services } = this.#parts;
     this.holds = this.#recordHolds();
@@ -187,8 +187,11 @@ export class Deployer {
     const draining = state.runs.paced.filter(({ phase }) => phase !== "starting");
     return services.hold([
       ...this.holds,
-      ...draining.map(({ drains }) => ({ targets: drains, failure: "" })),
-    ]);
+      ...draining.map(({ scope }) => ({ targets: scope.drains, failure: "" })),
+    ], {
+      atWork: draining.flatMap(({ scope }) => scope.checks),
+      failed: state.failures.map(({ name }) => name),
+    });
   }
 
   #recordHolds(): Hold[] {
@@ -236,7 +239,8 @@ export class Deployer {
       state.retainedHandlersOf(value.name, tags)
         .filter((handler) => verdictOf(run.occasion, handler, this.#situationOf(run)).action === "run");
     const serving = services.namesOf(guarded).filter((service) => services.serving.includes(service));
-    await whenSpare(run.occasion, serving, () => this.#deploy(run, DEFAULT_LIMITS, find));
+    const checkMs = checkMsOf(state.retainedHandlersOf(value.name)) || DEFAULT_LIMITS.checkMs;
+    await whenSpare(run.occasion, serving, () => this.#deploy(run, { ...DEFAULT_LIMITS, checkMs }, find));
     state.runs.delete(run);
     this.review();
   }
@@ -252,7 +256,8 @@ export class Deployer {
     const isUnused = held.includes(ALL) ||
       drainedBy(find(this.#parts.services.deploymentTags)).every((target) => held.includes(target));
     this.#log(LogLevel.info, `${subjectOf(run.occasion)} ${requesterText(run.occasion)} begins here`);
-    await this.#end(run, await new RunSteps(this.#stepParts, run).deploy({ ...limits, find, isUnused }));
+    const failure = await new RunSteps(this.#stepParts, run).deploy({ ...limits, find, isUnused });
+    await this.#end(run, failure, limits.observeMs);
   }
 
   /** Continues a run that has waited for this start. Any other has failed. */
@@ -260,44 +265,52 @@ export class Deployer {
     const { platform: { clock }, records } = this.#parts;
     const { restart, state, payload = "", place, by, from, changedAtMs } = recorded;
     if (restart === undefined || place === undefined || state === "running") {
-      return records.put(record, { ...recorded, state: "failed", failure: ENDED_TEXT });
+      return records.put(record, { ...recorded, state: "failed", failure: ENDED.text, cause: ENDED.cause });
     }
     const way = recorded.way === "rollout" ? "rollout" : "catch-up";
     const run = this.#open({ way, name: record.name, payload, lTime: "0", place, by, from }, recorded);
     void new RunSteps(this.#stepParts, run).resume(restart, clock.wallMs() - changedAtMs)
-      .then((failure) => this.#end(run, failure));
+      .then((failure) => this.#end(run, failure, restart.observeMs));
   }
 
-  async #end(run: Run, failure: string): Promise<void> {
-    const { state, records } = this.#parts;
+  async #end(run: Run, failure: Failure | undefined, observeMs: number): Promise<void> {
+    const { state, records, late, explanations } = this.#parts;
     if (this.#isClosed) return;
-    const result = failure === "" ? "ok" : "failed";
-    run.record(result, failure);
-    state.runs.delete(run);
-    this.review();
-    await Promise.all([this.#publishHolds(), records.save()]);
-    run.phase = result;
-    run.failure = failure;
-    if (failure === "") this.#log(LogLevel.info, `${subjectOf(run.occasion)} has succeeded here`);
+    const settle = () => {
+      state.runs.delete(run);
+      this.review();
+      return Promise.all([this.#publishHolds(), records.save()]);
+    };
+    const subject = subjectOf(run.occasion);
+    if (run.phase === "skipped") {
+      await settle();
+      return this.#log(LogLevel.info, `${subject} is not needed here, as only_if says`);
+    }
+    if (failure === undefined) late.observe(run, observeMs);
+    else if (run.id !== undefined) void explanations.fetch(run);
+    await run.end(failure, settle);
+    if (failure === undefined) this.#log(LogLevel.info, `${subject} has succeeded here`);
     else if (run.id === undefined && run.occasion.way === "catch-up") {
-      this.#log(LogLevel.info, `${subjectOf(run.occasion)} has ended before a handler started`);
-    } else this.#log(LogLevel.error, `${subjectOf(run.occasion)} has failed here: ${failure}`);
+      this.#log(LogLevel.info, `${subject} has ended before a handler started`);
+    } else this.#log(LogLevel.error, `${subject} has failed here: ${failure.text}`);
   }
 
   async #followEvent(run: Run): Promise<void> {
     const { state, records, services } = this.#parts;
     const failure = await run.handled();
-    run.record(failure === "" ? "ok" : "failed", failure);
+    void run.end(failure);
     if (run.isOlder) {
       const advice = run.occasion.place === undefined ? "send it again" : "check the clocks";
       const text =
         `Skipped the event '${run.occasion.name}', because a newer roll-out or retained value exists`;
       this.#log(LogLevel.warn, `${text}. If the event is the newer one, ${advice}`);
     }
-    // The results from before the run must not bring held services into DNS.
+    // The checks run anew, because their results from before the run must not bring held services into DNS.
     if (run.hasRetained) await services.runAnew(this.holds.flatMap(({ targets }) => targets));
     state.runs.delete(run);
-    if (!run.hasRetained || this.#isClosed) return;
+    if (this.#isClosed) return;
+    // The other members must hear if the last run of a retained name has failed.
+    if (!run.hasRetained) return void this.#publishHolds();
     void records.save();
     this.review();
   }

@@ -1,20 +1,22 @@
 /** Reads the record, the handlers, the services and the retained values together. It changes nothing. */
 import type { Clock } from "../../base/ports.ts";
+import { shellWord } from "../../base/shell_command.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import type { DeployedVersion, FailedRun } from "../../health/deployments.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Tags } from "../../services/check_spec.ts";
 import type { HostServices } from "../../services/host_services.ts";
+import { rolloutCommand } from "../advised_command.ts";
 import type { HostRuns } from "../calls.ts";
-import type { EventOrder } from "../cluster.ts";
+import type { EventOrder, Roster } from "../cluster.ts";
 import { versionIn } from "../retained/entry.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
 import type { Version } from "../rollout/progress.ts";
-import { positionOf } from "./marks.ts";
+import { newestOf, positionOf } from "./marks.ts";
 import { OpenRuns } from "./open_runs.ts";
 import { deploys, drainedBy, namesOf } from "./own_handlers.ts";
-import { summaryOf } from "./record.ts";
+import { nextRun, type RecordedRun, summaryOf } from "./record.ts";
 import type { Records } from "./records.ts";
 import { catchUpWith, failedAttempt, holdOf, type Occasion, type Situation, verdictOf } from "./verdict.ts";
 
@@ -23,8 +25,9 @@ const REPORTED_MAX = 16;
 
 export interface StateParts {
   readonly clock: Clock;
+  readonly roster: Pick<Roster, "localMember">;
   readonly order: Pick<EventOrder, "time">;
-  readonly records: Pick<Records, "of" | "all" | "hasServed">;
+  readonly records: Pick<Records, "of" | "all" | "hasServed" | "lastEnded">;
   readonly retained: Pick<RetainedValues, "table" | "isKnown">;
   readonly handlers: Pick<EventHandlers, "configured" | "accepting" | "matching">;
   readonly services: Pick<HostServices, "deploymentTags" | "namesOf">;
@@ -83,11 +86,14 @@ export class HostState {
       const position = positionOf(record, handler, configured);
       return last.place !== undefined && (position === undefined || isNewer(last.place, position.place));
     };
-    const retained = this.retainedHandlersOf(name);
-    const owing = retained.length > 0
-      ? retained
-      : this.handlersOf(name).filter((handler) => deploys(handler, name));
-    return owing.some(isBehind) ? undefined : versionIn({ payload: last.payload }).version;
+    const isMixed = this.#installers(name).some(isBehind) || this.#runAhead(name) !== undefined;
+    return isMixed ? undefined : versionIn({ payload: last.payload }).version;
+  }
+
+  /** The whole payload of a recorded run with this version. */
+  payloadOf(name: string, version: string): string | undefined {
+    const payloads = this.#parts.records.of(name).runs.flatMap(({ payload }) => payload ?? []);
+    return payloads.findLast((payload) => versionIn({ payload }).version === version);
   }
 
   /** The last successful run with another version. */
@@ -107,23 +113,33 @@ export class HostState {
     return [...new Set([...catchingUp, ...recorded.reverse()])];
   }
 
-  runsOf(name: string, count: number): HostRuns {
+  /**
+   * The newest run comes first.
+   * @param which `present`: the runs whose versions the host has. `all`: also the earlier ones, and those that have begun
+   *   without a record so far.
+   */
+  runsOf(name: string, which: "present" | "all"): HostRuns {
     const { clock, records } = this.#parts;
-    const runs = records.of(name).runs.slice(-count).map((run) => summaryOf(run, clock.wallMs())).reverse();
-    return { name, hasRetained: this.retainedHandlersOf(name).length > 0, runs };
+    const recorded = records.of(name).runs;
+    const ahead = this.#runAhead(name);
+    const runs = which === "present"
+      ? [...ahead ? [ahead] : [], ...recorded.slice(-1)]
+      : [...recorded.filter((run) => run !== ahead), ...ahead ? [ahead] : [], ...this.#unrecorded(name)];
+    const summaries = runs.map((run) => summaryOf(run, clock.wallMs())).reverse();
+    return { name, hasRetained: this.retainedHandlersOf(name).length > 0, runs: summaries };
   }
 
   /** What the last run has printed so far. */
   outputOf(name: string): string {
     const last = this.#parts.records.of(name).runs.at(-1);
     const open = last && this.runs.all.find(({ id, occasion }) => occasion.name === name && id === last.id);
-    return open?.output.text ?? last?.output ?? "";
+    return open?.output.log ?? last?.output ?? "";
   }
 
   /** For the report of the agent. */
   get versions(): DeployedVersion[] {
     return this.names.slice(0, REPORTED_MAX).flatMap((name) =>
-      this.runsOf(name, 1).runs.map(({ version, state }) => ({
+      this.runsOf(name, "present").runs.map(({ version, state }) => ({
         name,
         state,
         ...version !== undefined && { version },
@@ -151,25 +167,63 @@ export class HostState {
       .slice(0, REPORTED_MAX);
   }
 
-  /** The retained names whose last run has failed. */
+  /** The retained names whose last run has failed. A further run changes that only when it ends. */
   get failures(): FailedRun[] {
-    const { records, retained } = this.#parts;
+    const { records, retained, roster } = this.#parts;
+    const node = shellWord(roster.localMember().name);
     return retained.table.values.flatMap((value) => {
       const { name } = value;
-      const last = records.of(name).runs.at(-1);
+      const last = records.lastEnded(name);
       if (last?.state !== "failed") return [];
       const situation = this.situationOf(name);
       const handlers = this.retainedHandlersOf(name);
-      const isRepeated = failedAttempt(situation) !== undefined &&
-        handlers.some((handler) => verdictOf(catchUpWith(value), handler, situation).action !== "skip");
+      const isRepeated = situation.underWay.length > 0 || failedAttempt(situation) !== undefined &&
+          handlers.some((handler) => verdictOf(catchUpWith(value), handler, situation).action !== "skip");
       const isKeptOut = drainedBy(handlers).length > 0 && holdOf(handlers, situation, false) === "failing";
+      const repeat = node && rolloutCommand([`-node=${node}`], name, versionIn(value));
       return {
         name,
+        ...repeat && { repeat },
         atMs: last.atMs,
         failure: last.failure,
         ...isRepeated && { isRepeated },
         ...isKeptOut && { isKeptOut },
       };
     }).slice(-REPORTED_MAX);
+  }
+
+  /** The handlers whose runs tell the version of the host. */
+  #installers(name: string): EventHandler[] {
+    const retained = this.retainedHandlersOf(name);
+    return retained.length > 0 ? retained : this.handlersOf(name).filter((handler) => deploys(handler, name));
+  }
+
+  /** The run of a newer version that one handler still has, although another has caught up with an older one since. */
+  #runAhead(name: string): RecordedRun | undefined {
+    const { records, handlers } = this.#parts;
+    const record = records.of(name);
+    const last = record.runs.at(-1);
+    const newest = newestOf(record.runs.flatMap((run) => run.place ? [{ run, place: run.place }] : []));
+    if (
+      !newest || !last?.place || !isNewer(newest.place, last.place) || newest.run.payload === last.payload
+    ) return undefined;
+    const positions = this.#installers(name).flatMap((handler) =>
+      positionOf(record, handler, handlers.accepting(name)) ?? []
+    );
+    return positions.some(({ place }) => !isNewer(newest.place, place)) ? newest.run : undefined;
+  }
+
+  #unrecorded(name: string): RecordedRun[] {
+    const { clock, records } = this.#parts;
+    return this.runs.paced.filter(({ id, occasion, interruption }) =>
+      occasion.name === name && id === undefined && !interruption
+    )
+      .map(({ occasion: { way, payload, by, from } }) => ({
+        ...nextRun(records.of(name), clock.wallMs()),
+        way,
+        payload,
+        by,
+        from,
+      }));
   }
 }

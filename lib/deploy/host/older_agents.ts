@@ -5,9 +5,10 @@
 import { FLAG, NUMBER, objectOf, type Of, repair, TEXT } from "../../base/schema.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
+import { ENDED } from "../failure.ts";
 import { type Entry, isSamePlace, isValidPlace, PLACE, type Place } from "../retained/entry.ts";
 import { newestOf, newestPlace, withMarks } from "./marks.ts";
-import { ENDED_TEXT, isOver, type NameRecord, nextRun } from "./record.ts";
+import { isOver, type NameRecord, nextRun } from "./record.ts";
 import type { Records } from "./records.ts";
 
 const NOTE = objectOf({ name: TEXT, any: PLACE, all: PLACE, atMs: NUMBER, isRunning: FLAG, failure: TEXT }, [
@@ -62,7 +63,7 @@ function mergeNote(
 ): void {
   const record = records.of(name);
   if (!isNews(record, any)) return;
-  const failure = note.failure || (isRunning ? ENDED_TEXT : "");
+  const failure = note.failure || (isRunning ? ENDED.text : "");
   records.put({ ...record, older: { any, ...all && { all } } }, {
     ...nextRun(record, atMs),
     ...isSamePlace(value?.place, any) && { payload: value!.payload, from: value!.from },

@@ -7,14 +7,16 @@ export function deploys(handler: EventHandler, name: string): boolean {
   return !handler.once && (handler.retained || namesEvent(handler, name));
 }
 
-/** The services that must pass their checks after these handlers. */
+/** The services that must pass their checks after these handlers. One for all events, such as a logger, adds none. */
 export function checkedBy(handlers: readonly EventHandler[]): string[] {
-  return [...new Set(handlers.flatMap(({ services }) => services ?? [ALL]))];
+  const acting = handlers.filter((handler) =>
+    namesOf([handler]).length > 0 || handler.retained || handler.services !== undefined || drains(handler)
+  );
+  return [...new Set(acting.flatMap(({ services }) => services ?? [ALL]))];
 }
 
-/** A host that reboots serves nobody, so it is drained even without `drain`. */
 export function drainedBy(handlers: readonly EventHandler[]): string[] {
-  return checkedBy(handlers.filter(({ drainMs, restarts }) => drainMs !== undefined || restarts === "host"));
+  return checkedBy(handlers.filter(drains));
 }
 
 /** The names of the user events in the filters of these handlers. */
@@ -23,4 +25,14 @@ export function namesOf(handlers: readonly EventHandler[]): string[] {
     kind === "user" && name !== ""
   );
   return [...new Set(filters.map(({ name }) => name))];
+}
+
+/** The longest `check_timeout` of these handlers; 0 if none has one. */
+export function checkMsOf(handlers: readonly EventHandler[]): number {
+  return Math.max(0, ...handlers.map(({ checkMs = 0 }) => checkMs));
+}
+
+/** A host that reboots serves nobody, so it is drained even without `drain`. */
+function drains({ drainMs, restarts }: EventHandler): boolean {
+  return drainMs !== undefined || restarts === "host";
 }

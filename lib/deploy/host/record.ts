@@ -1,10 +1,10 @@
-/** What a host remembers about one name. It has the same form in memory and on the disk. */
+/** What a host remembers about one name. */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { LIMIT_FIELDS } from "../calls.ts";
-import { RESULT, type RunSummary, WAY } from "../inventory.ts";
+import { CAUSE } from "../failure.ts";
+import { type RunSummary, WAY } from "../inventory.ts";
+import { RESULT } from "../phases.ts";
 import { PLACE, versionIn } from "../retained/entry.ts";
-
-export const ENDED_TEXT = "the agent has ended during the run";
 
 /** The newest deployment for which one handler has started. See marks.ts. */
 const MARK = objectOf({ script: TEXT, tags: TEXT, isRetained: FLAG, place: PLACE, lTime: TEXT });
@@ -24,6 +24,7 @@ const RESTART = objectOf({
 });
 export type Restart = Of<typeof RESTART>;
 
+/** A run in `SNAPSHOT.deployed`. Version 1.4.0 must still read that file, so new fields belong in {@linkcode RUN_EXTRAS}. */
 const RUN = objectOf({
   /** Counts the runs of the name. */
   id: NUMBER,
@@ -47,7 +48,10 @@ const RUN = objectOf({
   /** Missing unless a restart may follow or has followed. */
   restart: RESTART,
 }, ["place", "payload", "restart"]);
-export type RecordedRun = Of<typeof RUN>;
+
+/** The fields of a run in `SNAPSHOT.extra`. All are optional. */
+export const RUN_EXTRAS = objectOf({ cause: CAUSE }, ["cause"]);
+export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;
 
 export const NAME_RECORD = objectOf({
   name: TEXT,
@@ -57,7 +61,7 @@ export const NAME_RECORD = objectOf({
   /** The oldest first. */
   runs: listOf(RUN),
 }, ["older"]);
-export type NameRecord = Of<typeof NAME_RECORD>;
+export type NameRecord = Omit<Of<typeof NAME_RECORD>, "runs"> & { readonly runs: readonly RecordedRun[] };
 
 export function isOver({ state }: Pick<RecordedRun, "state">): boolean {
   return state === "ok" || state === "failed";
@@ -87,11 +91,13 @@ export function failedRetainedRun({ runs }: NameRecord): RecordedRun | undefined
 }
 
 export function summaryOf(
-  { payload, state, failure, way, by, from, atMs }: RecordedRun,
+  { payload, state, failure, way, by, from, atMs, changedAtMs }: RecordedRun,
   wallMs: number,
 ): RunSummary {
   const version = payload === undefined ? {} : versionIn({ payload });
-  return { ...version, state, failure, way, by, from, ageMs: Math.max(0, Math.round(wallMs - atMs)) };
+  const ageOf = (ms: number) => Math.max(0, Math.round(wallMs - ms));
+  const failed = state === "failed" ? { failedAgeMs: ageOf(changedAtMs) } : {};
+  return { ...version, state, failure, way, by, from, ageMs: ageOf(atMs), ...failed };
 }
 
 /** Call it at the start. @returns a function that tells how long the last run of a name has waited for that start. */

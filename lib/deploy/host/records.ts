@@ -4,7 +4,8 @@ import type { Clock, Logger, Storage } from "../../base/ports.ts";
 import { FLAG, listOf, objectOf, type Of, readStored, TEXT } from "../../base/schema.ts";
 import { LineFile, type LineFormat } from "../../support/line_file.ts";
 import { isLamportTime, isValidPlace } from "../retained/entry.ts";
-import { NAME_RECORD, type NameRecord, type RecordedRun } from "./record.ts";
+import { isOver, NAME_RECORD, type NameRecord, type RecordedRun } from "./record.ts";
+import { type Extras, RunExtras } from "./run_extras.ts";
 
 const RUNS_MAX = 20;
 const NAMES_MAX = 4_096;
@@ -45,12 +46,15 @@ export interface RecordStorage {
   readonly storage: Storage;
   /** True if the snapshot was empty. */
   readonly isNewHost: boolean;
+  /** True if the files come from the image of another host. */
+  readonly isFromImage?: boolean;
 }
 
 export interface RecordParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly node: string;
+  readonly extras: Extras;
   /** True for a name that must not be forgotten. */
   isKept(name: string): boolean;
   onChanged(record: NameRecord): void;
@@ -61,9 +65,12 @@ export class Records {
   readonly isFirstStart: boolean;
   readonly #parts: RecordParts;
   readonly #file: LineFile<Line> | undefined;
+  readonly #extras: RunExtras;
   /** The most recently changed one last. */
   readonly #names = new Map<string, NameRecord>();
   readonly #sizes = new WeakMap<object, number>();
+  /** For a repetition that runs: the failed attempt whose place it has taken. */
+  readonly #replaced = new WeakMap<RecordedRun, RecordedRun>();
   #bytes = 0;
   #host: Host;
 
@@ -71,17 +78,20 @@ export class Records {
   constructor(parts: RecordParts, saved: RecordStorage | undefined) {
     const { clock, logger, node } = parts;
     this.#parts = parts;
-    this.#file = saved && new LineFile(FORMAT, saved.storage, clock, logger, () => [this.#host, ...this.all]);
+    this.#extras = new RunExtras(parts.extras);
+    const all = () => [this.#host, ...this.all.map(withoutExtras)];
+    this.#file = saved && new LineFile(FORMAT, saved.storage, clock, logger, all);
     const lines = this.#file?.saved.splice(0) ?? [];
     const host = lines.findLast((line) => "node" in line);
     const isNewHost = saved?.isNewHost ?? false;
     // Beside a new snapshot, the file of another node is from the image of that host.
-    const isForeign = isNewHost && host !== undefined && host.node !== node;
+    const isForeign = isNewHost && host !== undefined && host.node !== node && !saved?.isFromImage;
     this.isFirstStart = host === undefined;
     this.#host = host?.node === node
       ? host
       : { node, isNew: isNewHost || host !== undefined, served: [], leading: "" };
     for (const line of isForeign ? [] : lines) if ("name" in line) this.#merge(line);
+    for (const record of this.#extras.restore(this.all)) this.#set(record);
     if (this.#host === host) return;
     this.#file?.outdate();
     void this.save();
@@ -102,9 +112,18 @@ export class Records {
   /** Takes the marks of `record`, and adds or replaces one run. */
   put(record: NameRecord, run?: RecordedRun): void {
     const line = { ...record, runs: run === undefined ? [] : [run] };
+    const old = this.of(record.name).runs.find(({ id }) => id === run?.id);
+    const ended = old && this.#endedAs(old);
+    if (run !== undefined && ended !== undefined && !isOver(run)) this.#replaced.set(run, ended);
     this.#merge(line);
-    this.#file?.append([line]);
+    this.#file?.append([withoutExtras(line)]);
+    if (run !== undefined) this.#extras.put(record.name, run);
     this.#parts.onChanged(this.of(record.name));
+  }
+
+  /** The last run that has ended, also while its repetition has taken its place in the record. */
+  lastEnded(name: string): RecordedRun | undefined {
+    return this.of(name).runs.flatMap((run) => this.#endedAs(run) ?? []).at(-1);
   }
 
   hasServed(services: readonly string[]): boolean {
@@ -134,6 +153,10 @@ export class Records {
     this.#file?.close();
   }
 
+  #endedAs(run: RecordedRun): RecordedRun | undefined {
+    return isOver(run) ? run : this.#replaced.get(run);
+  }
+
   #change(change: Partial<Host>): Promise<string> {
     this.#host = { ...this.#host, ...change };
     this.#file?.append([this.#host]);
@@ -142,8 +165,10 @@ export class Records {
 
   #merge(line: NameRecord): void {
     const others = this.of(line.name).runs.filter(({ id }) => !line.runs.some((run) => run.id === id));
-    this.#remove(line.name);
-    this.#set({ ...line, runs: others.concat(line.runs).sort((a, b) => a.id - b.id).slice(-RUNS_MAX) });
+    const record = { ...line, runs: others.concat(line.runs).sort((a, b) => a.id - b.id).slice(-RUNS_MAX) };
+    this.#set(record);
+    this.#names.delete(record.name);
+    this.#names.set(record.name, record);
     this.#trim();
   }
 
@@ -161,11 +186,13 @@ export class Records {
   }
 
   #set(record: NameRecord): void {
+    this.#extras.forget(this.of(record.name), record.runs);
     this.#bytes += this.#bytesOf(record) - this.#bytesOf(this.#names.get(record.name));
     this.#names.set(record.name, record);
   }
 
   #remove(name: string): void {
+    this.#extras.forget(this.of(name), []);
     this.#bytes -= this.#bytesOf(this.#names.get(name));
     this.#names.delete(name);
   }
@@ -183,4 +210,8 @@ export class Records {
     this.#sizes.set(key, bytes);
     return bytes;
   }
+}
+
+function withoutExtras(record: NameRecord): NameRecord {
+  return readStored(NAME_RECORD, record)!;
 }

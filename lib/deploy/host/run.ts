@@ -1,33 +1,28 @@
-/** One deployment on this host, from its request to its result. It asks for the verdicts, and writes the record. */
-import type { Clock } from "../../base/ports.ts";
+/** One deployment on this host, from its request to its result. It alone changes its phase: see phases.ts. */
+import { assert } from "../../base/assert.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { RunEnd, RunWatcher, Turn } from "../../handlers/script_queue.ts";
 import { waitAtMost } from "../../support/timing.ts";
-import { withMarks } from "./marks.ts";
-import { ENDED_TEXT, nextRun, type RecordedRun, type Restart } from "./record.ts";
-import type { Records } from "./records.ts";
+import { ENDED, type Failure, failureOf } from "../failure.ts";
+import { PHASES, type Result, type RunPhase } from "../phases.ts";
+import type { RecordedRun, Restart } from "./record.ts";
 import { RunOutput } from "./run_output.ts";
-import { failedAttempt, isCopyOf, markFor, type Occasion, type Situation, verdictOf } from "./verdict.ts";
+import { type RecordWriter, RunRecord } from "./run_record.ts";
+import { type Occasion, type Situation, verdictOf } from "./verdict.ts";
 
-const FAILURE_LENGTH_MAX = 512;
-const LINES_MAX = 10;
-
-export interface RunParts {
-  readonly clock: Clock;
-  readonly records: Pick<Records, "of" | "put" | "save">;
+export interface RunParts extends RecordWriter {
   situationOf(run: Run): Situation;
-  /** False for a handler whose run says nothing about the version of the host, such as a logger. */
-  installs(handler: EventHandler, occasion: Occasion): boolean;
   /** Lets the queues of the handlers ask again. */
   wake(): void;
 }
 
-export type Phase = "starting" | "draining" | "waiting" | RecordedRun["state"];
+/** The targets that a run drains, and those that it checks. */
+export type Scope = Pick<Restart, "drains" | "checks">;
 
 /** One handler of a run. */
 interface Part {
   readonly handler: EventHandler;
-  state: "queued" | "saving" | "ready" | "started";
+  state: "queued" | "saving" | "ready" | "started" | "ended";
   readonly end: PromiseWithResolvers<RunEnd>;
   result?: RunEnd;
 }
@@ -35,51 +30,112 @@ interface Part {
 export class Run {
   readonly occasion: Occasion;
   readonly output = new RunOutput();
-  phase: Phase = "starting";
-  /** Before the end, what the run waits for. */
-  failure = "";
-  /** The last lines of the handlers that have ended. Those of a failure come last, where the user sees them. */
-  lines: readonly string[] = [];
-  /** The services that it drains, and those that it checks. */
-  drains: readonly string[] = [];
-  checks: readonly string[] = [];
-  /** Defined while a restart is expected, and after it. */
-  restart: Restart | undefined;
-  /** Until then, a failing check takes its success back. */
-  observedUntilMs = -Infinity;
-  /** True if a handler was skipped, because it has run something newer. */
-  isOlder = false;
-  /** Why the run must end early; "" if it need not. */
-  interruption = "";
   readonly #host: RunParts;
+  readonly #record: RunRecord;
   readonly #parts: Part[] = [];
   readonly #interrupted = Promise.withResolvers<void>();
   readonly #scripts = new AbortController();
-  #recorded: RecordedRun | undefined;
+  #phase: RunPhase;
+  #scope: Scope;
+  #restart: Restart | undefined;
+  #failure: Failure | undefined = undefined;
+  #interruption: Failure | undefined = undefined;
   #hasBegun = false;
+  #isOlder = false;
   #isClosed = false;
 
   /** @param recorded for a run that continues after a restart. */
   constructor(host: RunParts, occasion: Occasion, recorded?: RecordedRun) {
     this.#host = host;
     this.occasion = occasion;
-    this.#recorded = recorded;
-    this.restart = recorded?.restart;
-    if (recorded !== undefined) this.output.write(new TextEncoder().encode(recorded.output), "");
+    this.#record = new RunRecord(host, occasion, recorded);
+    this.#phase = recorded === undefined ? "starting" : "restarting";
+    this.#restart = recorded?.restart;
+    this.#scope = recorded?.restart ?? { drains: [], checks: [] };
+    if (recorded !== undefined) this.output.restore(recorded.output);
+  }
+
+  get phase(): RunPhase {
+    return this.#phase;
+  }
+
+  get scope(): Scope {
+    return this.#scope;
+  }
+
+  /** Defined while a restart is expected, and after it. */
+  get restart(): Restart | undefined {
+    return this.#restart;
+  }
+
+  /** Why it has failed. While it is checking, the check that it waits for. */
+  get failure(): Failure | undefined {
+    return this.#failure;
+  }
+
+  /** Why it must end early. */
+  get interruption(): Failure | undefined {
+    return this.#interruption;
+  }
+
+  /** Aborts the scripts of the run. */
+  get signal(): AbortSignal {
+    return this.#scripts.signal;
   }
 
   /** The number of the run in the record; undefined until a handler that installs has started. */
   get id(): number | undefined {
-    return this.#recorded?.id;
+    return this.#record.run?.id;
+  }
+
+  /** True if a handler was skipped, because it has run something newer. */
+  get isOlder(): boolean {
+    return this.#isOlder;
   }
 
   get hasRetained(): boolean {
     return this.#parts.some(({ handler }) => handler.retained);
   }
 
-  /** True while a handler waits for its earlier runs. */
-  get isQueued(): boolean {
-    return this.#parts.some(({ state }) => state === "queued");
+  /** True while a handler runs, or is about to. */
+  get hasRunningHandler(): boolean {
+    return this.#parts.some(({ state }) => state !== "queued" && state !== "ended");
+  }
+
+  /** Begins the next phase, and records it if the record has a word for it. */
+  enter(phase: RunPhase): void {
+    const { result } = PHASES[phase];
+    if (result !== undefined) this.#write(result);
+    this.#move(phase);
+  }
+
+  /** Records the result at once, but tells the leader only after `settle`. @param failure undefined for a success. */
+  async end(failure: Failure | undefined, settle?: () => Promise<unknown>): Promise<void> {
+    const phase = failure === undefined ? "ok" : "failed";
+    this.#write(phase, failure);
+    if (settle !== undefined) await settle();
+    this.#failure = failure;
+    this.#move(phase);
+  }
+
+  cover(scope: Scope): void {
+    this.#scope = scope;
+  }
+
+  /** Call it before the handlers start, if one of them may restart. */
+  expectRestart(restart: Restart): void {
+    this.#restart = restart;
+  }
+
+  /** Tells the leader which check fails for now. @param failure undefined if all pass. */
+  waitForCheck(failure: Failure | undefined): void {
+    this.#failure = failure;
+  }
+
+  /** Takes the output of `explain`. */
+  explain(lines: readonly string[]): void {
+    this.output.explanation = lines;
+    if (!this.#isClosed) this.#record.change((run) => ({ ...run, output: this.output.log }));
   }
 
   /** Makes a handler a part of the run. @returns what its queue needs. */
@@ -94,50 +150,29 @@ export class Run {
     };
   }
 
-  /** Waits for all handlers. @returns the failure of one, or "". */
-  async handled(): Promise<string> {
+  /** Waits for all handlers. Afterwards, {@linkcode restart} is what they have asked for. @returns the failure of one. */
+  async handled(): Promise<Failure | undefined> {
     const ends = await Promise.all(this.#parts.map(({ end }) => end.promise));
+    // The lines of a failure come last, where the user sees them.
     const sorted = ends.toSorted((a, b) => Number(a.failure !== "") - Number(b.failure !== ""));
-    if (this.occasion.way !== "event") this.lines = sorted.flatMap(({ lines }) => lines()).slice(-LINES_MAX);
-    const restarts = this.#parts.flatMap(({ handler }, index) =>
-      ends[index]!.isRestarting ? handler.restarts! : []
-    );
-    const of = restarts.includes("host") ? "host" : restarts[0];
-    this.restart = of && this.restart && { ...this.restart, of };
-    return sorted.at(-1)!.failure;
+    if (this.occasion.way !== "event") this.output.lastLines = sorted.flatMap(({ lines }) => lines());
+    const asked = this.#parts.flatMap(({ handler, result }) => result!.isRestarting ? handler.restarts! : []);
+    const of = asked.includes("host") ? "host" : asked[0];
+    this.#restart = of && this.#restart && { ...this.#restart, of };
+    const { failure } = sorted.at(-1)!;
+    return failure === "" ? undefined : failureOf(failure, this.#interruption?.cause);
   }
 
   /** Records the start of these handlers. */
   begin(handlers: readonly EventHandler[]): void {
-    const situation = this.#host.situationOf(this);
-    let { record } = situation;
-    for (const handler of handlers) {
-      const mark = markFor(this.occasion, handler, situation);
-      if (mark !== undefined) record = withMarks(record, [handler], mark);
-    }
     this.#hasBegun = true;
-    if (!handlers.some((handler) => this.#host.installs(handler, this.occasion))) {
-      return this.#host.records.put(record);
-    }
-    const run = this.#recorded ?? this.#newRecord(situation);
-    this.#recorded = { ...run, hasRetained: run.hasRetained || handlers.some(({ retained }) => retained) };
-    this.#host.records.put(record, this.#recorded);
+    this.#record.begin(handlers, this.#host.situationOf(this), this.#restart);
   }
 
-  /** Changes the record, if the run has one. */
-  record(state: RecordedRun["state"], failure = ""): void {
-    if (this.#recorded === undefined || this.#isClosed) return;
-    const { clock, records } = this.#host;
-    const { restart: _, ...run } = this.#recorded;
-    this.#recorded = {
-      ...run,
-      ...this.restart && { restart: this.restart },
-      state,
-      failure: failure.slice(0, FAILURE_LENGTH_MAX),
-      output: this.#parts.length === 0 ? run.output : this.output.text,
-      changedAtMs: Math.round(clock.wallMs()),
-    };
-    records.put(records.of(this.occasion.name), this.#recorded);
+  /** Records that these handlers need not run for this deployment. */
+  excuse(handlers: readonly EventHandler[]): void {
+    this.#hasBegun = true;
+    this.#record.mark(handlers, this.#host.situationOf(this));
   }
 
   /** Waits for this time, or until an interruption. */
@@ -156,59 +191,87 @@ export class Run {
   }
 
   /** Ends the run with its scripts. */
-  kill(why: string): void {
+  kill(why: Failure): void {
     this.#interrupt(why);
-    this.#scripts.abort(new Error(why));
-    for (const part of this.#parts) if (part.state !== "started") this.#skip(part, why);
+    this.#scripts.abort(new Error(why.text));
+    for (const part of this.#parts) if (part.state !== "started") this.#skip(part, why.text);
   }
 
-  /** The agent ends. The handlers can have ended just before, or it has waited for them. */
+  /** The agent ends. If the handlers have just asked for that, the next process must find it in the record. */
   close(): void {
     const results = this.#parts.map(({ result }) => result);
     const isRestarting = results.every((end) => end?.failure === "") &&
       results.some((end) => end?.isRestarting);
-    if (this.#recorded?.state === "running") {
-      this.record(this.restart && isRestarting ? "restarting" : "running");
+    if (this.#record.run?.state === "running") {
+      this.#write(this.#restart && isRestarting ? "restarting" : "running");
     }
     this.#isClosed = true;
-    this.#interrupt(ENDED_TEXT);
+    this.#interrupt(ENDED);
   }
 
-  #interrupt(why: string): void {
-    this.interruption ||= why;
+  #move(phase: RunPhase): void {
+    assert(PHASES[this.#phase].next.includes(phase), `a run can go from ${this.#phase} to ${phase}`);
+    this.#phase = phase;
+  }
+
+  #write(state: Result, failure?: Failure): void {
+    if (this.#isClosed) return;
+    this.#record.change(({ restart: _, ...run }) => ({
+      ...run,
+      ...this.#restart && { restart: this.#restart },
+      ...failure && { cause: failure.cause },
+      state,
+      failure: failure?.text ?? "",
+      output: this.output.log,
+      changedAtMs: Math.round(this.#host.clock.wallMs()),
+    }));
+  }
+
+  #interrupt(why: Failure): void {
+    this.#interruption ??= why;
     this.#interrupted.resolve();
   }
 
+  /** Answers the queue of a handler, in which this run is the next one. */
   #turn(part: Part): Turn {
-    if (this.interruption !== "") return this.#skip(part, this.interruption);
-    if (part.state === "queued") {
-      const occasion = { ...this.occasion, hasBegun: this.#hasBegun };
-      const situation = this.#host.situationOf(this);
-      const verdict = verdictOf(occasion, part.handler, situation);
-      if (verdict.action === "wait") return "wait";
-      if (verdict.action === "skip") {
-        this.isOlder ||= verdict.isOlder;
-        return this.#skip(part, occasion.way === "event" ? "" : "a newer event with this name has arrived");
-      }
-      this.begin([part.handler]);
-      // An event waits for its note in the file of positions, and must not wait for a second file.
-      if (occasion.way !== "event") void this.#saveStart(part);
-      else if (situation.configured.some(({ retained }) => retained)) void this.#host.records.save();
+    if (this.#interruption !== undefined) return this.#skip(part, this.#interruption.text);
+    const turn = part.state === "queued" ? this.#admit(part) : part.state === "saving" ? "wait" : "start";
+    if (turn === "start") part.state = "started";
+    const isFirst = this.#phase === "starting" || this.#phase === "waiting";
+    if (isFirst && this.hasRunningHandler && this.#parts.every(({ state }) => state !== "queued")) {
+      this.#move("running");
     }
-    if (part.state === "saving") return "wait";
-    part.state = "started";
-    if (!this.isQueued) this.phase = "running";
+    return turn;
+  }
+
+  /** Asks for the verdict, and records the start. */
+  #admit(part: Part): Turn {
+    const occasion = { ...this.occasion, hasBegun: this.#hasBegun };
+    const situation = this.#host.situationOf(this);
+    const verdict = verdictOf(occasion, part.handler, situation);
+    if (verdict.action === "wait") return "wait";
+    if (verdict.action === "skip") {
+      this.#isOlder ||= verdict.isOlder;
+      return this.#skip(part, occasion.way === "event" ? "" : "a newer event with this name has arrived");
+    }
+    this.begin([part.handler]);
+    if (occasion.way !== "event") {
+      void this.#saveStart(part);
+      return "wait";
+    }
+    // An event waits for its note in the file of positions, so it does not wait for the record as well.
+    if (situation.configured.some(({ retained }) => retained)) void this.#host.records.save();
     return "start";
   }
 
-  /** A full disk stops only a handler that restarts. Any other may be the one that cleans it up. */
+  /** Lets the handler start when its record is on the disk. A full disk stops only one that restarts: another may clean it up. */
   async #saveStart(part: Part): Promise<void> {
     part.state = "saving";
     const fault = await this.#host.records.save();
-    if (fault !== "" && this.restart !== undefined) {
-      this.#interrupt(`its record would not survive the restart: ${fault}`);
+    if (fault !== "" && this.#restart !== undefined) {
+      this.#interrupt(failureOf(`its record would not survive the restart: ${fault}`));
     }
-    part.state = "ready";
+    if (part.state === "saving") part.state = "ready";
     this.#host.wake();
   }
 
@@ -218,23 +281,8 @@ export class Run {
   }
 
   #onEnd(part: Part, end: RunEnd): void {
+    part.state = "ended";
     part.result ??= end;
     part.end.resolve(end);
-  }
-
-  #newRecord(situation: Situation): RecordedRun {
-    const { record, value, wallMs } = situation;
-    const { way, payload, by, from } = this.occasion;
-    const place = this.occasion.place ?? (isCopyOf(this.occasion, value) ? value!.place : undefined);
-    const failed = way === "catch-up" ? failedAttempt(situation) : undefined;
-    return {
-      ...nextRun(record, wallMs),
-      ...{ way, payload, by, from },
-      ...place && place.stamp !== 0 && { place },
-      ...this.restart && { restart: this.restart },
-      ...failed && { retries: failed.retries + 1 },
-      // Attempts replace each other, so that they leave room for the earlier payloads.
-      ...failed && failed === record.runs.at(-1) && { id: failed.id },
-    };
   }
 }

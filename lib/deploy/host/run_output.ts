@@ -1,11 +1,18 @@
-/** Keeps the beginning and the end of what the handlers of a run print. */
+/** Keeps the beginning and the end of what the handlers of a run print, and what explains its failing check. */
 import { concatBytes, NO_BYTES } from "../../base/bytes.ts";
 import { lastLineOf, readableOutput } from "../../support/last_line.ts";
 import { OutputTail } from "../../support/output_tail.ts";
 
 const PART_BYTES = 4_096;
+const LINES_MAX = 10;
 
 export class RunOutput {
+  /** The newest output of a check's command `explain`. */
+  explanation: readonly string[] = [];
+  /** The last lines of the handlers, once all have ended. */
+  lastLines: readonly string[] = [];
+  /** The log from before a restart. No handler runs after it. */
+  #restored: string | undefined = undefined;
   #head: Uint8Array = NO_BYTES;
   readonly #tail = new OutputTail(PART_BYTES);
   /** The commands that have printed something. Their arguments can be secrets. */
@@ -18,7 +25,26 @@ export class RunOutput {
     if (chunk.length > room) this.#tail.write(chunk.subarray(room));
   }
 
+  restore(log: string): void {
+    this.#restored = log;
+  }
+
+  /** For the record. */
+  get log(): string {
+    const { text, explanation } = this;
+    if (explanation.length === 0) return text;
+    return [...text === "" ? [] : [text.trimEnd()], "[the check explains]", ...explanation, ""].join("\n");
+  }
+
+  /** For the leader. While the handlers run, it has only the newest line. */
+  get lines(): readonly string[] {
+    return this.lastLines.length > 0
+      ? this.lastLines.slice(-LINES_MAX)
+      : [this.lastLine].filter((line) => line !== "");
+  }
+
   get text(): string {
+    if (this.#restored !== undefined) return this.#restored;
     return this.#head.length === 0 ? "" : readableOutput(this.#bytes(), [...this.#scripts]);
   }
 

@@ -2,12 +2,15 @@
 import { formatGoDuration } from "../../base/go_duration.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { EventHandlers } from "../../handlers/event_handlers.ts";
+import type { UserEvent } from "../../serf/events.ts";
 import type { Tags } from "../../services/check_spec.ts";
 import type { HostServices } from "../../services/host_services.ts";
 import { ALL } from "../../services/targets.ts";
+import { type Failure, failureOf } from "../failure.ts";
 import type { RunLimits } from "../limits.ts";
 import { eventOf } from "../retained/entry.ts";
 import { type BootPlatform, hasBooted, readBoot } from "./boot.ts";
+import type { Explanations } from "./explanations.ts";
 import { checkedBy, deploys, drainedBy } from "./own_handlers.ts";
 import type { Restart } from "./record.ts";
 import type { Records } from "./records.ts";
@@ -15,14 +18,17 @@ import type { Run } from "./run.ts";
 
 /** The time from one run of the checks to the next. */
 const CHECK_PAUSE_MS = 1_000;
+/** A failing check explains itself after this time, and then again at this interval. */
+const EXPLAIN_MS = 5_000;
 /** The time for the trial of the next start. */
 const TRIAL_MS = 60_000;
 
 export interface StepParts {
   readonly platform: BootPlatform;
-  readonly handlers: Pick<EventHandlers, "add">;
-  readonly services: Pick<HostServices, "namesOf" | "deploymentTags" | "runAnew" | "observe">;
+  readonly handlers: Pick<EventHandlers, "add" | "testCondition">;
+  readonly services: Pick<HostServices, "namesOf" | "deploymentTags" | "runAnew">;
   readonly records: Pick<Records, "of" | "save">;
+  readonly explanations: Pick<Explanations, "fetch">;
   /** Takes the services of the runs out of DNS. Resolves when that is sent. */
   publishHolds(): Promise<void>;
   /** Why the agent would not start again; "" if it would. */
@@ -36,84 +42,132 @@ export interface StepPlan extends RunLimits {
   readonly isUnused: boolean;
 }
 
-/** Each step returns why the run has failed, or "". */
+/** Each step returns its failure, or undefined. */
 export class RunSteps {
   readonly #parts: StepParts;
   readonly #run: Run;
+  /** The handlers whose `only_if` has said that they need not run, by their commands. */
+  readonly #unneeded = new Set<string>();
 
   constructor(parts: StepParts, run: Run) {
     this.#parts = parts;
     this.#run = run;
   }
 
-  async deploy(plan: StepPlan): Promise<string> {
+  /** If no handler needs to run, the run is in the phase `skipped` afterwards. */
+  async deploy(plan: StepPlan): Promise<Failure | undefined> {
     const run = this.#run;
     const tags = this.#parts.services.deploymentTags;
-    const handlers = plan.find(tags);
-    run.drains = drainedBy(handlers);
-    run.checks = checkedBy(handlers);
-    const refusal = await this.#refusal(handlers);
-    // Without a record, the host would try to catch up again at once.
-    if (refusal !== "" && run.occasion.way === "catch-up") run.begin(handlers);
-    if (refusal !== "") return refusal;
+    const find = () => plan.find(tags).filter(({ script }) => !this.#unneeded.has(script));
+    const refusal = await this.#testConditions(find(), tags) ?? await this.#refusal(find()) ??
+      run.interruption;
+    const handlers = find();
+    if (refusal !== undefined) {
+      if (refusal.cause !== "replaced" && refusal.cause !== "ended") this.#recordAttempt(handlers);
+      return refusal;
+    }
+    if (this.#unneeded.size > 0 && this.#count(handlers) === 0) {
+      run.excuse(handlers);
+      return void run.enter("skipped");
+    }
     await this.#drain(handlers, plan.isUnused);
-    const failure = await this.#handle(handlers, plan, tags) || await this.#awaitRestart(plan.restartMs);
-    return await this.#check(failure, plan);
+    const failure = await this.#handle(handlers, find, plan, tags) ??
+      await this.#awaitRestart(plan.restartMs);
+    if (failure?.cause === "killed") this.#recordAttempt(handlers);
+    return await this.#check(failure, plan.checkMs);
   }
 
   /** Continues a run in the process after the restart. @param waitedMs the time since its handlers have ended. */
-  async resume(restart: Restart, waitedMs: number): Promise<string> {
-    const run = this.#run;
-    run.drains = restart.drains;
-    run.checks = restart.checks;
-    run.phase = "restarting";
+  async resume(restart: Restart, waitedMs: number): Promise<Failure | undefined> {
     const isDone = restart.of === "agent" || hasBooted(restart.boot, await readBoot(this.#parts.platform));
-    const failure = isDone
-      ? ""
-      : await this.#awaitRestart(Math.max(0, restart.restartMs - Math.max(0, waitedMs)));
-    return await this.#check(failure, restart);
+    const leftMs = Math.max(0, restart.restartMs - Math.max(0, waitedMs));
+    return await this.#check(isDone ? undefined : await this.#awaitRestart(leftMs), restart.checkMs);
   }
 
-  async #refusal(handlers: readonly EventHandler[]): Promise<string> {
+  get #event(): UserEvent {
+    const { occasion } = this.#run;
+    return eventOf({ ...occasion, place: occasion.place! });
+  }
+
+  /** Records a catch-up that has ended before its handlers, which the host would otherwise try again at once. */
+  #recordAttempt(handlers: readonly EventHandler[]): void {
+    if (this.#run.occasion.way === "catch-up" && this.#run.id === undefined) this.#run.begin(handlers);
+  }
+
+  /** How many of these handlers make a deployment. */
+  #count(handlers: readonly EventHandler[]): number {
+    return handlers.filter((handler) => deploys(handler, this.#run.occasion.name)).length;
+  }
+
+  async #testConditions(handlers: readonly EventHandler[], tags: Tags): Promise<Failure | undefined> {
+    const run = this.#run;
+    const unneeded = [];
+    for (const handler of handlers.filter(({ onlyIf }) => onlyIf !== undefined)) {
+      const watcher = {
+        signal: run.signal,
+        onOutput: (chunk: Uint8Array) => run.output.write(chunk, handler.onlyIf!),
+      };
+      const { failure, isNeeded } = await this.#parts.handlers.testCondition({
+        handler,
+        event: this.#event,
+        tags,
+      }, watcher);
+      if (failure !== "") return run.interruption ?? failureOf(failure);
+      if (!isNeeded) unneeded.push(handler);
+    }
+    for (const { script } of unneeded) this.#unneeded.add(script);
+    if (unneeded.length > 0) run.excuse(unneeded);
+    return undefined;
+  }
+
+  /** Why the host must not even drain. */
+  async #refusal(handlers: readonly EventHandler[]): Promise<Failure | undefined> {
     const { services, startFault } = this.#parts;
-    const unknown = this.#run.checks.find((service) =>
+    const run = this.#run;
+    run.cover({ drains: drainedBy(handlers), checks: checkedBy(handlers) });
+    const unknown = run.scope.checks.find((service) =>
       service !== ALL && services.namesOf([service]).length === 0
     );
-    if (unknown !== undefined) return `the handler names the service '${unknown}', but no check has this tag`;
-    if (handlers.every(({ restarts }) => restarts === undefined)) return "";
-    const fault = await this.#run.resultOf(startFault(), TRIAL_MS);
-    if (fault === undefined) {
-      return this.#run.interruption || "the trial of its next start hangs. Check its disk and its resolver";
+    if (unknown !== undefined) {
+      return failureOf(`the handler names the service '${unknown}', but no check has this tag`);
     }
-    return fault && `its agent would not start again: ${fault}`;
+    if (handlers.every(({ restarts }) => restarts === undefined)) return undefined;
+    const fault = await run.resultOf(startFault(), TRIAL_MS);
+    if (fault === undefined) {
+      return run.interruption ??
+        failureOf("the trial of its next start hangs. Check its disk and its resolver");
+    }
+    return fault === "" ? undefined : failureOf(`its agent would not start again: ${fault}`);
   }
 
   async #drain(handlers: readonly EventHandler[], isUnused: boolean): Promise<void> {
     const run = this.#run;
-    run.phase = "draining";
+    run.enter("draining");
     const sent = this.#parts.publishHolds();
-    if (isUnused || this.#parts.services.namesOf(run.drains).length === 0) return;
+    if (isUnused || this.#parts.services.namesOf(run.scope.drains).length === 0) return;
     await sent;
     await run.wait(Math.max(...handlers.map(({ drainMs = 0 }) => drainMs)));
   }
 
-  /** @param planned the handlers before the drain. */
-  async #handle(planned: readonly EventHandler[], plan: StepPlan, tags: Tags): Promise<string> {
+  /** @param planned the handlers before the drain. A reload can have changed them since. */
+  async #handle(
+    planned: readonly EventHandler[],
+    find: () => readonly EventHandler[],
+    { checkMs, observeMs, restartMs }: RunLimits,
+    tags: Tags,
+  ): Promise<Failure | undefined> {
     const run = this.#run;
-    const { name, place } = run.occasion;
-    const mayRestart = plan.find(tags).some(({ restarts }) => restarts !== undefined);
+    const mayRestart = find().some(({ restarts }) => restarts !== undefined);
     const boot = mayRestart ? await readBoot(this.#parts.platform) : undefined;
-    const handlers = plan.find(tags);
-    const count = (all: readonly EventHandler[]) => all.filter((handler) => deploys(handler, name)).length;
-    if (run.interruption !== "") return run.interruption;
-    if (count(handlers) < Math.max(1, count(planned))) {
-      return "a reload or a change of tags has removed the handler";
+    const handlers = find();
+    if (run.interruption !== undefined) return run.interruption;
+    if (this.#count(handlers) < Math.max(1, this.#count(planned))) {
+      return failureOf("a reload or a change of tags has removed the handler");
     }
-    const { checkMs, observeMs, restartMs } = plan;
     const of = handlers.some(({ restarts }) => restarts === "host") ? "host" : "agent";
-    run.restart = boot && { of, boot, drains: run.drains, checks: run.checks, checkMs, observeMs, restartMs };
-    run.phase = "running";
-    const event = eventOf({ ...run.occasion, place: place! });
+    if (boot !== undefined) run.expectRestart({ of, boot, ...run.scope, checkMs, observeMs, restartMs });
+    run.enter("waiting");
+    const event = this.#event;
     const runs = handlers.map((handler) => ({
       handler,
       event,
@@ -122,68 +176,63 @@ export class RunSteps {
       isDeployment: true,
     }));
     for (const each of runs) this.#parts.handlers.add(each);
-    if (run.isQueued) run.phase = "waiting";
     return await run.handled();
   }
 
-  /** If the restart comes, this process ends during the wait. */
-  async #awaitRestart(leftMs: number): Promise<string> {
+  /** Waits for the restart that a handler has asked for. If it comes, this process ends during the wait. */
+  async #awaitRestart(leftMs: number): Promise<Failure | undefined> {
     const run = this.#run;
-    if (run.restart === undefined) return "";
-    if (run.phase !== "restarting") run.record("restarting");
-    run.phase = "restarting";
+    if (run.restart === undefined) return undefined;
+    if (run.phase !== "restarting") run.enter("restarting");
     void this.#parts.records.save();
     await run.wait(leftMs);
-    return run.interruption ||
-      `the ${run.restart.of} has not restarted within ${formatGoDuration(run.restart.restartMs)}`;
+    return run.interruption ??
+      failureOf(`the ${run.restart.of} has not restarted within ${formatGoDuration(run.restart.restartMs)}`);
   }
 
-  async #check(failure: string, { checkMs, observeMs }: RunLimits): Promise<string> {
-    const { services } = this.#parts;
+  /** @param failure that of an earlier step. */
+  async #check(failure: Failure | undefined, checkMs: number): Promise<Failure | undefined> {
     const run = this.#run;
-    run.phase = "checking";
-    if (failure !== "") {
-      // The service may be down now. Its last result must not bring it back.
-      await services.runAnew(run.drains);
-      return failure;
-    }
-    run.record("checking");
-    const fault = await this.#verify(checkMs);
-    if (fault !== "") return fault;
-    run.observedUntilMs = this.#parts.platform.clock.nowMs() + observeMs;
-    services.observe(run.checks, observeMs);
-    return "";
+    run.enter(failure === undefined ? "checking" : "rechecking");
+    if (failure === undefined) return await this.#verify(checkMs);
+    await this.#parts.services.runAnew(run.scope.drains);
+    return failure;
   }
 
-  /** Each check must pass in new runs, as often in a row as its threshold says. */
-  async #verify(limitMs: number): Promise<string> {
-    const { clock } = this.#parts.platform;
+  /** Waits until each check has passed in new runs, as often in a row as its threshold says. */
+  async #verify(limitMs: number): Promise<Failure | undefined> {
+    const { platform: { clock }, services, explanations } = this.#parts;
     const run = this.#run;
     const endMs = clock.nowMs() + limitMs;
+    let explainMs = clock.nowMs() + EXPLAIN_MS;
     let fault = "a check has no result";
     let passes = 0;
     do {
       const beganMs = clock.nowMs();
       const results = await run.resultOf(
-        this.#parts.services.runAnew(run.checks),
+        services.runAnew(run.scope.checks),
         Math.max(CHECK_PAUSE_MS, endMs - beganMs),
       );
-      if (run.interruption !== "") return run.interruption;
+      if (run.interruption !== undefined) return run.interruption;
       if (results === undefined) break;
       if (results.length > 0 && this.#isReplaced()) {
-        return "another deployment has begun before its checks passed";
+        return failureOf("another deployment has begun before its checks passed", "replaced");
       }
       const failed = results.find(({ failure }) => failure !== "");
       passes = failed === undefined ? passes + 1 : 0;
-      if (results.every(({ threshold }) => passes >= threshold)) return "";
+      if (results.every(({ threshold }) => passes >= threshold)) return undefined;
       if (failed !== undefined) fault = `the check '${failed.name}' fails: ${failed.failure}`;
-      run.failure = failed === undefined ? "" : fault;
+      run.waitForCheck(failed && failureOf(fault));
+      if (clock.nowMs() >= explainMs) {
+        explainMs = clock.nowMs() + EXPLAIN_MS;
+        void explanations.fetch(run);
+      }
       await run.wait(Math.max(0, beganMs + CHECK_PAUSE_MS - clock.nowMs()));
     } while (passes > 0 || clock.nowMs() < endMs);
-    return `after ${formatGoDuration(limitMs)}, ${fault}`;
+    return failureOf(`after ${formatGoDuration(limitMs)}, ${fault}`, "checks");
   }
 
-  /** The checks would then judge the other version. */
+  /** True if a later run has installed another payload, which the checks would judge instead. */
   #isReplaced(): boolean {
     const { id, occasion: { name, payload } } = this.#run;
     return this.#parts.records.of(name).runs.some((other) => other.id > id! && other.payload !== payload);

@@ -1,50 +1,37 @@
 /** Lets hosts that repeat a catch-up take turns, so that their drains do not empty DNS again and again. */
-import { compareBytewise } from "../../base/go_text.ts";
 import type { Random } from "../../base/ports.ts";
-import { NO_STAMP, PLAN, RELEASE } from "../calls.ts";
-import { isCallable, newId, type Roster } from "../cluster.ts";
-import type { PeerCalls } from "../peer_calls.ts";
+import { BatchLease, type BatchParts, drainClaim } from "../batch_lease.ts";
+import { isCallable, newId } from "../cluster.ts";
 import { versionIn } from "../retained/entry.ts";
-import { serviceClaim } from "./leases.ts";
 import type { Occasion } from "./verdict.ts";
 
-export interface TurnParts {
-  readonly roster: Roster;
-  readonly calls: Pick<PeerCalls, "ask">;
+export interface TurnParts extends BatchParts {
   readonly random: Random;
 }
 
-/** Calls `work` if it gets a lease from the first host of these services, and another host serves each of them. */
+/**
+ * Calls `work` if this host gets the turn of these services, and another host serves each of them. The lease is not
+ * renewed, so that a run that hangs blocks no roll-out. By then, gossip has told everybody of the drain.
+ */
 export async function whenSpare(
-  { roster, calls, random }: TurnParts,
+  parts: TurnParts,
   occasion: Occasion,
   services: readonly string[],
   work: () => Promise<void>,
 ): Promise<void> {
-  const self = roster.localMember().name;
+  const { roster, random } = parts;
+  const from = roster.localMember().name;
   const othersOf = (service: string) =>
     roster.members().filter((member) =>
-      member.name !== self && isCallable(member) && member.copies?.some((copy) => copy.service === service)
+      member.name !== from && isCallable(member) && member.copies?.some((copy) => copy.service === service)
     );
   const shared = services.filter((service) => othersOf(service).length > 0);
+  const isSpare = () => shared.every((service) => othersOf(service).some(({ tags }) => tags.has(service)));
   if (shared.length === 0) return await work();
-  const first = [self, ...shared.flatMap(othersOf).map(({ name }) => name)].sort(compareBytewise)[0]!;
-  const { name } = occasion;
+  if (!isSpare()) return;
   const { version } = versionIn(occasion);
-  const id = newId(random);
-  const lease = {
-    id,
-    name,
-    version,
-    by: "",
-    from: self,
-    claims: shared.map(serviceClaim),
-    reserves: [],
-    restarting: [],
-    awayMs: 0,
-  };
-  const reply = await calls.ask(first, PLAN, { name, version, stamp: NO_STAMP, lease });
-  const isSpare = shared.every((service) => othersOf(service).some(({ tags }) => tags.has(service)));
-  if (reply !== undefined && reply.holder === undefined && isSpare) await work();
-  await calls.ask(first, RELEASE, { id });
+  const lease = new BatchLease(parts, { id: newId(random), name: occasion.name, version, by: "", from });
+  await lease.take(shared.map(drainClaim), true);
+  if (lease.state.claims.length > 0 && isSpare()) await work();
+  await lease.release();
 }

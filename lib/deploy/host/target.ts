@@ -3,11 +3,25 @@ import type { Of } from "../../base/schema.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
 import type { HostServices } from "../../services/host_services.ts";
-import { ADOPT, ENDED, type HostFacts, PLAN, RELEASE, type RunState, START, STATUS } from "../calls.ts";
+import {
+  ADOPT,
+  ENDED,
+  type HostFacts,
+  OBSERVE,
+  PLAN,
+  RELAPSE,
+  RELEASE,
+  type RunState,
+  START,
+  STATUS,
+} from "../calls.ts";
+import { OWN_CAPABILITY } from "../capability.ts";
 import type { EventOrder, Roster } from "../cluster.ts";
+import { causeOf, failureOf } from "../failure.ts";
 import { userOf } from "../labels.ts";
-import { boundedLimits } from "../limits.ts";
+import { boundedLimits, LIMITS_MAX } from "../limits.ts";
 import type { PeerCalls } from "../peer_calls.ts";
+import { PHASES } from "../phases.ts";
 import {
   isSamePlace,
   isValidEvent,
@@ -16,14 +30,17 @@ import {
   SENDER_LENGTH_MAX,
   versionIn,
 } from "../retained/entry.ts";
+import { countedServices, type Services } from "./counted_checks.ts";
 import type { Deployer } from "./deployer.ts";
+import type { Explanations } from "./explanations.ts";
+import type { HeardRollouts } from "./heard_rollouts.ts";
 import type { HostState } from "./host_state.ts";
+import type { LateResults } from "./late_results.ts";
 import type { Leases } from "./leases.ts";
 import { newestOf, newestPlace, withMarks } from "./marks.ts";
-import { checkedBy, drainedBy } from "./own_handlers.ts";
-import { ENDED_TEXT } from "./record.ts";
+import { checkedBy, checkMsOf, drainedBy } from "./own_handlers.ts";
 import type { Records } from "./records.ts";
-import type { Phase, Run } from "./run.ts";
+import type { Run } from "./run.ts";
 import { type Occasion, verdictOf } from "./verdict.ts";
 
 /** The maximum number of roll-outs that run on this host. */
@@ -31,27 +48,18 @@ const RUNNING_MAX = 16;
 
 const UNKNOWN: RunState = { step: "unknown", failure: "", output: [] };
 
-/** A leader of version 1.3.0 takes any other step for the end. */
-const STEP_OF: Readonly<Record<Phase, RunState["step"]>> = {
-  starting: "draining",
-  draining: "draining",
-  waiting: "running",
-  running: "running",
-  restarting: "checking",
-  checking: "checking",
-  ok: "ok",
-  failed: "failed",
-};
-
 export interface TargetParts {
   readonly roster: Pick<Roster, "state" | "localMember">;
   readonly calls: Pick<PeerCalls, "ask" | "serve">;
   readonly order: Pick<EventOrder, "hear">;
   readonly state: HostState;
-  readonly deployer: Pick<Deployer, "rollOut" | "holds">;
+  readonly deployer: Pick<Deployer, "rollOut" | "holds" | "review">;
+  readonly late: Pick<LateResults, "fail">;
+  readonly explanations: Pick<Explanations, "isDue">;
+  readonly heard: Pick<HeardRollouts, "onLease">;
   readonly records: Pick<Records, "of" | "put" | "save">;
-  readonly leases: Pick<Leases, "request" | "isWanted" | "release">;
-  readonly services: Pick<HostServices, "namesOf" | "failureOf" | "tagsLostBy" | "deploymentTags">;
+  readonly leases: Pick<Leases, "request" | "release">;
+  readonly services: Services & Pick<HostServices, "namesOf" | "failureOf" | "tagsLostBy" | "observe">;
   /** A random number above 0. */
   readonly process: number;
 }
@@ -64,13 +72,18 @@ export class RolloutTarget {
   }
 
   serve(): void {
-    const { calls } = this.#parts;
+    const { calls, leases, services } = this.#parts;
     calls.serve(PLAN, (request) => this.#plan(request));
     calls.serve(START, (request) => this.#start(request));
     calls.serve(STATUS, (request) => this.#find(request.name, request) ?? UNKNOWN);
+    calls.serve(RELAPSE, (request) => this.#relapse(request));
+    calls.serve(OBSERVE, ({ name, forMs }) => {
+      services.observe(checkedBy(this.#handlersOf(name)), Math.min(LIMITS_MAX.observeMs, forMs));
+      return {};
+    });
     calls.serve(ADOPT, (event) => ({ isAdopted: this.#adopt(event) }));
     calls.serve(RELEASE, ({ id }) => {
-      this.#parts.leases.release(id);
+      leases.release(id);
       return {};
     });
   }
@@ -84,10 +97,12 @@ export class RolloutTarget {
   }
 
   #plan({ name, version, stamp, lease }: Of<typeof PLAN.request>): HostFacts {
-    const { roster, order, state, leases, process } = this.#parts;
-    // A leader of version 1.3.0 sends a stamp even for a dry run, but no lease.
-    if (lease !== undefined) order.hear(name, stamp);
-    const holder = lease && leases.request(lease);
+    const { roster, order, state, leases, heard, process } = this.#parts;
+    // A stamp counts only with a lease, because a leader of version 1.3.0 sends one even for a dry run.
+    if (lease !== undefined) {
+      order.hear(name, stamp);
+      heard.onLease(lease, stamp);
+    }
     const handlers = this.#handlersOf(name);
     const { record, value, underWay } = state.situationOf(name);
     const last = newestOf(
@@ -97,16 +112,18 @@ export class RolloutTarget {
     const previous = state.versionBefore(name, version);
     return {
       ...this.#serviceFacts(handlers),
+      ...lease === undefined ? { isWanted: false, isLost: false } : leases.request(lease),
+      capability: OWN_CAPABILITY,
       process,
       isTarget: handlers.length > 0,
-      isWanted: lease !== undefined && leases.isWanted(lease),
       isLeaving: roster.state !== "alive",
       hasOnce: state.handlersOf(name).some(({ once }) => once),
       restarts: handlers.some(({ restarts }) => restarts !== undefined),
+      reboots: handlers.some(({ restarts }) => restarts === "host"),
+      checkMs: checkMsOf(handlers),
       ...last && { lastStamp: last.place.stamp },
       ...current !== undefined && { current },
       ...previous && { previous },
-      ...holder && { holder },
     };
   }
 
@@ -116,14 +133,15 @@ export class RolloutTarget {
     const { services, deployer: { holds }, state: { runs } } = this.#parts;
     const failure = services.failureOf(checkedBy(handlers));
     const waiting = holds.filter((hold) => hold.failure === "").flatMap(({ targets }) => targets);
+    const drains = countedServices(services, drainedBy(handlers));
     return {
       isFailing: failure !== "",
       failure,
-      drained: services.tagsLostBy(drainedBy(handlers)),
-      drains: services.namesOf(drainedBy(handlers)),
-      checks: services.namesOf(checkedBy(handlers)),
-      held: services.namesOf([...waiting, ...runs.paced.flatMap(({ drains }) => drains)]),
-      busy: services.namesOf(runs.paced.flatMap(({ checks }) => checks)),
+      drained: services.tagsLostBy(drainedBy(handlers)).filter((service) => drains.includes(service)),
+      drains,
+      checks: countedServices(services, checkedBy(handlers)),
+      held: services.namesOf([...waiting, ...runs.paced.flatMap(({ scope }) => scope.drains)]),
+      busy: services.namesOf(runs.paced.flatMap(({ scope }) => scope.checks)),
       tags: Object.fromEntries(services.deploymentTags),
     };
   }
@@ -160,36 +178,55 @@ export class RolloutTarget {
       each.way === "rollout" && isSamePlace(each.place, place)
     );
     if (recorded === undefined) return undefined;
-    // The handler can have outlived its agent.
-    if (recorded.failure === ENDED_TEXT) return UNKNOWN;
-    return { step: STEP_OF[recorded.state], failure: recorded.failure, output: [] };
+    const { state: result, failure } = recorded;
+    const cause = causeOf(recorded);
+    // The result is unknown after the end of the agent, because the handler can have outlived it.
+    if (cause === "ended") return UNKNOWN;
+    return { step: PHASES[result].step, failure, output: [], ...result === "failed" && { cause } };
   }
 
   #stateOf(run: Run): RunState {
-    const { services, deployer } = this.#parts;
-    const { phase, failure, occasion: { name } } = run;
-    const output = run.lines.length > 0 ? run.lines : [run.output.lastLine].filter((line) => line !== "");
-    const checked = services.namesOf(run.checks);
-    // `ok` means that the host serves.
-    const hold = phase === "ok" &&
-      deployer.holds.find(({ targets }) =>
-        services.namesOf(targets).some((service) => checked.includes(service))
-      );
-    if (hold && hold.failure !== "") {
-      return { step: "failed", failure: `it stays out of DNS, because ${hold.failure}`, output };
-    }
-    if (hold) {
-      return {
-        step: "checking",
-        failure: "it is out of DNS until it has caught up with the retained values",
-        output,
-      };
-    }
+    const { phase, failure, output: { lines: output, explanation }, occasion: { name } } = run;
+    const held = phase === "ok" ? this.#heldState(run) : undefined;
+    if (held !== undefined) return { ...held, output };
+    const { step } = PHASES[phase];
+    if (step === "draining" && run.scope.drains.length === 0) return { step: "running", failure: "", output };
     const queued = `an earlier run has not ended. \`${
       shellCommand("serf rollout -stop -kill", { name })
     }\` ends it`;
-    if (STEP_OF[phase] === "draining" && run.drains.length === 0) return { step: "running", failure, output };
-    return { step: STEP_OF[phase], phase, failure: phase === "waiting" ? queued : failure, output };
+    return {
+      step,
+      phase,
+      failure: phase === "waiting" && run.id === undefined ? queued : failure?.text ?? "",
+      output,
+      ...phase === "failed" && { cause: failure!.cause, isExplaining: this.#parts.explanations.isDue(run) },
+      ...failure && explanation.length > 0 && { explanation },
+    };
+  }
+
+  /** The state of a successful run whose services another deployment keeps out of DNS. `ok` would say that they serve. */
+  #heldState({ scope }: Run): Omit<RunState, "output"> | undefined {
+    const { services, deployer } = this.#parts;
+    const checked = services.namesOf(scope.checks);
+    const hold = deployer.holds.find(({ targets }) =>
+      services.namesOf(targets).some((service) => checked.includes(service))
+    );
+    if (hold === undefined) return undefined;
+    return hold.failure === ""
+      ? {
+        step: "checking",
+        phase: "returning",
+        failure: "it is out of DNS until it has caught up with the retained values",
+      }
+      : { step: "failed", failure: `it stays out of DNS, because ${hold.failure}` };
+  }
+
+  #relapse({ name, version, failure }: Of<typeof RELAPSE.request>): RunState {
+    const { state, records, late, deployer } = this.#parts;
+    if (state.currentVersion(name) === version) late.fail(name, failureOf(failure, "relapse"));
+    deployer.review();
+    const { place } = records.of(name).runs.at(-1) ?? {};
+    return (place && this.#find(name, place)) ?? UNKNOWN;
   }
 
   #adopt(event: PlacedEvent): boolean {

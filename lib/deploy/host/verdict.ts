@@ -2,9 +2,10 @@
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { LamportTime } from "../../serf/lamport/lamport_clock.ts";
+import { causeOf } from "../failure.ts";
 import { type Entry, isSamePlace, type Place } from "../retained/entry.ts";
 import { newestPlace, type Position, positionOf } from "./marks.ts";
-import { ENDED_TEXT, failedRetainedRun, isOver, type NameRecord, type RecordedRun } from "./record.ts";
+import { failedRetainedRun, isOver, type NameRecord, type RecordedRun } from "./record.ts";
 
 /** The pause before a failed catch-up is repeated doubles within these limits. */
 const RETRY_MS_MIN = 1_000;
@@ -72,7 +73,7 @@ export function verdictOf(occasion: Occasion, handler: EventHandler, situation: 
   return handler.retained ? forUnplacedEvent(occasion, position, situation) : RUN;
 }
 
-/** Nothing runs twice, or after something newer. */
+/** Compares the run with the last place of a handler, so that nothing runs twice, or after something newer. */
 function byOrder({ place, hasBegun }: Occasion, last: Place | undefined): Verdict {
   if (last === undefined || isNewer(place!, last)) return RUN;
   if (isNewer(last, place!)) return OLDER;
@@ -93,9 +94,16 @@ function forCatchUp(
   if (underWay.length > 0 || hasEvents) return WAIT;
   if (failed === undefined) return RUN;
   const ageMs = wallMs - failed.changedAtMs;
-  const forMs = Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** failed.retries) - ageMs;
+  const forMs = pauseAfter(failed) - ageMs;
   // After a step of the clock, the age says nothing.
   return forMs > 0 && ageMs > -RETRY_MS_MIN ? { action: "wait", forMs } : RUN;
+}
+
+/** If only the checks were late, the service may still be starting, and a new run would make it begin anew. */
+function pauseAfter(failed: RecordedRun): number {
+  return causeOf(failed) === "checks"
+    ? RETRY_MS_MAX
+    : Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** failed.retries);
 }
 
 /** The last run, if it was for the retained value and has failed. */
@@ -104,10 +112,13 @@ export function failedAttempt({ record, value }: Situation): RecordedRun | undef
   return isSamePlace(failed?.place, value?.place) ? failed : undefined;
 }
 
-/** A new host can get its first value as an event. A run that may have restarted the host would do that in a loop. */
+/**
+ * True if `retries` allows a further attempt. The event by which a new host gets its first value counts as a catch-up. A
+ * run that may have restarted the host would do that in a loop, and one that an operator has killed would hang again.
+ */
 function isRepeated(failed: RecordedRun, { hasServed, configured }: Situation): boolean {
   const isCatchUp = failed.way === "catch-up" || failed.way !== "rollout" && !hasServed;
-  return isCatchUp && failed.restart === undefined &&
+  return isCatchUp && failed.restart === undefined && causeOf(failed) !== "killed" &&
     configured.some(({ retries = 0 }) => failed.retries < retries);
 }
 
@@ -122,7 +133,7 @@ function forEvent(
     underWay.some((other) => isSamePlace(other, place));
   if (retained && isCaughtUp) return NEEDLESS;
   // The end of the agent can take back a start that is recorded already.
-  const hasRun = (run: RecordedRun) => run.way === "catch-up" || isOver(run) && run.failure !== ENDED_TEXT;
+  const hasRun = (run: RecordedRun) => run.way === "catch-up" || isOver(run) && causeOf(run) !== "ended";
   const isOwed = occasion.isRestored &&
     !record.runs.some((run) => isSamePlace(run.place, place) && hasRun(run));
   if (isOwed && !retained) return RUN;

@@ -85,7 +85,11 @@ export class RetainedValues {
     this.#file = storage && new LineFile(FORMAT, storage, platform.clock, logger, () => this.table.entries);
     this.#merge(this.#file?.saved.splice(0) ?? []);
     this.#sync = new RetainedSync({
-      ...{ roster: serf, extension: serf.extension, calls, clock: platform.clock, random: platform.random },
+      roster: serf,
+      extension: serf.extension,
+      calls,
+      clock: platform.clock,
+      random: platform.random,
       table: this.table,
       merge: (entries) => {
         const taken = this.#take(entries);

@@ -1,94 +1,159 @@
-/** The state of a roll-out that clients see, and that its leader saves for its own restart. */
-import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
+/** The state of a roll-out: its plan, a turn for each target, and their results. Clients see it as progress, or as a view. */
+import { isAtWork, isOpen } from "../phases.ts";
 import { fitting } from "../peer_calls.ts";
-import { EVENT_FIELDS } from "../retained/entry.ts";
-import type { HostTurn } from "./host_turn.ts";
+import type { PlacedEvent } from "../retained/entry.ts";
+import type { FleetEvidence } from "./evidence.ts";
+import type { Fleet } from "./fleet.ts";
+import type { HostTurn, Role } from "./host_turn.ts";
 import { type Outcome, outcomeOf } from "./outcome.ts";
-import {
-  HOST_RESULT,
-  type HostResult,
-  ROLLOUT_PLAN,
-  type RolloutEnd,
-  type RolloutPlan,
-  type RolloutProgress,
-  type RolloutView,
-  SKIPPED_HOST,
-  type SkippedHost,
+import { retainsWith, rolesOf } from "./planner.ts";
+import type {
+  HostResult,
+  RolloutEnd,
+  RolloutPlan,
+  RolloutProgress,
+  RolloutView,
+  SkippedHost,
 } from "./progress.ts";
-import { SETTINGS, type Settings } from "./request.ts";
+import type { Settings } from "./request.ts";
 
 /** The limits of each list in a view. */
 const VIEWED_MAX = 24;
 const VIEWED_BYTES = 6_000;
 
-export const SAVED_ROLLOUT = objectOf({
-  settings: SETTINGS,
-  plan: ROLLOUT_PLAN,
-  event: objectOf(EVENT_FIELDS),
-  results: listOf(HOST_RESULT),
-  skipped: listOf(SKIPPED_HOST),
-  /** When the leader's own run began, by the wall clock. */
-  atMs: NUMBER,
-  isStopped: FLAG,
-  fault: TEXT,
-});
-export type SavedRollout = Of<typeof SAVED_ROLLOUT>;
-
 export class Board {
   readonly settings: Settings;
-  plan: RolloutPlan;
-  /** Empty until the roll-out has its lease. */
-  turns: readonly HostTurn[] = [];
-  results: HostResult[] = [];
-  skipped: readonly SkippedHost[] = [];
-  waiting = "";
   end: RolloutEnd | undefined = undefined;
+  readonly #fleet: Fleet;
+  readonly #createTurn: (member: string, role: Role) => HostTurn;
+  readonly #results: HostResult[] = [];
+  #plan: RolloutPlan;
+  #turns: readonly HostTurn[] = [];
+  #skipped: readonly SkippedHost[] = [];
 
-  constructor(settings: Settings, plan: RolloutPlan) {
+  constructor(
+    settings: Settings,
+    plan: RolloutPlan,
+    fleet: Fleet,
+    createTurn: (member: string, role: Role) => HostTurn,
+  ) {
     this.settings = settings;
-    this.plan = plan;
+    this.#plan = plan;
+    this.#fleet = fleet;
+    this.#createTurn = createTurn;
+  }
+
+  get plan(): RolloutPlan {
+    return this.#plan;
+  }
+
+  get turns(): readonly HostTurn[] {
+    return this.#turns;
+  }
+
+  get results(): readonly HostResult[] {
+    return this.#results;
+  }
+
+  get skipped(): readonly SkippedHost[] {
+    return this.#skipped;
   }
 
   get outcome(): Outcome {
-    return outcomeOf(this.plan, this.results, this.end, this.settings.retain);
+    return outcomeOf(this.#plan, this.#results, this.end, this.settings.retain);
+  }
+
+  /** Takes a new plan. The hosts that have a result, or have the payload, keep their turns. */
+  adopt(plan: RolloutPlan): void {
+    const unneeded = new Set(
+      this.#skipped.filter(({ reason }) => reason === "unneeded").map(({ member }) => member),
+    );
+    const isDone = ({ member, phase, stamp }: HostTurn) =>
+      phase === "skipped" ? stamp !== undefined || unneeded.has(member) : phase !== "pending";
+    const kept = this.#turns.filter(isDone);
+    const done = new Set(kept.map(({ member }) => member));
+    const roleOf = rolesOf(plan);
+    const others = (names: readonly string[]) => names.filter((member) => !done.has(member));
+    this.#turns = [
+      ...kept,
+      ...others(plan.targets).map((member) => this.#createTurn(member, roleOf(member))),
+    ];
+    this.#skipped = this.#skipped.filter(({ member }) => done.has(member));
+    const current = [...this.#skipped.map(({ member }) => member), ...others(plan.current)];
+    const [down, silent, outside] = [others(plan.down), others(plan.silent), others(plan.outside)];
+    this.#plan = {
+      ...plan,
+      targets: this.#turns.map(({ member }) => member),
+      current,
+      down,
+      silent,
+      outside,
+    };
+  }
+
+  add(result: HostResult | SkippedHost): void {
+    if ("status" in result) this.#results.push(result);
+    else this.#skipped = [...this.#skipped, result];
+  }
+
+  skip(event: PlacedEvent, hosts: readonly SkippedHost[]): void {
+    const reasons = new Map(hosts.map(({ member, reason }) => [member, reason]));
+    this.#skipped = [...this.#skipped, ...hosts];
+    for (const turn of this.#turns) if (reasons.has(turn.member)) turn.skip(event, reasons.get(turn.member)!);
+  }
+
+  /** What the leader sees now. It also asks the members again whose answers are in doubt, except those that it follows. */
+  look(): FleetEvidence {
+    const followed = this.#turns.filter(({ phase }) => isAtWork(phase) && phase !== "returning");
+    const members = new Set([...this.#plan.targets, ...this.#fleet.facts.keys()]);
+    for (const { member } of followed) members.delete(member);
+    this.#fleet.refresh([...members]);
+    const targets = this.#turns.map(({ evidence }) => evidence);
+    const settings = { ...this.settings, retain: retainsWith(this.settings, this.#plan) };
+    return { targets, services: this.#fleet.services(targets), batch: this.#plan.batch, settings };
   }
 
   /** @param known the number of results that the caller has. */
-  progress(known: number): RolloutProgress {
-    const { plan, waiting, end } = this;
-    const running = this.turns.filter(({ phase }) => phase === "working" || phase === "observed");
+  progress(known: number, waiting: string): RolloutProgress {
+    const { plan, end } = this;
     return {
-      results: this.results.slice(Math.max(0, known)),
-      running: running.map(({ progress }) => progress),
+      results: this.#results.slice(Math.max(0, known)),
+      running: this.#turns.filter(({ phase }) => isOpen(phase)).map(({ progress }) => progress),
       waiting,
-      ...known <= 0 && { plan },
+      ...(known <= 0 || end) && { plan },
       ...end && { end },
     };
   }
 
   /** @param known undefined for the failures and the last other results, with one line of output each. */
-  view(known?: number): Omit<RolloutView, "ageMs" | "hasLease" | "from"> {
-    const { settings: { name, version, by }, plan: { id, targets }, waiting, end } = this;
-    const { results, running } = this.progress(known ?? 0);
-    const { notStarted, summary, exitCode } = this.outcome;
+  view(known: number | undefined, waiting: string): Omit<RolloutView, "ageMs" | "hasLease" | "from"> {
+    const { settings: { name, version, by }, plan: { id, targets }, end } = this;
+    const { results, running } = this.progress(known ?? 0, waiting);
+    const { notStarted, summary, exitCode, results: last } = this.outcome;
     const cut = <T>(items: readonly T[]) => fitting(items.slice(0, VIEWED_MAX), VIEWED_BYTES);
     const brief = () =>
-      this.outcome.results.map((result) => ({ ...result, output: result.output.slice(-1) })).sort((a, b) =>
-        Number(a.status !== "ok") - Number(b.status !== "ok")
-      );
+      last.map(({ explanation: _, ...result }) => ({ ...result, output: result.output.slice(-1) }))
+        .sort((a, b) => Number(a.status !== "ok") - Number(b.status !== "ok"));
     const shown = known === undefined ? cut(brief().reverse()).reverse() : cut(results);
-    const passed = new Set([...running, ...this.skipped].map(({ member }) => member));
+    const atWork = running.map(({ explanation, ...host }) => ({
+      ...host,
+      ...known !== undefined && explanation && { explanation },
+    }))
+      .sort((a, b) => Number(a.step === "observing") - Number(b.step === "observing"));
+    const passed = new Set([...running, ...this.#skipped].map(({ member }) => member));
     const pending = notStarted.filter((member) => !passed.has(member));
     // A caller that follows the results gets the end with the last of them.
     const isWhole = known === undefined || shown.length === results.length;
     return {
-      ...{ id, name, version, by, waiting },
+      id,
+      name,
+      version,
+      by,
+      waiting,
       total: targets.length,
       done: targets.length - pending.length - running.length,
       results: shown,
-      running: cut(
-        running.toSorted((a, b) => Number(a.step === "observing") - Number(b.step === "observing")),
-      ),
+      running: cut(atWork),
       pending: cut(pending),
       ...end && isWhole && { end: { summary, fault: end.retainFault, exitCode } },
     };

@@ -1,4 +1,4 @@
-/** What a leader knows about the members now: their last answers, and what gossip says. */
+/** Collects what a leader knows about the members: their last answers, and what gossip says. It decides nothing. */
 import type { Clock } from "../../base/ports.ts";
 import { tagsOf } from "../../base/service_copy.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
@@ -7,8 +7,8 @@ import type { Tags } from "../../services/check_spec.ts";
 import { type HostFacts, type Lease, NO_STAMP, PLAN } from "../calls.ts";
 import { hasLeft, type Roster } from "../cluster.ts";
 import type { PeerCalls } from "../peer_calls.ts";
-import type { HostPhase, Outlook, ServiceState, TargetState } from "./next_step.ts";
-import { amountOf, type Settings } from "./request.ts";
+import { isAtWork } from "../phases.ts";
+import type { HostEvidence, ServiceEvidence, Target } from "./evidence.ts";
 
 /** An answer that gossip contradicts is renewed at most this often, and only so many at a time. */
 const REFRESH_MS = 1_000;
@@ -28,35 +28,36 @@ export class Fleet {
   /** The last answer of each member. */
   readonly facts = new Map<string, HostFacts>();
   readonly #parts: FleetParts;
-  readonly #settings: Settings;
+  readonly #request: { readonly name: string; readonly version: string };
   /** When each member was last asked, and when it was asked for the answer that counts. Answers can overtake. */
   readonly #askedMs = new Map<string, number>();
   readonly #answeredMs = new Map<string, number>();
+  readonly #silent = new Set<string>();
   readonly #decoded = new WeakMap<MemberRecord, Gossip>();
-  /** For each service, the highest numbers of healthy hosts and of all hosts during the roll-out. */
-  readonly #peaks = new Map<string, { healthy: number; offering: number }>();
+  readonly #peaks = new Map<string, Omit<ServiceEvidence, "serving">>();
   /** An agent of version 1.3.0 tells only what it would drain at the moment. These are all that it has told. */
   readonly #drained = new Map<string, readonly string[]>();
 
-  constructor(parts: FleetParts, settings: Settings) {
+  constructor(parts: FleetParts, { name, version }: { readonly name: string; readonly version: string }) {
     this.#parts = parts;
-    this.#settings = settings;
+    this.#request = { name, version };
   }
 
   async ask(member: string, lease?: Lease, stamp: number = NO_STAMP): Promise<HostFacts | undefined> {
     const { calls, clock } = this.#parts;
-    const { name, version } = this.#settings;
     const askedMs = clock.nowMs();
     this.#askedMs.set(member, askedMs);
-    const facts = await calls.ask(member, PLAN, { name, version, stamp, ...lease && { lease } });
-    if (facts === undefined || askedMs < (this.#answeredMs.get(member) ?? -Infinity)) return facts;
+    const facts = await calls.ask(member, PLAN, { ...this.#request, stamp, ...lease && { lease } });
+    if (askedMs < (this.#answeredMs.get(member) ?? -Infinity)) return facts;
+    if (facts === undefined) return void this.#silent.add(member);
+    this.#silent.delete(member);
     this.#answeredMs.set(member, askedMs);
     this.facts.set(member, facts);
     this.#drained.set(member, facts.drains ?? [...new Set([...this.drainsOf(member), ...facts.drained])]);
     return facts;
   }
 
-  /** Asks those of these members again that gossip contradicts. */
+  /** Asks those of these members again that are silent, or whose last answer gossip contradicts. */
   refresh(members: readonly string[]): void {
     const askedMs = (member: string) => this.#askedMs.get(member) ?? -Infinity;
     const dueMs = this.#parts.clock.nowMs() - REFRESH_MS;
@@ -79,84 +80,65 @@ export class Fleet {
     return this.#drained.get(member) ?? [];
   }
 
-  checksOf(member: string): readonly string[] {
-    const copies = () => this.#parts.roster.member(member)?.copies ?? [];
-    return this.facts.get(member)?.checks ?? copies().map(({ service }) => service);
-  }
-
-  /** The tags that the member has by its own word, and that this agent does not see. */
-  unseenTags(member: string): string[] {
-    const { tags } = this.#gossipOf(member);
-    return this.facts.get(member)?.drained.filter((tag) => !tags.has(tag)) ?? [];
-  }
-
-  /** Why a finished host is no longer well; "" if it is. */
-  relapseOf(member: string): string {
-    const facts = this.facts.get(member);
-    const checks = this.checksOf(member);
-    if (checks.length > 0 && this.#parts.roster.member(member)?.status === MemberStatus.failed) {
-      return "its agent has failed";
-    }
-    const isExcused = facts?.busy.some((service) => checks.includes(service));
-    return facts?.isFailing && !isExcused ? facts.failure || "a check fails" : "";
-  }
-
-  targetState(name: string, phase: HostPhase = "pending", isFirst = false): TargetState {
+  host(name: string): HostEvidence {
     const { roster } = this.#parts;
-    const { skipCurrent, version } = this.#settings;
+    const member = roster.member(name);
     const facts = this.facts.get(name);
     const { tags } = this.#gossipOf(name);
-    const isCurrent = skipCurrent && facts?.current === version && !facts.isFailing;
+    const drains = this.drainsOf(name);
+    const checks = this.#checksOf(name);
+    const own = [...new Set([...checks, ...drains])];
     return {
-      ...{ name, phase, isFirst },
-      isLast: name === roster.localMember().name && facts?.restarts === true,
-      isFailing: facts?.isFailing === true && this.#seemsFailing(name),
-      skip: hasLeft(roster.member(name)) || facts?.isLeaving ? "left" : isCurrent ? "current" : undefined,
-      loses: this.#guardedOf(name).filter((service) => tags.has(service) || facts?.drained.includes(service)),
+      name,
+      presence: hasLeft(member) || facts?.isLeaving
+        ? "left"
+        : member!.status === MemberStatus.failed
+        ? "failed"
+        : "alive",
+      isSilent: this.#silent.has(name),
+      drains,
+      checks,
+      seen: own.filter((service) => this.#isSeen(name, service)),
+      serves: own.filter((service) => tags.has(service) || facts?.drained.includes(service)),
+      failure: facts?.isFailing ? facts.failure || "a check fails" : "",
+      isBusy: [...facts?.busy ?? [], ...facts?.held ?? []].some((service) => checks.includes(service)),
+      reboots: facts?.reboots ?? facts?.restarts ?? false,
+      endsLeader: name === roster.localMember().name && facts?.restarts === true,
+      current: facts?.current,
+      lastStamp: facts?.lastStamp ?? NO_STAMP,
     };
   }
 
-  /** The state before the first host starts. */
-  outlook(names: readonly string[], batch: number): Outlook {
-    const targets = names.map((name) => this.targetState(name));
-    return { targets, services: this.serviceStates(targets, batch), batch };
-  }
-
-  /** The services that the targets give up. */
-  serviceStates(targets: readonly TargetState[], batch: number): Map<string, ServiceState> {
-    const atWork = new Set(
-      targets.filter(({ phase }) => phase === "working" || phase === "unknown").map(({ name }) => name),
+  /** The services that these targets check or drain. Each call also raises their highest numbers of hosts. */
+  services(targets: readonly Target[]): Map<string, ServiceEvidence> {
+    const phases = new Map(targets.map(({ name, phase }) => [name, phase]));
+    const members = this.#parts.roster.members().map(({ name }) => name).filter((name) =>
+      this.#gossipOf(name) !== GONE
     );
-    const begun = new Set(targets.filter(({ phase }) => phase !== "pending").map(({ name }) => name));
-    const members = this.#parts.roster.members().map(({ name }) => name);
-    const services = new Set(targets.flatMap(({ name }) => this.#guardedOf(name)));
+    const services = new Set(targets.flatMap(({ checks, drains }) => [...checks, ...drains]));
     return new Map(Array.from(services, (service) => {
-      const isOut = (member: string) =>
-        atWork.has(member) && this.#guardedOf(member).includes(service) ||
-        this.facts.get(member)?.held.includes(service);
-      const serving = new Set(
-        members.filter((member) => this.#gossipOf(member).tags.has(service) && !isOut(member)),
+      const serving = new Set(members.filter((member) => this.#isSeen(member, service)));
+      const healthy = members.filter((member) => {
+        const phase = phases.get(member) ?? "pending";
+        return serving.has(member)
+          ? !isAtWork(phase)
+          : phase === "pending" && this.#isReturning(member, service);
+      });
+      const offering = members.filter((member) =>
+        serving.has(member) || this.#gossipOf(member).copies?.some((copy) => copy.service === service)
       );
-      const others = members.filter((member) => !serving.has(member) && this.#gossipOf(member) !== GONE);
-      const returning = others.filter((member) => !begun.has(member) && this.#isReturning(member, service));
-      const offering = others.filter((member) =>
-        this.#gossipOf(member).copies?.some((copy) => copy.service === service)
-      );
-      const needed = this.#needed(service, serving.size + returning.length, serving.size + offering.length);
-      return [service, {
-        serving,
-        needed: this.#settings.minHealthy === "" && batch >= targets.length ? 0 : needed,
-      }];
+      const before = this.#peaks.get(service);
+      const peaks = {
+        mostHealthy: Math.max(healthy.length, before?.mostHealthy ?? 0),
+        mostOffering: Math.max(offering.length, before?.mostOffering ?? 0),
+      };
+      this.#peaks.set(service, peaks);
+      return [service, { serving, ...peaks }];
     }));
   }
 
-  #needed(service: string, healthyNow: number, offeringNow: number): number {
-    const { minHealthy } = this.#settings;
-    const healthy = Math.max(healthyNow, this.#peaks.get(service)?.healthy ?? 0);
-    const offering = Math.max(offeringNow, this.#peaks.get(service)?.offering ?? 0);
-    this.#peaks.set(service, { healthy, offering });
-    // The default must not block the only host of a service, or the last one that works.
-    return minHealthy === "" ? Number(healthy >= 2) : amountOf(minHealthy, offering, Math.ceil);
+  #isSeen(member: string, service: string): boolean {
+    return this.#gossipOf(member).tags.has(service) && !this.facts.get(member)?.held.includes(service);
   }
 
   /** True if only another deployment or late gossip hides the host's service. */
@@ -165,24 +147,27 @@ export class Fleet {
     return facts !== undefined && [...facts.held, ...facts.drained].includes(service);
   }
 
-  /** A handler without `drain` may interrupt its services too. That counts only if the user has asked for a minimum. */
-  #guardedOf(member: string): readonly string[] {
-    const drains = this.drainsOf(member);
-    return drains.length === 0 && parseInt(this.#settings.minHealthy) > 0 ? this.checksOf(member) : drains;
+  /** Version 1.4.0 also names services that do not count, which its tags then lack. Version 1.3.0 names none. */
+  #checksOf(member: string): readonly string[] {
+    const { checks, tags = {}, drained = [], isFailing } = this.facts.get(member) ?? {};
+    if (checks !== undefined) return checks.filter((service) => Object.hasOwn(tags, service));
+    const copies = this.#parts.roster.member(member)?.copies ?? [];
+    const counted = copies.filter(({ state }) => state === "passing" || state === "failing" && isFailing);
+    return [...new Set([...drained, ...counted.map(({ service }) => service)])];
   }
 
   #isDoubtful(member: string): boolean {
     const facts = this.facts.get(member);
+    const { tags, copies = [] } = this.#gossipOf(member);
     if (this.#gossipOf(member) === GONE) return false;
-    return facts === undefined || facts.isFailing !== this.#seemsFailing(member) ||
-      facts.held.length + facts.busy.length + this.unseenTags(member).length > 0;
-  }
-
-  #seemsFailing(member: string): boolean {
-    const { tags, copies } = this.#gossipOf(member);
-    const checks = this.checksOf(member);
-    if (copies === undefined) return checks.some((service) => !tags.has(service));
-    return copies.some(({ service, state }) => state === "failing" && checks.includes(service));
+    if (facts === undefined || this.#silent.has(member) || facts.isLeaving) return true;
+    const checks = this.#checksOf(member);
+    const seemsFailing = copies.some(({ service, state }) =>
+      state === "failing" && (facts.checks?.includes(service) ?? true)
+    );
+    const lacksTag = !facts.isFailing && checks.some((service) => !tags.has(service));
+    return facts.isFailing !== seemsFailing || lacksTag || facts.held.length + facts.busy.length > 0 ||
+      facts.drained.some((service) => !tags.has(service));
   }
 
   #gossipOf(name: string): Gossip {

@@ -1,293 +1,295 @@
-/** The leader's side of one target: start its run, follow it, see it return to DNS, and observe it. */
+/** The leader's side of one target: start its run, follow it, and then observe the host. */
 import { formatGoDuration } from "../../base/go_duration.ts";
-import { listNames } from "../../health/text.ts";
-import { MemberStatus } from "../../serf/members/member.ts";
-import { sleep, waitAtMost } from "../../support/timing.ts";
-import { type HostFacts, type RunState, START, STATUS, STEPS } from "../calls.ts";
-import { deploymentText, NOT_RETURNED_TEXT, relapseText, requesterText } from "../labels.ts";
+import { sleep } from "../../support/timing.ts";
+import { type HostFacts, OBSERVE, START } from "../calls.ts";
+import { relapseOf } from "../failure.ts";
+import { DEFAULT_LIMITS } from "../limits.ts";
+import { isAtWork, isOpen, type TargetPhase } from "../phases.ts";
 import type { PlacedEvent } from "../retained/entry.ts";
-import type { Fleet, FleetParts } from "./fleet.ts";
+import type { Standing, Target } from "./evidence.ts";
+import type { Fleet } from "./fleet.ts";
+import { HostCalls } from "./host_calls.ts";
 import type { LeaseKeeper } from "./lease_keeper.ts";
-import type { HostPhase } from "./next_step.ts";
+import { healthOf, HIDDEN_MS_MIN, isReplaced, verdictOf } from "./next_step.ts";
+import { Observer } from "./observer.ts";
 import type { HostResult, RunningHost, SkippedHost } from "./progress.ts";
-import type { Settings } from "./request.ts";
+import { type Ending, failed, OK, type RemoteParts, RemoteRun, unknown } from "./remote_run.ts";
 
-/** After this time without an answer, the result of a host is unknown. */
-const SILENCE_MS = 15_000;
-const REPEAT_MS = 500;
-/** The pause between two requests to a host is a tenth of its time so far, within these limits. */
-const PAUSE_MS_MIN = 100;
-const PAUSE_MS_MAX = 1_000;
-/** How often the leader looks at its own member list. */
-const LOOK_MS = 100;
+/** How often the leader looks at its own member list. The first looks come sooner, because gossip is mostly fast. */
+const LOOK_MS_MIN = 5;
+const LOOK_MS_MAX = 100;
+/** An older answer is too old for a start. */
+const FRESH_MS = 1_000;
 
-export interface TurnParts extends FleetParts {
+export interface TurnParts extends RemoteParts {
   readonly fleet: Fleet;
-  readonly lease: Pick<LeaseKeeper, "ask" | "expectRestart">;
-  readonly settings: Settings;
-  readonly event: PlacedEvent;
-  isStopped(): boolean;
-  /** True after `serf rollout -stop`. */
-  isDismissed(): boolean;
-  /** Called if a stop cuts the observation short. */
-  onUnobserved(): void;
-  /** Called before a run that restarts its agent. @returns why it must not start, or "". */
-  prepareRestart(member: string): Promise<string>;
-  /** Called when the phase has changed. */
-  onChanged(result?: HostResult): void;
+  readonly lease: Pick<LeaseKeeper, "renewAt" | "expectRestart">;
+  /** Called when a run starts. @returns why it must not, or "". */
+  prepare(member: string, restarts: boolean): Promise<string>;
+  /** Called when the phase has changed, and later with the result. */
+  onChanged(result?: HostResult | SkippedHost): void;
 }
 
-type Ending = Pick<HostResult, "status" | "failure">;
-
-const OK: Ending = { status: "ok", failure: "" };
-const failed = (failure: string): Ending => ({ status: "failed", failure });
+/** What the plan of a rollback says of a host. */
+export type Role = Pick<Standing, "isUnaffected" | "wasFailing" | "wasRunning">;
 
 export class HostTurn {
   readonly member: string;
-  phase: HostPhase = "pending";
-  isFirst = false;
-  step = "starting";
   readonly #parts: TurnParts;
+  readonly #role: Role;
+  #phase: TargetPhase = "pending";
   #waitingFor = "";
-  #output: readonly string[] = [];
-  #news = Promise.withResolvers<void>();
+  #run: RemoteRun | undefined = undefined;
+  #stamp: number | undefined = undefined;
+  #proves: readonly string[] = [];
+  /** The answer on which a start can rely, and its time. */
+  #ready: { readonly facts: HostFacts; readonly atMs: number } | undefined = undefined;
   #beganMs = 0;
   #durationMs = 0;
-  #isCurrent = false;
+  #reported = Promise.resolve();
 
-  constructor(parts: TurnParts, member: string) {
+  constructor(parts: TurnParts, member: string, role: Role = {}) {
     this.#parts = parts;
     this.member = member;
+    this.#role = role;
   }
 
-  /** True until the host has reported the end of its run. */
-  get isRunning(): boolean {
-    return this.phase === "working" && this.step !== "returning";
+  get phase(): TargetPhase {
+    return this.#phase;
+  }
+
+  /** The stamp of the roll-out when it started the host, or found the payload there. */
+  get stamp(): number | undefined {
+    return this.#stamp;
+  }
+
+  /** Resolves when the last result has been given to `onChanged`. */
+  get reported(): Promise<void> {
+    return this.#reported;
+  }
+
+  get evidence(): Target {
+    const stamp = this.#stamp;
+    const standing = { phase: this.#phase, proves: this.#proves, ...stamp !== undefined && { stamp } };
+    return { ...this.#parts.fleet.host(this.member), ...this.#role, ...standing };
   }
 
   /** True while another leader could not see that the host is at work: before its drain, and during a restart. */
   get needsLease(): boolean {
-    const restarts = this.#parts.fleet.facts.get(this.member)?.restarts || this.step === "restarting";
-    return this.phase === "working" && (this.step === "starting" || restarts && !this.#parts.isDismissed());
+    const restarts = this.#parts.fleet.facts.get(this.member)?.restarts || this.#phase === "restarting";
+    return this.#phase === "starting" || isAtWork(this.#phase) && restarts && !this.#parts.isDismissed();
   }
 
   get progress(): RunningHost {
-    const { member, step } = this;
+    const { output = [], explanation = [] } = this.#run ?? {};
     return {
-      member,
-      step,
+      member: this.member,
+      step: this.#phase,
       failure: this.#waitingFor,
       // The observation counts from its own start.
       durationMs: this.#elapsedMs - this.#durationMs,
-      lastLine: this.#output.at(-1) ?? "",
+      lastLine: output.at(-1) ?? "",
+      ...this.#phase === "checking" && explanation.length > 0 && { explanation },
     };
   }
 
-  async start(isFirst: boolean): Promise<void> {
-    const { clock, lease, fleet, isStopped, onChanged } = this.#parts;
-    this.phase = "working";
-    this.isFirst = isFirst;
+  /**
+   * Starts the run if the host has just answered. Otherwise it only asks the host and renews its lease, and the host is
+   * pending again, so that the rules decide once more with that answer.
+   */
+  async start(event: PlacedEvent): Promise<void> {
+    const { clock, lease, onChanged } = this.#parts;
+    const ready = this.#ready;
+    this.#ready = undefined;
+    this.#phase = "starting";
     this.#beganMs = clock.nowMs();
-    // The agent may have restarted since the plan, which does no harm until it is asked to start.
-    const facts = await this.#insist(() => lease.ask(this.member));
-    if (isStopped() || fleet.targetState(this.member).skip !== undefined) {
-      this.phase = "pending";
-      return onChanged();
+    if (ready !== undefined && clock.nowMs() - ready.atMs < FRESH_MS) {
+      return await this.#deploy(event, ready.facts);
     }
-    if (facts?.restarts) lease.expectRestart(this.member, true);
-    const ending = await this.#run(facts);
-    if (facts?.restarts) lease.expectRestart(this.member, false);
-    await this.#finish(ending);
+    const facts = await new HostCalls(this.#parts, this.member).insist(
+      () => lease.renewAt(this.member),
+      () => HIDDEN_MS_MIN,
+    );
+    if (this.#phase !== "starting") return;
+    if (facts === undefined && this.evidence.presence !== "left" && !this.#parts.isStopped()) {
+      this.#durationMs = this.#elapsedMs;
+      return this.#end(failed("it does not answer, and was not started"));
+    }
+    this.#ready = facts && { facts, atMs: clock.nowMs() };
+    this.#phase = "pending";
+    onChanged();
   }
 
   /** Follows the leader's own run after its restart. @param agoMs the time since it began. */
-  async resume(agoMs: number): Promise<void> {
-    this.phase = "working";
-    this.step = "restarting";
+  async resume(event: PlacedEvent, agoMs: number): Promise<void> {
+    this.#phase = "restarting";
     this.#beganMs = this.#parts.clock.nowMs() - agoMs;
-    await this.#finish(await this.#follow(() => this.#askStatus(), true));
-  }
-
-  /** A host that has the payload already, such as a canary, is watched like a finished one. */
-  skip(reason: SkippedHost["reason"]): void {
-    this.phase = "skipped";
-    this.#isCurrent = reason === "current";
-  }
-
-  /** The host says that its run has ended, so the next request need not wait. */
-  onEnded(): void {
-    this.#news.resolve();
-  }
-
-  /** Takes the success of a finished host back if it is no longer well. */
-  watch(): void {
-    const ending = this.phase === "ok" || this.phase === "skipped" && this.#isCurrent ? this.#health() : OK;
-    if (ending !== OK) this.#end(ending);
+    await this.#finish(await this.#open(event).follow(true));
   }
 
   /** For a host that had its result before the leader restarted. */
-  restore({ status, durationMs }: HostResult): void {
-    this.phase = status;
+  restore(event: PlacedEvent, { status, durationMs }: HostResult): void {
+    this.#open(event);
+    this.#phase = status;
     this.#durationMs = durationMs;
+  }
+
+  /** A host that has the payload already, such as a canary, is watched like a finished one. */
+  skip(event: PlacedEvent, reason: SkippedHost["reason"]): void {
+    this.#phase = "skipped";
+    if (reason === "current") this.#open(event);
+  }
+
+  onEnded(): void {
+    this.#run?.onEnded();
+  }
+
+  /** Takes the success of a finished host back if it fails now. */
+  watch(): void {
+    if (this.#phase !== "ok" && (this.#phase !== "skipped" || this.#stamp === undefined)) return;
+    const target = this.evidence;
+    const health = healthOf(target);
+    if (health.is === "failing" && !isReplaced(target, this.#parts.settings.version)) {
+      this.#end(this.#relapse(health.why));
+    }
+  }
+
+  /** Stops following a host that has no result yet. */
+  abandon(why: string): void {
+    if (!isOpen(this.#phase)) return;
+    if (this.#run === undefined) this.#phase = "pending";
+    else this.#end(unknown(why));
   }
 
   get #elapsedMs(): number {
     return Math.round(this.#parts.clock.nowMs() - this.#beganMs);
   }
 
-  async #run(facts: HostFacts | undefined): Promise<Ending> {
-    const { calls, roster, event, settings: { by, checkMs, observeMs, restartMs }, prepareRestart } =
-      this.#parts;
-    if (facts === undefined) return failed("it does not answer, and was not started");
-    const { holder, restarts, process } = facts;
-    if (holder !== undefined) {
-      return failed(
-        `the roll-out of ${deploymentText(holder.name, holder.version)} ${
-          requesterText(holder)
-        } has taken it`,
-      );
-    }
-    const fault = restarts ? await prepareRestart(this.member) : "";
-    if (fault !== "") return failed(fault);
-    const start = { ...event, process, by, from: roster.localMember().name, checkMs, observeMs, restartMs };
-    return await this.#follow(() => calls.ask(this.member, START, start), restarts);
+  #open(event: PlacedEvent): RemoteRun {
+    this.#stamp = event.place.stamp;
+    this.#run = new RemoteRun(
+      this.#parts,
+      this.member,
+      event,
+      (phase, waitingFor) => this.#show(phase, waitingFor),
+    );
+    return this.#run;
   }
 
-  async #follow(askFirst: () => Promise<RunState | undefined>, restarts: boolean): Promise<Ending> {
-    const { clock, settings } = this.#parts;
-    for (let ask = askFirst;; ask = () => this.#askStatus()) {
-      this.#news = Promise.withResolvers();
-      const state = await (restarts ? this.#awaitReturn(ask) : this.#insist(ask));
-      if (state === undefined) {
-        const late = `${NOT_RETURNED_TEXT} within ${formatGoDuration(settings.restartMs)}`;
-        return {
-          status: "unknown",
-          failure: restarts && !this.#parts.isDismissed() ? late : "its agent no longer answers",
-        };
-      }
-      const { step, phase = step } = state;
-      const failure = state.failure.slice(0, 512);
-      if (state.output.length > 0) this.#output = state.output.slice(-10).map((line) => line.slice(0, 256));
-      if (step === "ok" || step === "failed") return { status: step, failure };
-      if (!STEPS.some((known) => known === step)) {
-        return {
-          status: "unknown",
-          failure: `its agent has restarted${restarts ? " before its handler had ended" : ""}`,
-        };
-      }
-      this.#show(phase === "starting" ? step : phase.slice(0, 32), failure);
-      await waitAtMost(
-        clock,
-        this.#news.promise,
-        Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, this.#elapsedMs / 10)),
-      );
-    }
+  async #deploy(event: PlacedEvent, { restarts, process, ...facts }: HostFacts): Promise<void> {
+    const { calls, roster, lease, prepare, settings: { by, observeMs, restartMs, ...settings } } =
+      this.#parts;
+    const checkMs = settings.checkMs || facts.checkMs || DEFAULT_LIMITS.checkMs;
+    const start = { ...event, process, by, from: roster.localMember().name, checkMs, observeMs, restartMs };
+    const run = this.#open(event);
+    if (restarts) lease.expectRestart(this.member, true);
+    const fault = await prepare(this.member, restarts);
+    const ending = fault === ""
+      ? await run.follow(restarts, () => calls.ask(this.member, START, start))
+      : failed(fault);
+    if (restarts) lease.expectRestart(this.member, false);
+    await this.#finish(ending);
   }
 
   async #finish(ran: Ending): Promise<void> {
-    const { fleet, settings } = this.#parts;
-    const hasChecks = ran.status === "ok" && fleet.checksOf(this.member).length > 0;
-    const ending = hasChecks ? await this.#awaitTags() : ran;
-    this.#durationMs = this.#elapsedMs;
-    this.#end(hasChecks && ending === OK && settings.observeMs > 0 ? await this.#observe() : ending);
+    if (!isOpen(this.#phase)) return;
+    const isObserved = ran.status === "ok" && this.evidence.checks.length > 0;
+    if (isObserved) this.#show("returning", "");
+    const ending = isObserved ? await this.#observe() : ran;
+    if (!isOpen(this.#phase)) return;
+    if (this.#phase !== "observing") this.#durationMs = this.#elapsedMs;
+    if (ending.status === "ok") this.#proves = this.evidence.checks;
+    this.#end(ending);
   }
 
-  /** Gossip can be late. The next host must not leave DNS before this one is back. */
-  async #awaitTags(): Promise<Ending> {
-    const { clock, fleet, settings, isStopped } = this.#parts;
-    const endMs = clock.nowMs() + Math.max(SILENCE_MS, settings.waitMs);
-    if (!await this.#insist(() => fleet.ask(this.member))) return this.#lost();
-    while (fleet.unseenTags(this.member).length > 0 && this.#isAlive && !isStopped()) {
-      const unseen = `gossip has not brought its tag ${listNames(fleet.unseenTags(this.member))} back`;
-      if (clock.nowMs() >= endMs) return failed(`${unseen}. Run 'serf doctor'`);
-      this.#show("returning", `${unseen}; -wait limits this`);
-      await sleep(clock, LOOK_MS);
-    }
-    return this.#health();
-  }
-
+  /** Watches the host until there is a verdict. A success needs an answer of the host from after the observation. */
   async #observe(): Promise<Ending> {
-    const { clock, fleet, settings: { observeMs }, isStopped, onChanged } = this.#parts;
-    const endMs = clock.nowMs() + observeMs;
-    this.phase = "observed";
+    const { clock, fleet, settings: { observeMs } } = this.#parts;
+    const observer = new Observer(clock);
+    let pauseMs = LOOK_MS_MIN;
+    await fleet.ask(this.member);
+    for (let isConfirmed = observeMs === 0; isOpen(this.#phase);) {
+      const ending = this.#judge(observer);
+      if (ending !== undefined && (ending !== OK || isConfirmed)) return ending;
+      isConfirmed = ending === OK || observeMs === 0;
+      if (ending === undefined) await sleep(clock, pauseMs = Math.min(LOOK_MS_MAX, 2 * pauseMs));
+      else {
+        const [relapse] = await Promise.all([this.#run!.askRelapse(), fleet.ask(this.member)]);
+        if (relapse !== undefined) return relapse;
+      }
+    }
+    return OK;
+  }
+
+  /** Looks at the host once. @returns undefined while the verdict is open. */
+  #judge(observer: Observer): Ending | undefined {
+    const { fleet, settings, isStopped } = this.#parts;
+    const target = this.evidence;
+    const health = healthOf(target);
+    if (observer.look(health.is === "well", fleet.facts.get(this.member)?.process)) this.#onVisible(observer);
+    if (health.is === "hidden") this.#waitingFor = `${health.why}; -wait limits this`;
+    if (isReplaced(target, settings.version)) {
+      return unknown("a newer deployment has replaced its version", "replaced");
+    }
+    const verdict = verdictOf(target, observer, settings);
+    if (verdict?.status === "ok") return OK;
+    if (verdict !== undefined) {
+      return verdict.status === "failed" ? this.#relapse(verdict.why) : unknown(verdict.why);
+    }
+    // Without -observe, a stop still waits for the moment in which gossip brings the tags.
+    const isCut = isStopped() && (settings.observeMs > 0 || observer.hiddenMs >= HIDDEN_MS_MIN);
+    return isCut ? unknown("it was stopped before the end of its observation") : undefined;
+  }
+
+  /** The host is seen serving, for the first time or again. */
+  #onVisible({ seenMs, hiddenMs }: Observer): void {
+    const { calls, settings: { name, observeMs }, onChanged } = this.#parts;
+    if (seenMs >= observeMs) return;
+    // The host runs its checks often only for -observe after its run, and forgets that at a restart.
+    if (hiddenMs >= FRESH_MS || this.#phase === "observing") {
+      void calls.ask(this.member, OBSERVE, { name, forMs: observeMs - seenMs });
+    }
+    if (this.#phase !== "observing") this.#durationMs = this.#elapsedMs;
     this.#show(
       "observing",
       `its checks must keep passing for ${formatGoDuration(observeMs)}; -observe sets this`,
     );
     onChanged();
-    while (clock.nowMs() < endMs) {
-      if (isStopped()) this.#parts.onUnobserved();
-      if (this.#health() !== OK || isStopped()) return this.#health();
-      await sleep(clock, Math.min(LOOK_MS, endMs - clock.nowMs()));
+  }
+
+  #relapse(why: string): Ending {
+    return { status: "failed", failure: relapseOf(why) };
+  }
+
+  #show(phase: TargetPhase, waitingFor: string): void {
+    if (!isOpen(this.#phase)) return;
+    this.#phase = phase;
+    this.#waitingFor = waitingFor;
+  }
+
+  /** The rules see the new phase at once. The result follows when the host has recorded and explained a failure. */
+  #end({ status, failure }: Ending): void {
+    const { member } = this;
+    const { onChanged } = this.#parts;
+    this.#phase = status;
+    if (status === "skipped") {
+      this.#stamp = undefined;
+      return onChanged({ member, reason: "unneeded" });
     }
-    // Silence is no proof of health, and gossip can miss a short failure.
-    const state = await this.#askStatus();
-    if (state?.step === "failed") return failed(state.failure.slice(0, 512));
-    return await this.#insist(() => fleet.ask(this.member)) ? this.#health() : this.#lost();
-  }
-
-  #health(): Ending {
-    const relapse = this.#parts.fleet.relapseOf(this.member);
-    return relapse === "" ? OK : failed(relapseText(relapse));
-  }
-
-  /** A host may leave after its success, as in scaling in. */
-  #lost(): Ending {
-    const hasLeft = this.#parts.fleet.targetState(this.member).skip === "left";
-    return hasLeft ? OK : failed(relapseText("its agent does not answer"));
-  }
-
-  #show(step: string, waitingFor: string): void {
-    const limit = `for at most ${
-      formatGoDuration(this.#parts.settings.restartMs)
-    }; -restart-timeout sets this`;
-    this.step = step;
-    this.#waitingFor = step === "restarting" ? limit : waitingFor;
-  }
-
-  #end(ending: Ending): void {
-    this.phase = ending.status;
-    this.#parts.onChanged({
-      member: this.member,
-      durationMs: this.#durationMs,
-      ...ending,
-      output: this.#output,
-    });
-  }
-
-  get #isAlive(): boolean {
-    const { roster } = this.#parts;
-    return roster.state !== "shutdown" && roster.member(this.member)?.status === MemberStatus.alive;
-  }
-
-  #askStatus(): Promise<RunState | undefined> {
-    const { calls, event: { name, place } } = this.#parts;
-    return calls.ask(this.member, STATUS, { ...place, name });
-  }
-
-  /** Repeats a request until the member answers, is gone, or has been silent for too long. */
-  async #insist<T>(ask: () => Promise<T | undefined>): Promise<T | undefined> {
-    const { clock } = this.#parts;
-    const endMs = clock.nowMs() + SILENCE_MS;
-    for (;;) {
-      const reply = await ask();
-      if (reply !== undefined || !this.#isAlive || clock.nowMs() >= endMs) return reply;
-      await sleep(clock, REPEAT_MS);
-    }
-  }
-
-  /** Like {@linkcode #insist}, for a member that is expected to be away. It has returned when it is in the cluster. */
-  async #awaitReturn(ask: () => Promise<RunState | undefined>): Promise<RunState | undefined> {
-    const { clock, roster, settings, isDismissed } = this.#parts;
-    const beganMs = clock.nowMs();
-    for (;;) {
-      const reply = this.#isAlive ? await ask() : undefined;
-      const limitMs = isDismissed() ? Math.min(SILENCE_MS, settings.restartMs) : settings.restartMs;
-      if (reply !== undefined || roster.state === "shutdown" || clock.nowMs() - beganMs >= limitMs) {
-        return reply;
-      }
-      this.#show("restarting", "");
-      await sleep(clock, REPEAT_MS);
-    }
+    const report = () => {
+      const { output = [], explanation = [] } = this.#run ?? {};
+      const details = failure && { cause: failure.cause, ...explanation.length > 0 && { explanation } };
+      onChanged({
+        member,
+        status,
+        durationMs: this.#durationMs,
+        failure: failure?.text ?? "",
+        output,
+        ...details,
+      });
+    };
+    if (status !== "failed" || this.#run === undefined) return report();
+    onChanged();
+    this.#reported = this.#run.settle(failure!).then(report);
   }
 }

@@ -1,43 +1,16 @@
 /**
- * Decides what a roll-out does next. It takes a host out only while its services can spare it, and while the finished
- * hosts are still well. See deploy.md.
+ * The four rules of a roll-out: spare, proof, evidence and turns. Each decision is a function of what the leader has seen.
+ * deploy.md states the rules for users.
  */
+import { listNames } from "../../health/text.ts";
+import { drainClaim, REBOOT_CLAIM } from "../batch_lease.ts";
+import { isAtWork, isOpen } from "../phases.ts";
+import type { FleetEvidence, HostEvidence, Observation, RolloutEvidence, Target } from "./evidence.ts";
 import type { SkippedHost } from "./progress.ts";
+import { amountOf, isRollback, type Settings } from "./request.ts";
 
-export type HostPhase = "pending" | "working" | "observed" | "ok" | "failed" | "unknown" | "skipped";
-
-export interface TargetState {
-  readonly name: string;
-  /** A finished host that fails later becomes `failed`. */
-  readonly phase: HostPhase;
-  /** True if it began before any host had passed its observation. */
-  readonly isFirst: boolean;
-  /** True for the leader, if it restarts. */
-  readonly isLast: boolean;
-  readonly isFailing: boolean;
-  readonly skip: SkippedHost["reason"] | undefined;
-  /** The services that it serves, and would stop serving. */
-  readonly loses: readonly string[];
-}
-
-export interface ServiceState {
-  /** The hosts that serve it, without those that are at work. */
-  readonly serving: ReadonlySet<string>;
-  /** So many must keep serving. */
-  readonly needed: number;
-}
-
-export interface FleetState {
-  /** In the planned order. */
-  readonly targets: readonly TargetState[];
-  readonly services: ReadonlyMap<string, ServiceState>;
-  readonly batch: number;
-  readonly maxFailures: number;
-  readonly retains: boolean;
-  readonly isStopped: boolean;
-  /** True if the wait for a spare host has lasted too long. */
-  readonly isOutOfTime: boolean;
-}
+/** A hidden host has this time even with a shorter `-wait`, because gossip and answers can always be a little late. */
+export const HIDDEN_MS_MIN = 15_000;
 
 /** Why a host cannot go. */
 export interface Shortage {
@@ -49,99 +22,251 @@ export interface Shortage {
 export type Step =
   | { readonly action: "start"; readonly hosts: readonly string[] }
   | { readonly action: "skip"; readonly hosts: readonly SkippedHost[] }
-  /** Without a shortage, for hosts that are at work. `isEnding` if no further host will start. */
-  | { readonly action: "wait"; readonly shortage?: Shortage; readonly isEnding?: boolean }
-  | { readonly action: "stop"; readonly shortage?: Shortage }
+  /** For a spare host, or else for the hosts that have started. */
+  | { readonly action: "wait"; readonly shortage?: Shortage }
+  /** Take the lease of a batch, and give it back. */
+  | { readonly action: "claim"; readonly claims: readonly string[]; readonly canStart: boolean }
+  | { readonly action: "pass" }
+  /** Give the targets to another roll-out, and plan again afterwards. */
+  | { readonly action: "yield" }
+  /** Stop, because a newer deployment has replaced the version on this host. */
+  | { readonly action: "resign"; readonly host: string }
+  /** No further host starts. `isFailure` if failures are the reason. `isBusy` while hosts have no result. */
+  | { readonly action: "end"; readonly isFailure: boolean; readonly isBusy: boolean }
   | { readonly action: "retain" };
 
-export function nextStep(fleet: FleetState): Step {
-  const { targets, batch } = fleet;
-  const inPhase = (...phases: HostPhase[]) => targets.filter(({ phase }) => phases.includes(phase));
-  const failures = inPhase("failed", "unknown").length;
-  const isBusy = inPhase("working", "observed").length > 0;
-  // A host with an unknown result may still be at work, so it keeps its place in the batch.
-  if (fleet.isStopped || failures > fleet.maxFailures || inPhase("unknown").length >= batch) {
-    return isBusy ? { action: "wait", isEnding: true } : { action: "stop" };
-  }
-  const pending = inPhase("pending");
-  const skipped = pending.flatMap(({ name, skip }) =>
-    skip === undefined ? [] : { member: name, reason: skip }
-  );
+export type Health =
+  | { readonly is: "well" | "gone" }
+  | { readonly is: "failing" | "hidden"; readonly why: string };
+
+export function nextStep(rollout: RolloutEvidence): Step {
+  const { targets, batch, settings, isStopped } = rollout;
+  const replaced = targets.find((target) => isReplaced(target, settings.version));
+  if (replaced !== undefined && !isStopped) return { action: "resign", host: replaced.name };
+  const failures = targets.filter(isCountedFailure);
+  const isBusy = targets.some(({ phase }) => isOpen(phase));
+  const isFailure = failures.length > amountOf(settings.maxFailures, targets.length) ||
+    failures.filter(({ phase }) => phase === "unknown").length >= batch;
+  if (isStopped || isFailure) return { action: "end", isFailure: isFailure && !isStopped, isBusy };
+  const skipped = targets.flatMap((target) => skipOf(target, settings) ?? []);
   if (skipped.length > 0) return { action: "skip", hosts: skipped };
-  const candidates = pending.filter(({ isLast }) => !isLast || pending.length === 1 && !isBusy);
-  const room = batch - inPhase("working", "unknown").length;
-  const onTrial = inPhase("observed").filter(({ isFirst }) => isFirst).length;
-  const { hosts, shortage } = choose(candidates, fleet.services, room, room - onTrial);
-  if (hosts.length > 0) return { action: "start", hosts };
+  const choice = choose(rollout);
+  const { hosts, shortage } = choice;
+  const turn = turnStep(rollout, choice);
+  if (turn !== undefined) return turn;
+  if (hosts.length > 0) return { action: "start", hosts: hosts.map(({ name }) => name) };
   if (isBusy) return { action: "wait" };
-  if (shortage !== undefined) return { action: fleet.isOutOfTime ? "stop" : "wait", shortage };
-  const hasPayload = targets.some(({ phase, skip }) => phase === "ok" || skip === "current");
-  return { action: fleet.retains && failures === 0 && hasPayload ? "retain" : "stop" };
+  if (shortage !== undefined) return { action: "wait", shortage };
+  const hasPayload = isRollback(settings) ||
+    targets.some(({ phase, stamp }) => phase === "ok" || stamp !== undefined);
+  const retains = settings.retain && failures.length === 0 && hasPayload;
+  return retains ? { action: "retain" } : { action: "end", isFailure: false, isBusy };
 }
 
-/** A failing host goes first, and needs nothing but room in the batch: it is a repair. */
-function choose(
-  candidates: readonly TargetState[],
-  services: FleetState["services"],
-  room: number,
-  healthyRoom: number,
-): { hosts: string[]; shortage: Shortage | undefined } {
-  const hosts: string[] = [];
-  const taken = new Map<string, number>();
+/** True if the roll-out would not have to wait for a spare host. */
+export function canStart(fleet: FleetEvidence): boolean {
+  const { hosts, shortage } = choose(fleet);
+  return hosts.length > 0 || shortage === undefined;
+}
+
+/** Why a target that has not started needs no run. */
+export function skipOf(target: Target, settings: FleetEvidence["settings"]): SkippedHost | undefined {
+  const { name: member, phase, presence, current, failure, isUnaffected } = target;
+  if (phase !== "pending") return undefined;
+  if (presence === "left") return { member, reason: "left" };
+  if (isUnaffected) return { member, reason: "unaffected" };
+  const isCurrent = settings.skipCurrent && current === settings.version && failure === "";
+  return isCurrent ? { member, reason: "current" } : undefined;
+}
+
+/** The services that nothing guards, and that one batch can leave without a host. */
+export function unguarded(fleet: FleetEvidence): string[] {
+  const going = fleet.targets.filter((target) => skipOf(target, fleet.settings) === undefined);
+  return [...fleet.services].filter(([service, { serving }]) => {
+    const lost = going.filter((target) =>
+      serving.has(target.name) && interrupted(target, fleet).includes(service)
+    );
+    return minimumOf(service, fleet) === 0 && lost.length > 0 && lost.length === serving.size &&
+      lost.length <= fleet.batch;
+  }).map(([service]) => service);
+}
+
+function isCountedFailure({ phase, wasFailing }: Target): boolean {
+  return (phase === "failed" || phase === "unknown") && !wasFailing;
+}
+
+interface Choice {
+  readonly hosts: readonly Target[];
+  /** The first host that a service cannot spare. */
+  readonly shortage?: Shortage | undefined;
+}
+
+/** The hosts that may start now, by the rules 1 and 2. */
+function choose(fleet: FleetEvidence): Choice {
+  // A host with an unknown result may still be at work, so it keeps its place in the batch.
+  const placed = fleet.targets.filter((target) =>
+    isAtWork(target.phase) || target.phase === "unknown" && !target.wasFailing
+  );
+  const proven = provenServices(fleet);
+  const spare = spareHosts(fleet, proven);
+  const tried = hostsOnTrial(fleet, proven);
+  const hosts: Target[] = [];
   let shortage: Shortage | undefined;
-  for (
-    const { name, loses, isFailing } of candidates.toSorted((a, b) =>
-      Number(b.isFailing) - Number(a.isFailing)
-    )
-  ) {
-    if (hosts.length >= (isFailing ? room : healthyRoom)) break;
-    const takenWith = (service: string) =>
-      (taken.get(service) ?? 0) + Number(services.get(service)!.serving.has(name));
-    const service = isFailing ? undefined : loses.find((each) => {
-      const { serving, needed } = services.get(each)!;
-      return serving.size - takenWith(each) < needed;
-    });
+  for (const target of candidatesOf(fleet)) {
+    const { name, serves, checks } = target;
+    if (placed.length + hosts.length >= fleet.batch) break;
+    if (serves.some((service) => (tried.get(service) ?? 0) >= fleet.batch)) break;
+    const lost = interrupted(target, fleet).filter((service) => serves.includes(service));
+    const service = lost.find((each) =>
+      spare.get(each)!.size - Number(spare.get(each)!.has(name)) < minimumOf(each, fleet)
+    );
     if (service !== undefined) {
-      shortage ??= { host: name, service, needed: services.get(service)!.needed };
+      shortage ??= { host: name, service, needed: minimumOf(service, fleet) };
       continue;
     }
-    hosts.push(name);
-    for (const each of loses) taken.set(each, takenWith(each));
+    hosts.push(target);
+    for (const each of lost) spare.get(each)!.delete(name);
+    for (const each of checks) if (tried.has(each)) tried.set(each, tried.get(each)! + 1);
   }
   return { hosts, shortage };
 }
 
-export type Outlook = Pick<FleetState, "targets" | "services" | "batch">;
-
-/** For each host outside the selection, the services that the roll-out relies on there. */
-export type Reserves = ReadonlyMap<string, readonly string[]>;
-
-/** The services that nothing guards, and that one batch can leave without a host. */
-export function unguarded(fleet: Outlook): string[] {
-  return drainedAtOnce(fleet).filter(({ needed, others }) => needed === 0 && others.length === 0).map((
-    { service },
-  ) => service);
+/** Failing hosts come first. A handler that still runs, and then the leader's own restart, wait for all other hosts. */
+function candidatesOf({ targets, settings }: FleetEvidence): Target[] {
+  const pending = targets.filter((target) =>
+    target.phase === "pending" && skipOf(target, settings) === undefined
+  );
+  const stageOf = ({ endsLeader, wasRunning }: Target) => endsLeader ? 2 : wasRunning ? 1 : 0;
+  const stage = pending.reduce((lowest, target) => Math.min(lowest, stageOf(target)), 2);
+  if (stage === 2 && targets.some(({ phase }) => isOpen(phase))) return [];
+  const isFailing = ({ failure, wasFailing }: Target) => Number(failure !== "" || wasFailing === true);
+  return pending.filter((target) => stageOf(target) === stage).sort((a, b) => isFailing(b) - isFailing(a));
 }
 
-/** Roll-outs for different hosts must not drain a service together. All choose the same host, so that few have to wait. */
-export function reservesOf(fleet: Outlook): Reserves {
-  const reserves = new Map<string, string[]>();
-  for (const { service, others } of drainedAtOnce(fleet)) {
-    const host = others.toSorted().at(-1);
-    if (host !== undefined) reserves.set(host, [...reserves.get(host) ?? [], service]);
+// Rule 1, spare: a host may go only if each service that it serves, and that the run interrupts, keeps its minimum.
+
+/** A handler without `drain` may interrupt its services too. That counts only if the user has written a minimum. */
+function interrupted({ drains, checks }: HostEvidence, { settings }: FleetEvidence): readonly string[] {
+  return drains.length === 0 && parseInt(settings.minHealthy) > 0 ? checks : drains;
+}
+
+/** The default blocks neither the only host of a service that works, nor a batch that has all targets. */
+function minimumOf(
+  service: string,
+  { services, settings: { minHealthy }, batch, targets }: FleetEvidence,
+): number {
+  const { mostHealthy, mostOffering } = services.get(service)!;
+  if (minHealthy !== "") return amountOf(minHealthy, mostOffering, Math.ceil);
+  return Number(mostHealthy >= 2 && batch < targets.length);
+}
+
+/** For each service, the hosts that count towards its minimum. One with a version that has no proof yet does not. */
+function spareHosts(fleet: FleetEvidence, proven: ReadonlySet<string>): Map<string, Set<string>> {
+  const spare = new Map(Array.from(fleet.services, ([service, { serving }]) => [service, new Set(serving)]));
+  for (const target of fleet.targets) {
+    const isOut = isAtWork(target.phase) || target.phase === "unknown";
+    const unproven = target.phase === "observing"
+      ? target.checks.filter((service) => !proven.has(service))
+      : [];
+    for (const service of isOut ? interrupted(target, fleet) : unproven) {
+      spare.get(service)!.delete(target.name);
+    }
   }
-  return reserves;
+  return spare;
 }
 
-/** The services of which all healthy targets fit into one batch, with their other healthy hosts. */
-function drainedAtOnce(
-  { targets, services, batch }: Outlook,
-): { service: string; needed: number; others: string[] }[] {
-  return [...services].flatMap(([service, { serving, needed }]) => {
-    const going = targets.filter(({ name, skip, loses }) =>
-      !skip && serving.has(name) && loses.includes(service)
+// Rule 2, proof: until a host was seen serving a service for `-observe`, at most one batch of its hosts is on trial.
+
+function provenServices({ targets }: FleetEvidence): Set<string> {
+  return new Set(targets.flatMap(({ phase, proves }) => phase === "ok" ? proves : []));
+}
+
+/** For each service without a proof, how many of its hosts are at work or observed. */
+function hostsOnTrial(
+  { targets, services }: FleetEvidence,
+  proven: ReadonlySet<string>,
+): Map<string, number> {
+  const open = targets.filter(({ phase }) => isOpen(phase));
+  const unproven = [...services.keys()].filter((service) => !proven.has(service));
+  return new Map(
+    unproven.map((service) => [service, open.filter(({ checks }) => checks.includes(service)).length]),
+  );
+}
+
+// Rule 3, evidence: only what was seen counts.
+
+/** What the evidence says of a host whose run has succeeded. */
+export function healthOf({ presence, isSilent, checks, seen, failure, isBusy }: HostEvidence): Health {
+  if (presence === "left") return { is: "gone" };
+  if (presence === "failed") return { is: "failing", why: "its agent has failed" };
+  if (checks.length === 0) return { is: "well" };
+  if (isSilent) return { is: "hidden", why: "its agent does not answer" };
+  if (failure !== "" && !isBusy) return { is: "failing", why: failure };
+  const unseen = checks.filter((service) => !seen.includes(service));
+  if (failure === "" && unseen.length === 0) return { is: "well" };
+  const why = isBusy
+    ? "another deployment runs on it"
+    : `gossip has not brought its tag ${listNames(unseen)} back`;
+  return { is: "hidden", why };
+}
+
+/** The result of a host that the leader watches after its run; undefined while it must go on watching. */
+export function verdictOf(
+  host: HostEvidence,
+  { seenMs, hiddenMs }: Observation,
+  { observeMs, waitMs }: Pick<Settings, "observeMs" | "waitMs">,
+): { readonly status: "ok" | "failed" | "unknown"; readonly why: string } | undefined {
+  const health = healthOf(host);
+  switch (health.is) {
+    case "gone":
+      return { status: "unknown", why: "it has left the cluster before the end of its observation" };
+    case "failing":
+      return { status: "failed", why: health.why };
+    case "hidden":
+      return hiddenMs < Math.max(HIDDEN_MS_MIN, waitMs) ? undefined : { status: "unknown", why: health.why };
+    case "well":
+      return seenMs >= observeMs || host.checks.length === 0 ? { status: "ok", why: "" } : undefined;
+  }
+}
+
+/** True if a newer deployment has begun on a host that has this version, so that its health is about another one. */
+export function isReplaced(
+  { stamp, lastStamp, current }: Pick<Target, "stamp" | "lastStamp" | "current">,
+  version: string,
+): boolean {
+  return stamp !== undefined && lastStamp > stamp && current !== version;
+}
+
+// Rule 4, turns: roll-outs take turns batch by batch if they interrupt a common service, or both reboot hosts.
+
+/** What to do about the leases before the chosen hosts can start; undefined for nothing. */
+function turnStep(rollout: RolloutEvidence, { hosts, shortage }: Choice): Step | undefined {
+  const { targets, batchLease: { claims, isUsed, isWanted, isOver } } = rollout;
+  const isBusy = targets.some(({ phase }) => isOpen(phase));
+  const isShort = hosts.length === 0 && shortage !== undefined && !isBusy;
+  if (isShort && rollout.isWanted) return { action: "yield" };
+  // Another roll-out's batch may be the cause of a shortage, so this one queues for the turn then too.
+  const next = isShort ? targets.filter(({ name }) => name === shortage.host) : hosts;
+  const needed = next.flatMap((target) => claimsOf(target, rollout, target.serves));
+  if (claims.length === 0) {
+    if (needed.length === 0) return undefined;
+    const all = targets.flatMap((target) =>
+      target.phase === "pending" ? claimsOf(target, rollout, target.checks) : []
     );
-    const others = [...serving.difference(new Set(going.map(({ name }) => name)))];
-    return going.length > 0 && going.length <= batch ? { service, needed, others } : [];
-  });
+    return { action: "claim", claims: [...new Set([...needed, ...all])], canStart: !isShort };
+  }
+  const isEnding = isOver || isUsed && isWanted || needed.some((claim) => !claims.includes(claim));
+  const proven = provenServices(rollout);
+  const isInBatch = (target: Target) =>
+    claimsOf(target, rollout, target.checks).length > 0 &&
+    (isAtWork(target.phase) ||
+      target.phase === "observing" && target.checks.some((service) => !proven.has(service)));
+  if (targets.some(isInBatch)) return isEnding && needed.length > 0 ? { action: "wait" } : undefined;
+  return isEnding || needed.length === 0 ? { action: "pass" } : undefined;
+}
+
+/** @param services those of the host that matter. */
+function claimsOf(target: Target, fleet: FleetEvidence, services: readonly string[]): string[] {
+  const lost = interrupted(target, fleet).filter((service) => services.includes(service));
+  return [...lost.map(drainClaim), ...target.reboots ? [REBOOT_CLAIM] : []];
 }

@@ -12,18 +12,23 @@ export interface Outcome {
   readonly skipped: readonly SkippedHost[];
   readonly notStarted: readonly string[];
   readonly hasFailure: boolean;
-  /** Such as `Stopped: 1 ok, 1 failed, 5 not started. Down: web9. Not retained`. */
+  /** Such as `Stopped: 1 ok, 1 failed, 5 not started`. */
+  readonly counts: string;
+  /** Such as `Down: web9`, and `Not retained`. */
+  readonly remarks: readonly string[];
+  /** The counts and the remarks, as one line. */
   readonly summary: string;
   readonly exitCode: number;
 }
 
-/** @param end undefined if the client has not waited for it. @param retains true if that was asked for. */
+/** @param end undefined if the client has not waited for it. @param asksToRetain true for `-retain`. */
 export function outcomeOf(
   plan: RolloutPlan,
   all: readonly HostResult[],
   end: RolloutEnd | undefined,
-  retains: boolean,
+  asksToRetain: boolean,
 ): Outcome {
+  const retains = asksToRetain || plan.wayBack?.retains === true;
   const byMember = new Map(all.map((result) => [result.member, result]));
   const results = [...byMember.values()];
   const skipped = end?.skipped.filter(({ member }) => !byMember.has(member)) ?? [];
@@ -31,14 +36,26 @@ export function outcomeOf(
   const notStarted = plan.targets.filter((target) => !done.has(target));
   const hasFailure = results.some(({ status }) => status !== "ok");
   const word = notStarted.length > 0 ? "Stopped" : hasFailure ? "Failed" : "Done";
-  const gone = skipped.filter(({ reason }) => reason === "left").map(({ member }) => member);
-  const summary = [
-    `${word}: ${countsText(results, skipped.length, notStarted.length)}`,
-    ...absentTexts({ ...plan, left: [...plan.left, ...gone] }),
+  const skippedFor = (why: SkippedHost["reason"]) =>
+    skipped.filter(({ reason }) => reason === why).map(({ member }) => member);
+  const counts = `${word}: ${countsText(results, skipped.length, notStarted.length)}`;
+  const remarks = [
+    ...skippedFor("unneeded").length > 0 ? [`Not needed: ${listNames(skippedFor("unneeded"))}`] : [],
+    ...absentTexts({ ...plan, left: [...new Set([...plan.left, ...skippedFor("left")])] }),
     ...retains ? [end?.isRetained ? "Retained" : "Not retained"] : [],
-  ].join(". ");
+  ];
+  const summary = [counts, ...remarks].join(". ");
   const isOk = word === "Done" && end?.retainFault === "" && (!retains || end.isRetained);
-  return { results, skipped, notStarted, hasFailure, summary, exitCode: isOk ? planExitCode(plan) : 1 };
+  return {
+    results,
+    skipped,
+    notStarted,
+    hasFailure,
+    counts,
+    remarks,
+    summary,
+    exitCode: isOk ? planExitCode(plan) : 1,
+  };
 }
 
 /** 2 if selected members cannot take part. */

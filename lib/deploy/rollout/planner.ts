@@ -1,154 +1,131 @@
-/** Finds the targets of a roll-out, by asking the members. Planning changes no state. */
-import { compareBytewise } from "../../base/go_text.ts";
+/** Makes the plan of a roll-out or a rollback from the answers of the members. Planning changes no state. */
 import { listNames } from "../../health/text.ts";
-import { hasExtension } from "../../serf/extension.ts";
-import { MemberStatus } from "../../serf/members/member.ts";
-import type { MemberRecord } from "../../serf/members/member_table.ts";
-import { FilterCheck } from "../../support/regex/filter_check.ts";
-import { hasLeft, isCallable } from "../cluster.ts";
-import type { Fleet, FleetParts } from "./fleet.ts";
-import { unguarded } from "./next_step.ts";
+import { OWN_CAPABILITY } from "../capability.ts";
+import type { Target } from "./evidence.ts";
+import type { Fleet } from "./fleet.ts";
+import type { Role } from "./host_turn.ts";
+import { absentOf, behindOutside, findMembers, isMinority, type Members } from "./members.ts";
+import { skipOf, unguarded } from "./next_step.ts";
 import type { RolloutPlan, Version } from "./progress.ts";
-import { amountOf, type Selection, type Settings } from "./request.ts";
-import { checkPlainWords, selectByTags, type Tagged, whyNobody } from "./selection.ts";
+import { amountOf, isRollback, type Settings } from "./request.ts";
+import { chooseFallback, planWayBack, type RecordParts } from "./rollback_plan.ts";
 
-type Absent = Pick<RolloutPlan, "down" | "silent" | "older" | "left">;
+/** @throws {Error} for a selection that is invalid, or probably not what the user means. */
+export async function planRollout(
+  parts: RecordParts,
+  fleet: Fleet,
+  settings: Settings,
+  id: number,
+): Promise<RolloutPlan> {
+  const members = await findMembers(parts, fleet, settings, settings.retain || isRollback(settings));
+  const { targets, selected, warnings } = members;
+  const plan: RolloutPlan = {
+    id,
+    capability: OWN_CAPABILITY,
+    targets,
+    failing: targets.filter((name) => fleet.facts.get(name)!.isFailing),
+    current: [],
+    batch: Math.max(1, amountOf(settings.batch, targets.length)),
+    interrupted: [],
+    restartsLeader: false,
+    ...absentOf(fleet, selected),
+    withOnce: selected.map(({ name }) => name).filter((name) => fleet.facts.get(name)?.hasOnce),
+    outside: [],
+    isMinority: false,
+    warnings,
+  };
+  const specific = isRollback(settings)
+    ? await planWayBack(parts, fleet, settings, members, plan)
+    : await planForward(parts, fleet, settings, members, plan);
+  const retains = retainsWith(settings, specific) && targets.length > 0;
+  return {
+    ...withOrder(parts, fleet, settings, specific),
+    isMinority: retains && !settings.retainMinority && isMinority(fleet, members),
+  };
+}
 
-export class Planner {
-  readonly #parts: FleetParts;
-  readonly #fleet: Fleet;
-  readonly #settings: Settings;
-  readonly #selection: Selection;
+/** True if the payload is retained at the end, unless something fails. */
+export function retainsWith(settings: Pick<Settings, "retain">, { wayBack }: RolloutPlan): boolean {
+  return settings.retain || wayBack?.retains === true;
+}
 
-  constructor(parts: FleetParts, fleet: Fleet, settings: Settings, selection: Selection) {
-    this.#parts = parts;
-    this.#fleet = fleet;
-    this.#settings = settings;
-    this.#selection = selection;
-  }
-
-  /** @throws {Error} for a selection that is invalid, or probably not what the user means. */
-  async plan(id: number): Promise<RolloutPlan> {
-    const { roster, clock } = this.#parts;
-    const { filterNodes, filterTags } = this.#selection;
-    const unknown = filterNodes.find((name) => roster.member(name) === undefined);
-    if (unknown !== undefined) throw new Error(`The cluster has no member '${unknown}'`);
-    await new FilterCheck(clock).check(filterTags);
-    const all = roster.members().toSorted((a, b) => compareBytewise(a.name, b.name));
-    const wanted = new Set(filterNodes);
-    const named = all.filter(({ name }) => wanted.size === 0 || wanted.has(name));
-    await this.#ask(this.#settings.retain ? all : await this.#possible(named));
-    const selected = await this.#select(named);
-    const inside = new Set(selected);
-    const targets = selected.filter(({ name }) => this.#fleet.facts.get(name)?.isTarget);
-    const warnings = selected.length === 0
-      ? [await whyNobody(this.#tagged(named), filterTags, clock)]
-      : checkPlainWords(this.#tagged(targets), filterTags);
-    const retains = this.#settings.retain && targets.length > 0;
-    const outside = retains ? this.#checkOutside(all.filter((member) => !inside.has(member))) : [];
-    return {
-      ...this.#order(targets.map(({ name }) => name)),
-      ...this.#absent(selected),
-      withOnce: selected.map(({ name }) => name).filter((name) => this.#fleet.facts.get(name)?.hasOnce),
-      isMinority: retains && this.#isMinority(all, selected, targets.length + outside.length),
-      ...{ id, outside, warnings },
+/** @returns what the plan of a rollback says of each host. */
+export function rolesOf({ wayBack, current, failing }: RolloutPlan): (member: string) => Role {
+  const [unaffected, wereFailing, running] = [current, failing, wayBack?.running].map((names) =>
+    new Set(names)
+  );
+  return (member) =>
+    wayBack === undefined ? {} : {
+      isUnaffected: unaffected!.has(member),
+      wasFailing: wereFailing!.has(member),
+      wasRunning: running!.has(member),
     };
-  }
+}
 
-  async #ask(members: readonly MemberRecord[]): Promise<void> {
-    const fleet = this.#fleet;
-    const names = members.filter(isCallable).map(({ name }) => name);
-    fleet.facts.clear();
-    await this.#parts.calls.askEach(names, async (name) => await fleet.ask(name) ?? await fleet.ask(name));
-  }
-
-  #tagged(members: readonly MemberRecord[]): (Tagged & { member: MemberRecord })[] {
-    return members.map((member) => ({ member, name: member.name, tags: this.#fleet.tagsOf(member) }));
-  }
-
-  async #select(members: readonly MemberRecord[]): Promise<MemberRecord[]> {
-    const selected = await selectByTags(this.#tagged(members), this.#selection.filterTags, this.#parts.clock);
-    return selected.map(({ member }) => member);
-  }
-
-  /** Only a member itself knows whether the tag of one of its checks counts. */
-  async #possible(members: readonly MemberRecord[]): Promise<MemberRecord[]> {
-    const selected = new Set(await this.#select(members));
-    const mayHaveTag = ({ copies }: MemberRecord) =>
-      copies?.some(({ service }) => this.#selection.filterTags.has(service)) ?? true;
-    return members.filter((member) => selected.has(member) || mayHaveTag(member));
-  }
-
-  #order(
-    names: readonly string[],
-  ): Pick<
-    RolloutPlan,
-    "targets" | "failing" | "batch" | "interrupted" | "current" | "restartsLeader" | "previous"
-  > {
-    const fleet = this.#fleet;
-    const self = this.#parts.roster.localMember().name;
-    const factsOf = (name: string) => fleet.facts.get(name)!;
-    // A host that fails or is held serves nobody. A handler on this host may restart the agent.
-    const rank = (name: string) => {
-      const { isFailing, held, restarts } = factsOf(name);
-      const isOut = isFailing || held.length > 0;
-      return name === self && (restarts || !isOut) ? 2 : isOut ? 0 : 1;
-    };
-    const batch = Math.max(1, amountOf(this.#settings.batch, names.length));
-    const outlook = fleet.outlook(names, batch);
-    const { targets } = outlook;
-    const changing = names.filter((name) => factsOf(name).current !== this.#settings.version);
-    const previous = mostCommon(changing.flatMap((name) => factsOf(name).previous ?? []));
-    return {
-      targets: names.toSorted((a, b) => rank(a) - rank(b)),
-      failing: names.filter((name) => factsOf(name).isFailing),
-      batch,
-      interrupted: unguarded(outlook),
-      current: targets.filter(({ skip }) => skip === "current").map(({ name }) => name),
-      restartsLeader: targets.some(({ isLast, skip }) => isLast && skip === undefined),
-      ...previous && { previous },
-    };
-  }
-
-  #absent(members: readonly MemberRecord[]): Absent {
-    const { facts } = this.#fleet;
-    const namesOf = (isWanted: (member: MemberRecord) => unknown) =>
-      members.filter(isWanted).map(({ name }) => name);
-    return {
-      down: namesOf(({ status }) => status === MemberStatus.failed),
-      silent: namesOf((member) => isCallable(member) && !facts.has(member.name)),
-      older: namesOf((member) => member.status === MemberStatus.alive && !hasExtension(member)),
-      left: namesOf((member) => hasLeft(member) || facts.get(member.name)?.isLeaving),
-    };
-  }
-
-  /** @returns the targets among the members that are not selected. @throws {Error} unless all have the payload. */
-  #checkOutside(members: readonly MemberRecord[]): string[] {
-    const { facts } = this.#fleet;
-    const targets = members.map(({ name }) => name).filter((name) => facts.get(name)?.isTarget);
-    const behind = targets.filter((name) => facts.get(name)!.current !== this.#settings.version);
-    const doubtful = [...behind, ...this.#absent(members).silent];
-    if (doubtful.length === 0) return targets;
+async function planForward(
+  parts: RecordParts,
+  fleet: Fleet,
+  settings: Settings,
+  members: Members,
+  plan: RolloutPlan,
+): Promise<RolloutPlan> {
+  if (plan.targets.length === 0) return plan;
+  const behind = settings.retain ? behindOutside(fleet, members, settings.version) : [];
+  if (behind.length > 0) {
     throw new Error(
       `A retained roll-out cannot select members while others may lack the payload, because ${
-        listNames(doubtful)
+        listNames(behind)
       } ` +
         "would then deploy at once. Leave out -retain, or select all and use -skip-current",
     );
   }
+  const changing = plan.targets.map((name) => fleet.facts.get(name)!).filter(({ current }) =>
+    current !== settings.version
+  );
+  const previous = mostCommon(changing.flatMap((facts) => facts.previous ?? []));
+  const { fallback, warning } = settings.autoRollback
+    ? await chooseFallback(parts, settings, plan.targets)
+    : {};
+  return {
+    ...plan,
+    outside: settings.retain ? members.outside : [],
+    warnings: [...plan.warnings, ...warning ? [warning] : []],
+    ...previous && { previous },
+    ...fallback && { fallback },
+  };
+}
 
-  /** Members outside the selection count only if this agent is cut off from most of the cluster. */
-  #isMinority(all: readonly MemberRecord[], selected: readonly MemberRecord[], reached: number): boolean {
-    const lostOf = (members: readonly MemberRecord[]) => {
-      const { down, silent } = this.#absent(members.filter(hasExtension));
-      return down.length + silent.length;
-    };
-    return !this.#settings.retainMinority &&
-      (lostOf(selected) > reached || lostOf(all) > this.#fleet.facts.size);
-  }
+/** Sorts the targets, and adds what the rules say before the first host starts. */
+function withOrder(
+  { roster }: RecordParts,
+  fleet: Fleet,
+  settings: Settings,
+  plan: RolloutPlan,
+): RolloutPlan {
+  const roleOf = rolesOf(plan);
+  const targets = plan.targets.map((name): Target => ({
+    ...fleet.host(name),
+    ...roleOf(name),
+    phase: "pending",
+    proves: [],
+  }));
+  // Hosts that serve nobody go first. The leader goes last, because a handler on its host may restart the agent.
+  const rank = ({ name, failure, endsLeader, wasFailing, wasRunning }: Target) => {
+    const isOut = failure !== "" || wasFailing || fleet.facts.get(name)!.held.length > 0;
+    if (endsLeader || wasRunning) return endsLeader ? 4 : 3;
+    return isOut ? 0 : name === roster.localMember().name ? 2 : 1;
+  };
+  const reasonOf = (target: Target) => skipOf(target, settings)?.reason;
+  return {
+    ...plan,
+    targets: targets.toSorted((a, b) => rank(a) - rank(b)).map(({ name }) => name),
+    interrupted: unguarded({ targets, services: fleet.services(targets), batch: plan.batch, settings }),
+    current: targets.filter((target) => (reasonOf(target) ?? "left") !== "left").map(({ name }) => name),
+    restartsLeader: targets.some((target) => target.endsLeader && reasonOf(target) === undefined),
+  };
 }
 
 function mostCommon(versions: readonly Version[]): Version | undefined {
-  return [...Map.groupBy(versions, ({ version }) => version).values()].sort((a, b) => b.length - a.length)[0]
-    ?.[0];
+  const groups = [...Map.groupBy(versions, ({ version }) => version).values()];
+  return groups.sort((a, b) => b.length - a.length)[0]?.[0];
 }

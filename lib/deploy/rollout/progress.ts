@@ -1,6 +1,7 @@
 /** What agents tell their clients about roll-outs. See deploy.md. */
 import { FAILURE, OUTPUT, OUTPUT_LINES } from "../../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
+import { CAUSE } from "../failure.ts";
 
 const NAMES = listOf(TEXT);
 
@@ -11,10 +12,25 @@ export const VERSION_FIELDS = {
 export const VERSION = objectOf(VERSION_FIELDS, ["payload"]);
 export type Version = Of<typeof VERSION>;
 
+/** A version, and the roll-out or event that has brought it. */
+const ORIGIN = objectOf({ version: TEXT, by: TEXT, from: TEXT, ageMs: NUMBER });
+export type Origin = Of<typeof ORIGIN>;
+
+const WAY_BACK = objectOf({
+  /** The versions that the rollback takes back, the newest first. */
+  from: listOf(ORIGIN),
+  to: VERSION,
+  /** True if it replaces the retained value, or renews it for hosts that are down. */
+  retains: FLAG,
+  /** The targets with a handler that still runs. They go last. */
+  running: NAMES,
+});
+export type WayBack = Of<typeof WAY_BACK>;
+
 export const ROLLOUT_PLAN = objectOf({
   /** In the order in which they start. */
   targets: NAMES,
-  /** The targets with a check that fails already. */
+  /** The targets with a check that fails already. In a rollback, also those whose last run has not succeeded. */
   failing: NAMES,
   batch: NUMBER,
   /** The services that can be without a host during a drain. */
@@ -28,9 +44,9 @@ export const ROLLOUT_PLAN = objectOf({
   withOnce: NAMES,
   /** 0 from an agent of version 1.3.0, which has none of the following fields. */
   id: NUMBER,
-  /** The targets that `-skip-current` skips. */
+  /** The targets that `-skip-current` skips, or that have nothing to take back. */
   current: NAMES,
-  /** The targets outside the selection of a retained roll-out. All have the payload. */
+  /** The targets that have the payload and do not run it, but would catch up if it were retained. */
   outside: NAMES,
   /** True if the leading agent restarts at the end. */
   restartsLeader: FLAG,
@@ -39,16 +55,26 @@ export const ROLLOUT_PLAN = objectOf({
   /** What most targets ran before. */
   previous: VERSION,
   warnings: listOf(TEXT),
-}, ["previous"]);
+  /** That of the leader. See capability.ts. */
+  capability: NUMBER,
+  /** Only for a rollback. */
+  wayBack: WAY_BACK,
+  /** Where `-auto-rollback` would go, with the whole payload. */
+  fallback: objectOf({ version: TEXT, payload: TEXT }),
+}, ["previous", "wayBack", "fallback"]);
 export type RolloutPlan = Of<typeof ROLLOUT_PLAN>;
+
+const EXPLANATION = described(OUTPUT_LINES, "What the command 'explain' of a failing check has printed.");
 
 export const HOST_RESULT = objectOf({
   member: TEXT,
   status: oneOf("ok", "failed", "unknown"),
   durationMs: NUMBER,
   failure: described(FAILURE, "'' if the status is 'ok'."),
+  cause: CAUSE,
   output: described(OUTPUT_LINES, "The last lines that the handlers have printed."),
-});
+  explanation: EXPLANATION,
+}, ["cause", "explanation"]);
 export type HostResult = Of<typeof HOST_RESULT>;
 
 const RUNNING_HOST = objectOf({
@@ -57,10 +83,15 @@ const RUNNING_HOST = objectOf({
   failure: described(FAILURE, "What the host waits for; '' for nothing."),
   durationMs: NUMBER,
   lastLine: OUTPUT,
-});
+  explanation: EXPLANATION,
+}, ["explanation"]);
 export type RunningHost = Of<typeof RUNNING_HOST>;
 
-export const SKIPPED_HOST = objectOf({ member: TEXT, reason: oneOf("current", "left") });
+/** `unaffected`: a rollback has nothing to take back there. `unneeded`: `only_if` has said so. */
+export const SKIPPED_HOST = objectOf({
+  member: TEXT,
+  reason: oneOf("current", "unaffected", "unneeded", "left"),
+});
 export type SkippedHost = Of<typeof SKIPPED_HOST>;
 
 const STEP_FIELDS = {
@@ -77,13 +108,15 @@ const END = objectOf({
   /** Why it was not retained, or has stopped without a failed host. Clients of version 1.3.0 print it. */
   retainFault: TEXT,
   skipped: listOf(SKIPPED_HOST),
-});
+  /** The id of the rollback that `-auto-rollback` has started. */
+  rollbackId: NUMBER,
+}, ["rollbackId"]);
 export type RolloutEnd = Of<typeof END>;
 
 /** For the client that has planned the roll-out. The results only grow, so it asks for the rest of them. */
 export const ROLLOUT_PROGRESS = objectOf({
   ...STEP_FIELDS,
-  /** The final plan, as long as the client has no result. It can differ from the first after a wait. */
+  /** The present plan, until the client has a result, and again at the end. It can change after a wait. */
   plan: ROLLOUT_PLAN,
   end: END,
 }, ["plan", "end"]);
@@ -110,6 +143,8 @@ export const ROLLOUT_STOPPED = objectOf({
   /** The members that have stopped a roll-out, and those that have ended a run. */
   leaders: NAMES,
   killed: NAMES,
+  /** The members that lead a roll-out which has waited for a killed run, and goes on. */
+  spared: NAMES,
   silent: NAMES,
   older: NAMES,
 });

@@ -59,8 +59,8 @@ Deno.test("The doctor warns of a canary after ten minutes, and its advice ends t
   const [{ code, advice, members }] = await findings();
   deepEqual([code, members], ["versions-differ", ["h1"]]);
   ok(advice.includes("finish, run `serf rollout -skip-current -retain deploy 'v 2'`"), advice);
-  ok(advice.includes("back, run `serf rollout -skip-current -retain deploy v1`"), advice);
-  deepEqual(await fleet.rollOut(leader, "v1", { retain: true, skipCurrent: true }), ["h1 ok"]);
+  ok(advice.includes("back, run `serf rollback deploy`"), advice);
+  deepEqual(await fleet.finish(await fleet.planRollback(leader)), ["h1 ok"]);
   await fleet.pass(620_000);
   deepEqual(await findings(), []);
 });

@@ -250,12 +250,17 @@ export class Fleet {
       filterTags: new Map(),
       batch: "1",
       maxFailures: "0",
-      checkMs: 10_000,
+      checkTimeout: 10_000,
       retain: false,
     };
     return this.until(
       agent.deployments.plan({ ...defaults, name: "deploy", payload: bytesOf(payload), ...options }),
     );
+  }
+
+  planRollback({ agent }: FleetHost, options = {}): Promise<Rollout> {
+    const defaults = { name: "deploy", filterNodes: [], filterTags: new Map(), checkTimeout: 10_000 };
+    return this.until(agent.deployments.planRollback({ ...defaults, ...options }));
   }
 
   async finish(rollout: Rollout): Promise<string[]> {

@@ -171,11 +171,11 @@ Deno.test("-retain takes a selection if each live target outside it has the payl
   deepEqual(h2.payloads, ["v1"]);
 });
 
-Deno.test("A host that leaves before its turn is skipped and named, and one that leaves after it stays ok", async () => {
+Deno.test("A host that leaves before its turn is skipped and named, and one that leaves after its observation stays ok", async () => {
   const [fleet, leader, h1, h2] = await startLed(4);
   const rollout = await start(fleet, leader, "v1", { retain: true });
   await fleet.until(h2.agent.leave()).then(() => h2.agent.shutdown());
-  await fleet.reach(() => rollout.progress(0).running[0]?.step === "observing");
+  await fleet.reach(() => rollout.progress(0).results.length > 0);
   await fleet.until(h1.agent.leave()).then(() => h1.agent.shutdown());
   deepEqual(await endOf(fleet, rollout), {
     summary: "Done: 3 ok, 1 skipped. Left the cluster: h2. Retained",
@@ -199,12 +199,16 @@ Deno.test("A handler that hangs shows its output, the next roll-out names it, an
   deepEqual(await fleet.until(survey.stop("deploy", true, "bob")), {
     leaders: ["h0"],
     killed: ["h1"],
+    spared: ["h0"],
     silent: [],
     older: [],
   });
   match(`${await fleet.finish(first)}`, /^h1 failed killed by bob on h2/);
+  await fleet.reach(() => h1.runs.length === 2);
+  await fleet.until(survey.stop("deploy", true, "bob"));
   deepEqual([(await endOf(fleet, second)).fault, h1.payloads, h2.runs], ["It was stopped by bob on h2", [
     "v1",
+    "v2",
   ], []]);
 });
 
@@ -223,14 +227,14 @@ Deno.test("A leader that is cut off with a minority retains only with the flag",
   );
 });
 
-Deno.test("Roll-outs for single hosts run side by side, but leave one host serving", async () => {
+Deno.test("Roll-outs for single hosts of one service take turns", async () => {
   const [fleet, leader, ...hosts] = await startLed(4);
   const dns = fleet.watchDns(leader);
   const rollouts = [];
   for (const { name } of hosts) rollouts.push(await fleet.plan(leader, "v1", { filterNodes: [name] }));
   for (const rollout of rollouts) rollout.start();
   for (const rollout of rollouts) equal((await endOf(fleet, rollout)).summary, "Done: 1 ok");
-  ok(dns.least === 1 || dns.least === 2, `${dns.least}`);
+  equal(dns.least, 3);
 });
 
 Deno.test("A skipped canary that fails stops the rest, and a stopped observation is no success", async () => {

@@ -157,15 +157,27 @@ Deno.test("A stopped roll-out finishes the running host, and retains nothing", a
   ]);
 });
 
-Deno.test("A host refuses a roll-out that is older than an event that it has run", async () => {
+Deno.test("A newer event ends the observation of a host, and the roll-out", async () => {
   const [fleet, leader, h1, h2] = await startFleet();
   const rollout = await fleet.plan(leader, "v1");
   rollout.start();
   h1.behave = () => ({ ms: 10, outcome: "works" });
   await fleet.pass(6_000);
   leader.agent.userEvent("deploy", bytesOf("v2"), true);
-  deepEqual(await fleet.finish(rollout), ["h1 ok", "h2 failed it has had a newer event with this name"]);
+  deepEqual(await fleet.finish(rollout), ["h1 unknown a newer deployment has replaced its version"]);
   deepEqual([h1.payloads, h2.payloads, h2.runs[0]!.wasInDns], [["v1", "v2"], ["v2"], true]);
+});
+
+Deno.test("A host refuses a roll-out that is older than an event that it has run", async () => {
+  const [fleet, leader, h1, h2] = await startFleet();
+  const rollout = await fleet.plan(leader, "v1", { filterNodes: ["h1", "h2"] });
+  rollout.start();
+  await fleet.pass(6_000);
+  // h1 has no handler when the event arrives, so it keeps the version of the roll-out.
+  h1.reload();
+  leader.agent.userEvent("deploy", bytesOf("v2"), true);
+  deepEqual(await fleet.finish(rollout), ["h1 ok", "h2 failed it has had a newer event with this name"]);
+  deepEqual([h1.payloads, h2.payloads], [["v1"], ["v2"]]);
 });
 
 Deno.test("The plan selects like a query, and names the members that cannot take part", async () => {

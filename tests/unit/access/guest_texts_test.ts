@@ -21,7 +21,7 @@ const HARMLESS: Readonly<Record<string, string>> = {
     members.version members.accusers.name members.tcpError checks.to checks.address
     checks.tcpError pings.to refusals.host refusals.member deployed.name deployed.version deployed.state restarting.member
     restarting.name nextStart.missingServers vanishedServices.service unknownNames.name
-    unknownNames.service configWarnings.place unboundCopies.service unhandled undeployed`,
+    unknownNames.service configWarnings.place unboundCopies.service unhandled undeployed failedRuns.repeat`,
   "diagnose": `findings.code findings.text findings.evidence findings.advice findings.members links.to
     links.address links.tcpError unchecked notes drained remarks.text remarks.members
     version`,
@@ -30,7 +30,9 @@ const HARMLESS: Readonly<Record<string, string>> = {
     unreported absent.member absent.services failedRuns.name failedRuns.members`,
   "rollout-progress": `results.member running.member running.step waiting end.retainFault end.skipped.member
     plan.targets plan.failing plan.interrupted plan.down plan.silent plan.older plan.left plan.withOnce
-    plan.current plan.outside plan.previous.version plan.previous.payload plan.warnings`,
+    plan.current plan.outside plan.previous.version plan.previous.payload plan.warnings
+    plan.wayBack.from.version plan.wayBack.from.by plan.wayBack.from.from plan.wayBack.to.version
+    plan.wayBack.to.payload plan.wayBack.running plan.fallback.version plan.fallback.payload`,
   "rollout-watch": `name version by from results.member running.member running.step waiting pending
     end.summary end.fault`,
   "deployed": `deployments.name deployments.runs.version deployments.runs.payload deployments.runs.by

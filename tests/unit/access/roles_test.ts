@@ -30,6 +30,7 @@ const EXPECTED: Readonly<Record<Role, readonly string[]>> = {
     "respond",
     "retain",
     "retained-delete",
+    "rollback",
     "rollout",
     "rollout-stop",
   ],

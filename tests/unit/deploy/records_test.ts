@@ -5,13 +5,22 @@ import { RunOutput } from "../../../lib/deploy/host/run_output.ts";
 import { versionOf } from "../../../lib/deploy/labels.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
+import { ExtraFile } from "../../../lib/support/extra_file.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 
 const bytesOf = (text) => new TextEncoder().encode(text);
 
 function open(disk, node = "a", isNewHost = false, lines = []) {
   const logger = { log: (_, text) => lines.push(text) };
-  const parts = { clock: new SimClock(), logger, node, isKept: (name) => name === "kept", onChanged() {} };
+  const extras = new ExtraFile(undefined, new SimClock(), logger);
+  const parts = {
+    clock: new SimClock(),
+    logger,
+    extras,
+    node,
+    isKept: (name) => name === "kept",
+    onChanged() {},
+  };
   return new Records(parts, disk && { storage: disk.open(), isNewHost });
 }
 

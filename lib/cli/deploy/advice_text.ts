@@ -1,0 +1,80 @@
+/** Says what a rollback does, and what to do after a roll-out or a rollback that has failed. */
+import { printableLine } from "../../base/printable.ts";
+import { shellWord } from "../../base/shell_command.ts";
+import { rolloutCommand } from "../../deploy/advised_command.ts";
+import { Capability, capabilityOf } from "../../deploy/capability.ts";
+import { causeOf } from "../../deploy/failure.ts";
+import type { RetainedValue } from "../../deploy/inventory.ts";
+import { absentTexts, type Outcome } from "../../deploy/rollout/outcome.ts";
+import type { RolloutPlan, WayBack } from "../../deploy/rollout/progress.ts";
+import { versionText } from "../../deploy/run_text.ts";
+import { rollbackCommand } from "../../health/deployments.ts";
+import { ageText, listNames } from "../../health/text.ts";
+import { shortPayload } from "./retained_text.ts";
+
+/** What the user has typed. */
+interface Typed {
+  readonly name: string;
+  /** Those of the selection. */
+  readonly flags: readonly string[];
+  readonly hasPayload: boolean;
+  /** The second argument of `serf rollback`. */
+  readonly version?: string | undefined;
+}
+
+/** Such as `Taking back v2, which ci rolled out 4 min ago. Going to v1`. */
+export function takingBackText({ from, to }: WayBack): string {
+  const { by, from: sender, ageMs } = from[0]!;
+  const which = from.length > 1 ? "" : `, which ${by || sender || "someone"} rolled out ${ageText(ageMs)}`;
+  return printableLine(
+    `Taking back ${listNames(from.map(versionText))}${which}. Going to ${versionText(to)}`,
+  );
+}
+
+export function nothingLeftText(plan: RolloutPlan): string {
+  const absent = absentTexts(plan);
+  const who = absent.length === 0 ? "no host" : "no host that has answered";
+  const text = `Nothing is left to do: ${who} has ${listNames(plan.wayBack!.from.map(versionText))}`;
+  return printableLine(
+    [text, ...absent, "To go further back, add a version that 'serf deployed -history' shows"].join(". "),
+  );
+}
+
+/** Says what to do after a roll-out or a rollback in which a host has failed. */
+export function failureText({ results, notStarted }: Outcome, plan: RolloutPlan, typed: Typed): string {
+  const rest = notStarted.length === 0 ? [] : [`Not started: ${listNames(notStarted)}`];
+  const failed = results.filter(({ status }) => status !== "ok");
+  const away = failed.filter((result) => causeOf(result) === "away").map(({ member }) => member);
+  // Going back cannot reach these hosts, and could restart further ones.
+  if (away.length > 0) {
+    return printableLine(
+      [...rest, `Bring ${listNames(away)} back before you restart further hosts`].join(". "),
+    );
+  }
+  if (plan.wayBack !== undefined) {
+    const version = typed.version === undefined ? "" : ` ${shellWord(typed.version) ?? typed.version}`;
+    const advice = `Repair ${listNames(failed.map(({ member }) => member))}. To finish the rollback, run: `;
+    return printableLine([...rest, advice + rollbackCommand(typed.name, typed.flags) + version].join(". "));
+  }
+  const state = [...rest, ...typed.hasPayload ? [] : ["The payload was empty"], "Nothing is undone"].join(
+    ". ",
+  );
+  const back = backCommand(plan, typed);
+  return `${printableLine(state)}\n${
+    printableLine(`To go back, ${back === undefined ? "roll out the earlier version" : `run: ${back}`}`)
+  }`;
+}
+
+/** For a roll-out after which a different payload stays retained. */
+export function stillRetainedText(retained: RetainedValue): string {
+  const advice = "To replace it, roll out to all hosts with -retain";
+  return printableLine(
+    `Warning: '${shortPayload(retained)}' is still retained, so new hosts will get it. ${advice}`,
+  );
+}
+
+/** An older agent cannot roll back, but may know the earlier version. */
+function backCommand(plan: RolloutPlan, { name, flags }: Typed): string | undefined {
+  if (capabilityOf(plan) >= Capability.rollbacks) return rollbackCommand(name, flags);
+  return plan.previous && rolloutCommand(["-skip-current", ...flags], name, plan.previous);
+}

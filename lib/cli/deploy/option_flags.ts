@@ -1,0 +1,85 @@
+/** The flags of `serf rollout` and `serf rollback`, from the table of options. */
+import { formatGoDuration } from "../../base/go_duration.ts";
+import { releaseOf } from "../../deploy/capability.ts";
+import { flagOf, type Option, OPTIONS, type SentOptions } from "../../deploy/rollout/options.ts";
+import type { PacedRequest } from "../../deploy/rollout/request.ts";
+import { type CommandContext, CommandFailure } from "../command.ts";
+import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";
+import { parseTags } from "../tag_flags.ts";
+import { requesterOf } from "./requester.ts";
+import { checkFilters } from "./slips.ts";
+
+/** The part of a request that both commands send. */
+export type SentRequest = Omit<Required<PacedRequest>, "name"> & { readonly dryRun: boolean };
+
+export function optionFlags(direction: "forward" | "back"): FlagSpec[] {
+  const options = OPTIONS.filter(([, { isForwardOnly }]) => direction === "forward" || !isForwardOnly);
+  return [
+    ...options.map(([key, option]) => flagFor(flagOf(key), option)),
+    flag("dry-run", "bool", "", "Show the plan, and start nothing."),
+    flag("node", "list", "=NAME", "Select only this member. May be repeated."),
+    flag(
+      "tag",
+      "list",
+      " key=regexp",
+      "Select only members with a matching tag, as in 'serf query'. May be repeated.",
+    ),
+  ];
+}
+
+export function readRequest({ flags, platform }: CommandContext): SentRequest {
+  const options = OPTIONS.map(([key, option]) => [key, readOption(flags, flagOf(key), option)]);
+  const filterTags = parseTags(flags.list("tag") ?? []);
+  checkFilters(filterTags);
+  return {
+    ...Object.fromEntries(options) as SentOptions,
+    filterNodes: flags.list("node") ?? [],
+    filterTags,
+    dryRun: flags.bool("dry-run") ?? false,
+    user: requesterOf(platform),
+  };
+}
+
+/** Refuses an option that the leading agent would ignore in silence. To turn an option off needs no capability. */
+export function checkOptions(request: SentOptions, capability: number): void {
+  const isOn = (value: unknown) => value && value !== "0" && value !== "0ms";
+  const [key, option] = OPTIONS.find(([key, { since }]) => since > capability && isOn(request[key])) ?? [];
+  if (key === undefined) return;
+  throw new CommandFailure(
+    `This agent is older than ${releaseOf(option!.since)}, and lacks -${
+      flagOf(key)
+    }. Ask another one with -rpc-addr`,
+  );
+}
+
+/** The flags that select the same members again, quoted for a shell. */
+export function selectionFlags({ filterNodes, filterTags }: SentRequest): string[] {
+  return [
+    ...filterNodes.map((name) => `-node=${ownWord(name)}`),
+    ...Array.from(filterTags, ([tag, expression]) => `-tag ${ownWord(`${tag}=${expression}`)}`),
+  ];
+}
+
+function flagFor(name: string, option: Option): FlagSpec {
+  if (option.kind === "flag") return flag(name, "bool", "", option.about);
+  if (option.kind === "amount") return flag(name, "text", `=${option.default}`, option.about);
+  const hint = `=${formatGoDuration(option.defaultMs).replace(/(?<=m)0s$/, "")}`;
+  return flag(name, "duration", hint, option.about + (option.isZeroDefault ? " 0 means the default." : ""));
+}
+
+/** A default amount is sent as "", which every agent understands. */
+function readOption(flags: ParsedFlags, name: string, option: Option): SentOptions[keyof SentOptions] {
+  if (option.kind === "flag") return flags.bool(name) ?? false;
+  if (option.kind === "amount") return flags.text(name) === option.default ? "" : flags.text(name) ?? "";
+  const ns = flags.durationNs(name);
+  if (ns !== undefined && ns < 0n) {
+    throw new CommandFailure(`-${name} is negative. Write a time such as -${name}=30s`);
+  }
+  const ms = Math.ceil(Number(ns ?? 0n) / 1e6);
+  return option.kind === "milliseconds" ? ms : ns === undefined ? "" : `${ms}ms`;
+}
+
+/** Quotes what the user has typed. Unlike the text of another member, it can keep characters such as `^` and `|`. */
+function ownWord(text: string): string {
+  return /^[\w.:/=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}

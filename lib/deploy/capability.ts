@@ -1,0 +1,30 @@
+/**
+ * What an agent can do in deployments, as one number. An agent sends it with the answers that a decision depends on.
+ *
+ * 1. Version 1.3.0 leads and runs roll-outs, and retains values.
+ * 2. Version 1.4.0 keeps records, gives leases, observes finished hosts, and continues a run after a restart.
+ * 3. Version 1.5.0 rolls back, records a failure that the leader has seen, and tells a leader that has lost its lease.
+ */
+export const Capability = { rollouts: 1, records: 2, rollbacks: 3 } as const;
+export const OWN_CAPABILITY: number = Capability.rollbacks;
+
+const RELEASES = ["1.3.0", "1.4.0", "1.5.0"];
+
+/** A plan, the facts of a host, an answer to a survey, or a report. A missing field can also be 0 or false. */
+interface Answer {
+  readonly capability?: number;
+  readonly id?: number;
+  readonly drains?: unknown;
+  readonly isKnown?: boolean;
+  readonly deployed?: unknown;
+}
+
+/** Versions before 1.5.0 send no number. Each kind of answer has one field that 1.4.0 sends, and 1.3.0 does not. */
+export function capabilityOf({ capability, id, drains, isKnown, deployed }: Answer): number {
+  return capability || (id || drains || isKnown || deployed ? Capability.records : Capability.rollouts);
+}
+
+/** The first release with this capability. */
+export function releaseOf(capability: number): string {
+  return RELEASES[capability - 1]!;
+}

@@ -1,0 +1,37 @@
+/** The checks that count for the rules of a roll-out: all except those with `may_fail`, and those that an operator has drained. */
+import { portsOf } from "../../base/service_copy.ts";
+import type { ServiceCheck } from "../../health/service_checks.ts";
+import type { CheckSpec } from "../../services/check_spec.ts";
+import type { HostServices } from "../../services/host_services.ts";
+import { covers } from "../../services/targets.ts";
+
+export type Services = Pick<HostServices, "checks" | "deploymentTags">;
+
+/** The services of which these targets include a copy that counts. */
+export function countedServices(services: Services, targets: readonly string[]): string[] {
+  return [...new Set(services.checks?.specs.flatMap(servicesOf(services, targets)))];
+}
+
+/** The present state of the checks that count for these targets. A hold does not change it. */
+export function countedChecks(
+  services: Services,
+  targets: readonly string[],
+): (ServiceCheck & { readonly canExplain: boolean })[] {
+  const counted = servicesOf(services, targets);
+  const states = services.checks?.report().serviceChecks ?? [];
+  return services.checks?.specs.flatMap((spec, index) =>
+    counted(spec).length === 0 ? [] : { ...states[index]!, canExplain: spec.explain !== "" }
+  ) ?? [];
+}
+
+function servicesOf({ deploymentTags }: Services, targets: readonly string[]): (spec: CheckSpec) => string[] {
+  const isUndrained = (service: string, value: string) => {
+    const values = deploymentTags.get(service);
+    return values === value || portsOf(values ?? "").includes(Number(value));
+  };
+  return ({ mayFail, tags }) =>
+    [...tags].filter((tag) =>
+      !mayFail && isUndrained(...tag) && targets.some((target) => covers(target, ...tag))
+    )
+      .map(([service]) => service);
+}

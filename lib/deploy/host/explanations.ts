@@ -1,0 +1,47 @@
+/** Gets the output of `explain` for runs whose checks fail. */
+import type { Clock } from "../../base/ports.ts";
+import type { HostServices } from "../../services/host_services.ts";
+import { sleep } from "../../support/timing.ts";
+import { countedChecks, type Services } from "./counted_checks.ts";
+import type { Run } from "./run.ts";
+
+/** The command begins within 3 s, and ends within 5 s more. */
+const EXPLAIN_MS = 8_500;
+const LOOK_MS = 100;
+
+export class Explanations {
+  readonly #clock: Clock;
+  readonly #services: Services & Pick<HostServices, "explain">;
+  readonly #waiting = new WeakSet<Run>();
+
+  constructor(clock: Clock, services: Services & Pick<HostServices, "explain">) {
+    this.#clock = clock;
+    this.#services = services;
+  }
+
+  isDue(run: Run): boolean {
+    return this.#waiting.has(run);
+  }
+
+  /** Runs the command anew, because its last output can be about another version, and gives its lines to the run. */
+  async fetch(run: Run): Promise<void> {
+    const failing = () =>
+      countedChecks(this.#services, run.scope.checks).filter(({ status, canExplain }) =>
+        status === "failing" && canExplain
+      );
+    if (this.isDue(run) || failing().length === 0) return;
+    const askedAtMs = this.#clock.wallMs();
+    const endMs = this.#clock.nowMs() + EXPLAIN_MS;
+    const newest = () => failing().find(({ explanation }) => explanation && explanation.atMs >= askedAtMs);
+    this.#waiting.add(run);
+    this.#services.explain(run.scope.checks);
+    while (
+      newest() === undefined && failing().length > 0 && this.#clock.nowMs() < endMs && !run.interruption
+    ) {
+      await sleep(this.#clock, LOOK_MS);
+    }
+    const lines = newest()?.explanation?.lines;
+    if (lines !== undefined) run.explain(lines);
+    this.#waiting.delete(run);
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * The last roll-outs that this member has heard to start a host. If their only hosts are gone, no record shows their
+ * version, and `serf rollback` would otherwise take back the good one before it.
+ */
+import type { Clock } from "../../base/ports.ts";
+import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
+import type { ExtraFile } from "../../support/extra_file.ts";
+import type { HeardRollout, Lease } from "../calls.ts";
+import { NAME_BYTES_MAX, SENDER_LENGTH_MAX } from "../retained/entry.ts";
+
+const HEARD = objectOf({
+  name: TEXT,
+  version: TEXT,
+  by: TEXT,
+  from: TEXT,
+  stamp: NUMBER,
+  atMs: NUMBER,
+  isTarget: FLAG,
+});
+const KEY = "rollouts";
+const HEARD_MAX = 16;
+
+export class HeardRollouts {
+  readonly #clock: Pick<Clock, "wallMs">;
+  readonly #extras: Pick<ExtraFile, "set">;
+  /** The oldest first. */
+  #heard: readonly Of<typeof HEARD>[];
+
+  constructor(clock: Pick<Clock, "wallMs">, extras: Pick<ExtraFile, "get" | "set">) {
+    this.#clock = clock;
+    this.#extras = extras;
+    this.#heard = extras.get(KEY, listOf(HEARD)) ?? [];
+  }
+
+  onLease({ name, version, by, from, claims, hasBegun }: Lease, stamp: number): void {
+    const isBounded = name.length <= NAME_BYTES_MAX &&
+      [version, by, from].every(({ length }) => length <= SENDER_LENGTH_MAX);
+    if (
+      !hasBegun || !isBounded || this.#heard.some((known) => known.name === name && known.stamp === stamp)
+    ) return;
+    const heard = {
+      name,
+      version,
+      by,
+      from,
+      stamp,
+      atMs: Math.round(this.#clock.wallMs()),
+      isTarget: claims.length > 0,
+    };
+    this.#heard = [...this.#heard, heard].slice(-HEARD_MAX);
+    this.#extras.set(KEY, this.#heard);
+  }
+
+  of(wanted: string): HeardRollout[] {
+    return this.#heard.filter(({ name }) => name === wanted).map(({ name: _, atMs, ...heard }) => ({
+      ...heard,
+      ageMs: Math.max(0, Math.round(this.#clock.wallMs() - atMs)),
+    }));
+  }
+}

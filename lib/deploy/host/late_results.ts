@@ -1,0 +1,97 @@
+/** Corrects the result of a run by what its checks show afterwards. */
+import type { Clock } from "../../base/ports.ts";
+import type { HostServices } from "../../services/host_services.ts";
+import { causeOf, type Failure, relapseOf } from "../failure.ts";
+import { countedChecks, countedServices, type Services } from "./counted_checks.ts";
+import type { Explanations } from "./explanations.ts";
+import type { HostState } from "./host_state.ts";
+import { checkedBy, drainedBy } from "./own_handlers.ts";
+import type { NameRecord } from "./record.ts";
+import type { Records } from "./records.ts";
+import type { Run } from "./run.ts";
+
+export interface LateParts {
+  readonly clock: Clock;
+  readonly state: HostState;
+  readonly records: Pick<Records, "of" | "put" | "save" | "onServed" | "hasServed">;
+  readonly services: Services & Pick<HostServices, "namesOf" | "failureOf" | "observe">;
+  readonly explanations: Pick<Explanations, "fetch">;
+}
+
+export class LateResults {
+  readonly #parts: LateParts;
+  /** Until then, a failing check takes the success of a run back. */
+  readonly #observedUntilMs = new WeakMap<Run, number>();
+
+  constructor(parts: LateParts) {
+    this.#parts = parts;
+  }
+
+  /** Runs the checks of a successful run often for this time, so that a failure shows within it. */
+  observe(run: Run, forMs: number): void {
+    this.#observedUntilMs.set(run, this.#parts.clock.nowMs() + forMs);
+    this.#parts.services.observe(run.scope.checks, forMs);
+  }
+
+  /** Fails the observed runs whose checks fail, so that a version that crashes counts neither as current nor as good. */
+  noteRelapses(): void {
+    const { clock, state: { runs }, records, services } = this.#parts;
+    const busy = services.namesOf(runs.paced.flatMap(({ scope }) => scope.checks));
+    const isObserved = (run: Run) =>
+      run.phase === "ok" && clock.nowMs() < (this.#observedUntilMs.get(run) ?? -Infinity);
+    for (const run of runs.ended.filter(isObserved)) {
+      const failure = services.failureOf(run.scope.checks);
+      const isHidden = services.namesOf(run.scope.checks).some((service) => busy.includes(service));
+      const isLast = records.of(run.occasion.name).runs.at(-1)?.id === run.id;
+      if (failure !== "" && !isHidden && isLast) this.fail(run.occasion.name, relapseOf(failure));
+    }
+  }
+
+  /** Takes back the success of the last run of a name. */
+  fail(name: string, failure: Failure): void {
+    const { clock, state, records, explanations } = this.#parts;
+    const record = records.of(name);
+    const last = record.runs.at(-1);
+    if (last?.state !== "ok") return;
+    const run = last.place && state.runs.rolloutAt(last.place);
+    if (run?.phase === "ok") {
+      void run.end(failure);
+      void explanations.fetch(run);
+    } else {
+      const changedAtMs = Math.round(clock.wallMs());
+      records.put(record, {
+        ...last,
+        state: "failed",
+        failure: failure.text,
+        cause: failure.cause,
+        changedAtMs,
+      });
+    }
+    void records.save();
+  }
+
+  /**
+   * If only the checks of a name's last run were late, and pass now, the host may serve. A catch-up then counts as a
+   * success. A roll-out stays failed, as its leader has reported.
+   * @returns true while the host waits for such checks.
+   */
+  notePass(record: NameRecord): boolean {
+    const { state, records, services } = this.#parts;
+    const last = record.runs.at(-1);
+    if (last?.state !== "failed" || causeOf(last) !== "checks") return false;
+    const handlers = state.retainedHandlersOf(record.name);
+    const drained = countedServices(services, drainedBy(handlers));
+    if (last.way !== "catch-up" && (drained.length === 0 || records.hasServed(drained))) return false;
+    const isPassing = countedChecks(services, checkedBy(handlers)).every(({ status }) =>
+      status === "passing"
+    );
+    if (handlers.length === 0 || !isPassing || state.runs.placesOf(record.name).length > 0) {
+      return handlers.length > 0;
+    }
+    const { cause: _, ...run } = last;
+    if (last.way === "catch-up") records.put(record, { ...run, state: "ok", failure: "" });
+    records.onServed(drained);
+    void records.save();
+    return false;
+  }
+}

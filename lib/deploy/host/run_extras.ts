@@ -1,0 +1,54 @@
+/** Keeps the newer fields of recorded runs in `SNAPSHOT.extra`. */
+import { NUMBER, objectOf, readStored } from "../../base/schema.ts";
+import type { ExtraFile } from "../../support/extra_file.ts";
+import { type NameRecord, type RecordedRun, RUN_EXTRAS } from "./record.ts";
+
+export type Extras = Pick<ExtraFile, "get" | "set" | "keys">;
+
+const PREFIX = "run ";
+/** The start of the run tells it from one with the same number, which an older agent can have recorded since. */
+const VALUE = objectOf({ atMs: NUMBER, fields: RUN_EXTRAS });
+
+export class RunExtras {
+  readonly #file: Extras;
+
+  constructor(file: Extras) {
+    this.#file = file;
+  }
+
+  /** Adds the stored fields to the runs of these records, and deletes those of all other runs. */
+  restore(records: readonly NameRecord[]): NameRecord[] {
+    const orphans = new Set(this.#file.keys(PREFIX));
+    const restored = records.map((record) => ({
+      ...record,
+      runs: record.runs.map((run) => {
+        const key = keyOf(record.name, run);
+        const value = this.#file.get(key, VALUE);
+        if (value?.atMs !== run.atMs) return run;
+        orphans.delete(key);
+        return { ...run, ...value.fields };
+      }),
+    }));
+    for (const key of orphans) this.#file.set(key, undefined);
+    return restored;
+  }
+
+  put(name: string, run: RecordedRun): void {
+    const fields = readStored(RUN_EXTRAS, run)!;
+    this.#file.set(
+      keyOf(name, run),
+      Object.keys(fields).length === 0 ? undefined : { atMs: run.atMs, fields },
+    );
+  }
+
+  /** Deletes the fields of the runs that the record no longer keeps. */
+  forget({ name, runs }: NameRecord, kept: readonly RecordedRun[]): void {
+    for (const run of runs) {
+      if (!kept.some(({ id }) => id === run.id)) this.#file.set(keyOf(name, run), undefined);
+    }
+  }
+}
+
+function keyOf(name: string, { id }: RecordedRun): string {
+  return `${PREFIX}${id} ${name}`;
+}

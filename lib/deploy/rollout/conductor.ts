@@ -1,0 +1,264 @@
+/** Does what next_step.ts says, from the wait for the lease to the retention. */
+import { formatGoDuration } from "../../base/go_duration.ts";
+import type { Random } from "../../base/ports.ts";
+import { sleep, waitAtMost } from "../../support/timing.ts";
+import type { BatchLease } from "../batch_lease.ts";
+import { type EventOrder, isAlone } from "../cluster.ts";
+import type { PlacedEvent } from "../retained/entry.ts";
+import type { RetainedValues } from "../retained/retained_values.ts";
+import type { Board } from "./board.ts";
+import type { Fleet } from "./fleet.ts";
+import type { KeeperParts, LeaseKeeper } from "./lease_keeper.ts";
+import { canStart, nextStep, type Step } from "./next_step.ts";
+import { Patience } from "./patience.ts";
+import { planRollout } from "./planner.ts";
+import { isRollback } from "./request.ts";
+import { prepareRetention } from "./retention.ts";
+import type { SavedRollout } from "./saved_rollout.ts";
+
+/** How often the leader looks at the fleet, if no host has news. */
+const LOOK_MS = 250;
+/** After its own restart, the leader waits this long for the cluster. */
+const REJOIN_MS = 60_000;
+
+export interface ConductorParts extends KeeperParts {
+  readonly random: Random;
+  readonly order: Pick<EventOrder, "take" | "time">;
+  readonly retained: Pick<RetainedValues, "keep" | "table">;
+}
+
+/** The parts of one roll-out. */
+export interface Stage {
+  readonly board: Board;
+  readonly fleet: Fleet;
+  readonly lease: LeaseKeeper;
+  readonly batchLease: BatchLease;
+  isStopped(): boolean;
+  /** Starts no further host. */
+  stop(why: string): void;
+}
+
+export class Conductor {
+  readonly patience: Patience;
+  readonly #parts: ConductorParts;
+  readonly #stage: Stage;
+  #event: PlacedEvent | undefined = undefined;
+  #news = Promise.withResolvers<void>();
+  #isFailure = false;
+
+  constructor(parts: ConductorParts, stage: Stage) {
+    this.#parts = parts;
+    this.#stage = stage;
+    this.patience = new Patience(parts.clock, stage.board.settings.waitMs);
+  }
+
+  /** The roll-out in the order of its name; undefined until it has its lease. */
+  get event(): PlacedEvent | undefined {
+    return this.#event;
+  }
+
+  /** True if failures have ended the roll-out, and it has kept its lease for `-auto-rollback`. */
+  get mustRollBack(): boolean {
+    return this.#isFailure && this.#stage.board.plan.fallback !== undefined;
+  }
+
+  /** Makes the next decision at once. */
+  wake(): void {
+    this.#news.resolve();
+  }
+
+  /** @throws {Error} that tells the user why the roll-out has ended. */
+  async begin(): Promise<void> {
+    // A rollback has stopped other roll-outs, whose last hosts can have started since its plan.
+    if (await this.#takeTurn(isRollback(this.#stage.board.settings))) await this.#lead();
+  }
+
+  /** Continues after the leader's own restart. @param awayMs how long that has taken. */
+  async resume({ event, results, skipped, batchClaims, atMs }: SavedRollout, awayMs: number): Promise<void> {
+    const { clock, roster } = this.#parts;
+    const { board, fleet, lease, batchLease, isStopped, stop } = this.#stage;
+    const turns = new Map(board.turns.map((turn) => [turn.member, turn]));
+    this.#event = event;
+    lease.assume(board.plan.targets);
+    batchLease.reclaim(batchClaims);
+    board.skip(event, skipped);
+    for (const result of results) board.add(result);
+    for (const result of results) turns.get(result.member)?.restore(event, result);
+    const endMs = clock.nowMs() +
+      (turns.size + board.plan.outside.length > 1 || batchClaims.length > 0 ? REJOIN_MS : 0);
+    this.patience.text = "Waiting for this agent to join its cluster again";
+    while (isAlone(roster) && clock.nowMs() < endMs && !isStopped()) await sleep(clock, LOOK_MS);
+    await lease.confirm();
+    if (fleet.facts.values().some(({ lastStamp = 0 }) => lastStamp > event.place.stamp)) {
+      stop("Another deployment has begun while the leader was away");
+    } else if (awayMs > board.settings.restartMs) {
+      stop(`The leader has not returned within ${formatGoDuration(board.settings.restartMs)}`);
+    } else if (lease.loss === "") lease.keep(event.place.stamp);
+    void turns.get(roster.localMember().name)?.resume(event, Math.max(0, clock.wallMs() - atMs));
+    await this.#lead();
+  }
+
+  /**
+   * Waits for the lease of all targets. Only then the roll-out takes its place, so that it comes after those that it has
+   * waited for. @param isOutdated true if the plan must be made anew. @returns false if it was stopped before.
+   */
+  async #takeTurn(isOutdated: boolean): Promise<boolean> {
+    const { order, retained } = this.#parts;
+    const { board, fleet, lease, isStopped } = this.#stage;
+    while (!isStopped()) {
+      const { targets } = board.plan;
+      const hasWaited = await this.#acquire();
+      if (isStopped()) break;
+      if (hasWaited || isOutdated) await this.#planAgain();
+      isOutdated = false;
+      const leased = new Set(targets);
+      if (hasWaited || !board.plan.targets.every((member) => leased.has(member))) continue;
+      const { name, payload } = board.settings;
+      const stamps = Array.from(fleet.facts.values(), ({ lastStamp }) => lastStamp);
+      const place = order.take(name, [...stamps, retained.table.get(name)?.place.stamp]);
+      this.#event = { name, payload, lTime: `${order.time}`, place };
+      lease.keep(place.stamp);
+      this.patience.reset();
+      return true;
+    }
+    return false;
+  }
+
+  /** Gets the lease, or else waits until the roll-out in its way has ended. @returns true in the second case. */
+  async #acquire(): Promise<boolean> {
+    const { board, lease, isStopped } = this.#stage;
+    let obstacle = await lease.acquire(board.plan.targets, canStart(board.look()));
+    if (obstacle === undefined) return false;
+    while (obstacle !== undefined && !isStopped()) {
+      const fault = this.patience.forTurn(obstacle.holder);
+      if (fault !== "") throw new Error(fault);
+      await this.#pause();
+      obstacle = await lease.retry(obstacle, canStart(board.look()));
+    }
+    return true;
+  }
+
+  async #planAgain(): Promise<void> {
+    const { board, fleet } = this.#stage;
+    board.adopt(await planRollout(this.#parts, fleet, board.settings, board.plan.id));
+    if (board.plan.targets.length === 0) {
+      throw new Error("No target is left after the wait. Check the members");
+    }
+  }
+
+  async #lead(): Promise<void> {
+    for (;;) {
+      await this.#stage.lease.confirmAfterPause();
+      this.#news = Promise.withResolvers();
+      const step = this.#decide();
+      if (step.action !== "claim" && (step.action !== "wait" || step.shortage === undefined)) {
+        this.patience.reset();
+      }
+      if (await this.#take(step) === "over") return;
+    }
+  }
+
+  #decide(): Step {
+    const { board, lease, batchLease, isStopped, stop } = this.#stage;
+    // Without the lease, another roll-out may be at work on the finished hosts.
+    if (lease.isHeld && lease.loss === "") { for (const turn of board.turns) turn.watch(); }
+    batchLease.keep();
+    const step = nextStep({
+      ...board.look(),
+      isStopped: isStopped(),
+      isWanted: lease.isWanted,
+      batchLease: batchLease.state,
+    });
+    if (lease.loss === "" || isStopped() || step.action === "resign" || step.action === "end") return step;
+    stop(`It has lost its turn, because ${lease.loss}`);
+    return this.#decide();
+  }
+
+  async #take(step: Step): Promise<"over" | void> {
+    const { board, lease, batchLease, stop } = this.#stage;
+    switch (step.action) {
+      case "skip":
+        return board.skip(this.#event!, step.hosts);
+      case "start": {
+        const hosts = new Set(step.hosts);
+        for (const turn of board.turns) if (hosts.has(turn.member)) void turn.start(this.#event!);
+        return await this.#idle();
+      }
+      case "wait":
+        this.#giveUpIf(step.shortage && this.patience.forSpare(step.shortage));
+        return await this.#idle();
+      case "claim": {
+        const holder = await batchLease.take(step.claims, step.canStart);
+        if (batchLease.state.claims.length > 0) return;
+        this.#giveUpIf(holder && this.patience.forTurn(holder));
+        return await this.#pause();
+      }
+      case "pass":
+        return await batchLease.release();
+      case "yield":
+        await Promise.all([batchLease.release(), lease.release()]);
+        await this.#pause();
+        return await this.#takeTurn(true) ? undefined : "over";
+      case "resign":
+        return stop(
+          `It has lost its turn, because a newer deployment has replaced its version on ${step.host}`,
+        );
+      case "end":
+        return await this.#end(step);
+      case "retain":
+        return await this.#retain();
+    }
+  }
+
+  /** Ends the roll-out after a wait. With failed hosts, those are the cause. @param fault "" or undefined to go on. */
+  #giveUpIf(fault: string | undefined): void {
+    if (!fault) return;
+    this.#isFailure = this.#stage.board.outcome.hasFailure;
+    this.#stage.stop(fault);
+  }
+
+  /** Waits for the hosts that have started. The leases end earlier, so that a repair need not wait for a handler that hangs. */
+  async #end({ isFailure, isBusy }: Extract<Step, { action: "end" }>): Promise<"over" | void> {
+    const { board, lease, batchLease } = this.#stage;
+    this.#isFailure ||= isFailure && lease.loss === "";
+    const needsLease = board.turns.some((turn) => turn.needsLease);
+    if (!isBusy || this.mustRollBack && !needsLease) return "over";
+    if (!needsLease) await Promise.all([batchLease.release(), lease.release()]);
+    await this.#idle();
+  }
+
+  /** Retains the payload if the last answers of all targets still allow it. */
+  async #retain(): Promise<"over" | void> {
+    const { board, lease } = this.#stage;
+    // A rollback also includes the hosts that have caught up with the bad version meanwhile.
+    if (isRollback(board.settings)) {
+      await this.#planAgain();
+      if (!board.plan.wayBack!.retains) {
+        throw new Error(board.plan.warnings.at(-1) ?? "The retained value has changed meanwhile");
+      }
+      if (await lease.acquire(board.plan.targets, true) !== undefined) {
+        return await this.#takeTurn(true) ? undefined : "over";
+      }
+    } else await lease.confirm();
+    let step = this.#decide();
+    if (step.action === "skip") {
+      board.skip(this.#event!, step.hosts);
+      step = this.#decide();
+    }
+    if (step.action !== "retain") return;
+    await prepareRetention(this.#parts, board, this.#event!);
+    await lease.confirmAfterPause();
+    if (this.#decide().action !== "retain") return;
+    await this.#parts.retained.keep(this.#event!);
+    return "over";
+  }
+
+  #idle(): Promise<void> {
+    return waitAtMost(this.#parts.clock, this.#news.promise, LOOK_MS);
+  }
+
+  /** The pause is random, because two leaders that have refused each other must not try again in step. */
+  #pause(): Promise<void> {
+    return sleep(this.#parts.clock, LOOK_MS + this.#parts.random.below(2 * LOOK_MS));
+  }
+}

@@ -1,0 +1,34 @@
+/** Counts for how long the leader has seen a host serving, and for how long something has hidden its health. */
+import type { Clock } from "../../base/ports.ts";
+import type { Observation } from "./evidence.ts";
+
+/** After a longer gap between two looks, the leader has paused or waited, and has seen nothing. */
+const GAP_MS = 1_000;
+
+export class Observer implements Observation {
+  seenMs = 0;
+  hiddenMs = 0;
+  readonly #clock: Pick<Clock, "nowMs">;
+  #last:
+    | { readonly atMs: number; readonly isWell: boolean; readonly process: number | undefined }
+    | undefined;
+
+  constructor(clock: Pick<Clock, "nowMs">) {
+    this.#clock = clock;
+  }
+
+  /**
+   * Adds the time since the last look. After a restart of the host's agent, which has then missed a part, it begins anew.
+   * @returns true if the host is well, and was not seen so until now.
+   */
+  look(isWell: boolean, process: number | undefined): boolean {
+    const atMs = this.#clock.nowMs();
+    const last = this.#last ?? { atMs, isWell: false, process };
+    const isSeen = isWell && last.isWell && process === last.process && atMs - last.atMs < GAP_MS;
+    this.#last = { atMs, isWell, process };
+    if (isSeen) this.seenMs += atMs - last.atMs;
+    else this.hiddenMs += atMs - last.atMs;
+    if (process !== last.process) this.seenMs = 0;
+    return isWell && !isSeen;
+  }
+}

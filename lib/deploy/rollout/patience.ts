@@ -1,0 +1,55 @@
+/** Limits the waits of a roll-out to `-wait`, and says what it waits for. */
+import { formatGoDuration } from "../../base/go_duration.ts";
+import type { Clock } from "../../base/ports.ts";
+import { shellCommand } from "../../base/shell_command.ts";
+import type { Lease } from "../calls.ts";
+import { rolloutText } from "../labels.ts";
+import type { Shortage } from "./next_step.ts";
+
+/** The time begins anew whenever the roll-out waits for something else, as when a turn changes hands. */
+export class Patience {
+  /** For the user; "" while the roll-out does not wait. */
+  text = "";
+  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #waitMs: number;
+  /** The id of the lease that it waits for; 0 for a spare host. */
+  #cause: number | undefined = undefined;
+  #endMs = 0;
+
+  constructor(clock: Pick<Clock, "nowMs">, waitMs: number) {
+    this.#clock = clock;
+    this.#waitMs = waitMs;
+  }
+
+  /** @returns why the roll-out gives up; "" if it goes on waiting. */
+  forTurn(holder: Lease): string {
+    return this.#wait(
+      holder.id,
+      rolloutText(holder),
+      `\`${shellCommand("serf rollout -stop", holder)}\` stops it`,
+    );
+  }
+
+  /** @returns like {@linkcode forTurn}. */
+  forSpare({ host, service, needed }: Shortage): string {
+    const others = needed === 1 ? "another host" : `${needed} other hosts`;
+    return this.#wait(
+      0,
+      `${others} to serve ${service} before ${host} goes`,
+      "-min-healthy=0 lets it go anyway",
+    );
+  }
+
+  reset(): void {
+    this.#cause = undefined;
+    this.text = "";
+  }
+
+  #wait(cause: number, what: string, remedy: string): string {
+    const limit = `-wait=${formatGoDuration(this.#waitMs)}`;
+    if (cause !== this.#cause) this.#endMs = this.#clock.nowMs() + this.#waitMs;
+    this.#cause = cause;
+    this.text = `Waiting for ${what}. ${remedy}, and ${limit} ends the wait`;
+    return this.#clock.nowMs() < this.#endMs ? "" : `Gave up after ${limit} for ${what}. ${remedy}`;
+  }
+}

@@ -1,0 +1,32 @@
+/** Prepares the hosts for the retention of a roll-out's payload. */
+import { listNames } from "../../health/text.ts";
+import { ADOPT } from "../calls.ts";
+import { hasLeft } from "../cluster.ts";
+import type { PlacedEvent } from "../retained/entry.ts";
+import type { Board } from "./board.ts";
+import type { FleetParts } from "./fleet.ts";
+import { MINORITY_TEXT } from "./outcome.ts";
+
+/**
+ * Lets the hosts that have the payload from an earlier run count it as this event's. They would otherwise catch up with
+ * the new value, all at once.
+ * @throws {Error} if the payload must not be retained.
+ */
+export async function prepareRetention(
+  { calls, roster }: FleetParts,
+  { plan, turns }: Board,
+  event: PlacedEvent,
+): Promise<void> {
+  if (plan.isMinority) throw new Error(`It is not retained, because ${MINORITY_TEXT}`);
+  const earlier = turns.filter(({ phase, stamp }) =>
+    phase === "skipped" ? stamp !== undefined : phase === "ok" && stamp !== event.place.stamp
+  );
+  const members = [...new Set([...earlier.map(({ member }) => member), ...plan.outside])]
+    .filter((member) => !hasLeft(roster.member(member)));
+  const adopt = (member: string) => calls.ask(member, ADOPT, event);
+  const answers = await calls.askEach(members, async (member) => await adopt(member) ?? await adopt(member));
+  const doubtful = members.filter((member) => !answers.get(member)?.isAdopted);
+  if (doubtful.length === 0) return;
+  const advice = plan.wayBack === undefined ? "Repeat it with -skip-current" : "Repeat the rollback";
+  throw new Error(`It is not retained, because ${listNames(doubtful)} may lack the payload now. ${advice}`);
+}

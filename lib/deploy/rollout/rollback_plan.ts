@@ -1,0 +1,236 @@
+/** Plans a rollback from the records of its targets: what it takes back, where it goes, and whether it retains. */
+import { shellWord } from "../../base/shell_command.ts";
+import { listNames } from "../../health/text.ts";
+import { type HeardRollout, PAYLOAD, RUNS, type RunsReply } from "../calls.ts";
+import { Capability, capabilityOf } from "../capability.ts";
+import { versionIn } from "../retained/entry.ts";
+import type { RetainedTable } from "../retained/retained_table.ts";
+import { versionText } from "../run_text.ts";
+import { VersionOrder } from "../way_back.ts";
+import { Fleet, type FleetParts } from "./fleet.ts";
+import { behindOutside, findMembers, type Members } from "./members.ts";
+import type { RolloutPlan, Version } from "./progress.ts";
+import type { Settings } from "./request.ts";
+
+export interface RecordParts extends FleetParts {
+  readonly retained: { readonly table: Pick<RetainedTable, "valueOf"> };
+}
+
+/** What the targets remember of one name. */
+interface Past {
+  readonly order: VersionOrder;
+  readonly replies: ReadonlyMap<string, RunsReply>;
+  readonly heard: readonly HeardRollout[];
+}
+
+/**
+ * Completes the settings of a rollback with the versions that it takes back, and the one that it goes to.
+ * @param wanted the version that the user has named.
+ * @throws {Error} if the records have no single answer.
+ */
+export async function chooseWayBack(
+  parts: RecordParts,
+  settings: Settings,
+  wanted: string | undefined,
+): Promise<Settings> {
+  const { targets } = await findMembers(parts, new Fleet(parts, settings), settings, false);
+  if (targets.length === 0) return settings;
+  const past = await askPast(parts, settings, targets);
+  const { order } = past;
+  const newest = order.versions.at(-1);
+  if (newest === undefined) {
+    throw new Error(`No target has a record of '${settings.name}'. 'serf deployed' lists the names`);
+  }
+  if (wanted !== undefined && order.originOf(wanted) === undefined) {
+    throw new Error(
+      `No target has a record of the version '${wanted}'. They know ${
+        listNames(order.versions.toReversed().map(quoted))
+      }`,
+    );
+  }
+  const version = wanted ?? onlyWayBack(order, newest);
+  const takesBack = wanted === undefined ? [newest] : order.after([wanted]);
+  if (takesBack.length === 0) {
+    throw new Error(
+      `${quoted(version)} is the newest version, so no way leads back to it. Name an earlier one, or none`,
+    );
+  }
+  return { ...settings, version, payload: await payloadOf(parts, settings.name, past, version), takesBack };
+}
+
+/** Chooses where `-auto-rollback` would go, or says why it cannot. */
+export async function chooseFallback(
+  parts: RecordParts,
+  settings: Settings,
+  targets: readonly string[],
+): Promise<{ readonly fallback?: Required<Version>; readonly warning?: string }> {
+  const past = await askPast(parts, settings, targets);
+  const answers = past.order.presentVersions(settings.version);
+  const [version] = answers.keys();
+  const cannot = (why: string) => ({ warning: `-auto-rollback will do nothing, because ${why}` });
+  if (version === undefined) return cannot("no target has had an earlier version");
+  if (answers.size > 1) return cannot(`the targets have different versions: ${answersText(answers)}`);
+  return await payloadOf(parts, settings.name, past, version)
+    .then(
+      (payload) => ({ fallback: { version, payload } }),
+      () => cannot(`no host has the payload of ${quoted(version)}`),
+    );
+}
+
+/** Adds to a plan which targets have something to take back, and whether the rollback retains. */
+export async function planWayBack(
+  parts: RecordParts,
+  fleet: Fleet,
+  settings: Settings,
+  members: Members,
+  plan: RolloutPlan,
+): Promise<RolloutPlan> {
+  const past = await askPast(parts, settings, plan.targets);
+  const { order, replies } = past;
+  // A roll-out that the rollback has stopped can have begun a further version.
+  const bad = [...settings.takesBack, ...order.after([...settings.takesBack, settings.version])];
+  const affected = new Set(order.hostsWith(bad));
+  const targets = plan.targets.filter((name) => replies.has(name));
+  const lastState = (name: string) => replies.get(name)!.names[0]?.runs[0]?.state;
+  const failing = targets.filter((name) => fleet.facts.get(name)!.isFailing || lastState(name) !== "ok");
+  const others = targets.filter((name) => !affected.has(name));
+  const hasGood = (name: string) => fleet.facts.get(name)!.current === settings.version;
+  const wouldDeploy = others.filter((name) =>
+    !hasGood(name) && !failing.includes(name) && replies.get(name)!.names[0]!.hasRetained
+  );
+  const behind = [...wouldDeploy, ...behindOutside(fleet, members, settings.version)];
+  const isDue = isRetentionDue(parts, fleet, settings, bad, past.heard, affected.size > 0);
+  const isOlder = (name: string) => capabilityOf(fleet.facts.get(name)!) < Capability.records;
+  const unanswered = plan.targets.filter((name) => !replies.has(name));
+  const present = bad.filter((version) => order.hostsWith([version]).length > 0);
+  const from = (present.length > 0 ? present : settings.takesBack.slice(-1)).reverse()
+    .map((version) => order.originOf(version) ?? { version, by: "", from: "", ageMs: 0 });
+  const running = targets.filter((name) => affected.has(name) && lastState(name) === "running");
+  return {
+    ...plan,
+    targets,
+    failing,
+    current: others,
+    outside: [...others.filter(hasGood), ...members.outside],
+    older: [...plan.older, ...unanswered.filter(isOlder)],
+    silent: [...plan.silent, ...unanswered.filter((name) => !isOlder(name))],
+    warnings: [
+      ...plan.warnings,
+      ...isDue && behind.length > 0 ? [unretainedText(settings.version, behind)] : [],
+    ],
+    wayBack: { from, to: versionIn(settings), retains: isDue && behind.length === 0, running },
+  };
+}
+
+/**
+ * True if the good version must be retained anew: the retained one is bad, or it is the good one from before the bad one,
+ * which a host that returns with the bad one would not run again.
+ */
+function isRetentionDue(
+  { retained }: RecordParts,
+  { facts }: Fleet,
+  { name, version }: Settings,
+  bad: readonly string[],
+  heard: readonly HeardRollout[],
+  hasAffected: boolean,
+): boolean {
+  const value = retained.table.valueOf(name);
+  if (value === undefined) return false;
+  if (versionIn(value).version !== version) return bad.includes(versionIn(value).version);
+  const stamps = [
+    ...Array.from(facts.values(), ({ lastStamp = 0 }) => lastStamp),
+    ...heard.map(({ stamp }) => stamp),
+  ];
+  return hasAffected || stamps.some((stamp) => stamp > value.place.stamp);
+}
+
+/** Asks for all runs. Without a selection, a roll-out or a retained value counts even if no target has run it. */
+async function askPast(
+  { calls, roster, retained, clock }: RecordParts,
+  settings: Settings,
+  targets: readonly string[],
+): Promise<Past> {
+  const { name, filterNodes, filterTags } = settings;
+  const ask = (member: string) => calls.ask(member, RUNS, { name, detail: "history" });
+  const self = roster.localMember().name;
+  const answers = await calls.askEach(
+    [...new Set([self, ...targets])],
+    async (member) => await ask(member) ?? await ask(member),
+  );
+  const replies = new Map(targets.flatMap((member) => {
+    const reply = answers.get(member);
+    return reply !== undefined && capabilityOf(reply) >= Capability.records ? [[member, reply] as const] : [];
+  }));
+  const isSelection = filterNodes.length + Object.keys(filterTags).length > 0;
+  const told = [...(isSelection ? replies : answers).values()].flatMap(({ heard }) => heard)
+    .filter(({ isTarget }) => isTarget || !isSelection);
+  const heard = [
+    ...new Map(told.sort((a, b) => a.ageMs - b.ageMs).map((each) => [each.stamp, each])).values(),
+  ];
+  const histories = new Map(Array.from(replies, ([member, { names }]) => [member, names[0]?.runs ?? []]));
+  const value = isSelection ? undefined : retained.table.valueOf(name);
+  const kept = value &&
+    {
+      version: versionIn(value).version,
+      by: "",
+      from: value.from,
+      ageMs: Math.max(0, clock.wallMs() - value.atMs),
+    };
+  const isUnrun = kept !== undefined && !new VersionOrder(histories, heard).versions.includes(kept.version);
+  return { order: new VersionOrder(histories, isUnrun ? [...heard, kept] : heard), replies, heard };
+}
+
+function onlyWayBack(order: VersionOrder, newest: string): string {
+  const answers = order.waysBack(newest);
+  const [version] = answers.keys();
+  if (version === undefined) {
+    throw new Error(
+      `No target has had a good version before ${quoted(newest)}. Roll out one with 'serf rollout'`,
+    );
+  }
+  if (answers.size === 1) return version;
+  throw new Error(
+    `The hosts had different versions before ${quoted(newest)}: ${
+      answersText(answers)
+    }. Add the one that you want as a second argument`,
+  );
+}
+
+/** The payload of a version in base64. @throws {Error} if no host has it. */
+async function payloadOf(
+  { calls, retained }: RecordParts,
+  name: string,
+  { order, replies }: Past,
+  version: string,
+): Promise<string> {
+  const value = retained.table.valueOf(name);
+  const isRight = (payload: string | undefined) =>
+    payload !== undefined && versionIn({ payload }).version === version;
+  const listed = [order.find(version).payload, value?.payload].find(isRight);
+  if (listed !== undefined) return listed;
+  const holders = [...replies].filter(([, { names }]) =>
+    names[0]?.runs.some((run) => run.version === version)
+  );
+  for (const [member] of holders.slice(0, 8)) {
+    const payload = (await calls.ask(member, PAYLOAD, { name, version }))?.payload;
+    if (isRight(payload)) return payload!;
+  }
+  throw new Error(
+    `No host can tell the payload of ${quoted(version)}. Roll it out with 'serf rollout -payload-file'`,
+  );
+}
+
+function answersText(answers: ReadonlyMap<string, readonly string[]>): string {
+  return Array.from(answers, ([version, members]) => `${quoted(version)} on ${listNames(members)}`).slice(
+    0,
+    8,
+  ).join("; ");
+}
+
+function unretainedText(version: string, behind: readonly string[]): string {
+  return `${quoted(version)} will not be retained, because ${listNames(behind)} would then deploy it at once`;
+}
+
+function quoted(version: string): string {
+  return version === "" ? versionText({ version }) : shellWord(version) ?? version;
+}
