@@ -18,7 +18,14 @@ import { openEncryption, readableKeys } from "./rules/open_encryption.ts";
 import { mergedClusters } from "./rules/merged_clusters.ts";
 import { failedRuns } from "./rules/failed_runs.ts";
 import { restarts } from "./rules/restarts.ts";
-import { closedCopies, drains, failingChecks, flappingChecks, servicesDown } from "./rules/services.ts";
+import {
+  closedCopies,
+  drains,
+  failingChecks,
+  flappingChecks,
+  reducedServices,
+  servicesDown,
+} from "./rules/services.ts";
 import { slowDisks } from "./rules/slow_disks.ts";
 import { slowNetwork } from "./rules/round_trips.ts";
 import { pauses } from "./rules/pauses.ts";
@@ -90,6 +97,7 @@ const OTHER_RULES: readonly ((facts: ReportIndex) => Finding[])[] = [
 
 /** The rules for what is worth knowing, but is no fault. */
 const REMARK_RULES: readonly ((facts: ReportIndex) => Remark[])[] = [
+  reducedServices,
   longRuns,
   vanishedServices,
   removedHandlers,

@@ -189,7 +189,9 @@ export class Inquiries {
     const failedWrites = this.#agent.disk.failedWrites();
     const nextStart = this.nextStart.recent;
     const closedCopies = this.#closedCopies.recent ?? [];
+    const { cluster } = this.#agent.config;
     return {
+      ...cluster !== "" && { cluster },
       ...failedWrites.length > 0 && { failedWrites },
       ...nextStart !== undefined && { nextStart },
       ...closedCopies.length > 0 && { closedCopies },
