@@ -72,3 +72,14 @@ export function comparableAddress(address: string, { files }: TokenHost): string
   const path = unixPath(address);
   return path === undefined ? address : `unix:${files.absolutePath(path)}`;
 }
+
+/** @returns why the group that may deploy cannot read its token; undefined if it can, or if this user cannot tell. */
+export function findGroupFault(tokenDir: string, files: Pick<Files, "stat">): string | undefined {
+  const directory = `${tokenDir}/${GROUP_DIRECTORY}`;
+  const [wanted, actual] = [directory, `${directory}/token`].map((path) =>
+    attempt(() => files.stat(path)?.gid)
+  );
+  if (actual === undefined || actual === wanted) return undefined;
+  return `the group of ${directory} cannot deploy, because the token there has another group. The directory needs the ` +
+    "setgid bit (chmod 2750) before the agent starts";
+}

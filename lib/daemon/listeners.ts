@@ -1,13 +1,13 @@
 /** Starts the listeners of an agent (mDNS, RPC, DNS and HTTP), and takes the other steps of its start and its end. */
 import { runtimeDirectory } from "../access/clusters.ts";
-import { ADDRESS_FILE, comparableAddress } from "../access/token_files.ts";
+import { ADDRESS_FILE, comparableAddress, findGroupFault } from "../access/token_files.ts";
 import { warnIfOpen } from "../access/open_server_warning.ts";
 import type { Agent } from "../agent/agent.ts";
 import type { AgentConfig, AgentSettings, CommandLine } from "../agent/config/agent_config.ts";
 import type { AgentLogger } from "../agent/log/agent_logger.ts";
 import type { AgentOutput } from "../agent/log/agent_output.ts";
 import { resolveListenAddress } from "../agent/config/address_choice.ts";
-import { orExplainAsync } from "../support/config_error.ts";
+import { orExplainAsync, ServerError, toConfigError } from "../support/config_error.ts";
 import type { Mdns } from "./join/mdns.ts";
 import type { ServiceManager } from "./service_manager.ts";
 import type { SignalWatch } from "./signals.ts";
@@ -91,6 +91,16 @@ export async function startMdns({ agent, config, platform }: AgentProcess): Prom
   });
 }
 
+/** @throws {ServerError} if `start` fails. */
+async function startServer<T>(protocol: "RPC" | "DNS" | "HTTP", start: () => Promise<T>): Promise<T> {
+  try {
+    return await start();
+  } catch (cause) {
+    const { message } = toConfigError(`Error starting ${protocol} listener`, cause);
+    throw new ServerError(`-${protocol.toLowerCase()}-addr`, message, { cause });
+  }
+}
+
 /**
  * Starts the RPC server.
  * @param onSessionEnd called when a client has disconnected.
@@ -99,10 +109,7 @@ export async function startMdns({ agent, config, platform }: AgentProcess): Prom
 export async function startRpc(process: AgentProcess, onSessionEnd: () => void): Promise<RpcServer> {
   const { agent, config, platform } = process;
   const clientsMax = (await platform.socketLimits()).rpcClients - await dnsSockets(process);
-  const { listener, address } = await orExplainAsync(
-    "Error starting RPC listener",
-    () => listenForRpc(process),
-  );
+  const { listener, address } = await startServer("RPC", () => listenForRpc(process));
   await publish(process, address).catch((error) => {
     listener.close();
     throw error;
@@ -137,8 +144,10 @@ export function localAddress(host: string, port: number): string {
 }
 
 /** Writes the files by which commands find their token, and the service of a named cluster. */
-async function publish({ config, platform, tokens }: AgentProcess, address: string): Promise<void> {
+async function publish({ config, logger, platform, tokens }: AgentProcess, address: string): Promise<void> {
   await tokens?.publish(address);
+  const fault = tokens && findGroupFault(config.tokenDir, platform.files);
+  if (fault !== undefined) logger.log(LogLevel.warn, `agent: ${fault}`);
   const directory = runtimeDirectory(config.cluster);
   // Only the service may write it, because nothing else removes the file after a crash.
   if (config.cluster === "" || platform.env("RUNTIME_DIRECTORY") !== directory) return;
@@ -158,10 +167,10 @@ export async function startDns(
   process: AgentProcess,
   options: () => AgentSettings,
 ): Promise<DnsServer | undefined> {
-  const { agent: { serf, metrics }, config, logger, platform } = process;
+  const { agent: { serf, metrics, inquiries }, config, logger, platform } = process;
   const { clock, random } = platform;
   if (config.dnsAddr === "") return undefined;
-  return await orExplainAsync("Error starting DNS listener", async () => {
+  return await startServer("DNS", async () => {
     // The module is loaded on demand, so that agents without DNS start faster.
     const { DnsServer } = await import("../dns/dns_server.ts");
     const { host, port } = await resolveListenAddress(withLoopback(config.dnsAddr), platform);
@@ -179,7 +188,9 @@ export async function startDns(
       expectsMembers,
       socketsMax: await dnsSockets(process),
     };
-    return new DnsServer(await platform.bindService(host, port), parts);
+    const server = new DnsServer(await platform.bindService(host, port), parts);
+    inquiries.unknownNames = () => server.unknownNames.frequent;
+    return server;
   });
 }
 
@@ -197,7 +208,7 @@ export async function startHttp(
   dns: DnsServer | undefined,
 ): Promise<HttpServer | undefined> {
   if (config.httpAddr === "") return undefined;
-  return await orExplainAsync("Error starting HTTP listener", async () => {
+  return await startServer("HTTP", async () => {
     // The module is loaded on demand, so that agents without HTTP start faster.
     const { serveAgent } = await import("../http/agent_server.ts");
     return await serveAgent(agent, platform, dns?.counters);

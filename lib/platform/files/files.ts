@@ -3,6 +3,8 @@ export interface FileFacts {
   readonly isDirectory: boolean;
   /** True if every user of the system may read the file. False on Windows. */
   readonly isWorldReadable: boolean;
+  /** The number of its group. Undefined on Windows. */
+  readonly gid?: number | undefined;
 }
 
 /** How the file of a snapshot or a history is opened. */
