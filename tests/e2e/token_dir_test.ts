@@ -105,7 +105,7 @@ testHost(
     const command = "./fail CANARY-argument";
     const config = {
       snapshot_path: "snapshot",
-      checks: [{ tags: { web: "80" }, command }],
+      checks: [{ tags: { web: "80" }, command, explain: command }],
       event_handlers: [{ command, events: ["user:web"], retained: true }, `query:load=${command}`],
     };
     await host.start(`printf '#!/bin/sh\\necho CANARY-output; exit 3' >fail; chmod +x fail
