@@ -28,6 +28,8 @@ import { escapeAllText } from "./visible_text.tsx";
 const TICK_MS = 10_000;
 /** A member must be selected for this time before the page requests the member's history. */
 const SELECTION_MS = 150;
+/** After this time, a failed roll-out counts as a problem only through what it has left broken. */
+const FAILURE_MS = 600_000;
 /** The lower parts of the page. A narrow screen shows one at a time. */
 const PANES = ["Members", "Timeline", "Map"] as const;
 /** A table of up to this many members takes only the room that it needs. */
@@ -138,7 +140,9 @@ function useServices(cluster: ClusterFeed, { self, members }: ClusterState, surv
     () => stateOf(clusterServices({ ...self!, members: [...members.values()] })),
     [self, members],
   );
-  const failed = failedRollouts(survey.deployed).map(({ name }) => `The roll-out of ${name} has failed.`);
+  const failed = failedRollouts(survey.deployed).filter(({ ageMs }) => ageMs < FAILURE_MS).map(({ name }) =>
+    `The roll-out of ${name} has failed.`
+  );
   const troubles = [...problems, ...failed];
   useEffect(() => {
     if (survey.atMs > 0 && (services.length > 0 || hasDeployments(survey, self))) void cluster.reloadReport();

@@ -4,7 +4,15 @@
  */
 import { compareBytewise } from "../base/go_text.ts";
 import { groupBy } from "../base/group_by.ts";
-import type { AbsentMember, FailedRuns, ListedCopy, Service, Services } from "./services.ts";
+import type { AgentReport } from "./report.ts";
+import {
+  type AbsentMember,
+  clusterServices,
+  type FailedRuns,
+  type ListedCopy,
+  type Service,
+  type Services,
+} from "./services.ts";
 import { listNames } from "./text.ts";
 
 /** The worst first. `reduced` means that copies are missing on purpose, which is shown but is no warning. */
@@ -43,6 +51,16 @@ export interface ServicesState {
   readonly failedRuns: readonly FailedRuns[];
   /** One sentence for each thing that is broken, the worst first. A screen is green only if there is none. */
   readonly problems: readonly string[];
+}
+
+/** Several rules ask for the state, and so does each frame of a watch. 10,000 members take 0.1 s. */
+const STATES = new WeakMap<AgentReport, ServicesState>();
+
+/** The state as the agent that has written the report sees it. */
+export function stateIn(report: AgentReport): ServicesState {
+  const state = STATES.get(report) ?? stateOf(clusterServices(report));
+  STATES.set(report, state);
+  return state;
 }
 
 export function stateOf({ services: present, absent = [], failedRuns = [] }: Services): ServicesState {

@@ -2,16 +2,14 @@
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { portsOf, type ServiceCopy, tagsOf } from "../base/service_copy.ts";
-import { wallMsAt } from "../base/wall_time.ts";
 import { type CheckChange, flapText, HOLD_TEXT, type ServiceCheck } from "../health/service_checks.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
+import { Check } from "./check.ts";
 import { CheckFile, type ChecksReport, type FileHost } from "./check_file.ts";
-import { CheckRunner } from "./check_runner.ts";
 import type { CheckSpec, Tags } from "./check_spec.ts";
 import { CheckState } from "./check_state.ts";
 import { allTagsOf, copiesOf, requireRoom } from "./copies.ts";
 import { Drains } from "./drains.ts";
-import { Explainer } from "./explainer.ts";
 import { ALL, covers, type Hold } from "./targets.ts";
 import type { ProbePlatform } from "./probes.ts";
 import { finished } from "../support/timing.ts";
@@ -34,13 +32,6 @@ export interface NewResult {
   /** "" if the check has passed. */
   readonly failure: string;
   readonly threshold: number;
-}
-
-interface Check {
-  readonly spec: CheckSpec;
-  readonly state: CheckState;
-  readonly runner: CheckRunner;
-  readonly explainer: Explainer;
 }
 
 export class ServiceChecks {
@@ -139,7 +130,7 @@ export class ServiceChecks {
 
   stop(hasLeft = false): void {
     this.#isRunning = false;
-    for (const check of this.#checks) stopCheck(check);
+    for (const check of this.#checks) check.stop();
     this.#file?.close(hasLeft);
   }
 
@@ -174,7 +165,7 @@ export class ServiceChecks {
       before?.state.reset();
       return this.#create(spec, before?.state ?? new CheckState("unknown", nowMs));
     });
-    for (const check of old) if (!this.#checks.includes(check)) stopCheck(check);
+    for (const check of old) if (!this.#checks.includes(check)) check.stop();
     for (const service of allTagsOf(old.map(({ spec }) => spec)).keys()) {
       if (!specs.some(({ tags }) => tags.has(service))) this.#owner.record("service-removed", service, "");
     }
@@ -275,17 +266,9 @@ export class ServiceChecks {
   }
 
   report(): ChecksReport {
-    const { clock } = this.#owner.platform;
-    const serviceChecks = this.#checks.map(({ spec, state, explainer }): ServiceCheck => {
-      const { name, kind, tags } = spec;
-      const { status, reason, delayMs, runs, failures } = state;
-      const sinceMs = wallMsAt(clock, state.sinceMs);
-      const isExcused = this.#isExcused(spec) || this.#isHeld(spec);
-      const facts = { status, sinceMs, reason, delayMs, runs, failures, ...isExcused && { isExcused } };
-      const falls = state.flapsAt(clock.nowMs());
-      const extras = { ...falls > 0 && { falls }, ...explainer.newest && { explanation: explainer.newest } };
-      return { name, kind, tags: Object.fromEntries(tags), ...facts, ...extras };
-    });
+    const serviceChecks = this.#checks.map((check) =>
+      check.report(this.#isExcused(check.spec) || this.#isHeld(check.spec))
+    );
     const isHeld = this.specs.some((spec) => this.#isHeld(spec));
     return { serviceChecks, ...this.#drains.report(), ...isHeld && { isHeld } };
   }
@@ -365,17 +348,7 @@ export class ServiceChecks {
   }
 
   #create(spec: CheckSpec, state: CheckState): Check {
-    const { platform } = this.#owner;
-    const explainer = new Explainer(spec.explain, platform);
-    const runner = new CheckRunner(spec, platform, (failure) => {
-      const before = state.status;
-      if (state.onResult(failure, spec.threshold, platform.clock.nowMs())) {
-        this.#onChange(spec, state, before);
-      }
-      if (state.status !== "failing") explainer.clear();
-      else if (explainer.isClear) explainer.request();
-    });
-    return { spec, state, runner, explainer };
+    return new Check(spec, state, this.#owner.platform, (before) => this.#onChange(spec, state, before));
   }
 
   #onChange(
@@ -406,11 +379,6 @@ export class ServiceChecks {
   #log(level: LogLevel, text: string): void {
     this.#owner.logger.log(level, `agent: ${text}`);
   }
-}
-
-function stopCheck({ runner, explainer }: Check): void {
-  runner.stop();
-  explainer.clear();
 }
 
 function hasAll(tags: Tags, wanted: Tags): boolean {

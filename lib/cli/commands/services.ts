@@ -58,16 +58,12 @@ function overview(found: Services, paint: Paint): string[] {
 function copyLines({ services, absent = [], failedRuns = [] }: Services, paint: Paint): string[] {
   const { copies } = services[0]!;
   const isWeighted = copies.some(({ weight }) => weight !== DEFAULT_WEIGHT);
-  const row = ({ member, address, port, state, weight, isAtWork, reason }: ListedCopy) => [
-    member,
-    port === undefined ? address : joinHostPort(address, port),
-    ...isWeighted ? [`weight ${weight}`] : [],
-    state,
-    ...isAtWork
-      ? [`while it deploys${reason === undefined ? "" : `: ${reason}`}`]
-      : reason === undefined
-      ? []
-      : [reason],
+  const row = (copy: ListedCopy) => [
+    copy.member,
+    copy.port === undefined ? copy.address : joinHostPort(copy.address, copy.port),
+    ...isWeighted ? [`weight ${copy.weight}`] : [],
+    copy.state,
+    ...causeOf(copy),
   ];
   const lines = columnize(copies.map((copy) => row(copy).map(nameCell).join("|"))).split("\n");
   return [
@@ -75,6 +71,12 @@ function copyLines({ services, absent = [], failedRuns = [] }: Services, paint: 
     ...absent.length === 0 ? [] : [printableLine(`${textOf(absent.map(partOf))}.`)],
     ...failedRunLines(failedRuns, paint),
   ];
+}
+
+/** @returns one cell, or none. */
+function causeOf({ isAtWork, reason }: ListedCopy): string[] {
+  const parts = [...isAtWork ? ["while it deploys"] : [], ...reason === undefined ? [] : [reason]];
+  return parts.length === 0 ? [] : [parts.join(": ")];
 }
 
 function failedRunLines(failedRuns: readonly FailedRuns[], paint: Paint): string[] {

@@ -3,8 +3,7 @@ import { printableLine } from "../../base/printable.ts";
 import { encryptionOf, type EncryptionState } from "../../health/encryption.ts";
 import { ownStateOf } from "../../health/own_state.ts";
 import type { AgentReport, MemberReport } from "../../health/report.ts";
-import { LEVELS, type ServicesState, stateOf } from "../../health/service_state.ts";
-import { clusterServices } from "../../health/services.ts";
+import { LEVELS, type ServicesState, stateIn } from "../../health/service_state.ts";
 import { durationText } from "../../health/text.ts";
 import { sortByTrouble, troubleOf } from "../../health/trouble.ts";
 import { nameCell } from "../output.ts";
@@ -62,8 +61,8 @@ const COLUMNS: readonly Column[] = [
 /** Formats a report as a summary, and tables of the services, the checks and the members. @param width see {@linkcode statusTable}. */
 export function statusText(report: AgentReport, width: number, paint: Paint): string {
   const { head, members } = statusTable(report, width, paint);
-  const state = stateOf(clusterServices(report));
-  const summary = wrapText(summaryOf(report, state), width).split("\n");
+  const state = stateIn(report);
+  const summary = wrapText(summaryOf(report), width).split("\n");
   return [
     ...state.problems.length === 0 ? summary : summary.map((line) => paint("yellow", line)),
     "",
@@ -154,7 +153,8 @@ function widthsOf(
 }
 
 /** Describes the cluster in a few words. */
-export function summaryOf(report: AgentReport, { problems } = stateOf(clusterServices(report))): string {
+export function summaryOf(report: AgentReport): string {
+  const { problems } = stateIn(report);
   const { members } = report;
   const count = (status: string) => members.filter((member) => member.status === status).length;
   const statuses = ["failed", "leaving", "alive", "left"].filter((status) => count(status) > 0)

@@ -3,7 +3,7 @@ import { shellCommand, shellWord } from "../../base/shell_command.ts";
 import { advise } from "../advice.ts";
 import type { Finding } from "../finding.ts";
 import type { ReportIndex } from "../report_index.ts";
-import { clusterServices } from "../services.ts";
+import { stateIn } from "../service_state.ts";
 import { durationText, listNames } from "../text.ts";
 
 /** Other members choose the names. */
@@ -15,7 +15,7 @@ export function failedRuns(facts: ReportIndex): Finding[] {
 
 /** A large cluster has members that a diagnosis does not ask. Gossip tells that their runs have failed, but not why. */
 function unaskedRuns(facts: ReportIndex): Finding[] {
-  return (clusterServices(facts.self).failedRuns ?? []).flatMap(({ name, members: all }): Finding[] => {
+  return stateIn(facts.self).failedRuns.flatMap(({ name, members: all }): Finding[] => {
     const members = all.filter((member) => facts.reportOf(member) === undefined);
     const subject = name === "" ? "a retained event" : `the event \`${name}\``;
     return members.length === 0 ? [] : [{

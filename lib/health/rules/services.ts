@@ -3,8 +3,7 @@ import type { Finding, Remark } from "../finding.ts";
 import type { AgentReport } from "../report.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { drainTexts, flapText, type ServiceCheck, STEADY_MS } from "../service_checks.ts";
-import { type ServicesState, type ServiceState, stateOf, textOf } from "../service_state.ts";
-import { clusterServices } from "../services.ts";
+import { type ServiceState, stateIn, textOf } from "../service_state.ts";
 import { durationText, hostOf, listNames } from "../text.ts";
 import { advise } from "../advice.ts";
 
@@ -21,7 +20,7 @@ interface Failure {
 
 /** Returns one finding for each failing check, unless {@linkcode servicesDown} tells of it. */
 export function failingChecks(facts: ReportIndex): Finding[] {
-  const { services } = stateIn(facts);
+  const { services } = stateIn(facts.self);
   const down = downAmong(services);
   const told = failuresOf(facts, services).filter((failure) =>
     !down.some(({ name }) => isAbout(failure, name))
@@ -101,7 +100,7 @@ export function unreachableCopyText(service: string, member: string, address: st
 
 /** Returns one finding for each service without a passing copy. Its failing checks are the evidence. */
 export function servicesDown(facts: ReportIndex): Finding[] {
-  const { services } = stateIn(facts);
+  const { services } = stateIn(facts.self);
   const failures = failuresOf(facts, services);
   return downAmong(services).map((service) => {
     const own = failures.filter((failure) => isAbout(failure, service.name));
@@ -127,7 +126,7 @@ export function servicesDown(facts: ReportIndex): Finding[] {
 
 /** A deployment and a leave are on purpose. Drains and restarts have their own notes. */
 export function reducedServices(facts: ReportIndex): Remark[] {
-  return stateIn(facts).services.flatMap(({ name, passing, parts }): Remark[] => {
+  return stateIn(facts.self).services.flatMap(({ name, passing, parts }): Remark[] => {
     const away = parts.filter(({ condition }) => condition === "deploying" || condition === "left");
     return away.length === 0 ? [] : [{
       code: "service-reduced",
@@ -137,10 +136,6 @@ export function reducedServices(facts: ReportIndex): Remark[] {
       members: [...new Set(away.map(({ member }) => member))],
     }];
   }).slice(0, SERVICES_MAX);
-}
-
-function stateIn(facts: ReportIndex): ServicesState {
-  return stateOf(clusterServices(facts.self));
 }
 
 function downAmong(services: readonly ServiceState[]): ServiceState[] {
