@@ -90,7 +90,10 @@ async function leaderReboots({ lb, web1, web2 }: Site): Promise<void> {
   await web1.bootAgain();
   match(await web1.run("cat /root/job"), /`serf rollout -watch reboot` shows its result/);
   match(await jobOutput(lb), /^Done: 2 ok\. Retained\nexit 0\n$/m);
-  match(await web1.run("serf rollout -watch reboot"), /^web2 +ok .*\nweb1 +ok .*\nDone: 2 ok\. Retained$/m);
+  match(
+    await web1.run("serf rollout -watch reboot"),
+    /^web1 +ok .*\nDone: 1 ok, 1 skipped\. Not needed: web2\. Retained$/m,
+  );
   await lb.untilSucceeds("serf retained reboot | grep -x monthly");
   await lb.run("serf retained -delete reboot");
   equal(await web2.run(AGENT), agent);
