@@ -141,7 +141,10 @@ async function goBack(operator: Operator): Promise<void> {
     /^None runs[^]*\nStopped: 0 ok, 1 failed/,
   );
   const advice = /To go back, run: (.*)/.exec(output)![1]!;
-  match(await operator.type(advice), /^Taking back bad, which alice .* Going to v2 beta\nweb2 +ok .* installed v2 beta\nDone: 1 ok, 1 skipped\. Retained\n$/m);
+  match(
+    await operator.type(advice),
+    /^Taking back bad, which alice .* Going to v2 beta\nweb2 +ok .* installed v2 beta\nDone: 1 ok, 1 skipped\. Retained\n$/m,
+  );
 }
 
 async function hangingHandler(operator: Operator): Promise<void> {

@@ -58,7 +58,9 @@ export function nextStep(rollout: RolloutEvidence): Step {
   if (isBusy) return { action: "wait" };
   if (shortage !== undefined) return { action: "wait", shortage };
   const hasPayload = isRollback(settings) ||
-    targets.some(({ phase, stamp }) => phase === "ok" || stamp !== undefined);
+    targets.some(({ phase, stamp, presence }) =>
+      stamp !== undefined || phase === "skipped" && presence !== "left"
+    );
   const retains = settings.retain && failures.length === 0 && hasPayload;
   return retains ? { action: "retain" } : { action: "end", isFailure: false, isBusy };
 }

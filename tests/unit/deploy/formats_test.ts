@@ -1,0 +1,134 @@
+/** What must stay readable for and from version 1.4.0, and the tables from which options and capabilities come. */
+import { runCli } from "../../../lib/cli/dispatcher.ts";
+import { checkOptions } from "../../../lib/cli/deploy/option_flags.ts";
+import { progressText } from "../../../lib/cli/deploy/rollout_text.ts";
+import { capabilityOf } from "../../../lib/deploy/capability.ts";
+import { causeOf } from "../../../lib/deploy/failure.ts";
+import { nextRun } from "../../../lib/deploy/host/record.ts";
+import { Records } from "../../../lib/deploy/host/records.ts";
+import { settingsOf } from "../../../lib/deploy/rollout/request.ts";
+import { runText } from "../../../lib/deploy/run_text.ts";
+import { SimClock } from "../../../lib/sim/sim_clock.ts";
+import { SimDisk } from "../../../lib/sim/sim_storage.ts";
+import { ExtraFile } from "../../../lib/support/extra_file.ts";
+import { deepEqual, equal, match, ok, throws } from "../../support/assert.ts";
+import { FakeAgent } from "../cli/fake_agent.ts";
+
+const textOf = (disk) => new TextDecoder().decode(disk.content);
+
+function open(deployed, extra) {
+  const [clock, logger] = [new SimClock(), { log() {} }];
+  const extras = new ExtraFile(extra.open(), clock, logger);
+  const parts = { clock, logger, extras, node: "a", isKept: () => false, onChanged() {} };
+  return new Records(parts, { storage: deployed.open(), isNewHost: false });
+}
+
+function failOnce(records, cause) {
+  const record = records.of("deploy");
+  records.put(record, { ...nextRun(record, 1), state: "failed", failure: "other words", cause });
+}
+
+Deno.test("The cause of a failure survives a restart, and is not in the file that 1.4.0 reads", async () => {
+  const [deployed, extra] = [new SimDisk(), new SimDisk()];
+  const records = open(deployed, extra);
+  failOnce(records, "ended");
+  await records.save();
+  ok(!textOf(deployed).includes("cause"));
+  equal(causeOf(open(deployed, extra).of("deploy").runs[0]), "ended");
+});
+
+Deno.test("The new fields of a run end with that run", () => {
+  const extra = new SimDisk();
+  const records = open(new SimDisk(), extra);
+  for (let i = 0; i < 30; i++) failOnce(records, "killed");
+  const keys = () => new ExtraFile(extra.open(), new SimClock(), { log() {} }).keys("run ").length;
+  equal(keys(), 20);
+  open(new SimDisk(), extra);
+  equal(keys(), 0);
+});
+
+Deno.test("A record with an unknown or a missing field is read", async () => {
+  const deployed = new SimDisk();
+  const records = open(deployed, new SimDisk());
+  failOnce(records, "other");
+  await records.save();
+  const changed = textOf(deployed).replace(',"retries":0', ',"later":[1]').replace(
+    '"leading":""',
+    '"more":1',
+  );
+  ok(changed.includes("later") && changed.includes("more"));
+  deployed.replace(new TextEncoder().encode(changed));
+  const reopened = open(deployed, new SimDisk());
+  deepEqual([reopened.isFirstStart, reopened.of("deploy").runs.map(({ retries }) => retries)], [false, [0]]);
+});
+
+Deno.test("The texts of released versions have their causes", () => {
+  const texts = {
+    ended: "the agent has ended during the run",
+    away: "it has not returned from its restart within 10m0s",
+    killed: "killed by bob on lb",
+    checks: "after 1m0s, the check 'web' fails: exit status 1",
+    relapse: "it has passed at first, but now its agent has failed",
+    other: "exit status 1: killed by a signal",
+  };
+  deepEqual(Object.values(texts).map((failure) => causeOf({ failure })), Object.keys(texts));
+});
+
+Deno.test("The capability of a version without a number follows from its answer", () => {
+  const answers = [{ id: 0 }, { isKnown: false }, {}, { id: 7 }, { drains: [] }, { deployed: [] }, {
+    id: 7,
+    capability: 9,
+  }];
+  deepEqual(answers.map(capabilityOf), [1, 1, 1, 2, 2, 2, 9]);
+});
+
+Deno.test("The command refuses an option that the leader would ignore, unless it is turned off", () => {
+  throws(() => checkOptions({ autoRollback: true }, 2), /older than 1\.5\.0, and lacks -auto-rollback/);
+  throws(() => checkOptions({ observe: "5000ms" }, 1), /older than 1\.4\.0, and lacks -observe/);
+  checkOptions({ observe: "0ms", minHealthy: "0", retain: true, autoRollback: false }, 1);
+  checkOptions({ skipCurrent: true }, 2);
+});
+
+Deno.test("0 means the default for the two time limits, and the help says so for those only", async () => {
+  const request = { name: "a", payload: null, filterNodes: [], filterTags: new Map() };
+  const zero = settingsOf({ ...request, restartTimeout: "0s", checkTimeout: 0, minHealthy: "auto" });
+  deepEqual([zero, settingsOf({ ...request, observe: "0s" }).observeMs], [settingsOf(request), 0]);
+  const { fake } = new FakeAgent(() => undefined);
+  await runCli(["rollout", "-h"], fake.platform);
+  const flags = (fake.stdout + fake.stderr).split(/\n +(?=-[a-z-]+[= ])/).map((text) =>
+    text.replace(/\s+/g, " ")
+  );
+  const saying = flags.filter((text) => text.includes("0 means the default")).map((text) =>
+    text.split(" ")[0]
+  );
+  deepEqual(saying, ["-check-timeout=1m", "-restart-timeout=10m"]);
+  ok(flags.some((text) => text.startsWith("-min-healthy=auto")));
+});
+
+Deno.test("A line of progress that is too long keeps the cause at its end", () => {
+  const failure =
+    "the check 'web' fails: Get http://127.0.0.1:8080/health: dial tcp 127.0.0.1:8080: connect: connection refused";
+  const text = progressText(0, 3, [{
+    member: "web1",
+    step: "checking",
+    durationMs: 9_000,
+    failure,
+    lastLine: "",
+  }], 80);
+  match(text, /^0 of 3 done\. web1 checking 9 s \(the check .*\.\.\..*connection refused\)$/);
+  ok(text.length < 80, text);
+});
+
+Deno.test("A failure has its own age, and only a catch-up that has succeeded has caught up", () => {
+  const run = { way: "catch-up", by: "", from: "", failure: "", ageMs: 63_000 };
+  deepEqual(
+    [{ state: "ok" }, { state: "running" }, { state: "failed", failedAgeMs: 0 }].map((more) =>
+      runText({ ...run, ...more })
+    ),
+    [
+      "63 s ago, caught up",
+      "RUNNING, began 63 s ago, in a catch-up",
+      "FAILED 1 s ago, in a catch-up",
+    ],
+  );
+});
