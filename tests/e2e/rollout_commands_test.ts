@@ -143,7 +143,7 @@ async function goBack(operator: Operator): Promise<void> {
   const advice = /To go back, run: (.*)/.exec(output)![1]!;
   match(
     await operator.type(advice),
-    /^Taking back bad, which alice .* Going to v2 beta\nweb2 +ok .* installed v2 beta\nDone: 1 ok, 1 skipped\. Retained\n$/m,
+    /^Taking back bad, which alice .* Going to v2 beta\n[^]*^web2 +ok .* installed v2 beta\nDone: 1 ok, 1 skipped\. Retained\n$/m,
   );
 }
 

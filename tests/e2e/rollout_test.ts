@@ -89,7 +89,7 @@ Deno.test({
           1,
           "Stopped: 0 ok, 1 failed, 4 not started. Not retained",
         ]);
-        match(notes(bad), /^Not started: web3.*\. Nothing is undone\nTo go back, run: .* deploy v1\n$/);
+        match(notes(bad), /^Not started: web3.*\. Nothing is undone\nTo go back, run: serf rollback deploy\n$/);
         await commandAt(OURS!, agents[4]!, "drain");
         await installer.prepare("web6");
         await agents[4]!.kill();
@@ -224,7 +224,7 @@ testOurs(
       equal(notes(await rollout(agent, "-retain", "deploy", "v1")), outage);
       match(
         (await rollout(agent, "-check-timeout=1s", "deploy", "broken")).stderr,
-        /run: serf rollout -skip-current deploy v1\nWarning: 'v1' is still retained, so new hosts will get it/,
+        /run: serf rollback deploy\nWarning: 'v1' is still retained, so new hosts will get it/,
       );
     }),
 );
