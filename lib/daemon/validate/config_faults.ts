@@ -19,6 +19,7 @@ import { findNoEffect } from "./no_effect.ts";
 import { findOpenServer } from "./open_servers.ts";
 import { findLostProtection, findRollbackFault } from "./rollback.ts";
 import { hasSecret, isWorldReadable } from "../../agent/config/secrets.ts";
+import { findGroupFault } from "../../access/token_files.ts";
 import { findServiceFaults } from "./service_access.ts";
 import { checkStart } from "./start_check.ts";
 
@@ -151,6 +152,7 @@ function warningsAbout(
     findLostProtection(setting, settings),
     isRollback ? findRollbackFault(setting, settings) : undefined,
     findNoEffect(setting, settings),
+    field === "tokenDir" ? findGroupFault(`${value}`, files) : undefined,
   ];
   if (field === "tagsFile") attempt(() => readTagsFile(`${value}`, files, (text) => texts.push(text)));
   return texts.flatMap((text) => text === undefined ? [] : { file, line, key, text, isWarning: true });
