@@ -50,7 +50,9 @@ export function Deployments(
       )}
       {deployed && (
         <div class={fault === "" ? "body" : "body is-stale"}>
-          {rollouts.map((view) => <Rollout key={view.id} {...{ view, isNew, onMember }} />)}
+          {rollouts.map((view) => (
+            <Rollout key={view.id} hasBegun={hasBegun(view, deployed)} {...{ view, isNew, onMember }} />
+          ))}
           <div class="names">
             {names.map((each) => (
               <Versions
@@ -72,6 +74,10 @@ export function Deployments(
 /** The last roll-outs of their names that have failed. */
 export function failedRollouts(deployed: Deployed | undefined): RolloutView[] {
   return deployed?.rollouts.filter(({ end }) => end?.exitCode === 1) ?? [];
+}
+
+function hasBegun({ name, version }: RolloutView, { deployments }: Deployed): boolean {
+  return deployments.some((each) => each.name === name && each.runs.some((run) => run.version === version));
 }
 
 /** The members whose versions are missing. */

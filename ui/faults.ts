@@ -2,7 +2,7 @@
 import type { Finding, FindingCode } from "../lib/health/finding.ts";
 import { type FindingGroup, groupAlike } from "../lib/health/finding_groups.ts";
 
-const ECHO_CODES: readonly FindingCode[] = ["handler-failed", "check-failing"];
+const ECHO_CODES: readonly FindingCode[] = ["handler-failed", "check-failing", "service-down"];
 
 export interface Faults {
   /** The findings that do not just repeat the error of a failed run. */
@@ -13,7 +13,7 @@ export interface Faults {
 
 export function faultsOf(all: readonly Finding[]): Faults {
   const runs = all.filter(({ code }) => code === "retained-failed");
-  const byRun = Map.groupBy(all, (finding) => runs.find((run) => isEcho(finding, run)));
+  const byRun = Map.groupBy(all, (finding) => echoedRun(finding, runs));
   const findings = byRun.get(undefined) ?? [];
   const groups = groupAlike(findings)
     .map((group): FindingGroup => [...group, ...group.flatMap((run) => byRun.get(run) ?? [])]);
@@ -33,7 +33,10 @@ export function isTold(failure: string, findings: readonly Finding[]): boolean {
   return failure !== "" && findings.some(({ text }) => text.includes(failure.replace(/\.$/, "")));
 }
 
-function isEcho({ code, members, text }: Finding, run: Finding): boolean {
-  return ECHO_CODES.includes(code) && members.every((member) => run.members.includes(member)) &&
-    isTold(splitCause(text).cause, [run]);
+/** @returns the first of the failed runs, if each member of the finding has one with the same error. */
+function echoedRun({ code, members, text }: Finding, runs: readonly Finding[]): Finding | undefined {
+  if (!ECHO_CODES.includes(code)) return undefined;
+  const same = runs.filter((run) => isTold(splitCause(text).cause, [run]));
+  const own = members.map((member) => same.find((run) => run.members.includes(member)));
+  return own.includes(undefined) ? undefined : own[0];
 }

@@ -39,8 +39,8 @@ export function VersionList({ versions = [] }: { versions: readonly HostVersion[
   if (versions.length === 0) return <span class="none">{NONE}</span>;
   return (
     <>
-      {versions.map(({ name, version, state }) => (
-        <span key={name} class={`host-version is-${state}`}>
+      {versions.map(({ name, version, state }, index) => (
+        <span key={index} class={`host-version is-${state}`}>
           {state !== "ok" && <Icon name={state === "failed" ? state : "running"} />}
           {name !== "" && <bdi class="quiet">{name}</bdi>} <code>{version}</code>
         </span>

@@ -2,9 +2,11 @@
 import { useState } from "preact/hooks";
 import type { HostResult, RolloutView, RunningHost } from "../lib/deploy/rollout/progress.ts";
 import { requesterText } from "../lib/deploy/run_text.ts";
+import { rollbackCommand } from "../lib/health/deployments.ts";
 import { countText, numberText, shortDuration } from "./format.ts";
 import { Icon, type IconName } from "./icons.tsx";
 import { MemberLink, type OnMember } from "./member_links.tsx";
+import { Output } from "./output.tsx";
 import { Sentence } from "./visible_text.tsx";
 
 /** The number of hosts that the list shows until the user asks for more. */
@@ -21,7 +23,13 @@ export interface IsNew {
   readonly isNew: (failure: string) => boolean;
 }
 
-export function Rollout({ view, isNew, onMember }: { view: RolloutView } & IsNew & OnMember) {
+interface RolloutProps extends IsNew, OnMember {
+  readonly view: RolloutView;
+  /** True if a host has its version. Otherwise a rollback would take back an earlier one. */
+  readonly hasBegun: boolean;
+}
+
+export function Rollout({ view, hasBegun, isNew, onMember }: RolloutProps) {
   const { name, version, total, done, waiting, end } = view;
   const reason = end?.fault ?? waiting;
   // Without its leader, neither the size nor the age of a roll-out is known.
@@ -52,11 +60,16 @@ export function Rollout({ view, isNew, onMember }: { view: RolloutView } & IsNew
       )}
       <Hosts
         rows={rowsOf(view).map((row) =>
-          isNew(row.failure ?? "") ? row : { ...row, failure: "", lastLine: "" }
+          isNew(row.failure ?? "") ? row : { ...row, failure: "", lastLine: "", explanation: [] }
         )}
         total={end ? 0 : total}
         onMember={onMember}
       />
+      {end && hasBegun && (
+        <p class="advice">
+          To go back, run <code>{rollbackCommand(name)}</code>
+        </p>
+      )}
     </article>
   );
 }
@@ -86,7 +99,7 @@ function Hosts({ rows, total, onMember }: { rows: readonly HostRow[]; total: num
 }
 
 function Host({ row, onMember }: { row: HostRow } & OnMember) {
-  const { member, icon, step, durationMs, failure = "", lastLine = "" } = row;
+  const { member, icon, step, durationMs, failure = "", lastLine = "", explanation = [] } = row;
   return (
     <li class={`is-${icon}`}>
       <Icon name={icon} />
@@ -99,6 +112,7 @@ function Host({ row, onMember }: { row: HostRow } & OnMember) {
           <Sentence text={failure} />
         </p>
       )}
+      <Output lines={explanation} />
     </li>
   );
 }
@@ -115,13 +129,14 @@ function rowsOf({ results, running, pending, end }: RolloutView): HostRow[] {
   ];
 }
 
-function resultRow({ member, status, durationMs, failure, output }: HostResult): HostRow {
+function resultRow({ member, status, durationMs, failure, output, explanation = [] }: HostResult): HostRow {
   return {
     member,
     icon: RESULT_ICONS[status],
     step: status,
     durationMs,
     failure,
+    explanation,
     lastLine: output.at(-1) ?? "",
   };
 }

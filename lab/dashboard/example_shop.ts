@@ -58,7 +58,14 @@ export function shopAfterFailure(example: Example): Shop {
   const { member } = view!.running[0]!;
   const report = withCopies(example.report, member, { state: "failing" });
   const [working, ...others] = deployment!.runs;
-  const result = { member, status: "failed", durationMs: 66_000, failure: FAILURE, output: [] } as const;
+  const result = {
+    member,
+    status: "failed",
+    durationMs: 66_000,
+    failure: FAILURE,
+    output: [],
+    explanation: LOG,
+  } as const;
   const notStarted = view!.total === 3 ? "" : `, ${view!.total - 3} not started`;
   const end = { summary: `Stopped: 2 ok, 1 failed${notStarted}. Not retained`, fault: "", exitCode: 1 };
   const deployed: Deployed = {
@@ -105,7 +112,12 @@ function failedHost(report: AgentReport, name: string): AgentReport {
     name,
     address: report.members.find((member) => member.name === name)!.address,
     members: [],
-    failedRuns: [{ name: "deploy", atMs, failure: FAILURE }],
+    failedRuns: [{
+      name: "deploy",
+      atMs,
+      failure: FAILURE,
+      repeat: `serf rollout -node=${name} deploy 2026.12.1`,
+    }],
     serviceChecks: [{
       ...check,
       sinceMs: atMs,

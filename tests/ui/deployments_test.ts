@@ -67,8 +67,12 @@ async function followRollout(page: Page, deployed: Deployed): Promise<void> {
   await page.clock.runFor(1_000);
   await shows(
     page,
-    /Failed roll-out .* 1 failed Its command has ended db failed 3 s exit status 3: full Versions of/,
+    /Failed roll-out .* 1 failed Its command has ended db failed 3 s exit status 3: full To go back, run serf rollback deploy Versions of/,
   );
+  // No host has begun this version, so a rollback would take back another one.
+  await change({ version: "unused", results: [], end: END });
+  await page.clock.runFor(5_000);
+  await shows(page, /Its command has ended Versions of/);
   await change({ end: { ...END, exitCode: 2 } });
   equal(await requestsIn(page, 10_000), 2);
   equal(await page.locator(".rollout").count(), 0);

@@ -59,6 +59,10 @@ async function failRollout(page: Page, source: ExampleSource, failed: Shop): Pro
   await page.locator(".rollout.has-failed").waitFor();
   equal(await page.locator(".findings.calm").count(), 0);
   await page.getByText("The service web is degraded: web3 fails.").waitFor();
+  match(
+    await textOf(page, ".rollout"),
+    /connection refused .*KeyError.* To go back, run serf rollback deploy/,
+  );
   await asked;
 }
 
@@ -68,6 +72,7 @@ async function tellOnce(page: Page, { diagnosis }: Shop): Promise<void> {
   await page.getByRole("button", { name: "Check now" }).click();
   await page.getByText("1 warning").waitFor();
   equal((await textOf(page, ".page")).match(/connection refused/g)!.length, 1);
+  equal((await textOf(page, ".page")).match(/KeyError/g)!.length, 1);
   match(await textOf(page, ".finding"), /The last run of the event deploy .* KeyError: 'DATABASE_URL'/);
   await page.getByRole("button", { name: "Show all 6 lines" }).click();
   await page.getByText("Traceback (most recent call last):").waitFor();

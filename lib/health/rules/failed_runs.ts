@@ -1,6 +1,7 @@
 /** Finds the hosts on which the last run of a handler with `retained` has failed. */
-import { shellCommand, shellWord } from "../../base/shell_command.ts";
+import { shellWord } from "../../base/shell_command.ts";
 import { advise } from "../advice.ts";
+import { type FailedRun, rollbackCommand } from "../deployments.ts";
 import type { Finding } from "../finding.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { stateIn } from "../service_state.ts";
@@ -8,6 +9,8 @@ import { durationText, listNames } from "../text.ts";
 
 /** Other members choose the names. */
 const UNASKED_NAMES_MAX = 16;
+/** Matches the three forms that {@linkcode shellWord} writes. */
+const SHELL_WORD = /^(?:[\w.:/-]+|'[^'"`\\&|<>^%\u2018-\u201f]*'|"\$\(printf '[\w./\\-]*'\)")$/;
 
 export function failedRuns(facts: ReportIndex): Finding[] {
   return [...reportedRuns(facts), ...unaskedRuns(facts).slice(0, UNASKED_NAMES_MAX)];
@@ -23,7 +26,7 @@ function unaskedRuns(facts: ReportIndex): Finding[] {
       severity: "warning",
       text: `The last run of ${subject} has failed on ${listNames(members)}.`,
       evidence: ["This is known from gossip alone. The diagnosis has no report with the reason."],
-      advice: "`serf deployed` shows the reason and the versions.",
+      advice: "`serf deployed` shows the reason." + (name === "" ? "" : ` ${backAdvice(name)}`),
       members,
     }];
   });
@@ -31,34 +34,48 @@ function unaskedRuns(facts: ReportIndex): Finding[] {
 
 function reportedRuns(facts: ReportIndex): Finding[] {
   return facts.reports.flatMap(({ name: member, writtenAtMs, failedRuns = [] }) =>
-    failedRuns.map(({ name, atMs, failure, isRepeated, isKeptOut }): Finding => ({
+    failedRuns.map((run): Finding => ({
       code: "retained-failed",
       severity: "warning",
-      text: `The last run of the event \`${name}\` has failed on ${facts.describe(member)}: ${
-        failure.replace(/\.$/, "")
+      text: `The last run of the event \`${run.name}\` has failed on ${facts.describe(member)}: ${
+        run.failure.replace(/\.$/, "")
       }.`,
       evidence: [
-        `It began ${durationText(Math.max(0, writtenAtMs - atMs))} ago, and is ${
-          isRepeated ? "" : "not "
+        `It began ${durationText(Math.max(0, writtenAtMs - run.atMs))} ago, and is ${
+          run.isRepeated ? "" : "not "
         }repeated by itself.`,
-        ...isKeptOut ? ["The host stays out of DNS, because it has never served."] : [],
+        ...run.isKeptOut ? ["The host stays out of DNS, because it has never served."] : [],
       ],
-      advice:
-        advise`Repair the host. Then roll out the payload that it should have: \`${
-          rolloutCommand(member, name)
-        } PAYLOAD\`. \`serf retained\` shows the retained one.` + (isKeptOut ? releaseAdvice(name) : ""),
+      advice: backAdvice(run.name) + repairAdvice(member, run) +
+        (run.isKeptOut ? releaseAdvice(run.name) : ""),
       members: [member],
     }))
   );
 }
 
-function rolloutCommand(member: string, name: string): string {
-  const node = /^\w[\w.-]*$/.test(member) ? member : "MEMBER";
-  return shellCommand(`serf rollout -node=${node}`, { name });
+function backAdvice(name: string): string {
+  return advise`If the version is at fault, take it back: \`${rollbackCommand(name)}\`.`;
+}
+
+function repairAdvice(member: string, run: FailedRun): string {
+  const start = " Otherwise, repair the host, and give it the retained version";
+  const command = repeatCommand(member, run);
+  return command === undefined ? `${start} with a roll-out.` : start + advise`: \`${command}\`.`;
+}
+
+/** The member has written the command, and users paste it. So it may only roll out this name to that member. */
+function repeatCommand(member: string, { name, repeat = "" }: FailedRun): string | undefined {
+  const [node, word] = [member, name].map(shellWord);
+  if (node === undefined || word === undefined) return undefined;
+  const end = ["", "-- "].find((end) => `${repeat} `.startsWith(`serf rollout -node=${node} ${end}${word} `));
+  if (end === undefined) return undefined;
+  const payload = repeat.slice(`serf rollout -node=${node} ${end}${word} `.length);
+  const hasFlag = end === "" && [name, payload].some((operand) => /^'?-/.test(operand));
+  return !hasFlag && (payload === "" || SHELL_WORD.test(payload)) ? repeat : undefined;
 }
 
 function releaseAdvice(name: string): string {
-  return advise` It also enters DNS after \`serf drain -off\` on that host, or after \`serf retained -delete=${
-    shellWord(name) ?? "NAME"
-  }\`.`;
+  const word = shellWord(name);
+  const other = word === undefined ? "" : advise`, or after \`serf retained -delete=${word}\``;
+  return ` It also enters DNS after \`serf drain -off\` on that host${other}.`;
 }
