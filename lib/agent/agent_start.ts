@@ -1,8 +1,7 @@
 /** Starts Serf from a configuration. Reads files and binds sockets in the same order as HashiCorp's agent. */
-import { OptionError } from "../base/errors.ts";
+import { causeOf, ListenError, OptionError } from "../base/errors.ts";
 import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import type { MetricsSink } from "../base/metrics.ts";
-import { errorText } from "../base/error_text.ts";
 import { isInNetworks } from "../base/ip_network.ts";
 import type { Platform } from "../platform/platform.ts";
 import type { SerfEvent } from "../serf/events.ts";
@@ -238,7 +237,7 @@ function launchSteps(
       return { name: config.nodeName, address };
     },
     explainBind(error, host) {
-      const protocol = errorText(error).startsWith("listen udp") ? "UDP" : "TCP";
+      const protocol = causeOf(error, ListenError)?.network === "udp" ? "UDP" : "TCP";
       return toConfigError(
         "Failed to create memberlist: Could not set up network transport: failed to obtain an address: " +
           `Failed to start ${protocol} listener on "${host}" port ${config.bind.port}`,
