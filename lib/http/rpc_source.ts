@@ -22,6 +22,7 @@ import type {
 import { HttpError } from "./http_error.ts";
 import { keyUse } from "./key_use.ts";
 import { readinessOf } from "./readiness.ts";
+import { Capability, capabilityOf } from "../deploy/capability.ts";
 import type { Deployed } from "../deploy/inventory.ts";
 
 const NS_PER_MS = 1_000_000;
@@ -70,9 +71,10 @@ export class RpcSource implements ClusterSource {
       : clusterServices(report, name);
   }
 
-  /** An older agent would close the connection. Only the reports of newer ones have the field `deployed`. */
+  /** An older agent would close the connection. */
   async deployed(name: string, withHistory: boolean): Promise<Deployed> {
-    if ((await this.report()).deployed === undefined) {
+    const { deployed } = await this.report();
+    if (capabilityOf({ deployed }) < Capability.records) {
       throw new HttpError(
         501,
         "This agent is older than 1.4.0. Ask one that runs a newer version of this program.",
