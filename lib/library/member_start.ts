@@ -12,6 +12,7 @@ import { type LaunchedSerf, launchSerf, type SerfLaunch } from "../agent/serf_la
 import type { Address } from "../base/address.ts";
 import { parseIp } from "../base/address.ts";
 import { errorText } from "../base/error_text.ts";
+import { causeOf, ListenError } from "../base/errors.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { isForwardable, isPrivate } from "../base/special_addresses.ts";
 import type { GossipTransport } from "../platform/platform.ts";
@@ -128,7 +129,7 @@ async function explained<T>(option: keyof MemberOptions, action: () => Promise<T
 
 function startError(option: keyof MemberOptions, error: unknown): SerfError {
   const text = errorText(missingPermission(error) ?? error);
-  const advice = text.endsWith("address already in use") ? `. "${option}" with port 0 takes a free port` : "";
+  const advice = causeOf(error, ListenError)?.isInUse ? `. "${option}" with port 0 takes a free port` : "";
   return new SerfError("SERF_START_FAILED", `${option}: ${text}${advice}`, { cause: error });
 }
 

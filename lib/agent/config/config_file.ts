@@ -1,5 +1,5 @@
 /** Reads configuration files, and directories with such files. */
-import { errorText } from "../../base/error_text.ts";
+import { FileError } from "../../base/errors.ts";
 import type { Files } from "../../platform/platform.ts";
 import { decodeConfig } from "./config_decoder.ts";
 import { ConfigFileError, toConfigError } from "../../support/config_error.ts";
@@ -119,7 +119,7 @@ function readConfigFile(file: string, files: Files): ConfigFile {
     return { file, json: files.readText(file) };
   } catch (error) {
     // HashiCorp's agents read the file while they decode it, and report a failed read as a failure to decode.
-    const verb = errorText(error).startsWith("read ") ? "decoding" : "reading";
+    const verb = error instanceof FileError && error.operation === "read" ? "decoding" : "reading";
     return { file, error: fileError(`Error ${verb} '${file}'`, error) };
   }
 }

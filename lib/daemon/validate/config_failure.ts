@@ -1,5 +1,7 @@
 import type { CommandLine } from "../../agent/config/agent_config.ts";
-import type { ConfigError } from "../../support/config_error.ts";
+import { causeOf, JoinError, ListenError } from "../../base/errors.ts";
+import { printableLine } from "../../base/printable.ts";
+import { type ConfigError, ServerError, UnknownEventError } from "../../support/config_error.ts";
 import { joinAdvice } from "../../agent/join_fault.ts";
 import type { Platform } from "../../platform/platform.ts";
 
@@ -13,30 +15,34 @@ export async function configFailure(
   { configPaths = [], eventHandlers = [] }: CommandLine,
   platform: Platform,
 ): Promise<string[]> {
-  const advice = portAdvice(error.message) ?? joinAdvice(error.message);
-  if (advice !== undefined) return [error.message, `${reasonIn(error.message)}. ${advice}`];
+  const advice = portAdvice(error) ?? peerAdvice(error);
+  // The last line repeats the part of the failure that it is about, because start scripts show only that line.
+  if (advice !== undefined) return [error.message, advice];
   // The modules are loaded on demand, because most agents never need them.
   if (configPaths.length > 0) {
     const { explainStartFailure } = await import("./config_faults.ts");
     const lines = await explainStartFailure(error, configPaths, platform);
     if (lines.length > 1 || lines[0] !== error.message) return lines;
   }
-  if (!error.message.startsWith("Invalid event script")) return [error.message];
+  if (causeOf(error, UnknownEventError) === undefined) return [error.message];
   const { adviceOn } = await import("./advice.ts");
   const cure = eventHandlers.map((spec) => adviceOn({ field: "eventHandlers", value: [spec] }))
     .find((text) => text !== undefined);
   return [cure === undefined ? error.message : `${error.message}. ${cure}`];
 }
 
-function portAdvice(failure: string): string | undefined {
-  if (!failure.endsWith("address already in use")) return undefined;
-  const server = /\b(?:RPC|HTTP|DNS)\b/.exec(failure)?.[0];
-  const flag = server === undefined ? "-bind" : `-${server.toLowerCase()}-addr`;
-  const what = failure.includes("listen unix ") ? "socket" : "port";
-  return `Another program, perhaps another agent, uses this ${what}. Stop it, or change ${flag}`;
+function portAdvice(error: ConfigError): string | undefined {
+  const cause = causeOf(error, ListenError);
+  if (cause?.isInUse !== true) return undefined;
+  const flag = causeOf(error, ServerError)?.flag ?? "-bind";
+  const what = cause.network === "unix" ? "socket" : "port";
+  return `${cause.message}. Another program, perhaps another agent, uses this ${what}. Stop it, or change ${flag}`;
 }
 
-/** The part of a failure that its advice is about. The last line repeats it, because start scripts show only that line. */
-function reasonIn(failure: string): string {
-  return /\blisten (?:tcp|udp|unix) .*|Failed to join \S+: EOF$/m.exec(failure)?.[0] ?? failure;
+function peerAdvice(error: ConfigError): string | undefined {
+  for (const { text } of causeOf(error, JoinError)?.failures ?? []) {
+    const advice = joinAdvice(text);
+    if (advice !== undefined) return `${printableLine(text)}. ${advice}`;
+  }
+  return undefined;
 }

@@ -1,4 +1,5 @@
 /** Checks whether an agent can start, without starting it. `serf validate` and reloads use this. */
+import { causeOf, FileError } from "../../base/errors.ts";
 import { unixPath, withLoopback } from "../../base/host_port.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { checkSerf } from "../../agent/agent_start.ts";
@@ -7,9 +8,6 @@ import { checkAdvertised, resolveListenAddress } from "../../agent/config/addres
 import type { AgentSettings, CommandLine } from "../../agent/config/agent_config.ts";
 import { ConfigError, orExplainAsync } from "../../support/config_error.ts";
 import { readSettings, resolveConfig } from "../../agent/config/config_validate.ts";
-
-/** Matches errors about a file that cannot be read. It can be there later, for example after a mount. */
-const UNREADABLE = /(?:^|: )(?:open|read|stat) .*: /;
 
 /**
  * True if the configuration itself has a fault, which no restart corrects. False if the agent may start later, for
@@ -32,7 +30,8 @@ export async function isFaulty(commandLine: CommandLine, platform: Platform): Pr
     return false;
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    return !UNREADABLE.test(error.message);
+    // A file that cannot be read can be there later, for example after a mount.
+    return causeOf(error, FileError) === undefined;
   }
 }
 

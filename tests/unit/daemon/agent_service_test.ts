@@ -131,6 +131,8 @@ Deno.test("serf agent: a faulty configuration has an exit code that systemd does
   const cases: [CommandLine, FakeWorld, number][] = [
     [{ profile: "x" }, {}, 78],
     [{ logLevel: "x" }, {}, 78],
+    // The message quotes this, and then looks like that of a missing file.
+    [{ eventHandlers: ["deploy=echo failed: open it: now"] }, {}, 78],
     [{ keyringFile: "/not-yet" }, {}, 1],
     [{}, { taken: ["10.1.0.1:7946"] }, 1],
     [{ interfaceName: "wg0" }, bare, 1],

@@ -1,6 +1,7 @@
 /** What a user reads about values that people often type wrongly. */
+import { ListenError } from "../../../../lib/base/errors.ts";
 import { deepEqual, equal } from "../../../support/assert.ts";
-import { ConfigError } from "../../../../lib/support/config_error.ts";
+import { ConfigError, ServerError, UnknownEventError } from "../../../../lib/support/config_error.ts";
 import { configFailure } from "../../../../lib/daemon/validate/config_failure.ts";
 import { checkFiles, findingText } from "../../../../lib/daemon/validate/config_faults.ts";
 import { FakePlatform } from "../../agent/fake_platform.ts";
@@ -53,7 +54,7 @@ Deno.test("an unknown event in a flag has advice", async () => {
   const fault = "Invalid event script: Event 'deploy' invoking 'x'";
   for (const configPaths of [[], ["/c"]]) {
     const commandLine = { configPaths, eventHandlers: ["user=x", "deploy=x"] };
-    deepEqual(await configFailure(new ConfigError(fault), commandLine, platform), [
+    deepEqual(await configFailure(new UnknownEventError(fault), commandLine, platform), [
       `${fault}. For a user event, write 'user:deploy'`,
     ]);
     deepEqual(await configFailure(new ConfigError("x"), commandLine, platform), ["x"]);
@@ -77,4 +78,15 @@ Deno.test("invalid JSON, as people type it, has advice", async () => {
     ['{"bind":web1}', 'Write a text in double quotes, and a double quote in a text as \\"'],
   ];
   for (const [json, advice] of cases) equal((await validate(json!)).split(". ").at(-1), advice, json);
+});
+
+Deno.test("the advice for a port in use follows from the cause, and not from words in the message", async () => {
+  const advise = (error) => configFailure(error, {}, new FakePlatform({}));
+  const cause = new ListenError("unix", true, "listen unix /run/DNS/rpc: taken");
+  deepEqual(await advise(new ServerError("-rpc-addr", "no start", { cause })), [
+    "no start",
+    `${cause.message}. Another program, perhaps another agent, uses this socket. Stop it, or change -rpc-addr`,
+  ]);
+  const quoted = "Invalid profile: address already in use";
+  deepEqual(await advise(new ConfigError(quoted)), [quoted]);
 });
