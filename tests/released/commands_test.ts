@@ -10,10 +10,13 @@ testReleased("every command and flag still exists", async ({ ours, theirs }) => 
     return stdout + stderr;
   };
   const commands = Array.from((await help(theirs)).matchAll(/^ {4}([a-z-]+) /gm), ([, name]) => name!);
+  // A line of the description above the options can begin with a flag, too.
+  const flags = async (program: string, command: string) =>
+    flagsOf((await help(program, command)).split(/^Options:$/m).at(-1)!);
   const missing: string[] = [];
   for (const command of commands) {
-    const now = flagsOf(await help(ours, command));
-    const lost = flagsOf(await help(theirs, command)).filter((flag) => !now.includes(flag));
+    const now = await flags(ours, command);
+    const lost = (await flags(theirs, command)).filter((flag) => !now.includes(flag));
     missing.push(...lost.map((flag) => `serf ${command} ${flag}`));
   }
   deepEqual(missing, []);

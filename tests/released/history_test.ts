@@ -3,7 +3,7 @@ import { commandAt, eventually, PATIENCE_MS, type RunningAgent, withAgents } fro
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { lostFields } from "./fields.ts";
 import { testReleased, UNMARKED_COMMIT } from "./released.ts";
-import { RELEASED_COMMIT } from "../../scripts/released.ts";
+import { RELEASED_COMMIT, RELEASES } from "../../scripts/released.ts";
 
 interface Incident {
   readonly kind: string;
@@ -11,7 +11,7 @@ interface Incident {
   readonly reason?: string;
 }
 
-for (const commit of [UNMARKED_COMMIT, RELEASED_COMMIT]) {
+for (const commit of [UNMARKED_COMMIT, RELEASES["1.3.0"], RELEASED_COMMIT]) {
   testReleased(
     `the history survives the upgrade from ${commit}, and the way back`,
     ({ ours, theirs }) =>

@@ -1,6 +1,6 @@
 /** JSON output and HTTP answers have all fields of the released version. */
 import { deepEqual, ok } from "../support/assert.ts";
-import { runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
 import { lostFields } from "./fields.ts";
 import { testReleased } from "./released.ts";
 import type { Finding } from "../../lib/health/finding.ts";
@@ -13,11 +13,14 @@ Deno.test("released: a renamed, removed or changed field is found", () => {
   deepEqual(lostFields({ type: "number" }, { type: "text" }, true), [".type"]);
 });
 
-/** On a busy machine, one of the agents can have paused. The other then has no counterpart for these list entries. */
-function withoutPauses(value: unknown): unknown {
+/**
+ * On a busy machine, an agent can pause, or answer late. The next answer then has no counterpart for these list entries.
+ * So only the finding counts that the test has caused.
+ */
+function withoutChance(value: unknown): unknown {
   return JSON.parse(JSON.stringify(value), (key, part) => {
     if (key === "standstills") return [];
-    return key === "findings" ? part.filter(({ code }: Finding) => code !== "process-paused") : part;
+    return key === "findings" ? part.filter(({ code }: Finding) => code === "handler-failed") : part;
   });
 }
 
@@ -35,7 +38,11 @@ testReleased(
   "JSON output has the same fields, also with agents of the other version",
   (programs) =>
     withAgents(async (start) => {
-      const args = ["-profile=local", "-event-handler=query:load=echo up"];
+      const args = [
+        "-profile=local",
+        "-event-handler=query:load=echo up",
+        "-event-handler=member-join=false",
+      ];
       const theirs = await start({ binary: programs.theirs, name: "a", host: "127.0.50.1", args });
       const ours = await start({
         binary: programs.ours,
@@ -43,10 +50,13 @@ testReleased(
         host: "127.0.50.2",
         args: [...args, "-join=127.0.50.1"],
       });
+      const hasFailed = ({ output }: RunningAgent) => output.includes("exit status 1");
+      await eventually("the handlers fail", PATIENCE_MS, () => [theirs, ours].every(hasFailed));
       const lost: string[] = [];
       for (const command of COMMANDS) {
         const shown = (program: string, agent: RunningAgent) => json(program, command, agent);
-        const before = withoutPauses(await shown(programs.theirs, theirs));
+        const before = withoutChance(await shown(programs.theirs, theirs));
+        if (command[0] === "doctor") ok(before.findings.length > 0);
         for (
           const [who, after] of [
             ["our program, our agent", await shown(programs.ours, ours)],
@@ -92,7 +102,7 @@ testReleased(
       document.paths["/v1/targets"].get.parameters[0].required = false;
       deepEqual(lostFields(document, await after("/v1/openapi.json"), true), []);
       for (const page of PAGES) {
-        deepEqual(lostFields(withoutPauses(await before(page)), await after(page)), [], page);
+        deepEqual(lostFields(withoutChance(await before(page)), await after(page)), [], page);
       }
     }),
 );

@@ -7,6 +7,14 @@ import { CORRECTIONS } from "./corrections.ts";
 /** The last release without the mark, numbered events, checks and requests. */
 export const UNMARKED_COMMIT: string = RELEASES["1.1.0"];
 
+/** Registers a test once for each release that has retained values and roll-outs. */
+export function testDeployingReleases(name: string, run: (programs: Programs) => Promise<void>): void {
+  const releases = Object.entries(RELEASES);
+  for (const [version, commit] of releases.slice(releases.findIndex(([version]) => version === "1.3.0"))) {
+    testReleased(`${version}: ${name}`, run, commit);
+  }
+}
+
 /**
  * Registers a test that needs both executables. Without them the test is reported as ignored.
  * @param commit the release to compare with. The default is the latest.

@@ -1,8 +1,8 @@
-/** Hosts with retained values change between the released version and this one, with their files. */
+/** Hosts with retained values change between a released version and this one, with their files. */
 import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
 import { equal } from "../support/assert.ts";
 import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";
-import { testReleased } from "./released.ts";
+import { testDeployingReleases } from "./released.ts";
 
 function boot(host: ServiceHost, binary: string): Promise<void> {
   const handler = { command: `cat >> ${host.directory}/ran`, events: ["user:deploy"], retained: true };
@@ -18,7 +18,7 @@ async function changeTo(binary: string, hosts: readonly ServiceHost[]): Promise<
   }
 }
 
-testReleased(
+testDeployingReleases(
   "a rolling upgrade and the way back keep retained values, and run none again",
   ({ ours, theirs }) =>
     withServiceHosts("127.0.174", async (add) => {
