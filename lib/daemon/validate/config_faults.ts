@@ -1,4 +1,5 @@
 /** Finds all faults of a configuration, for `serf validate` and for an agent that cannot start. */
+import { NOT_REGULAR_TEXT } from "../../base/errors.ts";
 import { attempt } from "../../base/attempt.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import { printableLine } from "../../base/printable.ts";
@@ -122,7 +123,7 @@ export async function explainStartFailure(
   // A pipe with a configuration can be read only once.
   platform.files.refusePipes();
   const faults = (await checkFiles(paths, platform)).findings.filter(({ isWarning }) => isWarning !== true);
-  if (faults.some(({ text }) => text.endsWith("not a regular file"))) return [error.message];
+  if (faults.some(({ text }) => text.endsWith(NOT_REGULAR_TEXT))) return [error.message];
   const causes = error instanceof ConfigFileError
     ? faults
     : faults.filter(({ text }) => error.message.endsWith(text));

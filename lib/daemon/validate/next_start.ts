@@ -6,6 +6,7 @@ import { readSettings } from "../../agent/config/config_validate.ts";
 import { keyFingerprint } from "../../agent/diagnosis/key_fingerprint.ts";
 import { readKeyringFile } from "../../agent/keyring_file.ts";
 import { errorText } from "../../base/error_text.ts";
+import { causeOf, FileError, NOT_REGULAR_TEXT } from "../../base/errors.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";
 import type { NextStart, StartFault } from "../../agent/diagnosis/inquiries.ts";
 import type { Files } from "../../platform/platform.ts";
@@ -21,8 +22,8 @@ type RunningAgent = Pick<AgentProcess, "agent" | "commandLine" | "platform" | "s
 
 const SERVERS = ["dnsAddr", "httpAddr"] as const;
 
-/** Matches the errors about a pipe, or about a descriptor that the agent has inherited. */
-const READ_ONCE = /not a regular file$|(?:open|read|stat) \/(?:dev\/(?:fd\/|stdin)|proc\/self\/fd\/)/;
+/** Matches the paths of descriptors that the agent has inherited. */
+const DESCRIPTOR = /^\/(?:dev\/(?:fd\/|stdin)|proc\/self\/fd\/)/;
 /** The reasons that may be quoted. */
 const SYSTEM_REASON =
   /: (?:no such (?:file or directory|network interface|host)|permission denied|is a directory)$/;
@@ -55,7 +56,7 @@ export async function tryNextStart(
     };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    if (READ_ONCE.test(error.message)) return undefined;
+    if (isAboutPipe(error)) return undefined;
     const text = await describeFault(error, running);
     return { fault: { kind: "configuration", text }, toReload: [], toRestart: [], keys: [] };
   }
@@ -66,6 +67,12 @@ function missingServersOf(atStart: AgentSettings, applied: AgentSettings, next: 
   const isMissing = (field: typeof SERVERS[number]) =>
     applied[field] !== "" && applied[field] !== atStart[field] && applied[field] === next[field];
   return SERVERS.filter(isMissing).map((field) => AGENT_OPTIONS[field].key);
+}
+
+/** True if the error is about a file that can be read only once. */
+function isAboutPipe(error: ConfigError): boolean {
+  const cause = causeOf(error, FileError);
+  return cause !== undefined && (cause.reason === NOT_REGULAR_TEXT || DESCRIPTOR.test(cause.path));
 }
 
 /** These files are read synchronously. So another thread looks at them first, and waits if their disk does not answer. */
