@@ -74,7 +74,7 @@ Deno.test("A host catches up when it gets the handler or its tag, and the doctor
     diagnoseWithoutLinks(b.agent.reporter.report()).filter(({ code }) => code === "retained-failed");
   deepEqual(b.payloads, ["v1"]);
   match(findings()[0]!.text, /`deploy` has failed on h1.*: exit status 3: no room for v1\.$/);
-  match(findings()[0]!.advice, /`serf rollout -node=h1 deploy PAYLOAD`/);
+  match(findings()[0]!.advice, /`serf rollout -node=h1 deploy v1`/);
   b.behave = () => ({ ms: 10, outcome: "works" });
   await fleet.finish(await fleet.plan(a, "v1", { filterNodes: ["h1"] }));
   deepEqual(findings(), []);
