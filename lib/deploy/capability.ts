@@ -14,14 +14,14 @@ const RELEASES = ["1.3.0", "1.4.0", "1.5.0"];
 interface Answer {
   readonly capability?: number;
   readonly id?: number;
-  readonly drains?: unknown;
+  readonly tags?: unknown;
   readonly isKnown?: boolean;
   readonly deployed?: unknown;
 }
 
 /** Versions before 1.5.0 send no number. Each kind of answer has one field that 1.4.0 sends, and 1.3.0 does not. */
-export function capabilityOf({ capability, id, drains, isKnown, deployed }: Answer): number {
-  return capability || (id || drains || isKnown || deployed ? Capability.records : Capability.rollouts);
+export function capabilityOf({ capability, id, tags, isKnown, deployed }: Answer): number {
+  return capability || (id || tags || isKnown || deployed ? Capability.records : Capability.rollouts);
 }
 
 /** The first release with this capability. */

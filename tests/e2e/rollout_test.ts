@@ -89,7 +89,10 @@ Deno.test({
           1,
           "Stopped: 0 ok, 1 failed, 4 not started. Not retained",
         ]);
-        match(notes(bad), /^Not started: web3.*\. Nothing is undone\nTo go back, run: serf rollback deploy\n$/);
+        match(
+          notes(bad),
+          /^Not started: web3.*\. Nothing is undone\nTo go back, run: serf rollback deploy\n$/,
+        );
         await commandAt(OURS!, agents[4]!, "drain");
         await installer.prepare("web6");
         await agents[4]!.kill();

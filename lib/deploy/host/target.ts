@@ -190,7 +190,9 @@ export class RolloutTarget {
     const held = phase === "ok" ? this.#heldState(run) : undefined;
     if (held !== undefined) return { ...held, output };
     const { step } = PHASES[phase];
-    if (phase === "draining" && run.scope.drains.length === 0) return { step: "running", failure: "", output };
+    if (phase === "draining" && run.scope.drains.length === 0) {
+      return { step: "running", failure: "", output };
+    }
     const queued = `an earlier run has not ended. \`${
       shellCommand("serf rollout -stop -kill", { name })
     }\` ends it`;

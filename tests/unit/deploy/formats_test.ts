@@ -75,7 +75,7 @@ Deno.test("The texts of released versions have their causes", () => {
 });
 
 Deno.test("The capability of a version without a number follows from its answer", () => {
-  const answers = [{ id: 0 }, { isKnown: false }, {}, { id: 7 }, { drains: [] }, { deployed: [] }, {
+  const answers = [{ id: 0 }, { isKnown: false }, {}, { id: 7 }, { tags: {} }, { deployed: [] }, {
     id: 7,
     capability: 9,
   }];

@@ -74,7 +74,7 @@ Deno.test("parseEventHandler() says what is wrong in an object, and names the ne
     [
       { command: "x", constructor: 1 },
       "Invalid event handler 'x': unknown key 'constructor'. " +
-      "Use one of: command, events, tags, timeout, parallel, once, retained, retries, restarts, drain, services",
+      "Use one of: command, events, tags, timeout, parallel, once, retained, retries, restarts, drain, check_timeout, only_if, services",
     ],
     [{ command: 3 }, "Invalid event handler: 'command' must be a string"],
     [

@@ -49,7 +49,7 @@ Deno.test("DenoFiles throws errors with Go's texts", async () => {
     equal(files.stat(missing), undefined);
     for (const [mode, isWorldReadable] of [[0o700, false], [0o644, true]] as const) {
       Deno.chmodSync(file, mode);
-      deepEqual(files.stat(file), { isDirectory: false, isWorldReadable });
+      deepEqual(files.stat(file), { isDirectory: false, isWorldReadable, gid: Deno.gid() });
     }
     equal(files.stat(directory)?.isDirectory, true);
   });
