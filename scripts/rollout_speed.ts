@@ -1,10 +1,10 @@
 /**
- * Measures roll-outs of dist/serf beside version 1.3.0 and Ansible, for docs/performance.md. The part `costs` measures what
+ * Measures roll-outs of dist/serf beside the released version and Ansible, for docs/performance.md. The part `costs` measures what
  * a user without roll-outs pays for them. It needs root.
  */
 import { existing } from "../lab/binaries.ts";
 import { parseNames, parseOptions } from "./arguments.ts";
-import { releasedSerf, RELEASES } from "./released.ts";
+import { releasedSerf } from "./released.ts";
 import { ANSIBLE_PLAYBOOK, SSHD } from "./rollout_speed/ansible.ts";
 import type { Comparison } from "./rollout_speed/comparison.ts";
 import { measureCosts } from "./rollout_speed/costs.ts";
@@ -35,7 +35,7 @@ async function main(): Promise<number> {
   const rounds = Number(options.get("--rounds")?.at(-1) ?? 3);
   if (!Number.isInteger(rounds) || rounds < 1) throw new RangeError("--rounds needs a whole number above 0");
   const ours = need(`${ROOT}/dist/serf`, "Run 'deno task build'");
-  const released = need(releasedSerf(RELEASES["1.3.0"]), "Run 'deno run -A scripts/released.ts'");
+  const released = need(releasedSerf(), "Run 'deno run -A scripts/released.ts'");
   if (parts.includes("ansible")) {
     need(ANSIBLE_PLAYBOOK, "Install ansible-core");
     need(SSHD, "Install openssh-server");
@@ -48,7 +48,7 @@ async function main(): Promise<number> {
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
-  const head = ["what", "here", "1.3.0", "ratio", "Ansible", "ratio"].slice(
+  const head = ["what", "here", "released", "ratio", "Ansible", "ratio"].slice(
     0,
     parts.includes("ansible") ? 6 : 4,
   );

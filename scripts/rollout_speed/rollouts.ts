@@ -42,9 +42,16 @@ async function startCluster(
   const allServe = async () =>
     (await membersOf(binary, leader.rpc)).filter(({ tags }) => "web" in tags).length === HOSTS;
   await eventually("all hosts serve", PATIENCE_MS, allServe);
-  const flags = binary === ours ? ["-observe=0"] : [];
   return async (batch) => {
-    const output = await commandAt(binary, leader, "rollout", ...flags, `-batch=${batch}`, "deploy", "v1");
+    const output = await commandAt(
+      binary,
+      leader,
+      "rollout",
+      "-observe=0",
+      `-batch=${batch}`,
+      "deploy",
+      "v1",
+    );
     ok(output.includes(`Done: ${HOSTS} ok`), output);
   };
 }
