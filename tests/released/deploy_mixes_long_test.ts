@@ -3,7 +3,7 @@ import { runCommand } from "../../lab/agents.ts";
 import { deepEqual } from "../support/assert.ts";
 import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";
 import { allPrint } from "./deploy_hosts.ts";
-import { testReleased } from "./released.ts";
+import { testDeployingReleases } from "./released.ts";
 
 const HANDLER = 'read -r version; echo unpacking; echo "$version" | tee installed; test "$version" != bad';
 const CONFIG = {
@@ -11,7 +11,7 @@ const CONFIG = {
   event_handlers: [{ command: HANDLER, events: ["user:deploy"], retained: true }],
 };
 
-/** The arguments of roll-outs, and the exit codes of the released version. */
+/** The arguments of roll-outs, and the exit codes of the released versions. */
 type Script = readonly (readonly [args: string, code: number])[];
 
 const ALL_ALIVE: Script = [
@@ -81,7 +81,7 @@ function withFieldsOf(known: unknown, value: unknown): unknown {
   return Object.fromEntries(Object.keys(known).map((key) => [key, part(key)]));
 }
 
-testReleased(
+testDeployingReleases(
   "each mix of client, leader and target prints the same, with the same exit code",
   async ({ ours, theirs }) => {
     const both = [theirs, ours];

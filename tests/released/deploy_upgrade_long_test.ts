@@ -1,10 +1,10 @@
-/** The records of deployments survive the way from version 1.3.0 to this one, and back. */
+/** The records of deployments survive the way from a released version to this one, and back. */
 import { match } from "node:assert/strict";
 import { RELEASES } from "../../scripts/released.ts";
 import { deepEqual, equal } from "../support/assert.ts";
 import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";
 import { allAlive, allPrint, catchingUp, restart, stayAt } from "./deploy_hosts.ts";
-import { testReleased } from "./released.ts";
+import { testDeployingReleases, testReleased } from "./released.ts";
 
 const NETWORK = "127.182.0";
 const KEY = btoa("a key of thirty-two bytes length");
@@ -72,7 +72,33 @@ class Fleet {
 }
 
 testReleased(
-  "an encrypted cluster of 1.3.0 is upgraded and taken back between roll-outs, and loses and repeats nothing",
+  "the runs of 1.4.0 are known after the upgrade and after the way back, and to agents of both versions",
+  ({ ours, theirs }) =>
+    withServiceHosts(NETWORK, async (add) => {
+      const old = add("old");
+      const canary = add("canary");
+      const hosts = [old, canary];
+      for (const host of hosts) await host.boot(theirs, catchingUp(host));
+      await old.run("rollout", "-retain", "deploy", "v1");
+      await old.run("rollout", "-node=canary", "deploy", "v2");
+      await allPrint(hosts, /v1/, "retained", "deploy");
+      await restart(canary, ours, catchingUp(canary));
+      await allAlive(hosts);
+      await allPrint(hosts, /^deploy +v2 +canary .*\ndeploy +v1 +old .*Retained\n$/, "deployed");
+      match(await canary.run("rollout", "-skip-current", "deploy", "v2"), /^Done: 1 ok, 1 skipped/m);
+      await canary.run("rollout", "-node=canary", "deploy", "v3");
+
+      await restart(canary, theirs, catchingUp(canary));
+      await allAlive(hosts);
+      await allPrint(hosts, /^deploy +v3 +canary .*\ndeploy +v2 +old /, "deployed");
+      await stayAt([canary], "v1 v2 v3");
+      equal(await old.ran(), "v1 v2");
+    }),
+  RELEASES["1.4.0"],
+);
+
+testDeployingReleases(
+  "an encrypted cluster is upgraded and taken back between roll-outs, and loses and repeats nothing",
   ({ ours, theirs }) =>
     withServiceHosts(NETWORK, async (add) => {
       const a = add("a");
@@ -103,5 +129,4 @@ testReleased(
       match(await a.run("deployed", "deploy"), /^deploy +v6 +a, b, c .*Retained\n$/);
       match(await a.run("deployed", "-history", "deploy"), /^deploy +v4 +a, b, c /m);
     }),
-  RELEASES["1.3.0"],
 );
