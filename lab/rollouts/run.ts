@@ -5,6 +5,7 @@ import { Incidents } from "./incidents.ts";
 import { type Breach, handlerOf, Verdicts } from "./judge/facts.ts";
 import { judge } from "./judge/judge.ts";
 import { RestRules } from "./judge/rest_rules.ts";
+import { judgeRecovery, judgeScreens } from "./judge/screen_rules.ts";
 import { type Actions, Operator } from "./operator.ts";
 import { drawFleet, LIMITS } from "./plan.ts";
 import type { Command } from "./world/command.ts";
@@ -55,7 +56,8 @@ export class RandomRun {
       await this.#begin();
       await (this.#weather === "dwindling" ? this.#dwindle() : this.#disturb());
       await this.#endFaults();
-      await this.#rest.judge();
+      const value = await this.#rest.judge();
+      await judgeScreens(world, this.#dice.pick(this.#live), value !== undefined, this.#verdicts);
       await this.#deployGoodVersion();
     } catch (error) {
       this.#verdicts.expect(
@@ -207,6 +209,7 @@ export class RandomRun {
     );
     await world.pass(3_000);
     await this.#rest.judgeGoodVersion(command);
+    if (command.exitCode === 0) await judgeRecovery(world, this.#live[0]!, this.#verdicts);
   }
 }
 

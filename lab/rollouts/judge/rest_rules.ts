@@ -20,7 +20,8 @@ export class RestRules {
     return this.world.hosts.filter(({ isUp }) => isUp);
   }
 
-  async judge(): Promise<void> {
+  /** @returns the retained value. */
+  async judge(): Promise<string | undefined> {
     const value = await this.retainedValue();
     const shown = await this.#deployed(this.#live[0]!);
     const order = new OrderRules(this.world, turnsOf(this.world), this.verdicts);
@@ -37,6 +38,7 @@ export class RestRules {
         `${host.name} has ${last?.payload}, not ${value}`,
       );
     }
+    return value;
   }
 
   /** All members have the same value. */
