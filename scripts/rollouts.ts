@@ -7,14 +7,15 @@
  * deno run -A scripts/rollouts.ts --seed 14
  * ```
  * The first command prints each breach, how often each rule has judged, and the seeds by the kind of their breach.
- * `--from` is the first seed: a number or a commit's hash. The second command prints the timeline of one seed. In it,
+ * `--from` is the first seed: a number or a commit's hash. `--save DIR` writes the timeline of each failed seed.
+ * The second command prints the timeline of one seed. In it,
  * `$3` is the third command, and `*` marks a random action. `--logs` adds the logs of the agents.
  *
  * The exit code is 1 after a breach.
  */
 import { parseArgs } from "node:util";
 import type { Breach } from "../lab/rollouts/judge/facts.ts";
-import { type Outcome, RandomRun, runSeed } from "../lab/rollouts/run.ts";
+import { type Outcome, RandomRun } from "../lab/rollouts/run.ts";
 import { breachLines, totalsOf } from "../lab/rollouts/summary.ts";
 import { timeText } from "../lab/rollouts/world/stage.ts";
 import { parseSeed } from "./arguments.ts";
@@ -23,19 +24,27 @@ function lineOf({ kind, atMs, text }: Breach): string {
   return `BREACH ${kind} at ${timeText(atMs)}: ${text}`;
 }
 
+function reportOf({ world }: RandomRun, breaches: readonly Breach[], withLogs: boolean): string {
+  return [world.timeline(withLogs), ...breaches.map(lineOf)].join("\n");
+}
+
 async function runOne(seed: number, withLogs: boolean): Promise<boolean> {
   const run = new RandomRun(seed);
   const { breaches } = await run.play();
-  console.log([run.world.timeline(withLogs), ...breaches.map(lineOf)].join("\n"));
+  console.log(reportOf(run, breaches, withLogs));
   return breaches.length === 0;
 }
 
-async function runMany(from: number, count: number): Promise<boolean> {
+async function runMany(from: number, count: number, directory: string | undefined): Promise<boolean> {
   const outcomes: Outcome[] = [];
   for (let seed = from; seed < from + count; seed++) {
-    const outcome = await runSeed(seed);
+    const run = new RandomRun(seed);
+    const outcome = await run.play();
     outcomes.push(outcome);
+    if (outcomes.length % 100 === 0) console.error(`${outcomes.length} seeds`);
     for (const breach of outcome.breaches) console.log(`seed ${seed}: ${lineOf(breach)}`);
+    if (directory === undefined || outcome.breaches.length === 0) continue;
+    await Deno.writeTextFile(`${directory}/${seed}.txt`, reportOf(run, outcome.breaches, true));
   }
   const failed = outcomes.filter(({ breaches }) => breaches.length > 0);
   for (const [what, total] of totalsOf(outcomes)) console.log(`${`${total}`.padStart(7)}  ${what}`);
@@ -46,10 +55,10 @@ async function runMany(from: number, count: number): Promise<boolean> {
 function main(): Promise<boolean> {
   const text = { type: "string" } as const;
   const { values } = parseArgs({
-    options: { seed: text, seeds: text, from: text, logs: { type: "boolean" } },
+    options: { seed: text, seeds: text, from: text, save: text, logs: { type: "boolean" } },
   });
   if (values.seed !== undefined) return runOne(parseSeed(values.seed), values.logs ?? false);
-  return runMany(parseSeed(values.from ?? "1"), Number(values.seeds ?? 100));
+  return runMany(parseSeed(values.from ?? "1"), Number(values.seeds ?? 100), values.save);
 }
 
 if (import.meta.main) Deno.exitCode = await main() ? 0 : 1;

@@ -39,17 +39,22 @@ export class Operator {
   /** A new version, or sometimes one of the last three again. */
   deploy(host: Host): Command {
     const isAgain = this.#versions.length > 0 && this.#dice.oneIn(4);
-    if (!isAgain) return this.#rollOut(host, `deploy ${this.newVersion()}`);
-    return this.#rollOut(host, `-skip-current deploy ${this.#dice.pick(this.#versions.slice(-3))}`);
+    if (!isAgain) return this.#rollOut(host, "deploy", this.newVersion());
+    return this.#rollOut(host, "deploy", this.#dice.pick(this.#versions.slice(-3)), "-skip-current ");
   }
 
   /** Further ways to change the hosts. */
   changes(host: Host): Actions {
     const world = this.#world;
     return {
-      "configures": () => this.#rollOut(host, `configure ${this.newPayload("c")}`),
-      "reboots": () => this.#rollOut(host, `reboot ${this.newPayload("r")}`),
+      "configures": () => this.#rollOut(host, "configure", this.newPayload("c")),
+      "reboots": () => this.#rollOut(host, "reboot", this.newPayload("r")),
       "lets each host lead its own run": () => this.#leadOwnRuns(),
+      "rolls back": () => this.rollBack(host, "rollback deploy"),
+      "rolls back with flags": () =>
+        this.rollBack(host, `rollback ${drawFlags(this.#dice, this.#names, "")} deploy`),
+      "rolls back to a version": () =>
+        this.rollBack(host, `rollback deploy ${this.#dice.pick(["v1", ...this.#versions])}`),
       "repairs a host": () => this.repair(host, world.hosts.find(isBroken) ?? host),
       "sends an event": () => world.type(host, `event deploy ${this.newVersion()}`),
       "retains an event": () => world.type(host, `event -retain deploy ${this.newVersion()}`),
@@ -67,7 +72,8 @@ export class Operator {
       "stops": () => this.stop(host, `rollout -stop ${command?.name ?? "deploy"}`),
       "stops and kills": () => this.stop(host, "rollout -stop -kill deploy"),
       "watches": () => world.type(host, `rollout -watch ${command?.name ?? "deploy"}`),
-      "plans": () => world.type(host, `rollout -dry-run ${drawFlags(this.#dice, this.#names)} deploy v0`),
+      "plans": () =>
+        world.type(host, `rollout -dry-run ${drawFlags(this.#dice, this.#names, "deploy")} deploy v0`),
       "deletes the value": () => world.type(host, "retained -delete=deploy"),
       "reloads": () => host.reconfigure({}),
       "edits a command": () => this.#editCommand(host),
@@ -76,12 +82,33 @@ export class Operator {
     };
   }
 
+  /** @param line gets short limits, unless it has some. */
+  rollBack(host: Host, line: string): Command {
+    const world = this.#world;
+    const rollback = world.type(
+      host,
+      line.includes(LIMITS) ? line : line.replace(" ", ` -check-timeout=15s ${LIMITS} `),
+    );
+    this.#askToStop(rollback);
+    return rollback;
+  }
+
+  /** @returns the running roll-outs with the name of this command. */
+  #askToStop(stop: Command): Command[] {
+    const world = this.#world;
+    const running = world.rollouts.filter((each) => each !== stop && !each.isOver && each.name === stop.name);
+    for (const command of running) command.askedToStopMs = Math.min(command.askedToStopMs, world.nowMs);
+    return running;
+  }
+
   /** The roll-outs that the command names as stopped must start no further host. */
   stop(host: Host, line: string): void {
     const world = this.#world;
     const stop = world.type(host, line);
-    const running = world.rollouts.filter(({ isOver, name }) => !isOver && name === stop.name);
-    for (const command of running) command.askedToStopMs = Math.min(command.askedToStopMs, world.nowMs);
+    // With -kill, it spares a roll-out that waits for a killed handler.
+    const running = this.#askToStop(stop).filter(({ output }) =>
+      !stop.has("kill") || !output.includes(": waiting")
+    );
     const begun = running.filter(({ lines }) => lines.some(({ text }) => /^\w+: |^Waiting/.test(text)));
     void stop.ended.then(() => {
       const leaders = /^Stopped the roll-outs? of \S+ on ([^.]*)/m.exec(stop.output)?.[1]?.split(/\W+/) ?? [];
@@ -91,11 +118,10 @@ export class Operator {
     });
   }
 
-  #rollOut(host: Host, rest: string): Command {
-    const flags = drawFlags(this.#dice, this.#names);
+  #rollOut(host: Host, name: string, payload: string, flag = ""): Command {
     return this.#world.type(
       host,
-      `rollout ${rest.includes("deploy") ? flags : flags.replace(/-retain\S* /g, "")} ${rest}`,
+      `rollout ${flag}${drawFlags(this.#dice, this.#names, name)} ${name} ${payload}`,
     );
   }
 

@@ -69,6 +69,7 @@ function drawHandlers(dice: Dice): HandlerSpec[] {
     ...dice.oneIn(6) ? undrained : DEPLOY,
     ...dice.oneIn(8) ? { retained: false } : dice.oneIn(2) && { retries: 2 },
     ...dice.oneIn(6) && { timeout: "30s" },
+    ...dice.oneIn(3) && { check_timeout: dice.pick(["15s", "15s", "90s"]) },
     ...restarts ? { restarts } : dice.oneIn(6) && { services: ["web"] },
   };
   return [
@@ -106,7 +107,8 @@ export function drawRelease(dice: Dice, hosts: readonly string[]): Partial<Relea
 /** The limits are short, so that a seed is cheap. */
 export const LIMITS = "-wait=70s -restart-timeout=1m";
 
-export function drawFlags(dice: Dice, hosts: readonly string[]): string {
+/** @param name "" for the flags of a rollback. */
+export function drawFlags(dice: Dice, hosts: readonly string[], name: string): string {
   const pace = [
     ...dice.sometimes(3, "-batch=2", "-batch=2", "-batch=50%", "-batch=100%"),
     ...dice.sometimes(4, "-max-failures=1", "-max-failures=100%"),
@@ -119,7 +121,6 @@ export function drawFlags(dice: Dice, hosts: readonly string[]): string {
       "-min-healthy=50%",
     ),
     ...dice.sometimes(3, "-observe=0s", "-observe=0s", "-observe=4s", "-observe=20s"),
-    ...dice.sometimes(4, "-skip-current"),
   ];
   const selection = dice.sometimes(
     3,
@@ -131,6 +132,8 @@ export function drawFlags(dice: Dice, hosts: readonly string[]): string {
   const retain = dice.oneIn(selection.length > 0 ? 8 : 2)
     ? ["-retain", ...dice.sometimes(8, "-retain-minority")]
     : [];
+  const forward = [...retain, ...dice.sometimes(6, "-skip-current"), ...dice.sometimes(4, "-auto-rollback")];
   const checks = `-check-timeout=${dice.pick(["8s", "8s", "8s", "15s", "90s"])}`;
-  return [...dice.oneIn(3) ? [] : pace, ...selection, ...retain, checks, LIMITS].join(" ");
+  return [...dice.oneIn(3) ? [] : pace, ...selection, ...name === "deploy" ? forward : [], checks, LIMITS]
+    .join(" ");
 }

@@ -2,9 +2,10 @@
 import { Dice } from "./dice.ts";
 import { applicationFaults, healNetwork, hostFaults, networkFaults } from "./faults.ts";
 import { Incidents } from "./incidents.ts";
-import { type Breach, handlerOf, Verdicts } from "./judge/facts.ts";
+import { type Breach, handlerOf, sendersOf, Verdicts } from "./judge/facts.ts";
 import { judge } from "./judge/judge.ts";
 import { RestRules } from "./judge/rest_rules.ts";
+import { RollbackRules } from "./judge/rollback_rules.ts";
 import { judgeRecovery, judgeScreens } from "./judge/screen_rules.ts";
 import { type Actions, Operator } from "./operator.ts";
 import { drawFleet, LIMITS } from "./plan.ts";
@@ -38,12 +39,15 @@ export class RandomRun {
   readonly #weather: Weather;
   readonly #operator: Operator;
   readonly #rest: RestRules;
+  /** True if the operator follows the advice after each failure. */
+  readonly #isObedient: boolean;
   readonly #examined = new Set<Command>();
 
   constructor(readonly seed: number) {
     const dice = this.#dice = new Dice(seed, "roll-outs");
     this.#weather = dice.oneIn(40) ? "dwindling" : dice.pick(WEATHERS);
     this.world = new World(drawFleet(dice, this.#weather === "dwindling" ? 5 : undefined), seed);
+    this.#isObedient = dice.oneIn(2);
     this.#operator = new Operator(this.world, dice);
     this.#rest = new RestRules(this.world, this.#verdicts);
   }
@@ -58,6 +62,7 @@ export class RandomRun {
       await this.#endFaults();
       const value = await this.#rest.judge();
       await judgeScreens(world, this.#dice.pick(this.#live), value !== undefined, this.#verdicts);
+      await this.#rollBackAtRest(value);
       await this.#deployGoodVersion();
     } catch (error) {
       this.#verdicts.expect(
@@ -141,16 +146,20 @@ export class RandomRun {
     const { world } = this;
     const endMs = world.nowMs + durationMs;
     const findFailed = () =>
-      world.commands.find((command) =>
-        command.exitCode === 1 && command.endMs + 2_000 <= world.nowMs && !this.#examined.has(command) &&
-        command.isRollout
+      world.rollouts.find((command) =>
+        command.exitCode === 1 && command.endMs + 2_000 <= world.nowMs && !this.#examined.has(command)
       );
     while (world.nowMs < endMs) {
       await world.reach(() => world.nowMs >= endMs || findFailed());
       const failed = findFailed();
       if (failed === undefined) return;
       this.#examined.add(failed);
-      if (failed.host.isUp && !failed.host.troubled.isOn) await this.#rest.judgeFailure(failed);
+      if (!failed.host.isUp || failed.host.troubled.isOn) continue;
+      await this.#rest.judgeFailure(failed);
+      if (this.#isObedient && failed.advice !== undefined && !failed.isRollback) {
+        this.#verdicts.count("action follows the advice");
+        this.#operator.rollBack(failed.host, failed.advice);
+      }
     }
   }
 
@@ -193,6 +202,20 @@ export class RandomRun {
     return Math.min(nowMs, Math.max(...times));
   }
 
+  /** Finishes a rollback that faults have stopped, or sometimes begins one. Typed again, it must not toggle. */
+  async #rollBackAtRest(value: string | undefined): Promise<void> {
+    const { world } = this;
+    const rules = new RollbackRules(world, this.#verdicts);
+    const last = sendersOf(world).sort((a, b) => a.startMs - b.startMs).at(-1);
+    const line = last?.isRollback ? last.advice : this.#dice.oneIn(4) ? "rollback deploy" : undefined;
+    rules.judgeAtRest(value);
+    if (line === undefined) return;
+    const rollback = await world.finish(this.#operator.rollBack(this.#dice.pick(this.#live), line));
+    if (rollback.hasSucceeded) await world.finish(this.#operator.rollBack(this.#dice.pick(this.#live), line));
+    await this.#endFaults();
+    rules.judgeAtRest(await this.#rest.judge());
+  }
+
   async #deployGoodVersion(): Promise<void> {
     const { world } = this;
     if (!this.#live.some((host) => handlerOf(host, "deploy"))) return;
@@ -223,8 +246,4 @@ function settlingMs({ release, host, services, backMs, outcome }: Host["runs"][n
   );
   if (outcome !== "ok") return 0;
   return isWell ? release.startMs + (release.crashMs < Infinity ? release.crashMs : 0) : 75_000;
-}
-
-export function runSeed(seed: number): Promise<Outcome> {
-  return new RandomRun(seed).play();
 }

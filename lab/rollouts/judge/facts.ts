@@ -106,6 +106,20 @@ export function targetsOf(world: World, command: Command): Host[] {
   );
 }
 
+/** The commands that have sent this payload, or may have. Without one, all that have sent a version. */
+export function sendersOf({ rollouts, commands }: World, payload?: string): Command[] {
+  const isHashed = payload !== undefined && !/^\w{1,64}$/.test(payload);
+  const mayHaveSent = ({ isRollback, payload: own, exitCode, host, startMs, endMs }: Command) =>
+    own === payload || isRollback && isHashed ||
+    isRollback && own === "" && (exitCode === undefined || !host.up.always(startMs, endMs));
+  // A leader can roll back after its command has ended.
+  const hasUnseenSequel = (command: Command) =>
+    command.has("auto-rollback") && command.summary === "" && command.results.length > 0;
+  return [...rollouts, ...commands.filter(({ args }) => args[0] === "event")].filter((command) =>
+    payload === undefined ? command.name === "deploy" : mayHaveSent(command) || hasUnseenSequel(command)
+  );
+}
+
 export function offers(host: Host, service: string): boolean {
   return servicesOf(host.spec).includes(service);
 }

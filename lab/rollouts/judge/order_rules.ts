@@ -3,7 +3,7 @@ import type { Command } from "../world/command.ts";
 import type { Run } from "../world/host.ts";
 import { CHECK_INTERVAL_MS } from "../world/host_spec.ts";
 import type { World } from "../world/world.ts";
-import type { Turn, Verdicts } from "./facts.ts";
+import { sendersOf, type Turn, type Verdicts } from "./facts.ts";
 
 /** An agent cannot remember a run on a full disk over its restart, and its log says so. */
 export function isForgotten(run: Run, agent: Run["agent"] | undefined): boolean {
@@ -69,16 +69,13 @@ export class OrderRules {
   }
 
   #sendersOf(payload: string, nowMs: number): Command[] {
-    return this.world.commands.filter((command) =>
-      (command.isRollout || command.args[0] === "event") && command.payload === payload &&
-      command.startMs <= nowMs
-    );
+    return sendersOf(this.world, payload).filter(({ startMs }) => startMs <= nowMs);
   }
 
   /** A roll-out takes its place when its turn comes, and again after it has given way. */
   #placedMs(command: Command): number {
     const own = this.turns.filter((turn) => turn.command === command);
-    const turn = command.output.includes("Waiting for") ? undefined : own[0];
+    const turn = command.isRollback || command.output.includes("Waiting for") ? undefined : own[0];
     return turn?.goMs ??
       (command.exitCode === undefined || command.host.troubled.ever(command.startMs, command.endMs)
         ? Infinity

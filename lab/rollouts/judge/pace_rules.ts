@@ -1,7 +1,7 @@
 /** When a host may go: the rules of spare, proof and turns in docs/deploy.md, and the limits of a batch and of failures. */
 import type { Command } from "../world/command.ts";
 import type { Host } from "../world/host.ts";
-import { drains } from "../world/host_spec.ts";
+import { drains, servicesOf } from "../world/host_spec.ts";
 import type { World } from "../world/world.ts";
 import {
   amountOf,
@@ -119,7 +119,9 @@ export class PaceRules {
   #batch(turn: Turn): void {
     const { command, goMs, run } = turn;
     const hasFailed = ({ host }: Turn) =>
-      command.results.some(({ member, status }) => member === host.name && status === "FAILED");
+      command.results.some(({ member, status }) =>
+        member === host.name && (status === "FAILED" || status !== "ok" && command.isRollback)
+      );
     const atWork = this.#ownBefore(turn).filter((other) =>
       (hasFailed(other) ? other.run.endMs : other.run.backMs) > goMs
     );
@@ -137,7 +139,8 @@ export class PaceRules {
       targetCounts(this.world, command).most,
     );
     const failed = command.results.filter(({ status, atMs }) => status !== "ok" && this.#isLater(turn, atMs));
-    const count = new Set(failed.map(({ member }) => member)).size;
+    const members = new Set(failed.map(({ member }) => this.world.host(member)));
+    const count = [...members].filter((host) => !command.isRollback || this.#wasWell(host, command)).length;
     if (count === 0) return;
     this.verdicts.expect(
       "failures",
@@ -145,6 +148,21 @@ export class PaceRules {
       turn.goMs,
       `${nameOf(turn)} goes after ${count} failures`,
     );
+  }
+
+  /** True if nothing had ever failed on the host before this command. */
+  #wasWell(host: Host, command: Command): boolean {
+    const { rollouts } = this.world;
+    const { startMs } = command;
+    const hasFailed = ({ results }: Command) =>
+      results.some(({ member, status }) => member === host.name && status !== "ok");
+    const goMs = this.turns.find((turn) => turn.command === command && turn.host === host)?.goMs ?? Infinity;
+    return host.runs.every((run) =>
+      run.startMs >= goMs || run.outcome === "ok" && run.backMs < startMs - CONFUSION_MS / 4
+    ) &&
+      !rollouts.some((other) => other !== command && hasFailed(other)) && !host.troubled.ever(0, startMs) &&
+      host.spec.copies.length <= 1 &&
+      servicesOf(host.spec).every((service) => serves(host, service, startMs - 2 * GOSSIP_MS, goMs - 1));
   }
 
   #stop(turn: Turn): void {

@@ -29,10 +29,10 @@ export class ResultRules {
     for (const command of this.world.rollouts) {
       const own = this.turns.filter((turn) => turn.command === command);
       for (const result of command.results) if (result.status === "ok") this.#evidence(command, result, own);
-      if (command.exitCode === 0 || command.exitCode === 2) this.#done(command, own);
+      if (command.hasSucceeded) this.#done(command, own);
       if (command.has("retain") && command.summary !== "") this.#retained(command);
       this.#lostTurn(command, own);
-      this.#stall(command, own);
+      if (!command.isRollback) this.#stall(command, own);
     }
   }
 
@@ -69,7 +69,11 @@ export class ResultRules {
     const { startMs, endMs, label, payload } = command;
     const isPresent = (host: Host) =>
       host.up.always(startMs - 2 * GOSSIP_MS, endMs) && isCalm(world, [host, command.host], startMs, endMs);
-    for (const host of command.name === "deploy" ? targetsOf(world, command).filter(isPresent) : []) {
+    for (
+      const host of command.name === "deploy" && !command.isRollback
+        ? targetsOf(world, command).filter(isPresent)
+        : []
+    ) {
       const installs = host.runs.filter(({ name, outcome, endMs: ms }) =>
         name === "deploy" && outcome === "ok" && ms <= endMs
       );
@@ -108,7 +112,7 @@ export class ResultRules {
       );
     }
     const isPlain = command.askedToStopMs === Infinity &&
-      command.values("node").length + command.values("tag").length === 0;
+      !command.hasSelection;
     const dead = world.hosts.filter(({ troubled }) => troubled.always(startMs - CONFUSION_MS, endMs));
     const live = world.hosts.filter((host) => !dead.includes(host));
     const deaths = dead.map(({ up }) => up.lastEnd(0, startMs) ?? 0);

@@ -1,8 +1,11 @@
 /** A command that an operator has typed on a host, and what it has printed. */
 import { parseGoDuration } from "../../../lib/base/go_duration.ts";
 import type { Host, Run } from "./host.ts";
-import { Program } from "./program.ts";
+import { POLL_MS, Program } from "./program.ts";
 import type { Stage } from "./stage.ts";
+
+/** The flags of a roll-out that its automatic rollback does not have. */
+const FORWARD_FLAGS = /^-(?:retain|skip-current|auto-rollback)/;
 
 /** The line of a host in the output of a roll-out. */
 export interface Result {
@@ -13,32 +16,34 @@ export interface Result {
 }
 
 export class Command {
-  readonly label: string;
   readonly args: readonly string[];
-  readonly startMs: number;
   readonly lines: { readonly text: string; readonly atMs: number }[] = [];
   readonly results: Result[] = [];
+  readonly ended: Promise<void>;
+  startMs: number;
   endMs = Infinity;
   /** Undefined while it runs, and if it was killed. */
   exitCode: number | undefined;
   /** When an operator first tried to stop it, and from when that is sure to have reached its leader. */
   askedToStopMs = Infinity;
   stoppedMs = Infinity;
-  readonly ended: Promise<void>;
+  /** The rollback of `-auto-rollback`. It counts as a command of its own, and gets all further output. */
+  sequel: Command | undefined;
+  /** The versions that a rollback has said it takes back. */
+  takesBack: readonly string[] = [];
   readonly #stage: Stage;
-  readonly #program: Program;
+  readonly #end = Promise.withResolvers<void>();
   /** The numbers of the runs whose output it has shown. */
   readonly #shown = new Set<number>();
+  #program: Program | undefined;
+  #goesTo = "";
 
   /** @param line without `serf`. No word has a space, and each flag has the form `-name` or `-name=value`. */
-  constructor(stage: Stage, readonly host: Host, readonly line: string, number: number) {
+  constructor(stage: Stage, readonly host: Host, readonly line: string, readonly label: string) {
     this.#stage = stage;
-    this.label = `$${number}`;
     this.args = line.split(" ");
     this.startMs = stage.nowMs;
-    stage.tell(this.label, `${host.name}$ serf ${line}`);
-    this.#program = new Program(host, this.args, (text) => this.#onLine(text));
-    this.ended = this.#program.ended.then((code) => this.#onEnded(code));
+    this.ended = this.#end.promise;
   }
 
   get isOver(): boolean {
@@ -47,15 +52,29 @@ export class Command {
 
   /** True if it can start hosts. */
   get isRollout(): boolean {
-    return this.args[0] === "rollout" && !["stop", "watch", "dry-run"].some((name) => this.has(name));
+    return /^roll(?:out|back) /.test(this.line) &&
+      !["stop", "watch", "dry-run"].some((name) => this.has(name));
+  }
+
+  get isRollback(): boolean {
+    return this.isRollout && this.args[0] === "rollback";
+  }
+
+  get hasSucceeded(): boolean {
+    return this.exitCode === 0 || this.exitCode === 2;
+  }
+
+  get hasSelection(): boolean {
+    return this.values("node").length + this.values("tag").length > 0;
   }
 
   get name(): string {
     return this.#words[1] ?? "";
   }
 
+  /** For a rollback, "" until it has said where it goes. */
   get payload(): string {
-    return this.#words[2] ?? "";
+    return this.#words[2] ?? this.#goesTo;
   }
 
   get output(): string {
@@ -69,6 +88,20 @@ export class Command {
 
   get isRetained(): boolean {
     return /\. Retained$/.test(this.summary);
+  }
+
+  /** The command that it advises, as a line for the constructor. */
+  get advice(): string | undefined {
+    return /run: serf (rollback .*)$/m.exec(this.output)?.[1]!.replaceAll("-tag ", "-tag=").replaceAll(
+      "'",
+      "",
+    );
+  }
+
+  start(): void {
+    this.#stage.tell(this.label, `${this.host.name}$ serf ${this.line}`);
+    const program = this.#program = new Program(this.host, this.args, (text) => this.#onLine(text));
+    void program.ended.then((code) => this.#onExit(code, program.crash));
   }
 
   has(flag: string): boolean {
@@ -90,12 +123,12 @@ export class Command {
 
   pressCtrlC(): void {
     this.#stop("Ctrl-C");
-    this.#program.signal("SIGINT");
+    this.#program!.signal("SIGINT");
   }
 
   kill(): void {
     this.#stop("is killed");
-    this.#program.kill();
+    this.#program!.kill();
   }
 
   get #words(): string[] {
@@ -111,17 +144,43 @@ export class Command {
   #onLine(text: string): void {
     const atMs = this.#stage.nowMs;
     const [, member, status] = /^(\w+) +(ok|FAILED|UNKNOWN) /.exec(text) ?? [];
+    const [, versions, goesTo] = /^Taking back (.*?)(?:, which .*)?\. Going to (\S+)$/.exec(text) ?? [];
+    if (versions !== undefined && this.has("auto-rollback")) this.sequel ??= this.#beginSequel();
+    if (this.sequel !== undefined) return this.sequel.#onLine(text);
     this.lines.push({ text, atMs });
     this.#stage.tell(this.label, `| ${text}`, this.values("format").length > 0);
     if (member !== undefined) this.results.push({ member, status: status as Result["status"], text, atMs });
     for (const [, number] of text.matchAll(/run #(\d+) of/g)) this.#shown.add(Number(number));
+    if (versions === undefined) return;
+    this.takesBack = versions.split(/, | and /);
+    this.#goesTo = goesTo!;
   }
 
-  #onEnded(code: number | undefined): void {
-    const { crash } = this.#program;
+  #beginSequel(): Command {
+    const flags = this.args.filter((arg) => arg.startsWith("-") && !FORWARD_FLAGS.test(arg));
+    const line = ["rollback", ...flags, this.name].join(" ");
+    const sequel = new Command(this.#stage, this.host, line, `${this.label}b`);
+    sequel.#program = this.#program;
+    sequel.startMs -= 2 * POLL_MS;
+    sequel.askedToStopMs = this.askedToStopMs;
+    this.#finish(1);
+    return sequel;
+  }
+
+  #onExit(code: number | undefined, crash: unknown): void {
+    const { sequel, label } = this;
+    if (crash !== undefined) this.#stage.crashes.push(`${label}: ${Deno.inspect(crash)}`);
+    if (code !== undefined) this.#stage.tell(label, `exits with ${code}`);
+    if (sequel === undefined) return this.#finish(code);
+    this.exitCode = code ?? 1;
+    // The exit code is that of the roll-out. A rollback that has succeeded ends with its summary.
+    const isDone = /^Done: /.test(sequel.lines.at(-1)!.text) && !sequel.summary.includes("Not retained");
+    sequel.#finish(code === undefined ? undefined : isDone ? 0 : 1);
+  }
+
+  #finish(code: number | undefined): void {
     this.endMs = this.#stage.nowMs;
     this.exitCode = code;
-    if (crash !== undefined) this.#stage.crashes.push(`${this.label}: ${Deno.inspect(crash)}`);
-    if (code !== undefined) this.#stage.tell(this.label, `exits with ${code}`);
+    this.#end.resolve();
   }
 }

@@ -63,6 +63,7 @@ export function configOf({ name, copies, handlers, tags }: HostSpec, ip: string,
     rejoin_after_leave: true,
     retry_join: others,
     retry_interval: "2s",
+    enable_compression: false,
     dns_addr: "127.0.0.1:8600",
   });
 }

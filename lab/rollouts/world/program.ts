@@ -1,7 +1,7 @@
 /** One process of the program `serf` in virtual time: an agent or a command. It runs the real command line. */
 import { Address } from "../../../lib/base/address.ts";
 import { TransportError } from "../../../lib/base/errors.ts";
-import type { Random, TransportSink } from "../../../lib/base/ports.ts";
+import type { Clock, Random, TransportSink } from "../../../lib/base/ports.ts";
 import { Timer } from "../../../lib/base/timer_heap.ts";
 import { TransportCounters } from "../../../lib/base/transport_counters.ts";
 import { runCli } from "../../../lib/cli/dispatcher.ts";
@@ -11,6 +11,8 @@ import { SimProcess } from "../../../lib/sim/sim_process.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { PipeListener } from "./pipe.ts";
 
+/** A command prints what its leader does within this time. */
+export const POLL_MS = 600;
 const DNS_CLIENT = Address.fromHost("127.0.0.1", 40_000);
 
 /** What a process finds on its host. */
@@ -51,7 +53,7 @@ export class Program {
     this.process = new SimProcess(computer.network.clock);
     this.process.wallSkewMs = computer.skewMs;
     this.ended = this.#end.promise;
-    runCli(args, this.#platform()).then((code) => this.#exit(code), (error) => {
+    runCli(args, this.#platform(args[0] === "agent")).then((code) => this.#exit(code), (error) => {
       if (this.process.alive) this.crash = error;
       this.kill();
     });
@@ -104,11 +106,11 @@ export class Program {
   }
 
   /** It has only what agents and commands use in this world. Any other call throws, which counts as a breach. */
-  #platform(): ports.Platform {
+  #platform(isAgent: boolean): ports.Platform {
     const computer = this.#computer;
     const platform: Partial<ports.Platform> = {
       ...this.#network(),
-      clock: this.process,
+      clock: isAgent ? this.process : sluggish(this.process),
       random: computer.random,
       ui: this.#ui(),
       files: filesOf(computer.texts),
@@ -195,6 +197,16 @@ export class Program {
       exitCode: (code) => code,
     };
   }
+}
+
+/** The clock of a command. Its frequent requests for the progress would take a quarter of the time of a seed. */
+function sluggish(process: SimProcess): Clock {
+  return {
+    nowMs: () => process.nowMs(),
+    wallMs: () => process.wallMs(),
+    arm: (timer, delayMs) => process.arm(timer, Math.max(POLL_MS, delayMs)),
+    disarm: (timer) => process.disarm(timer),
+  };
 }
 
 function diskAt(disks: Map<string, SimDisk>, path: string): SimDisk {

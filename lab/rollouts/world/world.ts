@@ -31,7 +31,9 @@ export class World extends Stage {
   }
 
   get rollouts(): Command[] {
-    return this.commands.filter(({ isRollout }) => isRollout);
+    return this.commands.filter(({ isRollout }) => isRollout).flatMap((first) =>
+      first.sequel ? [first, first.sequel] : first
+    );
   }
 
   host(name: string): Host {
@@ -55,8 +57,9 @@ export class World extends Stage {
 
   /** Starts a command. See {@linkcode Command}. */
   type(host: Host, line: string): Command {
-    const command = new Command(this, host, line, this.commands.length + 1);
+    const command = new Command(this, host, line, `$${this.commands.length + 1}`);
     this.commands.push(command);
+    command.start();
     return command;
   }
 
@@ -66,7 +69,7 @@ export class World extends Stage {
   }
 
   async finish(command: Command): Promise<Command> {
-    await this.reach(() => command.isOver, `the end of ${command.label}`);
+    await this.reach(() => (command.sequel ?? command).isOver, `the end of ${command.label}`);
     return command;
   }
 

@@ -58,14 +58,19 @@ scenario(
   },
 );
 
-scenario("A drain during the observation postpones the verdict", webHosts(3), async (world, lb, w1) => {
-  world.release("v2", CRASHES);
-  const rollout = world.type(lb, "rollout -wait=30s deploy v2");
-  await untilPrinted(world, rollout, /w1: observing/);
-  await world.run(w1, "drain web");
-  await world.finish(rollout);
-  deepEqual([rollout.exitCode, whoRan(world, "v2")], [1, ["w1"]]);
-});
+scenario(
+  "A host that is drained during its observation proves nothing",
+  webHosts(3),
+  async (world, lb, w1) => {
+    world.release("v2", CRASHES);
+    const rollout = world.type(lb, "rollout -wait=30s deploy v2");
+    await untilPrinted(world, rollout, /w1: observing/);
+    w1.drained.get("web").set(true, world.nowMs);
+    await world.run(w1, "drain web");
+    await world.finish(rollout);
+    deepEqual([rollout.exitCode, whoRan(world, "v2")], [1, ["w1", "w2"]]);
+  },
+);
 
 scenario("A host may leave after its observation", webHosts(4), async (world, lb, w1) => {
   const rollout = world.type(lb, "rollout -retain deploy v2");
@@ -124,3 +129,12 @@ for (
     },
   );
 }
+
+scenario("A pause of the host postpones its verdict", webHosts(3), async (world, lb, w1) => {
+  const rollout = world.type(lb, "rollout -observe=1s deploy v2");
+  await untilPrinted(world, rollout, /w1: observing/);
+  w1.pause(3_000);
+  const resumesMs = world.nowMs + 3_000;
+  equal((await world.finish(rollout)).summary, "Done: 3 ok");
+  ok(rollout.results[0].atMs >= resumesMs);
+});

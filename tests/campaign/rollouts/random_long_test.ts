@@ -18,6 +18,6 @@ Deno.test("Roll-outs keep their rules in many random fleets", async () => {
   await assertSeeds(TEST_SEED, 200, [
     ...rules.map((rule) => `rule ${rule}`),
     "result UNKNOWN",
-    "roll-out killed",
+    "rollout killed",
   ]);
 });

@@ -2,5 +2,5 @@ import { assertSeeds } from "./seeds.ts";
 
 Deno.test("Roll-outs keep their rules in random fleets", async () => {
   const rules = ["spare", "proof", "evidence", "turns", "order", "twice", "dns", "good"];
-  await assertSeeds(1, 10, [...rules.map((rule) => `rule ${rule}`), "result FAILED", "roll-out waits"]);
+  await assertSeeds(1, 10, [...rules.map((rule) => `rule ${rule}`), "result FAILED", "rollout waits"]);
 });
