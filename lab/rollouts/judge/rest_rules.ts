@@ -105,7 +105,8 @@ export class RestRules {
     const isWell = servicesOf(host.spec).every((service) => host.application.answering.get(service)!.isOn);
     const mayBeHeld = handler?.retained && drains(handler) &&
       (last?.outcome !== "ok" || !isWell || host.troubled.ever(last.startMs, world.nowMs));
-    for (const { service, port, answers } of host.application.copies) {
+    // A run does not wait for a check with `may_fail`, and its tag can be late after several restarts.
+    for (const { service, port, answers } of host.application.copies.filter(({ mayFail }) => !mayFail)) {
       const isListed = viewer.resolve(service).includes(`${host.name}:${port}`);
       const isDrained = host.drained.get(service)!.isOn;
       if (answers && !isDrained && mayBeHeld && !host.listed.get(service)!.ever(host.builtMs, world.nowMs)) {

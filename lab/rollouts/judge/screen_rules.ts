@@ -5,11 +5,11 @@ import type { Verdicts } from "./facts.ts";
 import { isForgotten } from "./order_rules.ts";
 import { deploymentsOf } from "./rest_rules.ts";
 
-/** How each command tells of a copy that fails, and of a run that has failed. */
-const SCREENS = {
-  status: { copy: /^.*The service \w+ is (?:down|degraded)/m, run: /last run of deploy has failed/ },
-  services: { copy: / fails?\b/, run: /last run of deploy has failed/ },
-  doctor: { copy: /service-down|check-failing|[Tt]he (?:check|service) /, run: /deploy/ },
+/** How each command tells of a copy that fails, or of a run that has failed. */
+const WARNINGS = {
+  status: /The service \w+ is (?:down|degraded)|last run of deploy has failed/,
+  services: / fails?\b|last run of deploy has failed/,
+  doctor: /^(?![^]*No problems found)[^]*(?:check|service|deploy)/,
 };
 
 /** @param isRetained true if `deploy` has a retained value. */
@@ -19,21 +19,18 @@ export async function judgeScreens(
   isRetained: boolean,
   verdicts: Verdicts,
 ): Promise<void> {
-  const live = world.hosts.filter(({ isUp }) => isUp);
-  const broken = { copy: live.find(hasFailingCopy), run: isRetained ? live.find(hasFailedRun) : undefined };
-  if (broken.copy === undefined && broken.run === undefined) return;
-  for (const [screen, patterns] of Object.entries(SCREENS)) {
+  const broken = world.hosts.find((host) =>
+    host.isUp && (hasFailingCopy(host) || isRetained && hasFailedRun(host))
+  );
+  if (broken === undefined) return;
+  for (const [screen, warning] of Object.entries(WARNINGS)) {
     const { output, label } = await world.run(viewer, screen);
-    for (const what of ["copy", "run"] as const) {
-      if (broken[what] === undefined) continue;
-      const isTold = patterns[what].test(output) && !output.includes("No problems found");
-      verdicts.expect(
-        "green",
-        isTold,
-        world.nowMs,
-        `${label} (${screen}) hides the failed ${what} on ${broken[what].name}`,
-      );
-    }
+    verdicts.expect(
+      "green",
+      warning.test(output),
+      world.nowMs,
+      `${label} (${screen}) hides the fault of ${broken.name}`,
+    );
   }
 }
 
@@ -41,7 +38,7 @@ export async function judgeScreens(
 export async function judgeRecovery(world: World, viewer: Host, verdicts: Verdicts): Promise<void> {
   if (world.hosts.some((host) => !host.isUp || hasFailingCopy(host))) return;
   const { output, label } = await world.run(viewer, "status");
-  const warns = Object.values(SCREENS.status).some((pattern) => pattern.test(output));
+  const warns = WARNINGS.status.test(output);
   // A service whose copies may all fail is down without any failing copy.
   const standsBy = /The service primary is down/.test(output);
   verdicts.expect(

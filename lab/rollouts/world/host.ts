@@ -317,7 +317,7 @@ export class Host implements Computer {
   #onLog(line: string): void {
     this.#hasLogged = true;
     this.#stage.tell(this.name, line, true);
-    if (line.includes("internal error")) this.#stage.crashes.push(`${this.name}: ${line}`);
+    if (/internal error|TypeError/.test(line)) this.#stage.crashes.push(`${this.name}: ${line}`);
   }
 
   #writeConfig(): void {

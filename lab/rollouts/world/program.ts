@@ -123,6 +123,7 @@ export class Program {
       memoryUsage: () => ({ usedBytes: 1_000, residentBytes: 2_000 }),
       memoryRoom: () => ({ machineBytes: Infinity, heapBytes: Infinity }),
       openFiles: () => Promise.resolve({ open: 30, max: 1_024 }),
+      listeningPorts: () => Promise.resolve(undefined),
       cpuTimeMs: () => 0,
       collectGarbage() {},
       onSignal: (name, listener) => {

@@ -52,9 +52,16 @@ export class Fleet {
     if (facts === undefined) return void this.#silent.add(member);
     this.#silent.delete(member);
     this.#answeredMs.set(member, askedMs);
+    this.#keep(member, facts);
+    return facts;
+  }
+
+  /** An agent that leaves for its reboot names no handlers and no services any more, but its run still interrupts them. */
+  #keep(member: string, facts: HostFacts): void {
+    const known = facts.isLeaving ? this.facts.get(member) : undefined;
+    if (known !== undefined) return void this.facts.set(member, { ...known, isLeaving: true });
     this.facts.set(member, facts);
     this.#drained.set(member, facts.drains ?? [...new Set([...this.drainsOf(member), ...facts.drained])]);
-    return facts;
   }
 
   /** Asks those of these members again that are silent, or whose last answer gossip contradicts. */

@@ -76,21 +76,25 @@ for (
   );
 }
 
-scenario(
-  "A host is current only if all its handlers are",
-  webHosts(2, { tags: ROLE }),
-  async (world, lb, w1) => {
-    await retain(world, "v1");
-    await world.run(lb, "rollout -node=w1 -observe=0s deploy v2");
-    w1.reconfigure({ handlers: [DEPLOY, { ...ASSETS, tags: ROLE }] });
-    await world.pass(15_000);
-    match(
-      (await world.run(lb, "rollout -skip-current -observe=0s deploy v1")).summary,
-      /^Done: 1 ok, 1 skipped/,
-    );
-    deepEqual(versionsOf(w1), ["v1"]);
-  },
-);
+for (const retained of [true, false]) {
+  const first = { ...DEPLOY, retained };
+  const hosts = webHosts(2, { tags: ROLE, handlers: [first] });
+  scenario(
+    `A host is current only if all its handlers are, with retained=${retained} for the first`,
+    hosts,
+    async (world, lb, w1) => {
+      await retain(world, "v1");
+      await world.run(lb, "rollout -node=w1 -observe=0s deploy v2");
+      w1.reconfigure({ handlers: [first, { ...ASSETS, tags: ROLE }] });
+      await world.pass(15_000);
+      match(
+        (await world.run(lb, "rollout -skip-current -observe=0s deploy v1")).summary,
+        /^Done: 1 ok, 1 skipped/,
+      );
+      deepEqual(versionsOf(w1), ["v1"]);
+    },
+  );
+}
 
 for (const [what, pauseMs, isRetained] of [["one by one", 150_000, true], ["together", 10_000, false]]) {
   scenario(`Four of seven members have died ${what}`, webHosts(6), async (world, lb, ...hosts) => {
