@@ -20,6 +20,7 @@ import type { Settings } from "./request.ts";
 /** The limits of each list in a view. */
 const VIEWED_MAX = 24;
 const VIEWED_BYTES = 6_000;
+const SURVEYED_LINES = 8;
 
 export class Board {
   readonly settings: Settings;
@@ -132,14 +133,11 @@ export class Board {
     const { notStarted, summary, exitCode, results: last } = this.outcome;
     const cut = <T>(items: readonly T[]) => fitting(items.slice(0, VIEWED_MAX), VIEWED_BYTES);
     const brief = () =>
-      last.map(({ explanation: _, ...result }) => ({ ...result, output: result.output.slice(-1) }))
+      withOneExplanation(last).map((result) => ({ ...result, output: result.output.slice(-1) }))
         .sort((a, b) => Number(a.status !== "ok") - Number(b.status !== "ok"));
     const shown = known === undefined ? cut(brief().reverse()).reverse() : cut(results);
-    const atWork = running.map(({ explanation, ...host }) => ({
-      ...host,
-      ...known !== undefined && explanation && { explanation },
-    }))
-      .sort((a, b) => Number(a.step === "observing") - Number(b.step === "observing"));
+    const atWork = (known === undefined ? withOneExplanation(running) : running)
+      .toSorted((a, b) => Number(a.step === "observing") - Number(b.step === "observing"));
     const passed = new Set([...running, ...this.#skipped].map(({ member }) => member));
     const pending = notStarted.filter((member) => !passed.has(member));
     // A caller that follows the results gets the end with the last of them.
@@ -158,4 +156,13 @@ export class Board {
       ...end && isWhole && { end: { summary, fault: end.retainFault, exitCode } },
     };
   }
+}
+
+/** A survey has little room, and hosts mostly fail alike. So only the first explanation stays, and only its end. */
+function withOneExplanation<Host extends Pick<HostResult, "explanation">>(hosts: readonly Host[]): Host[] {
+  const first = hosts.find(({ explanation }) => explanation !== undefined);
+  return hosts.map((host) => {
+    const { explanation, ...rest } = host;
+    return (host === first ? { ...host, explanation: explanation!.slice(-SURVEYED_LINES) } : rest) as Host;
+  });
 }
