@@ -27,8 +27,9 @@ export const SERVICE_FAULT_LIST = {
     alsoTrue: ["handler-failed"],
     about: "host",
   },
-  "rollout-hangs": {
-    what: "the handler of a roll-out does not end, and its host is drained",
+  // A second roll-out would wait for one that hangs, so that its own fault would never begin.
+  "catch-up-hangs": {
+    what: "the catch-up of a rebuilt host does not end, and keeps the host out of DNS",
     right: ["run-long", "handler-slow"],
     about: "host",
   },

@@ -30,7 +30,6 @@ export async function rollOut(
     filterTags: new Map(),
     batch: "1",
     maxFailures: "0",
-    checkMs: 10_000,
     retain: targets.length === 0,
   });
   rollout.start();
@@ -66,9 +65,10 @@ export const SERVICE_FAULTS: Readonly<Record<keyof typeof SERVICE_FAULT_LIST, Be
     world.restart(host!);
     host!.disks.clear();
   },
-  "rollout-hangs": (_, [host]) => {
+  "catch-up-hangs": (world, [host]) => {
     host!.deployEnd = "never";
-    void rollOut(host!, "v2", [host!]);
+    world.restart(host!);
+    host!.disks.clear();
   },
   "misspelt-event": (_, [host]) => {
     void reload(host!, { event_handlers: [{ ...WEB_HANDLER, events: ["user:delpoy"] }] }, WEB_FILE);

@@ -51,11 +51,10 @@ export function endedMeanwhile(facts: ReportIndex): Conclusion {
 
 /** Finds links that pass pings, but no reports. A report is the only message of a diagnosis that fills TCP packets. */
 export function failingReports(facts: ReportIndex): Conclusion {
-  const { self, explained: { lossyMembers } } = facts;
+  const { self } = facts;
   // Packet loss and a busy process also let requests time out.
   const isSound = (test: TestedLink) =>
     !isFaulty(test) && !hasResent(test) && !answersLate(facts, test.to) &&
-    !lossyMembers.has(test.from) && !lossyMembers.has(test.to) &&
     linksWith(linksWith(facts.pingedLinks, test.from), test.to).every(({ lost }) => lost.length === 0);
   const names = failedRequests(facts).filter(({ test, errors }) =>
     errors.length >= TIMEOUTS_MIN && errors.every(isStalled) && isSound(test)
