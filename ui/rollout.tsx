@@ -2,6 +2,7 @@
 import { useState } from "preact/hooks";
 import type { HostResult, RolloutView, RunningHost } from "../lib/deploy/rollout/progress.ts";
 import { requesterText } from "../lib/deploy/run_text.ts";
+import { filesText } from "../lib/files/file_set.ts";
 import { rollbackCommand } from "../lib/health/deployments.ts";
 import { countText, numberText, shortDuration } from "./format.ts";
 import { Icon, type IconName } from "./icons.tsx";
@@ -31,7 +32,9 @@ interface RolloutProps extends IsNew, OnMember {
 
 export function Rollout({ view, hasBegun, isNew, onMember }: RolloutProps) {
   const { name, version, total, done, waiting, end } = view;
-  const reason = end?.fault ?? waiting;
+  const sending = view.sending?.isOver === false ? view.sending : undefined;
+  const reason = end?.fault ??
+    (sending ? `Sending ${filesText(sending)} to ${countText(sending.hosts, "host")}` : waiting);
   // Without its leader, neither the size nor the age of a roll-out is known.
   const isKnown = total > 0 || end !== undefined;
   const age = shortDuration(view.ageMs);
@@ -52,6 +55,8 @@ export function Rollout({ view, hasBegun, isNew, onMember }: RolloutProps) {
             <Sentence text={end.summary} />
           </p>
         )
+        : sending
+        ? <progress max={1} value={sending.share} aria-label="Files that have arrived" />
         : isKnown && <progress max={total} value={done} aria-label="Hosts that are done" />}
       {reason !== "" && (
         <p class="reason">
@@ -118,14 +123,23 @@ function Host({ row, onMember }: { row: HostRow } & OnMember) {
 }
 
 /** Failed hosts come first. Until the end, those at work follow, the newest successes, and the next hosts. */
-function rowsOf({ results, running, pending, end }: RolloutView): HostRow[] {
+function rowsOf({ results, running, pending, sending, end }: RolloutView): HostRow[] {
+  const fetching = sending?.isOver === false ? sending.lacking : [];
+  const idle = pending.filter((name) => !fetching.some(({ member }) => member === name));
   const ended = results.map(resultRow).reverse();
   const failed = ended.filter(({ step }) => step !== "ok");
   return end ? failed : [
     ...failed,
     ...running.map((host): HostRow => ({ ...host, icon: "running" })),
     ...ended.filter(({ step }) => step === "ok"),
-    ...pending.map((member): HostRow => ({ member, icon: "left", step: "not started" })),
+    ...fetching.map(({ member, share, failure }): HostRow => ({
+      member,
+      icon: failure === "" ? "running" : "warning",
+      step: "fetching",
+      lastLine: `${Math.floor(100 * share)} %`,
+      failure,
+    })),
+    ...idle.map((member): HostRow => ({ member, icon: "left", step: "not started" })),
   ];
 }
 

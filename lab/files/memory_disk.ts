@@ -78,7 +78,7 @@ export class MemoryDisk {
         }),
       remove: (name) => act(() => this.#remove(name)),
       freeBytes: () => act(() => this.#freeBytes),
-      close: () => act(() => void (isTemporary && this.files.clear())),
+      close: () => void act(() => isTemporary && this.files.clear()),
     };
   }
 
@@ -111,8 +111,15 @@ export class MemoryFilePorts implements FilePorts {
   readonly disk = new MemoryDisk("/files");
   /** What commands can read, by path. */
   readonly inputs = new Map<string, Uint8Array>();
+  readonly #onOpened: (path: string) => void;
+
+  /** @param onOpened can show the directory in the host's other file system. */
+  constructor(onOpened: (path: string) => void = () => {}) {
+    this.#onOpened = onOpened;
+  }
 
   openDisk(path: string | undefined): FileDisk {
+    if (path !== undefined) this.#onOpened(path);
     return this.disk.open(path === undefined);
   }
 

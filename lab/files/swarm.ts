@@ -96,7 +96,7 @@ export class Swarm {
   }
 
   stop(host: SwarmHost): void {
-    if (host.state !== "down") void host.sets.close();
+    if (host.state !== "down") host.sets.close();
     host.state = "down";
   }
 

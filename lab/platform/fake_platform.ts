@@ -208,7 +208,7 @@ export class FakePlatform implements Platform {
     return Promise.resolve(disk.open());
   }
 
-  readonly largeFiles = new MemoryFilePorts();
+  readonly largeFiles = new MemoryFilePorts((path) => void this.files.ownDirectory(path));
   readonly filePorts = (): Promise<MemoryFilePorts> => Promise.resolve(this.largeFiles);
 
   /** Accepts no requests. */

@@ -177,7 +177,7 @@ export class Agent {
 
   /** The checks start in the same turn, so that a hold comes before their first results. */
   #startDeployments(
-    { serf, tags, retainedStorage, recordStorage, extras }: StartedSerf,
+    { serf, tags, retainedStorage, recordStorage, extras, fileSupport }: StartedSerf,
     platform: Platform,
   ): Deployments {
     const { handlers, history, logger, hostServices: services } = this;
@@ -187,7 +187,7 @@ export class Agent {
       onChanged: () => this.deployments.onTags(),
       onUndrain: (targets) => this.deployments.onUndrain(targets),
     });
-    const files = { retainedStorage, recordStorage, extras };
+    const files = { retainedStorage, recordStorage, extras, fileSupport };
     return new Deployments({ serf, handlers, services, platform, logger, history, startFault, ...files });
   }
 

@@ -23,6 +23,8 @@ import { type LaunchedSerf, launchSerf, type SerfLaunch } from "./serf_launch.ts
 import { readTagsFile } from "./tags_file.ts";
 import { ExtraFile } from "../support/extra_file.ts";
 import type { RecordStorage } from "../deploy/host/records.ts";
+import type { FileSupport } from "../deploy/files/opening.ts";
+import { SharedPort } from "../files/shared_port.ts";
 
 /** Receives notifications from Serf. */
 export interface SerfListener extends Pick<SerfPorts, "observer" | "onReportRequest" | "onSelfShutdown"> {
@@ -35,6 +37,7 @@ export interface StartedSerf extends LaunchedSerf, DeployFiles {
   readonly tags: AgentTags;
   readonly recordStorage: RecordStorage | undefined;
   readonly extras: ExtraFile;
+  readonly fileSupport: FileSupport;
 }
 
 /**
@@ -73,6 +76,7 @@ export async function startSerf(
         const recordStorage = await files.openRecords(isFromImage);
         const keyring = await createKeyring(keys);
         if (keyring !== undefined) setVerification(keyring, config, logger);
+        const port = new SharedPort();
         const launch: SerfLaunch = {
           ...launchSteps(config, platform, logger),
           options: { ...options, tags: tags.all, copies: tags.services.copies },
@@ -85,10 +89,20 @@ export async function startSerf(
             saveKeys: keySaver(config, platform, disk),
           },
           onEvent,
+          sharePort: (gossip) => port.around(gossip),
         };
         const launched = await launchSerf(launch, platform, logger);
         identity.save(launched.serf.events.journal);
-        return { tags, recordStorage, extras, ...files.forDeploy, ...launched };
+        const fileSupport = {
+          platform,
+          metrics,
+          port,
+          transport: launched.transport,
+          label: options.memberlist.label,
+          directory: files.isUsable ? `${config.snapshotPath}.files` : undefined,
+          setBytesMax: config.filesSizeLimit,
+        };
+        return { tags, recordStorage, extras, fileSupport, ...files.forDeploy, ...launched };
       } catch (error) {
         tags.stop();
         throw error;

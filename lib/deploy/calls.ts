@@ -9,6 +9,10 @@ import { ROLLOUT_VIEW, VERSION } from "./rollout/progress.ts";
 import type { PeerCalls } from "./peer_calls.ts";
 
 const NAMES = listOf(TEXT);
+/** The id of the set of files that belongs to the version. Missing for none. */
+const FILES = TEXT;
+/** The version of a retained value with the id of its files, if a host knows that it has any. */
+const RETAINED_FILES = objectOf({ version: TEXT, files: FILES });
 /** Larger replies would not fit into a message. */
 export const REPLY_BYTES_MAX = 48_000;
 /** A stamp that no member takes note of. */
@@ -33,7 +37,8 @@ const LEASE = objectOf({
   canStart: FLAG,
   /** True once the leader has started a host with a new version. */
   hasBegun: FLAG,
-}, ["canStart", "hasBegun"]);
+  files: FILES,
+}, ["canStart", "hasBegun", "files"]);
 export type Lease = Of<typeof LEASE>;
 
 const HOST_FACTS = objectOf({
@@ -75,13 +80,30 @@ const HOST_FACTS = objectOf({
   isLost: FLAG,
   /** The lease that stands in the way of the requested one. */
   holder: LEASE,
-}, ["lastStamp", "drains", "checks", "tags", "reboots", "current", "previous", "isWantedToStart", "holder"]);
+  takesFiles: FLAG,
+  retained: RETAINED_FILES,
+}, [
+  "takesFiles",
+  "retained",
+  "lastStamp",
+  "drains",
+  "checks",
+  "tags",
+  "reboots",
+  "current",
+  "previous",
+  "isWantedToStart",
+  "holder",
+]);
 export type HostFacts = Of<typeof HOST_FACTS>;
 
 /** Asks a member for its present state. With {@linkcode NO_STAMP} and without a lease, it changes nothing. */
 export const PLAN = {
   kind: "rollout-plan",
-  request: objectOf({ name: TEXT, version: TEXT, stamp: NUMBER, lease: LEASE }, ["lease"]),
+  request: objectOf({ name: TEXT, version: TEXT, files: FILES, stamp: NUMBER, lease: LEASE }, [
+    "files",
+    "lease",
+  ]),
   reply: HOST_FACTS,
 };
 
@@ -106,7 +128,10 @@ export const LIMIT_FIELDS = { checkMs: NUMBER, observeMs: NUMBER, restartMs: NUM
 /** Starts the run, unless it has started before. Only the process that has answered {@linkcode PLAN} does so. */
 export const START = {
   kind: "rollout-start",
-  request: objectOf({ ...EVENT_FIELDS, ...LIMIT_FIELDS, process: NUMBER, by: TEXT, from: TEXT }),
+  request: objectOf(
+    { ...EVENT_FIELDS, ...LIMIT_FIELDS, process: NUMBER, by: TEXT, from: TEXT, files: FILES },
+    ["files"],
+  ),
   reply: RUN_STATE,
 };
 
@@ -120,7 +145,7 @@ export const STATUS = {
 /** Tells a host whose last run had succeeded with this version that a leader has seen it fail since. Idempotent. */
 export const RELAPSE = {
   kind: "rollout-relapse",
-  request: objectOf({ name: TEXT, version: TEXT, failure: TEXT }),
+  request: objectOf({ name: TEXT, version: TEXT, files: FILES, failure: TEXT }, ["files"]),
   reply: RUN_STATE,
 };
 
@@ -141,7 +166,7 @@ export const ENDED = {
 /** Lets a host that has this payload already count it as the roll-out's, so that it does not catch up. */
 export const ADOPT = {
   kind: "rollout-adopt",
-  request: objectOf(EVENT_FIELDS),
+  request: objectOf({ ...EVENT_FIELDS, files: FILES }, ["files"]),
   reply: objectOf({ isAdopted: FLAG }),
 };
 
@@ -187,7 +212,8 @@ const HEARD_ROLLOUT = objectOf({
   stamp: NUMBER,
   ageMs: NUMBER,
   isTarget: FLAG,
-});
+  files: FILES,
+}, ["files"]);
 export type HeardRollout = Of<typeof HEARD_ROLLOUT>;
 
 const HOST_RUNS = objectOf({
@@ -196,7 +222,8 @@ const HOST_RUNS = objectOf({
   hasRetained: FLAG,
   /** The newest first. */
   runs: listOf(RUN_SUMMARY),
-});
+  retained: RETAINED_FILES,
+}, ["retained"]);
 export type HostRuns = Of<typeof HOST_RUNS>;
 
 /**

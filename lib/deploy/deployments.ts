@@ -1,5 +1,6 @@
 /** Builds the parts of deployments for an agent, and connects them. architecture.md has the way of a deployment. */
 import { errorText } from "../base/error_text.ts";
+import { SizeLimitError } from "../base/errors.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { once } from "../base/once.ts";
 import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
@@ -14,6 +15,8 @@ import type { Serf } from "../serf/serf.ts";
 import type { HostServices } from "../services/host_services.ts";
 import type { ExtraFile } from "../support/extra_file.ts";
 import { EventOrder, newId } from "./cluster.ts";
+import { HostFiles } from "./files/host_files.ts";
+import type { FileSupport } from "./files/opening.ts";
 import { Deployer } from "./host/deployer.ts";
 import { Explanations } from "./host/explanations.ts";
 import { HeardRollouts } from "./host/heard_rollouts.ts";
@@ -51,12 +54,14 @@ export interface DeploymentParts {
   readonly recordStorage: RecordStorage | undefined;
   /** Deployments close it. */
   readonly extras: ExtraFile;
+  readonly fileSupport: FileSupport;
   /** Why the agent would not start again; "" if it would. */
   startFault(): Promise<string>;
 }
 
 export class Deployments implements RunGate {
   readonly retained: RetainedValues;
+  readonly files: HostFiles;
   /** Asks the other members. It is loaded on demand. */
   readonly survey: () => Promise<Pick<Survey, keyof Survey>>;
   readonly #parts: DeploymentParts;
@@ -83,8 +88,20 @@ export class Deployments implements RunGate {
     this.retained = retained;
     this.#records = this.#openRecords();
     this.#leases = new Leases({ clock, calls, roster: serf });
+    const files = new HostFiles({
+      ...parts.fileSupport,
+      serf,
+      calls,
+      extras,
+      retained,
+      logger,
+      records: this.#records,
+      handlersOf: (name) => this.#state.handlersOf(name),
+      onChanged: () => this.#deployer.review(),
+    });
+    this.files = files;
     // Each part declares which of these it uses.
-    const cluster = { roster: serf, calls, order, clock, random, retained, leases: this.#leases };
+    const cluster = { roster: serf, calls, order, clock, random, retained, files, leases: this.#leases };
     const host = { ...cluster, handlers, services, records: this.#records };
     const state = new HostState(host);
     this.#state = state;
@@ -119,7 +136,7 @@ export class Deployments implements RunGate {
     this.survey = once(async () =>
       new (await import("./survey.ts")).Survey({ ...cluster, table: retained.table })
     );
-    this.#warnIfUnsaved();
+    this.#warnOfHandlers();
   }
 
   /** For the report of the agent. */
@@ -128,7 +145,9 @@ export class Deployments implements RunGate {
     const restarting = this.#leases.running.flatMap(({ name, restarting }) =>
       restarting.map((member) => ({ member, name }))
     );
+    const { awaited } = this.files;
     return {
+      ...awaited.length > 0 && { awaitedFiles: awaited.slice(0, 16) },
       ...failures.length > 0 && { failedRuns: failures },
       deployed: versions,
       ...unhandled.length > 0 && { unhandled },
@@ -141,7 +160,7 @@ export class Deployments implements RunGate {
   async plan(request: RolloutRequest): Promise<Rollout> {
     const { name, payload, retain } = request;
     checkDeployable(this.#parts.serf, name);
-    this.#parts.serf.checkEventSize(name, payload);
+    this.#checkSize(name, payload);
     if (retain) this.retained.checkRoom(name);
     return await this.#leader.plan(request);
   }
@@ -169,7 +188,7 @@ export class Deployments implements RunGate {
   }
 
   onReplaced(): void {
-    this.#warnIfUnsaved();
+    this.#warnOfHandlers();
     this.#deployer.review();
   }
 
@@ -184,10 +203,22 @@ export class Deployments implements RunGate {
   }
 
   stop(): void {
+    this.files.close();
     this.#deployer.close();
     this.#records.close();
     this.retained.close();
     this.#parts.extras.close();
+  }
+
+  #checkSize(name: string, payload: Uint8Array | null): void {
+    try {
+      this.#parts.serf.checkEventSize(name, payload);
+    } catch (error) {
+      if (!(error instanceof SizeLimitError)) throw error;
+      throw new SizeLimitError(
+        `${error.message}. Send it with -file, or raise the agent's option user_event_size_limit`,
+      );
+    }
   }
 
   #openRecords(): Records {
@@ -233,7 +264,8 @@ export class Deployments implements RunGate {
     this.#deployer.review();
   }
 
-  #warnIfUnsaved(): void {
+  #warnOfHandlers(): void {
+    this.files.warnIfOpen(this.#parts.handlers.configured);
     if (this.#records.isSaved || !this.#parts.handlers.configured.some(({ retained }) => retained)) return;
     this.#warn(
       "No handler catches up with retained events, because their runs cannot be saved. Restart with a snapshot",

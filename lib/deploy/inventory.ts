@@ -21,6 +21,7 @@ export const WAY = oneOf("rollout", "catch-up", "event", "unknown");
 /** `version` and `payload` are missing for a run of an older agent, which has not recorded them. */
 const RUN_FIELDS = {
   ...VERSION_FIELDS,
+  files: described(TEXT, "The id of its set of files. Missing for none."),
   state: RESULT,
   failure: FAILURE,
   way: WAY,
@@ -32,7 +33,7 @@ const RUN_FIELDS = {
     "The time since it has failed. Only for a failed run, and not from version 1.4.0.",
   ),
 };
-export const RUN_SUMMARY = objectOf(RUN_FIELDS, ["version", "payload", "failedAgeMs"]);
+export const RUN_SUMMARY = objectOf(RUN_FIELDS, ["version", "payload", "files", "failedAgeMs"]);
 export type RunSummary = Of<typeof RUN_SUMMARY>;
 
 /** The hosts with one version and state. The other fields are those of their newest run that is no catch-up. */
@@ -44,7 +45,11 @@ const RUN_GROUP = objectOf({
     FLAG,
     "Only with the earlier runs: true if the version was taken back. Otherwise missing.",
   ),
-}, ["version", "payload", "failedAgeMs", "isTakenBack"]);
+  label: described(
+    TEXT,
+    "The version with the id of its files, if another set has the same payload. Otherwise missing.",
+  ),
+}, ["version", "payload", "files", "label", "failedAgeMs", "isTakenBack"]);
 export type RunGroup = Of<typeof RUN_GROUP>;
 
 const DEPLOYMENT = objectOf({

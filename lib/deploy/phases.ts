@@ -2,14 +2,15 @@
  * The phases of a run, and the only mapping from them to the wire and to the record.
  *
  * ```text
- * starting --> draining --> waiting --> running --> restarting --> checking --> ok
- *    |            |            |           |             |            |         |
- *    |            +------------+-----------+-------------+            |         | a check fails later
- *    v                              v                                 v         |
- * skipped                       rechecking ----------------------> failed <-----+
+ * starting --> fetching --> draining --> waiting --> running --> restarting --> checking --> ok
+ *    |                         |            |           |             |            |         |
+ *    |                         +------------+-----------+-------------+            |         | a check fails later
+ *    v                                           v                                 v         |
+ * skipped                                    rechecking ----------------------> failed <-----+
  * ```
  *
- * Most runs need no restart, and go from `running` to `checking`. A plain event has no drain and no checks. A run that
+ * Only a run with files is `fetching`, and fails there without them. Most runs need no restart,
+ * and go from `running` to `checking`. A plain event has no drain and no checks. A run that
  * the host refuses fails from `starting`. The table has these ways too.
  *
  * The leader has four more phases for a target: `pending` before its run, `returning` and `observing` after the host has
@@ -19,6 +20,7 @@ import { type Of, oneOf } from "../base/schema.ts";
 
 export type RunPhase =
   | "starting"
+  | "fetching"
   | "draining"
   | "waiting"
   | "running"
@@ -47,7 +49,9 @@ interface Row {
 
 export const PHASES: Readonly<Record<RunPhase, Row>> = {
   /** The host decides whether it takes the run. */
-  starting: { step: "draining", next: ["draining", "running", "ok", "skipped", "failed"] },
+  starting: { step: "draining", next: ["fetching", "draining", "running", "ok", "skipped", "failed"] },
+  /** It waits for the rest of its files, and verifies a copy for each handler. */
+  fetching: { step: "draining", next: ["draining", "failed"] },
   /** Its services are out of DNS, and their last requests end. */
   draining: { step: "draining", next: ["waiting", "rechecking"] },
   /** A handler waits for its earlier runs. */
@@ -66,6 +70,7 @@ export const PHASES: Readonly<Record<RunPhase, Row>> = {
 
 const AT_WORK: ReadonlySet<string> = new Set<TargetPhase>([
   "starting",
+  "fetching",
   "draining",
   "waiting",
   "running",

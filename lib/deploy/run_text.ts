@@ -1,6 +1,6 @@
 /** Describes a run, for the commands and the dashboard. So this file must work in a browser. */
 import { ageText } from "../health/text.ts";
-import type { RunSummary } from "./inventory.ts";
+import type { RunGroup, RunSummary } from "./inventory.ts";
 
 /** Such as `by alice on lb`, or `from lb` if the user is unknown; "" if the member is unknown too. */
 export function requesterText({ by, from }: { readonly by: string; readonly from: string }): string {
@@ -8,8 +8,8 @@ export function requesterText({ by, from }: { readonly by: string; readonly from
   return from === "" ? "" : `from ${from}`;
 }
 
-export function versionText({ version }: Pick<RunSummary, "version">): string {
-  return version === undefined ? "(unknown)" : version || "(no payload)";
+export function versionText({ version, label }: Pick<RunGroup, "version" | "label">): string {
+  return version === undefined ? "(unknown)" : label || version || "(no payload)";
 }
 
 /** Such as `FAILED 5 min ago, by alice on lb: exit status 3`. */

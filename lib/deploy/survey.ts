@@ -6,6 +6,7 @@ import { MemberStatus } from "../serf/members/member.ts";
 import { type HostRuns, type Lease, RUNS, type RunsReply, STOP, WATCH } from "./calls.ts";
 import { Capability, capabilityOf } from "./capability.ts";
 import { isCallable, type Roster } from "./cluster.ts";
+import { completing, identified, identityOf, labelOf } from "./files/identity.ts";
 import type { Deployed, Deployment, RunGroup, RunLog, RunSummary } from "./inventory.ts";
 import type { Leases } from "./host/leases.ts";
 import { userOf } from "./labels.ts";
@@ -183,12 +184,18 @@ function deploymentOf(
   hosts: readonly OfMember<HostRuns>[],
   retained: Version | undefined,
 ): Deployment {
-  const runs = hosts.flatMap(({ member, runs }) => runs.map((run) => ({ member, ...run })));
-  const groups = Map.groupBy(runs, ({ version, state }) => JSON.stringify([version, state]));
+  const told = hosts.flatMap(({ member, runs }) => runs.map((run) => ({ member, ...run })));
+  const runs = told.map(completing(told));
+  const groups = Map.groupBy(runs, ({ version, files, state }) => JSON.stringify([version, files, state]));
+  const kept = hosts.find((host) => retained && host.retained?.version === retained.version)?.retained ??
+    retained;
+  const identities = [...new Set([...runs, ...kept ? [kept] : []].map(identityIn))];
   const catchingUp = hosts.filter(({ hasRetained }) => hasRetained);
   return {
     name,
-    runs: Array.from(groups.values(), (same) => groupOf(same, retained)).sort((a, b) => a.ageMs - b.ageMs),
+    runs: Array.from(groups.values(), (same) => groupOf(same, kept, identities)).sort((a, b) =>
+      a.ageMs - b.ageMs
+    ),
     ...retained && { retained },
     catchingUp: catchingUp.map(({ member }) => member),
     withoutRun: catchingUp.filter(({ runs }) => runs.length === 0).map(({ member }) => member),
@@ -196,11 +203,17 @@ function deploymentOf(
 }
 
 function withTakenBack(deployment: Deployment, hosts: readonly OfMember<HostRuns>[]): Deployment {
-  const order = new VersionOrder(new Map(hosts.map(({ member, runs }) => [member, runs])));
+  const order = new VersionOrder(identified(new Map(hosts.map(({ member, runs }) => [member, runs]))));
   const runs = deployment.runs.map((group) =>
-    group.version !== undefined && order.isTakenBack(group.version) ? { ...group, isTakenBack: true } : group
+    group.version !== undefined && order.isTakenBack(identityIn(group))
+      ? { ...group, isTakenBack: true }
+      : group
   );
   return { ...deployment, runs };
+}
+
+function identityIn({ version = "", files }: Pick<RunSummary, "version" | "files">): string {
+  return identityOf({ version, files });
 }
 
 function hasRecords(answer: Answer): boolean {
@@ -208,11 +221,22 @@ function hasRecords(answer: Answer): boolean {
 }
 
 /** Describes the runs by the newest that is no catch-up, because a catch-up knows neither the user nor the time of the release. */
-function groupOf(runs: readonly OfMember<RunSummary>[], retained: Version | undefined): RunGroup {
+function groupOf(
+  runs: readonly OfMember<RunSummary>[],
+  retained: Pick<RunSummary, "version" | "files"> | undefined,
+  identities: readonly string[],
+): RunGroup {
   const rank = ({ way }: RunSummary) => Number(way === "catch-up");
   const { member: _, ...newest } = runs.toSorted((a, b) => rank(a) - rank(b) || a.ageMs - b.ageMs)[0]!;
-  const isRetained = retained !== undefined && newest.version === retained.version;
-  return { ...newest, members: [...new Set(runs.map(({ member }) => member))], isRetained };
+  const isRetained = retained !== undefined && newest.version === retained.version &&
+    (retained.files === undefined || newest.files === retained.files);
+  const label = labelOf(identityIn(newest), identities);
+  return {
+    ...newest,
+    ...newest.files && label !== newest.version && { label },
+    members: [...new Set(runs.map(({ member }) => member))],
+    isRetained,
+  };
 }
 
 /** The view of a roll-out whose leader is away, as far as its lease tells it. */

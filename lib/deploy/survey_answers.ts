@@ -4,6 +4,7 @@ import type { EventHandlers } from "../handlers/event_handlers.ts";
 import { ENDED, KNOWN, PAYLOAD, REPLY_BYTES_MAX, RUNS, type RunsReply, STOP, WATCH } from "./calls.ts";
 import { isCallable, type Roster } from "./cluster.ts";
 import { failureOf } from "./failure.ts";
+import type { HostFiles } from "./files/host_files.ts";
 import type { HeardRollouts } from "./host/heard_rollouts.ts";
 import type { HostState } from "./host/host_state.ts";
 import type { Leases } from "./host/leases.ts";
@@ -21,6 +22,7 @@ export interface AnswerParts {
   readonly state: HostState;
   readonly leader: Pick<Leader, "watch" | "views" | "stop" | "onHostEnded">;
   readonly leases: Pick<Leases, "running" | "revoke">;
+  readonly files: Pick<HostFiles, "retainedOf">;
   readonly heard: Pick<HeardRollouts, "of">;
   readonly handlers: Pick<EventHandlers, "startAll">;
 }
@@ -43,7 +45,7 @@ export function answerSurveys(calls: Pick<PeerCalls, "serve">, parts: AnswerPart
 }
 
 function tellRuns(
-  { state, leader, heard }: AnswerParts,
+  { state, leader, heard, files }: AnswerParts,
   { name, detail }: Of<typeof RUNS.request>,
 ): RunsReply {
   const all = name === "" ? state.names : [name];
@@ -51,7 +53,10 @@ function tellRuns(
     state.runsOf(each, detail === "history" && name ? "all" : "present")
   )
     .filter(({ runs, hasRetained }) => runs.length > 0 || hasRetained)
-    .map((host) => ({ ...host, runs: fitting(host.runs, REPLY_BYTES_MAX) }));
+    .map((host) => {
+      const retained = files.retainedOf(host.name);
+      return { ...host, runs: fitting(host.runs, REPLY_BYTES_MAX), ...retained && { retained } };
+    });
   const names = fitting(hosts, REPLY_BYTES_MAX / 2);
   return {
     ...KNOWN,

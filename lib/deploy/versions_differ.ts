@@ -24,6 +24,7 @@ function findingOf({ name, runs, catchingUp, retained }: Deployment): Finding[] 
   const counted = new Set(catchingUp);
   const groups = runs.map((group) => ({
     ...group,
+    version: group.label ?? group.version,
     members: group.members.filter((member) => counted.has(member)),
   }))
     .filter(({ version, members }) => version !== undefined && members.length > 0);

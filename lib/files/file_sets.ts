@@ -173,11 +173,11 @@ export class FileSets {
   }
 
   /** Ends all downloads, and deletes nothing more but a temporary directory. */
-  close(): Promise<void> {
+  close(): void {
     this.#isClosed = true;
     this.#parts.port.files = undefined;
     for (const { download } of this.#entries.values()) download?.end("the agent has stopped");
-    return this.#parts.disk.close();
+    this.#parts.disk.close();
   }
 
   #entryOf(set: FileSet): Entry {

@@ -28,6 +28,8 @@ export interface EventHandler {
   readonly retries?: number;
   /** What must start anew before a roll-out or a catch-up counts as a success. */
   readonly restarts?: "agent" | "host";
+  /** True if the script gets the files of the version in the directory `SERF_FILES`. */
+  readonly files?: boolean;
   /** The time that the checks have to pass, unless a roll-out names one. Missing for the default. */
   readonly checkMs?: number;
   /** A command that runs before the script, and before any drain. It says whether the script is needed. */

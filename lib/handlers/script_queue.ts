@@ -29,6 +29,8 @@ export interface RunWatcher {
    * a note is on the disk before the script runs.
    */
   turn(): Turn;
+  /** Further variables for the script. Asked after `turn` has said `start`. */
+  env(): Readonly<Record<string, string>>;
   /** @param chunk is valid only during the call. */
   onOutput(chunk: Uint8Array): void;
   /** Also called if the run is dropped. */

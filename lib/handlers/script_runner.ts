@@ -30,7 +30,7 @@ export interface Script extends Pick<EventHandler, "script" | "timeoutMs" | "res
   readonly isCondition?: boolean;
 }
 
-export type ScriptWatcher = Partial<Pick<RunWatcher, "signal" | "onOutput">>;
+export type ScriptWatcher = Partial<Pick<RunWatcher, "signal" | "env" | "onOutput">>;
 
 type Log = (level: LogLevel, text: string, lines?: string) => void;
 
@@ -100,7 +100,7 @@ export async function runScriptFor(
   try {
     watcher.signal?.throwIfAborted();
     const result = await platform.runScript(script, {
-      env: scriptEnvironment(event, self),
+      env: { ...scriptEnvironment(event, self), ...watcher.env?.() },
       input: scriptInput(event),
       onOutput: (chunk) => {
         output.write(chunk);

@@ -23,7 +23,14 @@ export type FailedRun = Of<typeof FAILED_RUN>;
 const DEPLOYED_VERSION = objectOf({ name: TEXT, version: TEXT, state: TEXT }, ["version"]);
 export type DeployedVersion = Of<typeof DEPLOYED_VERSION>;
 
+const AWAITED = objectOf({ name: TEXT, atMs: NUMBER, failure: FAILURE });
+export type AwaitedReport = Of<typeof AWAITED>;
+
 export const DEPLOYMENT_FIELDS = {
+  awaitedFiles: described(
+    listOf(AWAITED),
+    "The retained events whose files this host does not get. Missing for none.",
+  ),
   failedRuns: described(
     listOf(FAILED_RUN),
     "The retained events that have failed at their last run. Missing for none.",

@@ -41,6 +41,7 @@ import { longRuns, misspeltHandlers, removedHandlers } from "./rules/deployments
 import { endedMeanwhile, failingReports } from "./rules/failed_requests.ts";
 import { configWarnings, unboundCopies, unknownNames, vanishedServices } from "./rules/setup_slips.ts";
 import { rejections } from "./rules/rejections.ts";
+import { missingFiles } from "./rules/missing_files.ts";
 
 /**
  * The rules whose findings can explain unanswered pings, in the order in which they run. Each one sees what the earlier
@@ -86,6 +87,7 @@ const OTHER_RULES: readonly ((facts: ReportIndex) => Finding[])[] = [
   closedCopies,
   servicesDown,
   failedRuns,
+  missingFiles,
   misspeltHandlers,
   handlers,
   lostEvents,

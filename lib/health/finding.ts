@@ -30,6 +30,7 @@ export const FINDING_CODES = [
   "encryption-not-enforced",
   "events-missed",
   "files-exhausted",
+  "files-missing",
   "handler-failed",
   "handler-missing",
   "handler-slow",

@@ -5,6 +5,7 @@ import type { DnsCounters } from "../dns/dns_server.ts";
 import type { OpenFiles, Platform } from "../platform/platform.ts";
 import { lossMetrics } from "./loss_metrics.ts";
 import { type Metrics, metricsText } from "./metric_text.ts";
+import { transferMetrics } from "./transfer_metrics.ts";
 
 const EVENT_TYPES = EVENT_KINDS.filter((kind) => kind !== "*");
 
@@ -27,6 +28,7 @@ export function processMetrics(agent: Agent, platform: Platform, dns?: DnsCounte
       }],
       ...lossMetrics(agent.losses),
       ...trafficMetrics(agent),
+      ...transferMetrics(agent.deployments.files.sets),
       ...detectorMetrics(agent),
       ...findingMetrics(agent, platform.clock.wallMs()),
       ...runMetrics(agent),

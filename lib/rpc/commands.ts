@@ -2,6 +2,7 @@
 import type { Role } from "../access/roles.ts";
 import type { Schema } from "../base/schema.ts";
 import {
+  bytes,
   type Codec,
   flag,
   int,
@@ -170,6 +171,22 @@ export const RPC_COMMANDS = {
     ...json(async () => (await import("../agent/invitation.ts")).INVITATION),
   },
 
+  /** Announces the files of the next `rollout` on this connection. A size is 0 if it is unknown. */
+  "upload-begin": {
+    role: "write",
+    since: "1.5.0",
+    request: single("Files", list(record({ name: ["Name", text], bytes: ["Size", int] }))),
+    audit: (files: readonly unknown[]) =>
+      `upload of ${files.length === 1 ? "1 file" : `${files.length} files`}`,
+    ...JSON_FLAG,
+  },
+  /** Adds bytes to a file. Another name begins the next file. */
+  "upload": {
+    role: "write",
+    since: "1.5.0",
+    request: record({ name: ["Name", text], content: ["Content", bytes] }),
+    ...JSON_FLAG,
+  },
   /** Plans a roll-out, and starts nothing. */
   "rollout": {
     role: "write",

@@ -1,4 +1,5 @@
 /** Handles the RPC commands for roll-outs and retained values. */
+import { versionOf } from "../deploy/labels.ts";
 import type { Rollout } from "../deploy/rollout/led_rollout.ts";
 import type { RolloutPlan } from "../deploy/rollout/progress.ts";
 import type { RpcBackend } from "./rpc_backend.ts";
@@ -6,7 +7,24 @@ import type { RpcSession } from "./rpc_session.ts";
 import type { Handlers } from "./served_commands.ts";
 
 export const DEPLOY_HANDLERS = {
-  rollout: (session, request) => plan(session, request.dryRun, (deployments) => deployments.plan(request)),
+  async "upload-begin"(session, files) {
+    session.upload?.close();
+    session.upload = session.context.backend.deployments.files.upload();
+    await session.upload.announce(files);
+    return true;
+  },
+
+  async upload({ upload }, { name, content }) {
+    if (upload?.isOver !== false) throw new Error("this connection has begun no upload");
+    await upload.append(name, content);
+    return true;
+  },
+
+  async rollout(session, request) {
+    const upload = session.upload?.isOver ? undefined : session.upload;
+    const files = await upload?.finish(request.name, versionOf(request.payload));
+    return await plan(session, request.dryRun, (deployments) => deployments.plan({ ...request, files }));
+  },
 
   rollback: (session, request) =>
     plan(session, request.dryRun, (deployments) => deployments.planRollback(request)),

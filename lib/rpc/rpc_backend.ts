@@ -65,6 +65,7 @@ export interface RpcBackend {
   readonly hostServices: { drain(isOn: boolean, targets: readonly string[]): Promise<readonly string[]> };
   readonly deployments: Pick<Deployments, "plan" | "planRollback" | "rollout" | "survey"> & {
     readonly retained: Pick<RetainedValues, "list" | "send" | "delete">;
+    readonly files: Pick<Deployments["files"], "upload">;
   };
   /** Reads the configuration files again. Resolves also if the agent refuses them. */
   reload(): Promise<ReloadResult>;

@@ -31,6 +31,7 @@ import type { MsgpackWriter } from "../wire/msgpack_writer.ts";
 import type { BudgetedClient, ClientAccount } from "./client_budget.ts";
 import type { EvictableClient } from "./client_eviction.ts";
 import { EventReplies } from "./event_replies.ts";
+import type { CommandUpload } from "../deploy/files/command_upload.ts";
 import type { Rollout } from "../deploy/rollout/led_rollout.ts";
 import type { EventStream } from "./event_stream.ts";
 import { FrameDecoder } from "./frame_decoder.ts";
@@ -67,6 +68,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   readonly streams = new Map<Seq, EventStream>();
   /** The last roll-out that this client has planned. It stops when the client is gone. */
   rollout: Rollout | undefined = undefined;
+  /** The files for its next roll-out, or of its last one. */
+  upload: CommandUpload | undefined = undefined;
   monitor: LogStream | undefined;
   /** The client's unfinished queries. At most QUERIES_MAX entries (query_handlers.ts). */
   readonly queries = new Set<QueryStream>();
@@ -148,7 +151,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
     // Otherwise, guests with streams would push out each new client before it has sent its token.
     if (this.isGuest) return false;
     return this.streams.size > 0 || this.rollout !== undefined || this.monitor !== undefined ||
-      this.queries.size > 0 ||
+      this.queries.size > 0 || this.upload !== undefined ||
       this.#pending !== undefined || this.eventReplies.idle !== undefined || this.outbox.heldBytes > 0;
   }
 
@@ -178,6 +181,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
     this.#state = "closed";
     this.stopMonitor();
     this.rollout?.abandon();
+    this.upload?.close();
     for (const stream of this.streams.values()) this.context.events.remove(stream);
     this.streams.clear();
     for (const query of this.queries) query.stop();

@@ -209,6 +209,7 @@ complete -c serf -n '__fish_seen_subcommand_from rollout' -o dry-run -d 'Show th
 complete -c serf -n '__fish_seen_subcommand_from rollout' -o node -x -d 'Select only this member. May be repeated.'
 complete -c serf -n '__fish_seen_subcommand_from rollout' -o tag -x -d 'Select only members with a matching tag, as in \'serf query\'. May be repeated.'
 complete -c serf -n '__fish_seen_subcommand_from rollout' -o payload-file -r -F -d 'Read the payload from a file, or from standard input if PATH is \'-\'. The payload can then contain any bytes.'
+complete -c serf -n '__fish_seen_subcommand_from rollout' -o file -r -F -d 'Send this file to the targets whose handler has \'files\'. NAME=PATH gives it another name, and NAME=- reads standard input. May be repeated.'
 complete -c serf -n '__fish_seen_subcommand_from rollout' -o watch -d 'Follow the running roll-out with this name, or show the last one, and end with its exit code.'
 complete -c serf -n '__fish_seen_subcommand_from rollout' -o stop -d 'Stop the roll-outs with this name, whichever member leads them.'
 complete -c serf -n '__fish_seen_subcommand_from rollout' -o kill -d 'With -stop: also end the handlers that run for this name. A roll-out that waits for one of them goes on.'

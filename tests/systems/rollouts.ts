@@ -4,13 +4,14 @@ import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { packOurs } from "./service.ts";
-import { Reader, underLoad } from "./tutorial_hosts.ts";
+import { build, copy, Reader, underLoad } from "./tutorial_hosts.ts";
 
-const [REBOOT_HANDLER, REBOOT, UPGRADE_HANDLER, UPGRADE, ...OTHERS] = codeBlocks(
+const [REBOOT_HANDLER, REBOOT, SIGN, UPGRADE_HANDLER, UPGRADE, ...OTHERS] = codeBlocks(
   await readDocument("docs/deploy.md"),
 )
   .filter(({ text }) => text.startsWith("# on "));
 const ROLLOUT = "serf rollout -observe=0";
+const DEPLOY = `${ROLLOUT} -retain -file=/root/app.tar.gz deploy`;
 const NEED_REBOOT = "touch /run/reboot-required";
 const AGENT = "systemctl show -P InvocationID serf";
 
@@ -39,9 +40,10 @@ export async function checkRollouts(hosts: readonly BootedDebian[], shared: stri
 /** The second job starts while the first one is at the second host. */
 async function twoJobs({ lb, web2 }: Site): Promise<void> {
   await pauseHandler(web2);
-  await lb.run(inBackground(`env SERF_USER=ci ${ROLLOUT} -retain deploy first`));
+  await Promise.all([lb.run(build("first")), web2.run(build("second"))]);
+  await lb.run(inBackground(`env SERF_USER=ci ${DEPLOY} first`));
   await lb.untilSucceeds("grep 'web2: running' /root/job");
-  await web2.run(inBackground(`${ROLLOUT} -retain deploy second`));
+  await web2.run(inBackground(`${DEPLOY} second`));
   await web2.untilSucceeds(`grep "Waiting for the roll-out of 'deploy first' by ci on lb" /root/job`);
   await web2.run("rm /run/pause");
   for (const host of [lb, web2]) match(await jobOutput(host), /^Done: 2 ok\. Retained\nexit 0\n$/m);
@@ -51,8 +53,9 @@ async function twoJobs({ lb, web2 }: Site): Promise<void> {
 /** `script` holds the other end of the terminal, as an SSH server does. */
 async function droppedTerminal({ lb, web1 }: Site): Promise<void> {
   await pauseHandler(web1);
+  await lb.run(build("dropped"));
   await lb.run(
-    `TERM=xterm setsid script -qfc 'exec ${ROLLOUT} -retain deploy dropped' /root/screen >/dev/null 2>&1 &
+    `TERM=xterm setsid script -qfc 'exec ${DEPLOY} dropped' /root/screen >/dev/null 2>&1 &
     echo $! >/root/terminal`,
   );
   await lb.untilSucceeds("grep '0 of 2 done. web1 running' /root/screen");
@@ -103,10 +106,16 @@ async function upgrade({ lb, web1, web2, reader, shared }: Site): Promise<void> 
   const onAll = (command: string) => Promise.all([lb, web1, web2].map((host) => host.run(command)));
   const version = `${RELEASE}+next`;
   await packOurs(version, `${shared}/next.deb`);
-  await onAll(`set -e; mkdir -p /srv/apt; cd /srv/apt; ln -sf /shared/next.deb .
-    { dpkg-deb -f next.deb; echo Filename: ./next.deb; stat -L -c 'Size: %s' next.deb
-      echo SHA256: $(sha256sum next.deb | cut -c -64); } >Packages
-    echo 'deb [trusted=yes] file:/srv/apt ./' >/etc/apt/sources.list`);
+  // web1 stands for the build machine.
+  await web1.run("cp /shared/next.deb /root/serf.deb");
+  await reader.runOn("web1", SIGN!);
+  for (const host of [lb, web1, web2]) {
+    await copy("/root/allowed_signers", web1, host, "/etc/serf/allowed_signers");
+  }
+  const forged = await web1.try(
+    `cd /root; ${ROLLOUT} -file=serf.deb=/shared/ours.deb -file=serf.deb.sig upgrade forged`,
+  );
+  match(forged.stdout, /Could not verify signature[^]*Stopped: 0 ok, 1 failed/);
   const tokens = await onAll("cat /run/serf/admin.token");
   await reader.follow(UPGRADE!);
   for (const token of await onAll("cat /run/serf/admin.token")) ok(!tokens.includes(token));
@@ -114,7 +123,7 @@ async function upgrade({ lb, web1, web2, reader, shared }: Site): Promise<void> 
     ok(text.startsWith(`serf\t${version}`), text);
   }
 
-  // Now apt has nothing to install.
+  // The hosts have kept the package, and apt has nothing to install.
   const agents = await onAll(AGENT);
   match(await lb.run(`${ROLLOUT} upgrade`), /^Done: 3 ok$/m);
   deepEqual(await onAll(AGENT), agents);

@@ -33,6 +33,17 @@ export class Reader {
   }
 }
 
+/** Shell commands that make the archive of the tutorial for a version, as `/root/app.tar.gz`. */
+export function build(version: string): string {
+  return `cd /root; echo 'exec busybox httpd -f -p 8080' >start; echo '${version} on HOST' >index.html; touch health
+    tar -czf app.tar.gz start index.html health`;
+}
+
+/** Copies a small text file to the same path, or to another one. */
+export async function copy(path: string, from: BootedDebian, to: BootedDebian, target = path): Promise<void> {
+  await to.run(`printf %s ${quoted(await from.run(`cat ${path}`))} >${target}`);
+}
+
 export function hostsOf({ text }: CodeBlock): string[] {
   return /^# on (.*)\n/.exec(text)![1]!.split(/, | and /);
 }

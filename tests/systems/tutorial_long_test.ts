@@ -1,13 +1,12 @@
 /** Runs docs/tutorial.md, and then the recipes of deploy.md and access.md, in three booted Debians. */
 import { equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
-import { quoted } from "../support/bridged_hosts.ts";
 import { example } from "../support/discovery_examples.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { checkAccess, checkCron } from "./host_access.ts";
 import { checkRollouts } from "./rollouts.ts";
 import { testServices } from "./service.ts";
-import { hostsOf, prepare, Reader, underLoad, untilServed } from "./tutorial_hosts.ts";
+import { build, copy, hostsOf, prepare, Reader, underLoad, untilServed } from "./tutorial_hosts.ts";
 
 const BLOCKS = codeBlocks(await readDocument("docs/tutorial.md"));
 const RECIPES = codeBlocks(await readDocument("docs/access.md")).filter(({ text }) =>
@@ -20,7 +19,7 @@ Deno.test("the tutorial has the configurations of discovery.md and deploy.md", a
     language === "json"
   );
   const handler = /"events": .*\}\]/.exec(await readDocument("docs/deploy.md"))![0];
-  for (const text of [example("haproxy"), check!.text.trim().slice(2, -2), dns!.text.trim(), handler]) {
+  for (const text of [example("haproxy"), check!.text.trim().slice(2, -5), dns!.text.trim(), handler]) {
     ok(tutorial.includes(text), text);
   }
 });
@@ -29,23 +28,30 @@ testServices(
   "the tutorial leads from three new hosts to a roll-out behind HAProxy",
   3,
   async (hosts, shared) => {
-    const [lb, , web2] = hosts as [BootedDebian, BootedDebian, BootedDebian];
+    const [lb, web1, web2] = hosts as [BootedDebian, BootedDebian, BootedDebian];
     const reader = new Reader(hosts);
     await prepare(hosts, shared);
-    for (const block of BLOCKS.slice(0, -1)) await reader.follow(block);
+    for (const block of BLOCKS.slice(0, -2)) await reader.follow(block);
     await untilServed(lb, "v1 on web1", "v1 on web2");
 
-    const pages = await underLoad(lb, "v2", () => reader.follow(BLOCKS.at(-1)!));
+    const pages = await underLoad(lb, "v2", () => reader.follow(BLOCKS.at(-2)!));
     match(pages, /^(?:v1 on web\d\n)+v2 on web1\nv2 on web2\n$/);
 
+    equal(await underLoad(lb, "v2", () => reader.follow(BLOCKS.at(-1)!)), "v2 on web1\nv2 on web2\n");
+
+    // The sender has left when the new host joins.
     await rebuild(web2);
-    reader.secret = (await lb.run("serf init -print")).trim();
+    await lb.run("rm /root/app.tar.gz; systemctl stop serf");
+    await web1.untilSucceeds("serf members -status=left | grep lb");
+    reader.secret = (await web1.run("serf init -print")).trim();
     for (const block of BLOCKS.filter((each) => hostsOf(each).includes("web2"))) {
       await reader.runOn(
         "web2",
         block,
       );
     }
+    await web2.untilSucceeds("busybox wget -qO- http://127.0.0.1:8080 | grep -x 'v2 on web2'");
+    await lb.run("systemctl start serf && serf join 10.0.0.2");
     await untilServed(lb, "v2 on web1", "v2 on web2");
     await checkRollouts(hosts, shared);
 
@@ -81,8 +87,9 @@ async function followRecipes(reader: Reader, hosts: readonly BootedDebian[]): Pr
   );
   await copy("/root/ci_key.pub", web1, lb);
   await reader.follow(account!);
+  await web1.run(build("v4"));
   await reader.runOn("web1", job!);
-  await untilServed(lb, "v3 on web1", "v3 on web2");
+  await untilServed(lb, "v4 on web1", "v4 on web2");
 
   await reader.follow(purge!);
   await reader.follow(forget!);
@@ -101,10 +108,6 @@ async function followRecipes(reader: Reader, hosts: readonly BootedDebian[]): Pr
   await reader.follow(tokens!);
   match((await lb.try("runuser -u nobody -- serf members")).stdout, /Authentication required/);
   await lb.run("systemctl restart serf && serf init -print && runuser -u ci -- serf event hello");
-}
-
-async function copy(path: string, from: BootedDebian, to: BootedDebian): Promise<void> {
-  await to.run(`printf %s ${quoted(await from.run(`cat ${path}`))} >${path}`);
 }
 
 /** Makes a web server a new host, which has never seen a roll-out. */

@@ -3,6 +3,7 @@
  * docs/configuration.md are derived from it. This file imports no other part of the agent, because `serf agent -h`
  * needs only the table.
  */
+import { SET_BYTES_DEFAULT, SET_BYTES_MAX } from "../../files/file_set.ts";
 import { SERF_DEFAULTS } from "../../serf/option_defaults.ts";
 import { type AgentOption, option } from "./agent_option.ts";
 import { ACCESS } from "./access_options.ts";
@@ -354,6 +355,17 @@ const EVENTS = {
     },
     "The largest user event that this agent sends, name and payload together. At most 9216. Events of more than about " +
       "1300 bytes are sent over TCP, to every member.",
+  ),
+  filesSizeLimit: option(
+    {
+      key: "files_size_limit",
+      type: "int",
+      unit: "bytes",
+      default: SET_BYTES_DEFAULT,
+      range: [1, SET_BYTES_MAX],
+      since: false,
+    },
+    "The largest size of the files of one version together, which this agent takes from 'serf rollout -file' or from members.",
   ),
   querySizeLimit: option(
     {

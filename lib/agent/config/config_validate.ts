@@ -98,6 +98,11 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
       "A handler with 'restarts' needs 'snapshot_path', so that its run survives the restart",
     );
   }
+  if (settings.snapshotPath === "" && eventHandlers.some(({ files }) => files)) {
+    throw new ConfigError(
+      "A handler with 'files' needs 'snapshot_path', because the files are kept beside it",
+    );
+  }
   if (settings.rejoinAfterLeave && settings.snapshotPath === "") {
     notice("Warning: 'RejoinAfterLeave' enabled without snapshot file");
   }

@@ -94,6 +94,13 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
       "The default is 0. It needs 'retained'.",
     read: (value) => ({ retries: countOf(value, RETRIES_MAX, 0) }),
   },
+  files: {
+    type: "boolean",
+    about:
+      "If true, the command gets the files of 'serf rollout -file' in the directory SERF_FILES, and does not run without " +
+      "them. It needs 'snapshot_path', and 'events' of the form 'user:NAME'.",
+    read: (value) => ({ files: booleanOf(value) }),
+  },
   restarts: {
     type: "string",
     about:
@@ -223,6 +230,12 @@ function parseObject(spec: JsonObject): EventHandler {
   }
   if (handler.once && handler.restarts !== undefined) {
     throw new ConfigError(`${prefix}: 'once' does not go with 'restarts', which is for roll-outs`);
+  }
+  if (handler.files && handler.once) {
+    throw new ConfigError(`${prefix}: 'once' does not go with 'files', which is for roll-outs`);
+  }
+  if (handler.files && !handler.filters.every(({ kind, name }) => kind === "user" && name !== "")) {
+    throw new ConfigError(`${prefix}: 'files' needs 'events' that all have a name, such as ["user:deploy"]`);
   }
   if (handler.retries && !handler.retained) {
     throw new ConfigError(`${prefix}: 'retries' needs 'retained', because only a catch-up is repeated`);

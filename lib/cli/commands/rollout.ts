@@ -2,13 +2,14 @@ import { type CommandContext, CommandFailure, defineCommand } from "../command.t
 import { leadRollout } from "../deploy/lead_rollout.ts";
 import { optionFlags } from "../deploy/option_flags.ts";
 import { stopRollout, watchRollout } from "../deploy/other_rollout.ts";
+import { FILE_FLAG } from "../deploy/upload_files.ts";
 import { flag } from "../flags.ts";
 import { PAYLOAD_FLAG } from "../name_and_payload.ts";
 import { readFormat } from "../output.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
 
 /** The flags of a new roll-out. */
-const START_FLAGS = [...optionFlags("forward"), PAYLOAD_FLAG];
+const START_FLAGS = [...optionFlags("forward"), PAYLOAD_FLAG, FILE_FLAG];
 
 export default defineCommand({
   name: "rollout",

@@ -15,6 +15,7 @@ import { type Followed, RolloutFollower } from "./follow_rollout.ts";
 import { checkOptions, readRequest, selectionFlags, type SentRequest } from "./option_flags.ts";
 import { planLines, planWarnings } from "./rollout_text.ts";
 import { checkPayload } from "./slips.ts";
+import { openFiles, uploadFiles } from "./upload_files.ts";
 
 type Request = SentRequest & {
   readonly name: string;
@@ -30,7 +31,9 @@ export async function leadRollout(context: CommandContext): Promise<number> {
   if (request.retainMinority && !request.retain) {
     throw new CommandFailure("-retain-minority needs -retain. Add that flag");
   }
+  const files = await openFiles(context);
   return await withClient(context, async (client) => {
+    await uploadFiles(context, client, files);
     const plan = await orFailIfOlder("Error planning the roll-out", client.ask("rollout", request));
     checkOptions(request, capabilityOf(plan));
     checkPlan(context, request, plan);
@@ -119,7 +122,7 @@ function report(
   const outcome = outcomeOf(plan, results, end, request.retain);
   if (isText && end !== undefined) ui.out(printable`${outcome.summary}\n`);
   if (isText && outcome.hasFailure && end?.rollbackId === undefined) {
-    const hasPayload = request.payload?.length !== 0;
+    const hasPayload = request.payload?.length !== 0 || flags.get("file") !== undefined;
     ui.err(`${failureText(outcome, plan, { ...request, flags: selectionFlags(request), hasPayload })}\n`);
   }
   if (end?.retainFault) ui.err(printable`${end.retainFault}\n`);

@@ -5,11 +5,12 @@ import type { Platform } from "../../platform/platform.ts";
 import { paintFor, quotedLines } from "../paint.ts";
 import { StatusLine } from "../status_line.ts";
 import { nameWidth, progressText, resultLines } from "./rollout_text.ts";
+import { sendingBar, sendingLine } from "./sending_text.ts";
 
 /** A service that crashes in a loop has new lines for ever. */
 const EXPLAINED_LINES_MAX = 40;
 
-type Steps = Pick<RolloutProgress, "results" | "running" | "waiting">;
+type Steps = Pick<RolloutProgress, "results" | "running" | "waiting" | "sending">;
 
 export class ProgressScreen {
   readonly #platform: Pick<Platform, "ui" | "env">;
@@ -20,6 +21,7 @@ export class ProgressScreen {
   /** The lines of `explain` that were shown for each host. */
   readonly #explained = new Map<string, ReadonlySet<string>>();
   #width = 0;
+  #isSent = false;
 
   /** @param isText false if standard output is reserved for JSON. */
   constructor(platform: Pick<Platform, "ui" | "env">, isText: boolean) {
@@ -37,6 +39,8 @@ export class ProgressScreen {
   show(steps: Steps, done: number, total: number): void {
     const { ui } = this.#platform;
     this.#status.hide();
+    if (steps.sending !== undefined && !this.#isSent) this.#showSending(steps.sending);
+    if (steps.sending?.isOver === false) return;
     for (const result of steps.results) {
       if (this.#isText) ui.out(`${resultLines(result, this.#width, paintFor(this.#platform)).join("\n")}\n`);
       else {this.tell(
@@ -65,6 +69,17 @@ export class ProgressScreen {
 
   close(): void {
     this.#status.hide();
+  }
+
+  #showSending(view: NonNullable<Steps["sending"]>): void {
+    const { ui } = this.#platform;
+    this.#isSent = view.isOver;
+    for (const { member, failure } of view.lacking) {
+      this.tell(`step ${member}`, failure && `Warning: ${member} lacks the files: ${failure}`);
+    }
+    if (!this.#isText || !ui.isTerminal) this.tell("sending", sendingLine(view));
+    else if (view.isOver) ui.out(`${printableLine(sendingBar(view))}\n`);
+    else this.#status.show(sendingBar(view));
   }
 
   /** Prints the lines of a failing check's explanation that are new. */

@@ -10,9 +10,17 @@ import type { HostServices } from "../../services/host_services.ts";
 import { ALL, type Hold } from "../../services/targets.ts";
 import { isAlone, peersOf, type Roster } from "../cluster.ts";
 import { ENDED, type Failure, failureOf } from "../failure.ts";
+import type { HostFiles } from "../files/host_files.ts";
 import { deploymentText, requesterText } from "../labels.ts";
 import { DEFAULT_LIMITS, type RunLimits } from "../limits.ts";
-import { encodePayload, type Entry, NAME_BYTES_MAX, placeOf, versionIn } from "../retained/entry.ts";
+import {
+  encodePayload,
+  type Entry,
+  isSamePlace,
+  NAME_BYTES_MAX,
+  placeOf,
+  versionIn,
+} from "../retained/entry.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
 import type { HostState } from "./host_state.ts";
 import type { LateResults } from "./late_results.ts";
@@ -38,6 +46,7 @@ export interface DeployerParts extends Omit<StepParts, "publishHolds"> {
   readonly handlers: Pick<EventHandlers, "add" | "testCondition" | "startAll" | "configured">;
   readonly services: StepParts["services"] & Pick<HostServices, "hold" | "serving">;
   readonly late: LateResults;
+  readonly files: Pick<HostFiles, "forRun" | "release" | "prepare" | "isOverdue" | "review">;
   readonly logger: Logger;
   /** The member that has sent an event; "" if it is unknown. */
   senderOf(event: UserEvent): string;
@@ -65,6 +74,7 @@ export class Deployer {
     this.#runParts = {
       clock,
       records,
+      files: parts.files,
       situationOf: (run) => this.#situationOf(run),
       installs: (handler, occasion) => parts.state.installs(handler, occasion),
       wake: () => handlers.startAll(),
@@ -83,6 +93,7 @@ export class Deployer {
     const { platform: { clock }, roster, retained, records, handlers, late } = this.#parts;
     if (this.#isClosed || roster.state !== "alive") return;
     this.#noteServing();
+    this.#parts.files.review((value) => this.#needsFiles(value));
     if (this.holds.length === 0) late.noteRelapses();
     const waiting = retained.table.values.filter(({ name }) => late.notePass(records.of(name)));
     void this.#publishHolds();
@@ -161,6 +172,7 @@ export class Deployer {
       return false;
     }
     return coalesce || Boolean(id?.stamp) || retained.table.valueOf(name) !== undefined ||
+      handlers.some(({ files }) => files) ||
       handlers.some((handler) => handler.retained && (id === undefined || namesEvent(handler, name))) ||
       records.of(name).runs.some(({ way }) => way === "rollout");
   }
@@ -184,7 +196,7 @@ export class Deployer {
     const { state, services } = this.#parts;
     this.holds = this.#recordHolds();
     this.#isStarting &&= this.holds.some(({ failure }) => failure === "");
-    const draining = state.runs.paced.filter(({ phase }) => phase !== "starting");
+    const draining = state.runs.paced.filter(({ phase }) => phase !== "starting" && phase !== "fetching");
     return services.hold([
       ...this.holds,
       ...draining.map(({ scope }) => ({ targets: scope.drains, failure: "" })),
@@ -195,16 +207,17 @@ export class Deployer {
   }
 
   #recordHolds(): Hold[] {
-    const { state, retained, records } = this.#parts;
+    const { state, retained, records, files } = this.#parts;
     const all = drainedBy(this.#catchingUp);
     if (all.length === 0 || !records.isSaved) return [];
     if (this.#isStarting && !retained.isKnown) return [{ targets: all, failure: "" }];
-    return retained.table.values.flatMap(({ name }) => {
+    return retained.table.values.flatMap((value) => {
+      const { name } = value;
       const handlers = state.retainedHandlersOf(name);
       const targets = drainedBy(handlers);
       const hold = targets.length === 0
         ? "none"
-        : holdOf(handlers, state.situationOf(name), this.#isStarting);
+        : holdOf(handlers, state.situationOf(name), this.#isStarting && !files.isOverdue(value));
       return hold === "none"
         ? []
         : { targets, failure: hold === "held" ? "" : `its first run of '${name}' has failed` };
@@ -226,9 +239,26 @@ export class Deployer {
       clock.nowMs() + (this.#isStarting || isRetry ? 0 : EVENT_MS);
     this.#notBeforeMs.set(value, dueMs);
     if (dueMs > clock.nowMs()) return dueMs - clock.nowMs();
+    const awaited = this.#parts.files.prepare(
+      value,
+      handlers.filter((_, index) => verdicts[index]!.action === "run"),
+    );
+    if (awaited?.isReady === false) return Infinity;
     this.#notBeforeMs.set(value, clock.nowMs() + AGAIN_MS);
-    void this.#runCatchUp(value, isRetry ? drainedBy(handlers) : []);
+    // Hosts that have long waited for the same files get them at the same moment.
+    void this.#runCatchUp(value, isRetry || awaited?.isOverdue ? drainedBy(handlers) : []);
     return Infinity;
+  }
+
+  /** True while a handler with `files` has yet to catch up with this value, or does so. */
+  #needsFiles(value: Entry): boolean {
+    const { state } = this.#parts;
+    const situation = state.situationOf(value.name);
+    const isDue = (handler: EventHandler) =>
+      verdictOf(catchUpWith(value), handler, situation).action !== "skip";
+    return situation.underWay.some((place) => isSamePlace(place, value.place)) ||
+      situation.value === value &&
+        state.retainedHandlersOf(value.name).some((handler) => handler.files && isDue(handler));
   }
 
   /** @param guarded the services that must be able to spare the host. Hosts that fail together also repeat together. */
@@ -299,6 +329,9 @@ export class Deployer {
     const { state, records, services } = this.#parts;
     const failure = await run.handled();
     void run.end(failure);
+    if (run.files.failure !== "") {
+      this.#log(LogLevel.error, `The event '${run.occasion.name}' has failed here: ${run.files.failure}`);
+    }
     if (run.isOlder) {
       const advice = run.occasion.place === undefined ? "send it again" : "check the clocks";
       const text =

@@ -16,7 +16,8 @@ const HEARD = objectOf({
   stamp: NUMBER,
   atMs: NUMBER,
   isTarget: FLAG,
-});
+  files: TEXT,
+}, ["files"]);
 const KEY = "rollouts";
 const HEARD_MAX = 16;
 
@@ -32,15 +33,16 @@ export class HeardRollouts {
     this.#heard = extras.get(KEY, listOf(HEARD)) ?? [];
   }
 
-  onLease({ name, version, by, from, claims, hasBegun }: Lease, stamp: number): void {
+  onLease({ name, version, files = "", by, from, claims, hasBegun }: Lease, stamp: number): void {
     const isBounded = name.length <= NAME_BYTES_MAX &&
-      [version, by, from].every(({ length }) => length <= SENDER_LENGTH_MAX);
+      [version, files, by, from].every(({ length }) => length <= SENDER_LENGTH_MAX);
     if (
       !hasBegun || !isBounded || this.#heard.some((known) => known.name === name && known.stamp === stamp)
     ) return;
     const heard = {
       name,
       version,
+      ...files && { files },
       by,
       from,
       stamp,

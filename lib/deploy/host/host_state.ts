@@ -75,11 +75,17 @@ export class HostState {
     };
   }
 
-  /** The version of the last run, if that has succeeded with all handlers that the host has now. */
-  currentVersion(name: string): string | undefined {
+  /**
+   * The version of the last run, if that has succeeded with all handlers that the host has now.
+   * @param files the id of a set. If this host takes files, the run must have had these.
+   */
+  currentVersion(name: string, files = ""): string | undefined {
     const { record, configured, underWay, hasEvents } = this.situationOf(name);
     const last = record.runs.at(-1);
     if (last?.state !== "ok" || last.payload === undefined || underWay.length > 0 || hasEvents) {
+      return undefined;
+    }
+    if (files !== "" && last.files?.id !== files && this.handlersOf(name).some((handler) => handler.files)) {
       return undefined;
     }
     const isBehind = (handler: EventHandler) => {
@@ -218,8 +224,9 @@ export class HostState {
     return this.runs.paced.filter(({ id, occasion, interruption }) =>
       occasion.name === name && id === undefined && !interruption
     )
-      .map(({ occasion: { way, payload, by, from } }) => ({
+      .map(({ occasion: { way, payload, by, from }, files: { set } }) => ({
         ...nextRun(records.of(name), clock.wallMs()),
+        ...set && { files: set },
         way,
         payload,
         by,

@@ -1,5 +1,6 @@
 /** What a host remembers about one name. */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
+import { FILE_SET } from "../../files/file_set.ts";
 import { LIMIT_FIELDS } from "../calls.ts";
 import { CAUSE } from "../failure.ts";
 import { type RunSummary, WAY } from "../inventory.ts";
@@ -50,7 +51,7 @@ const RUN = objectOf({
 }, ["place", "payload", "restart"]);
 
 /** The fields of a run in `SNAPSHOT.extra`. All are optional. */
-export const RUN_EXTRAS = objectOf({ cause: CAUSE }, ["cause"]);
+export const RUN_EXTRAS = objectOf({ cause: CAUSE, files: FILE_SET }, ["cause", "files"]);
 export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;
 
 export const NAME_RECORD = objectOf({
@@ -91,13 +92,23 @@ export function failedRetainedRun({ runs }: NameRecord): RecordedRun | undefined
 }
 
 export function summaryOf(
-  { payload, state, failure, way, by, from, atMs, changedAtMs }: RecordedRun,
+  { payload, state, failure, way, by, from, atMs, changedAtMs, files }: RecordedRun,
   wallMs: number,
 ): RunSummary {
   const version = payload === undefined ? {} : versionIn({ payload });
   const ageOf = (ms: number) => Math.max(0, Math.round(wallMs - ms));
   const failed = state === "failed" ? { failedAgeMs: ageOf(changedAtMs) } : {};
-  return { ...version, state, failure, way, by, from, ageMs: ageOf(atMs), ...failed };
+  return {
+    ...version,
+    ...files && { files: files.id },
+    state,
+    failure,
+    way,
+    by,
+    from,
+    ageMs: ageOf(atMs),
+    ...failed,
+  };
 }
 
 /** Call it at the start. @returns a function that tells how long the last run of a name has waited for that start. */

@@ -4,6 +4,7 @@ import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { RunEnd, RunWatcher, Turn } from "../../handlers/script_queue.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { ENDED, type Failure, failureOf } from "../failure.ts";
+import { type FileSource, HandlerFiles } from "../files/handler_files.ts";
 import { PHASES, type Result, type RunPhase } from "../phases.ts";
 import type { RecordedRun, Restart } from "./record.ts";
 import { RunOutput } from "./run_output.ts";
@@ -11,6 +12,7 @@ import { type RecordWriter, RunRecord } from "./run_record.ts";
 import { type Occasion, type Situation, verdictOf } from "./verdict.ts";
 
 export interface RunParts extends RecordWriter {
+  readonly files: FileSource;
   situationOf(run: Run): Situation;
   /** Lets the queues of the handlers ask again. */
   wake(): void;
@@ -25,11 +27,13 @@ interface Part {
   state: "queued" | "saving" | "ready" | "started" | "ended";
   readonly end: PromiseWithResolvers<RunEnd>;
   result?: RunEnd;
+  env?: Readonly<Record<string, string>>;
 }
 
 export class Run {
   readonly occasion: Occasion;
   readonly output = new RunOutput();
+  readonly files: HandlerFiles;
   readonly #host: RunParts;
   readonly #record: RunRecord;
   readonly #parts: Part[] = [];
@@ -48,6 +52,7 @@ export class Run {
   constructor(host: RunParts, occasion: Occasion, recorded?: RecordedRun) {
     this.#host = host;
     this.occasion = occasion;
+    this.files = new HandlerFiles(host, occasion);
     this.#record = new RunRecord(host, occasion, recorded);
     this.#phase = recorded === undefined ? "starting" : "restarting";
     this.#restart = recorded?.restart;
@@ -113,6 +118,7 @@ export class Run {
   async end(failure: Failure | undefined, settle?: () => Promise<unknown>): Promise<void> {
     const phase = failure === undefined ? "ok" : "failed";
     this.#write(phase, failure);
+    this.files.release();
     if (settle !== undefined) await settle();
     this.#failure = failure;
     this.#move(phase);
@@ -145,6 +151,7 @@ export class Run {
     return {
       signal: this.#scripts.signal,
       turn: () => this.#turn(part),
+      env: () => part.env ?? {},
       onOutput: (chunk) => this.output.write(chunk, handler.script),
       onEnd: (end) => this.#onEnd(part, end),
     };
@@ -166,7 +173,7 @@ export class Run {
   /** Records the start of these handlers. */
   begin(handlers: readonly EventHandler[]): void {
     this.#hasBegun = true;
-    this.#record.begin(handlers, this.#host.situationOf(this), this.#restart);
+    this.#record.begin(handlers, this.#host.situationOf(this), this.#restart, this.files.set);
   }
 
   /** Records that these handlers need not run for this deployment. */
@@ -254,7 +261,11 @@ export class Run {
       this.#isOlder ||= verdict.isOlder;
       return this.#skip(part, occasion.way === "event" ? "" : "a newer event with this name has arrived");
     }
+    const copy = part.handler.files ? this.files.take() : undefined;
+    if (copy === "wait") return "wait";
     this.begin([part.handler]);
+    if (copy !== undefined && "failure" in copy) return this.#skip(part, copy.failure);
+    if (copy !== undefined) part.env = { SERF_FILES: copy.path };
     if (occasion.way !== "event") {
       void this.#saveStart(part);
       return "wait";

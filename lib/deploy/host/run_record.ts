@@ -41,11 +41,17 @@ export class RunRecord {
   }
 
   /** Records that these handlers start. @param restart what the next process needs if one of them restarts. */
-  begin(handlers: readonly EventHandler[], situation: Situation, restart: RecordedRun["restart"]): void {
+  begin(
+    handlers: readonly EventHandler[],
+    situation: Situation,
+    restart: RecordedRun["restart"],
+    files: RecordedRun["files"],
+  ): void {
     if (handlers.some((handler) => this.#host.installs(handler, this.#occasion))) {
       const run = this.#run ?? { ...this.#newRun(situation), ...restart && { restart } };
       this.#run = { ...run, hasRetained: run.hasRetained || handlers.some(({ retained }) => retained) };
     }
+    if (this.#run !== undefined && files !== undefined) this.#run = { ...this.#run, files };
     this.mark(handlers, situation);
   }
 

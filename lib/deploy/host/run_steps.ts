@@ -70,6 +70,9 @@ export class RunSteps {
       run.excuse(handlers);
       return void run.enter("skipped");
     }
+    const lack = await this.#fetch(handlers);
+    if (lack?.cause === "killed") this.#recordAttempt(handlers);
+    if (lack !== undefined) return lack;
     await this.#drain(handlers, plan.isUnused);
     const failure = await this.#handle(handlers, find, plan, tags) ??
       await this.#awaitRestart(plan.restartMs);
@@ -138,6 +141,23 @@ export class RunSteps {
         failureOf("the trial of its next start hangs. Check its disk and its resolver");
     }
     return fault === "" ? undefined : failureOf(`its agent would not start again: ${fault}`);
+  }
+
+  /** Waits until each handler with `files` has a verified copy. A catch-up that lacks them has no record, and waits again. */
+  async #fetch(handlers: readonly EventHandler[]): Promise<Failure | undefined> {
+    const run = this.#run;
+    const count = handlers.filter(({ files }) => files).length;
+    if (count === 0) return undefined;
+    run.enter("fetching");
+    const prepared = run.files.prepare(count);
+    for (;;) {
+      const failure = await run.resultOf(prepared, CHECK_PAUSE_MS);
+      run.waitForCheck(
+        failure === undefined && run.files.fault !== "" ? failureOf(run.files.fault) : undefined,
+      );
+      if (run.interruption !== undefined) return run.interruption;
+      if (failure !== undefined) return failure === "" ? undefined : failureOf(failure);
+    }
   }
 
   async #drain(handlers: readonly EventHandler[], isUnused: boolean): Promise<void> {

@@ -18,18 +18,12 @@ import {
 import { OWN_CAPABILITY } from "../capability.ts";
 import type { EventOrder, Roster } from "../cluster.ts";
 import { causeOf, failureOf } from "../failure.ts";
+import type { HostFiles } from "../files/host_files.ts";
 import { userOf } from "../labels.ts";
 import { boundedLimits, LIMITS_MAX } from "../limits.ts";
 import type { PeerCalls } from "../peer_calls.ts";
 import { PHASES } from "../phases.ts";
-import {
-  isSamePlace,
-  isValidEvent,
-  type Place,
-  type PlacedEvent,
-  SENDER_LENGTH_MAX,
-  versionIn,
-} from "../retained/entry.ts";
+import { isSamePlace, isValidEvent, type Place, SENDER_LENGTH_MAX, versionIn } from "../retained/entry.ts";
 import { countedServices, type Services } from "./counted_checks.ts";
 import type { Deployer } from "./deployer.ts";
 import type { Explanations } from "./explanations.ts";
@@ -54,6 +48,7 @@ export interface TargetParts {
   readonly order: Pick<EventOrder, "hear">;
   readonly state: HostState;
   readonly deployer: Pick<Deployer, "rollOut" | "holds" | "review">;
+  readonly files: Pick<HostFiles, "adopt" | "retainedOf">;
   readonly late: Pick<LateResults, "fail">;
   readonly explanations: Pick<Explanations, "isDue">;
   readonly heard: Pick<HeardRollouts, "onLease">;
@@ -96,7 +91,7 @@ export class RolloutTarget {
       : [];
   }
 
-  #plan({ name, version, stamp, lease }: Of<typeof PLAN.request>): HostFacts {
+  #plan({ name, version, files, stamp, lease }: Of<typeof PLAN.request>): HostFacts {
     const { roster, order, state, leases, heard, process } = this.#parts;
     // A stamp counts only with a lease, because a leader of version 1.3.0 sends one even for a dry run.
     if (lease !== undefined) {
@@ -108,7 +103,8 @@ export class RolloutTarget {
     const last = newestOf(
       [newestPlace(record), value?.place, ...underWay].flatMap((place) => place ? [{ place }] : []),
     );
-    const current = state.currentVersion(name);
+    const current = state.currentVersion(name, files);
+    const retained = this.#parts.files.retainedOf(name);
     const previous = state.versionBefore(name, version);
     return {
       ...this.#serviceFacts(handlers),
@@ -121,6 +117,8 @@ export class RolloutTarget {
       restarts: handlers.some(({ restarts }) => restarts !== undefined),
       reboots: handlers.some(({ restarts }) => restarts === "host"),
       checkMs: checkMsOf(handlers),
+      ...handlers.some(({ files }) => files) && { takesFiles: true },
+      ...retained && { retained },
       ...last && { lastStamp: last.place.stamp },
       ...current !== undefined && { current },
       ...previous && { previous },
@@ -147,12 +145,12 @@ export class RolloutTarget {
   }
 
   #start(request: Of<typeof START.request>): RunState {
-    const { name, payload, lTime, place } = request;
+    const { name, payload, lTime, place, files = "" } = request;
     if (!isValidEvent(request)) return UNKNOWN;
     const known = this.#find(name, place);
     if (known !== undefined || request.process !== this.#parts.process) return known ?? UNKNOWN;
     const requester = { by: userOf(request.by), from: request.from.slice(0, SENDER_LENGTH_MAX) };
-    const occasion: Occasion = { way: "rollout", name, payload, lTime, place, ...requester };
+    const occasion: Occasion = { way: "rollout", name, payload, lTime, place, files, ...requester };
     const failure = this.#refusal(occasion);
     if (failure !== "") return { step: "failed", failure, output: [] };
     const { calls, deployer, roster } = this.#parts;
@@ -223,17 +221,21 @@ export class RolloutTarget {
       : { step: "failed", failure: `it stays out of DNS, because ${hold.failure}` };
   }
 
-  #relapse({ name, version, failure }: Of<typeof RELAPSE.request>): RunState {
+  #relapse({ name, version, files, failure }: Of<typeof RELAPSE.request>): RunState {
     const { state, records, late, deployer } = this.#parts;
-    if (state.currentVersion(name) === version) late.fail(name, failureOf(failure, "relapse"));
+    if (state.currentVersion(name, files) === version) late.fail(name, failureOf(failure, "relapse"));
     deployer.review();
     const { place } = records.of(name).runs.at(-1) ?? {};
     return (place && this.#find(name, place)) ?? UNKNOWN;
   }
 
-  #adopt(event: PlacedEvent): boolean {
-    const { state, records } = this.#parts;
-    if (!isValidEvent(event) || state.currentVersion(event.name) !== versionIn(event).version) return false;
+  #adopt(event: Of<typeof ADOPT.request>): boolean {
+    const { state, records, files } = this.#parts;
+    if (!isValidEvent(event) || state.currentVersion(event.name, event.files) !== versionIn(event).version) {
+      return false;
+    }
+    const set = records.of(event.name).runs.at(-1)!.files;
+    if (set !== undefined) files.adopt(event.name, event.place, set);
     records.put(withMarks(records.of(event.name), this.#handlersOf(event.name), event));
     void records.save();
     return true;

@@ -22,6 +22,8 @@ export interface Occasion {
   readonly place: Place | undefined;
   readonly by: string;
   readonly from: string;
+  /** The id of the set of files that a leader has named. */
+  readonly files?: string;
   /** True for an event that waited for its handler when the agent stopped. */
   readonly isRestored?: boolean;
   /** True if another handler has started for it. */

@@ -4,6 +4,8 @@ import type { Random } from "../../base/ports.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
 import type { BatchLease } from "../batch_lease.ts";
 import { type EventOrder, isAlone } from "../cluster.ts";
+import { receiversOf } from "../files/planning.ts";
+import type { Sending } from "../files/sending.ts";
 import type { PlacedEvent } from "../retained/entry.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
 import type { Board } from "./board.ts";
@@ -18,6 +20,8 @@ import type { SavedRollout } from "./saved_rollout.ts";
 
 /** How often the leader looks at the fleet, if no host has news. */
 const LOOK_MS = 250;
+/** After a longer transfer of its files, a roll-out makes its plan anew. */
+const PLAN_MS = 5_000;
 /** After its own restart, the leader waits this long for the cluster. */
 const REJOIN_MS = 60_000;
 
@@ -33,6 +37,7 @@ export interface Stage {
   readonly fleet: Fleet;
   readonly lease: LeaseKeeper;
   readonly batchLease: BatchLease;
+  readonly sending: Sending;
   isStopped(): boolean;
   /** Starts no further host. */
   stop(why: string): void;
@@ -69,8 +74,14 @@ export class Conductor {
 
   /** @throws {Error} that tells the user why the roll-out has ended. */
   async begin(): Promise<void> {
+    const { clock } = this.#parts;
+    const { board, fleet, sending, isStopped } = this.#stage;
+    const beganMs = clock.nowMs();
+    // The files travel before the lease, so that other roll-outs do not wait for them.
+    await sending.deliver(receiversOf(board.plan, fleet.facts), isStopped);
     // A rollback has stopped other roll-outs, whose last hosts can have started since its plan.
-    if (await this.#takeTurn(isRollback(this.#stage.board.settings))) await this.#lead();
+    const isOutdated = isRollback(board.settings) || clock.nowMs() - beganMs > PLAN_MS;
+    if (await this.#takeTurn(isOutdated)) await this.#lead();
   }
 
   /** Continues after the leader's own restart. @param awayMs how long that has taken. */

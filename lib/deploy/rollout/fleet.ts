@@ -20,6 +20,8 @@ export interface FleetParts {
   readonly clock: Clock;
 }
 
+type Subject = { readonly name: string; readonly version: string; readonly files?: string };
+
 /** The decoded metadata of a live member. */
 type Gossip = Pick<MemberRecord, "tags" | "copies">;
 const GONE: Gossip = { tags: new Map(), copies: [] };
@@ -28,7 +30,7 @@ export class Fleet {
   /** The last answer of each member. */
   readonly facts = new Map<string, HostFacts>();
   readonly #parts: FleetParts;
-  readonly #request: { readonly name: string; readonly version: string };
+  readonly #request: Subject;
   /** When each member was last asked, and when it was asked for the answer that counts. Answers can overtake. */
   readonly #askedMs = new Map<string, number>();
   readonly #answeredMs = new Map<string, number>();
@@ -38,9 +40,9 @@ export class Fleet {
   /** An agent of version 1.3.0 tells only what it would drain at the moment. These are all that it has told. */
   readonly #drained = new Map<string, readonly string[]>();
 
-  constructor(parts: FleetParts, { name, version }: { readonly name: string; readonly version: string }) {
+  constructor(parts: FleetParts, { name, version, files }: Subject) {
     this.#parts = parts;
-    this.#request = { name, version };
+    this.#request = { name, version, ...files && { files } };
   }
 
   async ask(member: string, lease?: Lease, stamp: number = NO_STAMP): Promise<HostFacts | undefined> {

@@ -180,7 +180,16 @@ export class HostTurn {
     const { calls, roster, lease, prepare, settings: { by, observeMs, restartMs, ...settings } } =
       this.#parts;
     const checkMs = settings.checkMs || facts.checkMs || DEFAULT_LIMITS.checkMs;
-    const start = { ...event, process, by, from: roster.localMember().name, checkMs, observeMs, restartMs };
+    const start = {
+      ...event,
+      ...settings.files && { files: settings.files },
+      process,
+      by,
+      from: roster.localMember().name,
+      checkMs,
+      observeMs,
+      restartMs,
+    };
     const run = this.#open(event);
     if (restarts) lease.expectRestart(this.member, true);
     const fault = await prepare(this.member, restarts);

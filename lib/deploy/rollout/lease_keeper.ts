@@ -47,11 +47,22 @@ export class LeaseKeeper {
   constructor(
     parts: KeeperParts,
     fleet: Fleet,
-    { id, name, version, by, from }: Pick<Lease, "id" | "name" | "version" | "by" | "from">,
+    { id, name, version, files, by, from }: Pick<Lease, "id" | "name" | "version" | "files" | "by" | "from">,
   ) {
     this.#parts = parts;
     this.#fleet = fleet;
-    this.#lease = { id, name, version, by, from, claims: [], reserves: [], restarting: [], awayMs: 0 };
+    this.#lease = {
+      id,
+      name,
+      version,
+      ...files && { files },
+      by,
+      from,
+      claims: [],
+      reserves: [],
+      restarting: [],
+      awayMs: 0,
+    };
   }
 
   get id(): number {

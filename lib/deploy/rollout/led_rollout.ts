@@ -2,6 +2,10 @@
 import { errorText } from "../../base/error_text.ts";
 import { BatchLease } from "../batch_lease.ts";
 import { newId } from "../cluster.ts";
+import type { HostFiles } from "../files/host_files.ts";
+import { identityOf } from "../files/identity.ts";
+import { checkFiles, chooseFiles } from "../files/planning.ts";
+import type { Sending } from "../files/sending.ts";
 import { versionIn } from "../retained/entry.ts";
 import { Board } from "./board.ts";
 import { Conductor, type ConductorParts } from "./conductor.ts";
@@ -22,6 +26,7 @@ import { chooseWayBack } from "./rollback_plan.ts";
 import { readRollout, type SavedRollout, type SaveParts, saveRollout } from "./saved_rollout.ts";
 
 export interface LeaderParts extends ConductorParts, SaveParts {
+  readonly files: Pick<HostFiles, "send" | "search">;
   /** How long before the start of this agent its own run of this name has asked for the restart. */
   awayMs(name: string): number;
   onStarted(rollout: Rollout): void;
@@ -40,6 +45,7 @@ export class Rollout {
   readonly #board: Board;
   readonly #leases: Leases;
   readonly #conductor: Conductor;
+  readonly #sending: Sending;
   /** Defined from the moment at which the leader itself may restart. */
   #saved: SavedRollout | undefined = undefined;
   /** The start, and later the end. */
@@ -88,7 +94,11 @@ export class Rollout {
   static async #plan(parts: LeaderParts, settings: Settings): Promise<Rollout> {
     const fleet = new Fleet(parts, settings);
     const plan = await planRollout(parts, fleet, settings, newId(parts.random));
-    return new Rollout(parts, settings, plan, fleet, leasesOf(parts, settings, fleet, plan.id));
+    const files = await chooseFiles(parts.files.search, settings, plan, fleet.facts);
+    // With the files, other hosts are current.
+    if (files !== settings.files) return await Rollout.#plan(parts, { ...settings, files });
+    const checked = checkFiles(settings, plan, fleet.facts);
+    return new Rollout(parts, settings, checked, fleet, leasesOf(parts, settings, fleet, plan.id));
   }
 
   private constructor(
@@ -117,8 +127,10 @@ export class Rollout {
     this.#parts = parts;
     this.#board = board;
     this.#leases = leases;
+    this.#sending = parts.files.send(plan.id, settings);
     this.#conductor = new Conductor(parts, {
       ...leases,
+      sending: this.#sending,
       board,
       fleet,
       isStopped,
@@ -190,15 +202,18 @@ export class Rollout {
 
   /** @param known the number of results that the caller has. */
   progress(known: number): RolloutProgress {
-    return this.#board.progress(known, this.#conductor.patience.text);
+    const sending = this.#sending.view;
+    return { ...this.#board.progress(known, this.#conductor.patience.text), ...sending && { sending } };
   }
 
   /** See {@linkcode Board.view}. */
   view(known?: number): RolloutView {
     const ageMs = Math.round(this.#parts.clock.nowMs() - this.#sinceMs);
     const hasLease = !this.isOver && this.#leases.lease.isHeld;
+    const sending = this.#sending.view;
     return {
       ...this.#board.view(known, this.#conductor.patience.text),
+      ...sending && { sending },
       from: selfOf(this.#parts),
       ageMs,
       hasLease,
@@ -233,6 +248,7 @@ export class Rollout {
     const rollback = rollsBack ? this.#createRollback() : undefined;
     const isRetained = event !== undefined && retained.table.valueOf(event.name)?.place === event.place;
     patience.reset();
+    this.#sending.end();
     board.end = {
       isRetained,
       retainFault: this.#fault,
@@ -248,7 +264,7 @@ export class Rollout {
   #createRollback(): Rollout {
     const { settings: before, plan: { fallback, ...plan } } = this.#board;
     const forward = { retain: false, skipCurrent: false, autoRollback: false };
-    const settings = { ...before, ...fallback!, ...forward, takesBack: [before.version] };
+    const settings = { ...before, files: "", ...fallback!, ...forward, takesBack: [identityOf(before)] };
     const fleet = new Fleet(this.#parts, settings);
     const from = [{
       version: before.version,

@@ -2,6 +2,7 @@
 import { FAILURE, OUTPUT, OUTPUT_LINES } from "../../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { CAUSE } from "../failure.ts";
+import { SENDING_VIEW } from "../files/sending_view.ts";
 
 const NAMES = listOf(TEXT);
 
@@ -60,7 +61,7 @@ export const ROLLOUT_PLAN = objectOf({
   /** Only for a rollback. */
   wayBack: WAY_BACK,
   /** Where `-auto-rollback` would go, with the whole payload. */
-  fallback: objectOf({ version: TEXT, payload: TEXT }),
+  fallback: objectOf({ version: TEXT, payload: TEXT, files: TEXT }, ["files"]),
 }, ["previous", "wayBack", "fallback"]);
 export type RolloutPlan = Of<typeof ROLLOUT_PLAN>;
 
@@ -101,6 +102,7 @@ const STEP_FIELDS = {
   ),
   running: listOf(RUNNING_HOST),
   waiting: described(TEXT, "Why no further host starts for now, unless the batch is full."),
+  sending: described(SENDING_VIEW, "The transfer of its files. Missing if no target has lacked any."),
 };
 
 const END = objectOf({
@@ -119,7 +121,7 @@ export const ROLLOUT_PROGRESS = objectOf({
   /** The present plan, until the client has a result, and again at the end. It can change after a wait. */
   plan: ROLLOUT_PLAN,
   end: END,
-}, ["plan", "end"]);
+}, ["sending", "plan", "end"]);
 export type RolloutProgress = Of<typeof ROLLOUT_PROGRESS>;
 
 /** For everybody else. Its size does not depend on the number of hosts, so its lists can be cut. */
@@ -136,7 +138,7 @@ export const ROLLOUT_VIEW = objectOf({
   ...STEP_FIELDS,
   pending: described(NAMES, "The first targets that have not started."),
   end: objectOf({ summary: TEXT, fault: TEXT, exitCode: NUMBER }),
-}, ["end"]);
+}, ["sending", "end"]);
 export type RolloutView = Of<typeof ROLLOUT_VIEW>;
 
 export const ROLLOUT_STOPPED = objectOf({

@@ -101,8 +101,8 @@ export class RemoteRun {
 
   /** Writes a failure that only the leader has seen into the host's record, and waits for what its check explains. */
   async settle({ cause, text }: Failure): Promise<void> {
-    const { clock, calls, settings: { name, version } } = this.#parts;
-    const tell = () => calls.ask(this.#member, RELAPSE, { name, version, failure: text });
+    const { clock, calls, settings: { name, version, files } } = this.#parts;
+    const tell = () => calls.ask(this.#member, RELAPSE, { name, version, files, failure: text });
     const ask = cause === "relapse" ? tell : () => this.#askStatus();
     // The failure of an agent can be that of the network, and says nothing about the version on its host.
     if (cause === "relapse" && this.#calls.isAlive) {

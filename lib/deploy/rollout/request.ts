@@ -15,6 +15,8 @@ export interface PacedRequest extends Partial<SentOptions> {
 
 export interface RolloutRequest extends PacedRequest {
   readonly payload: Uint8Array | null;
+  /** The id of the set that the client has uploaded. */
+  readonly files?: string | undefined;
 }
 
 export interface RollbackRequest extends PacedRequest {
@@ -36,10 +38,12 @@ export const SETTINGS = objectOf({
   /** In base64. */
   payload: TEXT,
   version: TEXT,
+  /** The id of its set of files; "" for none. */
+  files: TEXT,
   by: TEXT,
   filterNodes: listOf(TEXT),
   filterTags: mapOf(TEXT),
-  /** The versions that a rollback takes back. Any other roll-out has none. */
+  /** The identities (identity.ts) of the versions that a rollback takes back. Any other roll-out has none. */
   takesBack: listOf(TEXT),
   ...OPTION_SCHEMAS,
 });
@@ -56,6 +60,7 @@ export function settingsOf(request: RolloutRequest): Settings {
     name,
     payload: encodePayload(payload),
     version: versionOf(payload),
+    files: request.files ?? "",
     by: userOf(user),
     filterNodes,
     filterTags: Object.fromEntries(filterTags),

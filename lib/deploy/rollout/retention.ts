@@ -14,7 +14,7 @@ import { MINORITY_TEXT } from "./outcome.ts";
  */
 export async function prepareRetention(
   { calls, roster }: FleetParts,
-  { plan, turns }: Board,
+  { plan, turns, settings: { files } }: Board,
   event: PlacedEvent,
 ): Promise<void> {
   if (plan.isMinority) throw new Error(`It is not retained, because ${MINORITY_TEXT}`);
@@ -23,7 +23,7 @@ export async function prepareRetention(
   );
   const members = [...new Set([...earlier.map(({ member }) => member), ...plan.outside])]
     .filter((member) => !hasLeft(roster.member(member)));
-  const adopt = (member: string) => calls.ask(member, ADOPT, event);
+  const adopt = (member: string) => calls.ask(member, ADOPT, { ...event, ...files && { files } });
   const answers = await calls.askEach(members, async (member) => await adopt(member) ?? await adopt(member));
   const doubtful = members.filter((member) => !answers.get(member)?.isAdopted);
   if (doubtful.length === 0) return;

@@ -3,35 +3,37 @@ import { shellWord } from "../../base/shell_command.ts";
 import { listNames } from "../../health/text.ts";
 import { type HeardRollout, PAYLOAD, RUNS, type RunsReply } from "../calls.ts";
 import { Capability, capabilityOf } from "../capability.ts";
+import { identified, identityOf, labelOf, meantBy, partsOf } from "../files/identity.ts";
 import { versionIn } from "../retained/entry.ts";
 import type { RetainedTable } from "../retained/retained_table.ts";
 import { versionText } from "../run_text.ts";
 import { VersionOrder } from "../way_back.ts";
 import { Fleet, type FleetParts } from "./fleet.ts";
 import { behindOutside, findMembers, type Members } from "./members.ts";
-import type { RolloutPlan, Version } from "./progress.ts";
+import type { RolloutPlan } from "./progress.ts";
 import type { Settings } from "./request.ts";
 
 export interface RecordParts extends FleetParts {
   readonly retained: { readonly table: Pick<RetainedTable, "valueOf"> };
 }
 
-/** What the targets remember of one name. */
+/** What the targets remember of one name. Its versions are identities: see identity.ts. */
 interface Past {
   readonly order: VersionOrder;
   readonly replies: ReadonlyMap<string, RunsReply>;
   readonly heard: readonly HeardRollout[];
+  readonly retained: string | undefined;
 }
 
 /**
  * Completes the settings of a rollback with the versions that it takes back, and the one that it goes to.
- * @param wanted the version that the user has named.
+ * @param word the version, or the id of the files, that the user has named.
  * @throws {Error} if the records have no single answer.
  */
 export async function chooseWayBack(
   parts: RecordParts,
   settings: Settings,
-  wanted: string | undefined,
+  word: string | undefined,
 ): Promise<Settings> {
   const { targets } = await findMembers(parts, new Fleet(parts, settings), settings, false);
   if (targets.length === 0) return settings;
@@ -41,13 +43,7 @@ export async function chooseWayBack(
   if (newest === undefined) {
     throw new Error(`No target has a record of '${settings.name}'. 'serf deployed' lists the names`);
   }
-  if (wanted !== undefined && order.originOf(wanted) === undefined) {
-    throw new Error(
-      `No target has a record of the version '${wanted}'. They know ${
-        listNames(order.versions.toReversed().map(quoted))
-      }`,
-    );
-  }
+  const wanted = word === undefined ? undefined : versionMeantBy(word, order);
   const version = wanted ?? onlyWayBack(order, newest);
   const takesBack = wanted === undefined ? [newest] : order.after([wanted]);
   if (takesBack.length === 0) {
@@ -55,7 +51,23 @@ export async function chooseWayBack(
       `${quoted(version)} is the newest version, so no way leads back to it. Name an earlier one, or none`,
     );
   }
-  return { ...settings, version, payload: await payloadOf(parts, settings.name, past, version), takesBack };
+  return {
+    ...settings,
+    ...partsOf(version),
+    payload: await payloadOf(parts, settings.name, past, version),
+    takesBack,
+  };
+}
+
+function versionMeantBy(word: string, { versions }: VersionOrder): string {
+  const meant = meantBy(word, versions);
+  if (meant.length === 1) return meant[0]!;
+  const list = (some: readonly string[]) => listNames(some.toReversed().map(quoted));
+  throw new Error(
+    meant.length === 0
+      ? `No target has a record of the version '${word}'. They know ${list(versions)}`
+      : `'${word}' has had different files: ${list(meant)}. Name one of these`,
+  );
 }
 
 /** Chooses where `-auto-rollback` would go, or says why it cannot. */
@@ -63,16 +75,17 @@ export async function chooseFallback(
   parts: RecordParts,
   settings: Settings,
   targets: readonly string[],
-): Promise<{ readonly fallback?: Required<Version>; readonly warning?: string }> {
+): Promise<{ readonly fallback?: RolloutPlan["fallback"]; readonly warning?: string }> {
   const past = await askPast(parts, settings, targets);
-  const answers = past.order.presentVersions(settings.version);
+  const answers = past.order.presentVersions(identityOf(settings));
   const [version] = answers.keys();
   const cannot = (why: string) => ({ warning: `-auto-rollback will do nothing, because ${why}` });
   if (version === undefined) return cannot("no target has had an earlier version");
   if (answers.size > 1) return cannot(`the targets have different versions: ${answersText(answers)}`);
+  const good = partsOf(version);
   return await payloadOf(parts, settings.name, past, version)
     .then(
-      (payload) => ({ fallback: { version, payload } }),
+      (payload) => ({ fallback: { version: good.version, payload, ...good.files && { files: good.files } } }),
       () => cannot(`no host has the payload of ${quoted(version)}`),
     );
 }
@@ -88,7 +101,7 @@ export async function planWayBack(
   const past = await askPast(parts, settings, plan.targets);
   const { order, replies } = past;
   // A roll-out that the rollback has stopped can have begun a further version.
-  const bad = [...settings.takesBack, ...order.after([...settings.takesBack, settings.version])];
+  const bad = [...settings.takesBack, ...order.after([...settings.takesBack, identityOf(settings)])];
   const affected = new Set(order.hostsWith(bad));
   const targets = plan.targets.filter((name) => replies.has(name));
   const lastState = (name: string) => replies.get(name)!.names[0]?.runs[0]?.state;
@@ -99,12 +112,20 @@ export async function planWayBack(
     !hasGood(name) && !failing.includes(name) && replies.get(name)!.names[0]!.hasRetained
   );
   const behind = [...wouldDeploy, ...behindOutside(fleet, members, settings.version)];
-  const isDue = isRetentionDue(parts, fleet, settings, bad, past.heard, affected.size > 0);
+  const isDue = isRetentionDue(parts, fleet, settings, bad, past, affected.size > 0);
   const isOlder = (name: string) => capabilityOf(fleet.facts.get(name)!) < Capability.records;
   const unanswered = plan.targets.filter((name) => !replies.has(name));
   const present = bad.filter((version) => order.hostsWith([version]).length > 0);
+  const named = [...order.versions, ...bad];
   const from = (present.length > 0 ? present : settings.takesBack.slice(-1)).reverse()
-    .map((version) => order.originOf(version) ?? { version, by: "", from: "", ageMs: 0 });
+    .map((version) => ({
+      by: "",
+      from: "",
+      ageMs: 0,
+      ...order.originOf(version),
+      version: labelOf(version, named),
+    }));
+  const to = { ...versionIn(settings), version: labelOf(identityOf(settings), named) };
   const running = targets.filter((name) => affected.has(name) && lastState(name) === "running");
   return {
     ...plan,
@@ -118,7 +139,7 @@ export async function planWayBack(
       ...plan.warnings,
       ...isDue && behind.length > 0 ? [unretainedText(settings.version, behind)] : [],
     ],
-    wayBack: { from, to: versionIn(settings), retains: isDue && behind.length === 0, running },
+    wayBack: { from, to, retains: isDue && behind.length === 0, running },
   };
 }
 
@@ -129,14 +150,14 @@ export async function planWayBack(
 function isRetentionDue(
   { retained }: RecordParts,
   { facts }: Fleet,
-  { name, version }: Settings,
+  settings: Settings,
   bad: readonly string[],
-  heard: readonly HeardRollout[],
+  { heard, retained: kept }: Past,
   hasAffected: boolean,
 ): boolean {
-  const value = retained.table.valueOf(name);
-  if (value === undefined) return false;
-  if (versionIn(value).version !== version) return bad.includes(versionIn(value).version);
+  const value = retained.table.valueOf(settings.name);
+  if (value === undefined || kept === undefined) return false;
+  if (kept !== identityOf(settings)) return bad.includes(kept);
   const stamps = [
     ...Array.from(facts.values(), ({ lastStamp = 0 }) => lastStamp),
     ...heard.map(({ stamp }) => stamp),
@@ -166,18 +187,30 @@ async function askPast(
     .filter(({ isTarget }) => isTarget || !isSelection);
   const heard = [
     ...new Map(told.sort((a, b) => a.ageMs - b.ageMs).map((each) => [each.stamp, each])).values(),
-  ];
-  const histories = new Map(Array.from(replies, ([member, { names }]) => [member, names[0]?.runs ?? []]));
-  const value = isSelection ? undefined : retained.table.valueOf(name);
-  const kept = value &&
+  ].map((each) => ({ ...each, version: identityOf(each) }));
+  const histories = identified(
+    new Map(Array.from(replies, ([member, { names }]) => [member, names[0]?.runs ?? []])),
+  );
+  const value = retained.table.valueOf(name);
+  const plain = value && versionIn(value);
+  const withFiles = [...answers.values()].map(({ names }) => names[0]?.retained).find((each) =>
+    each && each.version === plain?.version
+  );
+  const identity = plain && identityOf(withFiles ?? plain);
+  const kept = isSelection ? undefined : value &&
     {
-      version: versionIn(value).version,
+      version: identity!,
       by: "",
       from: value.from,
       ageMs: Math.max(0, clock.wallMs() - value.atMs),
     };
   const isUnrun = kept !== undefined && !new VersionOrder(histories, heard).versions.includes(kept.version);
-  return { order: new VersionOrder(histories, isUnrun ? [...heard, kept] : heard), replies, heard };
+  return {
+    order: new VersionOrder(histories, isUnrun ? [...heard, kept] : heard),
+    replies,
+    heard,
+    retained: identity,
+  };
 }
 
 function onlyWayBack(order: VersionOrder, newest: string): string {
@@ -201,12 +234,13 @@ async function payloadOf(
   { calls, retained }: RecordParts,
   name: string,
   { order, replies }: Past,
-  version: string,
+  identity: string,
 ): Promise<string> {
+  const { version } = partsOf(identity);
   const value = retained.table.valueOf(name);
   const isRight = (payload: string | undefined) =>
     payload !== undefined && versionIn({ payload }).version === version;
-  const listed = [order.find(version).payload, value?.payload].find(isRight);
+  const listed = [order.find(identity).payload, value?.payload].find(isRight);
   if (listed !== undefined) return listed;
   const holders = [...replies].filter(([, { names }]) =>
     names[0]?.runs.some((run) => run.version === version)
@@ -231,6 +265,8 @@ function unretainedText(version: string, behind: readonly string[]): string {
   return `${quoted(version)} will not be retained, because ${listNames(behind)} would then deploy it at once`;
 }
 
-function quoted(version: string): string {
+function quoted(identity: string): string {
+  const { version: plain, files } = partsOf(identity);
+  const version = files === "" ? plain : `${plain}@${files}`;
   return version === "" ? versionText({ version }) : shellWord(version) ?? version;
 }

@@ -1,5 +1,6 @@
 /** The directory of lib/files on a real disk. */
 import { statfs } from "node:fs";
+import { attempt } from "../../base/attempt.ts";
 import { systemErrorText } from "../go_errors.ts";
 import type { FileDisk } from "./file_ports.ts";
 import { ownDirectory } from "./new_files.ts";
@@ -84,9 +85,9 @@ export class DenoFileDisk implements FileDisk {
     );
   }
 
-  async close(): Promise<void> {
-    const path = this.#isTemporary ? await this.#creation?.catch(() => undefined) : undefined;
-    if (path !== undefined) await Deno.remove(path, { recursive: true }).catch(() => {});
+  close(): void {
+    const path = this.#path;
+    if (this.#isTemporary && path !== undefined) attempt(() => Deno.removeSync(path, { recursive: true }));
   }
 
   /** An operator can delete the directory at any time, so each write looks for it. */

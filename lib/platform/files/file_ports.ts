@@ -41,7 +41,8 @@ export interface FileDisk {
   remove(name: string): Promise<void>;
   /** Infinity if the system does not tell it. */
   freeBytes(): Promise<number>;
-  close(): Promise<void>;
+  /** Waits for the disk, because the process is about to end. */
+  close(): void;
 }
 
 /** A file that a command reads once. */

@@ -202,6 +202,7 @@ export class FleetHost extends FakePlatform {
   rebuild(): void {
     this.agent.shutdown();
     this.disks.clear();
+    this.largeFiles.disk.files.clear();
     this.runs = [];
   }
 }

@@ -21,7 +21,8 @@ const HARMLESS: Readonly<Record<string, string>> = {
     members.version members.accusers.name members.tcpError checks.to checks.address
     checks.tcpError pings.to refusals.host refusals.member deployed.name deployed.version deployed.state restarting.member
     restarting.name nextStart.missingServers vanishedServices.service unknownNames.name
-    unknownNames.service configWarnings.place unboundCopies.service unhandled undeployed failedRuns.repeat`,
+    unknownNames.service configWarnings.place unboundCopies.service unhandled undeployed failedRuns.repeat
+    awaitedFiles.name`,
   "diagnose": `findings.code findings.text findings.evidence findings.advice findings.members links.to
     links.address links.tcpError unchecked notes drained remarks.text remarks.members
     version`,
@@ -32,15 +33,17 @@ const HARMLESS: Readonly<Record<string, string>> = {
     plan.targets plan.failing plan.interrupted plan.down plan.silent plan.older plan.left plan.withOnce
     plan.current plan.outside plan.previous.version plan.previous.payload plan.warnings
     plan.wayBack.from.version plan.wayBack.from.by plan.wayBack.from.from plan.wayBack.to.version
-    plan.wayBack.to.payload plan.wayBack.running plan.fallback.version plan.fallback.payload`,
+    plan.wayBack.to.payload plan.wayBack.running plan.fallback.version plan.fallback.payload
+    plan.fallback.files sending.id sending.files.name sending.lacking.member`,
   "rollout-watch": `name version by from results.member running.member running.step waiting pending
-    end.summary end.fault`,
+    end.summary end.fault sending.id sending.files.name sending.lacking.member`,
   "deployed": `deployments.name deployments.runs.version deployments.runs.payload deployments.runs.by
     deployments.runs.from deployments.runs.members deployments.retained.version
     deployments.retained.payload deployments.catchingUp deployments.withoutRun rollouts.name
     rollouts.version rollouts.by rollouts.from rollouts.results.member rollouts.running.member
     rollouts.running.step rollouts.waiting rollouts.pending rollouts.end.summary rollouts.end.fault
-    down silent older cut`,
+    deployments.runs.files deployments.runs.label rollouts.sending.id rollouts.sending.files.name
+    rollouts.sending.lacking.member down silent older cut`,
   "retained": `values.name values.payload values.from`,
   "/v1/members": `members.name members.address members.seenFrom members.reason members.tags
     members.copies.service members.copies.value members.version members.accusers.name

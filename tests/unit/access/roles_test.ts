@@ -33,6 +33,8 @@ const EXPECTED: Readonly<Record<Role, readonly string[]>> = {
     "rollback",
     "rollout",
     "rollout-stop",
+    "upload",
+    "upload-begin",
   ],
   admin: [
     "drain",

@@ -74,7 +74,7 @@ Deno.test("parseEventHandler() says what is wrong in an object, and names the ne
     [
       { command: "x", constructor: 1 },
       "Invalid event handler 'x': unknown key 'constructor'. " +
-      "Use one of: command, events, tags, timeout, parallel, once, retained, retries, restarts, drain, check_timeout, only_if, services",
+      "Use one of: command, events, tags, timeout, parallel, once, retained, retries, files, restarts, drain, check_timeout, only_if, services",
     ],
     [{ command: 3 }, "Invalid event handler: 'command' must be a string"],
     [
@@ -143,4 +143,11 @@ Deno.test("findHandlerSlip() finds a list of events that counts as one name", ()
     equal(findHandlerSlip({ command: "x", events: [`user:${name}`] }), text(name));
     equal(findHandlerSlip(`user:${name}=x`), text(name));
   }
+});
+
+Deno.test("a handler with 'files' names its events, and is for each host", () => {
+  const parse = (keys) => () => parseEventHandler({ command: "x", files: true, ...keys });
+  throws(parse({}), /'files' needs 'events' that all have a name/);
+  throws(parse({ events: ["user:deploy", "query:deploy"] }), /'files' needs 'events' that all have a name/);
+  throws(parse({ events: ["user:deploy"], once: true }), /'once' does not go with 'files'/);
 });

@@ -1,0 +1,107 @@
+/** Reads the files of `-file`, and sends them to the agent that will lead the roll-out. */
+import { faultOfFiles, PIECE_BYTES, sizeText } from "../../files/file_set.ts";
+import type { FileInput } from "../../platform/platform.ts";
+import type { RpcClient } from "../../rpc/rpc_client.ts";
+import { type CommandContext, CommandFailure, orFail } from "../command.ts";
+import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";
+import { orFailIfOlder } from "../newer_command.ts";
+import { printable } from "../output.ts";
+import { StatusLine } from "../status_line.ts";
+
+const STANDARD_INPUT = "-";
+const PREFIX = "Error sending the files";
+
+export const FILE_FLAG: FlagSpec = {
+  ...flag(
+    "file",
+    "list",
+    "=PATH",
+    "Send this file to the targets whose handler has 'files'. NAME=PATH gives it another name, and NAME=- reads standard " +
+      "input. May be repeated.",
+    "file",
+  ),
+  isNeverPayload: true,
+};
+
+export interface NamedInput {
+  readonly name: string;
+  readonly path: string;
+  readonly input: FileInput;
+}
+
+/** Opens the files before the agent is asked, so that a wrong path costs no time. */
+export async function openFiles({ flags, platform }: CommandContext): Promise<NamedInput[]> {
+  const named = namedPaths(flags);
+  if (named.length === 0) return [];
+  const ports = await platform.filePorts();
+  const files: NamedInput[] = [];
+  for (const file of named) files.push({ ...file, input: await orFail(PREFIX, ports.openInput(file.path)) });
+  return files;
+}
+
+/** The next roll-out that `client` plans has these files. */
+export async function uploadFiles(
+  { platform: { ui } }: CommandContext,
+  client: RpcClient,
+  files: readonly NamedInput[],
+): Promise<void> {
+  if (files.length === 0) return;
+  const status = new StatusLine(ui);
+  try {
+    const announced = files.map(({ name, input }) => ({ name, bytes: input.size ?? 0 }));
+    await orFailIfOlder(PREFIX, client.ask("upload-begin", announced));
+    for (const file of files) {
+      const show = (bytes: number) =>
+        ui.isTerminal && status.show(`Reading ${file.name} (${sizeText(bytes)})`);
+      await orFail(PREFIX, uploadFile(client, file, show));
+    }
+  } finally {
+    status.hide();
+    for (const { input } of files) input.close();
+  }
+}
+
+/** Reads the next part while the agent stores the previous one. */
+async function uploadFile(
+  client: RpcClient,
+  { name, path, input }: NamedInput,
+  show: (bytes: number) => void,
+): Promise<void> {
+  let sent: Promise<unknown> = Promise.resolve();
+  let total = 0;
+  for (let count = PIECE_BYTES; count === PIECE_BYTES;) {
+    const buffer = new Uint8Array(PIECE_BYTES);
+    [count] = await Promise.all([input.read(buffer), sent]);
+    total += count;
+    sent = client.ask("upload", { name, content: buffer.subarray(0, count) });
+    show(total);
+  }
+  await sent;
+  if (input.size === undefined && total === 0) {
+    throw new Error(`the pipe for ${name} is empty. Check the command that writes to it`);
+  }
+  if (input.size !== undefined && total !== input.size) {
+    throw new Error(`${path} has changed while it was read. Repeat the command when it is complete`);
+  }
+}
+
+function namedPaths(flags: ParsedFlags): Pick<NamedInput, "name" | "path">[] {
+  const named = (flags.list("file") ?? []).map(parseFile);
+  const paths = [flags.text("payload-file"), ...named.map(({ path }) => path)];
+  if (paths.filter((path) => path === STANDARD_INPUT).length > 1) {
+    throw new CommandFailure("Standard input can be read only once. Name a path for the others");
+  }
+  const fault = named.length === 0 ? "" : faultOfFiles(named.map(({ name }) => ({ name, bytes: 0 })), 0);
+  if (fault !== "") throw new CommandFailure(printable`${PREFIX}: ${fault}`);
+  return named;
+}
+
+/** An equals sign after a slash belongs to the path. */
+function parseFile(text: string): Pick<NamedInput, "name" | "path"> {
+  const [, name, path = ""] = /^(?:([^=/\\]*)=)?(.*)$/s.exec(text)!;
+  if (path === "") throw new CommandFailure("-file has no path. Check the variable that it comes from");
+  if (path === STANDARD_INPUT && name === undefined) {
+    throw new CommandFailure("A file from standard input needs a name. Write -file=NAME=-");
+  }
+  return { name: name ?? path.split(/[/\\]/).findLast((part) => part !== "") ?? "", path };
+}

@@ -1,0 +1,63 @@
+/** Gets the files of a retained value before its catch-up opens, so that nothing waits behind a run that cannot start. */
+import type { Clock } from "../../base/ports.ts";
+import { sleep } from "../../support/timing.ts";
+import type { RunFiles } from "./run_files.ts";
+
+/** The pause after a failed attempt doubles within these limits. */
+const AGAIN_MS_MIN = 1_000;
+const AGAIN_MS_MAX = 10_000;
+/** After this time without its files, a host that has served before serves what it has. */
+const OVERDUE_MS = 60_000;
+
+export interface AwaitedParts {
+  readonly clock: Clock;
+  /** It is ready or overdue now. */
+  onChanged(): void;
+  /** Called for each new reason. */
+  onFailure(failure: string): void;
+}
+
+export class AwaitedFiles {
+  readonly files: RunFiles;
+  readonly sinceWallMs: number;
+  isReady = false;
+  isOverdue = false;
+  #isClosed = false;
+
+  /** @param count the number of handlers with `files`. */
+  constructor(parts: AwaitedParts, files: RunFiles, count: number) {
+    this.files = files;
+    this.sinceWallMs = parts.clock.wallMs();
+    void this.#keepTrying(parts, count);
+  }
+
+  /** Leaves the pieces on the disk for the next start of the agent. */
+  stop(): void {
+    this.#isClosed = true;
+  }
+
+  close(): void {
+    this.stop();
+    this.files.close();
+  }
+
+  async #keepTrying({ clock, onChanged, onFailure }: AwaitedParts, count: number): Promise<void> {
+    const overdueAtMs = clock.nowMs() + OVERDUE_MS;
+    let last = "";
+    for (let pauseMs = AGAIN_MS_MIN; !this.#isClosed; pauseMs = Math.min(AGAIN_MS_MAX, 2 * pauseMs)) {
+      const failure = await this.files.prepare(count);
+      if (this.#isClosed) return;
+      this.isReady = failure === "";
+      if (this.isReady) return onChanged();
+      // The amount of free room changes all the time.
+      if (failure.replace(/\d/g, "") !== last.replace(/\d/g, "")) onFailure(failure);
+      last = failure;
+      const leftMs = overdueAtMs - clock.nowMs();
+      if (leftMs <= 0 && !this.isOverdue) {
+        this.isOverdue = true;
+        onChanged();
+      }
+      await sleep(clock, leftMs > 0 ? Math.min(pauseMs, leftMs) : pauseMs);
+    }
+  }
+}

@@ -1,0 +1,40 @@
+/** The requests between members about the files of deployments. Members before 1.5.0 reply with the defaults. */
+import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
+import { FILE_SET } from "../../files/file_set.ts";
+import { PLACE } from "../retained/entry.ts";
+
+/** A set with which a member has run a version. */
+const KNOWN_SET = objectOf({
+  set: FILE_SET,
+  /** The stamp of its last run, or of the run that has taken it back. */
+  stamp: NUMBER,
+  isTakenBack: FLAG,
+  isWhole: FLAG,
+});
+export type KnownSet = Of<typeof KNOWN_SET>;
+
+/** Retained values have no field for their files, because version 1.4.0 would strip it. So hosts ask for them. */
+export const FIND = {
+  kind: "files-find",
+  request: objectOf({ name: TEXT, version: TEXT, id: TEXT, place: PLACE }, ["id", "place"]),
+  /** `placed` is the set with this id, or else that of the deployment at this place. */
+  reply: objectOf({ placed: FILE_SET, sets: listOf(KNOWN_SET) }, ["placed"]),
+};
+export type FindRequest = Of<typeof FIND.request>;
+export type FindReply = Of<typeof FIND.reply>;
+
+export const HOLDS = {
+  kind: "files-holds",
+  request: objectOf({ digest: TEXT }),
+  reply: objectOf({ isWhole: FLAG, hasPart: FLAG }),
+};
+
+/** Lets a target fetch and keep the files of a roll-out for a minute. Without a set, it ends that. */
+export const OFFER = {
+  kind: "files-offer",
+  request: objectOf({ id: NUMBER, name: TEXT, from: TEXT, set: FILE_SET }, ["set"]),
+  reply: objectOf({ presentBytes: NUMBER, isWhole: FLAG, idleMs: NUMBER, failure: TEXT }),
+};
+export const OFFER_MS = 60_000;
+/** A run, and a leader, give up on a transfer that has had no piece for this time. */
+export const STALL_MS = 60_000;

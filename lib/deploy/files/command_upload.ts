@@ -1,0 +1,57 @@
+/** The files that one client sends for its roll-out. They stay until the client is gone, or the roll-out has ended. */
+import type { NamedSize } from "../../files/file_set.ts";
+import type { Claim } from "../../files/file_sets.ts";
+import type { Upload } from "../../files/upload.ts";
+import type { Holdings } from "./holdings.ts";
+import type { Search } from "./search.ts";
+
+export class CommandUpload {
+  readonly #holdings: Holdings;
+  readonly #search: Pick<Search, "known">;
+  readonly #upload: Promise<Upload>;
+  #claim: Claim | undefined = undefined;
+  #isOver = false;
+  #isClosed = false;
+
+  constructor(holdings: Holdings, search: Pick<Search, "known">) {
+    this.#holdings = holdings;
+    this.#search = search;
+    this.#upload = holdings.open().then((sets) => sets.upload());
+  }
+
+  /** True once a roll-out has taken the files. */
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  async announce(files: readonly NamedSize[]): Promise<void> {
+    await (await this.#upload).announce(files);
+  }
+
+  /** @param bytes must not change until the promise settles. */
+  async append(name: string, bytes: Uint8Array): Promise<void> {
+    await (await this.#upload).append(name, bytes);
+  }
+
+  /**
+   * A set that a member has run with this version keeps its id, so that equal ids stand for equal files.
+   * @returns the id. @throws the first error of the upload.
+   */
+  async finish(name: string, version: string): Promise<string> {
+    const uploaded = await (await this.#upload).finish();
+    const known = await this.#search.known(name, version);
+    const set = known.find(({ set }) => set.digest === uploaded.digest)?.set ?? uploaded;
+    if (this.#isClosed) throw new Error("the upload has ended");
+    this.#claim = this.#holdings.claim(set, "");
+    this.#isOver = true;
+    // From then on, this member tells others that it has the set.
+    await this.#claim.firstEnd;
+    return set.id;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#claim?.release();
+    this.#upload.then((upload) => upload.close(), () => {});
+  }
+}

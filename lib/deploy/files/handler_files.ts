@@ -1,0 +1,66 @@
+/** Gives each handler of a run its copy of the files. A run whose handlers take no files costs nothing here. */
+import type { FileSet } from "../../files/file_set.ts";
+import type { Occasion } from "../host/verdict.ts";
+import type { RunFiles } from "./run_files.ts";
+
+export interface FileSource {
+  /** Nothing is fetched before the run asks for copies. */
+  forRun(occasion: Occasion): RunFiles;
+  release(files: RunFiles): void;
+}
+
+export interface HandlerFileParts {
+  readonly files: FileSource;
+  /** Lets the queues of the handlers ask again. */
+  wake(): void;
+}
+
+export class HandlerFiles {
+  /** Why a handler has not got its files when it was its turn; "" if none has failed so. */
+  failure = "";
+  readonly #parts: HandlerFileParts;
+  readonly #occasion: Occasion;
+  #files: RunFiles | undefined = undefined;
+  #isPreparing = false;
+
+  constructor(parts: HandlerFileParts, occasion: Occasion) {
+    this.#parts = parts;
+    this.#occasion = occasion;
+  }
+
+  /** Undefined until it is found. */
+  get set(): FileSet | undefined {
+    return this.#files?.set;
+  }
+
+  /** Why the files do not come; "" while they do. */
+  get fault(): string {
+    return this.#files?.fault ?? "";
+  }
+
+  /** Makes so many copies in advance. @returns the failure, or "". */
+  prepare(count: number): Promise<string> {
+    this.#files ??= this.#parts.files.forRun(this.#occasion);
+    return this.#files.prepare(count);
+  }
+
+  /** For a handler that is next in its queue. After `wait`, the queue is woken. */
+  take(): { readonly path: string } | { readonly failure: string } | "wait" {
+    if (this.#files?.hasCopy) return { path: this.#files.take() };
+    if (this.failure !== "") return { failure: this.failure };
+    if (!this.#isPreparing) void this.#prepareOne();
+    return "wait";
+  }
+
+  /** Call it when the run has its result. */
+  release(): void {
+    if (this.#files !== undefined) this.#parts.files.release(this.#files);
+  }
+
+  async #prepareOne(): Promise<void> {
+    this.#isPreparing = true;
+    this.failure = await this.prepare(1);
+    this.#isPreparing = false;
+    this.#parts.wake();
+  }
+}

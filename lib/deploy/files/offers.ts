@@ -1,0 +1,59 @@
+/** Fetches the files of a roll-out on a target before its turn, and keeps them for the other targets until the end. */
+import type { Clock } from "../../base/ports.ts";
+import type { Of } from "../../base/schema.ts";
+import { Timer } from "../../base/timer_heap.ts";
+import { isValidSet } from "../../files/file_set.ts";
+import type { Claim, Progress } from "../../files/file_sets.ts";
+import { type OFFER, OFFER_MS } from "./calls.ts";
+import type { Holdings } from "./holdings.ts";
+
+const OFFERS_MAX = 16;
+
+export interface OfferParts {
+  readonly clock: Clock;
+  readonly holdings: Pick<Holdings, "claim">;
+  takesFiles(name: string): boolean;
+}
+
+export class Offers {
+  readonly #parts: OfferParts;
+  /** By the id of the roll-out. */
+  readonly #open = new Map<number, { readonly claim: Claim; readonly timer: Timer }>();
+
+  constructor(parts: OfferParts) {
+    this.#parts = parts;
+  }
+
+  answer({ id, name, from, set }: Of<typeof OFFER.request>): Progress {
+    const { clock, holdings, takesFiles } = this.#parts;
+    if (set === undefined || !isValidSet(set) || !takesFiles(name)) {
+      this.#end(id);
+      return refusal("it takes no files");
+    }
+    if (this.#open.get(id)?.claim.set.digest !== set.digest) this.#end(id);
+    if (!this.#open.has(id) && this.#open.size >= OFFERS_MAX) {
+      return refusal(`it fetches ${OFFERS_MAX} other sets`);
+    }
+    const offer = this.#open.get(id) ??
+      { claim: holdings.claim(set, from), timer: new Timer(() => this.#end(id)) };
+    this.#open.set(id, offer);
+    clock.arm(offer.timer, OFFER_MS);
+    return offer.claim.progress;
+  }
+
+  close(): void {
+    for (const { timer } of this.#open.values()) this.#parts.clock.disarm(timer);
+  }
+
+  #end(id: number): void {
+    const offer = this.#open.get(id);
+    if (offer === undefined) return;
+    this.#open.delete(id);
+    this.#parts.clock.disarm(offer.timer);
+    offer.claim.release();
+  }
+}
+
+function refusal(failure: string): Progress {
+  return { presentBytes: 0, isWhole: false, idleMs: 0, failure };
+}

@@ -1,0 +1,60 @@
+/** Decides which sets a host keeps, and which set a deployment gets that names none. */
+import type { FileSet } from "../../files/file_set.ts";
+import { type RecordedRun, summaryOf } from "../host/record.ts";
+import { VersionOrder } from "../way_back.ts";
+import type { KnownSet } from "./calls.ts";
+import { identified, identityOf } from "./identity.ts";
+
+/** So many good sets stay besides the present one, so that a rollback needs no upload. */
+const EARLIER_KEPT = 2;
+
+/** A recorded run with files. */
+export interface Use {
+  readonly set: FileSet;
+  readonly version: string;
+  readonly isOk: boolean;
+  /** See {@linkcode KnownSet}. */
+  readonly stamp: number;
+  readonly isTakenBack: boolean;
+}
+
+/** A record is replaced, never changed, and each review needs the uses of all names. */
+const knownUses = new WeakMap<readonly RecordedRun[], readonly Use[]>();
+
+/** @param runs of one name, the oldest first, like the result. */
+export function usesOf(runs: readonly RecordedRun[]): readonly Use[] {
+  const uses = knownUses.get(runs) ?? (runs.some(({ files }) => files) ? findUses(runs) : []);
+  knownUses.set(runs, uses);
+  return uses;
+}
+
+function findUses(runs: readonly RecordedRun[]): Use[] {
+  const summaries = runs.map((run) => summaryOf(run, runs.at(-1)!.atMs));
+  const order = new VersionOrder(identified(new Map([["", summaries.toReversed()]])));
+  return runs.flatMap(({ files: set, state, place }, index) => {
+    const { version } = summaries[index]!;
+    if (set === undefined || version === undefined) return [];
+    const isTakenBack = order.isTakenBack(identityOf({ version, files: set.id }));
+    const stamp = (isTakenBack && runs[index + 1]?.place || place)?.stamp ?? 0;
+    return { set, version, isOk: state === "ok", stamp, isTakenBack };
+  });
+}
+
+/** @param uses of one name, the oldest first. */
+export function keptSets(uses: readonly Use[]): FileSet[] {
+  const present = uses.at(-1);
+  if (present === undefined) return [];
+  const good = uses.filter(({ isOk, isTakenBack }) => isOk && !isTakenBack).reverse();
+  return firstOfEachSet([present, ...good]).slice(0, 1 + EARLIER_KEPT).map(({ set }) => set);
+}
+
+/** The newest set that a member has whole. The member with the latest word about a set tells if it is taken back. */
+export function newestSet(known: readonly KnownSet[]): FileSet | undefined {
+  const whole = new Set(known.filter(({ isWhole }) => isWhole).map(({ set }) => set.digest));
+  const latest = known.toSorted((a, b) => b.stamp - a.stamp || Number(b.isTakenBack) - Number(a.isTakenBack));
+  return firstOfEachSet(latest).find(({ set, isTakenBack }) => !isTakenBack && whole.has(set.digest))?.set;
+}
+
+export function firstOfEachSet<T extends { readonly set: FileSet }>(items: readonly T[]): T[] {
+  return Array.from(Map.groupBy(items, ({ set }) => set.digest).values(), ([first]) => first!);
+}

@@ -1,0 +1,107 @@
+/** The files of one run: it finds their set, waits for its transfer, and makes a private copy for each handler. */
+import { errorText } from "../../base/error_text.ts";
+import type { Clock } from "../../base/ports.ts";
+import { type FileSet, filesText } from "../../files/file_set.ts";
+import type { Claim } from "../../files/file_sets.ts";
+import type { PrivateCopy } from "../../files/private_copy.ts";
+import { waitAtMost } from "../../support/timing.ts";
+import { STALL_MS } from "./calls.ts";
+
+const LOOK_MS = 1_000;
+/** Without a piece for this time, people are told that nobody has the files. */
+const QUIET_MS = 10_000;
+const ADVICE = "Start a host that has them, or roll out with -file";
+const NO_SET_TEXT = `no live member has the files of this version. ${ADVICE}`;
+
+export interface RunFileParts {
+  readonly clock: Clock;
+  /** Finds the set, and claims it. @returns undefined if there is none now. */
+  claim(): Promise<Claim | undefined>;
+}
+
+export class RunFiles {
+  /** True after a handler has got a copy. */
+  isUsed = false;
+  readonly #parts: RunFileParts;
+  readonly #unused: PrivateCopy[] = [];
+  readonly #used: PrivateCopy[] = [];
+  readonly #closed = Promise.withResolvers<void>();
+  #claim: Claim | undefined = undefined;
+  /** The copy that is being made. It resolves with its failure, or "". */
+  #copying: Promise<string> | undefined = undefined;
+  #failure = "";
+  #isClosed = false;
+
+  constructor(parts: RunFileParts) {
+    this.#parts = parts;
+  }
+
+  /** Why the files do not come; "" while they do. */
+  get fault(): string {
+    const claim = this.#claim;
+    if (claim === undefined || this.#copying === undefined) return this.#failure;
+    return claim.progress.idleMs >= QUIET_MS
+      ? lostText(claim.set)
+      : claim.progress.presentBytes > 0
+      ? ""
+      : this.#failure;
+  }
+
+  /** Undefined until it is found. */
+  get set(): FileSet | undefined {
+    return this.#claim?.set;
+  }
+
+  get hasCopy(): boolean {
+    return this.#unused.length > 0;
+  }
+
+  /** Waits until there are so many unused copies. After a failure, a further call continues. @returns the failure, or "". */
+  async prepare(count: number): Promise<string> {
+    while (this.#unused.length < count) {
+      if (this.#isClosed) return "the run has ended";
+      this.#copying ??= this.#copy().finally(() => this.#copying = undefined);
+      let failure: string | undefined;
+      const ended = this.#copying.then((result) => failure = result);
+      await waitAtMost(this.#parts.clock, Promise.race([ended, this.#closed.promise]), LOOK_MS);
+      if (failure) return this.#failure = failure;
+      if (this.#claim !== undefined && this.#claim.progress.idleMs >= STALL_MS) {
+        return lostText(this.#claim.set);
+      }
+    }
+    return this.#failure = "";
+  }
+
+  /** The directory for one handler. There must be an unused copy. */
+  take(): string {
+    const copy = this.#unused.pop()!;
+    this.#used.push(copy);
+    this.isUsed = true;
+    return copy.path;
+  }
+
+  /** Deletes the copies. Idempotent. */
+  close(): void {
+    this.#isClosed = true;
+    this.#closed.resolve();
+    this.#claim?.release();
+    for (const copy of [...this.#unused.splice(0), ...this.#used.splice(0)]) void copy.remove();
+  }
+
+  async #copy(): Promise<string> {
+    try {
+      this.#claim ??= await this.#parts.claim();
+      if (this.#claim === undefined) return NO_SET_TEXT;
+      if (!this.#isClosed) this.#unused.push(await this.#claim.copy());
+      return "";
+    } catch (error) {
+      return errorText(error);
+    } finally {
+      if (this.#isClosed) this.close();
+    }
+  }
+}
+
+function lostText(set: FileSet): string {
+  return `no live member has all of ${filesText(set)}. ${ADVICE}`;
+}

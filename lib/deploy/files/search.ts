@@ -1,0 +1,121 @@
+/** Asks members for sets of files. In a large cluster, a host asks only as many as it needs. */
+import type { Random } from "../../base/ports.ts";
+import { shuffle } from "../../base/sampling.ts";
+import { type FileSet, isValidSet } from "../../files/file_set.ts";
+import { peersOf, type Roster } from "../cluster.ts";
+import type { PeerCall, PeerCalls } from "../peer_calls.ts";
+import { FIND, type FindReply, type FindRequest, HOLDS, type KnownSet } from "./calls.ts";
+import { newestSet } from "./rules.ts";
+
+/** The number of members that are asked at first. It doubles each time. */
+const FIRST_WAVE = 8;
+/** A search that its caller repeats asks at most so many random members. */
+const REPEATED_MAX = 120;
+/** A host takes the newest set that so many members with a set know. */
+const WITNESSES = 32;
+const HOLDERS_MAX = 8;
+
+export interface SearchParts {
+  readonly roster: Roster;
+  readonly calls: Pick<PeerCalls, "ask" | "askEach">;
+  readonly random: Random;
+}
+
+export class Search {
+  readonly #parts: SearchParts;
+
+  constructor(parts: SearchParts) {
+    this.#parts = parts;
+  }
+
+  /** The set of the deployment at a place, if one of some random members knows it. */
+  async placed(request: FindRequest): Promise<FileSet | undefined> {
+    const isEnough = (replies: readonly FindReply[]) => placedIn(replies) !== undefined;
+    return placedIn([
+      ...(await this.#ask(FIND, request, this.#members().slice(0, REPEATED_MAX), isEnough)).values(),
+    ]);
+  }
+
+  /** The set with the id in the request. @param likely is asked first, after this member. */
+  async named(request: FindRequest, likely: string): Promise<FileSet | undefined> {
+    const { roster, calls } = this.#parts;
+    const isNamed = ({ placed }: FindReply) =>
+      placed !== undefined && placed.id === request.id && isValidSet(placed);
+    for (const member of [roster.localMember().name, likely]) {
+      const reply = await calls.ask(member, FIND, request);
+      if (reply !== undefined && isNamed(reply)) return reply.placed;
+    }
+    const replies = await this.#ask(FIND, request, this.#members(), (all) => all.some(isNamed));
+    return [...replies.values()].find(isNamed)?.placed;
+  }
+
+  /** The set that other hosts have taken for this deployment, or else the newest one for its version. */
+  async forEvent(request: FindRequest): Promise<FileSet | undefined> {
+    const isEnough = (replies: readonly FindReply[]) =>
+      placedIn(replies) !== undefined ||
+      replies.filter(({ sets }) => sets.length > 0).length >= WITNESSES &&
+        newestSet(knownIn(replies)) !== undefined;
+    const replies = [...(await this.#ask(FIND, request, this.#members(), isEnough)).values()];
+    return placedIn(replies) ?? newestSet(knownIn(replies));
+  }
+
+  /** What all members know about a version. */
+  async known(name: string, version: string): Promise<KnownSet[]> {
+    const { calls } = this.#parts;
+    const replies = await calls.askEach(
+      this.#members(),
+      (member) => calls.ask(member, FIND, { name, version }),
+    );
+    return knownIn([...replies.values()]);
+  }
+
+  /** Members with the whole set, or else with parts of it. @param likely are asked first, and alone. */
+  async holders({ digest }: FileSet, likely: readonly string[]): Promise<string[]> {
+    const { roster, calls } = this.#parts;
+    const peers = this.#members().slice(1, REPEATED_MAX);
+    for (const member of likely.filter((name) => name !== roster.localMember().name)) {
+      if ((await calls.ask(member, HOLDS, { digest }))?.isWhole) return [member];
+    }
+    const replies = [
+      ...await this.#ask(HOLDS, { digest }, peers, (all) => all.some(({ isWhole }) => isWhole)),
+    ];
+    const holding = replies.filter(([, { hasPart }]) => hasPart);
+    holding.sort(([, a], [, b]) => Number(b.isWhole) - Number(a.isWhole));
+    return holding.slice(0, HOLDERS_MAX).map(([member]) => member);
+  }
+
+  /** This member, and then the others in a random order. */
+  #members(): string[] {
+    const { roster, random } = this.#parts;
+    const peers = peersOf(roster);
+    shuffle(peers, random);
+    return [roster.localMember().name, ...peers];
+  }
+
+  async #ask<Request, Reply>(
+    call: PeerCall<Request, Reply>,
+    request: NoInfer<Request>,
+    members: readonly string[],
+    isEnough: (replies: readonly Reply[]) => boolean,
+  ): Promise<Map<string, Reply>> {
+    const { calls } = this.#parts;
+    const replies = new Map<string, Reply>();
+    for (let at = 0; at < members.length; at += at + FIRST_WAVE) {
+      const wave = await calls.askEach(
+        members.slice(at, 2 * at + FIRST_WAVE),
+        (member) => calls.ask(member, call, request),
+      );
+      for (const [member, reply] of wave) replies.set(member, reply);
+      if (isEnough([...replies.values()])) break;
+    }
+    return replies;
+  }
+}
+
+function placedIn(replies: readonly FindReply[]): FileSet | undefined {
+  return replies.find(({ placed }) => placed !== undefined && isValidSet(placed))?.placed;
+}
+
+function knownIn(replies: readonly FindReply[]): KnownSet[] {
+  return replies.flatMap(({ sets }) => sets).filter(({ set }) => isValidSet(set));
+}
