@@ -9,7 +9,8 @@ export type Histories = ReadonlyMap<string, readonly RunSummary[]>;
 /** A start of a version on a host. For a roll-out of which no record is left, the host is missing. */
 interface Start extends Origin {
   readonly member?: string;
-  readonly isCatchUp: boolean;
+  /** True if it does not roll the version out again: a catch-up, or a roll-out whose runs tell what it did. */
+  readonly isEcho: boolean;
 }
 
 export class VersionOrder {
@@ -19,15 +20,14 @@ export class VersionOrder {
   /** Each version that was taken back, with the one that a host has gone to. */
   readonly #takenBack = new Map<string, string>();
 
-  /** @param heard roll-outs and retained values, which count if no host has a run of them. */
+  /** @param heard roll-outs and retained values. The hosts that have run them first may be gone. */
   constructor(histories: Histories, heard: readonly Omit<HeardRollout, "stamp" | "isTarget">[] = []) {
     this.#histories = histories;
     const starts = [...histories].flatMap(([member, runs]) => startsOf(member, runs));
-    const unrecorded = heard.filter(({ version, ageMs }) =>
-      !starts.some((start) => start.version === version && start.ageMs <= ageMs)
-    );
+    const isRecorded = ({ version, ageMs }: Origin) =>
+      starts.some((start) => start.version === version && start.ageMs <= ageMs);
     const present = new Map<string | undefined, string>();
-    const all: Start[] = [...starts, ...unrecorded.map((each) => ({ ...each, isCatchUp: false }))];
+    const all: Start[] = [...starts, ...heard.map((each) => ({ ...each, isEcho: isRecorded(each) }))];
     for (const start of all.sort((a, b) => b.ageMs - a.ageMs)) {
       this.#onStart(start, present.get(start.member));
       if (start.member !== undefined) present.set(start.member, start.version);
@@ -110,11 +110,11 @@ export class VersionOrder {
   }
 
   /** @param left the version that the host had begun before. */
-  #onStart({ version, by, from, ageMs, isCatchUp }: Start, left: string | undefined): void {
+  #onStart({ version, by, from, ageMs, isEcho }: Start, left: string | undefined): void {
     const { versions } = this;
     const rank = versions.indexOf(version);
     const isBack = rank >= 0 && left !== undefined && rank < versions.indexOf(left);
-    const isAgain = !isCatchUp && left !== version && this.#takenBack.delete(version);
+    const isAgain = !isEcho && left !== version && this.#takenBack.delete(version);
     if (isBack) this.#takenBack.set(left, version);
     else if (isAgain) this.#origins.delete(version);
     if (!this.#origins.has(version)) this.#origins.set(version, { version, by, from, ageMs });
@@ -126,6 +126,6 @@ function startsOf(member: string, runs: readonly RunSummary[]): Start[] {
   let ageMs = 0;
   return runs.flatMap(({ version, by, from, way, ...run }) => {
     ageMs = Math.max(ageMs, run.ageMs);
-    return version === undefined ? [] : { version, by, from, ageMs, member, isCatchUp: way === "catch-up" };
+    return version === undefined ? [] : { version, by, from, ageMs, member, isEcho: way === "catch-up" };
   }).reverse();
 }

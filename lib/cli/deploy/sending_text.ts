@@ -9,7 +9,9 @@ const EMPTY_CELL = "\u2591";
 /** Such as `Sending app.tar.gz (38 MB) to 3 hosts`, a bar of blocks, and `2 s`. */
 export function sendingBar(view: SendingView): string {
   const full = Math.floor(BAR_CELLS * Math.min(1, Math.max(0, view.share)));
-  return `${sendingText(view)}  ${FULL_CELL.repeat(full)}${EMPTY_CELL.repeat(BAR_CELLS - full)}  ${secondsOf(view)} s`;
+  return `${sendingText(view)}  ${FULL_CELL.repeat(full)}${EMPTY_CELL.repeat(BAR_CELLS - full)}  ${
+    secondsOf(view)
+  } s`;
 }
 
 /** For a log. It changes only with each quarter, and at the end. */

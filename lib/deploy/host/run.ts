@@ -179,7 +179,7 @@ export class Run {
   /** Records that these handlers need not run for this deployment. */
   excuse(handlers: readonly EventHandler[]): void {
     this.#hasBegun = true;
-    this.#record.mark(handlers, this.#host.situationOf(this));
+    this.#record.excuse(handlers, this.#host.situationOf(this));
   }
 
   /** Waits for this time, or until an interruption. */
@@ -275,7 +275,10 @@ export class Run {
     return "start";
   }
 
-  /** Lets the handler start when its record is on the disk. A full disk stops only one that restarts: another may clean it up. */
+  /**
+   * Saves the record, and then lets the handler start. If the disk is full, only a run that restarts fails, because it
+   * could not continue. Any other handler may be the one that cleans the disk up.
+   */
   async #saveStart(part: Part): Promise<void> {
     part.state = "saving";
     const fault = await this.#host.records.save();

@@ -30,8 +30,20 @@ export class RunRecord {
     return this.#run;
   }
 
+  /** Marks handlers that need not run. If a repeated catch-up needs none, its failed attempt counts as a success. */
+  excuse(handlers: readonly EventHandler[], situation: Situation): void {
+    const failed = this.#run === undefined && this.#occasion.way === "catch-up"
+      ? failedAttempt(situation)
+      : undefined;
+    if (failed !== undefined) {
+      const { cause: _, ...run } = failed;
+      this.#run = { ...run, state: "ok", failure: "" };
+    }
+    this.#mark(handlers, situation);
+  }
+
   /** Raises the marks of these handlers, so that they do not run for this deployment again. */
-  mark(handlers: readonly EventHandler[], situation: Situation): void {
+  #mark(handlers: readonly EventHandler[], situation: Situation): void {
     let { record } = situation;
     for (const handler of handlers) {
       const mark = markFor(this.#occasion, handler, situation);
@@ -52,15 +64,18 @@ export class RunRecord {
       this.#run = { ...run, hasRetained: run.hasRetained || handlers.some(({ retained }) => retained) };
     }
     if (this.#run !== undefined && files !== undefined) this.#run = { ...this.#run, files };
-    this.mark(handlers, situation);
+    this.#mark(handlers, situation);
   }
 
-  /** Changes the recorded run, if there is one. */
+  /** Changes the recorded run, unless there is none, or its repetition has taken its entry. */
   change(change: (run: RecordedRun) => RecordedRun): void {
     if (this.#run === undefined) return;
     const { records } = this.#host;
+    const record = records.of(this.#occasion.name);
+    const { id, retries } = this.#run;
+    if (record.runs.some((run) => run.id === id && run.retries !== retries)) return;
     this.#run = change(this.#run);
-    records.put(records.of(this.#occasion.name), this.#run);
+    records.put(record, this.#run);
   }
 
   #newRun(situation: Situation): RecordedRun {

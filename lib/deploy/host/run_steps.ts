@@ -67,15 +67,18 @@ export class RunSteps {
       return refusal;
     }
     if (this.#unneeded.size > 0 && this.#count(handlers) === 0) {
-      run.excuse(handlers);
+      run.excuse(plan.find(tags));
       return void run.enter("skipped");
     }
     const lack = await this.#fetch(handlers);
     if (lack?.cause === "killed") this.#recordAttempt(handlers);
     if (lack !== undefined) return lack;
     await this.#drain(handlers, plan.isUnused);
-    const failure = await this.#handle(handlers, find, plan, tags) ??
-      await this.#awaitRestart(plan.restartMs);
+    const unneeded = plan.find(tags).filter(({ script }) => this.#unneeded.has(script));
+    const handled = await this.#handle(handlers, find, plan, tags);
+    // Their marks come last, because a handler without a mark would inherit them, and would not run.
+    if (run.id !== undefined && unneeded.length > 0) run.excuse(unneeded);
+    const failure = handled ?? await this.#awaitRestart(plan.restartMs);
     if (failure?.cause === "killed") this.#recordAttempt(handlers);
     return await this.#check(failure, plan.checkMs);
   }
@@ -104,7 +107,6 @@ export class RunSteps {
 
   async #testConditions(handlers: readonly EventHandler[], tags: Tags): Promise<Failure | undefined> {
     const run = this.#run;
-    const unneeded = [];
     for (const handler of handlers.filter(({ onlyIf }) => onlyIf !== undefined)) {
       const watcher = {
         signal: run.signal,
@@ -116,10 +118,8 @@ export class RunSteps {
         tags,
       }, watcher);
       if (failure !== "") return run.interruption ?? failureOf(failure);
-      if (!isNeeded) unneeded.push(handler);
+      if (!isNeeded) this.#unneeded.add(handler.script);
     }
-    for (const { script } of unneeded) this.#unneeded.add(script);
-    if (unneeded.length > 0) run.excuse(unneeded);
     return undefined;
   }
 

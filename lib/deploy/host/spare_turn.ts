@@ -11,7 +11,7 @@ export interface TurnParts extends BatchParts {
 
 /**
  * Calls `work` if this host gets the turn of these services, and another host serves each of them. The lease is not
- * renewed, so that a run that hangs blocks no roll-out. By then, gossip has told everybody of the drain.
+ * renewed, so that a run that hangs blocks no roll-out. When it runs out, gossip has long told everybody of the drain.
  */
 export async function whenSpare(
   parts: TurnParts,

@@ -49,6 +49,8 @@ export class Conductor {
   readonly #stage: Stage;
   #event: PlacedEvent | undefined = undefined;
   #news = Promise.withResolvers<void>();
+  /** When it first had its lease. */
+  #firstTurnMs: number | undefined = undefined;
   #isFailure = false;
 
   constructor(parts: ConductorParts, stage: Stage) {
@@ -128,6 +130,7 @@ export class Conductor {
       const stamps = Array.from(fleet.facts.values(), ({ lastStamp }) => lastStamp);
       const place = order.take(name, [...stamps, retained.table.get(name)?.place.stamp]);
       this.#event = { name, payload, lTime: `${order.time}`, place };
+      this.#firstTurnMs ??= this.#parts.clock.nowMs();
       lease.keep(place.stamp);
       this.patience.reset();
       return true;
@@ -151,7 +154,8 @@ export class Conductor {
 
   async #planAgain(): Promise<void> {
     const { board, fleet } = this.#stage;
-    board.adopt(await planRollout(this.#parts, fleet, board.settings, board.plan.id));
+    const leadingMs = this.#firstTurnMs === undefined ? 0 : this.#parts.clock.nowMs() - this.#firstTurnMs;
+    board.adopt(await planRollout(this.#parts, fleet, board.settings, board.plan.id, leadingMs));
     if (board.plan.targets.length === 0) {
       throw new Error("No target is left after the wait. Check the members");
     }
@@ -192,6 +196,9 @@ export class Conductor {
         return board.skip(this.#event!, step.hosts);
       case "start": {
         const hosts = new Set(step.hosts);
+        // The members hear of the version before any host can fail with it, so that a rollback takes back no other one.
+        if (!isRollback(board.settings)) lease.onBegun();
+        this.patience.onStarted();
         for (const turn of board.turns) if (hosts.has(turn.member)) void turn.start(this.#event!);
         return await this.#idle();
       }
@@ -250,7 +257,8 @@ export class Conductor {
       if (await lease.acquire(board.plan.targets, true) !== undefined) {
         return await this.#takeTurn(true) ? undefined : "over";
       }
-    } else await lease.confirm();
+    }
+    await lease.confirm();
     let step = this.#decide();
     if (step.action === "skip") {
       board.skip(this.#event!, step.hosts);

@@ -13,7 +13,7 @@ const RENEW_MS = LEASE_MS / 3;
 const RENEWED_MAX = 16;
 /** The roll-out waits this long for members that only have to be told something. */
 const TELL_MS = 1_000;
-/** A member that has restarted can give the lease to a waiting roll-out, which gives it back within this time. */
+/** The pause before a refused renewal is repeated. After its restart, a member can lend the lease to a waiting roll-out for a moment. */
 const BORROWED_MS = 2_000;
 const RESTARTING_MAX = 64;
 

@@ -15,13 +15,7 @@ import { LeaseKeeper } from "./lease_keeper.ts";
 import type { Outcome } from "./outcome.ts";
 import { planRollout } from "./planner.ts";
 import type { RolloutPlan, RolloutProgress, RolloutView } from "./progress.ts";
-import {
-  isRollback,
-  type RollbackRequest,
-  type RolloutRequest,
-  type Settings,
-  settingsOf,
-} from "./request.ts";
+import { type RollbackRequest, type RolloutRequest, type Settings, settingsOf } from "./request.ts";
 import { chooseWayBack } from "./rollback_plan.ts";
 import { readRollout, type SavedRollout, type SaveParts, saveRollout } from "./saved_rollout.ts";
 
@@ -34,6 +28,9 @@ export interface LeaderParts extends ConductorParts, SaveParts {
   onRestart(rollout: Rollout, member: string): void;
   onEnded(rollout: Rollout): void;
 }
+
+/** A rollback has none of these options. */
+const FORWARD_OFF = { retain: false, skipCurrent: false, autoRollback: false };
 
 interface Leases {
   readonly lease: LeaseKeeper;
@@ -62,13 +59,7 @@ export class Rollout {
 
   /** Like {@linkcode plan}. @throws {Error} also if the records have no single way back. */
   static async planRollback(parts: LeaderParts, request: RollbackRequest): Promise<Rollout> {
-    const settings = settingsOf({
-      ...request,
-      payload: null,
-      retain: false,
-      skipCurrent: false,
-      autoRollback: false,
-    });
+    const settings = settingsOf({ ...request, payload: null, ...FORWARD_OFF });
     return await Rollout.#plan(parts, await chooseWayBack(parts, settings, request.version));
   }
 
@@ -240,9 +231,9 @@ export class Rollout {
     const { lease, batchLease } = this.#leases;
     const { event, patience, mustRollBack } = this.#conductor;
     const board = this.#board;
-    const rollsBack = mustRollBack && !this.#isDismissed && roster.state === "alive";
     for (const turn of board.turns) turn.abandon("the roll-out has ended before its result");
     await Promise.all(board.turns.map(({ reported }) => reported));
+    const rollsBack = mustRollBack && !this.#isDismissed && roster.state === "alive";
     if (!rollsBack) await Promise.all([lease.release(), batchLease.release()]);
     if (this.#saved !== undefined && roster.state !== "shutdown") await saveRollout(this.#parts, undefined);
     const rollback = rollsBack ? this.#createRollback() : undefined;
@@ -263,8 +254,7 @@ export class Rollout {
   /** The rollback of `-auto-rollback`. It takes over the leases, and makes its real plan when it starts. */
   #createRollback(): Rollout {
     const { settings: before, plan: { fallback, ...plan } } = this.#board;
-    const forward = { retain: false, skipCurrent: false, autoRollback: false };
-    const settings = { ...before, files: "", ...fallback!, ...forward, takesBack: [identityOf(before)] };
+    const settings = { ...before, files: "", ...fallback!, ...FORWARD_OFF, takesBack: [identityOf(before)] };
     const fleet = new Fleet(this.#parts, settings);
     const from = [{
       version: before.version,
@@ -288,7 +278,6 @@ export class Rollout {
     const { lease, batchLease } = this.#leases;
     const { settings } = this.#board;
     batchLease.onStarted();
-    if (!isRollback(settings)) lease.onBegun();
     if (restarts && member === selfOf(this.#parts)) {
       const fault = await this.#save(this.#snapshot());
       if (fault !== "") return `it leads the roll-out, which would not survive its restart: ${fault}`;

@@ -15,6 +15,8 @@ export class Patience {
   /** The id of the lease that it waits for; 0 for a spare host. */
   #cause: number | undefined = undefined;
   #endMs = 0;
+  /** How long it has waited for a spare host since the last start, and when it last looked. */
+  readonly #spare = { waitedMs: 0, atMs: 0 };
 
   constructor(clock: Pick<Clock, "nowMs">, waitMs: number) {
     this.#clock = clock;
@@ -33,11 +35,21 @@ export class Patience {
   /** @returns like {@linkcode forTurn}. */
   forSpare({ host, service, needed }: Shortage): string {
     const others = needed === 1 ? "another host" : `${needed} other hosts`;
+    const atMs = this.#clock.nowMs();
+    // These waits add up, because two roll-outs without a spare host can pass the turn to each other for ever.
+    if (this.#cause !== 0) this.#endMs = atMs + this.#waitMs - this.#spare.waitedMs;
+    else this.#spare.waitedMs += atMs - this.#spare.atMs;
+    this.#spare.atMs = atMs;
+    this.#cause = 0;
     return this.#wait(
       0,
       `${others} to serve ${service} before ${host} goes`,
       "-min-healthy=0 lets it go anyway",
     );
+  }
+
+  onStarted(): void {
+    this.#spare.waitedMs = 0;
   }
 
   reset(): void {

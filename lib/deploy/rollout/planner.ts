@@ -10,12 +10,16 @@ import type { RolloutPlan, Version } from "./progress.ts";
 import { amountOf, isRollback, type Settings } from "./request.ts";
 import { chooseFallback, planWayBack, type RecordParts } from "./rollback_plan.ts";
 
-/** @throws {Error} for a selection that is invalid, or probably not what the user means. */
+/**
+ * @param leadingMs the time since the roll-out first had its lease; 0 before that.
+ * @throws {Error} for a selection that is invalid, or probably not what the user means.
+ */
 export async function planRollout(
   parts: RecordParts,
   fleet: Fleet,
   settings: Settings,
   id: number,
+  leadingMs = 0,
 ): Promise<RolloutPlan> {
   const members = await findMembers(parts, fleet, settings, settings.retain || isRollback(settings));
   const { targets, selected, warnings } = members;
@@ -35,7 +39,7 @@ export async function planRollout(
     warnings,
   };
   const specific = isRollback(settings)
-    ? await planWayBack(parts, fleet, settings, members, plan)
+    ? await planWayBack(parts, fleet, settings, members, plan, leadingMs)
     : await planForward(parts, fleet, settings, members, plan);
   const retains = retainsWith(settings, specific) && targets.length > 0;
   return {

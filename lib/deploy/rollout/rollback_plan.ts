@@ -35,8 +35,13 @@ export async function chooseWayBack(
   settings: Settings,
   word: string | undefined,
 ): Promise<Settings> {
-  const { targets } = await findMembers(parts, new Fleet(parts, settings), settings, false);
-  if (targets.length === 0) return settings;
+  const { targets, warnings } = await findMembers(parts, new Fleet(parts, settings), settings, false);
+  if (targets.length === 0) {
+    throw new Error(
+      warnings[0] ??
+        `No selected member that answers has a handler for 'user:${settings.name}'. Check the name, and 'serf members'`,
+    );
+  }
   const past = await askPast(parts, settings, targets);
   const { order } = past;
   const newest = order.versions.at(-1);
@@ -97,11 +102,14 @@ export async function planWayBack(
   settings: Settings,
   members: Members,
   plan: RolloutPlan,
+  leadingMs: number,
 ): Promise<RolloutPlan> {
   const past = await askPast(parts, settings, plan.targets);
   const { order, replies } = past;
-  // A roll-out that the rollback has stopped can have begun a further version.
-  const bad = [...settings.takesBack, ...order.after([...settings.takesBack, identityOf(settings)])];
+  // A roll-out that the rollback has stopped can have begun a further version. One to which it has yielded is a repair.
+  const stopped = order.after([...settings.takesBack, identityOf(settings)])
+    .filter((version) => order.originOf(version)!.ageMs >= leadingMs);
+  const bad = [...settings.takesBack, ...stopped];
   const affected = new Set(order.hostsWith(bad));
   const targets = plan.targets.filter((name) => replies.has(name));
   const lastState = (name: string) => replies.get(name)!.names[0]?.runs[0]?.state;

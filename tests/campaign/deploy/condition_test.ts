@@ -90,3 +90,30 @@ async function restartWithLargeEvents(fleet) {
   }
   await fleet.start();
 }
+
+Deno.test("A new host runs its second handler if only_if skips the first", async () => {
+  const second = { ...HANDLER, command: "deploy assets" };
+  const [fleet, leader, h1] = await startLed(1, ([host]) => {
+    host.configure({ eventHandlers: [{ ...HANDLER, only_if: "due" }, second] });
+    answer(host, "due", () => [99]);
+  }, 0);
+  await fleet.retain(leader, "v1");
+  await fleet.pass(10_000);
+  await h1.start(leader);
+  await fleet.pass(30_000);
+  deepEqual([h1.payloads, h1.isInDns], [["v1"], true]);
+});
+
+Deno.test("A failed catch-up is over when only_if says that its repetition is not needed", async () => {
+  let asked = 0;
+  const [fleet, leader, h1] = await startLed(1, ([host]) => {
+    host.configure({ eventHandlers: [{ ...HANDLER, only_if: "due", retries: 5 }] });
+    host.behave = () => ({ ms: 100, outcome: "fails" });
+    answer(host, "due", () => [asked++ === 0 ? 0 : 99]);
+  }, 0);
+  await fleet.retain(leader, "v1");
+  await fleet.pass(10_000);
+  await h1.start(leader);
+  await fleet.pass(60_000);
+  deepEqual([asked, h1.isInDns], [2, true]);
+});

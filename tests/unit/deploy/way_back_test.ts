@@ -40,6 +40,7 @@ const TABLE = [
   ["a:v1 a:v2 b:v1~", "v2 on a to v1"],
   ["a:v1 a:v2 a:v1 b:v2~", "v2 on b to v1"],
   ["a:v0 a:v1 -:v2", "v2 on  to v1"],
+  ["-:v1 -:v2 a:v2~ a:v1", "v2 on  to v1"],
   ["a:v1", "v1 on a to "],
 ];
 

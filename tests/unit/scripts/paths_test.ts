@@ -13,7 +13,7 @@ Deno.test("scripts run from a checkout whose path has a space, a percent sign an
     }).output();
     const decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
     equal(decode(stderr), "");
-    match(decode(stdout), /^layers: \d{3} files, 0 violations\n$/);
+    match(decode(stdout), /^layers: \d{3,} files, 0 violations\n$/);
     equal(code, 0);
   } finally {
     await Deno.remove(directory, { recursive: true });

@@ -1,0 +1,35 @@
+/** Rollbacks that must not take back too much. tests/campaign/rollouts has the usual ones. */
+import { deepEqual, equal, rejects } from "../../support/assert.ts";
+import { startLed } from "./fleet.ts";
+
+const QUICK = { observe: "0s", batch: "100%", retain: true };
+
+Deno.test("After a roll-out whose first host was never reached, a rollback leaves the good version", async () => {
+  const [fleet, leader, h1, h2] = await startLed(2);
+  for (const version of ["v0", "v1"]) await fleet.rollOut(leader, version, QUICK);
+  const rollout = await fleet.plan(leader, "v2");
+  h1.cutPower();
+  deepEqual(await fleet.finish(rollout), ["h1 failed it does not answer, and was not started"]);
+  await fleet.finish(await fleet.planRollback(leader));
+  deepEqual([h2.payloads, atob(leader.agent.deployments.retained.list()[0].payload)], [["v0", "v1"], "v1"]);
+});
+
+Deno.test("A rollback without a target is refused", async () => {
+  const [fleet, leader] = await startLed(1);
+  await rejects(fleet.planRollback(leader, { filterNodes: ["h0"] }), /No selected member that answers/);
+});
+
+Deno.test("A rollback does not take back the repair to which it has yielded", async () => {
+  const [fleet, leader, h1, h2] = await startLed(2);
+  await fleet.rollOut(leader, "v1", { ...QUICK, retain: false });
+  await fleet.rollOut(leader, "v2", { ...QUICK, retain: false, filterNodes: ["h1"] });
+  h2.isBroken = true;
+  await fleet.pass(10_000);
+  const rollback = await fleet.planRollback(leader, { minHealthy: "1" });
+  rollback.start();
+  await fleet.reach(() => rollback.progress(0).waiting);
+  h2.behave = () => ({ ms: 100, outcome: "works", atEnd: () => h2.isBroken = false });
+  await fleet.rollOut(leader, "v3", { filterNodes: ["h2"] });
+  equal(`${await fleet.finish(rollback)}`, "h1 ok");
+  deepEqual([h1.payloads, h2.payloads], [["v1", "v2", "v1"], ["v1", "v3"]]);
+});
