@@ -1,5 +1,6 @@
 /** Shows the findings: the problems that the agent has found in the cluster. */
 import type { ComponentChildren } from "preact";
+import type { Diagnosis } from "../lib/health/finding.ts";
 import type { FindingGroup } from "../lib/health/finding_groups.ts";
 import { isAllClear, verdictOf } from "../lib/health/verdict.ts";
 import type { ClusterState } from "./cluster.ts";
@@ -49,26 +50,30 @@ export function Findings({ cluster, faults, troubles, isSmall, nowMs, onCheck, o
           {isChecking ? "Checking\u2026" : "Check now"}
         </button>
       </header>
-      {diagnosis?.notes?.map((note) => (
-        <p class="note" key={note}>
-          <Sentence text={note} />
-        </p>
-      ))}
-      {diagnosis?.remarks?.map(({ text }) => (
-        <p class="note quiet" key={text}>
-          <Sentence text={text} />
-        </p>
-      ))}
-      {diagnosis?.unchecked !== undefined && (
-        <p class="unchecked quiet">
-          <Sentence text={diagnosis.unchecked} />
-        </p>
-      )}
       <ul>
         {groups.map((group) => <FindingEntry key={keyOf(group)} group={group} onMember={onMember} />)}
       </ul>
       {more}
+      {diagnosis && <Notes diagnosis={diagnosis} />}
     </section>
+  );
+}
+
+/** The top of the page says which services are reduced, and is newer. */
+function Notes({ diagnosis: { notes = [], remarks = [], unchecked } }: { diagnosis: Diagnosis }) {
+  const paragraph = (style: string) => (text: string) => (
+    <p class={style} key={text}>
+      <Sentence text={text} />
+    </p>
+  );
+  return (
+    <div class="notes">
+      {notes.map(paragraph("note"))}
+      {remarks.filter(({ code }) => code !== "service-reduced").map(({ text }) => text).map(
+        paragraph("note quiet"),
+      )}
+      {unchecked !== undefined && paragraph("unchecked quiet")(unchecked)}
+    </div>
   );
 }
 

@@ -21,13 +21,7 @@ const ENCRYPTION_TEXT: Readonly<Record<EncryptionState, string>> = {
 export function Header({ state: { self, link, linkError, lostAtMs } }: { state: ClusterState }) {
   return (
     <header class="top">
-      <h1>
-        serf{self?.cluster !== undefined && (
-          <>
-            <bdi>{self.cluster}</bdi>
-          </>
-        )}
-      </h1>
+      <h1>serf{self?.cluster !== undefined && <bdi title="The name of the cluster">@{self.cluster}</bdi>}</h1>
       {self !== undefined && (
         <p>
           <b>

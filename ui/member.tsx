@@ -101,7 +101,7 @@ function Facts({ member, deployed, nowMs }: { member: MemberReport; deployed: st
       <p class="tags">
         <MissingCopies member={member} />
         {Object.entries(tags).map(([key, value]) => <span class="tag" key={key}>{key}={value}</span>)}
-        {Object.keys(tags).length === 0 && <span class="quiet">None</span>}
+        {Object.keys(tags).length === 0 && !member.copies?.length && <span class="quiet">None</span>}
       </p>
     </div>
   );

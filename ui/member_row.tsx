@@ -6,7 +6,7 @@ import { ageText, NONE, roundTripText } from "./format.ts";
 import { type HostVersion, VersionList, versionsText } from "./host_versions.tsx";
 import { Icon } from "./icons.tsx";
 import { Name } from "./name.tsx";
-import { isDrained, MissingCopies } from "./services.tsx";
+import { isBroken, isDrained, MissingCopies } from "./services.tsx";
 
 /** The word that the page shows for each status. */
 export const STATUS_TEXT: Readonly<Record<MemberReport["status"], string>> = {
@@ -34,13 +34,14 @@ interface RowProps {
 export function Row(props: RowProps) {
   const { member, columns, versions, problem, nowMs, index, topPx, isActive, isSelected, onClick, onTag } =
     props;
+  const severity = problem?.severity ?? (isBroken(member) ? "warning" : undefined);
   const has = (column: Column["key"]) => columns.some(({ key }) => key === column);
   const { name, address, status, statusAtMs, failures, roundTripMs, version, tags } = member;
   return (
     <div
       role="row"
       id={`row-${index}`}
-      class={`row is-${status}${problem === undefined ? "" : ` has-${problem.severity}`}${
+      class={`row is-${status}${severity === undefined ? "" : ` has-${severity}`}${
         isActive ? " is-active" : ""
       }`}
       aria-rowindex={index + 2}
@@ -50,8 +51,8 @@ export function Row(props: RowProps) {
     >
       <div role="gridcell" class="status" title={problem?.text}>
         <Icon
-          name={status === "alive" && problem !== undefined
-            ? problem.severity
+          name={status === "alive" && severity !== undefined
+            ? severity
             : isDrained(member)
             ? "leave"
             : status}

@@ -119,3 +119,9 @@ export function isDrained({ copies = [], status }: MemberReport): boolean {
   return status === "alive" && copies.length > 0 &&
     copies.every(({ state, isAtWork }) => state === "drained" && !isAtWork);
 }
+
+/** True if gossip says that a copy or a run fails on this member, which a diagnosis finds only later. */
+export function isBroken({ copies = [], failedRuns = [], status }: MemberReport): boolean {
+  const fails = copies.some(({ state, isAtWork }) => state === "failing" && !isAtWork);
+  return status === "alive" && (fails || failedRuns.length > 0);
+}

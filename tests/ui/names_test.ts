@@ -15,7 +15,7 @@ Deno.test({
   fn: () =>
     withExamplePage(12, async ({ url, source: { example: { report, diagnosis } } }) => {
       const encryption = { acceptsUnencrypted: true, sendsUnencrypted: true };
-      Object.assign(report, { name: NAME, encryption });
+      Object.assign(report, { name: NAME, cluster: "shop", encryption });
       Object.assign(report.members[0]!, {
         name: NAME,
         status: "failed",
@@ -45,6 +45,10 @@ Deno.test({
             [],
           );
           ok(await isNameFirst(page));
+          deepEqual([await page.locator("h1").innerText(), await page.title()], [
+            "serf@shop",
+            `(2) ${SHOWN} - Serf shop`,
+          ]);
           equal(await page.locator(".top .encryption").innerText(), "encryption not enforced");
         })
       );

@@ -59,6 +59,7 @@ async function failRollout(page: Page, source: ExampleSource, failed: Shop): Pro
   await page.locator(".rollout.has-failed").waitFor();
   equal(await page.locator(".findings.calm").count(), 0);
   await page.getByText("The service web is degraded: web3 fails.").waitFor();
+  equal(await textOf(page, ".row.has-warning .name"), "web3");
   match(
     await textOf(page, ".rollout"),
     /connection refused .*KeyError.* To go back, run serf rollback deploy/,

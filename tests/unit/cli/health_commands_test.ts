@@ -68,6 +68,12 @@ function foreignAgent(acks: readonly string[], runtime = "go1.19.8"): FakeAgent 
   );
 }
 
+Deno.test("status names the cluster of an agent that has one", async () => {
+  const agent = agentWith({ ...REPORT, cluster: "shop" });
+  await runCli(["status"], agent.fake.platform);
+  match(agent.fake.stdout, /^Cluster shop\. 3 members: /);
+});
+
 Deno.test("status: a summary, then the members with problems first; a pipe gets whole tags and no colours", async () => {
   const agent = agentWith(REPORT);
   equal(await runCli(["status"], agent.fake.platform), 0);
