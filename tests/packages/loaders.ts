@@ -27,6 +27,12 @@ const USE = `
   } finally {
     for (const member of [a, b]) member.close();
   }
+
+  const stored = { bind: "127.20.76.1:0", name: "c", snapshot: "snapshot" + Math.random() };
+  const first = await Member.start(stored);
+  await first.retain("motd", "hello").finally(() => first.leave());
+  const second = await Member.start(stored);
+  assert.equal((await second.retained().finally(() => second.leave()))[0].text, "hello");
 `;
 const REQUIRES = `const assert = require("node:assert/strict");
 const { Client, Member } = require("serf-agent"), { TestNetwork } = require("serf-agent/testing");
