@@ -213,7 +213,7 @@ export class HostState {
     if (
       !newest || !last?.place || !isNewer(newest.place, last.place) || newest.run.payload === last.payload
     ) return undefined;
-    const positions = this.#installers(name).flatMap((handler) =>
+    const positions = this.handlersOf(name).filter((handler) => deploys(handler, name)).flatMap((handler) =>
       positionOf(record, handler, handlers.accepting(name)) ?? []
     );
     return positions.some(({ place }) => !isNewer(newest.place, place)) ? newest.run : undefined;
