@@ -26,6 +26,8 @@ const PAUSE_MS_MAX = 500;
 const PAUSE_GROWTH = 1.15;
 /** A peer is not asked for this time after a failed exchange, or after a wrong piece. */
 const SHUN_MS = 2_000;
+/** The first peer that a reply names probably has a piece. So it is asked before those that had none within this time. */
+const HEAD_START_MS = 1_000;
 /** Without a piece for this time, it searches for further peers. The time doubles with each search. */
 const SEARCH_MS_MIN = 2_000;
 const SEARCH_MS_MAX = 16_000;
@@ -124,8 +126,9 @@ export class Download {
     const { peers } = this.#held;
     const reply = await this.#ask(request).catch(() => undefined);
     if (this.#isOver) return;
-    const named = reply?.peers.slice(0, NAMED_MAX) ?? [];
-    for (const name of named) if (addressOf(name) !== undefined) peers.add(name, clock.nowMs());
+    reply?.peers.slice(0, NAMED_MAX).forEach((name, index) => {
+      if (addressOf(name) !== undefined) peers.add(name, clock.nowMs() - (index === 0 ? HEAD_START_MS : 0));
+    });
     if (reply !== undefined && reply.index !== NOTHING && await this.#keep(request, reply)) {
       peers.note(request.peer, -Infinity);
       return this.#onProgress();

@@ -24,7 +24,7 @@ import { EXCHANGE_MS, type TransferParts } from "./parts.ts";
 import type { FileSink } from "./shared_port.ts";
 
 /** Further requests are closed unread. A request takes the main thread about 0.3 ms. */
-const REQUESTS_BURST = 500;
+const REQUESTS_BURST = 2_000;
 const REQUESTS_PER_SECOND = 1_000;
 /** The maximum number of requests that wait for their decryption, or for the disk. */
 const ANSWERING_MAX = 256;
@@ -110,6 +110,7 @@ export class PieceServer implements FileSink {
     this.#sending.add(exchange);
     const content = wanted.length === 0 ? await this.#readList(held) : await this.#readPiece(held, wanted);
     if (content === NO_CONTENT) this.#sending.delete(exchange);
+    if (content.index >= 0 && addressOf(from) !== undefined) held.peers.onSupplied(from);
     return { ...content, peers };
   }
 
