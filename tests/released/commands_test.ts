@@ -2,7 +2,10 @@
 import { deepEqual } from "../support/assert.ts";
 import { runCommand } from "../../lab/agents.ts";
 import { COMMANDS_ALONE, flagsOf } from "../interop/parity/comparisons.ts";
+import { CORRECTED_FLAGS } from "./corrections.ts";
 import { testReleased } from "./released.ts";
+
+const corrected = (flag: string) => CORRECTED_FLAGS.find(([before]) => before === flag)?.[1] ?? flag;
 
 testReleased("every command and flag still exists", async ({ ours, theirs }) => {
   const help = async (program: string, ...args: string[]) => {
@@ -16,7 +19,7 @@ testReleased("every command and flag still exists", async ({ ours, theirs }) => 
   const missing: string[] = [];
   for (const command of commands) {
     const now = await flags(ours, command);
-    const lost = (await flags(theirs, command)).filter((flag) => !now.includes(flag));
+    const lost = (await flags(theirs, command)).map(corrected).filter((flag) => !now.includes(flag));
     missing.push(...lost.map((flag) => `serf ${command} ${flag}`));
   }
   deepEqual(missing, []);

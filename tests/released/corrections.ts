@@ -8,5 +8,14 @@ export const CORRECTIONS: Differences = {
   records: [...RUNS.records],
 };
 
+/** Flags whose help shows another default than in the released version: the old form, the new one, and the reason. */
+export const CORRECTED_FLAGS: readonly (readonly [before: string, now: string, why: string])[] = [
+  [
+    "-min-healthy=1",
+    "-min-healthy=auto",
+    "The default has a name, because it makes exceptions that the number 1 does not.",
+  ],
+];
+
 /** Agents that start or end otherwise than those of the released version, and the reason. */
 export const CORRECTED_STARTS: readonly (readonly [why: string, agentCase: AgentCase])[] = [];
