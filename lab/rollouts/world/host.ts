@@ -13,8 +13,6 @@ import type { Stage } from "./stage.ts";
 const CONFIG_PATH = "/serf.json";
 export const REBOOT_MS = 20_000;
 const AGENT_RESTART_MS = 300;
-/** The time from the end of a handler to the restart that it has asked for. */
-const RESTART_DELAYS_MS = [60, 500, 4_000];
 const ACTIVE_KINDS = ["deploy", "configure", "reboot"];
 
 /** One run of a handler that does something. */
@@ -66,6 +64,8 @@ export class Host implements Computer {
   /** True from a handler's request for a restart to the start of the next agent. */
   isRestarting = false;
   isTerminated = false;
+  /** The possible times from the end of a handler to the restart that it has asked for. */
+  restartDelaysMs = [60, 500, 4_000];
   readonly #stage: Stage;
   readonly #running = new Map<Run, (outcome: Run["outcome"]) => void>();
   #isOn = false;
@@ -277,7 +277,7 @@ export class Host implements Computer {
 
   /** As systemd does it: the agent leaves before a reboot, and only stops before its own restart. */
   async #restart(what: "agent" | "host", agent: Program): Promise<void> {
-    const delayMs = RESTART_DELAYS_MS[this.random.below(RESTART_DELAYS_MS.length)]!;
+    const delayMs = this.restartDelaysMs[this.random.below(this.restartDelaysMs.length)]!;
     this.isRestarting = true;
     this.#stage.after(delayMs, () => agent.signal(what === "host" ? "SIGINT" : "SIGTERM"));
     await agent.ended;

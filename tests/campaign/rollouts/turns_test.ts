@@ -161,14 +161,12 @@ scenario(
   "A leader keeps its turn while it leaves for its reboot",
   webHosts(3, REBOOTING),
   async (world, lb, w1) => {
-    // The lease is renewed every 5 s, and the leave takes little more than a second.
-    for (const runMs of [1_000, 2_000, 3_000, 4_000, 5_000]) {
-      world.release(`r${runMs}`, { runMs });
-      const reboot = world.type(w1, `rollout -node=w1 -observe=0s reboot r${runMs}`);
-      await world.reach(() => !w1.isUp);
-      await world.run(lb, `rollout -node=w2 -observe=0s deploy v${runMs}`);
-      await world.finish(reboot);
-      equal(mostAtWork(world), 1);
-    }
+    // The leave must include a renewal of the lease, which is due after 5 s.
+    w1.restartDelaysMs = [3_300];
+    const reboot = world.type(w1, "rollout -node=w1 -observe=0s reboot r1");
+    await world.reach(() => !w1.isUp);
+    await world.run(lb, "rollout -node=w2 -observe=0s deploy v1");
+    await world.finish(reboot);
+    equal(mostAtWork(world), 1);
   },
 );
