@@ -10,35 +10,48 @@
  * `--from` is the first seed: a number or a commit's hash. `--save DIR` writes the timeline of each failed seed.
  * The second command prints the timeline of one seed. In it,
  * `$3` is the third command, and `*` marks a random action. `--logs` adds the logs of the agents.
+ * With `--files`, the roll-outs have files, and the faults and the rules are about those.
  *
  * The exit code is 1 after a breach.
  */
 import { parseArgs } from "node:util";
+import { FileRun } from "../lab/rollouts/file_run.ts";
 import type { Breach } from "../lab/rollouts/judge/facts.ts";
 import { type Outcome, RandomRun } from "../lab/rollouts/run.ts";
 import { breachLines, totalsOf } from "../lab/rollouts/summary.ts";
 import { timeText } from "../lab/rollouts/world/stage.ts";
 import { parseSeed } from "./arguments.ts";
 
+type RunClass = new (seed: number) => Pick<RandomRun, "world" | "play">;
+
 function lineOf({ kind, atMs, text }: Breach): string {
   return `BREACH ${kind} at ${timeText(atMs)}: ${text}`;
 }
 
-function reportOf({ world }: RandomRun, breaches: readonly Breach[], withLogs: boolean): string {
+function reportOf(
+  { world }: Pick<RandomRun, "world">,
+  breaches: readonly Breach[],
+  withLogs: boolean,
+): string {
   return [world.timeline(withLogs), ...breaches.map(lineOf)].join("\n");
 }
 
-async function runOne(seed: number, withLogs: boolean): Promise<boolean> {
-  const run = new RandomRun(seed);
+async function runOne(Run: RunClass, seed: number, withLogs: boolean): Promise<boolean> {
+  const run = new Run(seed);
   const { breaches } = await run.play();
   console.log(reportOf(run, breaches, withLogs));
   return breaches.length === 0;
 }
 
-async function runMany(from: number, count: number, directory: string | undefined): Promise<boolean> {
+async function runMany(
+  Run: RunClass,
+  from: number,
+  count: number,
+  directory: string | undefined,
+): Promise<boolean> {
   const outcomes: Outcome[] = [];
   for (let seed = from; seed < from + count; seed++) {
-    const run = new RandomRun(seed);
+    const run = new Run(seed);
     const outcome = await run.play();
     outcomes.push(outcome);
     if (outcomes.length % 100 === 0) console.error(`${outcomes.length} seeds`);
@@ -54,11 +67,13 @@ async function runMany(from: number, count: number, directory: string | undefine
 
 function main(): Promise<boolean> {
   const text = { type: "string" } as const;
+  const flag = { type: "boolean" } as const;
   const { values } = parseArgs({
-    options: { seed: text, seeds: text, from: text, save: text, logs: { type: "boolean" } },
+    options: { seed: text, seeds: text, from: text, save: text, logs: flag, files: flag },
   });
-  if (values.seed !== undefined) return runOne(parseSeed(values.seed), values.logs ?? false);
-  return runMany(parseSeed(values.from ?? "1"), Number(values.seeds ?? 100), values.save);
+  const Run = values.files ? FileRun : RandomRun;
+  if (values.seed !== undefined) return runOne(Run, parseSeed(values.seed), values.logs ?? false);
+  return runMany(Run, parseSeed(values.from ?? "1"), Number(values.seeds ?? 100), values.save);
 }
 
 if (import.meta.main) Deno.exitCode = await main() ? 0 : 1;

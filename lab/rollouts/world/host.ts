@@ -4,6 +4,7 @@ import type { ScriptOptions, ScriptResult } from "../../../lib/platform/platform
 import type { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import type { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { decodeReply, encodeQuery } from "../../dns_client.ts";
+import { MemoryFilePorts } from "../../files/memory_disk.ts";
 import { Application, FIRST_VERSION, GOOD, type Release } from "./application.ts";
 import { configOf, type HandlerSpec, type HostSpec, kindOf, servicesOf } from "./host_spec.ts";
 import { type Computer, Program } from "./program.ts";
@@ -22,6 +23,8 @@ export interface Run {
   readonly handler: HandlerSpec;
   readonly name: string;
   readonly payload: string;
+  /** What it has found in `SERF_FILES`. */
+  readonly files: ReadonlyMap<string, Uint8Array> | undefined;
   readonly release: Release;
   readonly services: readonly string[];
   /** The host's disk and the agent's process. */
@@ -44,6 +47,7 @@ export class Host implements Computer {
   readonly skewMs: number;
   readonly texts = new Map<string, string>();
   readonly disks = new Map<string, SimDisk>();
+  readonly largeFiles = new MemoryFilePorts((directory) => this.texts.set(directory, ""));
   readonly application: Application;
   readonly runs: Run[] = [];
   /** When its agent ran. */
@@ -174,6 +178,8 @@ export class Host implements Computer {
     this.builtMs = this.#stage.nowMs + 1;
     this.hasFullDisk = false;
     this.disks.clear();
+    this.largeFiles.disk.files.clear();
+    this.largeFiles.disk.capacityBytes = Infinity;
     this.application.install(FIRST_VERSION);
     this.application.stop();
     for (const spans of this.drained.values()) spans.set(false, this.#stage.nowMs);
@@ -183,6 +189,7 @@ export class Host implements Computer {
     if (isFull !== this.hasFullDisk) this.#tell(isFull ? "the disk is full" : "the disk has room");
     this.hasFullDisk = isFull;
     for (const disk of this.disks.values()) disk.capacityBytes = isFull ? disk.content.length : Infinity;
+    this.largeFiles.disk.capacityBytes = isFull ? 0 : Infinity;
   }
 
   /** Lets the handlers that hang fail. */
@@ -249,6 +256,7 @@ export class Host implements Computer {
       handler,
       name: env["SERF_USER_EVENT"]!,
       payload,
+      files: env["SERF_FILES"] === undefined ? undefined : this.largeFiles.disk.filesIn(env["SERF_FILES"]),
       release: { ...this.releaseOf(payload), ...fault && { handler: fault } },
       services,
       image: this.image,
@@ -309,6 +317,7 @@ export class Host implements Computer {
     if (!this.isRestarting) this.troubled.set(true, this.#stage.nowMs);
     // Promises of the ended process can still run, but must write nothing.
     for (const disk of this.disks.values()) disk.open();
+    this.largeFiles.disk.open();
     for (const end of this.#running.values()) end("cut");
     this.#hasLogged = true;
     this.look();

@@ -13,6 +13,7 @@ export interface HandlerSpec {
   readonly drain?: string;
   readonly services?: readonly string[];
   readonly retained?: boolean;
+  readonly files?: boolean;
   readonly retries?: number;
   readonly restarts?: "agent" | "host";
   readonly timeout?: string;

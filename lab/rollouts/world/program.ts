@@ -25,6 +25,7 @@ export interface Computer {
   readonly bootedMs: number;
   readonly texts: ReadonlyMap<string, string>;
   readonly disks: Map<string, SimDisk>;
+  readonly largeFiles: ports.FilePorts;
   /** The process that listens for RPC. */
   readonly agent: Program | undefined;
   runScript(script: string, options: ports.ScriptOptions): Promise<ports.ScriptResult>;
@@ -119,6 +120,7 @@ export class Program {
       hostname: () => computer.name,
       uptimeMs: () => Math.floor((this.process.nowMs() - computer.bootedMs) / 1_000) * 1_000,
       openStorage: (path) => this.#later(() => diskAt(computer.disks, path).open()),
+      filePorts: () => this.#later(() => computer.largeFiles),
       runScript: (script, options) => this.#later(() => computer.runScript(script, options)),
       memoryUsage: () => ({ usedBytes: 1_000, residentBytes: 2_000 }),
       memoryRoom: () => ({ machineBytes: Infinity, heapBytes: Infinity }),

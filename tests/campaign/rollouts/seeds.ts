@@ -3,15 +3,23 @@ import { breachLines, totalsOf } from "../../../lab/rollouts/summary.ts";
 import { deepEqual } from "../../support/assert.ts";
 
 /** Runs these seeds of the checker. @param needed what must have occurred, so that the seeds prove something. */
-export async function assertSeeds(from: number, count: number, needed: readonly string[]): Promise<void> {
+export async function assertSeeds(
+  from: number,
+  count: number,
+  needed: readonly string[],
+  Run = RandomRun,
+): Promise<void> {
   const outcomes = [];
-  for (let seed = from; seed < from + count; seed++) outcomes.push(await new RandomRun(seed).play());
+  for (let seed = from; seed < from + count; seed++) outcomes.push(await new Run(seed).play());
   const totals = totalsOf(outcomes);
   const lines = breachLines(outcomes);
   deepEqual(
     lines,
     [],
-    [...lines, "To see a timeline: deno run -A scripts/rollouts.ts --seed SEED"].join("\n"),
+    [
+      ...lines,
+      `To see a timeline: deno run -A scripts/rollouts.ts ${Run === RandomRun ? "" : "--files "}--seed SEED`,
+    ].join("\n"),
   );
   deepEqual(needed.filter((what) => !totals.has(what)), []);
 }

@@ -1,0 +1,126 @@
+/** What must be true of the files that handlers get, and of those that hosts keep. */
+import { Buffer } from "node:buffer";
+import type { Command } from "../world/command.ts";
+import type { Host, Run } from "../world/host.ts";
+import type { World } from "../world/world.ts";
+import { GOSSIP_MS, handlerOf, isCalm, type Verdicts } from "./facts.ts";
+import { deploymentsOf } from "./rest_rules.ts";
+
+/** The present set, the retained one, and two good ones. */
+const KEPT_MAX = 4;
+/** What the logs say after the faults that the checker must have caused. */
+const NOTICED = {
+  "noticed: a damaged piece from a peer": /A piece of the files .* is damaged/,
+  "noticed: a damaged kept copy": /The kept files .* are damaged/,
+  "noticed: no room": /the files need .* on its disk/,
+  "noticed: lost files": /no live member has/,
+};
+
+/** The files that an operator has sent with a command. The file `number` has the number. */
+export interface Build {
+  readonly number: number;
+  readonly payload: string;
+  readonly files: ReadonlyMap<string, Uint8Array>;
+  readonly command: Command;
+}
+
+export class FileRules {
+  constructor(readonly world: World, readonly builds: readonly Build[], readonly verdicts: Verdicts) {}
+
+  judge(): void {
+    const { world, verdicts } = this;
+    for (const run of world.runs) this.#files(run);
+    for (const command of world.rollouts) this.#drain(command);
+    for (const crash of world.crashes) verdicts.expect("crash", false, world.nowMs, crash);
+    const story = world.timeline(true);
+    for (const [what, pattern] of Object.entries(NOTICED)) if (pattern.test(story)) verdicts.count(what);
+    this.#expect("secret", !/[0-9a-f]{64}/.test(story), "a log or a command shows a hash");
+  }
+
+  /** Lost files keep no host out of DNS that has served, and nothing stays on the disks without a reason. */
+  judgeAtRest(): void {
+    for (const host of this.world.hosts.filter(({ isUp }) => isUp)) {
+      const { name, builtMs, largeFiles: { disk } } = host;
+      const listed = host.listed.get("web")!;
+      // A host that has just been built can be listed before it has found its cluster.
+      const hasServed = deploymentsOf(host).some(({ outcome, endMs }) =>
+        outcome === "ok" && listed.always(Math.max(builtMs, endMs) + 5_000, endMs + 8_000)
+      );
+      if (hasServed) this.#expect("dns", listed.isOn, `${name} has served, and is not in DNS`);
+      const numbers = this.builds.filter(({ files }) =>
+        disk.pieces.some((piece) => isEqual(disk.files.get(piece), files.get("number")))
+      ).map(({ number }) => number);
+      const limit = handlerOf(host, "deploy")?.files ? KEPT_MAX : 0;
+      this.#expect("kept", numbers.length <= limit, `${name} keeps the sets ${numbers}`);
+      this.#expect("kept", limit > 0 || disk.files.size === 0, `${name} takes no files, but keeps some`);
+    }
+  }
+
+  /** The command has succeeded, and the last run of each of these hosts has had this set. */
+  judgeArrival(
+    { label, hasSucceeded, isRetained, output }: Command,
+    { number }: Build,
+    hosts: readonly Host[],
+  ): void {
+    this.#expect("good", hasSucceeded && isRetained, `${label} has not succeeded: ${output}`);
+    for (const host of hosts) {
+      const last = deploymentsOf(host).at(-1);
+      const present = last && this.#buildOf(last)?.number;
+      this.#expect(
+        "good",
+        present === number,
+        `${host.name} has the set ${present} after ${label}, not ${number}`,
+      );
+      const { files, pieces } = host.largeFiles.disk;
+      this.#expect("kept", files.size === pieces.length, `${host.name} keeps a handler's copy`);
+    }
+  }
+
+  /** A handler gets exactly one set that was sent with its payload: that of its roll-out, if this has named one. */
+  #files(run: Run): void {
+    const { number, handler, files, payload, startMs } = run;
+    const expect = (holds: boolean, text: string) =>
+      this.verdicts.expect("files", holds, startMs, `run #${number} ${text}`);
+    if (!handler.files) return expect(files === undefined, "has got files without asking for them");
+    const build = this.#buildOf(run);
+    const named = this.builds.find(({ command }) => command.hasFollowed(run));
+    expect(build !== undefined, `has got a wrong or partial set: ${[...files?.keys() ?? []]}`);
+    if (build === undefined) return;
+    expect(build.payload === payload, `has the payload ${payload}, but the files of ${build.payload}`);
+    expect((named ?? build) === build, `of ${named?.command.label} has got the set ${build.number}`);
+  }
+
+  /** A host that fails for lack of its files has not left DNS. Other runs and faults can be the cause too. */
+  #drain({ results, startMs, label }: Command): void {
+    const { world } = this;
+    for (
+      const { member, atMs } of results.filter(({ text }) => /no live member has|the files need/.test(text))
+    ) {
+      const host = world.host(member);
+      const isAlone = !host.runs.some((run) => run.endMs > startMs - 10_000 && run.startMs < atMs + 10_000);
+      if (!isAlone || !isCalm(world, [host], startMs, atMs + 10_000)) continue;
+      const leftMs = host.listed.get("web")!.lastEnd(startMs, atMs + GOSSIP_MS);
+      this.verdicts.expect(
+        "drain",
+        leftMs === undefined,
+        atMs,
+        `${label} has drained ${member} without its files`,
+      );
+    }
+  }
+
+  #buildOf({ files }: Run): Build | undefined {
+    return this.builds.find((build) =>
+      build.files.size === files?.size &&
+      [...files].every(([name, content]) => isEqual(content, build.files.get(name)))
+    );
+  }
+
+  #expect(kind: string, holds: boolean, text: string): void {
+    this.verdicts.expect(kind, holds, this.world.nowMs, text);
+  }
+}
+
+function isEqual(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
+  return a !== undefined && b !== undefined && Buffer.compare(a, b) === 0;
+}
