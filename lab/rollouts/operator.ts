@@ -163,6 +163,16 @@ export class Operator {
     const command = world.type(host, `drain ${service}`);
     host.drained.get(service)!.set(true, world.nowMs);
     await world.finish(command);
+    if (this.#dice.oneIn(2)) {
+      world.after(this.#dice.pick([3_000, 12_000]), () => this.#endDrain(host, service));
+    }
+  }
+
+  async #endDrain(host: Host, service: string): Promise<void> {
+    const world = this.#world;
+    if (host.hasFullDisk || host.troubled.isOn || host.isRestarting) return;
+    await world.type(host, `drain -off ${service}`).ended;
+    host.drained.get(service)!.set(false, world.nowMs);
   }
 }
 

@@ -26,15 +26,15 @@ export class RestRules {
     const shown = await this.#deployed(this.#live[0]!);
     const order = new OrderRules(this.world, turnsOf(this.world), this.verdicts);
     for (const host of this.#live) {
-      const row = shown.find(({ members }) => members.includes(host.name));
+      const rows = shown.filter(({ members }) => members.includes(host.name));
       const last = deploymentsOf(host).at(-1);
       this.#dns(host);
-      if (last !== undefined && !isForgotten(last, host.agent)) this.#record(last, row);
+      if (last !== undefined && !isForgotten(last, host.agent)) this.#record(last, rows);
       if (value === undefined || !handlerOf(host, "deploy")?.retained) continue;
       const isBehind = last === undefined || order.isOlder(last.payload, value, this.world.nowMs);
       this.#expect(
         "behind",
-        !isBehind || row?.state === "failed",
+        !isBehind || rows.some(({ state }) => state === "failed"),
         `${host.name} has ${last?.payload}, not ${value}`,
       );
     }
@@ -118,13 +118,17 @@ export class RestRules {
     }
   }
 
-  /** Unless `serf deployed` shows a failure, it shows the last version, and that was installed. */
-  #record(last: Run, row: Shown | undefined): void {
-    const isTrue = row?.state === "failed" ||
-      row?.state === "ok" && (row.version ?? last.payload) === last.payload && last.outcome === "ok";
+  /**
+   * Unless `serf deployed` shows a failure, it shows the last version, and that was installed.
+   * @param rows two if the handlers of the host have different versions.
+   */
+  #record(last: Run, rows: readonly Shown[]): void {
+    const isTrue = ({ state, version = last.payload }: Shown) =>
+      state === "failed" || state === "ok" && version === last.payload && last.outcome === "ok";
+    const shown = rows.map(({ version, state }) => `${version} ${state}`);
     const text =
-      `${last.host.name} has run ${last.payload} (${last.outcome}), but 'serf deployed' says ${row?.version} ${row?.state}`;
-    this.#expect("record", isTrue, text);
+      `${last.host.name} has run ${last.payload} (${last.outcome}), but 'serf deployed' says ${shown}`;
+    this.#expect("record", rows.some(isTrue), text);
   }
 
   async #deployed(host: Host, name = "deploy"): Promise<Shown[]> {

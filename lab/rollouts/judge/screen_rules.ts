@@ -1,5 +1,6 @@
 /** At rest, no screen is green while a copy fails, or a host's last run of a retained name has failed. See docs/checks.md. */
 import type { Host } from "../world/host.ts";
+import { ASSETS } from "../world/host_spec.ts";
 import type { World } from "../world/world.ts";
 import type { Verdicts } from "./facts.ts";
 import { isForgotten } from "./order_rules.ts";
@@ -55,7 +56,9 @@ function hasFailingCopy({ application, drained }: Host): boolean {
   );
 }
 
+/** After the failure, a handler that was added can have caught up with success. */
 function hasFailedRun(host: Host): boolean {
+  if (host.spec.handlers.some(({ command }) => command === ASSETS.command)) return false;
   const last = deploymentsOf(host).at(-1);
   return last !== undefined && last.outcome !== "ok" && !isForgotten(last, host.agent);
 }
