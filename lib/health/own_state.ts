@@ -28,8 +28,9 @@ const PROBLEMS: readonly (readonly [rule: (facts: ReportIndex) => readonly Findi
 /** Returns a sentence such as `web-1 is healthy.` It says so only if the report shows no problem of the agent. */
 export function ownStateOf(report: AgentReport): string {
   const { name, healthScore } = report;
-  // These rules do not read the member list, which can be long.
-  const facts = new ReportIndex({ self: { ...report, members: [] }, others: [], answeredBy: {} });
+  // The member list can be long. These rules read only the agent's own entry, which says what a deployment works on.
+  const members = report.members.filter((member) => member.name === name);
+  const facts = new ReportIndex({ self: { ...report, members }, others: [], answeredBy: {} });
   const problems = [
     ...solitudeOf(report),
     ...PROBLEMS.filter(([rule]) => rule(facts).length > 0).map(([, words]) => words),

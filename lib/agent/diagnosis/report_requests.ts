@@ -1,6 +1,6 @@
 /** The requests for reports of one diagnosis. It remembers why they have failed. */
 import type { AgentReport, LinkTest } from "../../health/report.ts";
-import { isStalled, TIMEOUTS_MIN } from "../../health/rules/failed_requests.ts";
+import { isRefusal, isStalled, TIMEOUTS_MIN } from "../../health/rules/failed_requests.ts";
 import type { Peers } from "./peers.ts";
 
 /** If a ping over TCP takes longer, a request can time out on a sound link. */
@@ -26,6 +26,18 @@ export class ReportRequests {
       if (error === undefined) this.#errors.delete(name);
       else this.#errors.set(name, [...this.#errors.get(name) ?? [], error.message]);
     });
+  }
+
+  /**
+   * Asks the members once more that have refused a request, but have answered a ping over TCP. Otherwise, an agent that
+   * has started during the diagnosis would look like one that has ended.
+   * @param tests those of this agent.
+   */
+  async repeatRefused(tests: readonly LinkTest[]): Promise<void> {
+    const unclear = tests.filter(({ to, tcpMs }) =>
+      tcpMs !== undefined && isRefusal(this.#errors.get(to)?.at(-1))
+    );
+    await Promise.all(unclear.map(({ to }) => this.ask(to, [])));
   }
 
   /**

@@ -164,7 +164,7 @@ async function collectFacts(
     [others, answeredBy] = await Promise.all([askAll(() => []), findAnswerers(agent, ownReport())]);
   }
   const [own, ...helped] = [ownReport(), ...others].map((report) => withBestTests(report, first, testedMs));
-  await repeated;
+  await Promise.all([repeated, requests.repeatRefused(own!.checks)]);
   progress.facts = { self: own!, others: helped, answeredBy, failedRequests: requests.failures };
 }
 

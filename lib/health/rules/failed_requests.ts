@@ -1,4 +1,4 @@
-/** Finds causes in the requests for reports that have failed, although a ping over TCP had just reached their member. */
+/** Finds members that answer pings over TCP, but send no report. */
 import { advise, removalAdvice } from "../advice.ts";
 import { blaming, type Conclusion, membersOf } from "../conclusion.ts";
 import type { Finding } from "../finding.ts";
@@ -14,6 +14,10 @@ export const TIMEOUTS_MIN = 3;
 /** True if the request had a connection, and no whole answer in time. */
 export function isStalled(error: string): boolean {
   return /^(?:read|i\/o).*timeout$/.test(error);
+}
+
+export function isRefusal(error: string | undefined): boolean {
+  return /refused/.test(error ?? "");
 }
 
 /** The tests by this agent of the members that it has reached over TCP, each with the errors of the last requests. */
@@ -34,7 +38,7 @@ function failedRequests(facts: ReportIndex): { test: TestedLink; errors: readonl
 export function endedMeanwhile(facts: ReportIndex): Conclusion {
   const left = facts.self.members.filter(({ status }) => status === "left").map(({ name }) => name);
   const ended = failedRequests(facts).filter(({ test, errors }) =>
-    !left.includes(test.to) && /refused/.test(errors.at(-1) ?? "")
+    !left.includes(test.to) && isRefusal(errors.at(-1))
   );
   const findings = ended.map(({ test: { from, to }, errors }): Finding => ({
     code: "process-ended",

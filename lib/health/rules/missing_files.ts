@@ -5,16 +5,16 @@ import { durationText } from "../text.ts";
 
 export function missingFiles(facts: ReportIndex): Finding[] {
   return facts.reports.flatMap(({ name: member, writtenAtMs, awaitedFiles = [] }) =>
-    awaitedFiles.map(({ name, atMs, failure }): Finding => {
-      const [reason, ...remedy] = failure.split(". ");
-      return {
-        code: "files-missing",
-        severity: "warning",
-        text: `${facts.describe(member)} lacks the files of the retained event \`${name}\`: ${reason}.`,
-        evidence: [`It has tried for ${durationText(Math.max(0, writtenAtMs - atMs))}, and keeps trying.`],
-        advice: remedy.length > 0 ? `${remedy.join(". ")}.` : "Check the disk of that host.",
-        members: [member],
-      };
-    })
+    awaitedFiles.map(({ name, atMs, failure }): Finding => ({
+      code: "files-missing",
+      severity: "warning",
+      text: `${facts.describe(member)} lacks the files of the retained event \`${name}\`: ${
+        failure.replace(/\.$/, "")
+      }.`,
+      evidence: [`It has tried for ${durationText(Math.max(0, writtenAtMs - atMs))}, and keeps trying.`],
+      advice: "If no live member has the files, start one that has them, or roll out again with `-file`. " +
+        "Otherwise, check the disk of that host.",
+      members: [member],
+    }))
   );
 }

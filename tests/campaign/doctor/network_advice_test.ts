@@ -48,6 +48,12 @@ for (const afterMs of [2, 4, 1_000, 1_815]) {
   });
 }
 
+Deno.test("doctor: an agent that starts during the diagnosis has not ended", async () => {
+  const [site, n1] = await Site.start();
+  site.restart(n1, {}, 1_000);
+  deepEqual((await site.diagnose()).findings, []);
+});
+
 Deno.test("doctor: after instances were terminated, its commands clean the member list", async () => {
   for (const count of [1, 2]) {
     const [site, ...others] = await Site.start(5);

@@ -4,6 +4,7 @@ import { DNS_OPTIONS, keepAsking, reload, rename, rollOut } from "../../../lab/d
 import { WEB_CHECK, WEB_FILE, WEB_HANDLER } from "../../../lab/doctor/world.ts";
 import { HIDDEN } from "../../../lib/base/guest_view.ts";
 import { tellHistory } from "../../../lib/health/history/story.ts";
+import { ownStateOf } from "../../../lib/health/own_state.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { codesOf, Site } from "./site.ts";
 
@@ -33,6 +34,18 @@ Deno.test("doctor: a handler that is gone, or whose tags no longer match, is a n
   deepEqual(await site.codes(), ["note handler-removed n1,n2"]);
   await site.until(reload(n1, { checks: undefined }, WEB_FILE));
   deepEqual(await site.codes(), ["note handler-removed n2"]);
+});
+
+Deno.test("status: a check that fails while its host deploys without a drain is no problem of that host", async () => {
+  const [site, n1] = await Site.start();
+  await site.until(reload(n1, { event_handlers: [{ ...WEB_HANDLER, drain: undefined }] }, WEB_FILE));
+  n1.deployEnd = "never";
+  await site.until(rollOut(site.lb, "v2", [n1]));
+  await site.run(3_000);
+  n1.app.port = undefined;
+  await site.run(25_000);
+  const report = n1.agent.reporter.report();
+  deepEqual([report.serviceChecks[0].status, ownStateOf(report)], ["failing", "n1 is healthy."]);
 });
 
 Deno.test("doctor: a service that vanishes at a restart is a note for an hour, and the history keeps it", async () => {
