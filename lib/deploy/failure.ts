@@ -28,6 +28,7 @@ const RELEASED_BEGINNINGS: readonly (readonly [Cause, RegExp])[] = [
   ["away", /^it has not returned from its restart/],
   ["killed", /^killed (by|from) /],
   ["checks", /^after \S+, the check /],
+  ["replaced", /^it has had a newer event with this name$/],
   ["relapse", /^it has passed at first/],
 ];
 

@@ -51,6 +51,12 @@ export function failureText({ results, notStarted }: Outcome, plan: RolloutPlan,
       [...rest, `Bring ${listNames(away)} back before you restart further hosts`].join(". "),
     );
   }
+  // A rollback would take back the newer deployment.
+  if (failed.some((result) => causeOf(result) === "replaced")) {
+    return printableLine(
+      [...rest, "A newer deployment has begun. 'serf deployed' shows the versions"].join(". "),
+    );
+  }
   if (plan.wayBack !== undefined) {
     const version = typed.version === undefined ? "" : ` ${shellWord(typed.version) ?? typed.version}`;
     const advice = `Repair ${listNames(failed.map(({ member }) => member))}. To finish the rollback, run: `;

@@ -17,7 +17,7 @@ import {
 } from "../calls.ts";
 import { OWN_CAPABILITY } from "../capability.ts";
 import type { EventOrder, Roster } from "../cluster.ts";
-import { causeOf, failureOf } from "../failure.ts";
+import { causeOf, type Failure, failureOf } from "../failure.ts";
 import type { HostFiles } from "../files/host_files.ts";
 import { userOf } from "../labels.ts";
 import { boundedLimits, LIMITS_MAX } from "../limits.ts";
@@ -152,20 +152,22 @@ export class RolloutTarget {
     const requester = { by: userOf(request.by), from: request.from.slice(0, SENDER_LENGTH_MAX) };
     const occasion: Occasion = { way: "rollout", name, payload, lTime, place, files, ...requester };
     const failure = this.#refusal(occasion);
-    if (failure !== "") return { step: "failed", failure, output: [] };
+    if (failure !== undefined) {
+      return { step: "failed", failure: failure.text, cause: failure.cause, output: [] };
+    }
     const { calls, deployer, roster } = this.#parts;
     const onEnded = () => void calls.ask(request.from, ENDED, { name, member: roster.localMember().name });
     return this.#stateOf(deployer.rollOut(occasion, boundedLimits(request), onEnded));
   }
 
-  #refusal(occasion: Occasion): string {
+  #refusal(occasion: Occasion): Failure | undefined {
     const { state } = this.#parts;
     const [handler] = this.#handlersOf(occasion.name);
-    if (handler === undefined) return "it no longer has a handler for this event";
+    if (handler === undefined) return failureOf("it no longer has a handler for this event");
     const { action } = verdictOf(occasion, handler, state.situationOf(occasion.name));
-    if (action !== "run") return "it has had a newer event with this name";
+    if (action !== "run") return failureOf("it has had a newer event with this name", "replaced");
     const running = state.runs.paced.filter((run) => run.occasion.way === "rollout");
-    return running.length < RUNNING_MAX ? "" : `${RUNNING_MAX} other roll-outs run on it`;
+    return running.length < RUNNING_MAX ? undefined : failureOf(`${RUNNING_MAX} other roll-outs run on it`);
   }
 
   #find(name: string, place: Place): RunState | undefined {

@@ -93,6 +93,10 @@ export function unguarded(fleet: FleetEvidence): string[] {
   }).map(([service]) => service);
 }
 
+function isFailing({ failure, wasFailing }: Target): boolean {
+  return failure !== "" || wasFailing === true;
+}
+
 function isCountedFailure({ phase, wasFailing }: Target): boolean {
   return (phase === "failed" || phase === "unknown") && !wasFailing;
 }
@@ -117,7 +121,9 @@ function choose(fleet: FleetEvidence): Choice {
   for (const target of candidatesOf(fleet)) {
     const { name, serves, checks } = target;
     if (placed.length + hosts.length >= fleet.batch) break;
-    if (serves.some((service) => (tried.get(service) ?? 0) >= fleet.batch)) break;
+    // While a whole batch is on trial, only a repair can overtake it.
+    const full = [...tried.keys()].filter((service) => tried.get(service)! >= fleet.batch);
+    if (full.some((service) => !isFailing(target) || serves.includes(service))) break;
     const lost = interrupted(target, fleet).filter((service) => serves.includes(service));
     const service = lost.find((each) =>
       spare.get(each)!.size - Number(spare.get(each)!.has(name)) < minimumOf(each, fleet)
@@ -141,8 +147,9 @@ function candidatesOf({ targets, settings }: FleetEvidence): Target[] {
   const stageOf = ({ endsLeader, wasRunning }: Target) => endsLeader ? 2 : wasRunning ? 1 : 0;
   const stage = pending.reduce((lowest, target) => Math.min(lowest, stageOf(target)), 2);
   if (stage === 2 && targets.some(({ phase }) => isOpen(phase))) return [];
-  const isFailing = ({ failure, wasFailing }: Target) => Number(failure !== "" || wasFailing === true);
-  return pending.filter((target) => stageOf(target) === stage).sort((a, b) => isFailing(b) - isFailing(a));
+  return pending.filter((target) => stageOf(target) === stage).sort((a, b) =>
+    Number(isFailing(b)) - Number(isFailing(a))
+  );
 }
 
 // Rule 1, spare: a host may go only if each service that it serves, and that the run interrupts, keeps its minimum.
