@@ -9,26 +9,25 @@ export class Observer implements Observation {
   seenMs = 0;
   hiddenMs = 0;
   readonly #clock: Pick<Clock, "nowMs">;
-  #last:
-    | { readonly atMs: number; readonly isWell: boolean; readonly process: number | undefined }
-    | undefined;
+  #last: { readonly atMs: number; readonly isWell: boolean; readonly subject: unknown } | undefined;
 
   constructor(clock: Pick<Clock, "nowMs">) {
     this.#clock = clock;
   }
 
   /**
-   * Adds the time since the last look. After a restart of the host's agent, which has then missed a part, it begins anew.
+   * Adds the time since the last look.
+   * @param subject what is observed. If it changes, the earlier time says nothing about it, and the count begins anew.
    * @returns true if the host is well, and was not seen so until now.
    */
-  look(isWell: boolean, process: number | undefined): boolean {
+  look(isWell: boolean, subject: unknown): boolean {
     const atMs = this.#clock.nowMs();
-    const last = this.#last ?? { atMs, isWell: false, process };
-    const isSeen = isWell && last.isWell && process === last.process && atMs - last.atMs < GAP_MS;
-    this.#last = { atMs, isWell, process };
+    const last = this.#last ?? { atMs, isWell: false, subject };
+    const isSeen = isWell && last.isWell && subject === last.subject && atMs - last.atMs < GAP_MS;
+    this.#last = { atMs, isWell, subject };
     if (isSeen) this.seenMs += atMs - last.atMs;
     else this.hiddenMs += atMs - last.atMs;
-    if (process !== last.process) this.seenMs = 0;
+    if (subject !== last.subject) this.seenMs = 0;
     return isWell && !isSeen;
   }
 }
