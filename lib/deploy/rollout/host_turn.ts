@@ -235,7 +235,9 @@ export class HostTurn {
     const { fleet, settings, isStopped } = this.#parts;
     const target = this.evidence;
     const health = healthOf(target);
-    if (observer.look(health.is === "well", fleet.facts.get(this.member)?.process)) this.#onVisible(observer);
+    // An agent that has restarted has missed a part, and a service whose drain has ended was not seen before.
+    const subject = `${fleet.facts.get(this.member)?.process} ${target.checks.toSorted()}`;
+    if (observer.look(health.is === "well", subject)) this.#onVisible(observer);
     if (health.is === "hidden") this.#waitingFor = `${health.why}; -wait limits this`;
     if (isReplaced(target, settings.version)) {
       return unknown("a newer deployment has replaced its version", "replaced");
