@@ -35,7 +35,7 @@ const SEARCH_MS_MAX = 16_000;
 export class Download {
   /** Resolves with "" when the set is whole, and otherwise with the reason of the end. */
   readonly ended: Promise<string>;
-  /** The time of the last piece, or of the start. */
+  /** The time of the last piece, of the start, or of {@linkcode renew}. */
   progressAtMs: number;
   readonly #parts: TransferParts;
   readonly #held: HeldSet;
@@ -64,6 +64,14 @@ export class Download {
 
   get isOver(): boolean {
     return this.#isOver;
+  }
+
+  /** Searches for peers now, and counts the time without a piece anew. */
+  renew(): void {
+    if (this.#isOver) return;
+    this.#onProgress();
+    if (this.#searchAtMs < Infinity) this.#searchAtMs = this.progressAtMs;
+    this.#pausedUntilMs = -Infinity;
   }
 
   /** Idempotent. */

@@ -142,6 +142,8 @@ export class FileSets {
   /** @param isOrigin true for a set that was just uploaded, and that many members are about to fetch. */
   claim(set: FileSet, isOrigin = false): Claim {
     const entry = this.#entryOf(set);
+    // A download may have long been without a holder, and whoever claims the set now may bring one.
+    entry.download?.renew();
     const released = Promise.withResolvers<string>();
     const progressOf = () => this.#progressOf(entry);
     const claim: Claim = {

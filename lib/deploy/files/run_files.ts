@@ -8,7 +8,7 @@ import { waitAtMost } from "../../support/timing.ts";
 import { STALL_MS } from "./calls.ts";
 
 const LOOK_MS = 1_000;
-/** Without a piece for this time, people are told that nobody has the files. */
+/** Without a piece for this time, people are told that the files do not come. */
 const QUIET_MS = 10_000;
 const ADVICE = "Start a host that has them, or roll out with -file";
 const NO_SET_TEXT = `no live member has the files of this version. ${ADVICE}`;
@@ -40,11 +40,10 @@ export class RunFiles {
   get fault(): string {
     const claim = this.#claim;
     if (claim === undefined || this.#copying === undefined) return this.#failure;
-    return claim.progress.idleMs >= QUIET_MS
-      ? lostText(claim.set)
-      : claim.progress.presentBytes > 0
-      ? ""
-      : this.#failure;
+    const { idleMs, presentBytes } = claim.progress;
+    if (idleMs >= QUIET_MS) return lostText(claim.set);
+    // An attempt after a failure has got further if pieces are there.
+    return presentBytes > 0 ? "" : this.#failure;
   }
 
   /** Undefined until it is found. */
@@ -103,5 +102,5 @@ export class RunFiles {
 }
 
 function lostText(set: FileSet): string {
-  return `no live member has all of ${filesText(set)}. ${ADVICE}`;
+  return `no live member has sent the missing pieces of ${filesText(set)}. ${ADVICE}`;
 }

@@ -38,13 +38,12 @@ export class Sending {
   readonly #offer: Offer;
   readonly #hosts = new Map<string, Receiver>();
   readonly #renewal = new Timer(() => void this.#renew());
-  /** The hosts that had the files at once. */
-  readonly #supplied = new Set<string>();
+  /** The hosts that lacked a part at their first answer. */
+  #receivers: readonly string[] = [];
   #set: FileSet | undefined = undefined;
   #claim: Claim | undefined = undefined;
   #beganMs = 0;
   #endedMs: number | undefined = undefined;
-  #hasAnswers = false;
   #isOver = false;
 
   constructor(parts: SendingParts, offer: Offer) {
@@ -55,8 +54,8 @@ export class Sending {
   /** Undefined as long as no host is known to lack a part. */
   get view(): SendingView | undefined {
     const set = this.#set;
-    const hosts = [...this.#hosts].filter(([member]) => !this.#supplied.has(member));
-    if (set === undefined || hosts.length === 0 || !this.#hasAnswers) return undefined;
+    const hosts = this.#receivers.map((member) => [member, this.#hosts.get(member)!] as const);
+    if (set === undefined || hosts.length === 0) return undefined;
     const bytes = totalBytes(set);
     const shareOf = ({ isWhole, presentBytes }: Receiver) =>
       isWhole ? 1 : Math.min(0.99, Math.max(0, presentBytes / Math.max(1, bytes)));
@@ -75,24 +74,20 @@ export class Sending {
     };
   }
 
-  /** Resolves when each host has the files, or cannot get them. Hosts that an earlier call has named are not asked again. */
+  /** Call it once. Resolves when each host has the files, or cannot get them. */
   async deliver(members: readonly string[], isEnding: () => boolean): Promise<void> {
-    const { clock } = this.#parts;
-    const added = members.filter((member) => !this.#hosts.has(member));
-    if (added.length === 0) return;
-    if (this.#set === undefined) {
-      this.#beganMs = clock.nowMs();
-      ({ set: this.#set, claim: this.#claim } = await this.#parts.prepare() ?? {});
-    }
-    if (this.#set === undefined) return;
+    const { clock, prepare } = this.#parts;
+    this.#beganMs = clock.nowMs();
+    const prepared = members.length === 0 ? undefined : await prepare();
+    if (prepared === undefined) return;
+    this.#set = prepared.set;
+    this.#claim = prepared.claim;
     const fresh = { presentBytes: 0, isWhole: false, idleMs: 0, failure: "", heardAtMs: clock.nowMs() };
-    for (const member of added) this.#hosts.set(member, fresh);
-    this.#endedMs = undefined;
+    for (const member of members) this.#hosts.set(member, fresh);
     clock.arm(this.#renewal, OFFER_MS / 3);
-    await this.#ask(added);
-    for (const member of added) if (this.#hosts.get(member)!.isWhole) this.#supplied.add(member);
-    this.#hasAnswers = true;
-    for (let waiting = added; !isEnding(); await this.#ask(waiting)) {
+    await this.#ask(members);
+    this.#receivers = members.filter((member) => !this.#hosts.get(member)!.isWhole);
+    for (let waiting = this.#receivers; !isEnding(); await this.#ask(waiting)) {
       waiting = waiting.filter((member) => this.#isFetching(this.#hosts.get(member)!));
       if (waiting.length === 0) break;
       const pauseMs = Math.min(LOOK_MS_MAX, Math.max(LOOK_MS_MIN, (clock.nowMs() - this.#beganMs) / 10));
