@@ -8,7 +8,7 @@ import type { MetricsSink } from "../base/metrics.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import type { FileDisk } from "../platform/platform.ts";
 import { Download } from "./download.ts";
-import { faultOfFiles, type FileSet, PIECE_BYTES, totalBytes } from "./file_set.ts";
+import { faultOfFiles, type FileSet, newSetId, PIECE_BYTES, totalBytes } from "./file_set.ts";
 import { FileFrames, type FrameParts } from "./frames.ts";
 import { HeldSet } from "./held_set.ts";
 import type { FileCounters, TransferParts } from "./parts.ts";
@@ -88,7 +88,6 @@ export class FileSets {
   readonly #store: PieceStore;
   /** By digest. The caller bounds its claims and what it keeps. */
   readonly #entries = new Map<string, Entry>();
-  #copies = 0;
   #isClosed = false;
 
   /** @param kept see {@linkcode keep}. @throws {Error} if the directory cannot be read. */
@@ -224,7 +223,8 @@ export class FileSets {
         ? await Promise.race([this.#fetch(entry), released])
         : RELEASED_TEXT;
       if (failure !== "") throw new Error(failure);
-      const directory = `copy-${++this.#copies}`;
+      // An earlier handler can have left a directory that this user cannot delete.
+      const directory = `copy-${newSetId(this.#parts.random)}`;
       const copy = await makeCopy(
         { store: this.#store, disk: this.#parts.disk, directory, isWanted },
         entry.held.list!,

@@ -4,7 +4,7 @@ import type { Clock, Random, Transport } from "../base/ports.ts";
 import type { FileFrames } from "./frames.ts";
 import type { PieceStore } from "./piece_store.ts";
 
-/** The time for one exchange. Eight pieces at a time need a link of 280 kbit/s. */
+/** The time for one exchange. At 1 Mbit/s, eight pieces at a time take 34 s. */
 export const EXCHANGE_MS = 120_000;
 
 export interface FileCounters {

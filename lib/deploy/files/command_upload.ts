@@ -1,4 +1,4 @@
-/** The files that one client sends for its roll-out. They stay until the client is gone, or the roll-out has ended. */
+/** The files that one client sends for its roll-out. They stay until the client is gone, and the roll-out has ended. */
 import type { NamedSize } from "../../files/file_set.ts";
 import type { Claim } from "../../files/file_sets.ts";
 import type { Upload } from "../../files/upload.ts";

@@ -162,6 +162,14 @@ export class HostFiles {
     void this.#parts.extras.save();
   }
 
+  /** For a roll-out whose handlers have not needed its files. If it is retained, later hosts can need them. */
+  spare({ name, place, files = "" }: Occasion): void {
+    const set = this.#holdings.claimed(files);
+    if (set === undefined) return;
+    this.adopt(name, place!, set);
+    this.#offers.outlast(set);
+  }
+
   /** Call it after a change of the records, the values or the handlers. @param isDue true while a catch-up is due, or runs. */
   review(isDue: (value: Entry) => boolean): void {
     for (const [value, awaited] of this.#awaited) {
@@ -188,7 +196,9 @@ export class HostFiles {
       const set = await this.#resolve(occasion);
       return set && this.#holdings.claim(set, occasion.from);
     };
-    return new RunFiles({ clock: this.#parts.platform.clock, claim });
+    const flags = occasion.way === "catch-up" ? "-retain -file" : "-file";
+    const advice = `Start a host that has them, or roll out with ${flags}`;
+    return new RunFiles({ clock: this.#parts.platform.clock, claim, advice });
   }
 
   /** A retained roll-out has one set. An older one for the same payload would be another version. */

@@ -2,7 +2,7 @@
 import type { Clock } from "../../base/ports.ts";
 import type { Of } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";
-import { isValidSet } from "../../files/file_set.ts";
+import { type FileSet, isValidSet } from "../../files/file_set.ts";
 import type { Claim, Progress } from "../../files/file_sets.ts";
 import { type OFFER, OFFER_MS } from "./calls.ts";
 import type { Holdings } from "./holdings.ts";
@@ -15,10 +15,16 @@ export interface OfferParts {
   takesFiles(name: string): boolean;
 }
 
+interface Offer {
+  readonly claim: Claim;
+  readonly timer: Timer;
+  isLasting?: true;
+}
+
 export class Offers {
   readonly #parts: OfferParts;
   /** By the id of the roll-out. */
-  readonly #open = new Map<number, { readonly claim: Claim; readonly timer: Timer }>();
+  readonly #open = new Map<number, Offer>();
 
   constructor(parts: OfferParts) {
     this.#parts = parts;
@@ -27,7 +33,7 @@ export class Offers {
   answer({ id, name, from, set }: Of<typeof OFFER.request>): Progress {
     const { clock, holdings, takesFiles } = this.#parts;
     if (set === undefined || !isValidSet(set) || !takesFiles(name)) {
-      this.#end(id);
+      if (!this.#open.get(id)?.isLasting) this.#end(id);
       return refusal("it takes no files");
     }
     if (this.#open.get(id)?.claim.set.digest !== set.digest) this.#end(id);
@@ -39,6 +45,11 @@ export class Offers {
     this.#open.set(id, offer);
     clock.arm(offer.timer, OFFER_MS);
     return offer.claim.progress;
+  }
+
+  /** Keeps a set for the rest of its minute after the end of its roll-out. The retained value arrives within that time. */
+  outlast({ id }: FileSet): void {
+    for (const offer of this.#open.values()) if (offer.claim.set.id === id) offer.isLasting = true;
   }
 
   close(): void {

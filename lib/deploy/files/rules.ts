@@ -31,11 +31,17 @@ export function usesOf(runs: readonly RecordedRun[]): readonly Use[] {
 function findUses(runs: readonly RecordedRun[]): Use[] {
   const summaries = runs.map((run) => summaryOf(run, runs.at(-1)!.atMs));
   const order = new VersionOrder(identified(new Map([["", summaries.toReversed()]])));
-  return runs.flatMap(({ files: set, state, place }, index) => {
+  // A run without a place is as new as those before it.
+  let highest = 0;
+  const stamps = runs.map(({ place }) => {
+    highest = Math.max(highest, place?.stamp ?? 0);
+    return place?.stamp ?? highest;
+  });
+  return runs.flatMap(({ files: set, state }, index) => {
     const { version } = summaries[index]!;
     if (set === undefined || version === undefined) return [];
     const isTakenBack = order.isTakenBack(identityOf({ version, files: set.id }));
-    const stamp = (isTakenBack && runs[index + 1]?.place || place)?.stamp ?? 0;
+    const stamp = isTakenBack && stamps[index + 1] || stamps[index]!;
     return { set, version, isOk: state === "ok", stamp, isTakenBack };
   });
 }

@@ -10,11 +10,11 @@ import { STALL_MS } from "./calls.ts";
 const LOOK_MS = 1_000;
 /** Without a piece for this time, people are told that the files do not come. */
 const QUIET_MS = 10_000;
-const ADVICE = "Start a host that has them, or roll out with -file";
-const NO_SET_TEXT = `no live member has the files of this version. ${ADVICE}`;
 
 export interface RunFileParts {
   readonly clock: Clock;
+  /** What to do if the files do not come. */
+  readonly advice: string;
   /** Finds the set, and claims it. @returns undefined if there is none now. */
   claim(): Promise<Claim | undefined>;
 }
@@ -41,7 +41,7 @@ export class RunFiles {
     const claim = this.#claim;
     if (claim === undefined || this.#copying === undefined) return this.#failure;
     const { idleMs, presentBytes } = claim.progress;
-    if (idleMs >= QUIET_MS) return lostText(claim.set);
+    if (idleMs >= QUIET_MS) return this.#lostText(claim.set);
     // An attempt after a failure has got further if pieces are there.
     return presentBytes > 0 ? "" : this.#failure;
   }
@@ -65,7 +65,7 @@ export class RunFiles {
       await waitAtMost(this.#parts.clock, Promise.race([ended, this.#closed.promise]), LOOK_MS);
       if (failure) return this.#failure = failure;
       if (this.#claim !== undefined && this.#claim.progress.idleMs >= STALL_MS) {
-        return lostText(this.#claim.set);
+        return this.#lostText(this.#claim.set);
       }
     }
     return this.#failure = "";
@@ -90,7 +90,9 @@ export class RunFiles {
   async #copy(): Promise<string> {
     try {
       this.#claim ??= await this.#parts.claim();
-      if (this.#claim === undefined) return NO_SET_TEXT;
+      if (this.#claim === undefined) {
+        return `no live member has the files of this version. ${this.#parts.advice}`;
+      }
       if (!this.#isClosed) this.#unused.push(await this.#claim.copy());
       return "";
     } catch (error) {
@@ -99,8 +101,8 @@ export class RunFiles {
       if (this.#isClosed) this.close();
     }
   }
-}
 
-function lostText(set: FileSet): string {
-  return `no live member has sent the missing pieces of ${filesText(set)}. ${ADVICE}`;
+  #lostText(set: FileSet): string {
+    return `no live member has sent the missing pieces of ${filesText(set)}. ${this.#parts.advice}`;
+  }
 }

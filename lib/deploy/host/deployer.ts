@@ -46,7 +46,7 @@ export interface DeployerParts extends Omit<StepParts, "publishHolds"> {
   readonly handlers: Pick<EventHandlers, "add" | "testCondition" | "startAll" | "configured">;
   readonly services: StepParts["services"] & Pick<HostServices, "hold" | "serving">;
   readonly late: LateResults;
-  readonly files: Pick<HostFiles, "forRun" | "release" | "prepare" | "isOverdue" | "review">;
+  readonly files: Pick<HostFiles, "forRun" | "release" | "prepare" | "isOverdue" | "spare" | "review">;
   readonly logger: Logger;
   /** The member that has sent an event; "" if it is unknown. */
   senderOf(event: UserEvent): string;
@@ -306,6 +306,7 @@ export class Deployer {
   async #end(run: Run, failure: Failure | undefined, observeMs: number): Promise<void> {
     const { state, records, late, explanations } = this.#parts;
     if (this.#isClosed) return;
+    if (failure === undefined && run.files.set === undefined) this.#parts.files.spare(run.occasion);
     const settle = () => {
       state.runs.delete(run);
       this.review();

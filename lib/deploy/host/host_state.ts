@@ -16,7 +16,7 @@ import type { Version } from "../rollout/progress.ts";
 import { newestOf, positionOf } from "./marks.ts";
 import { OpenRuns } from "./open_runs.ts";
 import { deploys, drainedBy, namesOf } from "./own_handlers.ts";
-import { nextRun, type RecordedRun, summaryOf } from "./record.ts";
+import { isSameVersion, nextRun, type RecordedRun, summaryOf } from "./record.ts";
 import type { Records } from "./records.ts";
 import { catchUpWith, failedAttempt, holdOf, type Occasion, type Situation, verdictOf } from "./verdict.ts";
 
@@ -211,7 +211,7 @@ export class HostState {
     const last = record.runs.at(-1);
     const newest = newestOf(record.runs.flatMap((run) => run.place ? [{ run, place: run.place }] : []));
     if (
-      !newest || !last?.place || !isNewer(newest.place, last.place) || newest.run.payload === last.payload
+      !newest || !last?.place || !isNewer(newest.place, last.place) || isSameVersion(newest.run, last)
     ) return undefined;
     const positions = this.handlersOf(name).filter((handler) => deploys(handler, name)).flatMap((handler) =>
       positionOf(record, handler, handlers.accepting(name)) ?? []

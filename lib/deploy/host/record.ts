@@ -68,6 +68,10 @@ export function isOver({ state }: Pick<RecordedRun, "state">): boolean {
   return state === "ok" || state === "failed";
 }
 
+export function isSameVersion(a: RecordedRun, b: RecordedRun): boolean {
+  return a.payload === b.payload && a.files?.digest === b.files?.digest;
+}
+
 /** A run of which only the start is known. */
 export function nextRun({ runs }: NameRecord, wallMs: number): RecordedRun {
   return {

@@ -12,7 +12,7 @@ import { eventOf } from "../retained/entry.ts";
 import { type BootPlatform, hasBooted, readBoot } from "./boot.ts";
 import type { Explanations } from "./explanations.ts";
 import { checkedBy, deploys, drainedBy } from "./own_handlers.ts";
-import type { Restart } from "./record.ts";
+import { isSameVersion, type Restart } from "./record.ts";
 import type { Records } from "./records.ts";
 import type { Run } from "./run.ts";
 
@@ -252,9 +252,10 @@ export class RunSteps {
     return failureOf(`after ${formatGoDuration(limitMs)}, ${fault}`, "checks");
   }
 
-  /** True if a later run has installed another payload, which the checks would judge instead. */
+  /** True if a later run has installed another version, which the checks would judge instead. */
   #isReplaced(): boolean {
-    const { id, occasion: { name, payload } } = this.#run;
-    return this.#parts.records.of(name).runs.some((other) => other.id > id! && other.payload !== payload);
+    const { runs } = this.#parts.records.of(this.#run.occasion.name);
+    const own = runs.find(({ id }) => id === this.#run.id);
+    return own !== undefined && runs.some((other) => other.id > own.id && !isSameVersion(other, own));
   }
 }

@@ -13,6 +13,7 @@ export class DenoFileDisk implements FileDisk {
   /** Undefined until a temporary directory is created. */
   #path: string | undefined;
   #creation: Promise<string> | undefined = undefined;
+  #isClosed = false;
 
   /** @param path from the root directory; undefined for a temporary directory. */
   constructor(path: string | undefined) {
@@ -86,6 +87,7 @@ export class DenoFileDisk implements FileDisk {
   }
 
   close(): void {
+    this.#isClosed = true;
     const path = this.#path;
     if (this.#isTemporary && path !== undefined) attempt(() => Deno.removeSync(path, { recursive: true }));
   }
@@ -95,6 +97,7 @@ export class DenoFileDisk implements FileDisk {
     const known = this.#creation;
     const path = await known?.catch(() => undefined);
     if (path !== undefined && await Deno.stat(path).then(() => true, () => false)) return path;
+    if (this.#isClosed) throw new Error("the agent has stopped");
     if (this.#creation === known) this.#creation = this.#makeDirectory();
     return await this.#creation!;
   }
