@@ -30,7 +30,7 @@ export interface StateParts {
   readonly records: Pick<Records, "of" | "all" | "hasServed" | "lastEnded">;
   readonly retained: Pick<RetainedValues, "table" | "isKnown">;
   readonly handlers: Pick<EventHandlers, "configured" | "accepting" | "matching">;
-  readonly services: Pick<HostServices, "deploymentTags" | "namesOf">;
+  readonly services: Pick<HostServices, "checks" | "deploymentTags" | "namesOf">;
 }
 
 export class HostState {
@@ -155,8 +155,10 @@ export class HostState {
 
   /** The retained names that this host has run, but whose roll-outs skip it now, because it has no handler for them. */
   get unhandled(): string[] {
-    const { records, retained } = this.#parts;
-    const isHandled = (name: string) => this.handlersOf(name).some((handler) => deploys(handler, name));
+    const { records, retained, services } = this.#parts;
+    // A drain and a check with `may_fail` take a tag away on purpose, so the tags of all checks count.
+    const tags = new Map(Object.entries(services.checks?.configuredTags ?? {}));
+    const isHandled = (name: string) => this.handlersOf(name, tags).some((handler) => deploys(handler, name));
     return retained.table.values.map(({ name }) => name)
       .filter((name) => records.of(name).runs.length > 0 && !isHandled(name)).slice(-REPORTED_MAX);
   }
