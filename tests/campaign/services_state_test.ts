@@ -5,9 +5,8 @@ import { diagnoseWithoutLinks, examine } from "../../lib/health/diagnose.ts";
 import { stateOf } from "../../lib/health/service_state.ts";
 import { clusterServices } from "../../lib/health/services.ts";
 import { reportMetrics } from "../../lib/http/report_metrics.ts";
-import { World } from "../../lab/rollouts/world/world.ts";
 import { Fleet, type FleetHost, HANDLER } from "./deploy/fleet.ts";
-import { retain, webHosts } from "./rollouts/fleets.ts";
+import { retain, scenario, webHosts } from "./rollouts/fleets.ts";
 
 // The first `import()` of a module takes real time, and time is virtual here.
 await import("../../lib/agent/diagnosis/agent_diagnosis.ts");
@@ -69,19 +68,21 @@ Deno.test("After a failed roll-out, another member's status says so at once, wit
 });
 
 for (const [index, command] of ["rollback deploy", "rollout -node=w1 deploy v1"].entries()) {
-  Deno.test(`The doctor's advice '${command}' makes the service recover`, async () => {
-    const world = await new World([{ name: "lb", copies: [], handlers: [] }, ...webHosts(3)]).start();
-    const [lb, w1] = world.hosts;
-    const findings = async () => JSON.parse((await world.run(lb, "doctor -format=json")).output).findings;
-    await retain(world, "v1");
-    world.release("v2", { crashMs: 0 });
-    await world.run(lb, "rollout -retain deploy v2");
-    const { advice } = (await findings()).find(({ code }) => code === "retained-failed")!;
-    equal(advice.split("`")[1 + 2 * index], `serf ${command}`);
-    equal((await world.run(lb, command)).exitCode, 0);
-    await world.pass(2_000);
-    deepEqual([lb.resolve("web").length, w1.payloads, await findings()], [3, ["v1", "v2", "v1"], []]);
-  });
+  scenario(
+    `The doctor's advice '${command}' makes the service recover`,
+    webHosts(3),
+    async (world, lb, w1) => {
+      const findings = async () => JSON.parse((await world.run(lb, "doctor -format=json")).output).findings;
+      await retain(world, "v1");
+      world.release("v2", { crashMs: 0 });
+      await world.run(lb, "rollout -retain deploy v2");
+      const { advice } = (await findings()).find(({ code }) => code === "retained-failed")!;
+      equal(advice.split("`")[1 + 2 * index], `serf ${command}`);
+      equal((await world.run(lb, command)).exitCode, 0);
+      await world.pass(2_000);
+      deepEqual([lb.resolve("web").length, w1.payloads, await findings()], [3, ["v1", "v2", "v1"], []]);
+    },
+  );
 }
 
 Deno.test("The advice has a member's command only if that rolls out the failed name to this member", async () => {
