@@ -273,12 +273,14 @@ export class ServiceChecks {
     return { serviceChecks, ...this.#drains.report(), ...isHeld && { isHeld } };
   }
 
-  /** A held service must not be in DNS after a restart, even for a moment. */
+  /** A held service must not be in DNS after a restart, even for a moment. So its check is saved without a result. */
   #savedReport(): ChecksReport {
     const report = this.report();
     const isFree = ({ tags }: ServiceCheck) =>
       Object.entries(tags).every((tag) => !this.#drains.holdOf(...tag));
-    const serviceChecks = report.serviceChecks.filter(isFree).map(({ explanation: _, ...check }) => check);
+    const serviceChecks = report.serviceChecks.map(({ explanation: _, ...check }): ServiceCheck =>
+      isFree(check) ? check : { ...check, status: "unknown", reason: "" }
+    );
     return { ...report, serviceChecks };
   }
 

@@ -1,11 +1,12 @@
 /** What `serf status`, `serf services`, the doctor and the metrics say about services, on a member that has none. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { statusText } from "../../lib/cli/health/status_text.ts";
+import { WatchScreen } from "../../lib/cli/health/watch_screen.ts";
 import { diagnoseWithoutLinks, examine } from "../../lib/health/diagnose.ts";
 import { stateOf } from "../../lib/health/service_state.ts";
 import { clusterServices } from "../../lib/health/services.ts";
 import { reportMetrics } from "../../lib/http/report_metrics.ts";
-import { Fleet, type FleetHost, HANDLER } from "./deploy/fleet.ts";
+import { CHECK, Fleet, type FleetHost, HANDLER } from "./deploy/fleet.ts";
 import { retain, scenario, webHosts } from "./rollouts/fleets.ts";
 
 // The first `import()` of a module takes real time, and time is virtual here.
@@ -187,4 +188,28 @@ Deno.test("If all checks of a service fail, one finding says that it is down", a
   hosts[0]!.isBroken = false;
   await fleet.pass(6_000);
   deepEqual((await doctor(fleet, lb)).findings.map(({ code }) => code), ["check-failing", "check-failing"]);
+});
+
+Deno.test("A service that vanishes while a roll-out reboots its host is noted", async () => {
+  const [fleet, lb, h1] = await startFleet({ ...HANDLER, restarts: "host" });
+  const reboot = () =>
+    h1.configure({ checks: [{ ...CHECK, tags: { db: "5432" } }] }).restart("host", 5_000, lb);
+  h1.behave = () => ({ ms: 1_000, outcome: "works", atEnd: () => h1.after(500, reboot) });
+  await fleet.rollOut(lb, "v1", { filterNodes: ["h1"] });
+  match(h1.log.join(), /The service web had a check before this start, and has none now/);
+});
+
+Deno.test("The watch of the status shows the services, and a broken one in colour", async () => {
+  const [fleet, lb, h1, h2] = await startFleet();
+  h1.isBroken = true;
+  await fleet.until(h2.agent.leave()).then(() => fleet.pass(6_000));
+  const watched = { report: reportOf(lb), findings: [], atMs: 0, fault: "" };
+  const lines = new WatchScreen().lines(
+    watched,
+    0,
+    { columns: 200, rows: 24 },
+    (colour, text) => `${colour}:${text}`,
+  );
+  match(lines[0]!, /^yellow:.* The service web is degraded: h1 fails\./);
+  equal(lines[1], "yellow:web  1 of 2  h1 fails, h2 has left");
 });

@@ -29,11 +29,10 @@ export default defineCommand({
     context,
     async (client) => {
       const found = await client.services(name);
-      const { services, unreported } = found;
+      const { services, unreported, absent = [] } = found;
       if (name !== "" && services.length === 0) {
-        throw new CommandFailure(
-          `No member has the service '${printableLine(name)}'. 'serf services' lists all`,
-        );
+        const hint = textOf(absent.map(partOf)) || "'serf services' lists all";
+        throw new CommandFailure(printableLine(`No member has the service '${name}'. ${hint}`));
       }
       const lines = name === "" ? overview(found, paint) : copyLines(found, paint);
       if (format === "json") ui.out(`${goJson(found as unknown as JsonValue)}\n`);

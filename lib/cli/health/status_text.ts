@@ -3,7 +3,7 @@ import { printableLine } from "../../base/printable.ts";
 import { encryptionOf, type EncryptionState } from "../../health/encryption.ts";
 import { ownStateOf } from "../../health/own_state.ts";
 import type { AgentReport, MemberReport } from "../../health/report.ts";
-import { LEVELS, type ServicesState, stateIn } from "../../health/service_state.ts";
+import { LEVELS, stateIn } from "../../health/service_state.ts";
 import { durationText } from "../../health/text.ts";
 import { sortByTrouble, troubleOf } from "../../health/trouble.ts";
 import { nameCell } from "../output.ts";
@@ -61,27 +61,32 @@ const COLUMNS: readonly Column[] = [
 /** Formats a report as a summary, and tables of the services, the checks and the members. @param width see {@linkcode statusTable}. */
 export function statusText(report: AgentReport, width: number, paint: Paint): string {
   const { head, members } = statusTable(report, width, paint);
-  const state = stateIn(report);
-  const summary = wrapText(summaryOf(report), width).split("\n");
+  const services = worstServiceLines(report, SERVICES_MAX, width, paint);
   return [
-    ...state.problems.length === 0 ? summary : summary.map((line) => paint("yellow", line)),
+    ...summaryLines(report, "", width, paint),
     "",
-    ...worstServiceLines(state, width, paint),
+    ...services.length === 0 ? [] : [...services, ""],
     ...checkLines(report, width, paint),
     head,
     ...members.flat(),
   ].join("\n") + "\n";
 }
 
-/** @returns the lines with an empty one after them; no lines for a cluster without services. */
-function worstServiceLines({ services }: ServicesState, width: number, paint: Paint): string[] {
-  if (services.length === 0) return [];
-  const worst = services.toSorted((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
-  const rest = services.length - SERVICES_MAX;
+/** The summary, in yellow if a service is broken. @param start goes before it. */
+export function summaryLines(report: AgentReport, start: string, width: number, paint: Paint): string[] {
+  const lines = wrapText(start + summaryOf(report), width).split("\n");
+  return stateIn(report).problems.length === 0 ? lines : lines.map((line) => paint("yellow", line));
+}
+
+/** @param count the number of services that get a line. One more line counts the others. */
+export function worstServiceLines(report: AgentReport, count: number, width: number, paint: Paint): string[] {
+  const worst = stateIn(report).services.toSorted((a, b) =>
+    LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level)
+  );
+  const rest = worst.length - count;
   return [
-    ...serviceLines(worst.slice(0, SERVICES_MAX), width, paint),
+    ...serviceLines(worst.slice(0, count), width, paint),
     ...rest > 0 ? [fit(`${rest} more: run 'serf services'`, width, true)] : [],
-    "",
   ];
 }
 

@@ -1,4 +1,4 @@
-/** What `serf status -watch` shows: summary and problems on top, below them the members, which scroll. */
+/** What `serf status -watch` shows: summary, services and problems on top, below them the members, which scroll. */
 import type { Finding } from "../../health/finding.ts";
 import { groupAlike } from "../../health/finding_groups.ts";
 import { filterMembers } from "../../health/member_filter.ts";
@@ -6,10 +6,12 @@ import type { AgentReport } from "../../health/report.ts";
 import { listNames } from "../../health/text.ts";
 import type { TerminalSize } from "../../platform/platform.ts";
 import { fit, type Paint, wrapText } from "../paint.ts";
-import { statusTable, summaryOf } from "./status_text.ts";
+import { statusTable, summaryLines, worstServiceLines } from "./status_text.ts";
 
 /** The problems take at most this fraction of the lines of the screen. */
 const FINDINGS_PART = 1 / 3;
+/** The same for the services. */
+const SERVICES_PART = 1 / 6;
 const FILTER_CHARS_MAX = 100;
 /** No table has this many lines, so scrolling by them reaches its top or its end. */
 const LINES_MAX = 1e9;
@@ -90,10 +92,11 @@ export class WatchScreen {
     const { head, lines, count } = this.#tableOf(report, columns, isOld, shade);
     const age = isOld ? `As of ${clockText(atMs)}, because the agent does not answer: ${fault}` : "";
     const top = [
-      ...wrapText(`${clockText(nowMs)}  ${summaryOf(report)}`, columns).split("\n"),
+      ...summaryLines(report, `${clockText(nowMs)}  `, columns, shade),
       ...isOld ? wrapText(age, columns).split("\n").map((line) => paint("red", line)) : [],
     ];
     const above = [
+      ...worstServiceLines(report, Math.floor(rows * SERVICES_PART), columns, shade),
       ...findingLines(watched, columns, Math.floor(rows * FINDINGS_PART), shade),
       "",
       head,

@@ -1,4 +1,4 @@
-/** Finds the hosts on which the last run of a handler with `retained` has failed. */
+/** Finds the hosts on which the last run of a retained name has failed. */
 import { shellWord } from "../../base/shell_command.ts";
 import { advise } from "../advice.ts";
 import { type FailedRun, rollbackCommand } from "../deployments.ts";

@@ -13,7 +13,7 @@ const EVIDENCE_MAX = 8;
 const REPAIR_ADVICE =
   "Repair the service, or correct the check. Its tags return by themselves when it passes.";
 
-interface Failure {
+export interface Failure {
   readonly report: AgentReport;
   readonly check: ServiceCheck;
 }
@@ -40,6 +40,11 @@ export function failingChecks(facts: ReportIndex): Finding[] {
     )
       .slice(0, SERVICES_MAX),
   ];
+}
+
+/** The failing checks that have no excuse, whether or not their service is down. */
+export function unexcusedChecks(facts: ReportIndex): Failure[] {
+  return failuresOf(facts, stateIn(facts.self).services);
 }
 
 /** A large cluster has members that a diagnosis does not ask. Gossip tells that their copies fail, but not why. */
