@@ -56,8 +56,8 @@ export interface Progress {
 export interface Claim {
   readonly set: FileSet;
   readonly progress: Progress;
-  /** Resolves when the set is whole for the first time, or its download has failed. */
-  readonly firstEnd: Promise<unknown>;
+  /** Resolves when {@linkcode progress} counts the pieces that the disk had already. */
+  readonly loaded: Promise<unknown>;
   /**
    * Waits without a time limit until the set is whole, and makes a verified copy.
    * @throws {Error} without room, after another failure of the disk, and after {@linkcode release}.
@@ -147,7 +147,7 @@ export class FileSets {
     const progressOf = () => this.#progressOf(entry);
     const claim: Claim = {
       set,
-      firstEnd: this.#fetch(entry),
+      loaded: entry.held.load().catch(() => {}),
       get progress() {
         return progressOf();
       },
@@ -162,6 +162,7 @@ export class FileSets {
     };
     entry.claims.add(claim);
     entry.held.isOrigin ||= isOrigin;
+    void this.#fetch(entry);
     return claim;
   }
 

@@ -44,9 +44,11 @@ export class CommandUpload {
     if (this.#isClosed) throw new Error("the upload has ended");
     this.#claim = this.#holdings.claim(set, "");
     this.#isOver = true;
-    // From then on, this member tells others that it has the set.
-    await this.#claim.firstEnd;
-    return set.id;
+    await this.#claim.loaded;
+    if (this.#claim.progress.isWhole) return set.id;
+    throw new Error(
+      "the agent's disk has damaged the files. Check the disk, or ask another agent with -rpc-addr",
+    );
   }
 
   close(): void {

@@ -73,8 +73,8 @@ export class Holdings {
     };
     const claim: Claim = {
       set,
-      firstEnd: Promise.resolve().then(opened).then(
-        ({ firstEnd }) => firstEnd,
+      loaded: Promise.resolve().then(opened).then(
+        ({ loaded }) => loaded,
         (error) => failure = errorText(error),
       ),
       get progress() {
