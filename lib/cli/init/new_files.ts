@@ -68,11 +68,13 @@ export class NewFiles {
     const { files } = this.#platform;
     const { directory, config, keyring } = this.#places;
     const texts = new Map([[config, this.#config], [keyring, this.#keyring]]);
-    const isNew = (path: string) => path === directory || texts.has(path);
+    // On Windows, a path can have both kinds of slashes.
+    const textOf = (path: string) => texts.get(files.absolutePath(path));
+    const isNew = (path: string) => path === directory || textOf(path) !== undefined;
     const entries = files.stat(directory) === undefined ? [] : files.listDirectory(directory);
     const listed = [...entries, { name: config.split(/[/\\]/).at(-1)!, isDirectory: false }];
     return {
-      readText: (path) => texts.get(path) ?? files.readText(path),
+      readText: (path) => textOf(path) ?? files.readText(path),
       stat: (path) =>
         isNew(path) ? { isDirectory: path === directory, isWorldReadable: false } : files.stat(path),
       listDirectory: () => listed.sort((a, b) => compareBytewise(a.name, b.name)),

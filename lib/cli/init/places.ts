@@ -63,6 +63,9 @@ export function choosePlaces(cluster: string, dir: string | undefined, { files, 
   const service = placesOfService(cluster);
   const directory = dir === undefined ? service.directory : files.absolutePath(dir);
   if (directory === service.directory && hasService(files)) return service;
+  if (dir === undefined && runtime.os !== "linux") {
+    throw new CommandFailure("Name a directory for the agent's files with -dir");
+  }
   if (dir === undefined) {
     throw new CommandFailure(
       `This host has no user ${SERVICE_USER}, so the service is not installed. Install it, or name a directory with -dir`,

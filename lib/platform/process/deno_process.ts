@@ -69,8 +69,9 @@ function start(
   try {
     if (Deno.build.os === "windows") {
       // A detached `cmd` has no console. Each program that it starts would open one, and print there instead of to the pipe.
-      return new Deno.Command("cmd", { ...common, args: ["/C", script], env: { ...env }, stderr: "piped" })
-        .spawn();
+      // It does not understand the escaped quotes of other programs. With /S, it only removes the outer pair.
+      const shell = { args: ["/S", "/C", `"${script}"`], windowsRawArguments: true };
+      return new Deno.Command("cmd", { ...common, ...shell, env: { ...env }, stderr: "piped" }).spawn();
     }
     const { plain, exports } = splitEnvironment(env);
     const run = hasErrorPipe ? RUN_SCRIPT : JOIN_OUTPUTS + RUN_SCRIPT;
