@@ -1,6 +1,6 @@
 /**
- * Creates `dist/release/`: the archives `serf_VERSION_OS_ARCH` for every target, a Debian package for each Linux target, the
- * npm package, and `SHA256SUMS`. An archive has the executable, manual page, completions, systemd unit (Linux), example configuration,
+ * Creates `dist/release/`: the archives `serf_VERSION_OS_ARCH` for every target, a Debian and an RPM package for each Linux target, the
+ * npm package, `install.sh`, and `SHA256SUMS`. An archive has the executable, manual page, completions, systemd unit (Linux), example configuration,
  * licenses, README and changelog.
  *
  * ```
@@ -16,8 +16,10 @@ import { RELEASE } from "../lib/version.ts";
 import { BuildError, run } from "./executable/run.ts";
 import { packageName, packDebian } from "./debian_package.ts";
 import { generatedDocs } from "./docs/generated_docs.ts";
-import { archiveNames, packRelease, readReleaseFiles, sumsOf } from "./release_archive.ts";
+import { installScript, releaseUrl } from "./install_script.ts";
+import { archiveNames, packRelease, packXz, readReleaseFiles, sumsOf } from "./release_archive.ts";
 import { ROOT } from "./root.ts";
+import { packRpm, rpmName } from "./rpm_package.ts";
 import { executableFor, EXIT_UNREACHABLE, TARGETS } from "./targets.ts";
 
 const BINARIES = `${ROOT}/dist/targets`;
@@ -27,7 +29,7 @@ const NPM_FILES = `${ROOT}/dist/npm`;
 /**
  * Builds the executable for one target, and packs it.
  *
- * @returns the archives and, for Linux, the Debian package, by file name. The map is empty if the runtime cannot be
+ * @returns the archives and, for Linux, the packages, by file name. The map is empty if the runtime cannot be
  *   downloaded.
  * @throws {Error} after any other error.
  */
@@ -48,6 +50,10 @@ async function release(target: string, mayFallBack: boolean): Promise<Map<string
   if (mayFallBack) console.error(build.text.trim());
   const files = await readReleaseFiles(ROOT, target, `${BINARIES}/${target}/${executableFor(target)}`);
   const archives = new Map(archiveNames(RELEASE, target).map((name) => [name, packRelease(files, name)]));
+  const xz = archiveNames(RELEASE, target)[1]?.replace(/gz$/, "xz");
+  if (xz !== undefined) archives.set(xz, await packXz(files, xz));
+  const rpm = rpmName(RELEASE, target);
+  if (rpm !== undefined) archives.set(rpm, await packRpm(ROOT, RELEASE, target, files));
   const debian = packageName(RELEASE, target);
   if (debian !== undefined) archives.set(debian, await packDebian(ROOT, RELEASE, target, files));
   return archives;
@@ -106,8 +112,11 @@ async function main(args: readonly string[]): Promise<boolean> {
   const targets = named.length > 0 ? named : TARGETS;
   const archives = await releaseAll(targets, !args.includes("--no-fallback"));
   const leftOut = targets.filter((target) => !archives.has(archiveNames(RELEASE, target)[0]));
-  // The workflow for releases runs this script once for each target, on different systems. Only the first adds the package.
-  if (!leftOut.includes(TARGETS[0]!) && targets.includes(TARGETS[0]!)) archives.set(...await releaseNpm());
+  // The workflow for releases runs this script once for each target, on different systems. Only the first adds these two.
+  if (!leftOut.includes(TARGETS[0]!) && targets.includes(TARGETS[0]!)) {
+    archives.set(...await releaseNpm());
+    archives.set("install.sh", await installScript(ROOT, RELEASE, releaseUrl(RELEASE, Deno.env.toObject())));
+  }
   if (archives.size > 0) await write(archives);
   for (const name of archives.keys()) console.log(`${RELEASES}/${name}`);
   for (const target of leftOut) {

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { gzipSync } from "node:zlib";
 import { type Zippable, zipSync } from "fflate";
+import { BuildError, run } from "./executable/run.ts";
 import { executableFor } from "./targets.ts";
 
 /** The files of every archive that are in the project's directory. */
@@ -19,6 +20,7 @@ const PACKAGING = [
   "prometheus-alerts.yml",
 ];
 const LINUX_PACKAGING = [
+  "needrestart.conf",
   "serf.service",
   "serf.service.d/10-strict.conf",
   "serf.service.d/20-handlers.conf",
@@ -110,8 +112,31 @@ export function templateUnit(plain: string): string {
  */
 export function packRelease(files: readonly ReleaseFile[], name: string): Uint8Array {
   if (name.endsWith(".zip")) return packZip(files);
-  const folder = name.replace(/\.tar\.gz$/, "");
-  return gzipSync(packTar(files.map((file) => ({ ...file, path: `${folder}/${file.path}` }))));
+  return gzipSync(packTar(inFolder(files, name)));
+}
+
+/**
+ * Like the `tar.gz` of {@linkcode packRelease}, but smaller.
+ * @throws {BuildError} without the program xz.
+ */
+export async function packXz(files: readonly ReleaseFile[], name: string): Promise<Uint8Array> {
+  const directory = await Deno.makeTempDir();
+  try {
+    await Deno.writeFile(`${directory}/archive`, packTar(inFolder(files, name)));
+    // The output depends on the number of threads.
+    const outcome = await run(directory, "xz", ["--threads=1", "archive"]).catch((cause) => {
+      throw new BuildError(`${name} needs xz: install the package xz-utils`, { cause });
+    });
+    if (!outcome.ok) throw new BuildError(`xz failed:\n${outcome.text}`);
+    return await Deno.readFile(`${directory}/archive.xz`);
+  } finally {
+    await Deno.remove(directory, { recursive: true });
+  }
+}
+
+function inFolder(files: readonly ReleaseFile[], archive: string): ReleaseFile[] {
+  const folder = archive.replace(/\.tar\.\w+$/, "");
+  return files.map((file) => ({ ...file, path: `${folder}/${file.path}` }));
 }
 
 /** The size of a block in the tar format, in bytes. */

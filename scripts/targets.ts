@@ -5,6 +5,7 @@ export const TARGETS: readonly string[] = [
   "x86_64-apple-darwin",
   "aarch64-apple-darwin",
   "x86_64-pc-windows-msvc",
+  "aarch64-pc-windows-msvc",
 ];
 
 /** Exit code of a build when the runtime of a target cannot be downloaded. Other errors give 1. */

@@ -24,7 +24,10 @@ jobs:
           - { runner: macos-15, target: aarch64-apple-darwin }
           - { runner: macos-15-intel, target: x86_64-apple-darwin }
           - { runner: windows-2022, target: x86_64-pc-windows-msvc }
+          - { runner: windows-11-arm, target: aarch64-pc-windows-msvc }
     runs-on: ${{ matrix.runner }}
+    # Deno's support for it is new. If this job fails, the release lacks only its zip.
+    continue-on-error: ${{ matrix.target == 'aarch64-pc-windows-msvc' }}
     timeout-minutes: 90
     env:
       TARGET: ${{ matrix.target }}
@@ -36,6 +39,8 @@ jobs:
         run: |
           grep -F "RELEASE = \"${GITHUB_REF_NAME#v}\"" lib/version.ts
           grep "^## ${GITHUB_REF_NAME#v} - [0-9]" CHANGELOG.md
+      - if: runner.os == 'Linux'
+        run: sudo apt-get update -qq && sudo apt-get install -y rpm
       - name: Build, pack
         run: npx -y deno@2.9.6 task release --no-fallback "$TARGET"
       - name: Test the engine
@@ -60,7 +65,6 @@ jobs:
       - name: Test the executable
         if: runner.os == 'Linux'
         run: |
-          sudo apt-get update -qq
           (cd "$RUNNER_TEMP" && apt-get download serf && dpkg-deb --extract serf_*.deb hashicorp)
           export HASHICORP_SERF="$RUNNER_TEMP/hashicorp/usr/bin/serf"
           SERF_BINARY="$PWD/dist/targets/$TARGET/serf" npx -y deno@2.9.6 task test:binary
@@ -78,7 +82,10 @@ jobs:
           path: |
             dist/release/*.zip
             dist/release/*.tar.gz
+            dist/release/*.tar.xz
             dist/release/*.deb
+            dist/release/*.rpm
+            dist/release/install.sh
             dist/release/*.tgz
           if-no-files-found: error
   publish:

@@ -25,6 +25,8 @@ Deno.test({
       await debian.run(`set -e\ncp /shared/${archive} /tmp\ncd /tmp\n${commands.join("")}`);
       await debian.run("systemctl start serf");
       match(await debian.run("serf members"), /^\S+ +10\.0\.0\.1:7946 +alive/);
+      // On RHEL, sudo searches only these directories.
+      await debian.run("PATH=/sbin:/bin:/usr/sbin:/usr/bin serf version");
       await debian.run("test -s /usr/local/share/man/man1/serf.1");
     } finally {
       await Deno.remove(shared, { recursive: true });

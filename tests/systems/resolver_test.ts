@@ -9,7 +9,7 @@ import { DEBIAN_ROOT } from "../support/foreign_system.ts";
 
 const INSTALL = `set -e
   useradd --system _serf
-  ln -s /shared/serf /usr/local/bin/serf
+  ln -s /shared/serf /usr/bin/serf
   mkdir -p /etc/serf /etc/systemd/system/serf.service.d /etc/systemd/resolved.conf.d
   cp /shared/serf.service /etc/systemd/system
   cp /shared/10-strict.conf /etc/systemd/system/serf.service.d

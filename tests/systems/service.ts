@@ -64,6 +64,7 @@ export async function packOurs(version: string, path: string): Promise<void> {
 export async function packReleased(version: keyof typeof RELEASES, path: string): Promise<void> {
   const root = releasedSources(RELEASES[version]);
   const { packDebian } = await import(`file://${root}/scripts/debian_package.ts`);
+  const { readReleaseFiles } = await import(`file://${root}/scripts/release_archive.ts`);
   const files = await readReleaseFiles(root, TARGET, releasedSerf(RELEASES[version]));
   await Deno.writeFile(path, await packDebian(root, version, TARGET, files));
 }

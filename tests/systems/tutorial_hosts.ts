@@ -62,7 +62,7 @@ export async function prepare(hosts: readonly BootedDebian[], shared: string): P
 }
 
 /** Downloads packages of the booted systems' own release, with the dependencies that these lack, into a new folder. */
-async function downloadWithDependencies(names: string, folder: string): Promise<void> {
+export async function downloadWithDependencies(names: string, folder: string): Promise<void> {
   // The lists go into that folder too, because other tests use the same root.
   const apt =
     `chroot ${DEBIAN_ROOT} apt-get -qq -o Debug::NoLocking=1 -o Dir::State::lists=/mnt/lists -o Dir::Cache=/mnt -o Dir::Cache::archives=/mnt`;

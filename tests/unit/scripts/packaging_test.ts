@@ -9,6 +9,7 @@ import { maintainerOf, packageName, packDebian } from "../../../scripts/debian_p
 import {
   archiveNames,
   packRelease,
+  packXz,
   readReleaseFiles,
   sumsOf,
   templateUnit,
@@ -21,6 +22,7 @@ const EXAMPLE = Deno.readTextFileSync(`${ROOT}/packaging/serf.json.example`);
 const UNIT = Deno.readTextFileSync(`${ROOT}/packaging/serf.service`);
 
 const UNIT_FILES = [
+  "needrestart.conf",
   "serf.service",
   "serf@.service",
   "serf.service.d/10-strict.conf",
@@ -63,10 +65,10 @@ Deno.test("serf.service starts, reloads and stops the agent with the right signa
   const setting = (name: string) =>
     UNIT.split("\n").filter((line) => line.startsWith(`${name}=`)).map((line) => line.slice(name.length + 1));
   deepEqual(setting("ExecStart"), [
-    "/usr/local/bin/serf agent -config-dir=/etc/serf/ -history=/var/lib/serf/history",
+    "/usr/bin/serf agent -config-dir=/etc/serf/ -history=/var/lib/serf/history",
   ]);
   deepEqual(setting("StateDirectory"), ["serf"]);
-  equal(setting("ExecReload")[0], "/usr/local/bin/serf validate -config-dir=/etc/serf/");
+  equal(setting("ExecReload")[0], "/usr/bin/serf validate -config-dir=/etc/serf/");
   deepEqual(setting("KillSignal"), ["SIGINT"]);
   deepEqual(setting("RestartKillSignal"), ["SIGTERM"]);
   deepEqual(setting("Restart"), ["on-failure"]);
@@ -84,8 +86,8 @@ Deno.test("serf@.service shares no directory with the plain service, and differs
     "ConfigurationDirectory=serf@%i",
     "StateDirectory=serf@%i",
     "RuntimeDirectory=serf@%i",
-    "ExecStart=/usr/local/bin/serf agent -cluster=%i -config-dir=/etc/serf@%i/ -history=/var/lib/serf@%i/history",
-    "ExecReload=/usr/local/bin/serf validate -config-dir=/etc/serf@%i/",
+    "ExecStart=/usr/bin/serf agent -cluster=%i -config-dir=/etc/serf@%i/ -history=/var/lib/serf@%i/history",
+    "ExecReload=/usr/bin/serf validate -config-dir=/etc/serf@%i/",
   ]);
 });
 
@@ -94,7 +96,7 @@ async function verifyUnit(): Promise<void> {
   const directory = await Deno.makeTempDir();
   try {
     const file = `${directory}/serf-example.service`;
-    await Deno.writeTextFile(file, UNIT.replaceAll("/usr/local/bin/serf", "/bin/sh"));
+    await Deno.writeTextFile(file, UNIT.replaceAll("/usr/bin/serf", "/bin/sh"));
     const result = await new Deno.Command("systemd-analyze", { args: ["verify", file], stdin: "null" })
       .output();
     // systemd 253 and older do not know the growing pause between two restarts.
@@ -156,11 +158,26 @@ Deno.test("packRelease() packs all installed files with their modes, reproducibl
   }
 });
 
-/** Unpacks a `tar.gz` with tar, as users do. It has one folder, in which `serf` is executable. */
+Deno.test({
+  name: "packXz() packs the same folder as packRelease()",
+  ignore: !HAS_DPKG,
+  fn: async () => {
+    const directory = await Deno.makeTempDir();
+    try {
+      const bytes = new TextEncoder().encode("#!/bin/sh\n");
+      const files = [{ path: "serf", bytes, mode: 0o755 }, { path: "serf.1", bytes, mode: 0o644 }];
+      await unpacksTo(await packXz(files, "a.tar.xz"), `${directory}/out`, "a", ["serf", "serf.1"]);
+    } finally {
+      await Deno.remove(directory, { recursive: true });
+    }
+  },
+});
+
+/** Unpacks an archive with tar, as users do. It has one folder, in which `serf` is executable. */
 async function unpacksTo(archive: Uint8Array, directory: string, folder: string, expected: string[]) {
   await Deno.mkdir(directory);
   await Deno.writeFile(`${directory}/archive`, archive);
-  const { success, stderr } = await new Deno.Command("tar", { args: ["-xzf", "archive"], cwd: directory })
+  const { success, stderr } = await new Deno.Command("tar", { args: ["-xf", "archive"], cwd: directory })
     .output();
   equal(new TextDecoder().decode(stderr), "");
   ok(success);
@@ -220,7 +237,7 @@ Deno.test("packageName() uses Debian's names of architectures, and its order of 
   deepEqual(TARGETS.map((target) => packageName("1.2.0-rc1", target)), [
     "serf_1.2.0~rc1_amd64.deb",
     "serf_1.2.0~rc1_arm64.deb",
-    ...[undefined, undefined, undefined],
+    ...[undefined, undefined, undefined, undefined],
   ]);
 });
 
@@ -231,6 +248,7 @@ Deno.test("archiveNames() uses Go's names for operating systems and processors",
     ["serf_1.2.3_darwin_amd64.zip", "serf_1.2.3_darwin_amd64.tar.gz"],
     ["serf_1.2.3_darwin_arm64.zip", "serf_1.2.3_darwin_arm64.tar.gz"],
     ["serf_1.2.3_windows_amd64.zip"],
+    ["serf_1.2.3_windows_arm64.zip"],
   ]);
 });
 

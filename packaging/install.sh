@@ -1,0 +1,233 @@
+#!/bin/sh
+# Installs or upgrades Serf @VERSION@. See docs/service.md.
+#
+#     install.sh [--replace] [FLAGS OF serf init]
+#
+# With flags, it also runs `serf init` and starts the service. --replace replaces HashiCorp's agent without a question.
+# SERF_RELEASE_URL names another folder with the files of the release, such as a mirror.
+
+# The shell runs nothing before it has read the closing brace. So a download that was cut short does nothing.
+{
+set -eu
+version='@VERSION@'
+url=${SERF_RELEASE_URL:-'@URL@'}
+PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin:/opt/bin
+
+#AGENTS#
+
+fail() {
+  echo "serf: $*" >&2
+  exit 1
+}
+
+has() {
+  command -v "$1" >/dev/null
+}
+
+has_terminal() {
+  (: </dev/tty) 2>/dev/null
+}
+
+# A B: succeeds if the version A is lower than B.
+is_lower() {
+  [ "$1" != "$2" ] && [ "$(printf '%s\n' "$1" "$2" | sort -t . -k 1,1n -k 2,2n -k 3,3n | head -n 1)" = "$1" ]
+}
+
+# Sets $system and $processor to the words in the names of archives, and $rpm_processor.
+find_system() {
+  case $(uname -m) in
+  x86_64 | amd64) processor=amd64 rpm_processor=x86_64 ;;
+  aarch64 | arm64) processor=arm64 rpm_processor=aarch64 ;;
+  *) fail "There is no executable for the processor $(uname -m), only for x86-64 and ARM64" ;;
+  esac
+  case $(uname -s) in
+  Linux) system=linux ;;
+  Darwin) system=darwin && return ;;
+  *) fail "This script is for Linux and macOS, not for $(uname -s). For Windows, download the zip of the release" ;;
+  esac
+  glibc=$(getconf GNU_LIBC_VERSION 2>/dev/null) ||
+    fail "The executable needs glibc, and this system has another C library, such as musl. Use the container image"
+  [ "$(getconf LONG_BIT)" = 64 ] || fail "The executable needs a system with 64 bits, and this one has 32"
+  if is_lower "${glibc#glibc }" 2.27; then fail "The executable needs glibc 2.27, and this system has $glibc"; fi
+}
+
+# Sets $present to the installed executable and $present_version to its version, or both to "".
+find_present() {
+  present=$(command -v serf) || present=
+  present_version=
+  [ -n "$present" ] || return 0
+  present=$(realpath "$present" 2>/dev/null || echo "$present")
+  present_version=$("$present" version 2>/dev/null | sed -n '1s/^[^0-9]*//p')
+}
+
+# HashiCorp's versions begin with 0.
+confirm_replacement() {
+  case $present_version in [1-9]*) return ;; esac
+  if [ -z "$present" ] || [ -n "$may_replace" ]; then return; fi
+  has_terminal || fail "$present is HashiCorp's Serf. Read upgrade.md, and add --replace to replace it"
+  printf "%s is HashiCorp's Serf. Replace it, and restart its agent? [y/N] " "$present" >/dev/tty
+  read -r answer </dev/tty || answer=
+  case $answer in y | Y | yes) ;; *) fail "Nothing was changed" ;; esac
+}
+
+# Prints deb, rpm or archive. An executable that belongs to no package is upgraded in place.
+choose_format() {
+  if [ "$system" != linux ] || [ ! -w /usr/bin ]; then
+    echo archive
+  elif has apt-get && dpkg-query -S "${present:-/usr/bin/dpkg}" >/dev/null 2>&1; then
+    echo deb
+  elif rpm -q --whatprovides "${present:-/bin/sh}" >/dev/null 2>&1; then
+    echo rpm
+  else
+    echo archive
+  fi
+}
+
+download() {
+  if has curl; then
+    curl --fail --silent --show-error --location --retry 3 --output "$work/$1" "$url/$1" 2>"$work/error"
+  else
+    wget --quiet -O "$work/$1" "$url/$1" 2>"$work/error"
+  fi || fail "$url/$1 could not be downloaded. $(tail -n 1 "$work/error")"
+}
+
+# NAME: downloads a file of the release into $work, and verifies it.
+fetch() {
+  [ -n "$url" ] || fail "This script belongs to no published release. Set SERF_RELEASE_URL to the folder of its files"
+  has curl || has wget || fail "The download needs curl or wget. Install one of them"
+  download SHA256SUMS
+  download "$1"
+  wanted=$(while read -r sum file; do if [ "$file" = "$1" ]; then echo "$sum"; fi; done <"$work/SHA256SUMS")
+  actual=$(if has sha256sum; then sha256sum; else shasum -a 256; fi <"$work/$1")
+  if [ -z "$wanted" ] || [ "$wanted" != "${actual%% *}" ]; then
+    fail "$1 does not have the checksum in SHA256SUMS, so nothing was installed. Try again"
+  fi
+}
+
+install_deb() {
+  package=serf_$(echo "$version" | sed 's/-/~/')_$processor.deb
+  fetch "$package"
+  # Just after the first boot, automatic upgrades often hold the lock.
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq -o DPkg::Lock::Timeout=300 \
+    -o Dpkg::Options::=--force-confold "$work/$package"
+}
+
+install_rpm() {
+  package=serf-$(echo "$version" | sed 's/-/~/')-1.$rpm_processor.rpm
+  fetch "$package"
+  rpm --upgrade "$work/$package"
+}
+
+install_archive() {
+  folder=serf_${version}_${system}_$processor
+  fetch "$folder.tar.gz"
+  tar -xzf "$work/$folder.tar.gz" -C "$work"
+  if [ -n "$present" ]; then
+    serf=$present
+  elif [ "$system" = darwin ]; then
+    serf=/usr/local/bin/serf
+  elif [ ! -w /usr/bin ]; then
+    serf=/opt/bin/serf
+  fi
+  mkdir -p "${serf%/*}"
+  # A running agent keeps the old file.
+  install -m 755 "$work/$folder/serf" "$serf.new"
+  mv -f "$serf.new" "$serf"
+  if [ "$system" = linux ] && has systemctl; then install_service "$work/$folder"; fi
+}
+
+# FOLDER: does what the packages do.
+install_service() {
+  add_accounts
+  mkdir -p /etc/serf
+  had_unit=$(systemctl list-unit-files --no-legend serf.service 2>/dev/null) || had_unit=
+  for unit in serf.service serf@.service; do install_unit "$1/$unit" "/etc/systemd/system/$unit"; done
+  if [ -d /etc/needrestart/conf.d ]; then install -m 644 "$1/needrestart.conf" /etc/needrestart/conf.d/serf.conf; fi
+  # Without a unit, an agent that was there before is started in another way, and has the ports.
+  if [ -z "$had_unit$present" ]; then systemctl --quiet enable serf.service; fi
+  [ -d /run/systemd/system ] || return 0
+  systemctl daemon-reload
+  if [ -z "$had_unit$present" ]; then start_agent; fi
+  [ -n "$present" ] || return 0
+  running=$(running_units serf.service 'serf@*.service')
+  for unit in $running; do restart_agent "$unit"; done
+  [ -n "$running" ] || echo "serf: The service does not run. If you start the agent in another way, restart it."
+}
+
+# SOURCE TARGET. A unit that the administrator has written stays.
+install_unit() {
+  own=$(systemctl cat "${2##*/}" 2>/dev/null) || own=
+  if [ -n "$own" ] && ! echo "$own" | grep -q '^Description=Serf agent\(:\| of the cluster\)'; then
+    echo "serf: ${2##*/} is your own unit, and was not changed."
+    return
+  fi
+  sed "s|/usr/bin/serf|$serf|g" "$1" >"$work/unit"
+  if [ -e "$2" ] && [ "$(cat "$2")" != "$(cat "$work/unit")" ]; then
+    cp -p "$2" "$2.old"
+    echo "serf: The earlier unit is now $2.old. Put changes of your own into a drop-in: systemctl edit ${2##*/}"
+  fi
+  install -m 644 "$work/unit" "$2"
+}
+
+install_serf() {
+  if [ "$present_version" = "$version" ] || is_lower "$version" "${present_version:-0}"; then
+    serf=$present
+    echo "serf: Version $present_version is installed already."
+    return
+  fi
+  case $(choose_format) in
+  deb) install_deb ;;
+  rpm) install_rpm ;;
+  archive) install_archive ;;
+  esac
+  echo "serf: Version $version is installed as $serf."
+}
+
+# Sets $input to the file from which `serf init` reads a secret. In `curl | sh`, standard input is this script.
+choose_input() {
+  input=
+  if [ -f "$0" ] && grep -qs '^# Installs or upgrades Serf' "$0"; then return; fi
+  input=/dev/null
+  case " $* " in *" -join=- "* | *" --join=- "* | *" -join - "* | *" --join - "*) ;; *) return ;; esac
+  has_terminal || fail "-join=- needs a terminal, because standard input can be this script. Use -join=FILE"
+  input=/dev/tty
+}
+
+# Runs `serf init`, and starts the service that it names.
+set_up() {
+  has_systemd=$([ -d /run/systemd/system ] && echo yes) || true
+  # The installation has started this agent without a key.
+  if [ -n "$has_systemd" ] && [ -z "$present" ]; then systemctl --quiet disable --now serf.service; fi
+  status=0
+  if [ -z "$input" ]; then "$serf" init "$@"; else "$serf" init "$@" <"$input"; fi >"$work/output" || status=$?
+  unit=$(sed -n 's/.*: systemctl .* \(serf[@a-z0-9_-]*\)$/\1/p' "$work/output" | head -n 1)
+  if [ "$status" != 0 ] || [ -z "$unit" ] || [ -z "$has_systemd" ]; then
+    cat "$work/output"
+    exit "$status"
+  fi
+  grep -v ': systemctl .* serf[@a-z0-9_-]*$' "$work/output"
+  systemctl --quiet enable "$unit"
+  if grep -q '^Wrote ' "$work/output"; then systemctl restart "$unit"; else systemctl start "$unit"; fi
+  echo "serf: The service $unit runs."
+}
+
+may_replace=
+for argument; do
+  shift
+  if [ "$argument" = --replace ]; then may_replace=yes; else set -- "$@" "$argument"; fi
+done
+find_system
+[ "$(id -u)" = 0 ] || fail "The installation needs root. Use sudo"
+choose_input "$@"
+find_present
+confirm_replacement
+umask 022
+# apt reads the package as another user. The output of `serf init` has the secret.
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+trap 'exit 1' HUP INT TERM
+(umask 077 && : >"$work/output")
+chmod 755 "$work"
+install_serf </dev/null
+if [ $# -gt 0 ]; then set_up "$@"; fi
+}

@@ -1,0 +1,81 @@
+/** Creates the RPM package of a release. It has the files and the behaviour of the Debian package. */
+import { BuildError, run } from "./executable/run.ts";
+import {
+  DOCUMENTATION,
+  fillIn,
+  packageVersion,
+  placed,
+  readAgentFunctions,
+  TIME,
+  write,
+} from "./package_files.ts";
+import type { ReleaseFile } from "./release_archive.ts";
+
+/** Where these systems differ from Debian. */
+const PLACES: Readonly<Record<string, string>> = {
+  "completions/_serf": "usr/share/zsh/site-functions/_serf",
+  "LICENSE": `${DOCUMENTATION}/LICENSE`,
+};
+
+/** Such as `serf-1.5.0-1.x86_64.rpm`; undefined if the target is not Linux. */
+export function rpmName(release: string, target: string): string | undefined {
+  return target.includes("linux")
+    ? `serf-${packageVersion(release)}-1.${processorOf(target)}.rpm`
+    : undefined;
+}
+
+function processorOf(target: string): string {
+  return target.split("-")[0]!;
+}
+
+/**
+ * @param files the content of the release's archive.
+ * @param compression without it, tests pack and install the package much faster.
+ * @returns the package. It depends only on the arguments and the sources.
+ * @throws {BuildError} if `rpmbuild` fails.
+ */
+export async function packRpm(
+  root: string,
+  release: string,
+  target: string,
+  files: readonly ReleaseFile[],
+  compression: "xz" | "none" = "xz",
+): Promise<Uint8Array> {
+  const directory = await Deno.makeTempDir();
+  try {
+    const installed = files.map((file) => placed(file, PLACES));
+    for (const file of installed) await write(`${directory}/tree`, file);
+    await Deno.writeTextFile(`${directory}/serf.spec`, await specOf(root, release, installed));
+    const macros = [
+      `_topdir ${directory}`,
+      `_binary_payload ${compression === "xz" ? "w1.xzdio" : "w0.gzdio"}`,
+      "_buildhost localhost",
+      "use_source_date_epoch_as_buildtime 1",
+      "clamp_mtime_to_source_date_epoch 1",
+    ];
+    const args = [
+      "-bb",
+      `--target=${processorOf(target)}-linux`,
+      ...macros.flatMap((text) => ["--define", text]),
+    ];
+    const outcome = await run(directory, "rpmbuild", [...args, "serf.spec"], { SOURCE_DATE_EPOCH: TIME })
+      .catch((cause) => {
+        throw new BuildError("an RPM package needs rpmbuild: install the package rpm", { cause });
+      });
+    if (!outcome.ok) throw new BuildError(`rpmbuild failed:\n${outcome.text}`);
+    return await Deno.readFile(`${directory}/RPMS/${processorOf(target)}/${rpmName(release, target)}`);
+  } finally {
+    await Deno.remove(directory, { recursive: true });
+  }
+}
+
+async function specOf(root: string, release: string, installed: readonly ReleaseFile[]): Promise<string> {
+  const listed = installed.filter(({ path }) => !path.startsWith(DOCUMENTATION))
+    .map(({ path }) => `${path.startsWith("etc/") ? "%config(noreplace) " : ""}/${path}`);
+  return fillIn(await Deno.readTextFile(`${root}/packaging/rpm/serf.spec`), {
+    VERSION: packageVersion(release),
+    FILES: listed.join("\n"),
+    // A single percent sign would begin a macro.
+    "#AGENTS#\n": (await readAgentFunctions(root)).replaceAll("%", "%%"),
+  });
+}

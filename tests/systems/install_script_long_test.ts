@@ -1,0 +1,167 @@
+/** The `install.sh` of a release in booted hosts, each of which serves the release on its loopback address. */
+import { OURS } from "../../lab/binaries.ts";
+import { RELEASE } from "../../lib/version.ts";
+import { installScript } from "../../scripts/install_script.ts";
+import { archiveNames, packRelease, readReleaseFiles, sumsOf } from "../../scripts/release_archive.ts";
+import { releasedSerf, releasedSources, RELEASES } from "../../scripts/released.ts";
+import { ROOT } from "../../scripts/root.ts";
+import { equal, match, notEqual } from "../support/assert.ts";
+import type { BootedDebian } from "../support/booted_debian.ts";
+import { quoted } from "../support/bridged_hosts.ts";
+import { codeBlocks, readDocument } from "../support/documents.ts";
+import { installRpm, ourRpm } from "./rpm_hosts.ts";
+import { packReleased, testServices } from "./service.ts";
+import { downloadWithDependencies } from "./tutorial_hosts.ts";
+
+const TARGET = "x86_64-unknown-linux-gnu";
+const URL = "http://127.0.0.1:8000";
+const SCRIPT = "/shared/release/install.sh";
+/** Without a terminal, as in cloud-init. */
+const PIPED = `cat ${SCRIPT} | setsid --wait sh -s --`;
+const AGENT = "systemctl show -P InvocationID serf";
+const [FIRST, FURTHER] = codeBlocks(await readDocument("docs/service.md"))[0]!.text.split("\n");
+
+testServices("install.sh makes members from nothing, and upgrades in each way", 2, async (hosts, shared) => {
+  const [one, two] = hosts as [BootedDebian, BootedDebian];
+  await publish(shared);
+  await downloadWithDependencies("busybox curl", `${shared}/others`);
+  await one.connect([two]);
+  for (const [name, host] of Object.entries({ one, two })) {
+    await host.run(`set -e; hostname ${name}; echo 127.0.1.1 ${name} >>/etc/hosts; rm -r /var/lib/apt/lists/*
+      DEBIAN_FRONTEND=noninteractive apt-get install -y /shared/others/*.deb
+      busybox httpd -p 127.0.0.1:8000 -h /shared/release`);
+  }
+  await refuses(one);
+  await makesMembers(one, two);
+  await upgradesPackage(two, shared);
+  await upgradesInPlace(two, shared);
+  await replacesHashicorp(two);
+  await usesOptBin(two);
+  await usesRpm(two, shared);
+});
+
+async function publish(shared: string): Promise<void> {
+  const archive = archiveNames(RELEASE, TARGET)[1]!;
+  const files = new Map([
+    [archive, packRelease(await readReleaseFiles(ROOT, TARGET, OURS!), archive)],
+    [`serf_${RELEASE}_amd64.deb`, await Deno.readFile(`${shared}/ours.deb`)],
+    await ourRpm(RELEASE),
+    ["install.sh", await installScript(ROOT, RELEASE, URL)],
+  ]);
+  await Deno.mkdir(`${shared}/release/damaged`, { recursive: true });
+  for (const [name, bytes] of files) await Deno.writeFile(`${shared}/release/${name}`, bytes);
+  for (const folder of ["", "/damaged"]) {
+    await Deno.writeTextFile(`${shared}/release${folder}/SHA256SUMS`, sumsOf(files));
+  }
+  await Deno.writeTextFile(`${shared}/release/damaged/serf_${RELEASE}_amd64.deb`, "other bytes");
+}
+
+async function refuses(host: BootedDebian): Promise<void> {
+  const pretend = (program: string, script: string) =>
+    `d=$(mktemp -d); echo ${
+      quoted(`#!/bin/sh\n${script}`)
+    } >$d/${program}; chmod +x $d/*; PATH=$d:$PATH sh ${SCRIPT}`;
+  const cases = [
+    [pretend("getconf", "exit 1"), /such as musl/],
+    [pretend("getconf", 'test $1 = LONG_BIT && echo 32 || echo "glibc 2.36"'), /64 bits/],
+    [pretend("getconf", 'test $1 = LONG_BIT && echo 64 || echo "glibc 2.9"'), /needs glibc 2\.27/],
+    [pretend("uname", "echo armv7l"), /processor armv7l/],
+    [`runuser -u nobody -- sh ${SCRIPT}`, /needs root/],
+    [`${PIPED} -join=-`, /needs a terminal/],
+    [`SERF_RELEASE_URL=${URL}/missing sh ${SCRIPT}`, /could not be downloaded.*404/],
+    [`SERF_RELEASE_URL=${URL}/damaged sh ${SCRIPT}`, /does not have the checksum/],
+  ] as const;
+  for (const [command, text] of cases) {
+    const { code, stdout } = await host.try(command);
+    match(stdout, /^serf: .*\n$/);
+    match(stdout, text);
+    equal(code, 1);
+  }
+  await host.try(`for lines in $(seq $(($(wc -l <${SCRIPT}) - 1))); do head -n $lines ${SCRIPT} | sh; done`);
+  await host.run("! command -v serf && ! id _serf");
+}
+
+/** Runs a command at a terminal, at which the user types one line when it asks. */
+function atTerminal(command: string, question: string, line: string): string {
+  return `rm -f /root/screen; { until grep -qs ${
+    quoted(question)
+  } /root/screen; do sleep 0.2; done; echo ${line}
+    until grep -qs '^end' /root/screen; do sleep 0.2; done; } |
+    script -qfec ${quoted(`${command}\ncode=$?; echo; echo end; exit $code`)} /root/screen`;
+}
+
+async function makesMembers(one: BootedDebian, two: BootedDebian): Promise<void> {
+  const output = await one.run(`URL=${URL}; ${FIRST}`);
+  match(output, /^serf: The service serf runs\.\n$/m);
+  await two.run(atTerminal(`URL=${URL}; ${FURTHER}`, "secret", /^serf2:.*/m.exec(output)![0]));
+  await one.untilSucceeds("serf members -status=alive | grep ^two");
+  equal(await two.run("systemctl is-enabled serf; dpkg -S /usr/bin/serf"), "enabled\nserf: /usr/bin/serf\n");
+
+  const agent = await two.run(AGENT);
+  const secret = (await one.run("serf init -print")).trim();
+  match(
+    await two.run(`echo ${secret} | sh ${SCRIPT} -join=-`),
+    /is installed already[^]*Nothing was changed/,
+  );
+  equal(await two.run(AGENT), agent);
+}
+
+async function checkUpgrade(host: BootedDebian, flags = ""): Promise<void> {
+  const agent = await host.run(AGENT);
+  await host.run(`${PIPED} ${flags}`);
+  notEqual(await host.run(AGENT), agent);
+  match(await host.run("serf status"), new RegExp(RELEASE));
+}
+
+async function upgradesPackage(host: BootedDebian, shared: string): Promise<void> {
+  await packReleased("1.4.0", `${shared}/released.deb`);
+  await host.run("dpkg -i /shared/released.deb && serf status | grep -F 1.4.0");
+  await checkUpgrade(host);
+  await host.untilSucceeds("serf members -status=alive | grep ^one");
+  await host.run("dpkg --purge serf; rm -r /etc/serf");
+}
+
+async function upgradesInPlace(host: BootedDebian, shared: string): Promise<void> {
+  await Deno.copyFile(releasedSerf(RELEASES["1.4.0"]), `${shared}/released`);
+  await Deno.copyFile(
+    `${releasedSources(RELEASES["1.4.0"])}/packaging/serf.service`,
+    `${shared}/serf.service`,
+  );
+  await host.run(`set -e; cp /shared/released /usr/local/bin/serf; cp /shared/serf.service /etc/systemd/system
+    useradd --system _serf; systemctl daemon-reload; systemctl start serf`);
+  await checkUpgrade(host);
+  await host.run(
+    "test ! -e /usr/bin/serf && grep ^ExecStart=/usr/local/bin/serf /etc/systemd/system/serf@.service",
+  );
+}
+
+async function replacesHashicorp(host: BootedDebian): Promise<void> {
+  const unit = "[Service]\nExecStart=/usr/local/bin/serf agent\n";
+  await host.run(`set -e; systemctl stop serf; cp /shared/hashicorp-serf /usr/local/bin/serf
+    printf ${quoted(unit)} >/etc/systemd/system/serf.service; systemctl daemon-reload; systemctl start serf`);
+  match((await host.try(PIPED)).stdout, /^serf: .* is HashiCorp's Serf\. .* --replace .*\n$/);
+  match((await host.try(atTerminal(`cat ${SCRIPT} | sh`, "y/N", "n"))).stdout, /Nothing was changed/);
+  await host.run(`cmp /shared/hashicorp-serf /usr/local/bin/serf && ${PIPED} --replace`);
+  await host.untilSucceeds(`serf status | grep -F ${RELEASE}`);
+  equal(await host.run("cat /etc/systemd/system/serf.service"), unit);
+  await host.run(REMOVE);
+}
+
+const REMOVE = `systemctl stop 'serf*'; find /usr/local/bin /opt /etc/systemd/system -name 'serf*' -delete
+  rm -rf /etc/serf* /var/lib/serf*; systemctl daemon-reload`;
+
+async function usesOptBin(host: BootedDebian): Promise<void> {
+  await host.run(`mount --bind -o ro /usr /usr && ${PIPED} -cluster=cache -access=group`);
+  match(await host.run("/opt/bin/serf members -cluster=cache"), /^two .*:24719 +alive/);
+  equal(
+    (await host.try("systemctl is-active serf; systemctl is-enabled serf serf@cache")).stdout,
+    "inactive\ndisabled\nenabled\n",
+  );
+  await host.run(`umount --lazy /usr; ${REMOVE}`);
+}
+
+async function usesRpm(host: BootedDebian, shared: string): Promise<void> {
+  await installRpm(host, shared);
+  await host.run(`rm /usr/bin/apt-get; ${PIPED}`);
+  match(await host.run("rpm -q serf && serf members"), /^serf-.*\ntwo .* alive/);
+}
