@@ -63,7 +63,7 @@ restart_agent() {
   if ! faults=$($validate); then
     echo "${1%.service}: The agent was not restarted, because it could not start with its configuration:" >&2
     echo "$faults" >&2
-  elif find_handler && [ -n "$(running_units "$1")" ]; then
+  elif find_handler && [ "$(agent_of "$1")" != 0 ]; then
     # The handler can still change the configuration.
     after_handler restart "$1" "$validate && $invoke restart $1"
   else

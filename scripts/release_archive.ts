@@ -95,8 +95,8 @@ async function readTemplateUnit(root: string): Promise<ReleaseFile> {
 export function templateUnit(plain: string): string {
   const description = [
     "Description=Serf agent of the cluster %i",
-    "# Without its configuration, the agent would have no key, and the ports of the plain service. See `serf init -cluster`.",
-    "AssertDirectoryNotEmpty=/etc/serf@%i",
+    "# Without this file, the agent would have no key, and the ports of the plain service. See `serf init -cluster`.",
+    "AssertPathExists=/etc/serf@%i/cluster.json",
   ];
   return plain
     .replace(/(\/(?:etc|var\/lib|run)\/serf|^\w+Directory=serf)\b/gm, "$1@%i")

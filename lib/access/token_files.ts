@@ -15,7 +15,7 @@ export const TOKEN_FILES = [
   { name: `${GROUP_DIRECTORY}/token`, role: "write", mode: 0o640 },
 ] as const;
 /**
- * Has the RPC address of the agent, as {@linkcode comparableAddress} writes it. The service of a named cluster has this
+ * Has the RPC address of the agent, as {@linkcode comparableAddress} writes it. A service has this
  * file also without tokens.
  */
 export const ADDRESS_FILE = "address";

@@ -84,6 +84,8 @@ export function withPort(addresses: readonly string[], port: number, ownPort = D
 
 /** Puts further addresses before those of an invitation. */
 export function withAddresses(invitation: Invitation, more: readonly string[]): Invitation {
-  const { addresses, port = DEFAULT_PORT } = invitation;
+  const { addresses } = invitation;
+  const inviter = addresses.map((text) => literalJoinAddress(text, DEFAULT_PORT)).find(Boolean);
+  const port = invitation.port ?? inviter?.port ?? DEFAULT_PORT;
   return { ...invitation, addresses: [...new Set([...withPort(more, port), ...addresses])] };
 }

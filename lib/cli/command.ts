@@ -2,6 +2,7 @@
 import { AssertionError } from "../base/assert.ts";
 import { printableText } from "../base/printable.ts";
 import type { Platform } from "../platform/platform.ts";
+import { AdviceWatch } from "./advice_watch.ts";
 import { argumentWarnings, lostProtection } from "./argument_check.ts";
 import { FlagError, ParsedFlags, parseFlags } from "./flags.ts";
 import { type CommandSpec, renderHelp } from "./help.ts";
@@ -36,13 +37,15 @@ export interface CommandStyle {
   readonly outputPrefix?: string;
   /** The exit code when the command fails. @default 1 */
   readonly failureCode?: number;
+  /** True if the commands that it suggests need no further `-cluster`. See advice_watch.ts. @default false */
+  readonly namesCluster?: boolean;
 }
 
 /** Creates a command that parses its flags, calls `body`, and prints errors. @param body returns the exit code. */
 export function defineCommand(
   spec: CommandSpec,
   body: (context: CommandContext) => Promise<number>,
-  { outputPrefix = "", failureCode = 1 }: CommandStyle = {},
+  { outputPrefix = "", failureCode = 1, namesCluster = false }: CommandStyle = {},
 ): Command {
   // Control characters are escaped, because an error message can contain text from another host.
   const say = (platform: Platform, text: string) =>
@@ -52,9 +55,13 @@ export function defineCommand(
     get help() {
       return renderHelp(spec);
     },
-    async run(args, platform) {
+    async run(args, host) {
+      let platform = host;
+      let advice: AdviceWatch | undefined;
       try {
         const flags = parseFlags(spec.flags, args, spec.payloads);
+        advice = namesCluster ? undefined : AdviceWatch.of(flags.text("cluster"), host.ui);
+        if (advice !== undefined) platform = { ...host, ui: advice.ui };
         const fault = lostProtection(spec, flags);
         if (fault !== undefined) throw new CommandFailure(`Error: ${fault}`);
         for (const warning of argumentWarnings(spec, flags)) platform.ui.err(`Warning: ${warning}\n`);
@@ -73,6 +80,8 @@ export function defineCommand(
           throw error;
         }
         return failureCode;
+      } finally {
+        advice?.remind();
       }
     },
   };

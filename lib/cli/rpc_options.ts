@@ -6,6 +6,7 @@ import {
   HOW_TO_GET_A_TOKEN,
   issuerAddress,
   TOKEN_FILES,
+  TOKEN_PREFIX,
   tokenDirectory,
   type TokenHost,
 } from "../access/token_files.ts";
@@ -91,7 +92,12 @@ function tokenFromFile(platform: Platform): string | undefined {
 function userVariable({ flags, platform }: CommandContext, name: string): string | undefined {
   const value = platform.env(name);
   const mayAskAnother = platform.env("SERF_EVENT") ?? platform.env("SERF_CLUSTER") ?? flags.text("cluster");
-  const isInherited = mayAskAnother !== undefined && value === findToken(platform)?.token;
+  if (mayAskAnother === undefined) return value;
+  const own = findToken(platform)?.token;
+  // The first checks of a named cluster run before their agent has written its tokens.
+  const isUnpublished = own === undefined && !!platform.env("SERF_CLUSTER") &&
+    !!platform.env("SERF_TOKEN_DIR");
+  const isInherited = isUnpublished ? value?.startsWith(TOKEN_PREFIX) : value === own;
   return isInherited ? undefined : value;
 }
 
@@ -194,7 +200,7 @@ function tokenHost(context: CommandContext): TokenHost {
   return attempt(() => chosenAgent(context).host) ?? context.platform;
 }
 
-/** The address of the agent that has tokens where the command looks for them. A named cluster can have an address alone. */
+/** The address of the agent that has tokens where the command looks for them. A service can have an address alone. */
 function tokenIssuer(context: CommandContext): string | undefined {
   const host = tokenHost(context);
   const hasTokens = attempt(() => host.files.stat(`${tokenDirectory(host)}/${TOKEN_FILES[0].name}`));

@@ -1,5 +1,5 @@
 /** Starts the listeners of an agent (mDNS, RPC, DNS and HTTP), and takes the other steps of its start and its end. */
-import { runtimeDirectory } from "../access/clusters.ts";
+import { DEFAULT_CLUSTER, runtimeDirectory } from "../access/clusters.ts";
 import { ADDRESS_FILE, comparableAddress, findGroupFault } from "../access/token_files.ts";
 import { warnIfOpen } from "../access/open_server_warning.ts";
 import type { Agent } from "../agent/agent.ts";
@@ -20,7 +20,7 @@ import type { DnsServer } from "../dns/dns_server.ts";
 import type { HttpServer } from "../http/http_server.ts";
 import type { Platform, StreamListener } from "../platform/platform.ts";
 import { RpcServer } from "../rpc/rpc_server.ts";
-import { joinHostPort } from "../base/address.ts";
+import { localAddress } from "./script_variables.ts";
 import type { TokenDirectory } from "./token_directory.ts";
 
 /**
@@ -33,8 +33,6 @@ const FAULT_LINES_PER_SECOND = 0.1;
 
 /** After this time, the agent tells the service manager that it is ready, even if its first join is still running. */
 const FIRST_JOIN_MS = 15_000;
-
-const LOOPBACK_OF_WILDCARD: Readonly<Record<string, string>> = { "0.0.0.0": "127.0.0.1", "::": "::1" };
 
 /** A running agent, and the objects that the parts of its process share. */
 export interface AgentProcess {
@@ -138,19 +136,14 @@ async function listenForRpc(
   return { listener, address: localAddress(host, listener.port) };
 }
 
-/** The address at which clients on this host reach a listener. */
-export function localAddress(host: string, port: number): string {
-  return joinHostPort(LOOPBACK_OF_WILDCARD[host] ?? host, port);
-}
-
-/** Writes the files by which commands find their token, and the service of a named cluster. */
+/** Writes the files by which commands find their token, and the address of a service. */
 async function publish({ config, logger, platform, tokens }: AgentProcess, address: string): Promise<void> {
   await tokens?.publish(address);
   const fault = tokens && findGroupFault(config.tokenDir, platform.files);
   if (fault !== undefined) logger.log(LogLevel.warn, `agent: ${fault}`);
-  const directory = runtimeDirectory(config.cluster);
+  const directory = runtimeDirectory(config.cluster || DEFAULT_CLUSTER);
   // Only the service may write it, because nothing else removes the file after a crash.
-  if (config.cluster === "" || platform.env("RUNTIME_DIRECTORY") !== directory) return;
+  if (platform.env("RUNTIME_DIRECTORY") !== directory) return;
   const path = `${directory}/${ADDRESS_FILE}`;
   const text = `${comparableAddress(address, platform)}\n`;
   await orExplainAsync("Error publishing the RPC address", async () => {

@@ -2,16 +2,25 @@
 import { comparableAddress } from "../access/token_files.ts";
 import { resolveListenAddress } from "../agent/config/address_choice.ts";
 import type { AgentConfig } from "../agent/config/agent_config.ts";
+import { joinHostPort } from "../base/address.ts";
 import { unixPath } from "../base/host_port.ts";
 import type { Platform } from "../platform/platform.ts";
 import { orExplainAsync } from "../support/config_error.ts";
-import { localAddress } from "./listeners.ts";
 
-/** Other agents set none, as HashiCorp's: their handlers may ask the agent at the default address on purpose. */
+export type Variables = Readonly<Record<string, string>>;
+
+const LOOPBACK_OF_WILDCARD: Readonly<Record<string, string>> = { "0.0.0.0": "127.0.0.1", "::": "::1" };
+
+/** The address at which clients on this host reach a listener. */
+export function localAddress(host: string, port: number): string {
+  return joinHostPort(LOOPBACK_OF_WILDCARD[host] ?? host, port);
+}
+
+/** An agent without a cluster name sets no variable, like HashiCorp's: its handlers may rely on the default address. */
 export async function clusterVariables(
-  { cluster, rpcAddr, tokenDir }: AgentConfig,
+  { cluster, rpcAddr, tokenDir }: Pick<AgentConfig, "cluster" | "rpcAddr" | "tokenDir">,
   platform: Platform,
-): Promise<Record<string, string>> {
+): Promise<Variables> {
   if (cluster === "") return {};
   return {
     SERF_CLUSTER: cluster,
@@ -32,7 +41,7 @@ async function addressOf(rpcAddr: string, platform: Platform): Promise<string> {
 /** Returns a platform whose scripts get these variables. */
 export function withScriptVariables(
   platform: Platform,
-  variables: Readonly<Record<string, string>>,
+  variables: Variables,
 ): Platform {
   if (Object.keys(variables).length === 0) return platform;
   return {

@@ -29,15 +29,21 @@ export class StoppedClusterError extends Error {
  * @throws {StoppedClusterError} @throws {Error} if the host has no such cluster.
  */
 export function agentOfCluster(cluster: string, host: TokenHost): LocalAgent {
-  requireCluster(cluster, host);
-  const address = publishedAddress(cluster, host) ??
-    (cluster === DEFAULT_CLUSTER ? DEFAULT_RPC_ADDRESS : undefined);
+  const address = addressOf(cluster, host);
   if (address === undefined) {
+    requireCluster(cluster, host);
     throw new StoppedClusterError(
       `The agent of the cluster '${cluster}' does not run. Start it: systemctl start ${unitOf(cluster)}`,
     );
   }
   return { address, host: withTokenDirectory(host, runtimeDirectory(cluster)) };
+}
+
+/** A plain agent publishes no address if it is older, or if it is no service. */
+function addressOf(cluster: string, host: TokenHost): string | undefined {
+  const published = isClusterName(cluster) ? publishedAddress(cluster, host) : undefined;
+  if (published !== undefined || cluster !== DEFAULT_CLUSTER) return published;
+  return clusterAt(DEFAULT_RPC_ADDRESS, host) === undefined ? DEFAULT_RPC_ADDRESS : undefined;
 }
 
 /** @throws {Error} if the host has no such cluster. */

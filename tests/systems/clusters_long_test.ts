@@ -37,7 +37,9 @@ testServices("a host is in several clusters, and nothing acts on the wrong one",
 });
 
 async function warnsAndRefuses(host: BootedDebian): Promise<void> {
-  await fails(host, "systemctl start serf@typo", /Assertion failed/);
+  await host.run("mkdir /etc/serf@early; echo {} >/etc/serf@early/handlers.json");
+  for (const name of ["typo", "early"]) await fails(host, `systemctl start serf@${name}`, /Assertion failed/);
+  await fails(host, "SERF_CLUSTER=typo SERF_RPC_ADDR=127.0.0.1:7373 serf members", /no cluster 'typo'/);
   await fails(
     host,
     "serf init -cluster=a -port=7946",
@@ -51,7 +53,7 @@ async function warnsAndRefuses(host: BootedDebian): Promise<void> {
   // This cluster has no tokens, and yet commands find it.
   await host.run("systemctl start serf@a");
   match(await host.run("runuser -u nobody -- serf members -cluster=a"), /^cache1 +10\.0\.0\.3:8000 +alive/);
-  await host.run("systemctl stop serf@a; rm -r /etc/serf@a /var/lib/serf@a");
+  await host.run("systemctl stop serf@a; rm -r /etc/serf@* /var/lib/serf@a");
   equal(await host.run("ls -d /etc/serf*"), "/etc/serf\n");
 }
 
@@ -117,7 +119,12 @@ async function explains({ web1, cache1 }: Site): Promise<void> {
   await fails(web1, "SERF_CLUSTER=cache SERF_RPC_ADDR=127.0.0.1:7373 serf members", /name different agents/);
   await fails(cache1, "serf members", /^No agent runs at 127\.0\.0\.1:7373\. .* run here: cache, sites$/m);
   match(await web1.run("serf validate -cluster=cache"), /^4 files read/);
-  match(await web1.run("serf handlers test -cluster=cache member-join"), /list-memcached/);
+  match(
+    await web1.run("SERF_CLUSTER=cache serf handlers test member-join"),
+    /list-memcached[^]*SERF_CLUSTER=cache/,
+  );
+  await web1.run("runuser -u _serf -- serf handlers test -cluster=cache -run member-join");
+  equal(await web1.run(`cat ${LIST}`), "10.0.0.3:11211\n");
   const completion = `. /usr/share/bash-completion/completions/serf
     COMP_WORDS=(serf members -cluster =); COMP_CWORD=3; _serf; echo "\${COMPREPLY[@]}"`;
   equal(await cache1.run(`bash -c ${quoted(completion)}`), "default cache sites\n");

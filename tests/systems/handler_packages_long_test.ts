@@ -25,6 +25,7 @@ testServices(
     equal(await debian.run("systemctl show -P OOMPolicy serf"), "continue\n");
     await restartsOnce(debian, `${DPKG}; ${DPKG}`);
     await restartsOnce(debian, DPKG, "sudo systemctl restart --no-block serf");
+    await finishesDuringStop(debian);
     await keepsAgentWithFault(debian);
     await endsBackgroundPrograms(debian);
     await leavesAfterRemoval(debian);
@@ -51,6 +52,16 @@ async function restartsOnce(debian: BootedDebian, first: string, last = ""): Pro
   await handle(debian, first, last);
   await debian.untilService("active");
   equal(await starts(), before + 1);
+}
+
+/** The agent waits for the handler, so dpkg must not wait for the agent. */
+async function finishesDuringStop(debian: BootedDebian): Promise<void> {
+  const script = `sudo systemctl stop --no-block serf; ${DPKG}; touch /tmp/ended`;
+  await debian.run(`echo ${quoted(script)} >/etc/serf/work && serf event -coalesce=false work`);
+  await debian.untilSucceeds("rm /tmp/ended");
+  await debian.untilSucceeds("! systemctl list-units 'serf-*' | grep Delayed");
+  await debian.untilService("inactive");
+  await debian.run("systemctl start serf");
 }
 
 async function keepsAgentWithFault(debian: BootedDebian): Promise<void> {

@@ -75,7 +75,7 @@ export default defineCommand(
     const { runAgent } = await import("../../daemon/run_agent.ts");
     return await runAgent(commandLine, platform, signals);
   },
-  { outputPrefix: "==> " },
+  { outputPrefix: "==> ", namesCluster: true },
 );
 
 function flagOf({ flag, hint = "", type, values, about, secret }: AgentOption): FlagSpec[] {

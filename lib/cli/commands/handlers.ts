@@ -14,6 +14,8 @@ import { printableLine, printableLines, printableText } from "../../base/printab
 import type { Platform } from "../../platform/platform.ts";
 import type { SerfEvent } from "../../serf/events.ts";
 import { decodeText } from "../../wire/text.ts";
+import { clusterVariables, type Variables, withScriptVariables } from "../../daemon/script_variables.ts";
+import { existingDirectory } from "../chosen_agent.ts";
 import { type Command, CommandFailure, defineCommand, UsageFailure } from "../command.ts";
 import { configFailure } from "../../daemon/validate/config_failure.ts";
 import { flag, type ParsedFlags } from "../flags.ts";
@@ -48,7 +50,7 @@ const test = defineCommand({
 }, async ({ flags, platform }) => {
   const [name, payload = ""] = flags.rest;
   if (name === undefined || flags.rest.length > 2) throw new UsageFailure("");
-  const { self, eventHandlers } = await readConfiguration(flags, platform);
+  const { self, eventHandlers, variables } = await readConfiguration(flags, platform);
   const event = sampleEvent(name, payload, self);
   if (event === undefined) {
     throw new CommandFailure(
@@ -58,8 +60,10 @@ const test = defineCommand({
   const matching = handlersFor(event, eventHandlers);
   const running = matching.filter(({ tags }) => hasTags(self, tags));
   const others = matching.filter((handler) => !running.includes(handler));
-  platform.ui.out(printableText(report(event, self, running, others)));
-  return flags.bool("run") === true ? await runAll(running, event, self, platform) : 0;
+  platform.ui.out(printableText(report(event, self, running, others, variables)));
+  return flags.bool("run") === true
+    ? await runAll(running, event, self, withScriptVariables(platform, variables))
+    : 0;
 });
 
 /** The command `serf handlers`. Its first argument must be `test`. */
@@ -71,15 +75,22 @@ export default {
 async function readConfiguration(
   flags: ParsedFlags,
   platform: Platform,
-): Promise<Pick<AgentSettings, "eventHandlers"> & { readonly self: TaggedNode }> {
-  const commandLine = readCommandLine(flags);
+): Promise<
+  Pick<AgentSettings, "eventHandlers"> & { readonly self: TaggedNode; readonly variables: Variables }
+> {
+  const flagged = readCommandLine(flags);
+  const cluster = flagged.configPaths === undefined ? platform.env("SERF_CLUSTER") : undefined;
+  const commandLine = cluster
+    ? { ...flagged, configPaths: [existingDirectory(cluster, { platform })] }
+    : flagged;
   try {
     const settings = readSettings(commandLine, platform, () => {});
     const { nodeName, tags, tagsFile, eventHandlers } = settings;
     const stored = tagsFile === "" ? undefined : readTagsFile(tagsFile, platform.files);
     const own = stored ?? tags;
     const checked = allTagsOf(await readChecks(settings, own, platform.files));
-    return { eventHandlers, self: { name: nodeName, tags: new Map([...own, ...checked]) } };
+    const variables = await clusterVariables(settings, platform);
+    return { eventHandlers, variables, self: { name: nodeName, tags: new Map([...own, ...checked]) } };
   } catch (error) {
     const cause = error instanceof ConfigError ? error : toConfigError("", error);
     const lines = await configFailure(cause, commandLine, platform);
@@ -96,14 +107,16 @@ function report(
   self: TaggedNode,
   running: readonly EventHandler[],
   others: readonly EventHandler[],
+  variables: Variables,
 ): string {
+  const environment = { ...scriptEnvironment(event, self), ...variables };
   const input = scriptInput(event);
   return [
     running.length === 0
       ? "No handler runs here.\n"
       : section("These handlers run here", running.map(describe)),
     section("These handlers need other tags", others.map(describe)),
-    section("Environment", Object.entries(scriptEnvironment(event, self)).map((entry) => entry.join("="))),
+    section("Environment", Object.entries(environment).map((entry) => entry.join("="))),
     section("Standard input", decodeText(input, 0, input.length).split("\n").slice(0, -1)),
   ].join("");
 }

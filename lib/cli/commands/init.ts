@@ -108,7 +108,7 @@ export default defineCommand({
   const { setUp } = await import("../init/set_up.ts");
   await setUp(context, flagged, invitation);
   return 0;
-});
+}, { namesCluster: true });
 
 function refuseFlags(flags: ParsedFlags, names: readonly string[], other: string): void {
   const given = names.find((name) => flags.get(name) !== undefined);

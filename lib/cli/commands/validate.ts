@@ -25,9 +25,11 @@ export default defineCommand(
     ],
   },
   async ({ flags, platform }) => {
-    const cluster = flaggedCluster({ flags });
+    const named = [...flags.list(CONFIG_PATHS) ?? [], ...flags.rest];
+    const inherited = named.length === 0 ? platform.env("SERF_CLUSTER") || undefined : undefined;
+    const cluster = flaggedCluster({ flags }) ?? inherited;
     const ofCluster = cluster === undefined ? [] : [existingDirectory(cluster, { platform })];
-    const paths = [...ofCluster, ...flags.list(CONFIG_PATHS) ?? [], ...flags.rest];
+    const paths = [...ofCluster, ...named];
     if (paths.length === 0) throw new UsageFailure("Name the files or directories, such as /etc/serf");
     const { checkFiles, findingText } = await import("../../daemon/validate/config_faults.ts");
     const { files, findings } = await checkFiles(paths, platform, flags.get("rollback") === true);

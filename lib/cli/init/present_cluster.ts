@@ -1,5 +1,5 @@
 /** Finds out whether a host has a key or a cluster already, from its files and from its running agent. */
-import { DEFAULT_CLUSTER } from "../../access/clusters.ts";
+import { DEFAULT_CLUSTER, DEFAULT_RPC_ADDRESS } from "../../access/clusters.ts";
 import { readSecretFile } from "../../access/secret_file.ts";
 import type { ConfigValues } from "../../agent/config/config_layer.ts";
 import { readKeyringFile } from "../../agent/keyring_file.ts";
@@ -8,6 +8,7 @@ import type { Address } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";
 import { encodeText } from "../../base/byte_text.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";
+import { shellWord } from "../../base/shell_command.ts";
 import type { Files } from "../../platform/platform.ts";
 import { connectWithFoundToken } from "../../rpc/local_login.ts";
 import { agentOfCluster, type LocalAgent } from "../../rpc/named_agent.ts";
@@ -46,11 +47,12 @@ export async function keysOfAgent(
   agent: LocalAgent,
 ): Promise<PresentKeys | undefined> {
   const { address } = agent;
+  const flag = address === DEFAULT_RPC_ADDRESS ? "" : ` -rpc-addr=${shellWord(address) ?? "ADDRESS"}`;
   let client: RpcClient | undefined;
   try {
     client = await connectToAgent(context, agent);
     await client.accepted;
-    return await askForKeys(client, `the agent at ${address}`);
+    return await askForKeys(client, `the agent at ${address}`, `run 'serf leave${flag}'`);
   } catch (error) {
     if (isAbsence(error)) return undefined;
     adviseOnToken(context, error);
@@ -63,13 +65,17 @@ export async function keysOfAgent(
   }
 }
 
-async function askForKeys(client: RpcClient, source: string): Promise<PresentKeys | undefined> {
+async function askForKeys(
+  client: RpcClient,
+  source: string,
+  leave: string,
+): Promise<PresentKeys | undefined> {
   const [stats, members] = await Promise.all([client.stats(), client.members()]);
   if (stats.get("serf")?.get("encrypted") === "true") {
     return { source, fingerprints: await client.report().then(({ keys }) => keys, () => []) };
   }
   if (members.filter(({ status }) => status !== "left").length <= 1) return undefined;
-  throw inOpenCluster(`${source} has other members`, "run 'serf leave'");
+  throw inOpenCluster(`${source} has other members`, leave);
 }
 
 /** @param values have no key. @throws {CommandFailure} if an agent with them has been a member of a cluster. */
@@ -90,8 +96,9 @@ export function rememberedMembers(
 
 /** True if the plain service runs without a key, as it does after the installation of the package. */
 export async function isPlainAgentOpen({ platform }: CommandContext): Promise<boolean> {
-  const { address, host } = agentOfCluster(DEFAULT_CLUSTER, platform);
-  const client = await connectWithFoundToken(platform, host, address).catch(() => undefined);
+  const agent = attempt(() => agentOfCluster(DEFAULT_CLUSTER, platform));
+  if (agent === undefined) return false;
+  const client = await connectWithFoundToken(platform, agent.host, agent.address).catch(() => undefined);
   const stats = await client?.accepted.then(() => client.stats()).catch(() => undefined);
   client?.close();
   return stats?.get("serf")?.get("encrypted") === "false";

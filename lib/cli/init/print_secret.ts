@@ -31,8 +31,8 @@ export async function printSecret(context: CommandContext): Promise<number> {
   }
   print(await orFail(FAILURE, invitationInFiles(directory, platform)));
   platform.ui.err(
-    `Warning: The secret comes from the files of ${directory}. If the cluster has changed its key while this agent was ` +
-      "stopped, the secret is outdated\n",
+    `Warning: The secret comes from the files of ${directory}. If this agent has missed a change ` +
+      "of the key, the secret is outdated\n",
   );
   return 0;
 }

@@ -58,7 +58,7 @@ export async function setUp(
   await orFail("Error setting up this host", work);
 }
 
-/** A secret decides. One without a name can get one from the flag, on a host whose plain service is in another cluster. */
+/** The name comes from the secret or from the flag. With the flag, a host can join the default cluster of other hosts. */
 function clusterToSetUp(context: CommandContext, invitation: Invitation | undefined): string {
   const flagged = flaggedCluster(context);
   const invited = invitation?.cluster;
@@ -254,7 +254,7 @@ class SetUp {
     return [...new Set(withPort(addresses, invitation.port ?? DEFAULT_PORT, ownPort))];
   }
 
-  /** Warns of clusters without a key, in which the user may not expect this host, or may expect it to stay. */
+  /** Warns of hosts to join that lack the new key, and of a plain agent without a key. */
   async #otherClusters({ retryJoin, startJoin, joinCommand, discover }: ConfigValues): Promise<string[]> {
     const { cluster, user } = this.#places;
     const warnings: string[] = [];

@@ -82,7 +82,7 @@ Deno.test("serf@.service shares no directory with the plain service, and differs
   const settings = (unit: string) => unit.split("\n").filter((line) => !line.startsWith("#"));
   deepEqual(settings(templateUnit(UNIT)).filter((line) => !settings(UNIT).includes(line)), [
     "Description=Serf agent of the cluster %i",
-    "AssertDirectoryNotEmpty=/etc/serf@%i",
+    "AssertPathExists=/etc/serf@%i/cluster.json",
     "ConfigurationDirectory=serf@%i",
     "StateDirectory=serf@%i",
     "RuntimeDirectory=serf@%i",
@@ -166,7 +166,7 @@ Deno.test({
     try {
       const bytes = new TextEncoder().encode("#!/bin/sh\n");
       const files = [{ path: "serf", bytes, mode: 0o755 }, { path: "serf.1", bytes, mode: 0o644 }];
-      await unpacksTo(await packXz(files, "a.tar.xz"), `${directory}/out`, "a", ["serf", "serf.1"]);
+      await unpacksTo(await packXz(files, "serf_1.tar.xz"), `${directory}/out`, "serf_1", ["serf", "serf.1"]);
     } finally {
       await Deno.remove(directory, { recursive: true });
     }

@@ -1,0 +1,42 @@
+/**
+ * Messages suggest commands, and often come from an agent, which does not know how the user has chosen it. After
+ * `-cluster`, a pasted command would act on the default cluster. So the output ends with a reminder.
+ */
+import { DEFAULT_CLUSTER, isClusterName } from "../access/clusters.ts";
+import type { Ui } from "../platform/platform.ts";
+
+/** Matches a command in quotes, after a colon, or in a line of its own. */
+const SUGGESTION = /(?:[`']|: |^ *)serf (?!agent)[a-z](?!.*-cluster)/m;
+
+export class AdviceWatch {
+  /** Prints like the given one. */
+  readonly ui: Ui;
+  readonly #cluster: string;
+  #hasSuggested = false;
+
+  /** @param cluster the value of the flag. @returns undefined if commands need no reminder. */
+  static of(cluster: string | undefined, ui: Ui): AdviceWatch | undefined {
+    const isNamed = cluster !== undefined && cluster !== DEFAULT_CLUSTER && isClusterName(cluster);
+    return isNamed ? new AdviceWatch(cluster, ui) : undefined;
+  }
+
+  private constructor(cluster: string, ui: Ui) {
+    this.#cluster = cluster;
+    const watched = (name: "out" | "err") => (text: string) => {
+      this.#hasSuggested ||= SUGGESTION.test(text);
+      ui[name](text);
+    };
+    const own: Partial<Ui> = { out: watched("out"), err: watched("err") };
+    // Properties such as the size of the terminal change, so a copy would not do.
+    this.ui = new Proxy(ui, {
+      get(_, name: keyof Ui) {
+        const value = own[name] ?? ui[name];
+        return typeof value === "function" ? value.bind(ui) : value;
+      },
+    });
+  }
+
+  remind(): void {
+    if (this.#hasSuggested) this.ui.err(`Add -cluster=${this.#cluster} to the commands above.\n`);
+  }
+}

@@ -1,0 +1,49 @@
+import { withAddresses } from "../../../lib/agent/invitation.ts";
+import { defineCommand } from "../../../lib/cli/command.ts";
+import { givenToken, RPC_FLAGS } from "../../../lib/cli/rpc_options.ts";
+import { parseFlags } from "../../../lib/cli/flags.ts";
+import { deepEqual, equal } from "../../support/assert.ts";
+import { FakePlatform } from "../agent/fake_platform.ts";
+
+Deno.test("after -cluster, a suggested command is followed by a reminder", async () => {
+  const errorsOf = async (text: string, ...args: string[]) => {
+    let errors = "";
+    const ui = { out() {}, err: (text: string) => void (errors += text) };
+    const command = defineCommand({ name: "x", args: "", about: [], flags: RPC_FLAGS }, ({ platform }) => {
+      platform.ui.out(text);
+      return Promise.resolve(0);
+    });
+    await command.run(args, { ui });
+    return errors;
+  };
+  for (
+    const text of [
+      "Run `serf force-leave a`.",
+      "Use 'serf leave'",
+      "Go back: serf rollback a",
+      "a\n  serf drain",
+    ]
+  ) {
+    equal(await errorsOf(text, "-cluster=cache"), "Add -cluster=cache to the commands above.\n");
+    equal(await errorsOf(text) + await errorsOf(text, "-cluster=default"), "");
+  }
+  equal(await errorsOf("Only the group serf can deploy", "-cluster=cache"), "");
+});
+
+Deno.test("a check that runs before its agent has written the tokens sends its token to no other agent", () => {
+  const tokenOf = (token: string) => {
+    const env = { SERF_CLUSTER: "cache", SERF_TOKEN_DIR: "/run/serf@cache", SERF_RPC_AUTH: token };
+    return givenToken({
+      platform: new FakePlatform({ env }),
+      flags: parseFlags(RPC_FLAGS, ["-cluster=default"]),
+    });
+  };
+  equal(tokenOf("serf-token-1"), undefined);
+  equal(tokenOf("configured"), "configured");
+});
+
+Deno.test("a name to join gets the port of the member that prints the secret", () => {
+  const invitation = { key: "", profile: "lan", label: "", addresses: ["old:8000", "10.0.0.1:8000"] };
+  const { addresses } = withAddresses(invitation, ["seeds", "b:1", "_serf._tcp.example.com"]);
+  deepEqual(addresses, ["seeds:8000", "b:1", "_serf._tcp.example.com", ...invitation.addresses]);
+});
