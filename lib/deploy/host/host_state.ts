@@ -182,7 +182,8 @@ export class HostState {
     return retained.table.values.flatMap((value) => {
       const { name } = value;
       const last = records.lastEnded(name);
-      if (last?.state !== "failed") return [];
+      // No run could end the failure of a name that has lost its handler. A note tells of that name.
+      if (last?.state !== "failed" || this.unhandled.includes(name)) return [];
       const situation = this.situationOf(name);
       const handlers = this.retainedHandlersOf(name);
       const isRepeated = situation.underWay.length > 0 || failedAttempt(situation) !== undefined &&
