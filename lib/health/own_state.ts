@@ -3,30 +3,32 @@ import { lostEvents } from "./rules/lost_events.ts";
 import { pauses } from "./rules/pauses.ts";
 import { handlers, reloads, snapshots } from "./rules/processes.ts";
 import { queues } from "./rules/queues.ts";
-import { failingChecks, flappingChecks } from "./rules/services.ts";
+import { flappingChecks, unexcusedChecks } from "./rules/services.ts";
 import { slowDisks } from "./rules/slow_disks.ts";
-import type { Finding } from "./finding.ts";
 import type { AgentReport } from "./report.ts";
 import { ReportIndex } from "./report_index.ts";
 import { listNames } from "./text.ts";
 import { failedWrites } from "./rules/failed_writes.ts";
 
 /** The rules that need only an agent's own report, each with the words that follow the agent's name. */
-const PROBLEMS: readonly (readonly [rule: (facts: ReportIndex) => readonly Finding[], words: string])[] = [
+const PROBLEMS: readonly (readonly [rule: (facts: ReportIndex) => readonly unknown[], words: string])[] = [
   [snapshots, "cannot write its snapshot"],
   [failedWrites, "cannot write a file"],
   [reloads, "could not reload its configuration"],
   [slowDisks, "has waited for its disk"],
   [(facts) => pauses(facts).findings, "was paused"],
-  [failingChecks, "has a failing check"],
+  [unexcusedChecks, "has a failing check"],
   [flappingChecks, "has a flapping check"],
   [handlers, "has a failing or slow event handler"],
   [lostEvents, "has lost events"],
   [queues, "has a long queue of messages"],
 ];
 
-/** Returns a sentence such as `web-1 is healthy.` It says so only if the report shows no problem of the agent. */
-export function ownStateOf(report: AgentReport): string {
+/**
+ * Returns a sentence such as `web-1 is healthy.` It says so only if the report shows no problem of the agent.
+ * @param isServiceBroken beside a broken service, that would mislead. The sentence then always names the doctor.
+ */
+export function ownStateOf(report: AgentReport, isServiceBroken = false): string {
   const { name, healthScore } = report;
   // The member list can be long. These rules read only the agent's own entry, which says what a deployment works on.
   const members = report.members.filter((member) => member.name === name);
@@ -37,6 +39,7 @@ export function ownStateOf(report: AgentReport): string {
   ];
   const score = healthScore === 0 ? [] : [`has the health score ${healthScore} (0 is healthy)`];
   if (problems.length > 0) return `${name} ${listNames([...problems, ...score])}: run 'serf doctor'.`;
+  if (isServiceBroken) return "Run 'serf doctor'.";
   // An agent that does not report its start, such as HashiCorp's, does not report a failed join either.
   const isUnclear = report.startedAtMs === 0 && report.members.length === 1;
   const state = report.drainedAtMs === undefined ? "is healthy" : "is drained";
