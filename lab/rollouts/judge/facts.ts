@@ -63,6 +63,7 @@ function turnOf(run: Run, command: Command): Turn {
   const served = services.filter((service) => {
     const ms = leftMs(service);
     return ms !== undefined && serves(host, service, ms - GOSSIP_MS, ms - 1) &&
+      host.application.answering.get(service)!.at(ms) &&
       !isDrained(host, service, ms, startMs);
   });
   const goMs = served.length > 0 ? Math.max(...served.map((service) => leftMs(service)!)) : startMs;
