@@ -138,3 +138,20 @@ scenario("A pause of the host postpones its verdict", webHosts(3), async (world,
   equal((await world.finish(rollout)).summary, "Done: 3 ok");
   ok(rollout.results[0].atMs >= resumesMs);
 });
+
+scenario(
+  "A service that returns from a drain at the end of the observation is observed anew",
+  webHosts(4, { copies: [WEB, WORKER] }),
+  async (world, lb, w1) => {
+    world.release("v2", { crashMs: 14_000, crashing: ["web"] });
+    w1.drained.get("web").set(true, world.nowMs);
+    await world.run(w1, "drain web");
+    const rollout = world.type(lb, "rollout deploy v2");
+    await untilPrinted(world, rollout, /w1: observing/);
+    await world.pass(7_000);
+    await world.run(w1, "drain -off web");
+    w1.drained.get("web").set(false, world.nowMs);
+    await world.finish(rollout);
+    deepEqual([rollout.exitCode, whoRan(world, "v2")], [1, ["w1"]]);
+  },
+);
