@@ -36,6 +36,18 @@ Deno.test("doctor: a handler that is gone, or whose tags no longer match, is a n
   deepEqual(await site.codes(), ["note handler-removed n2"]);
 });
 
+Deno.test("doctor: a handler whose tag is drained is not gone", async () => {
+  const [site, n1] = await Site.start();
+  const checks = [WEB_CHECK, { tags: { api: "yes" }, command: "true" }];
+  const event_handlers = [{ ...WEB_HANDLER, tags: WEB_CHECK.tags }, {
+    ...WEB_HANDLER,
+    events: ["user:other"],
+  }];
+  await site.until(reload(n1, { checks, event_handlers }, WEB_FILE));
+  await site.until(n1.agent.hostServices.drain(true, ["web"]));
+  deepEqual((await site.codes()).filter((code) => code.includes("handler")), []);
+});
+
 Deno.test("status: a check that fails while its host deploys without a drain is no problem of that host", async () => {
   const [site, n1] = await Site.start();
   await site.until(reload(n1, { event_handlers: [{ ...WEB_HANDLER, drain: undefined }] }, WEB_FILE));
