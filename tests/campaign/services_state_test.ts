@@ -213,3 +213,14 @@ Deno.test("The watch of the status shows the services, and a broken one in colou
   match(lines[0]!, /^yellow:.* The service web is degraded: h1 fails\./);
   equal(lines[1], "yellow:web  1 of 2  h1 fails, h2 has left");
 });
+
+Deno.test("A failed run ends with the last handler for its name", async () => {
+  const [fleet, lb, h1] = await startFleet();
+  await fleet.rollOut(lb, "v1", { retain: true });
+  h1.behave = () => ({ ms: 1_000, outcome: "fails" });
+  await fleet.rollOut(lb, "v2").then(() => fleet.pass(1_000));
+  equal(state(lb).problems.length, 1);
+  h1.reload();
+  await fleet.pass(2_000);
+  deepEqual([state(lb).problems, reportOf(h1).unhandled], [[], ["deploy"]]);
+});

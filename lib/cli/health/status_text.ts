@@ -174,19 +174,10 @@ export function summaryOf(report: AgentReport): string {
     `${members.length} ${members.length === 1 ? "member" : "members"}: ${statuses.join(", ")}.`,
     ...hasVersions ? [`Versions: ${versions.join(", ")}.`] : [],
     ENCRYPTION_TEXTS[encryptionOf(report)],
-    ...problems.length === 0 ? [ownStateOf(report)] : problemTexts(report, problems),
-  ].join(" ");
-}
-
-/** Beside a broken service, it would mislead to say that the agent is healthy. */
-function problemTexts(report: AgentReport, problems: readonly string[]): string[] {
-  const own = ownStateOf(report);
-  return [
     ...problems.slice(0, PROBLEMS_MAX),
     ...problems.length > PROBLEMS_MAX ? ["There are more problems."] : [],
-    ...own === `${report.name} is healthy.` ? [] : [own],
-    ...own.includes("'serf doctor'") ? [] : ["Run 'serf doctor'."],
-  ];
+    ownStateOf(report, problems.length > 0),
+  ].join(" ");
 }
 
 /** Counts the members with each version, except members that have left. The key for an unknown version is "". */
