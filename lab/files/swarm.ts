@@ -152,8 +152,11 @@ export class Swarm {
     }
     const endMs = isPiece ? Math.max(from.upUntilMs, to.downUntilMs) : nowMs;
     this.#after(endMs - nowMs + LATENCY_MS, () => {
+      sink.onReply(
+        reply !== null && from.state === "up" ? from.alter(reply.slice()) : null,
+        {} as ExchangeStream,
+      );
       late.onEnd();
-      sink.onReply(reply !== null && from.state === "up" ? from.alter(reply) : null, {} as ExchangeStream);
     });
   }
 

@@ -3,6 +3,7 @@ import type { Address } from "../base/address.ts";
 import { errorText } from "../base/error_text.ts";
 import { Timer } from "../base/timer_heap.ts";
 import { nextRequest, type OpenRequest, PATIENCE_MS } from "./choice.ts";
+import { discard } from "./discard.ts";
 import { totalBytes } from "./file_set.ts";
 import { FileFrameReader } from "./frames.ts";
 import type { HeldSet } from "./held_set.ts";
@@ -138,6 +139,7 @@ export class Download {
       if (addressOf(name) !== undefined) peers.add(name, clock.nowMs() - (index === 0 ? HEAD_START_MS : 0));
     });
     if (reply !== undefined && reply.index !== NOTHING && await this.#keep(request, reply)) {
+      discard(reply.content);
       peers.note(request.peer, -Infinity);
       return this.#onProgress();
     }

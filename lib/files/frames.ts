@@ -13,6 +13,7 @@ import type { Keyring } from "../memberlist/network/keyring.ts";
 import type { FileCrypto } from "../platform/platform.ts";
 import { CIPHER_NONCE_BYTES, CIPHER_OVERHEAD_BYTES } from "../wire/packet_cipher.ts";
 import { encodeText } from "../wire/text.ts";
+import { discard } from "./discard.ts";
 import { FRAME_TYPE } from "./shared_port.ts";
 
 const PREFIX_BYTES = 5;
@@ -79,17 +80,19 @@ export class FileFrames {
     this.#label = encodeText(parts.label);
   }
 
+  /** @param message is discarded. */
   async encode(message: Uint8Array): Promise<Uint8Array> {
     const { crypto, random, keyring } = this.#parts;
-    if (!keyring?.verifyOutgoing) return concatBytes([headerOf(PLAIN, 1 + message.length), message]);
+    if (!keyring?.verifyOutgoing) return join([headerOf(PLAIN, 1 + message.length), message]);
     const header = headerOf(SEALED, CIPHER_OVERHEAD_BYTES + message.length);
     const nonce = new Uint8Array(CIPHER_NONCE_BYTES);
     random.fill(nonce);
     const sealed = await crypto.seal(keyring.primary, nonce, message, concatBytes([header, this.#label]));
-    return concatBytes([header, nonce, sealed]);
+    discard(message);
+    return join([header, nonce, sealed]);
   }
 
-  /** @throws {WireError} */
+  /** @param frame is discarded, unless the result is a view of it. @throws {WireError} */
   async decode(frame: Uint8Array): Promise<Uint8Array> {
     const { crypto, keyring } = this.#parts;
     const { header, nonce, body } = splitFrame(frame);
@@ -99,7 +102,9 @@ export class FileFrames {
     }
     for (const key of keyring?.list() ?? []) {
       const message = await crypto.open(key, nonce, body, concatBytes([header, this.#label]));
-      if (message !== undefined) return message;
+      if (message === undefined) continue;
+      discard(frame);
+      return message;
     }
     throw new WireError("no installed key decrypts the frame");
   }
@@ -109,4 +114,10 @@ function headerOf(form: number, length: number): Uint8Array {
   const header = Uint8Array.of(FRAME_TYPE, 0, 0, 0, 0, form);
   writeU32(header, 1, length);
   return header;
+}
+
+function join(parts: readonly Uint8Array[]): Uint8Array {
+  const frame = concatBytes(parts);
+  parts.forEach(discard);
+  return frame;
 }

@@ -6,6 +6,7 @@ import { WireError } from "../base/errors.ts";
 import type { FrameReader, LateReply } from "../base/ports.ts";
 import { TokenBucket } from "../base/token_bucket.ts";
 import { choosePiece, freePlaces } from "./choice.ts";
+import { discard } from "./discard.ts";
 import { FileFrameReader } from "./frames.ts";
 import type { HeldSet } from "./held_set.ts";
 import {
@@ -40,6 +41,7 @@ interface Exchange {
   /** When it began to send content. */
   atMs: number;
   isOver: boolean;
+  reply?: Uint8Array;
 }
 
 export class PieceServer implements FileSink {
@@ -73,6 +75,7 @@ export class PieceServer implements FileSink {
       onEnd: () => {
         exchange.isOver = true;
         this.#sending.delete(exchange);
+        if (exchange.reply !== undefined) discard(exchange.reply);
       },
     };
   }
@@ -86,7 +89,10 @@ export class PieceServer implements FileSink {
       if (request.to !== self) return null;
       const reply = await this.#replyTo(request, exchange);
       count("sentBytes", reply.content.length);
-      return await frames.encode(encodeMessage(PIECE_REPLY, reply, reply.content.length));
+      const message = encodeMessage(PIECE_REPLY, reply, reply.content.length);
+      discard(reply.content);
+      exchange.reply = await frames.encode(message);
+      return exchange.reply;
     } catch (error) {
       if (error instanceof WireError) count("refusedRequests", 1);
       warn(`No answer to a request for files: ${errorText(error)} from=${from}`);

@@ -2,6 +2,7 @@
 import { NO_BYTES } from "../base/bytes.ts";
 import type { FileDisk } from "../platform/platform.ts";
 import { PARALLEL } from "./choice.ts";
+import { discard } from "./discard.ts";
 import type { FileList, Piece } from "./file_list.ts";
 import { totalBytes } from "./file_set.ts";
 import type { PieceStore } from "./piece_store.ts";
@@ -49,6 +50,7 @@ async function writeFiles(parts: CopyParts, { files }: FileList): Promise<string
       isIntact &&= !contents.includes(undefined);
       if (!isIntact) continue;
       for (const content of contents) await disk.append(directory, name, content!);
+      for (const content of contents) discard(content!);
     }
   }
   return isIntact ? path : undefined;

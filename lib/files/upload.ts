@@ -2,6 +2,7 @@
 import { compareBytewise } from "../base/go_text.ts";
 import type { Random } from "../base/ports.ts";
 import { PARALLEL } from "./choice.ts";
+import { discard } from "./discard.ts";
 import { encodeFileList, type Piece, PIECES_MAX } from "./file_list.ts";
 import { faultOfFiles, type FileSet, type NamedSize, newSetId } from "./file_set.ts";
 import type { PieceStore } from "./piece_store.ts";
@@ -113,7 +114,9 @@ export class Upload {
       store.pin(hash);
       this.#pinned.push(hash);
       await store.write(hash, bytes);
-      return { hash, bytes: bytes.length };
+      const piece = { hash, bytes: bytes.length };
+      discard(bytes);
+      return piece;
     };
     const stored = (this.#isClosed ? Promise.reject(this.#error) : work()).catch((error) => {
       this.#error ??= error;

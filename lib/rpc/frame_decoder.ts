@@ -65,9 +65,12 @@ export class FrameDecoder {
     this.#filled += chunk.length;
   }
 
-  /** Copies the unread part of the last chunk, so that the caller can reuse the chunk. Frees a large empty buffer. */
-  retain(): void {
-    if (this.unreadBytes === 0 && this.#own.length > KEPT_BYTES_MAX) {
+  /**
+   * Copies the unread part of the last chunk, so that the caller can reuse the chunk. Frees a large empty buffer.
+   * @param expectsLarge true to keep that buffer, because further large values follow.
+   */
+  retain(expectsLarge = false): void {
+    if (!expectsLarge && this.unreadBytes === 0 && this.#own.length > KEPT_BYTES_MAX) {
       this.#own = NO_BYTES;
       this.#adopt(NO_BYTES, 0, this.#unreadStart);
     } else if (this.bytes !== this.#own) this.#keep(0);

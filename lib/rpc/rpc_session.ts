@@ -289,7 +289,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
         await this.#waitUntilFree();
         this.outbox.compose(this.#handleRequests);
       }
-      this.#decoder.retain();
+      this.#decoder.retain(this.upload?.isOver === false);
       this.#account.update();
     }
   }

@@ -92,7 +92,7 @@ async function leaderReboots({ lb, web1, web2 }: Site): Promise<void> {
   await lb.untilSucceeds("grep 'Waiting for the leader web1, which restarts' /root/job");
   await web1.bootAgain();
   match(await web1.run("cat /root/job"), /`serf rollout -watch reboot` shows its result/);
-  match(await jobOutput(lb), /^Done: 2 ok\. Retained\nexit 0\n$/m);
+  match(await jobOutput(lb), /^Done: 1 ok, 1 skipped\. Not needed: web2\. Retained\nexit 0\n$/m);
   match(
     await web1.run("serf rollout -watch reboot"),
     /^web1 +ok .*\nDone: 1 ok, 1 skipped\. Not needed: web2\. Retained$/m,
