@@ -7,9 +7,12 @@
  * deno run -A scripts/rollouts.ts --seed 14
  * ```
  * The first command prints each breach, how often each rule has judged, and the seeds by the kind of their breach.
- * `--from` is the first seed: a number or a commit's hash. `--save DIR` writes the timeline of each failed seed.
- * The second command prints the timeline of one seed. In it,
- * `$3` is the third command, and `*` marks a random action. `--logs` adds the logs of the agents.
+ * Ctrl-C ends it early, with the same summary. `--from` is the first seed: a number or a commit's hash. `--save DIR`
+ * writes the timeline of each seed with a breach.
+ *
+ * The second command prints the timeline of one seed. In it, `$3` is the third command, and `*` marks a random action.
+ * `--logs` adds the logs of the agents.
+ *
  * With `--files`, the roll-outs have files, and the faults and the rules are about those.
  *
  * The exit code is 1 after a breach.
@@ -50,7 +53,9 @@ async function runMany(
   directory: string | undefined,
 ): Promise<boolean> {
   const outcomes: Outcome[] = [];
-  for (let seed = from; seed < from + count; seed++) {
+  let isInterrupted = false;
+  Deno.addSignalListener("SIGINT", () => isInterrupted = true);
+  for (let seed = from; seed < from + count && !isInterrupted; seed++) {
     const run = new Run(seed);
     const outcome = await run.play();
     outcomes.push(outcome);
@@ -61,7 +66,9 @@ async function runMany(
   }
   const failed = outcomes.filter(({ breaches }) => breaches.length > 0);
   for (const [what, total] of totalsOf(outcomes)) console.log(`${`${total}`.padStart(7)}  ${what}`);
-  console.log([...breachLines(outcomes), `${failed.length} of ${count} seeds have a breach`].join("\n"));
+  console.log(
+    [...breachLines(outcomes), `${failed.length} of ${outcomes.length} seeds have a breach`].join("\n"),
+  );
   return failed.length === 0;
 }
 

@@ -19,5 +19,8 @@ Deno.test("Roll-outs keep their rules in many random fleets", async () => {
     ...rules.map((rule) => `rule ${rule}`),
     "result UNKNOWN",
     "rollout killed",
+    "rule taken-back",
+    "rule toggle",
+    "rule green",
   ]);
 });

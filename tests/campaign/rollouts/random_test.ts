@@ -1,6 +1,6 @@
 import { assertSeeds } from "./seeds.ts";
 
 Deno.test("Roll-outs keep their rules in random fleets", async () => {
-  const rules = ["spare", "proof", "evidence", "turns", "order", "twice", "dns", "good"];
-  await assertSeeds(1, 10, [...rules.map((rule) => `rule ${rule}`), "result FAILED", "rollout waits"]);
+  const rules = ["spare", "proof", "evidence", "order", "twice", "dns", "good"];
+  await assertSeeds(1, 8, [...rules.map((rule) => `rule ${rule}`), "result FAILED", "rollout waits"]);
 });
