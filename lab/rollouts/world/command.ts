@@ -92,7 +92,7 @@ export class Command {
 
   /** The command that it advises, as a line for the constructor. */
   get advice(): string | undefined {
-    return /run: serf (rollback .*)$/m.exec(this.output)?.[1]!.replaceAll("-tag ", "-tag=").replaceAll(
+    return /run: serf (rollback .*)$/m.exec(this.output)?.[1]?.replaceAll("-tag ", "-tag=").replaceAll(
       "'",
       "",
     );
