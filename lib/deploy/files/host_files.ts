@@ -165,7 +165,7 @@ export class HostFiles {
   /** For a roll-out whose handlers have not needed its files. If it is retained, later hosts can need them. */
   spare({ name, place, files = "" }: Occasion): void {
     const set = this.#holdings.claimed(files);
-    if (set === undefined) return;
+    if (set === undefined || !this.#parts.handlersOf(name).some(({ files }) => files)) return;
     this.adopt(name, place!, set);
     this.#offers.outlast(set);
   }

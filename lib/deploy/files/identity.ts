@@ -58,10 +58,14 @@ export function completing(runs: readonly RunSummary[]): <T extends RunSummary>(
 
 /** The runs of each host, with identities in the place of their versions. */
 export function identified(histories: ReadonlyMap<string, readonly RunSummary[]>): Map<string, RunSummary[]> {
-  const complete = completing([...histories.values()].flat());
-  const identify = (run: RunSummary) =>
-    run.version === undefined
-      ? run
-      : { ...run, version: identityOf({ ...complete(run), version: run.version }) };
+  const withFiles = [...histories.values()].flat().filter(({ files }) => files);
+  const complete = completing(withFiles);
+  const identify = (run: RunSummary, index: number, runs: readonly RunSummary[]) => {
+    if (run.version === undefined) return run;
+    // A host's first run of a payload belongs to an earlier set, if there is one: -skip-current spares it the later ones.
+    const isFirst = !run.files && runs.findLastIndex(({ version }) => version === run.version) === index;
+    const known = isFirst ? completing(withFiles.filter(({ ageMs }) => ageMs >= run.ageMs))(run) : run;
+    return { ...run, version: identityOf({ ...complete(known), version: run.version }) };
+  };
   return new Map(Array.from(histories, ([member, runs]) => [member, runs.map(identify)]));
 }
