@@ -12,7 +12,8 @@ export function missingFiles(facts: ReportIndex): Finding[] {
         failure.replace(/\.$/, "")
       }.`,
       evidence: [`It has tried for ${durationText(Math.max(0, writtenAtMs - atMs))}, and keeps trying.`],
-      advice: "If no live member has the files, start one that has them, or roll out again with `-file`. " +
+      advice:
+        "If no live member has the files, start one that has them, or roll out again with `-retain -file`. " +
         "Otherwise, check the disk of that host.",
       members: [member],
     }))

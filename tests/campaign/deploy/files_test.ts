@@ -202,3 +202,45 @@ Deno.test("files: each handler has its own copy, and an agent warns of files wit
   ok(host.log.some((line) => line.includes("A handler has 'files', but gossip needs no key")));
   ok(!leader.log.some((line) => line.includes("needs no key")));
 });
+
+Deno.test("files: the advised roll-out of the same files repairs a host that has long waited for them", async () => {
+  const [fleet, leader, holder, fresh] = await startWithFiles(2, () => {}, 1);
+  await send(fleet, leader, "v1", "A", RETAIN);
+  await fresh.start(leader);
+  holder.largeFiles.disk.files.clear();
+  await fleet.pass(100_000);
+  const [{ text, advice }] = findingsOf(fresh);
+  match(text, /no live member has sent the missing pieces of app \(1\.0 MB\)/);
+  match(advice, /roll out again with `-retain -file`/);
+  holder.agent.shutdown();
+  await fleet.pass(36_000);
+  const rollout = await planWith(fleet, leader, "v1", "A", RETAIN);
+  deepEqual(await fleet.finish(rollout), ["h2 ok"]);
+  deepEqual([rollout.view().sending.lacking, ...lastOf(fresh), findingsOf(fresh)], [[], "v1 A", []]);
+});
+
+Deno.test("files: an event outside the order does not make an older set the newest", async () => {
+  const [fleet, leader, host] = await startWithFiles(1);
+  await send(fleet, leader, "cert", "A");
+  await send(fleet, leader, "cert", "B");
+  for (const count of [3, 4]) {
+    leader.agent.userEvent("deploy", bytesOf("cert"), false);
+    await fleet.reach(() => seen.get(host).length === count);
+    await fleet.pass(3_000);
+  }
+  deepEqual(seen.get(host), ["cert A", "cert B", "cert B", "cert B"]);
+});
+
+Deno.test("files: hosts that only_if has skipped keep the retained set for later ones", async () => {
+  const [fleet, leader, skipped, fresh] = await startWithFiles(2, ([first]) => {
+    const runScript = first.runScript;
+    first.configure({ eventHandlers: [{ ...FILE_HANDLER, only_if: "never" }] });
+    first.runScript = (text, options) =>
+      text === "never" ? Promise.resolve({ failure: "exit status 99" }) : runScript(text, options);
+  }, 1);
+  await send(fleet, leader, "v1", "A", RETAIN);
+  await fleet.pass(120_000);
+  await fresh.start(leader);
+  await fleet.pass(20_000);
+  deepEqual([seen.get(skipped), seen.get(fresh), keptBy(leader)], [[], ["v1 A"], ""]);
+});
