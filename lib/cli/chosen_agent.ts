@@ -1,9 +1,9 @@
 /** Decides from the flags and the environment which agent a command asks. See interfaces.md 1.4. */
 import { configDirectory, DEFAULT_RPC_ADDRESS } from "../access/clusters.ts";
-import { errorText } from "../base/error_text.ts";
 import {
   agentOfCluster,
   clusterAt,
+  ClusterError,
   clusterOfVariables,
   type LocalAgent,
   requireCluster,
@@ -54,6 +54,6 @@ function orCommandFailure<T>(find: () => T): T {
   try {
     return find();
   } catch (error) {
-    throw new CommandFailure(errorText(error), { cause: error });
+    throw error instanceof ClusterError ? new CommandFailure(error.message, { cause: error }) : error;
   }
 }

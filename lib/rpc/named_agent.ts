@@ -12,6 +12,9 @@ import {
 } from "../access/clusters.ts";
 import type { TokenHost } from "../access/token_files.ts";
 
+/** The chosen cluster is unknown or stopped, or the choice is contradictory. */
+export class ClusterError extends Error {}
+
 export { DEFAULT_RPC_ADDRESS };
 
 export interface LocalAgent {
@@ -20,13 +23,13 @@ export interface LocalAgent {
   readonly host: TokenHost;
 }
 
-export class StoppedClusterError extends Error {
+export class StoppedClusterError extends ClusterError {
   override readonly name = "StoppedClusterError";
 }
 
 /**
  * The configured address is never tried: while the agent is stopped, another one can listen there.
- * @throws {StoppedClusterError} @throws {Error} if the host has no such cluster.
+ * @throws {StoppedClusterError} @throws {ClusterError} if the host has no such cluster.
  */
 export function agentOfCluster(cluster: string, host: TokenHost): LocalAgent {
   const address = addressOf(cluster, host);
@@ -46,7 +49,7 @@ function addressOf(cluster: string, host: TokenHost): string | undefined {
   return clusterAt(DEFAULT_RPC_ADDRESS, host) === undefined ? DEFAULT_RPC_ADDRESS : undefined;
 }
 
-/** @throws {Error} if the host has no such cluster. */
+/** @throws {ClusterError} if the host has no such cluster. */
 export function requireCluster(cluster: string, host: TokenHost): void {
   const names = namedClusters(host);
   if (cluster === DEFAULT_CLUSTER || names.includes(cluster)) return;
@@ -54,7 +57,7 @@ export function requireCluster(cluster: string, host: TokenHost): void {
   const advice = names.length === 0
     ? "'serf init -cluster=NAME' sets one up"
     : `The clusters here are: ${[DEFAULT_CLUSTER, ...names].join(", ")}`;
-  throw new Error(`${fault}. ${advice}`);
+  throw new ClusterError(`${fault}. ${advice}`);
 }
 
 export function withTokenDirectory(host: TokenHost, directory: string): TokenHost {
@@ -69,7 +72,7 @@ export function clustersInsteadOf(address: string, host: TokenHost): string {
 /**
  * The handlers of a named cluster have `SERF_CLUSTER` and `SERF_RPC_ADDR`. If a script changes one of them, nothing tells
  * which one is meant. A name that no service has belongs to an agent that was set up with `-dir`.
- * @returns undefined if the name is not set, or if the address counts. @throws {Error} if they name different agents.
+ * @returns undefined if the name is not set, or if the address counts. @throws {ClusterError} if they name different agents.
  */
 export function clusterOfVariables(host: TokenHost): string | undefined {
   const cluster = host.env("SERF_CLUSTER") || undefined;
@@ -78,7 +81,7 @@ export function clusterOfVariables(host: TokenHost): string | undefined {
   const isService = cluster === DEFAULT_CLUSTER || namedClusters(host).includes(cluster);
   if (!isService && clusterAt(address, host) === undefined) return undefined;
   if (agentOfCluster(cluster, host).address === address) return cluster;
-  throw new Error(
+  throw new ClusterError(
     "SERF_CLUSTER and SERF_RPC_ADDR name different agents. Use -cluster or -rpc-addr, or unset one of them",
   );
 }

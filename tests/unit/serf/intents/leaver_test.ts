@@ -27,7 +27,9 @@ function fixture() {
     trace.push(`announce ${timeoutMs}`);
     pending.intent = done;
   };
-  const leaver = new Leaver(engine, intents, { handOver: (done) => done() });
+  const leaver = new Leaver(engine, intents, { handOver: (done) => done() }, {
+    findRival: (done) => done(undefined),
+  });
   const start = () => leaver.start(() => trace.push("done"));
   return { clock, logger, trace, pending, leaver, start };
 }
