@@ -197,6 +197,7 @@ export class RandomRun {
       ...faults.map((spans) =>
         spans.isOn ? nowMs : (spans.changesMs.at(-1) ?? -Infinity) + HEALING_MS - REST_MS
       ),
+      ...hosts.map(({ up }) => up.changesMs.at(-1) ?? 0),
       ...services.map((spans) => spans.changesMs.at(-1) ?? 0),
     ];
     return Math.min(nowMs, Math.max(...times));

@@ -57,7 +57,9 @@ export function turnsOf(world: World): Turn[] {
 function turnOf(run: Run, command: Command): Turn {
   const { host, handler, services, startMs } = run;
   const drainMs = parseGoDuration(handler.drain ?? "0s");
-  const earliestMs = Math.max(command.startMs, startMs - drainMs - GOSSIP_MS);
+  // The host can have left DNS for its previous run.
+  const previousMs = host.runs.findLast(({ number }) => number < run.number)?.startMs ?? 0;
+  const earliestMs = Math.max(command.startMs, previousMs, startMs - drainMs - GOSSIP_MS);
   const leftMs = (service: string) =>
     drains(handler) ? host.listed.get(service)!.lastEnd(earliestMs, startMs) : startMs;
   const served = services.filter((service) => {
