@@ -150,7 +150,7 @@ export function isAbsence(error: unknown): boolean {
 /** Says what to do after a failed connection. The error itself goes to standard output, see interfaces.md 1.3. */
 function advise(context: CommandContext, failure: unknown): void {
   // If no agent could be chosen, the error has its own advice.
-  const address = attempt(() => rpcAddress(context));
+  const address = agentIfChosen(context)?.address;
   if (address === undefined) return;
   const { flags, platform: { ui } } = context;
   if (STRAY_QUOTE.test(address)) {
@@ -196,8 +196,18 @@ function whyNoToken(context: CommandContext): string | undefined {
   return printable`Your token is sent only to ${issuer}. Give that to -rpc-addr, or ${unset}set SERF_TOKEN_DIR for another agent`;
 }
 
+/** Undefined if the choice is contradictory, or if its cluster is unknown or stopped. */
+function agentIfChosen(context: CommandContext): LocalAgent | undefined {
+  try {
+    return chosenAgent(context);
+  } catch (error) {
+    if (error instanceof CommandFailure) return undefined;
+    throw error;
+  }
+}
+
 function tokenHost(context: CommandContext): TokenHost {
-  return attempt(() => chosenAgent(context).host) ?? context.platform;
+  return agentIfChosen(context)?.host ?? context.platform;
 }
 
 /** The address of the agent that has tokens where the command looks for them. A service can have an address alone. */
