@@ -1,7 +1,7 @@
 /** No host runs a deployment twice, or after a newer one. */
 import type { Command } from "../world/command.ts";
 import type { Run } from "../world/host.ts";
-import { CHECK_INTERVAL_MS } from "../world/host_spec.ts";
+import { ASSETS, CHECK_INTERVAL_MS } from "../world/host_spec.ts";
 import type { World } from "../world/world.ts";
 import { sendersOf, type Turn, type Verdicts } from "./facts.ts";
 
@@ -36,6 +36,7 @@ export class OrderRules {
   }
 
   #once(run: Run, earlier: readonly Run[], place: string): void {
+    if (this.#mayRepeatOtherHandler(run)) return;
     const same = earlier.filter(({ payload }) => payload === run.payload);
     const last = same.at(-1);
     const count = same.filter((other) => !this.#mayBeRepeated(other)).length;
@@ -46,6 +47,18 @@ export class OrderRules {
       run.startMs,
       `${place} again`,
     );
+  }
+
+  /** The catch-up of an added handler can fail too, and `retries` then repeats all retained handlers. */
+  #mayRepeatOtherHandler(run: Run): boolean {
+    const { host, handler } = run;
+    const hasAssets = host.spec.handlers.some(({ command }) => command === ASSETS.command);
+    const hasFailed =
+      [...host.application.answering.values()].some((spans) =>
+        !spans.always(host.reconfiguredMs, run.startMs)
+      ) ||
+      !host.up.always(host.reconfiguredMs, run.startMs);
+    return hasAssets && hasFailed && Boolean(handler.retries) && !this.turns.some((turn) => turn.run === run);
   }
 
   /** `retries` repeats a catch-up that has failed by itself. */

@@ -194,7 +194,10 @@ export class PaceRules {
       both.every(({ run }) => drains(run.handler)) && common.length > 0;
     const involved = both.flatMap(({ host, command }) => [host, command.host]);
     if (!conflict || second.command.startMs > first.run.backMs) return;
-    if (!isCalm(this.world, involved, first.goMs, second.goMs) || isEnding(first.command, second.goMs)) {
+    if (
+      !isCalm(this.world, involved, first.goMs, second.goMs) ||
+      isEnding(this.world, first.command, second.goMs)
+    ) {
       return;
     }
     const text = `${nameOf(second)} goes while ${nameOf(first)} is at work`;
@@ -203,7 +206,12 @@ export class PaceRules {
 }
 
 /** A roll-out that will start no further host gives up its turn, so that a repair need not wait for a handler that hangs. */
-function isEnding({ askedToStopMs, endMs, results }: Command, ms: number): boolean {
+function isEnding(world: World, command: Command, ms: number): boolean {
+  const { askedToStopMs, startMs, endMs, results, name } = command;
   const failedMs = results.find(({ status }) => status !== "ok")?.atMs ?? Infinity;
-  return Math.min(askedToStopMs, endMs, failedMs - GOSSIP_MS) <= ms;
+  // An event waits for no turn, and replaces the version of the roll-out.
+  const event = world.commands.find((other) =>
+    other.args[0] === "event" && other.name === name && other.startMs >= startMs
+  );
+  return Math.min(askedToStopMs, endMs, failedMs - GOSSIP_MS, event?.startMs ?? Infinity) <= ms;
 }

@@ -62,6 +62,8 @@ export class Host implements Computer {
   /** Counts how often the host was built. */
   image = 0;
   builtMs = 0;
+  /** When its configuration first changed. */
+  reconfiguredMs = Infinity;
   hasFullDisk = false;
   /** True if each deployment fails, or hangs, on this host. */
   handlerFault: "fails" | "hangs" | undefined;
@@ -133,6 +135,7 @@ export class Host implements Computer {
   /** Changes the configuration, and lets the agent reload it. */
   reconfigure(change: Partial<Pick<HostSpec, "handlers" | "tags">>): void {
     this.spec = { ...this.spec, ...change };
+    this.reconfiguredMs = Math.min(this.reconfiguredMs, this.#stage.nowMs);
     this.#writeConfig();
     this.agent?.signal("SIGHUP");
   }
