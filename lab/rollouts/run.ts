@@ -11,6 +11,7 @@ import { type Actions, Operator } from "./operator.ts";
 import { drawFleet, LIMITS } from "./plan.ts";
 import type { Command } from "./world/command.ts";
 import type { Host } from "./world/host.ts";
+import { ASSETS } from "./world/host_spec.ts";
 import { World } from "./world/world.ts";
 
 /**
@@ -25,6 +26,8 @@ const PAUSES_MS = [50, 300, 2_000, 2_000, 6_000, 6_000, 15_000, 25_000];
 const REST_MS = 20_000;
 /** Members find each other and compare their values within this time after a fault. */
 const HEALING_MS = 45_000;
+/** The catch-up of an added handler shows in no run, and can wait this long for the checks. */
+const CATCH_UP_MS = 80_000;
 
 export interface Outcome {
   readonly seed: number;
@@ -198,6 +201,8 @@ export class RandomRun {
         spans.isOn ? nowMs : (spans.changesMs.at(-1) ?? -Infinity) + HEALING_MS - REST_MS
       ),
       ...hosts.map(({ up }) => up.changesMs.at(-1) ?? 0),
+      ...hosts.filter(({ spec }) => spec.handlers.some(({ command }) => command === ASSETS.command))
+        .map(({ reconfiguredMs }) => reconfiguredMs + CATCH_UP_MS),
       ...services.map((spans) => spans.changesMs.at(-1) ?? 0),
     ];
     return Math.min(nowMs, Math.max(...times));

@@ -106,10 +106,12 @@ export class RollbackRules {
   #staysBack(version: string, rollback: Command, untilMs: number): boolean {
     const { world } = this;
     const { startMs, endMs } = rollback;
+    // An automatic rollback lets the waiting roll-outs go on.
+    const stopsOthers = !world.rollouts.some(({ sequel }) => sequel === rollback);
     return sendersOf(world, version).every((sender) =>
       sender === rollback || sender.startMs > untilMs || sender.sequel === rollback ||
       sender.startMs < startMs - GOSSIP_MS &&
-        (sender.endMs < startMs || isCalm(world, [sender.host, rollback.host], startMs, endMs))
+        (sender.endMs < startMs || stopsOthers && isCalm(world, [sender.host, rollback.host], startMs, endMs))
     );
   }
 }
