@@ -181,7 +181,8 @@ export class HostState {
     const node = shellWord(roster.localMember().name);
     return retained.table.values.flatMap((value) => {
       const { name } = value;
-      const last = records.lastEnded(name);
+      const ahead = this.#runAhead(name);
+      const last = ahead?.state === "failed" ? ahead : records.lastEnded(name);
       // No run could end the failure of a name that has lost its handler. A note tells of that name.
       if (last?.state !== "failed" || this.unhandled.includes(name)) return [];
       const situation = this.situationOf(name);
@@ -207,15 +208,14 @@ export class HostState {
     return retained.length > 0 ? retained : this.handlersOf(name).filter((handler) => deploys(handler, name));
   }
 
-  /** The run of a newer version that one handler still has, although another has caught up with an older one since. */
+  /** The newer run of one handler, with another version or a failure, if another handler has caught up since. */
   #runAhead(name: string): RecordedRun | undefined {
     const { records, handlers } = this.#parts;
     const record = records.of(name);
     const last = record.runs.at(-1);
     const newest = newestOf(record.runs.flatMap((run) => run.place ? [{ run, place: run.place }] : []));
-    if (
-      !newest || !last?.place || !isNewer(newest.place, last.place) || isSameVersion(newest.run, last)
-    ) return undefined;
+    if (!newest || !last?.place || !isNewer(newest.place, last.place)) return undefined;
+    if (isSameVersion(newest.run, last) && newest.run.state !== "failed") return undefined;
     const positions = this.handlersOf(name).filter((handler) => deploys(handler, name)).flatMap((handler) =>
       positionOf(record, handler, handlers.accepting(name)) ?? []
     );

@@ -264,3 +264,20 @@ Deno.test("A host that is still held is not ok", async () => {
   await host.start();
   deepEqual([await fleet.rollOut(host, "v1", { observe: "0s" }), host.isInDns], [["h0 ok"], true]);
 });
+
+Deno.test("The catch-up of an added handler does not hide that the main handler has failed", async () => {
+  const [fleet, leader, h1] = await startLed(
+    1,
+    ([host]) => host.configure({ tags: new Map([["zone", "a"]]) }),
+  );
+  await fleet.rollOut(leader, "v1", { retain: true, observe: "0s" });
+  h1.behave = () => ({ ms: 100, outcome: "fails" });
+  await fleet.rollOut(leader, "v1");
+  h1.reload(HANDLER, { command: "assets", events: ["user:deploy"], retained: true, tags: { zone: "a" } });
+  await fleet.pass(20_000);
+  const states = (await fleet.deployed(leader)).deployments[0].runs.map(({ state }) => state);
+  deepEqual([h1.others, states.sort(), h1.agent.deployments.report().failedRuns?.length], [["assets v1"], [
+    "failed",
+    "ok",
+  ], 1]);
+});
