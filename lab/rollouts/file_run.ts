@@ -47,12 +47,7 @@ export class FileRun {
       this.#rules.judgeAtRest();
       await this.#deployAndGoBack();
     } catch (error) {
-      this.#verdicts.expect(
-        "error",
-        false,
-        world.nowMs,
-        error instanceof Error ? `${error.stack}` : `${error}`,
-      );
+      this.#verdicts.noteError(error, world.nowMs);
     }
     this.#rules.judge();
     return { seed, breaches: this.#verdicts.breaches, counts: this.#verdicts.counts };

@@ -68,12 +68,7 @@ export class RandomRun {
       await this.#rollBackAtRest(value);
       await this.#deployGoodVersion();
     } catch (error) {
-      this.#verdicts.expect(
-        "error",
-        false,
-        world.nowMs,
-        error instanceof Error ? `${error.stack}` : `${error}`,
-      );
+      this.#verdicts.noteError(error, world.nowMs);
     }
     const { breaches, counts } = judge(world, this.#verdicts);
     return { seed, breaches, counts };

@@ -38,8 +38,11 @@ export interface FetchState {
 
 /** How many more requests or replies may begin beside these. */
 export function freePlaces(open: readonly { readonly atMs: number }[], nowMs: number): number {
-  const counted = open.filter(({ atMs }) => nowMs - atMs < PATIENCE_MS);
-  return Math.min(PARALLEL - counted.length, OPEN_MAX - open.length);
+  return Math.min(PARALLEL - withinPatience(open, nowMs).length, OPEN_MAX - open.length);
+}
+
+function withinPatience<T extends { readonly atMs: number }>(open: readonly T[], nowMs: number): T[] {
+  return open.filter(({ atMs }) => nowMs - atMs < PATIENCE_MS);
 }
 
 /** Whom to ask for which pieces; undefined if no further request should begin now. */
@@ -48,7 +51,7 @@ export function nextRequest(state: FetchState, random: Random): OpenRequest | un
   const places = freePlaces(open, nowMs);
   const peer = places > 0 ? choosePeer(state, random) : undefined;
   if (peer === undefined) return undefined;
-  const counted = open.filter(({ atMs }) => nowMs - atMs < PATIENCE_MS);
+  const counted = withinPatience(open, nowMs);
   if (missing === undefined) return counted.length > 0 ? undefined : { peer, wanted: [], atMs: nowMs };
   // Requests at the same time name different pieces, so that no piece comes twice.
   const taken = new Set(counted.flatMap(({ wanted }) => wanted));

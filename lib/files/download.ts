@@ -169,8 +169,10 @@ export class Download {
     }
     count("receivedBytes", content.length);
     if (this.#isOver) return true;
-    if (isList) held.takeList(content);
-    if (isList) await this.#checkRoom();
+    if (isList) {
+      held.takeList(content);
+      await this.#checkRoom();
+    }
     if (!store.has(hash)) await store.write(hash, content);
     return true;
   }

@@ -30,6 +30,11 @@ export class Verdicts {
     this.count(`rule ${kind}`);
     if (!holds) this.breaches.push({ kind, atMs, text });
   }
+
+  /** Records an exception that has ended the seed as a breach. */
+  noteError(error: unknown, atMs: number): void {
+    this.expect("error", false, atMs, error instanceof Error ? `${error.stack}` : `${error}`);
+  }
 }
 
 /** A run that a command has started. */
