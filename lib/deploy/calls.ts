@@ -182,7 +182,7 @@ export const WATCH = {
 /**
  * Stops the roll-outs with this name that the member leads. With `sparesWaiting`, one goes on if a host of it waits for an
  * earlier run, and `spared` has its stamp. With `kill`, the member also ends its runs, except those with these stamps.
- * `away` names the absent leaders whose leases it has ended.
+ * `away` lists absent leaders. The member has ended their leases.
  */
 export const STOP = {
   kind: "rollout-stop",

@@ -95,7 +95,7 @@ export class Survey {
   async stop(name: string, kill: boolean, user: string, sparesWaiting = kill): Promise<RolloutStopped> {
     checkName(name);
     const request = { name, by: userOf(user), from: this.#parts.roster.localMember().name, sparesWaiting };
-    // The leaders stop first, or else one could start the next host in the place of one whose run was ended.
+    // The leaders stop before any run is ended. Otherwise a leader could give the free place to the next host.
     const stopped = await this.#askAll(STOP, { ...request, kill: false, spared: [] }, Infinity);
     const spared = stopped.replies.flatMap(([, reply]) => reply.spared);
     const { replies, silent, older } = kill

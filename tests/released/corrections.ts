@@ -8,7 +8,7 @@ export const CORRECTIONS: Differences = {
   records: [...RUNS.records],
 };
 
-/** Flags whose help shows another default than in the released version: the old form, the new one, and the reason. */
+/** The help of these flags shows a corrected default. Each entry has the released form, the new form, and the reason. */
 export const CORRECTED_FLAGS: readonly (readonly [before: string, now: string, why: string])[] = [
   [
     "-min-healthy=1",

@@ -33,7 +33,7 @@ export class Command {
   takesBack: readonly string[] = [];
   readonly #stage: Stage;
   readonly #end = Promise.withResolvers<void>();
-  /** The numbers of the runs whose output it has shown. */
+  /** The command has shown the output of the runs with these numbers. */
   readonly #shown = new Set<number>();
   #program: Program | undefined;
   #goesTo = "";

@@ -41,8 +41,8 @@ export class ReportRequests {
   }
 
   /**
-   * Asks the members again whose request has timed out although their ping was fast, until it is clear whether that
-   * lasts. It takes at most 3 s.
+   * Repeats each request that timed out although the member answered its ping quickly. This shows whether the
+   * timeouts persist. It takes at most 3 s.
    * @param tests those of this agent.
    */
   async repeatStalled(tests: readonly LinkTest[]): Promise<void> {

@@ -83,7 +83,7 @@ export class HostFiles {
     return this.#holdings.sets;
   }
 
-  /** The catch-ups whose files do not come. */
+  /** These catch-ups wait for files that have not arrived. */
   get awaited(): AwaitedReport[] {
     return [...this.#awaited].flatMap(([{ name }, { files: { fault }, sinceWallMs }]) =>
       fault === "" ? [] : { name, atMs: Math.round(sinceWallMs), failure: fault }

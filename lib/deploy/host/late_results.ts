@@ -33,7 +33,7 @@ export class LateResults {
     this.#parts.services.observe(run.scope.checks, forMs);
   }
 
-  /** Fails the observed runs whose checks fail, so that a version that crashes counts neither as current nor as good. */
+  /** Marks an observed run as failed if its checks fail. So a version that crashes is neither current nor good. */
   noteRelapses(): void {
     const { clock, state: { runs }, records, services } = this.#parts;
     const busy = services.namesOf(runs.paced.flatMap(({ scope }) => scope.checks));

@@ -235,7 +235,7 @@ export class HostTurn {
     const { fleet, settings, isStopped } = this.#parts;
     const target = this.evidence;
     const health = healthOf(target);
-    // An agent that has restarted has missed a part, and a service whose drain has ended was not seen before.
+    // The subject changes if the agent restarts or the drain of a service ends, because earlier results do not cover that.
     const subject = `${fleet.facts.get(this.member)?.process} ${target.checks.toSorted()}`;
     if (observer.look(health.is === "well", subject)) this.#onVisible(observer);
     if (health.is === "hidden") this.#waitingFor = `${health.why}; -wait limits this`;

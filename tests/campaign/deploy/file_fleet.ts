@@ -1,4 +1,4 @@
-/** A fleet whose handlers take files. */
+/** A simulated fleet in which the handlers receive files. */
 import { Buffer } from "node:buffer";
 import { RESERVE_BYTES } from "../../../lib/files/piece_store.ts";
 import { PIECE_BYTES } from "../../../lib/files/file_set.ts";
