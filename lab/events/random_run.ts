@@ -134,7 +134,7 @@ class Run {
     if (this.#isSkewed && this.#oneIn(2)) this.#setClock(node);
     world.restart(node);
     const how = [
-      host.isOlder ? "older" : "current",
+      host.isOlder ? "older" : "modern",
       damage ?? "both files",
       this.#isNew(node) ? "new" : "returns",
     ];

@@ -271,7 +271,7 @@ export class EventWorld {
   }
 
   #noise(): Breach[] {
-    // For a moment after a rollback, the others take a member for current.
+    // For a moment after a rollback, the others take a member for modern.
     return this.cluster.nodes.filter((node) => !this.host(node).wasRolledBack).flatMap(({ name, logger }) =>
       logger.lines.filter((line) => NOISE.test(line)).map((line): Breach => ({
         kind: "noise",
@@ -300,7 +300,7 @@ export class EventWorld {
         // A quarter of the runs spread events as a large cluster does.
         ...this.#options.seed % 4 === 0 && { directMembersMax: 0 },
       },
-      // With Serf protocol 2, a member cannot tell that it is current, and follows the old rules.
+      // With Serf protocol 2, a member cannot tell that it is modern, and follows the old rules.
       memberlist: { compression: false, ...life.isOlder && { delegateProtocol: 2 } },
       storage: snapshot.open(),
       eventStorage: life.isOlder ? undefined : positions.open(),

@@ -53,7 +53,7 @@ export class AccessTokens {
   /** Compares only the configured tokens. */
   hasSameTokens(other: AccessTokens): boolean {
     return this.#tokens.length === other.#tokens.length &&
-      other.#tokens.every((token) => this.isCurrent(token));
+      other.#tokens.every((token) => this.isValid(token));
   }
 
   /**
@@ -67,9 +67,9 @@ export class AccessTokens {
   }
 
   /** True if the token is still configured, with the same name, role and secret. */
-  isCurrent({ name, role, token }: AccessToken): boolean {
-    const current = this.find(token);
-    return current?.name === name && current.role === role;
+  isValid({ name, role, token }: AccessToken): boolean {
+    const known = this.find(token);
+    return known?.name === name && known.role === role;
   }
 
   /** Replaces the configured tokens with those of `other`, and calls the listeners of {@linkcode onReplaced}. */

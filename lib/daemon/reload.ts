@@ -31,25 +31,25 @@ export async function checkReload(
 /**
  * Refuses settings that would open the agent, or leave it without a configuration. Both happen by accident when a file is
  * missing for a moment, for example during a deployment.
- * @param current the settings of the start, or of the last reload that was applied.
+ * @param applied the settings of the start, or of the last reload that was applied.
  * @throws {ConfigError} with what would be lost.
  */
-export function checkLosses(current: AgentSettings, next: AgentSettings): void {
+export function checkLosses(applied: AgentSettings, next: AgentSettings): void {
   const refuse = (what: string) => {
     throw new ConfigError(
       `The reload ${what}. Restore the configuration, or restart the agent if you want this`,
     );
   };
   const needsToken = ({ access }: AgentSettings) => access.initial === undefined;
-  if (current.configFiles.length > 0 && next.configFiles.length === 0) refuse("found no configuration file");
-  if (current.tokenDir !== "" && next.tokenDir === "" && !needsToken(next)) {
+  if (applied.configFiles.length > 0 && next.configFiles.length === 0) refuse("found no configuration file");
+  if (applied.tokenDir !== "" && next.tokenDir === "" && !needsToken(next)) {
     refuse("would remove token_dir, so that every user of this host can deploy after the next restart");
   }
   // A new `token_dir` is no substitute, because it needs a restart.
-  if (needsToken(current) && !needsToken(next)) {
+  if (needsToken(applied) && !needsToken(next)) {
     refuse("would remove the last token, so that RPC and HTTP accept every client");
   }
-  if (current.allowedNetworks.length > 0 && next.allowedNetworks.length === 0) {
+  if (applied.allowedNetworks.length > 0 && next.allowedNetworks.length === 0) {
     refuse("would remove the last of allowed_networks, so that gossip is accepted from every network");
   }
 }

@@ -23,8 +23,8 @@ const LINES_PER_SECOND = 0.1;
 /** JSON objects that are saved together with the waiting events. */
 export interface SavedNotes {
   readonly restored: readonly unknown[];
-  /** @param current returns the notes that replace all earlier ones when the file is written anew. */
-  keep(current: () => readonly unknown[]): void;
+  /** @param allNotes returns the notes that replace all earlier ones when the file is written anew. */
+  keep(allNotes: () => readonly unknown[]): void;
   append(note: unknown): void;
 }
 
@@ -46,8 +46,8 @@ export class SavedEvents {
     this.#waiting = new Set(waiting);
     this.#lastKey = waiting.at(-1)?.key ?? 0;
     const restored = decodeNotes(journal.restored);
-    const keep = (current: () => readonly unknown[]) => {
-      journal.records = () => [...Array.from(this.#waiting, encodeWaiting), ...current().map(encodeNote)];
+    const keep = (allNotes: () => readonly unknown[]) => {
+      journal.records = () => [...Array.from(this.#waiting, encodeWaiting), ...allNotes().map(encodeNote)];
     };
     keep(() => restored);
     this.notes = { restored, keep, append: (note) => journal.append(encodeNote(note)) };

@@ -138,7 +138,7 @@ export class HttpServer {
   /** Ends the streams of clients with a token that is not configured any more. */
   #onTokensReplaced(): void {
     for (const [stream, token] of [...this.#streams]) {
-      if (!this.#options.access.isCurrent(token)) stream.abort();
+      if (!this.#options.access.isValid(token)) stream.abort();
     }
   }
 

@@ -231,7 +231,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   get #isRevoked(): boolean {
-    return this.#token !== undefined && !this.context.access.isCurrent(this.#token);
+    return this.#token !== undefined && !this.context.access.isValid(this.#token);
   }
 
   stopMonitor(): void {

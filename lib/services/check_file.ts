@@ -42,8 +42,8 @@ export class CheckFile {
     this.#logger = logger;
   }
 
-  /** A failure is logged, and does not prevent the start. @param current returns what to write. */
-  async open(path: string, disk: Pick<DiskWatch, "open">, current: () => ChecksReport) {
+  /** A failure is logged, and does not prevent the start. @param report returns what to write. */
+  async open(path: string, disk: Pick<DiskWatch, "open">, report: () => ChecksReport) {
     const storage = await disk.open(path, { mode: 0o600 }).catch((error) => this.#onWritten(error));
     if (storage === undefined) return;
     const json = storage.size === 0
@@ -60,7 +60,7 @@ export class CheckFile {
       flushMs: 0,
       content: () =>
         new TextEncoder().encode(
-          `${JSON.stringify({ ...current(), savedAt: this.#hasLeft ? [] : this.#now() })}\n`,
+          `${JSON.stringify({ ...report(), savedAt: this.#hasLeft ? [] : this.#now() })}\n`,
         ),
       bytesMax: () => Infinity,
       onWritten: (_mode, error) => this.#onWritten(error),

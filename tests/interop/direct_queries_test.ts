@@ -7,7 +7,7 @@ import { checkMarkBesideOlder } from "../support/mark_beside_older.ts";
 import { testMixed } from "../support/mixed_cluster.ts";
 
 testBoth(
-  "interop: members know who is current, through HashiCorp's agent, a rollback and an upgrade",
+  "interop: members know who is modern, through HashiCorp's agent, a rollback and an upgrade",
   (ours, theirs) => withPeers((start) => checkMarkBesideOlder(ours, theirs, start)),
 );
 

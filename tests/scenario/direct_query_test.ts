@@ -120,7 +120,7 @@ Deno.test("direct query: it is gossiped instead for an older member, an unknown 
   }
 });
 
-for (const target of ["a current member", "an older member"]) {
+for (const target of ["a modern member", "an older member"]) {
   Deno.test(`gossip: 50 queries a second for ${target} do not delay events`, () => {
     // Two of these queries fill a packet.
     const cluster = formed(8);

@@ -5,10 +5,10 @@ import type { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import { removeMark } from "../support/older_member.ts";
 import { formed } from "../support/simulated_queries.ts";
 
-/** For each running member: whether it takes the member `name` for current. */
+/** For each running member: whether it takes the member `name` for modern. */
 function opinions(cluster: SerfCluster, name: string): boolean[] {
   ok(cluster.settles(() => cluster.membersConverged()));
-  return cluster.running.map(({ life }) => life.serf.member(name)!.isCurrent);
+  return cluster.running.map(({ life }) => life.serf.member(name)!.isModern);
 }
 
 function tagsOf(bytes: number): Map<string, string> {
@@ -17,7 +17,7 @@ function tagsOf(bytes: number): Map<string, string> {
   return tags;
 }
 
-Deno.test("cluster: a member is known as current without tags, and with tags of any size", () => {
+Deno.test("cluster: a member is known as modern without tags, and with tags of any size", () => {
   const cluster = formed(
     1,
     3,
@@ -33,7 +33,7 @@ Deno.test("cluster: a member is known as current without tags, and with tags of 
   equal(cluster.node(2).life.serf.member("n0")!.versions.pMin, 1);
 });
 
-Deno.test("cluster: a member with Serf protocol 2 is not current, and keeps its role", () => {
+Deno.test("cluster: a member with Serf protocol 2 is not modern, and keeps its role", () => {
   const options = { tags: new Map([["role", "r".repeat(512)]]) };
   const cluster = formed(
     2,

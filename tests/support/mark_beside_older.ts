@@ -1,4 +1,4 @@
-/** Checks with real agents that members know who is current, through an older agent, a rollback and an upgrade. */
+/** Checks with real agents that members know who is modern, through an older agent, a rollback and an upgrade. */
 import { deepEqual, equal } from "./assert.ts";
 import { type AgentSpec, eventually, membersOf, runCommand, type RunningAgent } from "../../lab/agents.ts";
 import { SPREAD_MS } from "./mixed_cluster.ts";

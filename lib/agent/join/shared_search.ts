@@ -52,7 +52,7 @@ export class SharedSearch {
     const own = this.#serf.memberlist.local.name;
     const others: string[] = [];
     const earlier = this.#serf.members()
-      .filter(({ name, status, isCurrent }) => name < own && status === MemberStatus.alive && isCurrent)
+      .filter(({ name, status, isModern }) => name < own && status === MemberStatus.alive && isModern)
       .map(({ name }) => name);
     if (earlier.length === 0) return new Set();
     // Hosts with similar names usually have the same configuration.

@@ -127,7 +127,7 @@ export class Courier {
   }
 
   #chooseKeeper(): MemberRecord | undefined {
-    const isIdle = ({ name, isCurrent }: MemberRecord) => isCurrent && !this.#running.has(name);
+    const isIdle = ({ name, isModern }: MemberRecord) => isModern && !this.#running.has(name);
     const keeper = this.#peers.get(this.#keeper) ?? this.#peers.sample(1, isIdle)[0] ??
       this.#peers.sample(1)[0];
     this.#keeper = keeper?.name;
@@ -236,7 +236,7 @@ export class Courier {
     this.#isStuck = true;
     this.#keeper = this.#peers.sample(
       1,
-      ({ name, isCurrent }) => isCurrent && name !== failed && !this.#running.has(name),
+      ({ name, isModern }) => isModern && name !== failed && !this.#running.has(name),
     )[0]?.name;
     this.#sendDatagrams(this.#unconfirmed.filter(({ end }) => end > this.#sent));
     this.#fresh.length = 0;

@@ -35,9 +35,9 @@ export class EventIntake {
     this.#parts = parts;
   }
 
-  /** False if this node cannot tell others that it is current. It then acts as an older agent. */
-  get isCurrent(): boolean {
-    return this.#engine.table.get(this.#engine.localName)?.isCurrent === true;
+  /** False if this node cannot tell others that it is modern. It then acts as an older agent. */
+  get isModern(): boolean {
+    return this.#engine.table.get(this.#engine.localName)?.isModern === true;
   }
 
   /**
@@ -46,7 +46,7 @@ export class EventIntake {
    */
   onGossip(event: UserEventMessage, message: Uint8Array): EventVerdict | undefined {
     const { broadcasts, table, clock } = this.#engine;
-    if (event.id === undefined || message.length > EVENT_BYTES_MAX || !this.isCurrent) {
+    if (event.id === undefined || message.length > EVENT_BYTES_MAX || !this.isModern) {
       const result = this.#onUnnumbered("gossip", event, false);
       if (result === "new") broadcasts.passOn("event", message);
       return result;
@@ -58,7 +58,7 @@ export class EventIntake {
     if (logged === undefined || logged.isGossiped) return undefined;
     logged.isGossiped = true;
     const hasRoom = broadcasts.depth("event") < QUEUE_DEPTH_MAX && !broadcasts.isLong(message.length);
-    if (hasRoom || !table.isAllCurrent) broadcasts.passOn("event", message);
+    if (hasRoom || !table.isAllModern) broadcasts.passOn("event", message);
     else this.#parts.spreader.announce(log, "other");
     return undefined;
   }
@@ -69,8 +69,8 @@ export class EventIntake {
    */
   onCopy(lTime: LamportTime, copy: BufferedEvent, isLevel: boolean): void {
     const { name, payload, numbered = Numbered.no } = copy;
-    const id = this.isCurrent ? copy.id : undefined;
-    const hasNumber = id !== undefined || numbered !== Numbered.no && this.isCurrent;
+    const id = this.isModern ? copy.id : undefined;
+    const hasNumber = id !== undefined || numbered !== Numbered.no && this.isModern;
     const isDone = id !== undefined && this.#parts.store.get(id.log)?.lacks(id.number) === false;
     const isInLog = hasNumber && !isDone && !(numbered === Numbered.copy && isLevel);
     const event = { lTime, name, payload, coalesce: false, ...id && { id } };

@@ -193,7 +193,7 @@ export class EventLog {
   /** The summary of the logs, for acks. Valid until the next call. @param isWhole true for a push/pull. */
   summary(isWhole = false): Uint8Array {
     const { floor: { cluster }, store: { digest, listedDigest } } = this.#parts;
-    return this.intake.isCurrent
+    return this.intake.isModern
       ? encodeSummary({ cluster, digest, ...isWhole && { listedDigest } })
       : NO_BYTES;
   }
@@ -202,7 +202,7 @@ export class EventLog {
   onSummary(name: string, bytes: Uint8Array): void {
     const { floor, store, fetcher, spreader } = this.#parts;
     const theirs = readSummary(bytes);
-    if (theirs === undefined || !this.intake.isCurrent) return;
+    if (theirs === undefined || !this.intake.isModern) return;
     if (floor.cluster === 0 || store.size === 0 && theirs.listedDigest === 0) floor.adopt(theirs.cluster);
     const differs = !store.isLevelWith(theirs) &&
       (theirs.listedDigest !== undefined || spreader.isWorthComparing());
@@ -222,7 +222,7 @@ export class EventLog {
     const hasEvents = events.some((slot) => slot !== null);
     floor.onPushPull({ lTime, cluster, listsThisNode, hasEvents, join });
     if (!isSet && store.lacking.size > 0) fetcher.hurry(false);
-    if (log === undefined || !this.intake.isCurrent) return;
+    if (log === undefined || !this.intake.isModern) return;
     this.onSummary(log.name, log.summary);
     // The question makes the other member found the cluster.
     if (floor.cluster === 0 && join !== "none") fetcher.compare(log.name);

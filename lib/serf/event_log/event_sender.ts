@@ -53,7 +53,7 @@ export class EventSender {
   ): UserEventMessage {
     const event = this.create(name, payload, coalesce);
     this.#parts.delivery.runAfter(() =>
-      this.#intake.isCurrent ? this.#sendNumbered(event, done) : this.#sendPlain(event, done)
+      this.#intake.isModern ? this.#sendNumbered(event, done) : this.#sendPlain(event, done)
     );
     return event;
   }
@@ -72,9 +72,9 @@ export class EventSender {
     this.#handOvers.add(limit);
     clock.arm(limit, HAND_OVER_MS);
     // Older members cannot fetch. A push/pull gives them the ring, which has the last 512 Lamport times.
-    const isOlder = !this.#intake.isCurrent;
+    const isOlder = !this.#intake.isModern;
     const older = this.#queued > 0
-      ? peers.sample(OLDER_MEMBERS_MAX, ({ isCurrent }) => isOlder || !isCurrent)
+      ? peers.sample(OLDER_MEMBERS_MAX, ({ isModern }) => isOlder || !isModern)
       : [];
     let pending = older.length + 1;
     const onEnd = () => void (--pending === 0 && limit.onTimer());
@@ -128,7 +128,7 @@ export class EventSender {
     if (spreader.isDirect) return courier.add(log, logged, false, done);
     const nowMs = clock.nowMs();
     const isBurst = nowMs < this.#burstEndMs || broadcasts.depth("event") >= QUEUE_DEPTH_MAX;
-    const isGossiped = !isBurst || !table.isAllCurrent;
+    const isGossiped = !isBurst || !table.isAllModern;
     // A long event takes a connection to each member, so the next one is already a burst.
     if (isBurst || broadcasts.isLong(logged.message.length)) this.#burstEndMs = nowMs + BURST_GAP_MS;
     if (isGossiped) this.#gossip(logged.message);

@@ -169,7 +169,7 @@ export class Fetcher {
     const { all } = this.#engine.table;
     const name = turn % 2 === 1 ? peers.senderOf(log) : all[(turn / 2) % all.length]!.name;
     return this.#idle(name) ??
-      peers.sample(1, (other) => other.isCurrent && !this.#running.has(other.name))[0];
+      peers.sample(1, (other) => other.isModern && !this.#running.has(other.name))[0];
   }
 
   /** The gaps of the logs whose turn it was last. Logs that hold events back come before the others. */

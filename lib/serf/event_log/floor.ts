@@ -149,7 +149,7 @@ export class Floor implements FloorState {
     const hasEvents = this.#anchored().some(({ events }) => events[0] && events[0].atMs <= merge.atMs);
     const isNewcomer = !hasEvents && this.#joinedMs > -Infinity;
     // The news can be seconds late. Events of older members have no age, so those since the merge would be skipped too.
-    if (isNewcomer && table.isAllCurrent) this.#skipRing(merge.lTime);
+    if (isNewcomer && table.isAllModern) this.#skipRing(merge.lTime);
     this.#move(cluster, merge);
     return true;
   }

@@ -1,5 +1,5 @@
 /**
- * The message with which current members exchange heads and events of logs. See protocol.md D.14.
+ * The message with which modern members exchange heads and events of logs. See protocol.md D.14.
  *
  * ```
  * as a datagram      Heads (a notice) or Events

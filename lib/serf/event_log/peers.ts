@@ -31,11 +31,11 @@ export class Peers {
     const { table, memberlist, localName } = this.#engine;
     if (name === undefined || name === localName || memberlist.liveNode(name) === undefined) return undefined;
     const member = table.get(name);
-    return member?.isCurrent ? member : undefined;
+    return member?.isModern ? member : undefined;
   }
 
-  /** Up to `count` random other members that are alive. @param accept by default, accepts the current members. */
-  sample(count: number, accept = (member: MemberRecord) => member.isCurrent): MemberRecord[] {
+  /** Up to `count` random other members that are alive. @param accept by default, accepts the modern members. */
+  sample(count: number, accept = (member: MemberRecord) => member.isModern): MemberRecord[] {
     const { table, memberlist: { nodes }, localName, random } = this.#engine;
     const chosen: MemberRecord[] = [];
     // Each member has its nodes in another order, which changes all the time.

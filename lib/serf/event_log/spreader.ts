@@ -3,8 +3,8 @@
  *
  * ```
  * cluster               usually                                   notices and fetches
- * small, all current    one datagram to each member               if the events of one turn do not fit into a packet
- * large, all current    gossip                                    in a burst
+ * small, all modern     one datagram to each member               if the events of one turn do not fit into a packet
+ * large, all modern     gossip                                    in a burst
  * with older members    gossip                                    in a burst, beside the gossip
  * ```
  * A member that has fetched events announces them too.
@@ -57,7 +57,7 @@ export class Spreader {
   /** True if senders send to each member, so that nobody passes their datagrams on. */
   get isDirect(): boolean {
     const { table, memberlist, options } = this.#engine;
-    return table.isAllCurrent && memberlist.aliveCount <= options.directMembersMax;
+    return table.isAllModern && memberlist.aliveCount <= options.directMembersMax;
   }
 
   /** Sends events of this node to each member. They must leave {@linkcode RECENT_BYTES} of a packet free. */

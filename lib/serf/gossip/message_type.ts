@@ -15,7 +15,7 @@ export const SerfMessageType = {
   keyRequest: 7,
   keyResponse: 8,
   relay: 9,
-  /** Only current members know this type. */
+  /** Only modern members know this type. */
   eventLog: 10,
   /** Only on streams, and only for members of version 1.3.0 and later. */
   extension: 11,

@@ -36,13 +36,13 @@ export interface BufferedEvent {
   name: string;
   /** null means the same as an empty payload. */
   payload: Uint8Array | null;
-  /** Set if current members get the event from the log of its sender: see {@linkcode Numbered}. */
+  /** Set if modern members get the event from the log of its sender: see {@linkcode Numbered}. */
   numbered?: number;
   /** The place in that log. Version 1.2.0 does not send it. */
   id?: EventNumber | undefined;
 }
 
-/** The name of a current member, and the summary of its logs. */
+/** The name of a modern member, and the summary of its logs. */
 export interface LogState {
   readonly name: string;
   readonly summary: Uint8Array;

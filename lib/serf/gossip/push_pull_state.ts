@@ -62,7 +62,7 @@ export class StateExchange {
   }
 
   get mayBeBrief(): boolean {
-    return this.#engine.table.isAllCurrent && !this.#events.takesCopies;
+    return this.#engine.table.isAllModern && !this.#events.takesCopies;
   }
 
   /**

@@ -92,7 +92,7 @@ export class Intents {
     const { table } = this.#engine;
     const member = table.get(node);
     // The sender can be listed as failed, if this push/pull ends a partition.
-    const isExact = table.isAllCurrent && table.countOlder(MemberStatus.failed) === 0;
+    const isExact = table.isAllModern && table.countOlder(MemberStatus.failed) === 0;
     if (member === undefined || member.returnIncarnation > 0 && !isExact) return;
     const isMissed = member.status === MemberStatus.failed && isExact;
     if (this.onLeave(lTime, node, false, LISTED_LEFT) && isMissed) this.#gossipLeave(lTime, node);

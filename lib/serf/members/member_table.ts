@@ -27,7 +27,7 @@ export class MemberRecord implements ListedMember {
    * True if the member knows the extensions of the protocol, such as direct queries. Other members log an error for
    * each message of an unknown type. After a restart of the member, the value is old until its alive message arrives.
    */
-  readonly isCurrent: boolean = false;
+  readonly isModern: boolean = false;
   readonly status: MemberStatus = MemberStatus.alive;
   readonly reason: StatusReason = ANNOUNCED;
   /** The Lamport time of the newest join or leave message about the member; 0 for none. */
@@ -89,7 +89,7 @@ export class MemberTable {
   readonly #places = new Map<string, number>();
   /** Number of members, by status. */
   readonly #counts: number[] = [0, 0, 0, 0, 0];
-  /** Number of members that are not current, by status. */
+  /** Number of members that are not modern, by status. */
   readonly #olderCounts: number[] = [0, 0, 0, 0, 0];
   readonly #clock: Clock;
   readonly #observer: MemberObserver | undefined;
@@ -136,13 +136,13 @@ export class MemberTable {
     return this.#counts[status]!;
   }
 
-  /** Number of members with this status that are not {@linkcode MemberRecord.isCurrent}. */
+  /** Number of members with this status that are not {@linkcode MemberRecord.isModern}. */
   countOlder(status: MemberStatus): number {
     return this.#olderCounts[status]!;
   }
 
-  /** True if all alive and leaving members, the local one included, are {@linkcode MemberRecord.isCurrent}. */
-  get isAllCurrent(): boolean {
+  /** True if all alive and leaving members, the local one included, are {@linkcode MemberRecord.isModern}. */
+  get isAllModern(): boolean {
     return this.countOlder(MemberStatus.alive) + this.countOlder(MemberStatus.leaving) === 0;
   }
 
@@ -159,7 +159,7 @@ export class MemberTable {
    */
   add(node: NodeState, status: MemberStatus, statusTime: LamportTime): MemberRecord {
     assert(this.#byName.get(node.name) === undefined, "a member is added once");
-    const fields = { isCurrent: isMarked(node), status, statusTime, revision: ++this.#revision };
+    const fields = { isModern: isMarked(node), status, statusTime, revision: ++this.#revision };
     const entry = Object.assign(new MemberRecord(node), fields);
     this.#byName.set(entry.name, entry);
     this.#tally(entry, 1);
@@ -170,7 +170,7 @@ export class MemberTable {
   /** Copies address, versions and metadata from memberlist's node to the member. @returns the new record. */
   refresh(member: MemberRecord, node: NodeState): MemberRecord {
     const { address, versions, meta } = node;
-    const changes = { address, versions, meta, isCurrent: isMarked(node), revision: ++this.#revision };
+    const changes = { address, versions, meta, isModern: isMarked(node), revision: ++this.#revision };
     return this.#change(this.#entryOf(member), changes);
   }
 
@@ -228,9 +228,9 @@ export class MemberTable {
     return changed;
   }
 
-  #tally({ status, isCurrent }: MemberRecord, change: 1 | -1): void {
+  #tally({ status, isModern }: MemberRecord, change: 1 | -1): void {
     this.#counts[status]! += change;
-    if (!isCurrent) this.#olderCounts[status]! += change;
+    if (!isModern) this.#olderCounts[status]! += change;
   }
 
   #listOf(status: MemberStatus): MemberRecord[] | undefined {

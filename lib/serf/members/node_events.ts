@@ -53,7 +53,7 @@ export class NodeEvents {
     if (member === undefined) return this.onJoin(node);
     const updated = table.refresh(member, node);
     // An upgrade, a rollback and the state of a service change nothing that an event shows.
-    const hasChangedRest = updated.isCurrent !== member.isCurrent || !bytesEqual(member.meta, updated.meta);
+    const hasChangedRest = updated.isModern !== member.isModern || !bytesEqual(member.meta, updated.meta);
     const isHidden = hasChangedRest && hasSameTags(member.meta, updated.meta) &&
       member.address.equals(updated.address);
     if (!isHidden) memberEvents.updated(updated);

@@ -42,7 +42,7 @@ export const QueryFlag = {
 /**
  * Bits of {@linkcode QueryResponseMessage.flags}. If `ack` or `decline` is set, the message is not a response.
  * `decline` means that the node will not respond. A message with this bit is only sent if the query has the flag
- * `extended`. Two bits go only to current members, together with `ack`, also if no ack was requested:
+ * `extended`. Two bits go only to modern members, together with `ack`, also if no ack was requested:
  * - `receipt`: a copy of a direct query has arrived.
  * - `announcement`: the node has a response that does not fit into this message.
  *

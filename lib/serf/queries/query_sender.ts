@@ -16,7 +16,7 @@ import { StreamQueue } from "./stream_queue.ts";
 /** The options of a query: filters, acks, relays and timeout. */
 export interface QueryParams {
   /**
-   * The names of the nodes that the query is for; empty for all nodes. A query for a few current members goes only to
+   * The names of the nodes that the query is for; empty for all nodes. A query for a few modern members goes only to
    * them. Otherwise, a named member receives the query by gossip, and also directly in a datagram.
    */
   readonly filterNodes: readonly string[];
@@ -127,7 +127,7 @@ export class QuerySender {
     const { table, memberlist, localName } = this.#engine;
     return named.size > 0 &&
       [localName, ...named].every((name) =>
-        table.get(name)?.isCurrent && memberlist.liveNode(name) !== undefined
+        table.get(name)?.isModern && memberlist.liveNode(name) !== undefined
       );
   }
 

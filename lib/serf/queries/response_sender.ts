@@ -118,7 +118,7 @@ export class ResponseSender {
 
   /** Tells the sender of the query that this node has a response. @param fault why the response was not sent. */
   announce(target: ResponseTarget, fault?: string): void {
-    if (this.#engine.table.get(target.sourceNode)?.isCurrent !== true) return;
+    if (this.#engine.table.get(target.sourceNode)?.isModern !== true) return;
     this.#notify(target, ResponseFlag.ack | ResponseFlag.announcement, fault);
   }
 

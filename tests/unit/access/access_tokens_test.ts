@@ -26,7 +26,7 @@ Deno.test("AccessTokens.replace() withdraws tokens that changed or are gone", ()
   const { initial } = new AccessTokens([]);
   let calls = 0;
   tokens.onReplaced(() => calls++);
-  const stays = () => [ALICE, GRAFANA, initial!].map((token) => tokens.isCurrent(token));
+  const stays = () => [ALICE, GRAFANA, initial!].map((token) => tokens.isValid(token));
   deepEqual(stays(), [true, true, false]);
   tokens.replace(new AccessTokens([{ ...ALICE, token: "new" }, { ...GRAFANA, role: "write" }]));
   deepEqual(stays(), [false, false, false]);

@@ -164,21 +164,21 @@ Deno.test("MemberTable: to erase 100 000 members takes about as long as to add t
   ok(eraseMs <= 20 * addMs, `${eraseMs} ms against ${addMs} ms`);
 });
 
-Deno.test("MemberTable.isAllCurrent is false while an older member is alive or leaving", () => {
+Deno.test("MemberTable.isAllModern is false while an older member is alive or leaving", () => {
   const table = new MemberTable(new SimClock());
-  const current = (name: string) => makeNode(name, "127.0.0.1", 7946, encodeMeta(new Map(), 5));
-  table.add(current("a"), alive, 0n);
-  equal(table.isAllCurrent, true);
+  const modern = (name: string) => makeNode(name, "127.0.0.1", 7946, encodeMeta(new Map(), 5));
+  table.add(modern("a"), alive, 0n);
+  equal(table.isAllModern, true);
   const older = table.add(makeNode("b"), alive, 0n);
   for (const status of [alive, leaving, left, failed, alive]) {
     table.setStatus(older, status);
-    equal(table.isAllCurrent, status === left || status === failed);
+    equal(table.isAllModern, status === left || status === failed);
     equal(table.countOlder(status), 1);
   }
-  table.refresh(older, current("b"));
-  equal(table.isAllCurrent, true);
+  table.refresh(older, modern("b"));
+  equal(table.isAllModern, true);
   table.refresh(older, makeNode("b"));
-  equal(table.isAllCurrent, false);
+  equal(table.isAllModern, false);
   table.erase(older);
-  equal(table.isAllCurrent, true);
+  equal(table.isAllModern, true);
 });
