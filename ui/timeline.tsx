@@ -15,8 +15,8 @@ const LANE_PX = 16;
  * The height of the vertical line for one event. The second value is added once for 10 events, twice for 100 events,
  * and so on.
  */
-const MARK_PX = 8;
-const MARK_PX_PER_DECADE = 2;
+const BAR_PX = 8;
+const BAR_PX_PER_DECADE = 2;
 /** The number of entries that the list shows at first, and that each click on "Show more" adds. */
 const PAGE = 100;
 /**
@@ -124,7 +124,7 @@ function Strip({ activities, nowMs }: Omit<TimelineProps, "onMember">) {
           <div class={`lane is-${kind}`} key={kind}>
             <span>{title}</span>
             <svg width={width} height={LANE_PX} aria-hidden="true">
-              <path d={entries.map((each) => markOf(each, nowMs, width)).join("")} />
+              <path d={entries.map((each) => barOf(each, nowMs, width)).join("")} />
             </svg>
             <b>{numberText(count)}</b>
           </div>
@@ -140,8 +140,8 @@ function Strip({ activities, nowMs }: Omit<TimelineProps, "onMember">) {
 }
 
 /** Draws an entry of the timeline as a vertical line. The line is longer for more events. */
-function markOf({ atMs, count }: Activity, nowMs: number, width: number): string {
+function barOf({ atMs, count }: Activity, nowMs: number, width: number): string {
   const x = Math.min(width - 1, width * (1 - (nowMs - atMs) / STRIP_MS));
-  const height = Math.min(LANE_PX - 2, MARK_PX + MARK_PX_PER_DECADE * Math.log10(count));
+  const height = Math.min(LANE_PX - 2, BAR_PX + BAR_PX_PER_DECADE * Math.log10(count));
   return `M${x.toFixed(1)} ${LANE_PX - 1}v${-height.toFixed(1)}`;
 }

@@ -55,7 +55,7 @@ export class Losses {
     this.#history = history;
     events.onGap = ({ sender, count }) => {
       this.#add("events-missed", sender, count);
-      this.markGap();
+      this.signalGap();
     };
     events.onLate = (sender, count) => this.#onLate(sender, count);
     runs.onDropped = ({ sender, command, count, cause }) =>
@@ -72,7 +72,7 @@ export class Losses {
   }
 
   /** Tells the clients that what they know can be outdated. */
-  markGap(): void {
+  signalGap(): void {
     for (const listener of this.#gapListeners) listener();
   }
 

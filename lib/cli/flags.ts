@@ -73,7 +73,7 @@ export class ParsedFlags {
    * @param flagsAsValues values that look like a flag of the command, such as `-on` in `-name -on`.
    * @param flagsInRest arguments in `rest` that look like a flag of the command.
    * @param lastFlag the flag before the first argument in `rest`, without its dash; "" for none.
-   * @param hasEndMark true if `--` has ended the flags.
+   * @param hasDoubleDash true if `--` has ended the flags.
    */
   constructor(
     values: ReadonlyMap<string, FlagValue>,
@@ -81,7 +81,7 @@ export class ParsedFlags {
     readonly flagsAsValues: readonly string[] = [],
     readonly flagsInRest: readonly string[] = [],
     readonly lastFlag = "",
-    readonly hasEndMark = false,
+    readonly hasDoubleDash = false,
   ) {
     this.#values = values;
   }

@@ -64,7 +64,7 @@ export function reportProcess({ agent, logger, platform }: AgentProcess): void {
     agent.history.onStall(stalledMs);
     // After this time, the other members can have declared this one failed.
     const { suspicionMult, probeIntervalMs } = agent.config.live;
-    if (stalledMs >= suspicionMult * probeIntervalMs) agent.losses.markGap();
+    if (stalledMs >= suspicionMult * probeIntervalMs) agent.losses.signalGap();
     if (stalledMs < LOGGED_PAUSE_MS_MIN) return;
     const seconds = (stalledMs / 1000).toFixed(1);
     const text = `agent: The process did not run for ${seconds} s: it was paused or overloaded`;

@@ -31,7 +31,7 @@ const REPEATED = 0x79;
 /** The flag CD in the fourth byte, which a reply repeats, too. */
 const CHECKING_DISABLED = 0x10;
 
-/** A compression pointer has two bits as its mark, and an offset of 14 bits. */
+/** A compression pointer has two set bits, and then an offset of 14 bits. */
 const POINTER = 0xc000;
 const POINTER_OFFSET_MAX = 0x3fff;
 /** A record without its data: a pointer to its name, type, class, TTL and the length of the data. */

@@ -55,9 +55,9 @@ export function findOneWayCulprits(links: readonly LinkState[]): OneWayCulprits 
   const { culprits, rest } = findCulprits(
     links.map(({ from, to, isOk }) => ({ from: `>${from}`, to: `<${to}`, isOk })),
   );
-  const only = (mark: string): Culprits =>
+  const only = (prefix: string): Culprits =>
     new Map(
-      [...culprits].filter(([name]) => name.startsWith(mark))
+      [...culprits].filter(([name]) => name.startsWith(prefix))
         .map(([name, peers]) => [name.slice(1), peers.map((peer) => peer.slice(1))]),
     );
   return {

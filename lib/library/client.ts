@@ -134,7 +134,7 @@ export class Client implements ExtendedCluster, RetainingCluster {
   readonly #listener = {
     onReconnected: (client: RpcClient) => {
       this.#agentStreams.onReconnected(client);
-      this.#streams.markGap();
+      this.#streams.signalGap();
       this.#logger.log(LogLevel.info, "library: The agent answers again");
     },
     onLost: (reason: Error) => this.#queries.onLost(reason),
@@ -169,7 +169,7 @@ export class Client implements ExtendedCluster, RetainingCluster {
       const onRecord = (record: EventRecord) => {
         for (const event of eventsOf(record)) this.#streams.push(event);
       };
-      const onGap = () => this.#streams.markGap();
+      const onGap = () => this.#streams.signalGap();
       this.#agentStreams.add(EVENT_FILTER, { onRecord, onGap, onRefused }, this.#link.client);
     }
     return this.#streams.open(signal, () => {

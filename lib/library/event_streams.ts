@@ -7,14 +7,14 @@ import { abortable, onAbort } from "./signals.ts";
 export const WAITING_EVENTS_MAX = 1_024;
 
 /** Stands in a queue for the list of members, which is made when the program reads it. */
-type ListMark = "start" | "gap";
+type ListRequest = "start" | "gap";
 
 /** One stream of events, which begins with the list of members. */
 class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
-  readonly #queue = new AsyncQueue<MemberChange | UserMessage | ListMark>();
+  readonly #queue = new AsyncQueue<MemberChange | UserMessage | ListRequest>();
   readonly #onReturn: () => void;
   readonly #list: (signal?: AbortSignal) => Promise<readonly MemberInfo[]>;
-  /** True while a mark waits. The list will then include all changes of members. */
+  /** True while a request for the list waits. The list will then include all changes of members. */
   #awaitsList = true;
   #isEnded = false;
   #signal: AbortSignal | undefined = undefined;
@@ -22,7 +22,7 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
 
   constructor(
     list: (signal?: AbortSignal) => Promise<readonly MemberInfo[]>,
-    first: ListMark,
+    first: ListRequest,
     onReturn: () => void,
   ) {
     this.#list = list;
@@ -48,11 +48,11 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
   push(event: MemberChange | UserMessage): void {
     if (this.#awaitsList && event.type !== "user") return;
     if (this.#queue.size < WAITING_EVENTS_MAX) this.#queue.push(event);
-    else this.markGap();
+    else this.signalGap();
   }
 
   /** Continues the stream with a new list of members, because events were lost. */
-  markGap(): void {
+  signalGap(): void {
     if (this.#queue.size >= WAITING_EVENTS_MAX) this.#queue.clear();
     this.#awaitsList = true;
     if (this.#queue.last !== "gap") this.#queue.push("gap");
@@ -140,10 +140,10 @@ export class EventStreams {
   }
 
   /** Tells all streams that events were lost. */
-  markGap(): void {
+  signalGap(): void {
     this.counts.gaps++;
     if (this.size === 0) this.#hasDropped = true;
-    for (const stream of this.#streams) stream.markGap();
+    for (const stream of this.#streams) stream.signalGap();
   }
 
   /** Ends all streams. @param error is thrown in the loops of the program. */
@@ -152,7 +152,7 @@ export class EventStreams {
     this.#streams.clear();
   }
 
-  #add(first: ListMark, onEnd: () => void): EventStream {
+  #add(first: ListRequest, onEnd: () => void): EventStream {
     const stream = new EventStream(this.#list, first, () => {
       if (!this.#streams.delete(stream)) return;
       if (this.size === 0 && stream.hasUnread) this.#hasDropped = true;

@@ -45,7 +45,7 @@ import { type RetainedEvent, retainedEvent, type RetainingCluster } from "./reta
 import { abortable, closeLater, onAbort, signalOf } from "./signals.ts";
 import type { Stats } from "./stats.ts";
 import { statsOf } from "./stats_report.ts";
-import { UnreadMark } from "./unread_mark.ts";
+import { UnreadFlag } from "./unread_flag.ts";
 import { answerWithoutHandlers } from "../deploy/calls.ts";
 
 /**
@@ -128,7 +128,7 @@ export class Member implements ExtendedCluster, RetainingCluster {
   readonly #disk: DiskWatch;
   readonly #streams: EventStreams;
   /** Undefined without a snapshot. */
-  readonly #unread: UnreadMark | undefined;
+  readonly #unread: UnreadFlag | undefined;
   readonly #answers: Answers;
   readonly #calls: Calls;
   readonly #pauses: PauseWatch;
@@ -164,8 +164,8 @@ export class Member implements ExtendedCluster, RetainingCluster {
     this.#disk = disk;
     this.#isTimeVirtual = platform.isTimeVirtual ?? false;
     this.#streams = new EventStreams(() => Promise.resolve(this.#list()));
-    this.#unread = serf.events.journal && new UnreadMark(serf.events.journal);
-    serf.events.onGap = () => this.#streams.markGap();
+    this.#unread = serf.events.journal && new UnreadFlag(serf.events.journal);
+    serf.events.onGap = () => this.#streams.signalGap();
     this.#answers = new Answers(platform.clock, logger);
     this.#calls = new Calls(platform.clock, (call, results) => this.#send(call, results));
     const { suspicionMult, probeIntervalMs } = options.memberlist;
@@ -175,7 +175,7 @@ export class Member implements ExtendedCluster, RetainingCluster {
       (lengthMs) => {
         const text = `The event loop was blocked for about ${Math.round(lengthMs / 1_000)} s`;
         logger.log(LogLevel.warn, `library: ${text}. The other members can have declared this one failed`);
-        this.#streams.markGap();
+        this.#streams.signalGap();
       },
     );
     this.#expressions = new FilterCheck(platform.clock);
@@ -387,7 +387,7 @@ export class Member implements ExtendedCluster, RetainingCluster {
     if (event.type === "query") {
       if (this.#answers.has(event.name)) this.#respond(event);
     } else if (event.type === "user") {
-      // The shutdown delivers the rest of a burst after the mark was removed.
+      // The shutdown delivers the rest of a burst after the flag was cleared.
       this.#unread?.set(true);
       this.#streams.push(userMessage(event, sourceOf(this.#serf, event)));
     } else for (const change of memberChanges(event)) this.#streams.push(change);

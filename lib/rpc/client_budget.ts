@@ -130,7 +130,7 @@ export class ClientAccount {
   readonly client: BudgetedClient;
   readonly #budget: ClientBudget;
   #heldBytes = 0;
-  #transferredMark = 0;
+  #lastTransferredBytes = 0;
   #isClosed = false;
 
   /** Only {@linkcode ClientBudget.open} calls this. */
@@ -146,11 +146,11 @@ export class ClientAccount {
 
   /** True if the client has read or sent anything since the last call of {@linkcode startStallCheck}. */
   get hasTransferred(): boolean {
-    return this.client.transferredBytes !== this.#transferredMark;
+    return this.client.transferredBytes !== this.#lastTransferredBytes;
   }
 
   startStallCheck(): void {
-    this.#transferredMark = this.client.transferredBytes;
+    this.#lastTransferredBytes = this.client.transferredBytes;
   }
 
   /** Measures the memory that the server uses for the client. Call this method after the server has buffered data. */

@@ -23,7 +23,7 @@ const CHUNK_BYTES = 2048;
 export class EventStream implements RecordSource {
   queued = 0;
   isStopped = false;
-  /** True if the newest record of this stream is the mark of a gap. */
+  /** True if the newest record of this stream is the notice of a gap. */
   #endsWithGap = false;
 
   /**
@@ -47,12 +47,12 @@ export class EventStream implements RecordSource {
       return true;
     }
     this.sink.reportDrop("event");
-    this.markGap();
+    this.signalGap();
     return false;
   }
 
-  /** Tells the client that events are missing here. A mark that still waits stands for all losses after it. */
-  markGap(): void {
+  /** Tells the client that events are missing here. A notice that still waits stands for all losses after it. */
+  signalGap(): void {
     if (!this.extras.wantsGaps || this.#endsWithGap && this.queued > 0) return;
     this.#endsWithGap = true;
     this.sink.offerLast(this, GAP);
@@ -118,7 +118,7 @@ export class EventHub {
   /** The agent has missed user events. It does not know their names, so each filter for user events is affected. */
   #onGap(): void {
     for (const stream of this.#streams) {
-      if (stream.filters.some(({ kind }) => kind === "user" || kind === "*")) stream.markGap();
+      if (stream.filters.some(({ kind }) => kind === "user" || kind === "*")) stream.signalGap();
     }
   }
 

@@ -106,7 +106,7 @@ function costOf(body: RecordBody): number {
 export interface RecordSink {
   /** Queues a record. @returns false if the queue is full. Then the record is dropped. */
   offer(source: RecordSource, body: RecordBody): boolean;
-  /** Queues the last record of a query, or the mark of a gap, even if the queue is full. */
+  /** Queues the last record of a query, or the notice of a gap, even if the queue is full. */
   offerLast(source: RecordSource, body: RecordBody): void;
   /** Counts a dropped record, and logs it at a bounded rate. */
   reportDrop(what: DroppedKind): void;

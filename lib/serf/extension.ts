@@ -7,14 +7,14 @@ import type { SerfEngine } from "./engine.ts";
 import { SerfMessageType } from "./gossip/message_type.ts";
 import type { MemberRecord } from "./members/member_table.ts";
 import type { AckTrailer } from "./members/ping_coordinates.ts";
-import { Mark, markOf } from "./members/tags.ts";
+import { ExtensionLevel, extensionLevelOf } from "./members/tags.ts";
 
 const TYPE = Uint8Array.of(SerfMessageType.extension);
 const DIGEST_BYTES = 4;
 
 /** True if the member accepts these requests. Others would log an error. */
 export function hasExtension({ meta }: Pick<MemberRecord, "meta">): boolean {
-  return markOf(meta) >= Mark.services;
+  return extensionLevelOf(meta) >= ExtensionLevel.services;
 }
 
 export class Extension implements AckTrailer {

@@ -24,10 +24,10 @@ export function measureValue(bytes: Uint8Array, at: number, end: number): number
     return 1;
   }
   if (head <= 0xbf) return 1 + (head & 0x1f);
-  return measureMarked(head, bytes, at, end);
+  return measureByFormat(head, bytes, at, end);
 }
 
-function measureMarked(head: number, bytes: Uint8Array, at: number, end: number): number {
+function measureByFormat(head: number, bytes: Uint8Array, at: number, end: number): number {
   switch (head) {
     case 0xc0:
     case 0xc2:

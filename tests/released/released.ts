@@ -4,7 +4,7 @@ import type { Programs } from "../interop/parity/differences.ts";
 import { existing, OURS } from "../../lab/binaries.ts";
 import { CORRECTIONS } from "./corrections.ts";
 
-/** The last release without the mark, numbered events, checks and requests. */
+/** The last release without the extension level, numbered events, checks and requests. */
 export const UNMARKED_COMMIT: string = RELEASES["1.1.0"];
 
 /** Registers a test once for each release that has retained values and roll-outs. */

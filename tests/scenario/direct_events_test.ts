@@ -117,7 +117,7 @@ for (const aheadBy of [0n, 10n ** 9n]) {
     const sent = send(cluster, 3);
     const { id, lTime } = sender!.life.userEvents.at(-1)!;
     const notice = new MsgpackWriter();
-    const heads = [{ log: id!.log, number: 3, mark: 3, start: 0, ageMs: 0, lTime: lTime + aheadBy }];
+    const heads = [{ log: id!.log, number: 3, mergePoint: 3, start: 0, ageMs: 0, lTime: lTime + aheadBy }];
     encodeLogMessage(notice, { ...createLogMessage(), from: "n2", to: member!.name, heads });
     (member!.life.serf.events as EventLog).onMessage(notice.view(), false);
     faults.heal();

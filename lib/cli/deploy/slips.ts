@@ -10,7 +10,7 @@ const LIKE_A_FLAG = /^[-\u2010-\u2015\u2212]{1,3}[a-z]\S*$/i;
 const EMPTY_ALTERNATIVE = /^$|^\||(?<!\\)\|$|^[^([\\]*\|\|/;
 
 export function checkPayload(flags: ParsedFlags, payload: Uint8Array, retains: boolean): void {
-  const word = flags.hasEndMark ? undefined : flags.rest.find((arg) => LIKE_A_FLAG.test(arg));
+  const word = flags.hasDoubleDash ? undefined : flags.rest.find((arg) => LIKE_A_FLAG.test(arg));
   if (word !== undefined) {
     throw new CommandFailure(
       printable`'${word}' looks like a flag, but is not read as one. If it is the payload, write -- before it`,

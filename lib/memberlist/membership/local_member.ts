@@ -19,7 +19,7 @@ const VERSIONS = [1, 5, 2, 2, 5] as const;
 
 /**
  * The minimum version of memberlist's protocol that a node announces while its metadata has the maximum size. This takes
- * the place of Serf's mark after the tags (protocol.md D.9). It excludes nobody, because every Serf speaks version 2.
+ * the place of Serf's extension level after the tags (protocol.md D.9). It excludes nobody, because every Serf speaks version 2.
  */
 export const FULL_META_PROTOCOL_MIN = 2;
 

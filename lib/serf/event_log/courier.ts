@@ -182,9 +182,9 @@ export class Courier {
   /** Begins the push that is due, and answers those who need not wait any longer. */
   #continue(): void {
     const keeper = this.#chooseKeeper();
-    // Events up to the mark are from before a merge. Those older than KEEP_MS are no longer wanted by anybody.
+    // Events up to the merge point are from before a merge. Those older than KEEP_MS are no longer wanted by anybody.
     const oldMs = this.#engine.clock.nowMs() - KEEP_MS;
-    const isPast = ({ log, event }: Parcel) => event.number <= log.mark || event.atMs < oldMs;
+    const isPast = ({ log, event }: Parcel) => event.number <= log.mergePoint || event.atMs < oldMs;
     if (this.#unconfirmed[0] && isPast(this.#unconfirmed[0])) {
       this.#confirm(this.#unconfirmed.findLast(isPast)!.end);
     }

@@ -99,9 +99,9 @@ function restoreLogs(
   for (const { logs = [], reported = [], firsts = [], copies = [] } of lines) {
     const reportedOf = new Map(reported);
     const firstOf = new Map(firsts);
-    for (const [id, atMs, lTime, mark, done] of logs) {
+    for (const [id, atMs, lTime, mergePoint, done] of logs) {
       const last = { atMs: Math.min(nowMs, atMs - offsetMs), lTime: BigInt(lTime) };
-      const log = Object.assign(store.open(id, last), { last, mark });
+      const log = Object.assign(store.open(id, last), { last, mergePoint });
       log.restore(done, reportedOf.get(id) ?? 0, nowMs);
       // The floor decides again about what is missing before the first accepted event.
       log.first = Math.min(log.first, (firstOf.get(id) ?? done[0]) || Infinity);

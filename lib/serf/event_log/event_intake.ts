@@ -180,20 +180,23 @@ export class EventIntake {
   }
 
   /** @param isStartTrue false if the sender may have dated the floor of this node too late. @returns a log that has grown. */
-  #onHead({ log: id, number, mark, start, ageMs, lTime }: Head, isStartTrue: boolean): SenderLog | undefined {
+  #onHead(
+    { log: id, number, mergePoint, start, ageMs, lTime }: Head,
+    isStartTrue: boolean,
+  ): SenderLog | undefined {
     if (number === 0) return undefined;
     const { store, floor } = this.#parts;
     const last = { atMs: this.#engine.clock.nowMs() - ageMs, lTime };
     const log = store.open(id, last);
     const { head } = log;
-    log.mark = Math.max(log.mark, Math.min(mark, number));
+    log.mergePoint = Math.max(log.mergePoint, Math.min(mergePoint, number));
     if (number <= head && log.gaps.length === 0) return undefined;
     this.#raise(log, number, last);
     // A head names three numbers up to which the log may be skipped: those that the sender of the head dates before the
-    // floor, those up to the mark, and all. Each is judged as if that event had arrived, with the latest moment it can have.
+    // floor, those up to the merge point, and all. Each is judged as if that event had arrived, with the latest moment it can have.
     const beforeFloor = { atMs: floor.earliestMs, lTime: floor.lTime };
     if (isStartTrue) this.#admit(log, Math.min(start, number, log.first - 1), beforeFloor, Infinity);
-    this.#admit(log, Math.min(log.mark, log.first - 1), last, Infinity);
+    this.#admit(log, Math.min(log.mergePoint, log.first - 1), last, Infinity);
     this.#admit(log, Math.min(number, log.first - 1), last, Infinity);
     return log.head > head ? log : undefined;
   }

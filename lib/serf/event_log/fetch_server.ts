@@ -53,7 +53,7 @@ export class FetchServer {
       if (log === undefined) continue;
       logs.add(log);
       // A member that lacks the first event does not know yet where the log begins for it.
-      if (from === 1) starts.set(log, Math.max(log.mark, log.lastBefore(joined)));
+      if (from === 1) starts.set(log, Math.max(log.mergePoint, log.lastBefore(joined)));
       const index = log.indexOf(Math.max(from, (starts.get(log) ?? 0) + 1));
       const end = log.indexOf(to + 1);
       if (index < end) cursors.push({ events: log.events, index, end });

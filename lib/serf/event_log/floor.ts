@@ -2,7 +2,7 @@
  * Sets the floor of this node's membership, for verdict.ts. No change of it makes an old event owed. See protocol.md D.14.
  *
  * When two clusters merge, their members have joined long ago. So each cluster has a number. The members of the younger
- * one take the number of the older one, raise their floor to the merge, and mark their own logs for the other side.
+ * one take the number of the older one, raise their floor to the merge, and set merge points in their own logs for the other side.
  */
 import type { SerfEngine } from "../engine.ts";
 import { isAfter, type LamportTime } from "../lamport/lamport_clock.ts";
@@ -194,9 +194,9 @@ export class Floor implements FloorState {
     if (!(isFounder && cluster === undefined && hasEvents)) this.#skipRing(lTime);
     // The cluster gets the last events that this node has sent alone, as many as a ring holds.
     for (const log of this.#anchored().filter(({ id }) => isWrittenBy(id, localName))) {
-      mark(log, log.head - options.eventBuffer);
-      // Gossip must not carry an event below the mark: a member that accepts it is owed all later ones of its log.
-      if (log.find(log.mark) !== undefined) broadcasts.clear("event");
+      raiseMergePoint(log, log.head - options.eventBuffer);
+      // Gossip must not carry an event below the mergePoint: a member that accepts it is owed all later ones of its log.
+      if (log.find(log.mergePoint) !== undefined) broadcasts.clear("event");
     }
     this.isSet = true;
     this.adopt(cluster ?? 0);
@@ -222,7 +222,7 @@ export class Floor implements FloorState {
     const logs = this.#anchored();
     const top = logs.reduce((top, { last }) => later(top, last.lTime), 0n);
     const beforeRing = { atMs: Infinity, lTime: top - BigInt(this.#engine.options.eventBuffer) };
-    for (const log of logs) mark(log, log.lastBefore(beforeRing));
+    for (const log of logs) raiseMergePoint(log, log.lastBefore(beforeRing));
     this.adopt(cluster);
     this.#raise(moment);
   }
@@ -243,9 +243,9 @@ export class Floor implements FloorState {
   }
 }
 
-/** Marks the events up to `number`, and those that this node no longer has. */
-function mark(log: SenderLog, number: number): void {
-  log.mark = Math.max(log.mark, number, (log.events[0]?.number ?? log.head + 1) - 1);
+/** Raises the merge point to `number`, and at least to the last event that this node no longer has. */
+function raiseMergePoint(log: SenderLog, number: number): void {
+  log.mergePoint = Math.max(log.mergePoint, number, (log.events[0]?.number ?? log.head + 1) - 1);
 }
 
 function later(a: LamportTime | undefined, b: LamportTime): LamportTime {

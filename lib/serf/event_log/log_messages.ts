@@ -40,7 +40,7 @@ export interface Head {
   /** The highest number that the member has heard of. */
   readonly number: number;
   /** The events up to this number were sent before two clusters merged. */
-  readonly mark: number;
+  readonly mergePoint: number;
   /** The events up to this number were sent before the receiver joined. Only in a reply. */
   readonly start: number;
   /** The age and the Lamport time of the event with the highest number. */
@@ -99,12 +99,12 @@ const age: Codec<number> = {
 const HEADS = rows<Head>(HEADS_MAX, 6, (reader) => ({
   log: id.read(reader),
   number: reader.uint(NUMBER_MAX),
-  mark: reader.uint(NUMBER_MAX),
+  mergePoint: reader.uint(NUMBER_MAX),
   start: reader.uint(NUMBER_MAX),
   ageMs: age.read(reader),
   lTime: reader.uint64(),
-}), (writer, { log, number, mark, start, ageMs, lTime }) => {
-  age.write(writer.uint(log).uint(number).uint(mark).uint(start), ageMs);
+}), (writer, { log, number, mergePoint, start, ageMs, lTime }) => {
+  age.write(writer.uint(log).uint(number).uint(mergePoint).uint(start), ageMs);
   writer.uint64(lTime);
 });
 

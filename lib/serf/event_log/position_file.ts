@@ -211,8 +211,8 @@ export class PositionFile implements EventJournal {
       atMs: this.#fileMsOf(this.#engine.clock.nowMs()),
       floor: newest.skippedStamp,
       logs: unlessEmpty(
-        changed.map(([{ id, last, mark }, ranges]) =>
-          [id, this.#fileMsOf(last.atMs), `${last.lTime}`, mark, ranges] as const
+        changed.map(([{ id, last, mergePoint }, ranges]) =>
+          [id, this.#fileMsOf(last.atMs), `${last.lTime}`, mergePoint, ranges] as const
         ),
       ),
       reported: unlessEmpty(

@@ -11,7 +11,7 @@ export type LogPosition = readonly [
   id: number,
   atMs: number,
   lTime: string,
-  mark: number,
+  mergePoint: number,
   done: readonly number[],
 ];
 

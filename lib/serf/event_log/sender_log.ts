@@ -44,7 +44,7 @@ export class SenderLog {
   /** The highest number that this node has heard of. */
   head = 0;
   /** The events up to this number were sent before two clusters merged. Members that never had them skip them. */
-  mark = 0;
+  mergePoint = 0;
   /** The lowest number that this node has accepted. It is owed all later ones. */
   first = Infinity;
   /** True if the log is in the digest of acks. */
@@ -103,7 +103,7 @@ export class SenderLog {
 
   placeOf(number: number): Numbered["place"] {
     if (!this.lacks(number)) return "done";
-    return number > this.first ? "follows" : number <= this.mark ? "marked" : "first";
+    return number > this.first ? "follows" : number <= this.mergePoint ? "beforeMerge" : "first";
   }
 
   gapOf(number: number): Gap | undefined {

@@ -153,6 +153,6 @@ export class Spreader {
   }
 }
 
-export function headOf({ id, head, mark, last }: SenderLog, nowMs: number, start = 0): Head {
-  return { log: id, number: head, mark, start, ageMs: nowMs - last.atMs, lTime: last.lTime };
+export function headOf({ id, head, mergePoint, last }: SenderLog, nowMs: number, start = 0): Head {
+  return { log: id, number: head, mergePoint, start, ageMs: nowMs - last.atMs, lTime: last.lTime };
 }

@@ -35,8 +35,8 @@ export interface Numbered extends Moment {
   readonly way: "log";
   /** Infinity if its age is unknown, as in gossip. */
   readonly slackMs: number;
-  /** `follows`: this node has accepted an earlier event of the log. `marked`: it is at most the mark of the log. */
-  readonly place: "done" | "follows" | "marked" | "first";
+  /** `follows`: this node has accepted an earlier event of the log. `beforeMerge`: it is at most the merge point of the log. */
+  readonly place: "done" | "follows" | "beforeMerge" | "first";
 }
 
 /** An event from an older member, or a copy in the ring of a push/pull. */
@@ -82,7 +82,7 @@ function judgeNumbered(event: Numbered, floor: FloorState): Reason {
   const isDated = slackMs < Infinity;
   if (place === "done") return "seen";
   if (place === "follows") return "continuesLog";
-  if (place === "marked") return "beforeMerge";
+  if (place === "beforeMerge") return "beforeMerge";
   if (!floor.isSet && atMs <= floor.atMs) return "noMembership";
   if (isBefore(event, floor)) return atMs <= floor.earliestMs ? "beforeFloor" : "mayBeBeforeFloor";
   if (isAfter(lTime, floor.lTime) || atMs - slackMs > floor.atMs) return "afterFloor";

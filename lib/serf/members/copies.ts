@@ -1,5 +1,5 @@
 /**
- * Encodes the copies of a member's services. They follow the mark in its metadata, as one flat array with three values for
+ * Encodes the copies of a member's services. They follow the extension level in its metadata, as one flat array with three values for
  * each copy. See protocol.md D.9.
  *
  * ```

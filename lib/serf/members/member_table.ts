@@ -8,7 +8,7 @@ import { ANNOUNCED, type StatusReason } from "../../base/status_reason.ts";
 import type { NodeState, NodeVersions } from "../../memberlist/state/node_state.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { type ListedMember, MEMBER_STATUS_NAMES, MemberStatus } from "./member.ts";
-import { decodeTags, isMarked, readCopies, readNews } from "./tags.ts";
+import { announcesExtensions, decodeTags, readCopies, readNews } from "./tags.ts";
 
 /** The kind of a join or leave message. */
 export type Intent = "join" | "leave";
@@ -159,7 +159,7 @@ export class MemberTable {
    */
   add(node: NodeState, status: MemberStatus, statusTime: LamportTime): MemberRecord {
     assert(this.#byName.get(node.name) === undefined, "a member is added once");
-    const fields = { isModern: isMarked(node), status, statusTime, revision: ++this.#revision };
+    const fields = { isModern: announcesExtensions(node), status, statusTime, revision: ++this.#revision };
     const entry = Object.assign(new MemberRecord(node), fields);
     this.#byName.set(entry.name, entry);
     this.#tally(entry, 1);
@@ -170,7 +170,13 @@ export class MemberTable {
   /** Copies address, versions and metadata from memberlist's node to the member. @returns the new record. */
   refresh(member: MemberRecord, node: NodeState): MemberRecord {
     const { address, versions, meta } = node;
-    const changes = { address, versions, meta, isModern: isMarked(node), revision: ++this.#revision };
+    const changes = {
+      address,
+      versions,
+      meta,
+      isModern: announcesExtensions(node),
+      revision: ++this.#revision,
+    };
     return this.#change(this.#entryOf(member), changes);
   }
 

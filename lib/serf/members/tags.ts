@@ -1,9 +1,9 @@
 /**
- * Encodes the metadata of a member: its tags, the mark of an agent that knows the extensions of the protocol, and the
+ * Encodes the metadata of a member: its tags, its level of the extensions of the protocol, and the
  * copies of its services.
  *
  * ```
- * Serf protocol 3 and later   ff | MessagePack map {key: value}, both strings | mark | copies, each if there is room
+ * Serf protocol 3 and later   ff | MessagePack map {key: value}, both strings | level | copies, each if there is room
  * Serf protocol 2             the value of the tag "role"
  * ```
  * See protocol.md D.9.
@@ -23,8 +23,8 @@ const TAGS_MAGIC = 0xff;
 /** The first Serf protocol with tags other than "role". */
 const TAGS_PROTOCOL_MIN = 3;
 
-/** Other agents stop reading after the map, and pass the rest on. Each mark includes the extensions of the lower ones. */
-export const Mark = { eventLog: 1, services: 2 } as const;
+/** Other agents stop reading after the map, and pass the rest on. Each level includes the extensions of the lower ones. */
+export const ExtensionLevel = { eventLog: 1, services: 2 } as const;
 
 const reader = new MsgpackReader();
 
@@ -51,11 +51,11 @@ export function encodeMeta(
   const meta = encodeTags(tags, protocol);
   if (protocol < TAGS_PROTOCOL_MIN || meta.length >= META_BYTES_MAX) return meta;
   const news = encodeNews({ copies, failedRuns }, sorted(tags), META_BYTES_MAX - meta.length - 1);
-  return Uint8Array.of(...meta, Mark.services, ...news);
+  return Uint8Array.of(...meta, ExtensionLevel.services, ...news);
 }
 
-/** The mark in the metadata; 0 for none. */
-export function markOf(meta: Uint8Array): number {
+/** The extension level in the metadata; 0 for none. */
+export function extensionLevelOf(meta: Uint8Array): number {
   return meta[tagsEnd(meta)] ?? 0;
 }
 
@@ -67,16 +67,16 @@ export function readCopies(meta: Uint8Array): readonly ServiceCopy[] | undefined
 /** The copies and the failed runs of the member. Undefined if it cannot report them. Never throws. */
 export function readNews(meta: Uint8Array): ServiceNews | undefined {
   const end = tagsEnd(meta);
-  return (meta[end] ?? 0) < Mark.services
+  return (meta[end] ?? 0) < ExtensionLevel.services
     ? undefined
     : decodeNews(meta.subarray(end + 1), [...decodeTags(meta)]);
 }
 
-/** True if the node announces that it knows the extensions: by the mark, or by its versions if the mark has no room. */
-export function isMarked({ meta, versions }: Pick<NodeState, "meta" | "versions">): boolean {
+/** True if the node announces that it knows the extensions: by its level, or by its versions if the level has no room. */
+export function announcesExtensions({ meta, versions }: Pick<NodeState, "meta" | "versions">): boolean {
   if (meta[0] !== TAGS_MAGIC) return false;
   if (meta.length === META_BYTES_MAX && versions.pMin === FULL_META_PROTOCOL_MIN) return true;
-  return markOf(meta) >= Mark.eventLog;
+  return extensionLevelOf(meta) >= ExtensionLevel.eventLog;
 }
 
 /** True if both have the same bytes, apart from what follows the tags. */

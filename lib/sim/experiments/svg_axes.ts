@@ -8,7 +8,7 @@ export interface Box {
   readonly height: number;
 }
 
-/** Approximate number of marks on an axis. */
+/** Approximate number of tick marks on an axis. */
 const TICKS = 6;
 
 /** CSS rules that all pictures share. */
@@ -67,7 +67,7 @@ export function lineAt(style: string, { x, y, width, height }: Box): string {
   return `<line class="${style}" ${across} y1="${px(y)}" y2="${px(y + height)}"/>`;
 }
 
-/** Returns round numbers from 0 to `max`, for the marks of an axis: 0, 500, 1000 ... */
+/** Returns round numbers from 0 to `max`, for the tick marks of an axis: 0, 500, 1000 ... */
 export function niceTicks(max: number): number[] {
   const rough = max / TICKS;
   const power = 10 ** Math.floor(Math.log10(rough));
@@ -77,7 +77,7 @@ export function niceTicks(max: number): number[] {
   return ticks;
 }
 
-/** Draws a time axis below `box`, with a grid line for each mark. */
+/** Draws a time axis below `box`, with a grid line for each tick mark. */
 export function timeAxis(box: Box, maxMs: number, label: string): string[] {
   const bottom = box.y + box.height;
   const lines = niceTicks(maxMs).flatMap((ms) => {

@@ -30,7 +30,7 @@ function eventOf(number: number, coalesce: boolean) {
 }
 
 const MESSAGES: readonly Partial<LogMessage>[] = [
-  { heads: [{ log: LOG, number: 40, mark: 2, start: 3, ageMs: 70_000, lTime: 44n }], stamp: 2 ** 41 },
+  { heads: [{ log: LOG, number: 40, mergePoint: 2, start: 3, ageMs: 70_000, lTime: 44n }], stamp: 2 ** 41 },
   { events: [eventOf(1, false), eventOf(2, true), eventOf(7, false), eventOf(200, true)] },
   { wants: [{ log: LOG, from: 1, to: 300 }], buckets: new Uint8Array(8), joinedAgeMs: 5_000, joinedTime: 1n },
   { cluster: 7, members: 3, time: 900n },

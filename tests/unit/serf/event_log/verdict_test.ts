@@ -18,7 +18,7 @@ for (
   const [change, reason, isSet = true] of [
     [{ place: "done", lTime: 11n }, "seen"],
     [{ place: "follows" }, "continuesLog"],
-    [{ place: "marked", lTime: 11n }, "beforeMerge"],
+    [{ place: "beforeMerge", lTime: 11n }, "beforeMerge"],
     [{ lTime: 11n }, "noMembership", false],
     [{ lTime: 11n, atMs: 2_001 }, "afterFloor", false],
     [{ lTime: 10n, atMs: 1_000 }, "beforeFloor"],

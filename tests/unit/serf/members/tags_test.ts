@@ -1,6 +1,11 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { fc } from "../../../support/property.ts";
-import { decodeTags, encodeMeta, encodeTags, isMarked } from "../../../../lib/serf/members/tags.ts";
+import {
+  announcesExtensions,
+  decodeTags,
+  encodeMeta,
+  encodeTags,
+} from "../../../../lib/serf/members/tags.ts";
 import { fromHex, toHex } from "../../../golden/sample.ts";
 import { unicodeText } from "../../../support/unicode_text.ts";
 import { makeNode } from "../fakes.ts";
@@ -54,16 +59,16 @@ Deno.test("tags are unchanged after encoding and decoding", () => {
   }));
 });
 
-Deno.test("isMarked() finds the mark only after a complete map of tags", () => {
-  const marked = (hex: string) => isMarked(makeNode("a", "127.0.0.1", 7946, fromHex(hex)));
+Deno.test("announcesExtensions() finds the extension level only after a complete map of tags", () => {
+  const announces = (hex: string) => announcesExtensions(makeNode("a", "127.0.0.1", 7946, fromHex(hex)));
   equal(toHex(encodeMeta(new Map(), 5)), "ff800290");
-  for (const hex of ["ff8001", "ff81a161a16201", "ff800200"]) equal(marked(hex), true, hex);
+  for (const hex of ["ff8001", "ff81a161a16201", "ff800200"]) equal(announces(hex), true, hex);
   for (const hex of ["", "01", "ff", "ff80", "ff8000", "ff81a161a101", "ff82a161a16201", "77656201"]) {
-    equal(marked(hex), false, hex);
+    equal(announces(hex), false, hex);
   }
 });
 
-Deno.test("isMarked() reads the versions only if the tags leave no room for the mark", () => {
+Deno.test("announcesExtensions() reads the versions only if the tags leave no room for the extension level", () => {
   for (const [bytes, pMin, expected] of [[512, 2, true], [512, 1, false], [511, 2, false]] as const) {
     const { meta, versions } = makeNode(
       "a",
@@ -71,6 +76,10 @@ Deno.test("isMarked() reads the versions only if the tags leave no room for the 
       7946,
       encodeTags(new Map([["k", "v".repeat(bytes - 7)]]), 5),
     );
-    equal(isMarked({ meta, versions: { ...versions, pMin } }), expected, `${bytes} bytes, ${pMin}`);
+    equal(
+      announcesExtensions({ meta, versions: { ...versions, pMin } }),
+      expected,
+      `${bytes} bytes, ${pMin}`,
+    );
   }
 });
