@@ -171,7 +171,7 @@ export class Agent {
     this.#stats = new AgentStatsReport(serf, this.handlers, platform.runtime, () => this.#activities());
     this.#finish = resolve;
     metrics.start(() => ({ activities: this.#activities(), queues: this.#queues() }));
-    outlet.onHeld = (event, isHeld) => this.handlers.onHeld(event, isHeld);
+    outlet.onBuffered = (event, isBuffered) => this.handlers.onBuffered(event, isBuffered);
     for (const event of this.handlers.restore()) outlet.onEvent(event);
   }
 

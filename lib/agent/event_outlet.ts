@@ -15,7 +15,7 @@ export type EventListener = (event: SerfEvent) => void;
 /** Passes Serf's events to listeners. Coalesces member events and user events first. Never delays queries. */
 export class EventOutlet {
   /** Called when a user event begins to wait to be coalesced, and when it no longer waits. */
-  onHeld: (event: UserEvent, isHeld: boolean) => void = () => {};
+  onBuffered: (event: UserEvent, isBuffered: boolean) => void = () => {};
   readonly #log: LogLimiter;
   readonly #members: MemberCoalescer;
   readonly #users: UserCoalescer;
@@ -28,7 +28,7 @@ export class EventOutlet {
     this.#log = new LogLimiter(clock, logger, LINES_BURST, LINES_PER_SECOND, { thinsOut: true });
     this.#members = new MemberCoalescer(clock, (event) => this.#deliver(event));
     this.#users = new UserCoalescer(clock, (event) => this.#deliver(event));
-    this.#users.onHeld = (event, isHeld) => this.onHeld(event, isHeld);
+    this.#users.onBuffered = (event, isBuffered) => this.onBuffered(event, isBuffered);
   }
 
   get listenerCount(): number {

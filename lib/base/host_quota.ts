@@ -5,7 +5,7 @@
  */
 
 /** A connection that uses a part of a limited resource. */
-export interface QuotaHolder {
+export interface QuotaUser {
   /** Identifies the remote host. Connections with the same value belong to the same host. */
   readonly host: string;
   /** Must close the connection. Called when another connection needs the resource. */
@@ -13,15 +13,15 @@ export interface QuotaHolder {
 }
 
 /** Limits a resource that the connections of all remote hosts share: a number of connections or of bytes. */
-export class HostQuota<Holder extends QuotaHolder> {
+export class HostQuota<User extends QuotaUser> {
   readonly #max: number;
   /**
    * How much of the resource each connection uses. The least recently active connection is first. At most `#max`
    * entries, because each connection uses at least 1.
    */
-  readonly #held = new Map<Holder, number>();
+  readonly #used = new Map<User, number>();
   /** How much of the resource each host uses. At most one entry for each host that has a connection. */
-  readonly #heldByHost = new Map<string, number>();
+  readonly #usedByHost = new Map<string, number>();
   #total = 0;
 
   /** @param max how much of the resource all connections can use together. */
@@ -35,33 +35,33 @@ export class HostQuota<Holder extends QuotaHolder> {
   }
 
   /**
-   * Sets how much of the resource the connection `holder` uses, and marks this connection as active. Closes other
+   * Sets how much of the resource the connection `user` uses, and marks this connection as active. Closes other
    * connections if the limit requires it.
    *
-   * @returns true if `holder` has the new amount. False if `holder` keeps its previous amount, because not enough other
+   * @returns true if `user` has the new amount. False if `user` keeps its previous amount, because not enough other
    *   connections can be closed.
    */
-  set(holder: Holder, amount: number): boolean {
-    const more = amount - (this.#held.get(holder) ?? 0);
+  set(user: User, amount: number): boolean {
+    const more = amount - (this.#used.get(user) ?? 0);
     if (more > 0) {
       if (amount > this.#max) return false;
       while (this.#total + more > this.#max) {
-        const victim = this.#idlestOfLargest(holder, more);
+        const victim = this.#idlestOfLargest(user, more);
         if (victim === undefined) return false;
         this.#move(victim, 0);
         victim.onEvicted();
       }
     }
-    this.#move(holder, amount);
+    this.#move(user, amount);
     return true;
   }
 
-  /** Marks the connection `holder` as the most recently active one. */
-  touch(holder: Holder): void {
-    const amount = this.#held.get(holder);
+  /** Marks the connection `user` as the most recently active one. */
+  touch(user: User): void {
+    const amount = this.#used.get(user);
     if (amount === undefined) return;
-    this.#held.delete(holder);
-    this.#held.set(holder, amount);
+    this.#used.delete(user);
+    this.#used.set(user, amount);
   }
 
   /**
@@ -71,27 +71,27 @@ export class HostQuota<Holder extends QuotaHolder> {
    * @param more the additional amount that `requester` needs. It counts as already used by the requester's host.
    * @returns undefined if the requester's host would have the largest share, but has no other connection.
    */
-  #idlestOfLargest(requester: Holder, more: number): Holder | undefined {
-    const wanted = (this.#heldByHost.get(requester.host) ?? 0) + more;
-    let found: Holder | undefined;
+  #idlestOfLargest(requester: User, more: number): User | undefined {
+    const wanted = (this.#usedByHost.get(requester.host) ?? 0) + more;
+    let found: User | undefined;
     let most = 0;
-    for (const holder of this.#held.keys()) {
-      if (holder === requester) continue;
-      const held = holder.host === requester.host ? wanted : this.#heldByHost.get(holder.host)!;
-      if (held <= most) continue;
-      found = holder;
-      most = held;
+    for (const user of this.#used.keys()) {
+      if (user === requester) continue;
+      const used = user.host === requester.host ? wanted : this.#usedByHost.get(user.host)!;
+      if (used <= most) continue;
+      found = user;
+      most = used;
     }
     return most >= wanted ? found : undefined;
   }
 
-  #move(holder: Holder, amount: number): void {
-    const change = amount - (this.#held.get(holder) ?? 0);
-    this.#held.delete(holder);
-    if (amount > 0) this.#held.set(holder, amount);
+  #move(user: User, amount: number): void {
+    const change = amount - (this.#used.get(user) ?? 0);
+    this.#used.delete(user);
+    if (amount > 0) this.#used.set(user, amount);
     this.#total += change;
-    const ofHost = (this.#heldByHost.get(holder.host) ?? 0) + change;
-    if (ofHost === 0) this.#heldByHost.delete(holder.host);
-    else this.#heldByHost.set(holder.host, ofHost);
+    const ofHost = (this.#usedByHost.get(user.host) ?? 0) + change;
+    if (ofHost === 0) this.#usedByHost.delete(user.host);
+    else this.#usedByHost.set(user.host, ofHost);
   }
 }

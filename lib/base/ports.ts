@@ -112,14 +112,14 @@ export interface ExchangeSink {
 /** The connection of one exchange. It can be used only during the callback that receives it. */
 export interface ExchangeStream {
   /** Keeps the connection open and idle after the exchange, until one end closes it. Can be called once. */
-  hold(sink: HeldStreamSink): HeldStream;
+  keepOpen(sink: IdleStreamSink): IdleStream;
 }
 
 /**
  * An idle connection. When the peer's process ends, the peer's operating system closes the connection, and this node is
  * notified at once.
  */
-export interface HeldStream {
+export interface IdleStream {
   /**
    * Tells the peer with one byte that the connection is closed on purpose, and closes the connection. `onEnd` is not
    * called. Idempotent.
@@ -127,7 +127,7 @@ export interface HeldStream {
   close(): void;
 }
 
-export interface HeldStreamSink {
+export interface IdleStreamSink {
   /**
    * The peer or the network ended the stream. Called at most once, and not after the transport was closed.
    * @param isGoodbye true if the peer closed the stream on purpose. False if the peer's process ended or the

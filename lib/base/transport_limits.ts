@@ -6,7 +6,7 @@
  * ping or the join of a new member, need no large buffer. So they are never refused for lack of memory.
  */
 import { type Address, isV4Mapped } from "./address.ts";
-import { HostQuota, type QuotaHolder } from "./host_quota.ts";
+import { HostQuota, type QuotaUser } from "./host_quota.ts";
 
 /**
  * Maximum number of datagrams whose sends are in progress. Further ones are dropped. The limit is reached when the send
@@ -95,7 +95,7 @@ function hostKey({ ip, host }: Address): string {
 }
 
 /** The part of a {@linkcode StreamBudget} that one stream uses. */
-export class StreamShare implements QuotaHolder {
+export class StreamShare implements QuotaUser {
   readonly host: string;
   readonly #budget: StreamBudget;
   readonly #onEvicted: () => void;

@@ -67,7 +67,10 @@ export class Leader {
     const rollout = this.find(id) ?? this.#rollouts.find(({ leaseId }) => leaseId === Math.abs(id));
     const isLease = rollout?.leaseId === Math.abs(id);
     return rollout &&
-      { ...rollout.view(known), ...isLease && { hasLease: this.#running.some((each) => each.holds(id)) } };
+      {
+        ...rollout.view(known),
+        ...isLease && { hasLease: this.#running.some((each) => each.ownsLease(id)) },
+      };
   }
 
   /** The running ones, and then the last ended one of each name. @param name "" for all. */

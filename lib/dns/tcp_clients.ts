@@ -2,7 +2,7 @@
 import { Address } from "../base/address.ts";
 import { concatBytes, NO_BYTES, readUint } from "../base/bytes.ts";
 import { splitHostPort } from "../base/host_port.ts";
-import { HostQuota, type QuotaHolder } from "../base/host_quota.ts";
+import { HostQuota, type QuotaUser } from "../base/host_quota.ts";
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { ServiceSockets, StreamConnection } from "../platform/platform.ts";
@@ -28,7 +28,7 @@ export class TcpClients {
   readonly #clock: Clock;
   readonly #service: TcpService;
   readonly #socketsMax: number;
-  readonly #quota: HostQuota<QuotaHolder>;
+  readonly #quota: HostQuota<QuotaUser>;
   /** At most `socketsMax` entries. A closed connection stays here until its socket is free. */
   readonly #connections = new Set<StreamConnection>();
 
@@ -63,8 +63,8 @@ export class TcpClients {
       this.#service.onOverLimit();
       connection.close();
     };
-    const holder = { host: from.host, onEvicted };
-    if (this.#connections.size >= this.#socketsMax || !this.#quota.set(holder, 1)) return onEvicted();
+    const user = { host: from.host, onEvicted };
+    if (this.#connections.size >= this.#socketsMax || !this.#quota.set(user, 1)) return onEvicted();
     const idle = new Timer(() => connection.close());
     this.#connections.add(connection);
     try {
@@ -75,7 +75,7 @@ export class TcpClients {
         const reply = this.#service.admits(from) ? this.#service.answer(request) : undefined;
         if (reply === undefined || connection.isClosed) break;
         this.#clock.arm(idle, IDLE_MS);
-        this.#quota.touch(holder);
+        this.#quota.touch(user);
         connection.write(Uint8Array.of(reply.length >> 8, reply.length));
         connection.write(reply);
         // So at most one reply waits for a client that does not read.
@@ -83,7 +83,7 @@ export class TcpClients {
       }
     } finally {
       this.#clock.disarm(idle);
-      this.#quota.set(holder, 0);
+      this.#quota.set(user, 0);
       connection.close();
       await connection.released();
       this.#connections.delete(connection);

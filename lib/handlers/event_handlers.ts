@@ -72,7 +72,7 @@ export class EventHandlers {
   /** Undefined without a snapshot. */
   readonly #saved: SavedEvents | undefined;
   // The saved events that wait to be coalesced. The coalescer bounds their number.
-  readonly #held = new Map<UserEvent, SavedEvent>();
+  readonly #buffered = new Map<UserEvent, SavedEvent>();
   // One entry for each handler in the configuration.
   #handlers: readonly EventHandler[];
   /** The names of their scripts. */
@@ -145,13 +145,15 @@ export class EventHandlers {
    * @returns the events that waited to be coalesced.
    */
   restore(): UserEvent[] {
-    const held: UserEvent[] = [];
+    const buffered: UserEvent[] = [];
     const hashes = new Map(this.#handlers.map(({ script }) => [script, hashScript(script)]));
     const self = this.#cluster.localMember();
     for (const saved of this.#saved?.all() ?? []) {
-      const { event, script, sender, isHeld } = saved;
+      const { event, script, sender, isBuffered } = saved;
       const matching = handlersFor(event, this.#handlers);
-      const handlers = matching.filter((handler) => !isHeld && hashes.get(handler.script) === script.hash);
+      const handlers = matching.filter((handler) =>
+        !isBuffered && hashes.get(handler.script) === script.hash
+      );
       // The tags have chosen this member before the restart. Now they only choose among handlers with one script.
       const handler = handlers.find(({ tags }) => hasTags(self, tags)) ?? handlers[0];
       if (handler !== undefined) {
@@ -160,14 +162,14 @@ export class EventHandlers {
         continue;
       }
       this.#saved?.remove(saved);
-      if (isHeld && matching.length > 0) held.push(event);
+      if (isBuffered && matching.length > 0) buffered.push(event);
       else this.dropped.add(script.command, sender, "removed");
     }
     for (const { script, sender } of this.#saved?.discarded() ?? []) {
       this.dropped.add(script.command, sender, "discarded");
     }
     this.dropped.tell();
-    return held;
+    return buffered;
   }
 
   /** Starts the restored runs. Call this method when the agent answers RPC requests, which handlers often send. */
@@ -181,15 +183,18 @@ export class EventHandlers {
   }
 
   /** Saves an event while it waits to be coalesced, because Serf will not deliver it again. */
-  onHeld(event: UserEvent, isHeld: boolean): void {
+  onBuffered(event: UserEvent, isBuffered: boolean): void {
     if (this.#saved === undefined) return;
-    const saved = this.#held.get(event);
+    const saved = this.#buffered.get(event);
     if (saved !== undefined) this.#saved.remove(saved);
-    this.#held.delete(event);
-    const [handler] = isHeld ? handlersFor(event, this.#handlers) : [];
+    this.#buffered.delete(event);
+    const [handler] = isBuffered ? handlersFor(event, this.#handlers) : [];
     if (handler === undefined) return;
     const { script } = handler;
-    this.#held.set(event, this.#saved.add(event, this.#senderOf(event), script, this.#nameOf(script), true));
+    this.#buffered.set(
+      event,
+      this.#saved.add(event, this.#senderOf(event), script, this.#nameOf(script), true),
+    );
   }
 
   /** Runs each script once for each of its filters that matches the event. Does not wait for the scripts. */

@@ -72,9 +72,9 @@ export class SavedEvents {
    * Call this method during the delivery of the event, so that the record reaches the disk with the event's position.
    * @param command the name of the script `text`.
    */
-  add(event: UserEvent, sender: string, text: string, command: string, isHeld = false): SavedEvent {
+  add(event: UserEvent, sender: string, text: string, command: string, isBuffered = false): SavedEvent {
     const script = { hash: hashScript(text), command };
-    const saved = { key: ++this.#lastKey, event, sender, script, isHeld };
+    const saved = { key: ++this.#lastKey, event, sender, script, isBuffered };
     this.#keep(saved);
     return saved;
   }

@@ -21,7 +21,7 @@ export interface SavedEvent {
   readonly sender: string;
   readonly script: SavedScript;
   /** True while the event waits to be coalesced. `script` is then the first one with a matching filter. */
-  readonly isHeld: boolean;
+  readonly isBuffered: boolean;
 }
 
 /** Each event needs the hash of its script, so the last ones are kept. */
@@ -35,12 +35,12 @@ export function hashScript(script: string): string {
 }
 
 /** The record that an event waits. */
-export function encodeWaiting({ key, event, sender, script, isHeld }: SavedEvent): unknown {
+export function encodeWaiting({ key, event, sender, script, isBuffered }: SavedEvent): unknown {
   const { lTime, name, payload, coalesce, id } = event;
   return {
     key,
     script: [script.hash, script.command],
-    isHeld,
+    isHeld: isBuffered,
     sender,
     id: id && [id.log, id.number, id.stamp],
     lTime: `${lTime}`,
@@ -80,10 +80,11 @@ export function decodeRecords(records: readonly unknown[]): { waiting: SavedEven
 }
 
 function decodeWaiting(fields: Record<string, unknown>): SavedEvent | undefined {
-  const { key, script, isHeld, sender, id, lTime, name, payload, coalesce } = fields;
+  const { key, script, isHeld: isBuffered, sender, id, lTime, name, payload, coalesce } = fields;
   const isValid = isCount(key) && isText(sender) && isText(lTime) && /^\d{1,20}$/.test(lTime) &&
     isText(name) && (payload === null || isText(payload)) && typeof coalesce === "boolean" &&
-    isList(script, 2, isText) && typeof isHeld === "boolean" && (id === undefined || isList(id, 3, isCount));
+    isList(script, 2, isText) && typeof isBuffered === "boolean" &&
+    (id === undefined || isList(id, 3, isCount));
   if (!isValid) return undefined;
   const nameBytes = fromBase64(name);
   const event: UserEvent = {
@@ -94,7 +95,7 @@ function decodeWaiting(fields: Record<string, unknown>): SavedEvent | undefined 
     coalesce,
     ...(id && { id: { log: id[0]!, number: id[1]!, stamp: id[2]! } }),
   };
-  return { key, event, sender, script: { hash: script[0]!, command: script[1]! }, isHeld };
+  return { key, event, sender, script: { hash: script[0]!, command: script[1]! }, isBuffered };
 }
 
 function isText(value: unknown): value is string {

@@ -51,7 +51,7 @@ export class Arrival {
   onAsked(names: readonly string[]): void {
     this.#awaited = new Set(names);
     const waitMs = names.length <= BURST_MEMBERS_MAX ? ACKS_MS : GOSSIP_ACKS_MS;
-    if (this.#hasAcks) this.#turn.hold(Math.ceil(names.length * WEIGHT_PER_MEMBER), waitMs);
+    if (this.#hasAcks) this.#turn.keepFresh(Math.ceil(names.length * WEIGHT_PER_MEMBER), waitMs);
   }
 
   onAck(from: string): void {

@@ -24,7 +24,7 @@ export interface Turn {
   /** The program does not wait for the call any more. It stays fresh for `freshMs`, because its packets are on their way. */
   cancel(): void;
   /** Keeps a fresh call fresh for `freshMs` from now, with at least this weight. */
-  hold(weight: number, freshMs: number): void;
+  keepFresh(weight: number, freshMs: number): void;
   /** The call is no longer fresh, because it has arrived. */
   onArrived(): void;
 }
@@ -81,25 +81,25 @@ export class CallTurns {
       begin(lane.running + lane.waiting.size - 1);
     };
     const cancel = () => {
-      // No ack will end a longer hold any more.
-      hold(weight, freshMs);
+      // No ack will end a longer freshness any more.
+      keepFresh(weight, freshMs);
       if (isRunning) this.#count(lane, -1);
       if (isRunning || lane.waiting.delete(start)) this.#onRoom(key, lane);
       isRunning = false;
     };
     this.#lanes.set(key, lane);
     lane.waiting.add(start);
-    const hold = (least: number, holdMs: number) => {
+    const keepFresh = (least: number, forMs: number) => {
       if (!this.#fresh.has(freshness) || this.#isStopped) return;
       lane.freshWeight += Math.max(0, least - weight);
       weight = Math.max(weight, least);
-      this.#clock.arm(freshness, holdMs);
+      this.#clock.arm(freshness, forMs);
     };
     const end = () => {
       cancel();
       freshness.onTimer();
     };
-    return { cancel, hold, onArrived: () => freshness.onTimer(), end };
+    return { cancel, keepFresh, onArrived: () => freshness.onTimer(), end };
   }
 
   /** Begins the calls whose turn it is. */

@@ -32,7 +32,7 @@ const SMALL_BYTES = 1 << 16;
 /** What {@linkcode ClientBudget} must know about a client. */
 export interface BudgetedClient {
   /** The memory that the server uses for this client, in bytes. */
-  readonly heldBytes: number;
+  readonly bufferedBytes: number;
   /** The number of bytes that the client has read and sent so far. */
   readonly transferredBytes: number;
   readonly isGuest?: boolean;
@@ -104,7 +104,7 @@ export class ClientBudget {
   #dropStalled(): void {
     this.#dropUntil(
       this.#limits.softBytesMax,
-      (account) => account.heldBytes > SMALL_BYTES && !account.hasTransferred,
+      (account) => account.bufferedBytes > SMALL_BYTES && !account.hasTransferred,
     );
     if (this.#totalBytes > this.#limits.softBytesMax) this.#watch();
     else this.#isWatching = false;
@@ -113,9 +113,9 @@ export class ClientBudget {
   #dropUntil(targetBytes: number, isCandidate: (account: ClientAccount) => boolean): void {
     for (const account of this.#accounts) account.update();
     if (this.#totalBytes <= targetBytes) return;
-    const rank = ({ client, heldBytes }: ClientAccount) => client.isGuest && heldBytes > 0 ? 0 : 1;
+    const rank = ({ client, bufferedBytes }: ClientAccount) => client.isGuest && bufferedBytes > 0 ? 0 : 1;
     const candidates = [...this.#accounts].filter(isCandidate).sort((a, b) =>
-      rank(a) - rank(b) || b.heldBytes - a.heldBytes
+      rank(a) - rank(b) || b.bufferedBytes - a.bufferedBytes
     );
     for (const account of candidates) {
       if (this.#totalBytes <= targetBytes) return;
@@ -129,7 +129,7 @@ export class ClientBudget {
 export class ClientAccount {
   readonly client: BudgetedClient;
   readonly #budget: ClientBudget;
-  #heldBytes = 0;
+  #bufferedBytes = 0;
   #lastTransferredBytes = 0;
   #isClosed = false;
 
@@ -140,8 +140,8 @@ export class ClientAccount {
   }
 
   /** The memory that the server used for this client at the last call of {@linkcode update}, in bytes. */
-  get heldBytes(): number {
-    return this.#heldBytes;
+  get bufferedBytes(): number {
+    return this.#bufferedBytes;
   }
 
   /** True if the client has read or sent anything since the last call of {@linkcode startStallCheck}. */
@@ -156,9 +156,9 @@ export class ClientAccount {
   /** Measures the memory that the server uses for the client. Call this method after the server has buffered data. */
   update(): void {
     if (this.#isClosed) return;
-    const before = this.#heldBytes;
-    this.#heldBytes = this.client.heldBytes;
-    if (this.#heldBytes !== before) this.#budget.add(this.#heldBytes - before);
+    const before = this.#bufferedBytes;
+    this.#bufferedBytes = this.client.bufferedBytes;
+    if (this.#bufferedBytes !== before) this.#budget.add(this.#bufferedBytes - before);
   }
 
   /** Removes the client from the budget. Call this when the client has disconnected. Idempotent. */
@@ -166,7 +166,7 @@ export class ClientAccount {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#budget.remove(this);
-    this.#budget.add(-this.#heldBytes);
-    this.#heldBytes = 0;
+    this.#budget.add(-this.#bufferedBytes);
+    this.#bufferedBytes = 0;
   }
 }

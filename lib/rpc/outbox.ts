@@ -45,7 +45,7 @@ export class Outbox implements RecordSink {
 
   /**
    * @param onDrained called when the outbox is no longer full, before queued records are sent.
-   * @param onGrown called after data was added to a queue, because {@linkcode heldBytes} can then be greater.
+   * @param onGrown called after data was added to a queue, because {@linkcode bufferedBytes} can then be greater.
    */
   constructor(
     connection: StreamConnection,
@@ -60,7 +60,7 @@ export class Outbox implements RecordSink {
   }
 
   /** The estimated size of the record queue, plus the size of the connection's send queue, in bytes. */
-  get heldBytes(): number {
+  get bufferedBytes(): number {
     return this.#connection.queuedBytes + this.#queue.bytes;
   }
 

@@ -61,8 +61,8 @@ export class RpcLog {
     this.#faults.log(LogLevel.warn, `agent.ipc: Closing idle client: ${remote}: ${why}`);
   }
 
-  clientDropped(remote: string, heldBytes: number): void {
-    const why = `it uses ${heldBytes} bytes of buffers, and all clients exceed their limit`;
+  clientDropped(remote: string, bufferedBytes: number): void {
+    const why = `it uses ${bufferedBytes} bytes of buffers, and all clients exceed their limit`;
     this.#faults.log(LogLevel.warn, `${DROP_NOTICE}client: ${remote}: ${why}`);
   }
 

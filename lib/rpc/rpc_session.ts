@@ -120,8 +120,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
     }, () => this.#account.update());
   }
 
-  get heldBytes(): number {
-    return this.outbox.heldBytes + this.#decoder.ownBytes;
+  get bufferedBytes(): number {
+    return this.outbox.bufferedBytes + this.#decoder.ownBytes;
   }
 
   get transferredBytes(): number {
@@ -131,7 +131,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   drop(): void {
     if (this.#state === "closed") return;
     this.context.counters.clientsDropped++;
-    this.context.log.clientDropped(this.#connection.remote, this.heldBytes);
+    this.context.log.clientDropped(this.#connection.remote, this.bufferedBytes);
     this.close();
   }
 
@@ -152,7 +152,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
     if (this.isGuest) return false;
     return this.streams.size > 0 || this.rollout !== undefined || this.monitor !== undefined ||
       this.queries.size > 0 || this.upload !== undefined ||
-      this.#pending !== undefined || this.eventReplies.idle !== undefined || this.outbox.heldBytes > 0;
+      this.#pending !== undefined || this.eventReplies.idle !== undefined || this.outbox.bufferedBytes > 0;
   }
 
   get lastRequest(): number {

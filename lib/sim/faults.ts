@@ -1,6 +1,6 @@
 /**
  * The faults of the simulated network: bad links, cuts between two hosts, and partitions between groups of hosts.
- * `sim_network.ts` applies them to datagrams. `sim_exchange.ts`, `sim_held_stream.ts` and `sim_segment.ts` apply them
+ * `sim_network.ts` applies them to datagrams. `sim_exchange.ts`, `sim_idle_stream.ts` and `sim_segment.ts` apply them
  * to TCP connections.
  */
 import { OptionError } from "../base/errors.ts";

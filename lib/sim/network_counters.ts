@@ -36,7 +36,7 @@ export class NetworkCounters {
   /** Requests and replies that arrived incomplete, because the connection broke at random. */
   exchangesTorn = 0;
   /** Connections that a node kept open after a request. If both nodes keep a connection open, it counts twice. */
-  streamsHeld = 0;
+  streamsKeptOpen = 0;
   /** How often a node was notified that one of its open connections had ended. */
   streamsEnded = 0;
   /** Open connections that a firewall has deleted from its table. The firewall then drops their segments. */

@@ -4,7 +4,7 @@ import type { ExchangeSink, FrameReader, LateReply, TransportSink } from "../bas
 import { Timer } from "../base/timer_heap.ts";
 import type { StreamShare } from "../base/transport_limits.ts";
 import type { Listener, SimHost } from "./sim_host.ts";
-import { SimStreamEnd } from "./sim_held_stream.ts";
+import { SimStreamEnd } from "./sim_idle_stream.ts";
 import { SimSegment, type StreamWorld } from "./sim_segment.ts";
 import type { TraceHash } from "./trace_hash.ts";
 

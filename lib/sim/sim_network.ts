@@ -79,15 +79,15 @@ export class SimNetwork implements StreamWorld {
   /**
    * Sends a packet. Always uses six random numbers, so that a fault does not change the later random decisions.
    *
-   * @param heldMs the time for which the sender's host delays the packet.
+   * @param senderDelayMs the time for which the sender's host delays the packet.
    */
-  transmit(from: SimHost, to: SimHost, bytes: Uint8Array, heldMs = 0): void {
+  transmit(from: SimHost, to: SimHost, bytes: Uint8Array, senderDelayMs = 0): void {
     const random = this.#random;
     const lossDie = random.uniform();
     const duplicateDie = random.uniform();
-    const holdDie = random.uniform();
+    const reorderDie = random.uniform();
     const jitterDie = random.uniform();
-    const holdTimeDie = random.uniform();
+    const reorderTimeDie = random.uniform();
     const copyJitterDie = random.uniform();
     const counters = this.counters;
     counters.packetsSent++;
@@ -104,15 +104,16 @@ export class SimNetwork implements StreamWorld {
       if (this.faults.isFromSetLink(link)) counters.packetsLostOnBadLinks++;
       return;
     }
-    let delayMs = heldMs + link.latencyMs + jitterDie * link.jitterMs;
-    if (holdDie < link.reorderRatio) {
+    let delayMs = senderDelayMs + link.latencyMs + jitterDie * link.jitterMs;
+    if (reorderDie < link.reorderRatio) {
       counters.packetsHeldBack++;
-      delayMs += holdTimeDie * link.reorderDelayMs;
+      delayMs += reorderTimeDie * link.reorderDelayMs;
     }
     this.#launch(from, to, bytes, delayMs);
     if (duplicateDie < link.duplicateRatio) {
       counters.packetsDuplicated++;
-      const copyDelayMs = heldMs + link.latencyMs + copyJitterDie * (link.jitterMs + link.reorderDelayMs);
+      const copyDelayMs = senderDelayMs + link.latencyMs +
+        copyJitterDie * (link.jitterMs + link.reorderDelayMs);
       this.#launch(from, to, bytes, copyDelayMs);
     }
   }

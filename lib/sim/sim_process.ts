@@ -41,7 +41,7 @@ export class SimProcess implements Clock {
   #alive = true;
   #firing = false;
 
-  /** The connections that the process keeps open. `lib/memberlist/detector/held_streams.ts` limits their number. */
+  /** The connections that the process keeps open. `lib/memberlist/detector/idle_streams.ts` limits their number. */
   readonly connections = new Set<OpenConnection>();
   /** How far the date and time of this process are ahead of the correct ones, in milliseconds. */
   wallSkewMs = 0;

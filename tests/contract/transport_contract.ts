@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { Address } from "../../lib/base/address.ts";
 import type { Transport, TransportSink } from "../../lib/base/ports.ts";
-import { heldStreamContract } from "./held_stream_contract.ts";
+import { idleStreamContract } from "./idle_stream_contract.ts";
 import { framed, Outcome, start } from "./transport_fakes.ts";
 import { nextTurn } from "../../lab/waiting.ts";
 
@@ -49,7 +49,7 @@ export function transportContract(name: string, makeWorld: () => TransportWorld)
   packetContract(test);
   exchangeContract(test);
   failureContract(test);
-  heldStreamContract(test);
+  idleStreamContract(test);
 }
 
 /** Registers one test with its own world. */

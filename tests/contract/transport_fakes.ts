@@ -5,8 +5,8 @@ import type {
   ExchangeSink,
   ExchangeStream,
   FrameReader,
-  HeldStream,
-  HeldStreamSink,
+  IdleStream,
+  IdleStreamSink,
   TransportSink,
 } from "../../lib/base/ports.ts";
 import type { ContractTransport, TransportWorld } from "./transport_contract.ts";
@@ -31,13 +31,13 @@ class LengthReader implements FrameReader {
 }
 
 /** Holds a stream and records its end. */
-export class Holder implements HeldStreamSink {
+export class Holder implements IdleStreamSink {
   /** The arguments of `onEnd`: at most one entry. */
   readonly ends: boolean[] = [];
-  stream: HeldStream | undefined = undefined;
+  stream: IdleStream | undefined = undefined;
 
-  hold(stream: ExchangeStream): void {
-    this.stream = stream.hold(this);
+  keepOpen(stream: ExchangeStream): void {
+    this.stream = stream.keepOpen(this);
   }
 
   onEnd(isGoodbye: boolean): void {
@@ -71,7 +71,7 @@ export class ContractSink implements TransportSink {
   }
 
   onExchange(from: Address, request: Uint8Array, stream: ExchangeStream): Uint8Array | null {
-    this.holder?.hold(stream);
+    this.holder?.keepOpen(stream);
     this.holder = undefined;
     this.exchangeFrom = from.host;
     const payload = request.slice(4);
@@ -110,7 +110,7 @@ export class Outcome implements ExchangeSink {
   }
 
   onReply(reply: Uint8Array | null, stream?: ExchangeStream): void {
-    if (stream !== undefined) this.holder?.hold(stream);
+    if (stream !== undefined) this.holder?.keepOpen(stream);
     this.count++;
     this.reply = reply === null ? null : reply.slice();
   }

@@ -17,7 +17,7 @@ function restingCluster(seed: number, size: number, conditions: Partial<LinkCond
   cluster.form();
   cluster.runFor(20_000 + seed * 137 % 1_000);
   for (const node of cluster.nodes) node.clearEvents();
-  ok(cluster.world.network.counters.streamsHeld >= 2 * Math.min(3, size - 1) * size);
+  ok(cluster.world.network.counters.streamsKeptOpen >= 2 * Math.min(3, size - 1) * size);
   return cluster;
 }
 

@@ -176,7 +176,7 @@ export class Conductor {
   #decide(): Step {
     const { board, lease, batchLease, isStopped, stop } = this.#stage;
     // Without the lease, another roll-out may be at work on the finished hosts.
-    if (lease.isHeld && lease.loss === "") { for (const turn of board.turns) turn.watch(); }
+    if (lease.isAcquired && lease.loss === "") { for (const turn of board.turns) turn.watch(); }
     batchLease.keep();
     const step = nextStep({
       ...board.look(),

@@ -38,7 +38,7 @@ export class LeaseKeeper {
   #fleet: Fleet;
   #lease: Lease;
   #targets: ReadonlySet<string> = new Set();
-  #isHeld = false;
+  #isAcquired = false;
   #loss = "";
   #stamp = NO_STAMP;
   #renewed = 0;
@@ -70,8 +70,8 @@ export class LeaseKeeper {
   }
 
   /** True while other roll-outs must wait. */
-  get isHeld(): boolean {
-    return this.#isHeld;
+  get isAcquired(): boolean {
+    return this.#isAcquired;
   }
 
   get isWanted(): boolean {
@@ -91,10 +91,10 @@ export class LeaseKeeper {
     return await this.#acquire(sorted.slice(0, 1)) ?? await this.#acquire(sorted.slice(1));
   }
 
-  /** After a restart, only the other targets remember the lease. Until they are asked, it counts as held. */
+  /** After a restart, only the other targets remember the lease. Until they are asked, it counts as acquired. */
   assume(targets: readonly string[]): void {
     this.#targets = new Set(targets);
-    this.#isHeld = true;
+    this.#isAcquired = true;
   }
 
   /** Asks for the lease that was refused, which keeps the place in that member's queue. */
@@ -147,7 +147,7 @@ export class LeaseKeeper {
   /** Confirms the lease if this agent has paused for so long that it may have run out. Call it before each decision. */
   async confirmAfterPause(): Promise<void> {
     const nowMs = this.#parts.clock.nowMs();
-    if (this.#isHeld && nowMs - this.#checkedMs > LEASE_MS - RENEW_MS) await this.confirm();
+    if (this.#isAcquired && nowMs - this.#checkedMs > LEASE_MS - RENEW_MS) await this.confirm();
     else this.#checkedMs = nowMs;
   }
 
@@ -172,7 +172,7 @@ export class LeaseKeeper {
   async release(waitingAt?: string): Promise<void> {
     const { calls, clock } = this.#parts;
     const asked = new Map([...this.#asked].filter(([member]) => member !== waitingAt));
-    this.#isHeld = false;
+    this.#isAcquired = false;
     this.#wanting.clear();
     clock.disarm(this.#timer);
     for (const member of asked.keys()) this.#asked.delete(member);
@@ -185,20 +185,20 @@ export class LeaseKeeper {
   }
 
   async #ask(member: string): Promise<HostFacts | undefined> {
-    if (!this.#isHeld) return await this.#fleet.ask(member);
+    if (!this.#isAcquired) return await this.#fleet.ask(member);
     const services = this.#fleet.drainsOf(member).map(serviceClaim);
     const claims = this.#targets.has(member) ? [nameClaim(this.#lease.name), ...services] : [];
     const answer = this.#fleet.ask(member, { ...this.#lease, claims }, this.#stamp);
     this.#asked.set(member, Promise.all([this.#asked.get(member), answer]).then(() => {}));
     const facts = await answer;
     // A target of version 1.4.0 does not know whether the other roll-out could start a host.
-    if (this.#isHeld && (facts?.isWantedToStart ?? facts?.isWanted)) this.#wanting.add(member);
+    if (this.#isAcquired && (facts?.isWantedToStart ?? facts?.isWanted)) this.#wanting.add(member);
     else this.#wanting.delete(member);
     return facts;
   }
 
   async #acquire(members: readonly string[]): Promise<Obstacle | undefined> {
-    this.#isHeld = true;
+    this.#isAcquired = true;
     const answers = await this.#parts.calls.askEach(members, (member) => this.#ask(member));
     const member = members.find((name) => answers.get(name)?.holder !== undefined);
     if (member === undefined) return undefined;
@@ -209,7 +209,7 @@ export class LeaseKeeper {
   /** Changes the lease, and renews it at once. */
   #change(change: Partial<Lease>): void {
     this.#lease = { ...this.#lease, ...change };
-    if (this.#isHeld) this.#parts.clock.arm(this.#timer, 0);
+    if (this.#isAcquired) this.#parts.clock.arm(this.#timer, 0);
   }
 
   #renew(): void {
@@ -227,7 +227,7 @@ export class LeaseKeeper {
   #tell(members: readonly string[]): Promise<unknown> {
     return this.#parts.calls.askEach(
       members,
-      (member) => this.#isHeld ? this.renewAt(member) : Promise.resolve(undefined),
+      (member) => this.#isAcquired ? this.renewAt(member) : Promise.resolve(undefined),
     );
   }
 }

@@ -156,10 +156,10 @@ export class Rollout {
     return isWaiting ? this.#conductor.event?.place.stamp : undefined;
   }
 
-  /** True if it holds the lease with this id. That of a batch is negative. */
-  holds(id: number): boolean {
+  /** True if it has the lease with this id. That of a batch is negative. */
+  ownsLease(id: number): boolean {
     const { lease, batchLease } = this.#leases;
-    return id === lease.id ? lease.isHeld : id === -lease.id && batchLease.state.claims.length > 0;
+    return id === lease.id ? lease.isAcquired : id === -lease.id && batchLease.state.claims.length > 0;
   }
 
   /** Idempotent. */
@@ -200,7 +200,7 @@ export class Rollout {
   /** See {@linkcode Board.view}. */
   view(known?: number): RolloutView {
     const ageMs = Math.round(this.#parts.clock.nowMs() - this.#sinceMs);
-    const hasLease = !this.isOver && this.#leases.lease.isHeld;
+    const hasLease = !this.isOver && this.#leases.lease.isAcquired;
     const sending = this.#sending.view;
     return {
       ...this.#board.view(known, this.#conductor.patience.text),

@@ -1,7 +1,7 @@
 /**
  * Detects within three seconds that the process of a member has ended. The rules are in docs/architecture.md.
  *
- * When an idle stream (held_streams.ts) ends, and the other member has not closed it on purpose, this member connects
+ * When an idle stream (idle_streams.ts) ends, and the other member has not closed it on purpose, this member connects
  * to the other member. If there is no answer, a probe follows 1.5 s after the end of the stream:
  *
  * ```
@@ -25,7 +25,7 @@ import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
 import type { Parts } from "../membership/parts.ts";
-import { HeldStreams } from "./held_streams.ts";
+import { IdleStreams } from "./idle_streams.ts";
 import type { Accusation } from "../messages/messages.ts";
 import { isGone, type NodeState } from "../state/node_state.ts";
 import { PROFILES } from "../options.ts";
@@ -70,7 +70,7 @@ const DEATH_REPORTS_PER_SECOND = 8;
 
 /** Detects that the process of another member has ended. */
 export class DeathWatch {
-  readonly streams: HeldStreams;
+  readonly streams: IdleStreams;
   readonly #parts: Parts;
   /** The running checks, by member name. At most CHECKS_MAX entries. */
   readonly #checks = new Map<string, DeathCheck>();
@@ -84,7 +84,7 @@ export class DeathWatch {
   constructor(parts: Parts) {
     const { engine, membership } = parts;
     this.#parts = parts;
-    this.streams = new HeldStreams(parts, (name) => this.#onStreamLost(name));
+    this.streams = new IdleStreams(parts, (name) => this.#onStreamLost(name));
     this.#deathReports = new TokenBucket(DEATH_REPORTS_BURST, DEATH_REPORTS_PER_SECOND, engine.clock.nowMs());
     if (engine.options.deathWatch) membership.onProcessEndReported = (report) => this.#onDeathReport(report);
   }

@@ -9,7 +9,7 @@ import { TokenBucket } from "../../base/token_bucket.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import { isForOldAddress } from "../detector/ping_responder.ts";
-import type { HeldStreams } from "../detector/held_streams.ts";
+import type { IdleStreams } from "../detector/idle_streams.ts";
 import {
   ANSWER_BYTES_MAX,
   ASK_BYTES_MAX,
@@ -50,16 +50,16 @@ export class StreamServer {
   readonly #engine: MemberlistEngine;
   readonly #frames: StreamFrames;
   readonly #pushPull: PushPull;
-  readonly #heldStreams: HeldStreams;
+  readonly #idleStreams: IdleStreams;
   readonly #writer = new MsgpackWriter();
   readonly #ping = createPing();
   readonly #reports: TokenBucket;
 
-  constructor(engine: MemberlistEngine, frames: StreamFrames, pushPull: PushPull, heldStreams: HeldStreams) {
+  constructor(engine: MemberlistEngine, frames: StreamFrames, pushPull: PushPull, idleStreams: IdleStreams) {
     this.#engine = engine;
     this.#frames = frames;
     this.#pushPull = pushPull;
-    this.#heldStreams = heldStreams;
+    this.#idleStreams = idleStreams;
     this.#reports = new TokenBucket(REPORTS_BURST, REPORTS_PER_SECOND, engine.clock.nowMs());
   }
 
@@ -128,8 +128,8 @@ export class StreamServer {
     }
     if (isForOldAddress(ping, local)) return null;
     this.#writer.reset();
-    const isHeld = ping.hold && this.#heldStreams.accept(ping.sourceNode, stream);
-    encodeAck(this.#writer, ping.seqNo, null, isHeld, this.#reportFor(ping));
+    const isKeptOpen = ping.hold && this.#idleStreams.accept(ping.sourceNode, stream);
+    encodeAck(this.#writer, ping.seqNo, null, isKeptOpen, this.#reportFor(ping));
     return this.#frames.encode(this.#writer.view(), "reply");
   }
 

@@ -1,6 +1,6 @@
 /**
  * Sends a ping over TCP, and waits for the ack. A probe uses such a ping in case UDP is blocked. Each idle stream
- * (held_streams.ts) begins with such a ping. See protocol.md B, C.10.
+ * (idle_streams.ts) begins with such a ping. See protocol.md B, C.10.
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { TransportError, WireError } from "../../base/errors.ts";
@@ -37,7 +37,7 @@ export type PingTarget = Readonly<Pick<NodeState, "name" | "address">>;
 /**
  * Called once, at the end of a ping over TCP. Not called if the transport is closed first. `error` is undefined after
  * an ack.
- * @param stream defined if the other end keeps the connection open. To keep it open at this end too, call `stream.hold`
+ * @param stream defined if the other end keeps the connection open. To keep it open at this end too, call `stream.keepOpen`
  *   before this callback returns.
  * @param answer the requested agent report, valid only during the call. Undefined if the other end sent no report.
  */

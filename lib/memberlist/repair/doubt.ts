@@ -43,7 +43,7 @@ export interface Doubt {
   readonly reason: Reason;
   readonly about: PingTarget;
   /** Asked before each step, and before {@linkcode onPinged}. False if the doubt was settled in another way. */
-  readonly holds?: () => boolean;
+  readonly persists?: () => boolean;
   readonly onPinged?: PingEnd;
   /** Runs the push/pull in place of the scheduler, and then calls `done` once. */
   readonly pushPull?: ((done: () => void) => void) | undefined;

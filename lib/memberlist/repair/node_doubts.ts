@@ -36,7 +36,7 @@ export class NodeDoubts {
     const { callers } = engine.delegate;
     const isJoin = this.#isAlone && callers !== undefined;
     const pushPull = isJoin ? (done: () => void) => callers.join(address, done) : undefined;
-    this.#repairs.report({ reason: "stranger", about, holds: () => this.#isStranger(name), pushPull });
+    this.#repairs.report({ reason: "stranger", about, persists: () => this.#isStranger(name), pushPull });
   }
 
   /** This node has missed gossip, which any live member can replace. @returns the name of the chosen one. */
@@ -57,8 +57,8 @@ export class NodeDoubts {
   }
 
   #onRefutationMissing(about: NodeState): void {
-    const holds = () => this.#statusOf(about.name) !== NodeStatus.alive;
-    this.#repairs.report({ reason: "unrefuted", about, holds });
+    const persists = () => this.#statusOf(about.name) !== NodeStatus.alive;
+    this.#repairs.report({ reason: "unrefuted", about, persists });
   }
 
   /** Without the repeated leave, the other member would report a failure. A node that answers has returned instead. */
@@ -73,7 +73,7 @@ export class NodeDoubts {
     this.#repairs.report({
       reason: "missedLeave",
       about,
-      holds: () => this.#statusOf(name) === NodeStatus.left,
+      persists: () => this.#statusOf(name) === NodeStatus.left,
       onPinged: (error) =>
         error === undefined ? membership.onPingFrom(name) : membership.repeatLeave(table.get(name)!),
     });

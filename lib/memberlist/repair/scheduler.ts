@@ -79,7 +79,7 @@ export class RepairScheduler {
           return;
         }
         repair.next = undefined;
-        if (doubt.holds?.() === false) this.#settle(repair);
+        if (doubt.persists?.() === false) this.#settle(repair);
         else if (next === "pushPull") this.#exchange(repair);
         else this.#ping(repair, next);
       }
@@ -90,7 +90,7 @@ export class RepairScheduler {
     const { doubt } = repair;
     this.#budget.take(COST[options.effort]);
     this.#pinger.ping(doubt.about, options, (error) => {
-      if (doubt.holds?.() !== false) doubt.onPinged?.(error);
+      if (doubt.persists?.() !== false) doubt.onPinged?.(error);
       if (error !== undefined || REMEDIES[doubt.reason].pushPull === undefined) return this.#settle(repair);
       repair.next = "pushPull";
       this.#run();

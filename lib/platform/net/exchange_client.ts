@@ -7,7 +7,7 @@ import type { StreamShare } from "../../base/transport_limits.ts";
 import { attempt } from "../../base/attempt.ts";
 import { CLOSED_TEXT, dialError, endOfStream, streamError, timeoutError } from "../go_errors.ts";
 import type { ExchangeContext } from "./exchange_context.ts";
-import { HoldableConnection } from "./held_stream.ts";
+import { KeepableConnection } from "./idle_stream.ts";
 import { PendingWrite } from "./pending_writes.ts";
 import type { Connect, TcpConnection } from "./sockets.ts";
 import { closeQuietly, MessageBuffer, pathOf, writeAll } from "./stream_io.ts";
@@ -64,7 +64,7 @@ export class ExchangeClient {
       });
       if (this.#closed) return;
       if (reply instanceof TransportError) return sink.onError(reply);
-      sink.onReply(reply, exchange.held);
+      sink.onReply(reply, exchange.keepable);
       await exchange.watch();
     } catch (error) {
       this.#context.faults.report(error);
@@ -102,7 +102,7 @@ class OutboundExchange {
   #isEvicted = false;
   #conn: TcpConnection | undefined = undefined;
   /** The connection of this exchange. The caller can keep it open after the reply. Undefined before the reply. */
-  held: HoldableConnection | undefined = undefined;
+  keepable: KeepableConnection | undefined = undefined;
 
   constructor(to: Address, timeoutMs: number, context: ExchangeClientOptions) {
     this.#to = to;
@@ -125,7 +125,7 @@ class OutboundExchange {
    * called.
    */
   abandon(): void {
-    this.held?.drop();
+    this.keepable?.drop();
     this.interrupt();
   }
 
@@ -134,12 +134,12 @@ class OutboundExchange {
    * and does not count in the {@linkcode StreamBudget}.
    */
   async watch(): Promise<void> {
-    if (this.held?.isHeld !== true) return;
+    if (this.keepable?.isKeptOpen !== true) return;
     const hasMore = this.#buffer.received > this.#buffer.message.length;
     this.#context.clock.disarm(this.#deadline);
     this.#buffer.release(this.share);
     this.share.close();
-    await this.held.watch(hasMore);
+    await this.keepable.watch(hasMore);
   }
 
   /** Releases all resources. If {@linkcode run} was called, first wait for its end and use its result. */
@@ -149,7 +149,7 @@ class OutboundExchange {
     this.#buffer.release(this.share);
     this.share.close();
     void this.#write.ended.then(() => this.share.endWrite());
-    this.held?.end(false);
+    this.keepable?.end(false);
   }
 
   /**
@@ -169,7 +169,7 @@ class OutboundExchange {
     if (reader === null) return null;
     const end = await this.#guard("read", path, this.#buffer.readFrom(conn, reader, this.share));
     if (end === "complete") {
-      this.held = new HoldableConnection(conn, this.#context.faults);
+      this.keepable = new KeepableConnection(conn, this.#context.faults);
       return this.#buffer.message;
     }
     if (end === "over limit") throw new TransportError("local", `read tcp ${path}: too many buffered bytes`);

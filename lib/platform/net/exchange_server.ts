@@ -8,7 +8,7 @@ import type { StreamShare } from "../../base/transport_limits.ts";
 import type { TransportCounters } from "../../base/transport_counters.ts";
 import { endOfStream, streamError, timeoutError } from "../go_errors.ts";
 import type { ExchangeContext } from "./exchange_context.ts";
-import { HoldableConnection } from "./held_stream.ts";
+import { KeepableConnection } from "./idle_stream.ts";
 import { PendingWrite } from "./pending_writes.ts";
 import type { TcpConnection, TcpListener } from "./sockets.ts";
 import { addressOf, closeQuietly, MessageBuffer, pathOf, writeAll } from "./stream_io.ts";
@@ -108,15 +108,15 @@ export class ExchangeServer {
  * One inbound stream.
  *
  * ```
- * reading --request complete--> answering --reply written--> lingering or held --> closed
+ * reading --request complete--> answering --reply written--> lingering or idle --> closed
  *    |                              |
  *    +--- deadline, error, evicted -+--> closed
  * ```
  * - Evicted: closed to make room for another stream.
  * - Lingering: waits until the peer closes the connection.
- * - Held: stays open after the reply. A held stream does not count in the {@linkcode StreamBudget}.
+ * - Idle: stays open after the reply. An idle stream does not count in the {@linkcode StreamBudget}.
  *
- * Each state except "held" has a deadline, at which the connection is closed.
+ * Each state except "idle" has a deadline, at which the connection is closed.
  */
 class InboundStream {
   readonly #conn: TcpConnection;
@@ -124,7 +124,7 @@ class InboundStream {
   readonly #share: StreamShare;
   readonly #context: ServerContext;
   readonly #buffer = new MessageBuffer();
-  readonly #held: HoldableConnection;
+  readonly #keepable: KeepableConnection;
   readonly #write = new PendingWrite();
   readonly #deadline = new Timer(() => this.#onDeadline());
   #late: LateReply | undefined = undefined;
@@ -135,7 +135,7 @@ class InboundStream {
     this.#conn = conn;
     this.#from = addressOf(conn.remoteAddr);
     this.#context = context;
-    this.#held = new HoldableConnection(conn, context.faults);
+    this.#keepable = new KeepableConnection(conn, context.faults);
     this.#share = context.budget.admit(this.#from, () => this.#onEvicted());
   }
 
@@ -147,13 +147,13 @@ class InboundStream {
       this.#context.faults.report(error);
     } finally {
       this.#close();
-      this.#held.end(false);
+      this.#keepable.end(false);
     }
   }
 
-  /** Ends the stream at once. If the stream is held, the callback for its end is not called. */
+  /** Ends the stream at once. If the stream is idle, the callback for its end is not called. */
   abandon(): void {
-    this.#held.drop();
+    this.#keepable.drop();
     this.#close();
   }
 
@@ -217,7 +217,7 @@ class InboundStream {
     if (this.#late === undefined) clock.arm(this.#deadline, timeoutMs);
     try {
       await this.#write.wait(writeAll(this.#conn, reply, this.#share));
-      if (this.#held.isHeld) await this.#watch(hasMore);
+      if (this.#keepable.isKeptOpen) await this.#watch(hasMore);
       else await this.#linger();
     } catch {
       // The peer disconnected or did not read the reply in time.
@@ -230,7 +230,7 @@ class InboundStream {
    */
   #handle(): Answer {
     if (this.#closed || this.#expired) return null;
-    return this.#context.sink.onExchange(this.#from, this.#buffer.message, this.#held);
+    return this.#context.sink.onExchange(this.#from, this.#buffer.message, this.#keepable);
   }
 
   #awaitReply(late: LateReply): Promise<Uint8Array | null> {
@@ -243,7 +243,7 @@ class InboundStream {
   async #watch(hasMore: boolean): Promise<void> {
     this.#context.clock.disarm(this.#deadline);
     this.#share.close();
-    await this.#held.watch(hasMore);
+    await this.#keepable.watch(hasMore);
   }
 
   /**

@@ -51,9 +51,9 @@ const GRACE_STEP_MS = 10;
  * The maximum number of outputs that background processes keep open after the end of their shells. Each output uses one
  * or two file descriptors.
  */
-const HELD_OUTPUTS_MAX = 64;
-/** The outputs that are held, in the order of their last data: the quietest is the first. */
-const held = new Set<ScriptOutput>();
+const LINGERING_OUTPUTS_MAX = 64;
+/** The outputs that linger, in the order of their last data: the quietest is the first. */
+const lingering = new Set<ScriptOutput>();
 
 /**
  * Reads a script's output until all processes have closed it. Closing the pipe earlier would kill a
@@ -75,28 +75,28 @@ export class ScriptOutput {
     const ends = this.#readers.map((reader, index) => this.#read(reader, pipes[index]![1]));
     this.#closed = Promise.allSettled(ends).then(() => {
       this.#isClosed = true;
-      held.delete(this);
+      lingering.delete(this);
     });
   }
 
   /**
    * Waits a short time for the end of the output. Call it when the shell has ended.
    * @returns undefined if the output has ended. `end` resolves when the output ends. `cutOff` is a script whose output
-   *   this call has closed, because of {@linkcode HELD_OUTPUTS_MAX}.
+   *   this call has closed, because of {@linkcode LINGERING_OUTPUTS_MAX}.
    */
   async finish(): Promise<{ readonly end: Promise<void>; readonly cutOff: string | undefined } | undefined> {
     for (let waitedMs = 0; waitedMs < OUTPUT_GRACE_MS && !this.#isClosed; waitedMs += GRACE_STEP_MS) {
       await within(GRACE_STEP_MS, this.#closed, undefined);
     }
     if (this.#isClosed) return undefined;
-    const cutOff = held.size === HELD_OUTPUTS_MAX ? closeQuietest() : undefined;
-    held.add(this);
+    const cutOff = lingering.size === LINGERING_OUTPUTS_MAX ? closeQuietest() : undefined;
+    lingering.add(this);
     return { end: this.#closed, cutOff };
   }
 
   /** Closes the pipes. A process that writes to them then gets SIGPIPE. */
   close(): void {
-    held.delete(this);
+    lingering.delete(this);
     for (const reader of this.#readers) reader.cancel().catch(() => {});
   }
 
@@ -107,7 +107,7 @@ export class ScriptOutput {
     let total = 0;
     for (let result = await reader.read(); !result.done; result = await reader.read()) {
       onOutput(result.value);
-      if (held.delete(this)) held.add(this);
+      if (lingering.delete(this)) lingering.add(this);
       total += result.value.length;
       if (total > UNTHROTTLED_BYTES) await pause(THROTTLE_PAUSE_MS);
     }
@@ -115,12 +115,12 @@ export class ScriptOutput {
 }
 
 /**
- * Finds the script with the most held outputs, and closes the one that has been quiet for the longest time. So a script
+ * Finds the script with the most lingering outputs, and closes the one that has been quiet for the longest time. So a script
  * that starts a daemon at each run harms no other script.
  * @returns the script.
  */
 function closeQuietest(): string {
-  const groups = [...Map.groupBy(held, ({ script }) => script).values()];
+  const groups = [...Map.groupBy(lingering, ({ script }) => script).values()];
   const largest = groups.reduce((most, group) => group.length > most.length ? group : most);
   const [quietest] = largest;
   quietest!.close();

@@ -7,7 +7,7 @@ import type { SerfEngine } from "../engine.ts";
 import type { Delivery } from "./delivery.ts";
 import type { LogStore } from "./log_store.ts";
 import type { Peers } from "./peers.ts";
-import { HOLD_MS, type SenderLog } from "./sender_log.ts";
+import { GAP_WAIT_MS, type SenderLog } from "./sender_log.ts";
 import type { Floor } from "./floor.ts";
 
 /** The maximum number of senders whose missed events are counted. */
@@ -63,7 +63,7 @@ export class GapReports {
 
   /** Call this method when a gap has opened. */
   watch(): void {
-    if (!this.#timer.armed) this.#engine.clock.arm(this.#timer, HOLD_MS);
+    if (!this.#timer.armed) this.#engine.clock.arm(this.#timer, GAP_WAIT_MS);
   }
 
   /** Reports the gaps of a log that are due by `untilMs`, and lets the events after them go on. */

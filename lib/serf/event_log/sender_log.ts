@@ -4,7 +4,7 @@ import { Slab } from "../../base/slab.ts";
 import { isBefore, type Moment, type Numbered } from "./verdict.ts";
 
 /** The maximum time for which a gap holds back the events after it. */
-export const HOLD_MS = 5_000;
+export const GAP_WAIT_MS = 5_000;
 /** The maximum number of gaps in a log. An event that would open a further one is refused, and is fetched later. */
 const GAPS_MAX = 64;
 /** The memory of a stored event in addition to its message, in bytes. */
@@ -128,7 +128,7 @@ export class SenderLog {
     const last = this.gaps.at(-1);
     if (last?.to === this.head && !last.isReported) last.to = number;
     else if (this.#hasRoomForGap()) {
-      this.gaps.push({ from: this.head + 1, to: number, dueMs: nowMs + HOLD_MS, isReported: false });
+      this.gaps.push({ from: this.head + 1, to: number, dueMs: nowMs + GAP_WAIT_MS, isReported: false });
     } else return;
     this.#setHead(number, sent);
   }
@@ -235,7 +235,7 @@ export class SenderLog {
     const isInside = gap.from < number && number < gap.to;
     if (isInside && !(this.#hasRoomForGap() && this.gaps.includes(gap))) return false;
     // A gap at the end of the log has held nothing back so far.
-    if (gap.to === this.head && !gap.isReported) gap.dueMs = nowMs + HOLD_MS;
+    if (gap.to === this.head && !gap.isReported) gap.dueMs = nowMs + GAP_WAIT_MS;
     const index = this.gaps.indexOf(gap);
     if (isInside) this.gaps.splice(index + 1, 0, { ...gap, from: number + 1 });
     if (gap.from === number) gap.from++;
@@ -256,13 +256,13 @@ export function weightOf({ message }: LoggedEvent): number {
   return EVENT_OVERHEAD_BYTES + message.length;
 }
 
-/** The number of events for which `holds` is true, by binary search. These events must come first. */
-export function countWhile(events: readonly LoggedEvent[], holds: (event: LoggedEvent) => boolean): number {
+/** The number of events for which `matches` is true, by binary search. These events must come first. */
+export function countWhile(events: readonly LoggedEvent[], matches: (event: LoggedEvent) => boolean): number {
   let low = 0;
   let high = events.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (holds(events[middle]!)) low = middle + 1;
+    if (matches(events[middle]!)) low = middle + 1;
     else high = middle;
   }
   return low;

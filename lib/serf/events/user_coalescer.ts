@@ -16,7 +16,7 @@ const BYTES_MAX = 4 * 1024 * 1024;
  */
 export class UserCoalescer {
   /** Called when an event is collected, and again before it is delivered or when a newer one replaces it. */
-  onHeld: (event: UserEvent, isHeld: boolean) => void = () => {};
+  onBuffered: (event: UserEvent, isBuffered: boolean) => void = () => {};
   readonly #window: Coalescer;
   readonly #deliver: (event: UserEvent) => void;
   /** Compares the Lamport times of events. After the maximum, Lamport times continue at 0, so `<` would be wrong. */
@@ -62,28 +62,28 @@ export class UserCoalescer {
     // Serf has compared numbered events: each one that is not outdated is newer than all before it.
     const isNewest = event.id !== undefined && known?.every(({ id }) => id !== undefined);
     if (known === undefined || isNewest || this.#lamportClock.isLater(event.lTime, known[0]!.lTime)) {
-      for (const old of known ?? []) this.#hold(old, false);
+      for (const old of known ?? []) this.#setBuffered(old, false);
       // Numbered events keep the order of their sender, also across names.
       if (event.id !== undefined) this.#latest.delete(event.name);
       this.#latest.set(event.name, [event]);
-      this.#hold(event, true);
+      this.#setBuffered(event, true);
     } else if (known[0]!.lTime === event.lTime) {
       known.push(event);
-      this.#hold(event, true);
+      this.#setBuffered(event, true);
     }
   }
 
-  #hold(event: UserEvent, isHeld: boolean): void {
-    const sign = isHeld ? 1 : -1;
+  #setBuffered(event: UserEvent, isBuffered: boolean): void {
+    const sign = isBuffered ? 1 : -1;
     this.#count += sign;
     this.#bytes += sign * (event.name.length + (event.payload?.length ?? 0));
-    this.onHeld(event, isHeld);
+    this.onBuffered(event, isBuffered);
   }
 
   #flush(): void {
     const events = [...this.#latest.values()].flat();
     this.#latest.clear();
-    for (const event of events) this.#hold(event, false);
+    for (const event of events) this.#setBuffered(event, false);
     for (const event of events) this.#deliver(event);
   }
 }

@@ -4,7 +4,7 @@ import { LogLevel } from "../../base/ports.ts";
 import { isCertainEnd, type StatusReason } from "../../base/status_reason.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { eraseMember, type SerfEngine } from "../engine.ts";
-import { HeldLeaves } from "./held_leaves.ts";
+import { PendingLeaves } from "./pending_leaves.ts";
 import { encodeJoin, encodeLeave } from "./intent_messages.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { MemberStatus } from "../members/member.ts";
@@ -27,7 +27,7 @@ export class Intents {
   readonly #engine: SerfEngine;
   readonly #nodeEvents: NodeEvents;
   readonly #doubts: { onLeaving(): void };
-  readonly #held: HeldLeaves;
+  readonly #pendingLeaves: PendingLeaves;
   readonly #limiter: LogLimiter;
   readonly #writer = new MsgpackWriter(256);
 
@@ -36,11 +36,11 @@ export class Intents {
     this.#nodeEvents = nodeEvents;
     this.#doubts = doubts;
     this.#limiter = new LogLimiter(engine.clock, engine.logger, LOG_BURST, LOG_PER_SECOND);
-    this.#held = new HeldLeaves(engine);
+    this.#pendingLeaves = new PendingLeaves(engine);
   }
 
   stop(): void {
-    this.#held.stop();
+    this.#pendingLeaves.stop();
   }
 
   /** Handles a join message about `node`. @returns true if the message is new and must be passed on. */
@@ -71,7 +71,7 @@ export class Intents {
     }
     const stands = prune || reason.kind === "requested" || isCertainEnd(member.reason);
     if (!applyNews(this.#engine, member, stands ? "leaveStands" : "leaveIntent", reason, lTime)) return false;
-    if (member.status === MemberStatus.failed && !stands) this.#held.hold(node, reason);
+    if (member.status === MemberStatus.failed && !stands) this.#pendingLeaves.add(node, reason);
     if (member.status === MemberStatus.alive) this.#doubts.onLeaving();
     // A node never erases itself.
     if (prune && node !== localName) {

@@ -94,7 +94,7 @@ export class MemberDoubts {
     const about = this.#pickFailed();
     if (about === undefined || this.#replaced.has(about) && random.below(REPLACED_ONE_IN) > 0) return;
     const onPinged = (error?: Error) => error === undefined && this.#logAttempt(about);
-    memberlist.repair({ reason: "failed", about, holds: () => this.#isStill(about), onPinged });
+    memberlist.repair({ reason: "failed", about, persists: () => this.#isStill(about), onPinged });
   }
 
   /** As with HashiCorp's agents, the whole cluster tries each failed member about once per reconnect interval. */
@@ -109,7 +109,7 @@ export class MemberDoubts {
     if (about === undefined) return;
     this.#logAttempt(about);
     const onPinged = (error?: Error) => this.#onReconnectPinged(about, error);
-    memberlist.repair({ reason: "reconnect", about, holds: () => this.#isStill(about), onPinged });
+    memberlist.repair({ reason: "reconnect", about, persists: () => this.#isStill(about), onPinged });
   }
 
   #onReconnectPinged(member: MemberRecord, error?: Error): void {
@@ -149,7 +149,7 @@ export class MemberDoubts {
     this.onLeaving();
     const about = leaving[random.below(leaving.length)]!;
     const onPinged = (error?: Error) => isAbsent(error) && memberlist.suspect(about.name);
-    memberlist.repair({ reason: "leaving", about, holds: () => this.#isStill(about), onPinged });
+    memberlist.repair({ reason: "leaving", about, persists: () => this.#isStill(about), onPinged });
   }
 
   /** True if the member has kept its status, and the local node still takes part in the cluster. */

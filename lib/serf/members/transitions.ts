@@ -33,7 +33,7 @@ const TRANSITIONS = {
   nodeLeft:     ["leave",     left,      left,        left,     left  ],
   joinIntent:   ["join",      alive,     alive,       left,     failed],
   leaveIntent:  ["leave",     leaving,   leaving,     left,     failed],
-  // The member cannot refute its leave message, or has not done so in time (held_leaves.ts).
+  // The member cannot refute its leave message, or has not done so in time (pending_leaves.ts).
   leaveStands:  ["leave",     leaving,   leaving,     left,     left  ],
   // Another member lists it as failed. So that member has seen a join, and then the end.
   listedFailed: ["join",      alive,     alive,       failed,   failed],

@@ -14,14 +14,14 @@ const PLAIN: SavedEvent = {
   event: { type: "user", lTime: 12n, name: "deploy", payload: null, coalesce: false },
   sender: "",
   script: { hash: hashScript("deploy.sh"), command: "deploy.sh" },
-  isHeld: false,
+  isBuffered: false,
 };
 const NUMBERED: SavedEvent = {
   ...PLAIN,
   key: 2,
   event: { ...PLAIN.event, payload: encodeText("v1"), coalesce: true, id: { log: 5, number: 7, stamp: 9 } },
   sender: "n1",
-  isHeld: true,
+  isBuffered: true,
 };
 
 /** Each record has its own line, so that a mutation that breaks the JSON of one leaves the others. */

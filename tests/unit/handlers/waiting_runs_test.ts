@@ -337,7 +337,7 @@ Deno.test("a record keeps every byte of an event, and damaged records are counte
   const id = { log: 1, number: 2, stamp: 3 };
   const waiting = [null, new Uint8Array(0), Uint8Array.of(0, 255)].map((payload, key) => {
     const event = { type: "user", lTime: 2n ** 64n - 1n, name, payload, coalesce: true, id } as const;
-    return { key, event, sender: "b", script: { hash: "h", command: "x" }, isHeld: false };
+    return { key, event, sender: "b", script: { hash: "h", command: "x" }, isBuffered: false };
   });
   const records = JSON.parse(JSON.stringify(waiting.map(encodeWaiting)));
   const damaged = [

@@ -4,8 +4,8 @@ import type { TransportError } from "../../../lib/base/errors.ts";
 import type {
   ExchangeSink,
   ExchangeStream,
-  HeldStream,
-  HeldStreamSink,
+  IdleStream,
+  IdleStreamSink,
   Transport,
 } from "../../../lib/base/ports.ts";
 import { LogLimiter } from "../../../lib/base/log_limiter.ts";
@@ -109,11 +109,11 @@ export class FakeTransport implements Transport {
 }
 
 /** The connection of an exchange. */
-export class FakeStream implements ExchangeStream, HeldStream {
-  #sink: HeldStreamSink | undefined;
+export class FakeStream implements ExchangeStream, IdleStream {
+  #sink: IdleStreamSink | undefined;
   isClosed = false;
 
-  hold(sink: HeldStreamSink): HeldStream {
+  keepOpen(sink: IdleStreamSink): IdleStream {
     this.#sink = sink;
     return this;
   }
@@ -123,13 +123,13 @@ export class FakeStream implements ExchangeStream, HeldStream {
   }
 
   /** True if the stream is held and still open. */
-  get isHeld(): boolean {
+  get isKeptOpen(): boolean {
     return this.#sink !== undefined && !this.isClosed;
   }
 
   /** The other member closes the stream. */
   end(isGoodbye: boolean): void {
-    const sink = this.isHeld ? this.#sink : undefined;
+    const sink = this.isKeptOpen ? this.#sink : undefined;
     this.isClosed = true;
     sink?.onEnd(isGoodbye);
   }

@@ -10,7 +10,7 @@ const KIB = 1024;
 const LIMITS = { softBytesMax: 400 * KIB, hardBytesMax: 1000 * KIB };
 
 class Client implements BudgetedClient {
-  heldBytes = 0;
+  bufferedBytes = 0;
   transferredBytes = 0;
   isDropped = false;
   isGuest = false;
@@ -25,7 +25,7 @@ function scene(count: number) {
   const clients = Array.from({ length: count }, () => new Client());
   const accounts = clients.map((client) => budget.open(client));
   const hold = (i: number, kib: number) => {
-    clients[i]!.heldBytes = kib * KIB;
+    clients[i]!.bufferedBytes = kib * KIB;
     accounts[i]!.update();
   };
   const dropped = () => clients.flatMap((client, i) => client.isDropped ? [i] : []);
@@ -70,7 +70,7 @@ Deno.test("ClientBudget does not drop clients that moved data since the previous
   const { clock, clients, hold, dropped } = scene(2);
   hold(0, 300);
   hold(1, 300);
-  clients[0]!.heldBytes = 150 * KIB;
+  clients[0]!.bufferedBytes = 150 * KIB;
   clients[0]!.transferredBytes = clients[1]!.transferredBytes = 9;
   clock.expire();
   equal(clock.timers.size, 1);
@@ -117,7 +117,7 @@ async function stalledClients(count: number, limits = LIMITS) {
 Deno.test("RpcSession: clients that read nothing are dropped when the total is too large", async () => {
   const { backend, clock, context, talks } = await stalledClients(3);
   equal(context.counters.clientsDropped, 0);
-  const held = talks[0]!.session.heldBytes;
+  const held = talks[0]!.session.bufferedBytes;
   ok(held > 150 * KIB && held < 200 * KIB, `${held}`);
   talks[1]!.connection.fetch();
   talks[1]!.connection.isFetching = true;
@@ -151,8 +151,8 @@ Deno.test("RpcSession: queued records and incomplete requests count towards the 
   const talk = await Conversation.begun("", new FakeBackend(), context);
   const big = command("join", 2, { addresses: ["x".repeat(300 * KIB)], replay: false });
   await talk.say(big.subarray(0, 200 * KIB));
-  ok(talk.session.heldBytes >= 200 * KIB);
-  equal(context.budget.totalBytes, talk.session.heldBytes);
+  ok(talk.session.bufferedBytes >= 200 * KIB);
+  equal(context.budget.totalBytes, talk.session.bufferedBytes);
   equal(talk.session.transferredBytes > 200 * KIB, true);
   await talk.say(big.subarray(200 * KIB));
   equal(context.budget.totalBytes, 0);
@@ -161,7 +161,7 @@ Deno.test("RpcSession: queued records and incomplete requests count towards the 
   const source = { seq: 5, queued: 0, isStopped: false };
   for (let i = 0; i < 8; i++) talk.session.outbox.offer(source, new Uint8Array(100 * KIB));
   await settle();
-  const held = talk.session.heldBytes;
+  const held = talk.session.bufferedBytes;
   ok(held >= 800 * KIB, `${held}`);
   equal(context.budget.totalBytes, held);
   talk.session.close();

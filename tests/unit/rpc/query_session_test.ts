@@ -127,7 +127,7 @@ Deno.test("RpcSession: query sends results between other replies, and one final 
   await talk.hangUp();
   second!.onAck("late");
   second!.onDone();
-  equal(talk.session.heldBytes, 0);
+  equal(talk.session.bufferedBytes, 0);
   equal(talk.connection.fetched().length, 0);
 });
 

@@ -20,7 +20,7 @@ function watching(size = 3, options: Partial<MemberlistOptions> = {}): { world: 
   world.stopAnswering();
   const stream = new FakeStream();
   world.exchange(FROM, ping({ node: "me", sourceNode: "other", hold: true }), stream);
-  ok(stream.isHeld);
+  ok(stream.isKeptOpen);
   return { world, stream };
 }
 

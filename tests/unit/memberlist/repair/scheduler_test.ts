@@ -38,11 +38,11 @@ function fixture() {
 
 Deno.test("repair: a push/pull follows a ping only after an ack, and only while the doubt holds", () => {
   const f = fixture();
-  let holds = true;
-  for (const port of [1, 2, 3]) f.report("failed", port, { holds: () => holds });
+  let persists = true;
+  for (const port of [1, 2, 3]) f.report("failed", port, { persists: () => persists });
   f.pings[0]!(new Error("no ack"));
   f.pings[1]!();
-  holds = false;
+  persists = false;
   f.pings[2]!();
   deepEqual(f.exchanged, [2]);
 });

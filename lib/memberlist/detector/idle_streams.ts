@@ -6,7 +6,7 @@
  *
  * Inputs: ticks, requests of other members, ended streams. Output: members that lost their stream without a goodbye.
  */
-import type { ExchangeStream, HeldStream } from "../../base/ports.ts";
+import type { ExchangeStream, IdleStream } from "../../base/ports.ts";
 import type { Parts } from "../membership/parts.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import { isGone, type NodeState, NodeStatus } from "../state/node_state.ts";
@@ -35,21 +35,21 @@ const FAILURES_MAX = 10;
 const RETRY_MS = 600_000;
 
 /** An open stream. This member closes it at `untilMs`, in monotonic milliseconds. */
-interface Held {
-  readonly stream: HeldStream;
+interface Entry {
+  readonly stream: IdleStream;
   readonly untilMs: number;
 }
 
 /** Opens and accepts idle streams, and reports streams that the other member did not close on purpose. */
-export class HeldStreams {
+export class IdleStreams {
   readonly #parts: Parts;
   readonly #engine: MemberlistEngine;
   readonly #onLost: (name: string) => void;
   /**
    * The streams that this member has opened (at most OPENED_MAX) and accepted (at most ACCEPTED_MAX), by member name.
    */
-  readonly #opened = new Map<string, Held>();
-  readonly #accepted = new Map<string, Held>();
+  readonly #opened = new Map<string, Entry>();
+  readonly #accepted = new Map<string, Entry>();
   readonly #isCandidate = (node: NodeState) =>
     node.status === NodeStatus.alive && node !== this.#engine.local && !this.#opened.has(node.name);
   #isRunning: boolean;
@@ -101,7 +101,7 @@ export class HeldStreams {
     const node = table.get(name);
     const hasRoom = this.#accepted.size < ACCEPTED_MAX || this.#accepted.has(name);
     if (!this.#isRunning || !hasRoom || node === undefined || node === local || isGone(node)) return false;
-    this.#hold(this.#accepted, name, stream, ACCEPTED_MS);
+    this.#keep(this.#accepted, name, stream, ACCEPTED_MS);
     return true;
   }
 
@@ -113,20 +113,20 @@ export class HeldStreams {
       this.#isOpening = false;
       if (stream === undefined) return;
       const lastsMs = RENEWAL_MIN_MS + this.#engine.random.uniform() * RENEWAL_SPREAD_MS;
-      this.#hold(this.#opened, node.name, stream, lastsMs);
+      this.#keep(this.#opened, node.name, stream, lastsMs);
       // If stop() was called during the ping, close the new stream.
       if (!this.#isRunning) this.#closeExpired(Infinity);
     });
   }
 
-  #hold(streams: Map<string, Held>, name: string, stream: ExchangeStream, lastsMs: number): void {
+  #keep(streams: Map<string, Entry>, name: string, stream: ExchangeStream, lastsMs: number): void {
     const onEnd = (isGoodbye: boolean) => {
       streams.delete(name);
       this.#failures = 0;
       if (!isGoodbye) this.#onLost(name);
     };
     streams.get(name)?.stream.close();
-    streams.set(name, { stream: stream.hold({ onEnd }), untilMs: this.#engine.clock.nowMs() + lastsMs });
+    streams.set(name, { stream: stream.keepOpen({ onEnd }), untilMs: this.#engine.clock.nowMs() + lastsMs });
     this.#failures = 0;
   }
 

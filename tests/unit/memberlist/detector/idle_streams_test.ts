@@ -27,10 +27,10 @@ function askedBy({ request }: OpenedExchange): string {
 }
 
 /** Answers like a member that holds the stream. */
-function hold({ sink }: OpenedExchange): FakeStream {
+function keepOpen({ sink }: OpenedExchange): FakeStream {
   const stream = new FakeStream();
   sink.onReply(encode((writer) => encodeAck(writer, 0, null, true)), stream);
-  ok(stream.isHeld);
+  ok(stream.isKeptOpen);
   return stream;
 }
 
@@ -40,19 +40,19 @@ function holdAll(world: World): { names: string[]; streams: FakeStream[] } {
   const streams: FakeStream[] = [];
   world.transport.onOpened = (exchange) => {
     names.push(askedBy(exchange));
-    world.clock.arm(new Timer(() => streams.push(hold(exchange))), 1);
+    world.clock.arm(new Timer(() => streams.push(keepOpen(exchange))), 1);
     return true;
   };
   return { names, streams };
 }
 
 /** Another member asks to hold its stream. @returns the stream, and the field Hold of the ack. */
-function ask(world: World, sourceNode: string): { stream: FakeStream; isHeld: boolean } {
+function ask(world: World, sourceNode: string): { stream: FakeStream; isKeptOpen: boolean } {
   const stream = new FakeStream();
   const reply = world.exchange(FROM, ping({ node: "me", seqNo: 7, sourceNode, hold: true }), stream);
-  const { hold: isHeld } = messagesOf(reply!)[0]!.ack!;
-  equal(stream.isHeld, isHeld);
-  return { stream, isHeld };
+  const { hold: isKeptOpen } = messagesOf(reply!)[0]!.ack!;
+  equal(stream.isKeptOpen, isKeptOpen);
+  return { stream, isKeptOpen };
 }
 
 Deno.test("held streams: an agent asks three members to hold a stream, one member per probe interval", () => {
@@ -90,7 +90,7 @@ Deno.test("held streams: if a member does not hold the stream, another is asked;
   equal(exchanges.length, 10);
   world.runFor(2 * MINUTE_MS);
   equal(exchanges.length, 11);
-  hold(exchanges.at(-1)!);
+  keepOpen(exchanges.at(-1)!);
   world.runFor(1000);
   equal(exchanges.length, 12, "as before after one that holds");
 });
@@ -112,7 +112,7 @@ Deno.test("held streams: a stream is also replaced if the only other candidate i
   let stream = new FakeStream();
   world.transport.onOpened = (exchange) => {
     const answer = () => {
-      if (askedBy(exchange) === "n2") stream = hold(exchange);
+      if (askedBy(exchange) === "n2") stream = keepOpen(exchange);
       else exchange.sink.onReply(ack(0), new FakeStream());
     };
     world.clock.arm(new Timer(answer), 1);
@@ -122,7 +122,7 @@ Deno.test("held streams: a stream is also replaced if the only other candidate i
   let heldSeconds = 0;
   for (let i = 0; i < 3600; i++) {
     world.runFor(1000);
-    if (stream.isHeld) heldSeconds++;
+    if (stream.isKeptOpen) heldSeconds++;
   }
   ok(heldSeconds > 0.9 * 3600, `${heldSeconds} s of an hour`);
 });
@@ -134,29 +134,29 @@ Deno.test("held streams: the member that opened a stream replaces it after two t
   equal(names.length, 3);
   world.runFor(MINUTE_MS + 10_000);
   equal(names.length, 6);
-  deepEqual(streams.map(({ isHeld }) => isHeld), [false, false, false, true, true, true]);
+  deepEqual(streams.map(({ isKeptOpen }) => isKeptOpen), [false, false, false, true, true, true]);
 });
 
 Deno.test("held streams: the member that holds a stream for another member closes it after five minutes", () => {
   const world = worldOf(3);
   holdAll(world);
-  const { stream, isHeld } = ask(world, "n2");
-  ok(isHeld);
+  const { stream, isKeptOpen } = ask(world, "n2");
+  ok(isKeptOpen);
   world.runFor(5 * MINUTE_MS - 1);
-  ok(stream.isHeld);
+  ok(stream.isKeptOpen);
   world.runFor(1001);
-  ok(!stream.isHeld);
+  ok(!stream.isKeptOpen);
 });
 
 Deno.test("held streams: an agent holds at most one stream for each alive member, and 29 in total", () => {
   const world = worldOf(40);
   const { stream } = ask(world, "n2");
-  ok(ask(world, "n2").isHeld);
-  ok(!stream.isHeld, "the newer one replaces the older one");
-  for (const name of ["nobody", "me", ""]) equal(ask(world, name).isHeld, false);
-  for (let i = 3; i <= 30; i++) ok(ask(world, `n${i}`).isHeld);
-  equal(ask(world, "n31").isHeld, false);
-  ok(ask(world, "n30").isHeld);
+  ok(ask(world, "n2").isKeptOpen);
+  ok(!stream.isKeptOpen, "the newer one replaces the older one");
+  for (const name of ["nobody", "me", ""]) equal(ask(world, name).isKeptOpen, false);
+  for (let i = 3; i <= 30; i++) ok(ask(world, `n${i}`).isKeptOpen);
+  equal(ask(world, "n31").isKeptOpen, false);
+  ok(ask(world, "n30").isKeptOpen);
 });
 
 Deno.test("held streams: a ping over TCP without the field Hold is answered, and its stream is not held", () => {
@@ -164,7 +164,7 @@ Deno.test("held streams: a ping over TCP without the field Hold is answered, and
   const stream = new FakeStream();
   const reply = world.exchange(FROM, ping({ node: "me", seqNo: 7, sourceNode: "n2" }), stream);
   deepEqual(messagesOf(reply!)[0]!.ack, { seqNo: 7, payload: null, hold: false, answer: null });
-  equal(stream.isHeld, false);
+  equal(stream.isKeptOpen, false);
 });
 
 Deno.test("held streams: leave() and stop() close all held streams, and no more are opened", () => {
@@ -172,14 +172,14 @@ Deno.test("held streams: leave() and stop() close all held streams, and no more 
     const world = worldOf(10);
     const { exchanges } = world.transport;
     world.runFor(1000);
-    const opened = hold(exchanges[0]!);
+    const opened = keepOpen(exchanges[0]!);
     const { stream } = ask(world, "n2");
     world.runFor(1000);
     if (end === "leave") world.memberlist.leave(1000, () => {});
     else world.memberlist.stop();
-    deepEqual([opened.isHeld, stream.isHeld], [false, false]);
+    deepEqual([opened.isKeptOpen, stream.isKeptOpen], [false, false]);
     if (end === "stop") continue;
-    equal(ask(world, "n3").isHeld, false);
+    equal(ask(world, "n3").isKeptOpen, false);
     const late = new FakeStream();
     exchanges[1]!.sink.onReply(encode((writer) => encodeAck(writer, 0, null, true)), late);
     ok(late.isClosed, "one that was under way gets its goodbye too");

@@ -29,7 +29,7 @@ async function exchange(world: TransportWorld, held: "both" | "opener" | "peer")
 }
 
 /** Registers these tests. */
-export function heldStreamContract(test: Register): void {
+export function idleStreamContract(test: Register): void {
   test("a held stream stays open after the exchange's deadline", async (world) => {
     const { atOpener, atPeer } = await exchange(world, "both");
     await world.pass(60_000);

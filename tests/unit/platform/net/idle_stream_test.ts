@@ -1,17 +1,17 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
-import type { ExchangeStream, HeldStream, HeldStreamSink } from "../../../../lib/base/ports.ts";
+import type { ExchangeStream, IdleStream, IdleStreamSink } from "../../../../lib/base/ports.ts";
 import { closeAll, EchoSink, message, Outcome, readToEnd, until, World } from "../fakes.ts";
 import { nextTurn, PATIENCE_MS } from "../../../../lab/waiting.ts";
 
 /** Answers like {@linkcode EchoSink}, and holds every stream. */
-class HoldingSink extends EchoSink implements HeldStreamSink {
-  readonly streams: HeldStream[] = [];
+class HoldingSink extends EchoSink implements IdleStreamSink {
+  readonly streams: IdleStream[] = [];
   readonly ends: boolean[] = [];
   onEndHook: () => void = () => {};
 
   override onExchange(...[from, request, stream]: Parameters<EchoSink["onExchange"]>): Uint8Array | null {
-    this.streams.push(stream.hold(this));
+    this.streams.push(stream.keepOpen(this));
     return super.onExchange(from, request, stream);
   }
 
@@ -22,11 +22,11 @@ class HoldingSink extends EchoSink implements HeldStreamSink {
 }
 
 /** Holds the stream of its exchange. */
-class HoldingOutcome extends Outcome implements HeldStreamSink {
+class HoldingOutcome extends Outcome implements IdleStreamSink {
   readonly ends: boolean[] = [];
 
   override onReply(reply: Uint8Array | null, stream?: ExchangeStream): void {
-    stream?.hold(this);
+    stream?.keepOpen(this);
     super.onReply(reply);
   }
 
@@ -56,7 +56,7 @@ async function readReply(conn: Deno.Conn, length: number): Promise<void> {
   for (let count = 0; count < length;) count += (await conn.read(buffer))!;
 }
 
-Deno.test("HeldStream: bytes of any number and value from the peer are one goodbye, and end the stream", async () => {
+Deno.test("IdleStream: bytes of any number and value from the peer are one goodbye, and end the stream", async () => {
   await withHolder("127.0.101.20", async ({ world, sink }) => {
     const conn = await world.dial();
     await conn.write(message(1));
@@ -73,7 +73,7 @@ Deno.test("HeldStream: bytes of any number and value from the peer are one goodb
   });
 });
 
-Deno.test("HeldStream: a goodbye together with the request is recognized", async () => {
+Deno.test("IdleStream: a goodbye together with the request is recognized", async () => {
   await withHolder("127.0.101.21", async ({ world, sink }) => {
     const conn = await world.dial();
     await conn.write(Uint8Array.of(...message(1), 0));
@@ -83,7 +83,7 @@ Deno.test("HeldStream: a goodbye together with the request is recognized", async
   });
 });
 
-Deno.test("HeldStream: a goodbye together with the reply is recognized; a reset is not a goodbye", async () => {
+Deno.test("IdleStream: a goodbye together with the reply is recognized; a reset is not a goodbye", async () => {
   const world = new World("127.0.101.22");
   const listener = Deno.listen({ hostname: "127.0.101.23", port: 0 });
   const address = Address.fromHost("127.0.101.23", listener.addr.port);
@@ -106,8 +106,8 @@ Deno.test("HeldStream: a goodbye together with the reply is recognized; a reset 
   }
 });
 
-Deno.test("HeldStream: held streams do not count towards the limit of open streams, and are never evicted", async () => {
-  // With this limit, at most two streams can be open that are not held.
+Deno.test("IdleStream: idle streams do not count towards the limit of open streams, and are never evicted", async () => {
+  // With this limit, at most two streams can be open that are not idle.
   await withHolder("127.0.101.24", async ({ world, sink }) => {
     const conns: Deno.Conn[] = [];
     for (let i = 0; i < 6; i++) {
@@ -125,7 +125,7 @@ Deno.test("HeldStream: held streams do not count towards the limit of open strea
   }, 3);
 });
 
-Deno.test("HeldStream: an error of a sink is reported, and ends its stream", async () => {
+Deno.test("IdleStream: an error of a sink is reported, and ends its stream", async () => {
   const sink = new HoldingSink();
   const world = new World("127.0.101.25", 300, sink);
   sink.answer = () => {
@@ -158,18 +158,18 @@ const faults = new FaultHook();
 const transport = new DenoTransport("127.0.101.27", 0, { tcpTimeoutMs: 1000 }, new SystemClock(faults), faults);
 class Holder extends Outcome {
   onReply(reply, stream) {
-    const held = stream.hold({ onEnd() {} });
+    const idle = stream.keepOpen({ onEnd() {} });
     setTimeout(() => { ENDING }, 20);
   }
 }
 transport.openExchange(Address.fromHost("127.0.101.26", PORT), message(1), ${PATIENCE_MS}, new Holder());
 `;
 
-Deno.test("HeldStream: the end of the peer's process is reported at once, and whether it sent a goodbye", async () => {
+Deno.test("IdleStream: the end of the peer's process is reported at once, and whether it sent a goodbye", async () => {
   await withHolder("127.0.101.26", async ({ world, sink }) => {
     const cases: [string, boolean][] = [
-      ["held.close(); Deno.exit(0);", true],
-      ["held.close(); transport.close(); Deno.exit(0);", true],
+      ["idle.close(); Deno.exit(0);", true],
+      ["idle.close(); transport.close(); Deno.exit(0);", true],
       ["Deno.exit(0);", false],
       ['Deno.kill(Deno.pid, "SIGKILL");', false],
     ];

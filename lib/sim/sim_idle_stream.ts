@@ -1,6 +1,6 @@
 /** A simulated connection that stays open after a request and its reply. */
 import { assert } from "../base/assert.ts";
-import type { ExchangeStream, HeldStream, HeldStreamSink } from "../base/ports.ts";
+import type { ExchangeStream, IdleStream, IdleStreamSink } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { LinkConditions, ResetEnds } from "./faults.ts";
 import type { SimHost } from "./sim_host.ts";
@@ -18,19 +18,19 @@ const LINGER_MS = 100_000;
 type Ending = "goodbye" | "closed";
 
 /**
- * One end of a simulated connection. It closes after the reply, unless the core has called {@linkcode hold}. A held end
+ * One end of a simulated connection. It closes after the reply, unless the core has called {@linkcode keepOpen}. An idle end
  * closes when the core closes it or the process ends. The other end is then notified.
  *
  * A blocked process is notified when it runs again. A notification that is lost at random is sent again. After a
  * firewall has deleted the connection from its table, an end is notified only if the firewall sends it a TCP reset.
  */
-export class SimStreamEnd implements ExchangeStream, HeldStream, OpenConnection {
+export class SimStreamEnd implements ExchangeStream, IdleStream, OpenConnection {
   readonly #world: StreamWorld;
   readonly #host: SimHost;
   readonly #process: SimProcess;
   readonly #notifyTimer = new Timer(() => this.#notify());
   #far!: SimStreamEnd;
-  #sink: HeldStreamSink | undefined = undefined;
+  #sink: IdleStreamSink | undefined = undefined;
   #isOpen = true;
   #isForgotten = false;
   /** How the other end was closed; undefined until this end is notified. */
@@ -55,9 +55,12 @@ export class SimStreamEnd implements ExchangeStream, HeldStream, OpenConnection 
     return [a, b];
   }
 
-  hold(sink: HeldStreamSink): HeldStream {
-    assert(this.#isOpen && this.#sink === undefined, "a stream is held once, during the call that passed it");
-    this.#world.counters.streamsHeld++;
+  keepOpen(sink: IdleStreamSink): IdleStream {
+    assert(
+      this.#isOpen && this.#sink === undefined,
+      "a stream is kept open once, during the call that passed it",
+    );
+    this.#world.counters.streamsKeptOpen++;
     this.#sink = sink;
     this.#process.connections.add(this);
     if (this.#farEnding !== undefined) this.#process.arm(this.#notifyTimer, 0);
@@ -75,7 +78,7 @@ export class SimStreamEnd implements ExchangeStream, HeldStream, OpenConnection 
   }
 
   /**
-   * Closes this end if the core has not called {@linkcode hold}. Must be called after the core has received the request
+   * Closes this end if the core has not called {@linkcode keepOpen}. Must be called after the core has received the request
    * or the reply.
    * @param isSeen true if the other end is notified together with the reply; false if it is notified later.
    */

@@ -8,9 +8,9 @@ import type { SerfEngine } from "../engine.ts";
 import { applyNews } from "../members/transitions.ts";
 
 /** The time for a refutation, in probe intervals. A node that was cut off pings a failed member once in each. */
-const HELD_INTERVALS = 3;
+const REFUTE_INTERVALS = 3;
 
-export class HeldLeaves {
+export class PendingLeaves {
   readonly #engine: SerfEngine;
   /** By the name of a member. So there are at most as many as members have been listed in that time. */
   readonly #timers = new Map<string, Timer>();
@@ -19,7 +19,7 @@ export class HeldLeaves {
     this.#engine = engine;
   }
 
-  hold(name: string, reason: StatusReason): void {
+  add(name: string, reason: StatusReason): void {
     const { clock, options, table } = this.#engine;
     if (this.#timers.has(name)) return;
     const timer = new Timer(() => {
@@ -28,7 +28,7 @@ export class HeldLeaves {
       if (member?.lastIntent === "leave") applyNews(this.#engine, member, "leaveStands", reason);
     });
     this.#timers.set(name, timer);
-    clock.arm(timer, HELD_INTERVALS * options.memberlist.probeIntervalMs);
+    clock.arm(timer, REFUTE_INTERVALS * options.memberlist.probeIntervalMs);
   }
 
   stop(): void {

@@ -46,7 +46,7 @@ Deno.test("SimProcess.kill() ends the held streams of the process, and the other
   deepEqual(a.holder.ends, []);
   clock.runFor(1);
   deepEqual([a.holder.ends, b.holder.ends], [[false], []]);
-  deepEqual([network.counters.streamsHeld, network.counters.streamsEnded], [2, 1]);
+  deepEqual([network.counters.streamsKeptOpen, network.counters.streamsEnded], [2, 1]);
 });
 
 Deno.test("held streams: a blocked process keeps its held streams, and sees the end of one only when it runs again", () => {

@@ -1,6 +1,6 @@
 /** A connection that stays open after its exchange, so that this node notices at once when the peer's process ends. */
 import { assert } from "../../base/assert.ts";
-import type { ExchangeStream, HeldStream, HeldStreamSink } from "../../base/ports.ts";
+import type { ExchangeStream, IdleStream, IdleStreamSink } from "../../base/ports.ts";
 import type { FaultHook } from "../faults.ts";
 import type { Connection } from "./sockets.ts";
 import { closeQuietly } from "./stream_io.ts";
@@ -11,18 +11,18 @@ const GOODBYE = new Uint8Array(1);
 /**
  * The connection of an exchange. It can stay open after the exchange. The states:
  * ```
- * offered --hold()--> held --close(), drop(), a byte or the end of the stream--> ended
+ * offered --keepOpen()--> idle --close(), drop(), a byte or the end of the stream--> ended
  * ```
  * The code that handles the request or the reply receives this object. To keep the connection open, this code calls
- * {@linkcode hold}.
+ * {@linkcode keepOpen}.
  *
- * A member that closes a held connection on purpose sends one byte first. This byte is the goodbye.
+ * A member that closes an idle connection on purpose sends one byte first. This byte is the goodbye.
  */
-export class HoldableConnection implements ExchangeStream, HeldStream {
+export class KeepableConnection implements ExchangeStream, IdleStream {
   readonly #conn: Connection;
   readonly #faults: FaultHook;
-  /** Is notified when the stream has ended. Set by {@linkcode hold}. */
-  #sink: HeldStreamSink | undefined = undefined;
+  /** Is notified when the stream has ended. Set by {@linkcode keepOpen}. */
+  #sink: IdleStreamSink | undefined = undefined;
 
   /** @param faults receives the errors that callbacks throw. */
   constructor(conn: Connection, faults: FaultHook) {
@@ -30,12 +30,12 @@ export class HoldableConnection implements ExchangeStream, HeldStream {
     this.#faults = faults;
   }
 
-  get isHeld(): boolean {
+  get isKeptOpen(): boolean {
     return this.#sink !== undefined;
   }
 
-  hold(sink: HeldStreamSink): HeldStream {
-    assert(this.#sink === undefined, "a stream is held once");
+  keepOpen(sink: IdleStreamSink): IdleStream {
+    assert(this.#sink === undefined, "a stream is kept open once");
     this.#sink = sink;
     return this;
   }
@@ -55,7 +55,7 @@ export class HoldableConnection implements ExchangeStream, HeldStream {
   }
 
   /**
-   * Waits until the stream ends, and then calls the callback that {@linkcode hold} has stored. Never rejects.
+   * Waits until the stream ends, and then calls the callback that {@linkcode keepOpen} has stored. Never rejects.
    * @param hasMore true if the peer's goodbye has already arrived, directly after the message.
    */
   async watch(hasMore: boolean): Promise<void> {
