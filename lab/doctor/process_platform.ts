@@ -96,7 +96,7 @@ export class ProcessPlatform extends FakePlatform {
       bound: Address.fromHost(host, port),
       listener,
       datagrams,
-      overdueTurn: () => undefined,
+      overdueYield: () => undefined,
     });
   }
 

@@ -175,7 +175,7 @@ export class Agent {
     for (const event of this.handlers.restore()) outlet.onEvent(event);
   }
 
-  /** The checks start in the same turn, so that a hold comes before their first results. */
+  /** The checks start in the same turn of the event loop, so that a hold comes before their first results. */
   #startDeployments(
     { serf, tags, retainedStorage, recordStorage, extras, fileSupport }: StartedSerf,
     platform: Platform,

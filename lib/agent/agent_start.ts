@@ -222,7 +222,7 @@ function keySaver(
   return (keys, done) => {
     // Each write has the newest keys. So they reach the file even if their own write is refused.
     newest = keys;
-    void disk.inTurn(path, () => writeKeyringFile(path, newest, files)).then(() => done(), done);
+    void disk.enqueue(path, () => writeKeyringFile(path, newest, files)).then(() => done(), done);
   };
 }
 

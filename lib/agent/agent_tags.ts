@@ -147,7 +147,7 @@ export class AgentTags {
     };
     if (tagsFile === "") return await apply(newTags());
     let gossiped: Promise<void> | undefined;
-    await this.#disk.inTurn(tagsFile, async () => {
+    await this.#disk.enqueue(tagsFile, async () => {
       const tags = newTags();
       if (tags !== this.#own) await this.#write(tags);
       // The next change does not wait for the gossip.

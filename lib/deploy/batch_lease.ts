@@ -67,7 +67,7 @@ export class BatchLease {
 
   /** Gets the lease from all arbiters, or from none. @returns the lease that stands in the way, behind which this one waits. */
   take(claims: readonly string[], canStart: boolean): Promise<Lease | undefined> {
-    return this.#inTurn(async () => {
+    return this.#serially(async () => {
       this.#lease = { ...this.#lease, claims, canStart };
       const answers = await this.#askArbiters(true);
       const [member, refusal] = [...answers].find(([, facts]) => isRefusal(facts)) ?? [];
@@ -108,12 +108,12 @@ export class BatchLease {
   /** Gives the lease back, or leaves its queue. */
   release(): Promise<void> {
     this.#state = NO_BATCH;
-    return this.#inTurn(() => this.#release());
+    return this.#serially(() => this.#release());
   }
 
   #renew(): Promise<void> {
     this.#renewedMs = this.#parts.clock.nowMs();
-    return this.#inTurn(async () => {
+    return this.#serially(async () => {
       if (this.#state.claims.length === 0) return;
       const answers = [...(await this.#askArbiters(false)).values()];
       if (this.#state.claims.length === 0) return;
@@ -154,7 +154,7 @@ export class BatchLease {
     );
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+  #serially<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#requests.then(work);
     this.#requests = result;
     return result;

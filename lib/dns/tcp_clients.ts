@@ -70,7 +70,9 @@ export class TcpClients {
     try {
       this.#clock.arm(idle, IDLE_MS);
       for await (const request of requestsOf(connection, onEvicted)) {
-        for (let turn = this.#sockets.overdueTurn(); turn; turn = this.#sockets.overdueTurn()) await turn;
+        for (let yielded = this.#sockets.overdueYield(); yielded; yielded = this.#sockets.overdueYield()) {
+          await yielded;
+        }
         // A reload can have changed the allowed networks.
         const reply = this.#service.admits(from) ? this.#service.answer(request) : undefined;
         if (reply === undefined || connection.isClosed) break;

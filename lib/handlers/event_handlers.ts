@@ -366,11 +366,11 @@ export class EventHandlers {
   /** Starts the script for waiting events, oldest first, until `parallel` processes of the script are running. */
   #startWaiting(queue: ScriptQueue): void {
     while (!this.#isClosed && queue.canStart) {
-      const turn = queue.waiting[0]!.watcher?.turn() ?? "start";
-      if (turn === "wait") return;
+      const admission = queue.waiting[0]!.watcher?.admit() ?? "start";
+      if (admission === "wait") return;
       const run = queue.take();
       const start = { run, undo: () => {} };
-      if (turn === "skip") {
+      if (admission === "skip") {
         if (run.saved !== undefined) this.#saved?.remove(run.saved);
         continue;
       }

@@ -18,7 +18,7 @@ export interface RunEnd {
   readonly isRestarting?: boolean;
 }
 
-export type Turn = "start" | "wait" | "skip";
+export type Admission = "start" | "wait" | "skip";
 
 /** Follows one run. */
 export interface RunWatcher {
@@ -28,8 +28,8 @@ export interface RunWatcher {
    * Asked when the run is the next one. After `wait`, the whole queue waits for `EventHandlers.startAll`. What it saves as
    * a note is on the disk before the script runs.
    */
-  turn(): Turn;
-  /** Further variables for the script. Asked after `turn` has said `start`. */
+  admit(): Admission;
+  /** Further variables for the script. Asked after `admit` has said `start`. */
   env(): Readonly<Record<string, string>>;
   /** @param chunk is valid only during the call. */
   onOutput(chunk: Uint8Array): void;

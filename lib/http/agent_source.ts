@@ -1,6 +1,6 @@
 /** Connects the HTTP server of an agent with the agent. Both run in the same process. */
 import { FilterCheck } from "../support/regex/filter_check.ts";
-import { Turns } from "../support/turns.ts";
+import { ListPacer } from "../support/list_pacer.ts";
 import { ipText, joinHostPort } from "../base/address.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { encodeBase64 } from "../base/go_base64.ts";
@@ -50,7 +50,7 @@ export class AgentSource implements ClusterSource {
   readonly #clock: SourceClock;
   readonly #isJoining: () => boolean;
   readonly #expressions: FilterCheck;
-  readonly #turns: Turns;
+  readonly #pacer: ListPacer;
 
   /** @param isJoining true while the agent tries to join its cluster for the first time. */
   constructor(agent: HttpBackend, clock: SourceClock, isJoining: () => boolean) {
@@ -58,7 +58,7 @@ export class AgentSource implements ClusterSource {
     this.#clock = clock;
     this.#isJoining = isJoining;
     this.#expressions = new FilterCheck(clock);
-    this.#turns = new Turns(clock);
+    this.#pacer = new ListPacer(clock);
   }
 
   async deployed(name: string, withHistory: boolean): Promise<Deployed> {
@@ -92,7 +92,7 @@ export class AgentSource implements ClusterSource {
   }
 
   coordinates(): Promise<readonly MemberCoordinate[]> {
-    return this.#turns.take(() =>
+    return this.#pacer.run(() =>
       this.#agent.members().flatMap(({ name }) => {
         const known = this.#agent.coordinateOf(name);
         return known === undefined ? [] : [{ name, ...known, vec: [...known.vec] }];

@@ -12,7 +12,7 @@ const NS_PER_MS = 1_000_000;
 export class AgentQueries {
   readonly #logger: Logger;
   readonly #expressions: FilterCheck;
-  /** The calls that the agent runs. They end with the connection. `CallTurns` bounds their number. */
+  /** The calls that the agent runs. They end with the connection. `CallQueue` bounds their number. */
   readonly #running = new Set<Results>();
 
   constructor(clock: Clock, logger: Logger) {

@@ -3,7 +3,7 @@
  * acknowledged it. So a slow handler does not slow the calls down, but an overloaded member or network does.
  */
 import { BURST_MEMBERS_MAX, type QueryParams } from "../serf/queries/query_sender.ts";
-import type { Load, Turn } from "./call_turns.ts";
+import type { Load, Ticket } from "./call_queue.ts";
 
 /** For how long a call is fresh without acks. This allows the 100 short queries a second that gossip carries. */
 const FRESH_MS = 80;
@@ -39,22 +39,22 @@ export function paced(params: QueryParams, others: number): QueryParams {
 
 /** Keeps a call fresh until all its members have acknowledged or answered it. */
 export class Arrival {
-  readonly #turn: Turn;
+  readonly #ticket: Ticket;
   readonly #hasAcks: boolean;
   #awaited = new Set<string>();
 
-  constructor(turn: Turn, hasAcks: boolean) {
-    this.#turn = turn;
+  constructor(ticket: Ticket, hasAcks: boolean) {
+    this.#ticket = ticket;
     this.#hasAcks = hasAcks;
   }
 
   onAsked(names: readonly string[]): void {
     this.#awaited = new Set(names);
     const waitMs = names.length <= BURST_MEMBERS_MAX ? ACKS_MS : GOSSIP_ACKS_MS;
-    if (this.#hasAcks) this.#turn.keepFresh(Math.ceil(names.length * WEIGHT_PER_MEMBER), waitMs);
+    if (this.#hasAcks) this.#ticket.keepFresh(Math.ceil(names.length * WEIGHT_PER_MEMBER), waitMs);
   }
 
   onAck(from: string): void {
-    if (this.#awaited.delete(from) && this.#awaited.size === 0) this.#turn.onArrived();
+    if (this.#awaited.delete(from) && this.#awaited.size === 0) this.#ticket.onArrived();
   }
 }

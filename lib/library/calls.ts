@@ -5,7 +5,7 @@ import type { RunningQuery } from "../serf/queries/query_collector.ts";
 import type { QueryParams } from "../serf/queries/query_sender.ts";
 import { AsyncQueue } from "./async_queue.ts";
 import { Arrival, loadOf, paced } from "./call_pace.ts";
-import { CallTurns } from "./call_turns.ts";
+import { CallQueue } from "./call_queue.ts";
 import type { Answer, QueryOptions, RequestOptions } from "./cluster.ts";
 import { coded, requestError } from "./error_codes.ts";
 import { keptPayload, textOfPayload } from "./payload.ts";
@@ -50,7 +50,7 @@ interface Caller {
 
 export class Calls {
   readonly counts = { queriesSent: 0, requestsSent: 0, requestsFailed: 0 };
-  readonly turns: CallTurns;
+  readonly queue: CallQueue;
   readonly #clock: Clock;
   readonly #send: SendCall;
   /** The calls that wait or run. The program decides how many there are. */
@@ -60,7 +60,7 @@ export class Calls {
   constructor(clock: Clock, send: SendCall) {
     this.#clock = clock;
     this.#send = send;
-    this.turns = new CallTurns(clock);
+    this.queue = new CallQueue(clock);
   }
 
   /** @throws the error of the sending function, if the query need not wait. Otherwise, its loop throws it. */
@@ -132,7 +132,7 @@ export class Calls {
   /** Ends all calls. Requests throw `error`, and the loops over queries end. */
   close(error: Error): void {
     this.#closed = error;
-    this.turns.stop();
+    this.queue.stop();
     for (const [results, { params }] of this.#open) {
       if (params.isRequest) results.onError(error);
       else results.onDone();
@@ -152,8 +152,8 @@ export class Calls {
       forget();
       running?.cancel();
       caller.onEnd(end);
-      // A call that cannot be cancelled keeps its turn until its end.
-      if (running !== undefined || !isSent) turn.cancel();
+      // A call that cannot be cancelled keeps its ticket until its end.
+      if (running !== undefined || !isSent) ticket.cancel();
     };
     const results: Results = {
       get isOver() {
@@ -169,19 +169,19 @@ export class Calls {
       },
       onDone: (lost) => {
         finish({ lost });
-        turn.end();
+        ticket.end();
       },
       onError: (error) => {
         finish({ error: coded(error, isRequest ? SIZE_ADVICE : "") });
-        turn.end();
+        ticket.end();
       },
     };
-    const turn = this.turns.add(loadOf(call.name, call.payload, call.params), (others) => {
+    const ticket = this.queue.add(loadOf(call.name, call.payload, call.params), (others) => {
       isSent = true;
       this.counts[isRequest ? "requestsSent" : "queriesSent"]++;
       caller.onSent?.(results);
       const params = paced(call.params, others);
-      arrival = new Arrival(turn, params.requestAck);
+      arrival = new Arrival(ticket, params.requestAck);
       try {
         running = this.#send({ ...call, params }, results);
       } catch (error) {
@@ -190,7 +190,7 @@ export class Calls {
     });
     open.set(results, call);
     forget = onAbort(signal, (error) => finish({ error }));
-    this.turns.startNext();
+    this.queue.startNext();
     return () => finish({ lost: undefined });
   }
 }

@@ -40,8 +40,8 @@ export function statsOf(
     healthScore: numberOf("health_score"),
     encrypted: serf["encrypted"] === "true",
     gossipQueue: numberOf("event_queue") + numberOf("query_queue"),
-    callsRunning: calls.turns.running,
-    callsWaiting: calls.turns.waiting,
+    callsRunning: calls.queue.running,
+    callsWaiting: calls.queue.waiting,
     counters: { messagesSent, ...streams.counts, ...calls.counts, ...answers.counts },
   };
 }

@@ -35,13 +35,13 @@ export class SystemClock implements Clock {
     this.#wakeAtMs = Infinity;
     this.#fireDue();
   };
-  readonly #onTurnEnd = () => {
-    this.#turnEnd = undefined;
+  readonly #onLoopTurnEnd = () => {
+    this.#loopTurnEnd = undefined;
     this.#fireDue();
   };
   #wakeId: ReturnType<typeof setTimeout> | undefined = undefined;
   /** The `setImmediate` that fires the timers without delay. `setTimeout` would take at least a millisecond. */
-  #turnEnd: ReturnType<typeof setImmediate> | undefined = undefined;
+  #loopTurnEnd: ReturnType<typeof setImmediate> | undefined = undefined;
   /** The time of the next wake-up; Infinity when no wake-up is set. */
   #wakeAtMs = Infinity;
   #firing = false;
@@ -88,7 +88,7 @@ export class SystemClock implements Clock {
     // setTimeout() takes whole milliseconds. Round up, so that it does not end before the timer is due.
     const delayMs = Math.ceil(top.deadlineMs - performance.now());
     if (delayMs <= 0) {
-      this.#turnEnd ??= setImmediate(this.#onTurnEnd);
+      this.#loopTurnEnd ??= setImmediate(this.#onLoopTurnEnd);
       return;
     }
     clearTimeout(this.#wakeId);
@@ -99,8 +99,8 @@ export class SystemClock implements Clock {
   #clearWakes(): void {
     clearTimeout(this.#wakeId);
     this.#wakeAtMs = Infinity;
-    if (this.#turnEnd !== undefined) clearImmediate(this.#turnEnd);
-    this.#turnEnd = undefined;
+    if (this.#loopTurnEnd !== undefined) clearImmediate(this.#loopTurnEnd);
+    this.#loopTurnEnd = undefined;
   }
 
   #fireDue(): void {

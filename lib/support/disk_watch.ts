@@ -12,7 +12,7 @@ import { errorText } from "../base/error_text.ts";
 import { StorageError } from "../base/errors.ts";
 
 /** The maximum number of changes that wait for one file. */
-const TURNS_MAX = 64;
+const QUEUED_WRITES_MAX = 64;
 /** How long the end of an agent or a member waits for the last writes. */
 const FINISH_MS = 5_000;
 const LOG_BURST = 10;
@@ -33,8 +33,8 @@ export class DiskWatch {
   readonly #slow = new Map<string, { readonly lengthMs: number; readonly endMs: number }>();
   /** The files whose last write has failed. `atMs` is a time of the monotonic clock. */
   readonly #failed = new Map<string, FailedWrite>();
-  /** The changes of {@linkcode inTurn}. The first is in progress. */
-  readonly #turns = new Map<string, (() => void)[]>();
+  /** The changes of {@linkcode enqueue}. The first is in progress. */
+  readonly #queues = new Map<string, (() => void)[]>();
   #onIdle: (() => void) | undefined = undefined;
   #finished: Promise<void> | undefined = undefined;
 
@@ -70,16 +70,16 @@ export class DiskWatch {
    * Calls `write`, which writes a whole file, when the earlier calls for this file have ended.
    * @throws {StorageError} if too many calls wait.
    */
-  inTurn(path: string, write: () => Promise<void>): Promise<void> {
-    const turns = this.#turns.get(path) ?? [];
-    if (turns.length > TURNS_MAX) return Promise.reject(tooManyWrites(path));
-    this.#turns.set(path, turns);
+  enqueue(path: string, write: () => Promise<void>): Promise<void> {
+    const queue = this.#queues.get(path) ?? [];
+    if (queue.length > QUEUED_WRITES_MAX) return Promise.reject(tooManyWrites(path));
+    this.#queues.set(path, queue);
     const next = (): void => {
-      turns.shift();
-      turns[0]?.();
+      queue.shift();
+      queue[0]?.();
     };
     return new Promise((resolve) => {
-      turns.push(() => {
+      queue.push(() => {
         const end = this.#begin(path);
         const written = write().then(() => this.#onResult(path, undefined), (error) => {
           // Any other error has refused the change before it was written.
@@ -88,7 +88,7 @@ export class DiskWatch {
         });
         resolve(written.finally(() => end(next)));
       });
-      if (turns.length === 1) turns[0]!();
+      if (queue.length === 1) queue[0]!();
     });
   }
 

@@ -38,7 +38,7 @@ export class Verdicts {
 }
 
 /** A run that a command has started. */
-export interface Turn {
+export interface LedRun {
   readonly run: Run;
   readonly host: Host;
   readonly command: Command;
@@ -50,16 +50,16 @@ export interface Turn {
   readonly interrupted: readonly string[];
 }
 
-export function turnsOf(world: World): Turn[] {
+export function ledRunsOf(world: World): LedRun[] {
   const { rollouts } = world;
-  const turns = world.runs.flatMap((run) => {
+  const ledRuns = world.runs.flatMap((run) => {
     const command = rollouts.find((each) => each.hasFollowed(run));
-    return command === undefined ? [] : turnOf(run, command);
+    return command === undefined ? [] : ledRunOf(run, command);
   });
-  return turns.sort((a, b) => a.goMs - b.goMs);
+  return ledRuns.sort((a, b) => a.goMs - b.goMs);
 }
 
-function turnOf(run: Run, command: Command): Turn {
+function ledRunOf(run: Run, command: Command): LedRun {
   const { host, handler, services, startMs } = run;
   const drainMs = parseGoDuration(handler.drain ?? "0s");
   // The host can have left DNS for its previous run.
@@ -149,6 +149,6 @@ export function batchOf(world: World, command: Command): number {
   return Math.max(1, amountOf(command.values("batch")[0] ?? "1", targetCounts(world, command).most));
 }
 
-export function nameOf({ command, host, run }: Turn): string {
+export function nameOf({ command, host, run }: LedRun): string {
   return `${command.label} on ${host.name} (run #${run.number})`;
 }

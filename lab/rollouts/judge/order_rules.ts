@@ -3,7 +3,7 @@ import type { Command } from "../world/command.ts";
 import type { Run } from "../world/host.ts";
 import { ASSETS, CHECK_INTERVAL_MS } from "../world/host_spec.ts";
 import type { World } from "../world/world.ts";
-import { sendersOf, type Turn, type Verdicts } from "./facts.ts";
+import { type LedRun, sendersOf, type Verdicts } from "./facts.ts";
 
 /** An agent cannot remember a run on a full disk over its restart, and its log says so. */
 export function isForgotten(run: Run, agent: Run["agent"] | undefined): boolean {
@@ -11,7 +11,7 @@ export function isForgotten(run: Run, agent: Run["agent"] | undefined): boolean 
 }
 
 export class OrderRules {
-  constructor(readonly world: World, readonly turns: readonly Turn[], readonly verdicts: Verdicts) {}
+  constructor(readonly world: World, readonly ledRuns: readonly LedRun[], readonly verdicts: Verdicts) {}
 
   judge(): void {
     for (const run of this.world.runs) {
@@ -58,13 +58,13 @@ export class OrderRules {
         !spans.always(host.reconfiguredMs, run.startMs)
       ) ||
       !host.up.always(host.reconfiguredMs, run.startMs);
-    return hasAssets && hasFailed && Boolean(handler.retries) && !this.turns.some((turn) => turn.run === run);
+    return hasAssets && hasFailed && Boolean(handler.retries) && !this.ledRuns.some((led) => led.run === run);
   }
 
   /** `retries` repeats a catch-up that has failed by itself. */
   #mayBeRepeated(run: Run): boolean {
     const { host, handler, services, backMs, outcome } = run;
-    if (!handler.retries || this.turns.some((turn) => turn.run === run) || this.#wasKilled(run)) return false;
+    if (!handler.retries || this.ledRuns.some((led) => led.run === run) || this.#wasKilled(run)) return false;
     const checkedMs = backMs + run.release.startMs + 2 * CHECK_INTERVAL_MS;
     const hasPassed = run.release.startMs < 50_000 && handler.check_timeout === undefined &&
       services.every((service) =>
@@ -87,9 +87,9 @@ export class OrderRules {
 
   /** A roll-out takes its place when its turn comes, and again after it has given way. */
   #placedMs(command: Command): number {
-    const own = this.turns.filter((turn) => turn.command === command);
-    const turn = command.isRollback || command.output.includes("Waiting for") ? undefined : own[0];
-    return turn?.goMs ??
+    const own = this.ledRuns.filter((led) => led.command === command);
+    const led = command.isRollback || command.output.includes("Waiting for") ? undefined : own[0];
+    return led?.goMs ??
       (command.exitCode === undefined || command.host.troubled.ever(command.startMs, command.endMs)
         ? Infinity
         : command.endMs);

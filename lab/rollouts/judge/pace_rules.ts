@@ -9,55 +9,53 @@ import {
   CONFUSION_MS,
   GOSSIP_MS,
   isCalm,
+  type LedRun,
   nameOf,
   offers,
   serves,
   targetCounts,
-  type Turn,
   type Verdicts,
 } from "./facts.ts";
 
 export class PaceRules {
-  constructor(readonly world: World, readonly turns: readonly Turn[], readonly verdicts: Verdicts) {}
+  constructor(readonly world: World, readonly ledRuns: readonly LedRun[], readonly verdicts: Verdicts) {}
 
   judge(): void {
-    for (const turn of this.turns) {
-      for (const service of turn.served) {
-        if (turn.interrupted.includes(service)) this.#spare(turn, service);
-        this.#proof(turn, service);
+    for (const led of this.ledRuns) {
+      for (const service of led.served) {
+        if (led.interrupted.includes(service)) this.#spare(led, service);
+        this.#proof(led, service);
       }
-      this.#batch(turn);
-      this.#failures(turn);
-      this.#stop(turn);
-      for (const earlier of this.#before(turn)) {
-        if (earlier.command !== turn.command) this.#takeTurns(earlier, turn);
+      this.#batch(led);
+      this.#failures(led);
+      this.#stop(led);
+      for (const earlier of this.#before(led)) {
+        if (earlier.command !== led.command) this.#takeTurns(earlier, led);
       }
     }
   }
 
-  #before(turn: Turn): Turn[] {
-    return this.turns.slice(0, this.turns.indexOf(turn));
+  #before(led: LedRun): LedRun[] {
+    return this.ledRuns.slice(0, this.ledRuns.indexOf(led));
   }
 
-  #ownBefore(turn: Turn): Turn[] {
-    return this.#before(turn).filter(({ command }) => command === turn.command);
+  #ownBefore(led: LedRun): LedRun[] {
+    return this.#before(led).filter(({ command }) => command === led.command);
   }
 
   /** A host goes only if each service that it interrupts keeps its minimum. */
-  #spare(turn: Turn, service: string): void {
-    const needed = this.#minimum(turn, service);
+  #spare(led: LedRun, service: string): void {
+    const needed = this.#minimum(led, service);
     if (needed === 0) return;
-    const others = this.world.hosts.filter((host) =>
-      host !== turn.host && this.#mayServe(host, service, turn)
-    );
-    const text = `${nameOf(turn)} leaves ${service} with ${others.length} of ${needed} hosts`;
-    this.verdicts.expect("spare", others.length >= needed, turn.goMs, text);
+    const others = this.world.hosts.filter((host) => host !== led.host && this.#mayServe(host, service, led));
+    const text = `${nameOf(led)} leaves ${service} with ${others.length} of ${needed} hosts`;
+    this.verdicts.expect("spare", others.length >= needed, led.goMs, text);
   }
 
   /** The least that `-min-healthy` can mean. */
-  #minimum(turn: Turn, service: string): number {
+  #minimum(led: LedRun, service: string): number {
     const { world } = this;
-    const { command, goMs } = turn;
+    const { command, goMs } = led;
     const [written = "auto"] = command.values("min-healthy");
     const hosts = world.hosts.filter((host) => offers(host, service));
     if (written !== "auto") {
@@ -66,8 +64,8 @@ export class PaceRules {
       );
       return amountOf(written, present.length, Math.ceil);
     }
-    const own = [...this.#ownBefore(turn), turn];
-    const hadTwo = ({ goMs }: Turn) =>
+    const own = [...this.#ownBefore(led), led];
+    const hadTwo = ({ goMs }: LedRun) =>
       hosts.filter((host) =>
         serves(host, service, goMs - 2 * GOSSIP_MS, goMs - 1) && isCalm(world, [host, command.host], goMs)
       )
@@ -77,76 +75,76 @@ export class PaceRules {
   }
 
   /** True if the host serves, or if the leader cannot know yet that it has stopped. It must know what roll-outs do. */
-  #mayServe(host: Host, service: string, turn: Turn): boolean {
-    const { goMs, command } = turn;
-    const isConfused = !isCalm(this.world, [host, turn.host, command.host], goMs);
-    const isKnown = (other: Turn) =>
-      other.command === command || drains(other.run.handler) && drains(turn.run.handler) && !isConfused &&
+  #mayServe(host: Host, service: string, led: LedRun): boolean {
+    const { goMs, command } = led;
+    const isConfused = !isCalm(this.world, [host, led.host, command.host], goMs);
+    const isKnown = (other: LedRun) =>
+      other.command === command || drains(other.run.handler) && drains(led.run.handler) && !isConfused &&
         isCalm(this.world, [other.command.host], goMs);
-    const last = this.turns.findLast((other) =>
+    const last = this.ledRuns.findLast((other) =>
       other.host === host && other.goMs <= goMs && other.served.includes(service) &&
       other.interrupted.includes(service) && isKnown(other)
     );
-    const fromMs = Math.max(this.#newsMs(turn, isConfused), last?.run.endMs ?? 0);
+    const fromMs = Math.max(this.#newsMs(led, isConfused), last?.run.endMs ?? 0);
     return offers(host, service) && fromMs <= goMs && host.listed.get(service)!.ever(fromMs, goMs);
   }
 
   /** The leader may not know what has happened since this time. */
-  #newsMs({ goMs, host, command }: Turn, isConfused: boolean): number {
+  #newsMs({ goMs, host, command }: LedRun, isConfused: boolean): number {
     const pausedMs = [host, command.host].map(({ troubled }) => troubled.totalMs(command.startMs, goMs));
     return goMs - (isConfused ? CONFUSION_MS + Math.max(...pausedMs) : GOSSIP_MS);
   }
 
   /** Until a version is proven for a service, at most one batch of its hosts is at work or observed. */
-  #proof(turn: Turn, service: string): void {
-    const { command, goMs } = turn;
+  #proof(led: LedRun, service: string): void {
+    const { command, goMs } = led;
     const observeMs = command.durationMs("observe", "10s");
-    const hasResult = ({ host }: Turn) =>
+    const hasResult = ({ host }: LedRun) =>
       command.results.some(({ member, atMs }) => member === host.name && atMs <= goMs + GOSSIP_MS);
-    const open = this.#ownBefore(turn).filter((other) => other.served.includes(service) && !hasResult(other));
+    const open = this.#ownBefore(led).filter((other) => other.served.includes(service) && !hasResult(other));
     if (observeMs === 0 || open.length < batchOf(this.world, command)) return;
     const isProven = this.world.runs.some(({ host, name, payload, outcome, services, backMs }) =>
-      name === command.name && payload === turn.run.payload && outcome === "ok" &&
+      name === command.name && payload === led.run.payload && outcome === "ok" &&
       services.includes(service) &&
       host.listed.get(service)!.totalMs(backMs, goMs) >= observeMs - GOSSIP_MS / 2
     );
-    const text = `${nameOf(turn)} goes after ${
+    const text = `${nameOf(led)} goes after ${
       open.map(({ host }) => host.name)
     }, without proof for ${service}`;
     this.verdicts.expect("proof", isProven, goMs, text);
   }
 
-  #batch(turn: Turn): void {
-    const { command, goMs, run } = turn;
-    const hasFailed = ({ host }: Turn) =>
+  #batch(led: LedRun): void {
+    const { command, goMs, run } = led;
+    const hasFailed = ({ host }: LedRun) =>
       command.results.some(({ member, status }) =>
         member === host.name && (status === "FAILED" || status !== "ok" && command.isRollback)
       );
-    const atWork = this.#ownBefore(turn).filter((other) =>
+    const atWork = this.#ownBefore(led).filter((other) =>
       (hasFailed(other) ? other.run.endMs : other.run.backMs) > goMs
     );
-    const text = `${nameOf(turn)} goes while ${atWork.map(({ host }) => host.name)} are at work`;
+    const text = `${nameOf(led)} goes while ${atWork.map(({ host }) => host.name)} are at work`;
     this.verdicts.expect("batch", atWork.length < batchOf(this.world, command), goMs, text);
     if (drains(run.handler)) {
-      this.verdicts.expect("drain", !run.wasListed, run.startMs, `${nameOf(turn)} is in DNS`);
+      this.verdicts.expect("drain", !run.wasListed, run.startMs, `${nameOf(led)} is in DNS`);
     }
   }
 
-  #failures(turn: Turn): void {
-    const { command } = turn;
+  #failures(led: LedRun): void {
+    const { command } = led;
     const allowed = amountOf(
       command.values("max-failures")[0] ?? "0",
       targetCounts(this.world, command).most,
     );
-    const failed = command.results.filter(({ status, atMs }) => status !== "ok" && this.#isLater(turn, atMs));
+    const failed = command.results.filter(({ status, atMs }) => status !== "ok" && this.#isLater(led, atMs));
     const members = new Set(failed.map(({ member }) => this.world.host(member)));
     const count = [...members].filter((host) => !command.isRollback || this.#wasWell(host, command)).length;
     if (count === 0) return;
     this.verdicts.expect(
       "failures",
       count <= allowed,
-      turn.goMs,
-      `${nameOf(turn)} goes after ${count} failures`,
+      led.goMs,
+      `${nameOf(led)} goes after ${count} failures`,
     );
   }
 
@@ -156,7 +154,7 @@ export class PaceRules {
     const { startMs } = command;
     const hasFailed = ({ results }: Command) =>
       results.some(({ member, status }) => member === host.name && status !== "ok");
-    const goMs = this.turns.find((turn) => turn.command === command && turn.host === host)?.goMs ?? Infinity;
+    const goMs = this.ledRuns.find((led) => led.command === command && led.host === host)?.goMs ?? Infinity;
     return host.runs.every((run) =>
       run.startMs >= goMs || run.outcome === "ok" && run.backMs < startMs - CONFUSION_MS / 4
     ) &&
@@ -165,19 +163,19 @@ export class PaceRules {
       servicesOf(host.spec).every((service) => serves(host, service, startMs - 2 * GOSSIP_MS, goMs - 1));
   }
 
-  #stop(turn: Turn): void {
-    const { stoppedMs } = turn.command;
+  #stop(led: LedRun): void {
+    const { stoppedMs } = led.command;
     if (stoppedMs === Infinity) return;
     this.verdicts.expect(
       "stop",
-      !this.#isLater(turn, stoppedMs),
-      turn.goMs,
-      `${nameOf(turn)} goes after its stop`,
+      !this.#isLater(led, stoppedMs),
+      led.goMs,
+      `${nameOf(led)} goes after its stop`,
     );
   }
 
   /** True if the leader has surely started the host after this time. A handler can wait in its queue. */
-  #isLater({ host, command, goMs, served, run }: Turn, ms: number): boolean {
+  #isLater({ host, command, goMs, served, run }: LedRun, ms: number): boolean {
     const hasWaited = host.runs.some((other) =>
       other !== run && other.startMs < goMs && other.endMs > ms - GOSSIP_MS
     );
@@ -187,7 +185,7 @@ export class PaceRules {
   }
 
   /** Roll-outs take turns if they drain a common service, or both reboot hosts. */
-  #takeTurns(first: Turn, second: Turn): void {
+  #takeTurns(first: LedRun, second: LedRun): void {
     const both = [first, second];
     const common = first.served.filter((service) => second.served.includes(service));
     const conflict = both.every(({ run }) => run.handler.restarts === "host" && run.backMs > run.endMs) ||

@@ -3,7 +3,7 @@ import type { Command } from "../world/command.ts";
 import type { Host, Run } from "../world/host.ts";
 import { drains, servicesOf } from "../world/host_spec.ts";
 import type { World } from "../world/world.ts";
-import { handlerOf, isCalm, turnsOf, type Verdicts } from "./facts.ts";
+import { handlerOf, isCalm, ledRunsOf, type Verdicts } from "./facts.ts";
 import { isForgotten, OrderRules } from "./order_rules.ts";
 
 /** A row of `serf deployed`. */
@@ -24,7 +24,7 @@ export class RestRules {
   async judge(): Promise<string | undefined> {
     const value = await this.retainedValue();
     const shown = await this.#deployed(this.#live[0]!);
-    const order = new OrderRules(this.world, turnsOf(this.world), this.verdicts);
+    const order = new OrderRules(this.world, ledRunsOf(this.world), this.verdicts);
     for (const host of this.#live) {
       const rows = shown.filter(({ members }) => members.includes(host.name));
       const last = deploymentsOf(host).at(-1);
@@ -55,9 +55,9 @@ export class RestRules {
   /** `serf deployed` agrees with a roll-out that has just said FAILED for a host whose service is down. */
   async judgeFailure(command: Command): Promise<void> {
     const { world } = this;
-    const turns = turnsOf(world).filter((turn) => turn.command === command);
+    const ledRuns = ledRunsOf(world).filter((led) => led.command === command);
     const shown = await this.#deployed(command.host, command.name);
-    for (const { host, run } of turns) {
+    for (const { host, run } of ledRuns) {
       const hasFailed = command.results.some(({ member, status }) =>
         member === host.name && status === "FAILED"
       );

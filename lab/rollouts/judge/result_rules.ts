@@ -9,9 +9,9 @@ import {
   handlerOf,
   isCalm,
   isDrained,
+  type LedRun,
   nameOf,
   targetsOf,
-  type Turn,
   type Verdicts,
 } from "./facts.ts";
 
@@ -23,11 +23,11 @@ const TOGETHER_MS = 120_000;
 const STALL_MS = 30_000;
 
 export class ResultRules {
-  constructor(readonly world: World, readonly turns: readonly Turn[], readonly verdicts: Verdicts) {}
+  constructor(readonly world: World, readonly ledRuns: readonly LedRun[], readonly verdicts: Verdicts) {}
 
   judge(): void {
     for (const command of this.world.rollouts) {
-      const own = this.turns.filter((turn) => turn.command === command);
+      const own = this.ledRuns.filter((led) => led.command === command);
       for (const result of command.results) if (result.status === "ok") this.#evidence(command, result, own);
       if (command.hasSucceeded) this.#done(command, own);
       if (command.has("retain") && command.summary !== "") this.#retained(command);
@@ -37,10 +37,10 @@ export class ResultRules {
   }
 
   /** `ok` means that the handler has succeeded, and that the host was then in DNS for `-observe`. */
-  #evidence(command: Command, { member, atMs }: Result, own: readonly Turn[]): void {
-    const turn = own.find(({ host }) => host.name === member);
-    const hasRun = turn?.run.outcome === "ok" && turn.run.backMs <= atMs;
-    const ranUnseen = turn === undefined &&
+  #evidence(command: Command, { member, atMs }: Result, own: readonly LedRun[]): void {
+    const led = own.find(({ host }) => host.name === member);
+    const hasRun = led?.run.outcome === "ok" && led.run.backMs <= atMs;
+    const ranUnseen = led === undefined &&
       this.world.host(member).runs.some(({ name, outcome, startMs, backMs }) =>
         name === command.name && outcome === "ok" && startMs >= command.startMs && backMs <= atMs
       );
@@ -51,12 +51,12 @@ export class ResultRules {
       `${command.label} says ok for ${member} without a successful run`,
     );
     if (!hasRun) return;
-    const { host, run } = turn;
+    const { host, run } = led;
     const observeMs = command.askedToStopMs <= atMs ? 0 : command.durationMs("observe", "10s");
-    for (const service of run.services.filter((service) => !isDrained(host, service, turn.goMs, atMs))) {
+    for (const service of run.services.filter((service) => !isDrained(host, service, led.goMs, atMs))) {
       const listedMs = host.listed.get(service)!.totalMs(run.backMs, atMs);
       const hasAnswered = host.application.answering.get(service)!.ever(run.backMs + 1, atMs);
-      const text = `${nameOf(turn)} is ok, but ${service} was in DNS for ${
+      const text = `${nameOf(led)} is ok, but ${service} was in DNS for ${
         Math.round(listedMs)
       } of ${observeMs} ms`;
       this.verdicts.expect("evidence", hasAnswered && listedMs >= observeMs - GOSSIP_MS, atMs, text);
@@ -64,7 +64,7 @@ export class ResultRules {
   }
 
   /** After a success, each target has had the version, and those that it has run on still answer. */
-  #done(command: Command, own: readonly Turn[]): void {
+  #done(command: Command, own: readonly LedRun[]): void {
     const { world, verdicts } = this;
     const { startMs, endMs, label, payload } = command;
     const isPresent = (host: Host) =>
@@ -81,8 +81,8 @@ export class ResultRules {
       const text = `${label} has succeeded, but ${host.name} has ${since.at(-1)?.payload ?? "no version"}`;
       verdicts.expect("done", since.some((run) => run.payload === payload), endMs, text);
     }
-    for (const turn of own.filter(({ host }) => isPresent(host))) {
-      const { host, run } = turn;
+    for (const led of own.filter(({ host }) => isPresent(host))) {
+      const { host, run } = led;
       if (host.runs.some((other) => other.number > run.number && other.startMs <= endMs + 2 * GOSSIP_MS)) {
         continue;
       }
@@ -126,11 +126,11 @@ export class ResultRules {
   }
 
   /** A roll-out whose version another one has replaced starts and retains nothing. */
-  #lostTurn(command: Command, own: readonly Turn[]): void {
-    const replaces = (other: Turn) =>
+  #lostTurn(command: Command, own: readonly LedRun[]): void {
+    const replaces = (other: LedRun) =>
       other.command !== command && other.run.name === command.name && other.run.payload !== command.payload &&
       own.some(({ host, run }) => host === other.host && run.number < other.run.number);
-    const other = this.turns.find((turn) => replaces(turn) && turn.run.startMs < command.endMs);
+    const other = this.ledRuns.find((led) => replaces(led) && led.run.startMs < command.endMs);
     if (other === undefined || this.world.cut.ever(command.startMs - CONFUSION_MS, command.endMs)) return;
     const sinceMs = other.run.startMs + GOSSIP_MS;
     const late = own.find(({ host, goMs }) => goMs > sinceMs && !host.troubled.ever(command.startMs, goMs));
@@ -143,7 +143,7 @@ export class ResultRules {
   }
 
   /** While nothing happens in a calm fleet, no roll-out waits with a target that serves nothing. */
-  #stall(command: Command, own: readonly Turn[]): void {
+  #stall(command: Command, own: readonly LedRun[]): void {
     const { world } = this;
     const endMs = Math.min(command.endMs, command.askedToStopMs, world.nowMs);
     const moments = this.#moments(command.startMs, endMs);
@@ -152,7 +152,7 @@ export class ResultRules {
       const untilMs = fromMs + pauseMs;
       if (untilMs > (moments[index + 1] ?? endMs) || !this.#isQuiet(fromMs, untilMs)) continue;
       if (command.results.some(({ status, atMs }) => status !== "ok" && atMs <= untilMs)) return;
-      const isPending = (host: Host) => !own.some((turn) => turn.host === host && turn.goMs <= untilMs);
+      const isPending = (host: Host) => !own.some((led) => led.host === host && led.goMs <= untilMs);
       const free = targetsOf(world, command).find((host) =>
         isPending(host) && this.#isFree(host, command, untilMs)
       );
@@ -183,12 +183,12 @@ export class ResultRules {
       world.commands.some(({ line, exitCode, endMs }) =>
         line === `force-leave -prune ${name}` && exitCode === 0 && endMs <= fromMs + STALL_MS / 2
       );
-    const isOpen = ({ host, command, goMs }: Turn) =>
+    const isOpen = ({ host, command, goMs }: LedRun) =>
       goMs <= untilMs && command.endMs > fromMs &&
       !command.results.some(({ member, atMs }) => member === host.name && atMs <= fromMs);
     const hosts = world.hosts.filter((host) => !isPruned(host));
     return isCalm(world, hosts, fromMs, untilMs) &&
-      !this.turns.some((turn) => hosts.includes(turn.host) && isOpen(turn)) &&
+      !this.ledRuns.some((led) => hosts.includes(led.host) && isOpen(led)) &&
       hosts.every(({ runs }) => runs.every(({ startMs, backMs }) => startMs > untilMs || backMs <= fromMs));
   }
 

@@ -179,7 +179,7 @@ export class Program {
         send: (_to, bytes) => this.#dnsReply = bytes.slice(),
         close: () => this.#dns = undefined,
       },
-      overdueTurn: () => undefined,
+      overdueYield: () => undefined,
     };
   }
 

@@ -13,7 +13,7 @@ import {
 import type { Services } from "../../health/services.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { waitAtMost } from "../../support/timing.ts";
-import { Turns } from "../../support/turns.ts";
+import { ListPacer } from "../../support/list_pacer.ts";
 import type { DiskWatch } from "../../support/disk_watch.ts";
 import type { HostServices } from "../../services/host_services.ts";
 import type { EventHandlers } from "../../handlers/event_handlers.ts";
@@ -60,7 +60,7 @@ export class Inquiries {
   readonly reporter: Reporter;
   readonly #agent: AskedAgent;
   readonly #platform: Platform;
-  readonly #turns: Turns;
+  readonly #pacer: ListPacer;
   readonly #closedCopies: PacedTrial<ClosedCopy[]>;
   readonly #unboundCopies: PacedTrial<UnboundCopy[]>;
   readonly #warnings: PacedTrial<ConfigWarning[]>;
@@ -71,7 +71,7 @@ export class Inquiries {
     const { clock } = platform;
     this.#agent = agent;
     this.#platform = platform;
-    this.#turns = new Turns(clock);
+    this.#pacer = new ListPacer(clock);
     this.nextStart = new PacedTrial(clock, agent.logger, () => this.tryStart());
     this.#closedCopies = new PacedTrial(clock, agent.logger, () => this.#findClosedCopies());
     this.#unboundCopies = new PacedTrial(clock, agent.logger, () => this.#findUnboundCopies());
@@ -98,14 +98,14 @@ export class Inquiries {
    */
   async report(): Promise<AgentReport> {
     await waitAtMost(this.#platform.clock, this.reporter.peers.learnVersions(), VERSIONS_MS);
-    return await this.#turns.take(() => this.reporter.report());
+    return await this.#pacer.run(() => this.reporter.report());
   }
 
   /** Lists the services of the cluster. @param name of one service, with the reasons of its failures; "" for all. */
   async services(name: string): Promise<Services> {
     const { findServices } = await import("./find_services.ts");
     const { reporter } = this;
-    return await findServices(await this.#turns.take(() => reporter.report()), reporter.peers, name);
+    return await findServices(await this.#pacer.run(() => reporter.report()), reporter.peers, name);
   }
 
   /**
@@ -127,8 +127,8 @@ export class Inquiries {
     const { findClusterHistory } = await import("../history/cluster_history.ts");
     const { history, serf } = this.#agent;
     // Merging long histories takes 0.1 s.
-    const inTurn = <T>(work: () => T) => this.#turns.take(work);
-    return await findClusterHistory(history, serf, this.#platform, period, inTurn);
+    const paced = <T>(work: () => T) => this.#pacer.run(work);
+    return await findClusterHistory(history, serf, this.#platform, period, paced);
   }
 
   /** Tries now whether the agent would return after a restart. @returns why not, without secrets; "" if it would. */

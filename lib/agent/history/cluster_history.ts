@@ -24,13 +24,13 @@ const CLOCK_ERROR_MS = 1_500;
  */
 const MARGIN_MS = LEARNING_MS;
 
-/** @param inTurn runs the part that takes long, as Turns.take() does. */
+/** @param paced runs the part that takes long, as ListPacer.run() does. */
 export async function findClusterHistory(
   own: Pick<AgentHistory, "partOf">,
   serf: Pick<Serf, "ask" | "localMember" | "members">,
   { clock, random }: { readonly clock: Clock; readonly random: Random },
   period: HistoryPeriod,
-  inTurn: <T>(work: () => T) => Promise<T>,
+  paced: <T>(work: () => T) => Promise<T>,
 ): Promise<ClusterHistory> {
   const { name: self } = serf.localMember();
   const { beginAgeMs, endAgeMs, member } = period;
@@ -51,7 +51,7 @@ export async function findClusterHistory(
     ...answers.filter((answer) => answer !== undefined),
   ]
     .map((witness) => within(witness, beginMs - MARGIN_MS, endMs + MARGIN_MS));
-  const found = select(await inTurn(() => mergeHistories(witnesses)), beginMs, endMs, member);
+  const found = select(await paced(() => mergeHistories(witnesses)), beginMs, endMs, member);
   const isKnown = member === "" || members.some(({ name }) => name === member) ||
     witnesses.some(({ knowsMember }) => knowsMember) || found.incidents.length > 0;
   return {

@@ -1,7 +1,7 @@
 /** One deployment on this host, from its request to its result. It alone changes its phase: see phases.ts. */
 import { assert } from "../../base/assert.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
-import type { RunEnd, RunWatcher, Turn } from "../../handlers/script_queue.ts";
+import type { Admission, RunEnd, RunWatcher } from "../../handlers/script_queue.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { ENDED, type Failure, failureOf } from "../failure.ts";
 import { type FileSource, HandlerFiles } from "../files/handler_files.ts";
@@ -150,7 +150,7 @@ export class Run {
     this.#parts.push(part);
     return {
       signal: this.#scripts.signal,
-      turn: () => this.#turn(part),
+      admit: () => this.#onNext(part),
       env: () => part.env ?? {},
       onOutput: (chunk) => this.output.write(chunk, handler.script),
       onEnd: (end) => this.#onEnd(part, end),
@@ -240,19 +240,23 @@ export class Run {
   }
 
   /** Answers the queue of a handler, in which this run is the next one. */
-  #turn(part: Part): Turn {
+  #onNext(part: Part): Admission {
     if (this.#interruption !== undefined) return this.#skip(part, this.#interruption.text);
-    const turn = part.state === "queued" ? this.#admit(part) : part.state === "saving" ? "wait" : "start";
-    if (turn === "start") part.state = "started";
+    const admission = part.state === "queued"
+      ? this.#admit(part)
+      : part.state === "saving"
+      ? "wait"
+      : "start";
+    if (admission === "start") part.state = "started";
     const isFirst = this.#phase === "starting" || this.#phase === "waiting";
     if (isFirst && this.hasRunningHandler && this.#parts.every(({ state }) => state !== "queued")) {
       this.#move("running");
     }
-    return turn;
+    return admission;
   }
 
   /** Asks for the verdict, and records the start. */
-  #admit(part: Part): Turn {
+  #admit(part: Part): Admission {
     const occasion = { ...this.occasion, hasBegun: this.#hasBegun };
     const situation = this.#host.situationOf(this);
     const verdict = verdictOf(occasion, part.handler, situation);
@@ -289,7 +293,7 @@ export class Run {
     this.#host.wake();
   }
 
-  #skip(part: Part, failure: string): Turn {
+  #skip(part: Part, failure: string): Admission {
     this.#onEnd(part, { failure, lines: () => [] });
     return "skip";
   }

@@ -5,7 +5,7 @@ import { isCallable, newId } from "../cluster.ts";
 import { versionIn } from "../retained/entry.ts";
 import type { Occasion } from "./verdict.ts";
 
-export interface TurnParts extends BatchParts {
+export interface SpareParts extends BatchParts {
   readonly random: Random;
 }
 
@@ -14,7 +14,7 @@ export interface TurnParts extends BatchParts {
  * renewed, so that a run that hangs blocks no roll-out. When it runs out, gossip has long told everybody of the drain.
  */
 export async function whenSpare(
-  parts: TurnParts,
+  parts: SpareParts,
   occasion: Occasion,
   services: readonly string[],
   work: () => Promise<void>,

@@ -1,10 +1,10 @@
-/** The state of a roll-out: its plan, a turn for each target, and their results. Clients see it as progress, or as a view. */
+/** The state of a roll-out: its plan, its targets, and their results. Clients see it as progress, or as a view. */
 import { isAtWork, isOpen } from "../phases.ts";
 import { fitting } from "../peer_calls.ts";
 import type { PlacedEvent } from "../retained/entry.ts";
 import type { FleetEvidence } from "./evidence.ts";
 import type { Fleet } from "./fleet.ts";
-import type { HostTurn, Role } from "./host_turn.ts";
+import type { LedTarget, Role } from "./led_target.ts";
 import { type Outcome, outcomeOf } from "./outcome.ts";
 import { retainsWith, rolesOf } from "./planner.ts";
 import type {
@@ -26,30 +26,30 @@ export class Board {
   readonly settings: Settings;
   end: RolloutEnd | undefined = undefined;
   readonly #fleet: Fleet;
-  readonly #createTurn: (member: string, role: Role) => HostTurn;
+  readonly #createTarget: (member: string, role: Role) => LedTarget;
   readonly #results: HostResult[] = [];
   #plan: RolloutPlan;
-  #turns: readonly HostTurn[] = [];
+  #ledTargets: readonly LedTarget[] = [];
   #skipped: readonly SkippedHost[] = [];
 
   constructor(
     settings: Settings,
     plan: RolloutPlan,
     fleet: Fleet,
-    createTurn: (member: string, role: Role) => HostTurn,
+    createTarget: (member: string, role: Role) => LedTarget,
   ) {
     this.settings = settings;
     this.#plan = plan;
     this.#fleet = fleet;
-    this.#createTurn = createTurn;
+    this.#createTarget = createTarget;
   }
 
   get plan(): RolloutPlan {
     return this.#plan;
   }
 
-  get turns(): readonly HostTurn[] {
-    return this.#turns;
+  get ledTargets(): readonly LedTarget[] {
+    return this.#ledTargets;
   }
 
   get results(): readonly HostResult[] {
@@ -64,27 +64,27 @@ export class Board {
     return outcomeOf(this.#plan, this.#results, this.end, this.settings.retain);
   }
 
-  /** Takes a new plan. The hosts that have a result, or have the payload, keep their turns. */
+  /** Takes a new plan. The hosts that have a result, or have the payload, keep their state. */
   adopt(plan: RolloutPlan): void {
     const unneeded = new Set(
       this.#skipped.filter(({ reason }) => reason === "unneeded").map(({ member }) => member),
     );
-    const isDone = ({ member, phase, stamp }: HostTurn) =>
+    const isDone = ({ member, phase, stamp }: LedTarget) =>
       phase === "skipped" ? stamp !== undefined || unneeded.has(member) : phase !== "pending";
-    const kept = this.#turns.filter(isDone);
+    const kept = this.#ledTargets.filter(isDone);
     const done = new Set(kept.map(({ member }) => member));
     const roleOf = rolesOf(plan);
     const others = (names: readonly string[]) => names.filter((member) => !done.has(member));
-    this.#turns = [
+    this.#ledTargets = [
       ...kept,
-      ...others(plan.targets).map((member) => this.#createTurn(member, roleOf(member))),
+      ...others(plan.targets).map((member) => this.#createTarget(member, roleOf(member))),
     ];
     this.#skipped = this.#skipped.filter(({ member }) => done.has(member));
     const current = [...this.#skipped.map(({ member }) => member), ...others(plan.current)];
     const [down, silent, outside] = [others(plan.down), others(plan.silent), others(plan.outside)];
     this.#plan = {
       ...plan,
-      targets: this.#turns.map(({ member }) => member),
+      targets: this.#ledTargets.map(({ member }) => member),
       current,
       down,
       silent,
@@ -100,16 +100,18 @@ export class Board {
   skip(event: PlacedEvent, hosts: readonly SkippedHost[]): void {
     const reasons = new Map(hosts.map(({ member, reason }) => [member, reason]));
     this.#skipped = [...this.#skipped, ...hosts];
-    for (const turn of this.#turns) if (reasons.has(turn.member)) turn.skip(event, reasons.get(turn.member)!);
+    for (const target of this.#ledTargets) {
+      if (reasons.has(target.member)) target.skip(event, reasons.get(target.member)!);
+    }
   }
 
   /** What the leader sees now. It also asks the members again whose answers are in doubt, except those that it follows. */
   look(): FleetEvidence {
-    const followed = this.#turns.filter(({ phase }) => isAtWork(phase) && phase !== "returning");
+    const followed = this.#ledTargets.filter(({ phase }) => isAtWork(phase) && phase !== "returning");
     const members = new Set([...this.#plan.targets, ...this.#fleet.facts.keys()]);
     for (const { member } of followed) members.delete(member);
     this.#fleet.refresh([...members]);
-    const targets = this.#turns.map(({ evidence }) => evidence);
+    const targets = this.#ledTargets.map(({ evidence }) => evidence);
     const settings = { ...this.settings, retain: retainsWith(this.settings, this.#plan) };
     return { targets, services: this.#fleet.services(targets), batch: this.#plan.batch, settings };
   }
@@ -119,7 +121,7 @@ export class Board {
     const { plan, end } = this;
     return {
       results: this.#results.slice(Math.max(0, known)),
-      running: this.#turns.filter(({ phase }) => isOpen(phase)).map(({ progress }) => progress),
+      running: this.#ledTargets.filter(({ phase }) => isOpen(phase)).map(({ progress }) => progress),
       waiting,
       ...(known <= 0 || end) && { plan },
       ...end && { end },

@@ -90,15 +90,15 @@ export class Conductor {
   async resume({ event, results, skipped, batchClaims, atMs }: SavedRollout, awayMs: number): Promise<void> {
     const { clock, roster } = this.#parts;
     const { board, fleet, lease, batchLease, isStopped, stop } = this.#stage;
-    const turns = new Map(board.turns.map((turn) => [turn.member, turn]));
+    const ledTargets = new Map(board.ledTargets.map((target) => [target.member, target]));
     this.#event = event;
     lease.assume(board.plan.targets);
     batchLease.reclaim(batchClaims);
     board.skip(event, skipped);
     for (const result of results) board.add(result);
-    for (const result of results) turns.get(result.member)?.restore(event, result);
+    for (const result of results) ledTargets.get(result.member)?.restore(event, result);
     const endMs = clock.nowMs() +
-      (turns.size + board.plan.outside.length > 1 || batchClaims.length > 0 ? REJOIN_MS : 0);
+      (ledTargets.size + board.plan.outside.length > 1 || batchClaims.length > 0 ? REJOIN_MS : 0);
     this.patience.text = "Waiting for this agent to join its cluster again";
     while (isAlone(roster) && clock.nowMs() < endMs && !isStopped()) await sleep(clock, LOOK_MS);
     await lease.confirm();
@@ -107,7 +107,7 @@ export class Conductor {
     } else if (awayMs > board.settings.restartMs) {
       stop(`The leader has not returned within ${formatGoDuration(board.settings.restartMs)}`);
     } else if (lease.loss === "") lease.keep(event.place.stamp);
-    void turns.get(roster.localMember().name)?.resume(event, Math.max(0, clock.wallMs() - atMs));
+    void ledTargets.get(roster.localMember().name)?.resume(event, Math.max(0, clock.wallMs() - atMs));
     await this.#lead();
   }
 
@@ -176,7 +176,7 @@ export class Conductor {
   #decide(): Step {
     const { board, lease, batchLease, isStopped, stop } = this.#stage;
     // Without the lease, another roll-out may be at work on the finished hosts.
-    if (lease.isAcquired && lease.loss === "") { for (const turn of board.turns) turn.watch(); }
+    if (lease.isAcquired && lease.loss === "") { for (const target of board.ledTargets) target.watch(); }
     batchLease.keep();
     const step = nextStep({
       ...board.look(),
@@ -199,7 +199,7 @@ export class Conductor {
         // The members hear of the version before any host can fail with it, so that a rollback takes back no other one.
         if (!isRollback(board.settings)) lease.onBegun();
         this.patience.onStarted();
-        for (const turn of board.turns) if (hosts.has(turn.member)) void turn.start(this.#event!);
+        for (const target of board.ledTargets) if (hosts.has(target.member)) void target.start(this.#event!);
         return await this.#idle();
       }
       case "wait":
@@ -239,7 +239,7 @@ export class Conductor {
   async #end({ isFailure, isBusy }: Extract<Step, { action: "end" }>): Promise<"over" | void> {
     const { board, lease, batchLease } = this.#stage;
     this.#isFailure ||= isFailure && lease.loss === "";
-    const needsLease = board.turns.some((turn) => turn.needsLease);
+    const needsLease = board.ledTargets.some((target) => target.needsLease);
     if (!isBusy || this.mustRollBack && !needsLease) return "over";
     if (!needsLease) await Promise.all([batchLease.release(), lease.release()]);
     await this.#idle();

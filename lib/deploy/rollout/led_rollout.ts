@@ -10,7 +10,7 @@ import { versionIn } from "../retained/entry.ts";
 import { Board } from "./board.ts";
 import { Conductor, type ConductorParts } from "./conductor.ts";
 import { Fleet } from "./fleet.ts";
-import { HostTurn, type TurnParts } from "./host_turn.ts";
+import { LedTarget, type LedTargetParts } from "./led_target.ts";
 import { LeaseKeeper } from "./lease_keeper.ts";
 import type { Outcome } from "./outcome.ts";
 import { planRollout } from "./planner.ts";
@@ -100,7 +100,7 @@ export class Rollout {
     leases: Leases,
   ) {
     const isStopped = () => this.#isEnding;
-    const turnParts: TurnParts = {
+    const targetParts: LedTargetParts = {
       ...parts,
       fleet,
       settings,
@@ -113,7 +113,12 @@ export class Rollout {
         this.#conductor.wake();
       },
     };
-    const board = new Board(settings, plan, fleet, (member, role) => new HostTurn(turnParts, member, role));
+    const board = new Board(
+      settings,
+      plan,
+      fleet,
+      (member, role) => new LedTarget(targetParts, member, role),
+    );
     board.adopt(plan);
     this.#parts = parts;
     this.#board = board;
@@ -152,7 +157,7 @@ export class Rollout {
 
   /** Its stamp if it is not stopped, and one of its hosts waits for an earlier run; otherwise undefined. */
   get waitingStamp(): number | undefined {
-    const isWaiting = !this.#isStopped && this.#board.turns.some(({ phase }) => phase === "waiting");
+    const isWaiting = !this.#isStopped && this.#board.ledTargets.some(({ phase }) => phase === "waiting");
     return isWaiting ? this.#conductor.event?.place.stamp : undefined;
   }
 
@@ -183,7 +188,7 @@ export class Rollout {
   }
 
   onHostEnded(member: string): void {
-    this.#board.turns.find((turn) => turn.member === member)?.onEnded();
+    this.#board.ledTargets.find((target) => target.member === member)?.onEnded();
   }
 
   /** The client is gone. That stops the roll-out, unless the restart of this agent may be the cause. */
@@ -231,8 +236,8 @@ export class Rollout {
     const { lease, batchLease } = this.#leases;
     const { event, patience, mustRollBack } = this.#conductor;
     const board = this.#board;
-    for (const turn of board.turns) turn.abandon("the roll-out has ended before its result");
-    await Promise.all(board.turns.map(({ reported }) => reported));
+    for (const target of board.ledTargets) target.abandon("the roll-out has ended before its result");
+    await Promise.all(board.ledTargets.map(({ reported }) => reported));
     const rollsBack = mustRollBack && !this.#isDismissed && roster.state === "alive";
     if (!rollsBack) await Promise.all([lease.release(), batchLease.release()]);
     if (this.#saved !== undefined && roster.state !== "shutdown") await saveRollout(this.#parts, undefined);

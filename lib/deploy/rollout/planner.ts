@@ -3,7 +3,7 @@ import { listNames } from "../../health/text.ts";
 import { OWN_CAPABILITY } from "../capability.ts";
 import type { Target } from "./evidence.ts";
 import type { Fleet } from "./fleet.ts";
-import type { Role } from "./host_turn.ts";
+import type { Role } from "./led_target.ts";
 import { absentOf, behindOutside, findMembers, isMinority, type Members } from "./members.ts";
 import { skipOf, unguarded } from "./next_step.ts";
 import type { RolloutPlan, Version } from "./progress.ts";

@@ -14,11 +14,11 @@ import { MINORITY_TEXT } from "./outcome.ts";
  */
 export async function prepareRetention(
   { calls, roster }: FleetParts,
-  { plan, turns, settings: { files } }: Board,
+  { plan, ledTargets, settings: { files } }: Board,
   event: PlacedEvent,
 ): Promise<void> {
   if (plan.isMinority) throw new Error(`It is not retained, because ${MINORITY_TEXT}`);
-  const earlier = turns.filter(({ phase, stamp }) =>
+  const earlier = ledTargets.filter(({ phase, stamp }) =>
     phase === "skipped" ? stamp !== undefined : phase === "ok" && stamp !== event.place.stamp
   );
   const members = [...new Set([...earlier.map(({ member }) => member), ...plan.outside])]

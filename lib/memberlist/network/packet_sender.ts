@@ -32,7 +32,7 @@ const CRC_VERSION = 5;
  */
 const COMPRESSION_BYTES_MIN = 400;
 /** Serf's messages come first in one of this many packets. Otherwise a long one may never find room. */
-const SERF_TURN_PACKETS = 4;
+const SERF_FIRST_PERIOD = 4;
 /** With more than this number of queued membership broadcasts, Serf's messages come first in every second packet. */
 const LONG_QUEUE = 32;
 /** The maximum size of the label header: a type byte, a length byte and a label of up to 255 bytes. */
@@ -73,7 +73,7 @@ export class PacketSender implements BroadcastSink {
   #leftMessages = 0;
   #isFilling = false;
   /** The number of packets to members since the last one that began with Serf's messages. */
-  #sinceSerfTurn = 0;
+  #sinceSerfFirst = 0;
 
   constructor(engine: MemberlistEngine, label: Label, keyring: Keyring | undefined) {
     this.#engine = engine;
@@ -172,8 +172,8 @@ export class PacketSender implements BroadcastSink {
     this.#leftMessages = COMPOUND_PARTS_MAX - this.#count;
     this.#isFilling = true;
     const isSerfFirst = isMember &&
-      ++this.#sinceSerfTurn >= (queue.size > LONG_QUEUE ? 2 : SERF_TURN_PACKETS);
-    if (isSerfFirst) this.#sinceSerfTurn = 0;
+      ++this.#sinceSerfFirst >= (queue.size > LONG_QUEUE ? 2 : SERF_FIRST_PERIOD);
+    if (isSerfFirst) this.#sinceSerfFirst = 0;
     try {
       if (isSerfFirst) delegate.broadcasts.fill(this);
       queue.fill(this, isMember, to);

@@ -15,15 +15,15 @@ import { UdpSocket } from "./udp_socket.ts";
  * How long a flood of requests can delay the timers and the other sockets. Streams have to wait first, so that their
  * long replies leave time for datagrams.
  */
-const DATAGRAM_TURN_MS = 30;
-const STREAM_TURN_MS = 10;
+const DATAGRAM_YIELD_MS = 30;
+const STREAM_YIELD_MS = 10;
 
 /** @throws {TransportError} `listen udp 127.0.0.1:8600: bind: address already in use`. No socket stays open. */
 export function bindService(host: string, wantedPort: number, faults: FaultHook): ServiceSockets {
   const { listener, datagrams, reach, port } = bindSockets(host, wantedPort);
-  const overdueTurn = watchTurns(DATAGRAM_TURN_MS);
+  const overdueYield = watchYields(DATAGRAM_YIELD_MS);
   const paced: DenoDatagrams = {
-    receive: (buffer) => overdueTurn()?.then(() => datagrams.receive(buffer)) ?? datagrams.receive(buffer),
+    receive: (buffer) => overdueYield()?.then(() => datagrams.receive(buffer)) ?? datagrams.receive(buffer),
     send: (bytes, to) => datagrams.send(bytes, to),
     close: () => datagrams.close(),
   };
@@ -33,7 +33,7 @@ export function bindService(host: string, wantedPort: number, faults: FaultHook)
     bound: Address.fromHost(host, port),
     listener: acceptStreams(listener, port, QueuedConnection.overTcp),
     datagrams: new UdpSocket(socket, reach, new TransportCounters()),
-    overdueTurn: watchTurns(STREAM_TURN_MS),
+    overdueYield: watchYields(STREAM_YIELD_MS),
   };
 }
 
@@ -41,16 +41,16 @@ export function bindService(host: string, wantedPort: number, faults: FaultHook)
  * While a socket is ready, Deno looks at timers and other sockets only now and then: Deno 2.4 after 2000 operations. So
  * a timer of our own shows whether they wait. It runs only after a request.
  */
-function watchTurns(turnMs: number): ServiceSockets["overdueTurn"] {
-  let turn: Promise<void> | undefined;
+function watchYields(yieldMs: number): ServiceSockets["overdueYield"] {
+  let yielded: Promise<void> | undefined;
   let dueMs = 0;
   return () => {
-    if (turn === undefined) {
-      dueMs = performance.now() + turnMs;
-      turn = pause(turnMs).then(() => {
-        turn = undefined;
+    if (yielded === undefined) {
+      dueMs = performance.now() + yieldMs;
+      yielded = pause(yieldMs).then(() => {
+        yielded = undefined;
       });
     }
-    return performance.now() > dueMs ? turn : undefined;
+    return performance.now() > dueMs ? yielded : undefined;
   };
 }

@@ -50,5 +50,5 @@ export interface ServiceSockets {
    * Call it before the work for each request of a stream. Datagrams need no call.
    * @returns a promise if requests have delayed other work, such as gossip. Wait for it, and call again.
    */
-  overdueTurn(): Promise<void> | undefined;
+  overdueYield(): Promise<void> | undefined;
 }

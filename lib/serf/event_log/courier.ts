@@ -49,12 +49,12 @@ export class Courier {
   readonly #engine: SerfEngine;
   readonly #peers: Peers;
   readonly #spreader: Spreader;
-  readonly #turnEnd = new Timer(() => this.#onTurnEnd());
+  readonly #loopTurnEnd = new Timer(() => this.#onLoopTurnEnd());
   readonly #patience = new Timer(() => this.#onStuck());
   readonly #gap = new Timer(() => this.#continue());
   /** The events that no member has confirmed. Their senders wait above UNCONFIRMED_BYTES_MAX. */
   readonly #unconfirmed: Parcel[] = [];
-  /** The events of this turn. */
+  /** The events of this turn of the event loop. */
   readonly #fresh: Parcel[] = [];
   /** The events whose senders wait. */
   readonly #unanswered: Waiter[] = [];
@@ -89,27 +89,27 @@ export class Courier {
     this.#unconfirmed.push(parcel);
     this.#fresh.push(parcel);
     this.#unanswered.push({ end: parcel.end, done });
-    if (!this.#turnEnd.armed) this.#engine.clock.arm(this.#turnEnd, 0);
+    if (!this.#loopTurnEnd.armed) this.#engine.clock.arm(this.#loopTurnEnd, 0);
   }
 
   /** Pushes all events. @param done called when they are confirmed, or when no member can take them. No time limit. */
   handOver(done: () => void): void {
     this.#handOvers.push(done);
     this.#urgent = this.#added;
-    this.#onTurnEnd();
+    this.#onLoopTurnEnd();
   }
 
   /** Sends what has not been sent yet in datagrams, as far as they can carry it. */
   stop(): void {
     const { clock } = this.#engine;
-    clock.disarm(this.#turnEnd);
+    clock.disarm(this.#loopTurnEnd);
     clock.disarm(this.#patience);
     clock.disarm(this.#gap);
     this.#sendDatagrams(this.#unconfirmed.filter(({ end }) => end > this.#sent));
     for (const { done } of this.#unanswered.splice(0)) done();
   }
 
-  #onTurnEnd(): void {
+  #onLoopTurnEnd(): void {
     const fresh = this.#fresh.splice(0);
     const keeper = this.#chooseKeeper();
     const bytes = fresh.reduce((sum, { event }) => sum + sizeOf(event), 0);

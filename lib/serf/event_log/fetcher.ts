@@ -165,9 +165,9 @@ export class Fetcher {
     // A reply with news names its member as the source again.
     for (const other of lacking) if (other.source === source?.name) other.source = undefined;
     if (source !== undefined) return source;
-    const turn = this.#attempts++;
+    const attempt = this.#attempts++;
     const { all } = this.#engine.table;
-    const name = turn % 2 === 1 ? peers.senderOf(log) : all[(turn / 2) % all.length]!.name;
+    const name = attempt % 2 === 1 ? peers.senderOf(log) : all[(attempt / 2) % all.length]!.name;
     return this.#idle(name) ??
       peers.sample(1, (other) => other.isModern && !this.#running.has(other.name))[0];
   }

@@ -44,7 +44,7 @@ export class PositionFile implements EventJournal {
   readonly #parts: LogParts;
   readonly #file: StateFile;
   readonly #onSaved: (lTime: LamportTime) => void;
-  readonly #turnEnd = new Timer(() => this.#write());
+  readonly #loopTurnEnd = new Timer(() => this.#write());
   readonly #heartbeat = new Timer(() => this.#changed());
   readonly #syncPause = new Timer(() => this.#syncChanges());
   #clock: LamportTime;
@@ -148,13 +148,13 @@ export class PositionFile implements EventJournal {
   }
 
   #changed(): void {
-    if (!this.#turnEnd.armed && !this.#isStopped) this.#engine.clock.arm(this.#turnEnd, 0);
+    if (!this.#loopTurnEnd.armed && !this.#isStopped) this.#engine.clock.arm(this.#loopTurnEnd, 0);
   }
 
   #write(): void {
     const { clock } = this.#engine;
     const offsetMs = clock.wallMs() - clock.nowMs();
-    clock.disarm(this.#turnEnd);
+    clock.disarm(this.#loopTurnEnd);
     clock.arm(this.#heartbeat, HEARTBEAT_MS);
     if (Math.abs(offsetMs - this.#wallOffsetMs) > STEP_MS) {
       this.#wallOffsetMs = offsetMs;
@@ -172,7 +172,7 @@ export class PositionFile implements EventJournal {
   }
 
   #syncChanges(): void {
-    if (this.#isSynced || this.#turnEnd.armed) return;
+    if (this.#isSynced || this.#loopTurnEnd.armed) return;
     this.#engine.clock.arm(this.#syncPause, SYNC_MS);
     if (this.#isSyncing) return;
     const lTime = this.#clock;

@@ -82,7 +82,7 @@ class World {
   ) {
     this.options = { dnsDomain: "serf", dnsTtlMs: 0, allowedNetworks };
     this.server = new DnsServer({
-      overdueTurn: () => this.turn,
+      overdueYield: () => this.turn,
       bound: Address.fromHost(host, 53),
       listener: { port: 53, accept: () => this.#accepted.take(), close: () => this.#accepted.put(null) },
       datagrams: {

@@ -21,7 +21,7 @@ const LOOK_MS_MAX = 100;
 /** An older answer is too old for a start. */
 const FRESH_MS = 1_000;
 
-export interface TurnParts extends RemoteParts {
+export interface LedTargetParts extends RemoteParts {
   readonly fleet: Fleet;
   readonly lease: Pick<LeaseKeeper, "renewAt" | "expectRestart">;
   /** Called when a run starts. @returns why it must not, or "". */
@@ -33,9 +33,9 @@ export interface TurnParts extends RemoteParts {
 /** What the plan of a rollback says of a host. */
 export type Role = Pick<Standing, "isUnaffected" | "wasFailing" | "wasRunning">;
 
-export class HostTurn {
+export class LedTarget {
   readonly member: string;
-  readonly #parts: TurnParts;
+  readonly #parts: LedTargetParts;
   readonly #role: Role;
   #phase: TargetPhase = "pending";
   #waitingFor = "";
@@ -48,7 +48,7 @@ export class HostTurn {
   #durationMs = 0;
   #reported = Promise.resolve();
 
-  constructor(parts: TurnParts, member: string, role: Role = {}) {
+  constructor(parts: LedTargetParts, member: string, role: Role = {}) {
     this.#parts = parts;
     this.member = member;
     this.#role = role;

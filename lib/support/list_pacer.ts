@@ -15,7 +15,7 @@ const PAUSE_FACTOR = 4;
  */
 const WAITING_MAX = 2048;
 
-export class Turns {
+export class ListPacer {
   readonly #work: PacedWork;
 
   constructor(clock: Pick<Clock, "nowMs" | "arm">) {
@@ -27,7 +27,7 @@ export class Turns {
    * Waits until the lists of earlier callers are complete, and then calls `create`.
    * @returns the result of `create`. Rejects if too many other callers wait.
    */
-  take<T>(create: () => T): Promise<T> {
+  run<T>(create: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
       const refuse = () => reject(new Error("The agent has too many requests. Try again later."));
       this.#work.run(() => resolve(Promise.try(create)), refuse);

@@ -17,8 +17,8 @@ export interface Load {
   readonly freshMs: number;
 }
 
-/** The turn of one call. Each method can be called at any time, and more than once. */
-export interface Turn {
+/** The entry of one call in the queue. Each method can be called at any time, and more than once. */
+export interface Ticket {
   /** The call has ended, or will never begin. */
   end(): void;
   /** The program does not wait for the call any more. It stays fresh for `freshMs`, because its packets are on their way. */
@@ -36,7 +36,7 @@ interface Lane {
   freshWeight: number;
 }
 
-export class CallTurns {
+export class CallQueue {
   readonly #clock: Clock;
   /** The lanes that have calls. The one whose turn was longest ago comes first. */
   readonly #lanes = new Map<string, Lane>();
@@ -63,7 +63,7 @@ export class CallTurns {
    * Adds a call.
    * @param begin is called by {@linkcode startNext} or later, with the number of other calls of the lane. It must not throw.
    */
-  add({ lane: key, weight, freshMs }: Load, begin: (others: number) => void): Turn {
+  add({ lane: key, weight, freshMs }: Load, begin: (others: number) => void): Ticket {
     const lane = this.#lanes.get(key) ?? { waiting: new Set(), running: 0, freshWeight: 0 };
     let isRunning = false;
     const freshness = new Timer(() => {
