@@ -81,7 +81,7 @@ export class CallQueue {
       begin(lane.running + lane.waiting.size - 1);
     };
     const cancel = () => {
-      // No ack will end a longer freshness any more.
+      // No ack will come any more to end the longer time that `keepFresh` has set.
       keepFresh(weight, freshMs);
       if (isRunning) this.#count(lane, -1);
       if (isRunning || lane.waiting.delete(start)) this.#onRoom(key, lane);

@@ -195,7 +195,7 @@ export class Floor implements FloorState {
     // The cluster gets the last events that this node has sent alone, as many as a ring holds.
     for (const log of this.#anchored().filter(({ id }) => isWrittenBy(id, localName))) {
       raiseMergePoint(log, log.head - options.eventBuffer);
-      // Gossip must not carry an event below the mergePoint: a member that accepts it is owed all later ones of its log.
+      // Gossip must not carry an event below the merge point: a member that accepts it is owed all later ones of its log.
       if (log.find(log.mergePoint) !== undefined) broadcasts.clear("event");
     }
     this.isSet = true;

@@ -193,7 +193,7 @@ const tags: Target = {
   begin: () => ({
     decode: (input, start, end) => {
       const meta = input.subarray(start, end);
-      // This searches for the mark after the tags.
+      // This searches for the extension level after the tags.
       if (!hasSameTags(meta, meta)) throw new Error("the tags differ from themselves");
       return decodeTags(meta);
     },

@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from "../../support/assert.ts";
-import { HostQuota, type QuotaHolder } from "../../../lib/base/host_quota.ts";
+import { HostQuota, type QuotaUser } from "../../../lib/base/host_quota.ts";
 
-class Holder implements QuotaHolder {
+class Holder implements QuotaUser {
   isEvicted = false;
 
   constructor(readonly host: string) {}

@@ -35,7 +35,7 @@ Deno.test("a passing copy needs three bytes", () => {
   equal(encodeMeta(tagsOf(copies), 5, copies).length - encodeMeta(tagsOf(copies), 5).length, 3);
 });
 
-Deno.test("any bytes after the mark give copies or none", () => {
+Deno.test("any bytes after the extension level give copies or none", () => {
   const start = encodeMeta(new Map([["web", "80"]]), 5).subarray(0, -1);
   fc.assert(fc.property(fc.uint8Array({ maxLength: 12 }), (rest) => {
     const copies = readCopies(Uint8Array.of(...start, 0x93, ...rest)) ?? [];

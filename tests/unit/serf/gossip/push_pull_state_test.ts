@@ -95,7 +95,7 @@ Deno.test("D.8: a member that left is no longer sent as left once its next join 
 
 /** The member "a" has left with incarnation 1, and has returned with incarnation 2 and a join message of time 8. */
 function afterReturn() {
-  // The member "hashicorp" has no mark after its tags.
+  // The member "hashicorp" has no extension level after its tags.
   const f = partsFixture(["a", "hashicorp"]);
   f.intents.onLeave(5n, "a", false);
   f.nodeEvents.onLeave(goneNode("a", NodeStatus.left));
