@@ -18,6 +18,7 @@ export function rolloutCommand(
   const bytes = payload === undefined ? undefined : attempt(() => decodeGoBase64(payload));
   if (bytes === undefined) return undefined;
   const text = decodeText(bytes, 0, bytes.length).replace(/\n$/, "");
+  // A word that begins with any kind of dash could be taken for a flag, so `--` ends the flags.
   const end = [name, text].some((word) => /^[\p{Pd}\u2212]/u.test(word)) ? ["--"] : [];
   const operands = [name, ...text === "" ? [] : [text]].map(shellWord);
   return operands.includes(undefined) ? undefined : ["serf rollout", ...flags, ...end, ...operands].join(" ");

@@ -10,9 +10,12 @@ import { isCallable, type Roster } from "./cluster.ts";
 import { LEASE_MS } from "./host/leases.ts";
 import type { PeerCalls } from "./peer_calls.ts";
 
-/** So many members give the lease, so that it outlasts the reboot of one, and a difference between two member lists. */
+/**
+ * The number of members that give the lease. With several, it outlasts the reboot of one of them, and two leaders with
+ * slightly different member lists still ask a common one.
+ */
 const ARBITERS = 3;
-/** The search for them ends after so many members. Library members and version 1.3.0 give no lease. */
+/** The search for arbiters ends after this many members. Library members and version 1.3.0 give no lease. */
 const CANDIDATES_MAX = 16;
 const ANSWER_MS = 2_000;
 /** A renewal also tells whether another roll-out waits. */
@@ -35,12 +38,15 @@ export interface BatchState {
   readonly isUsed: boolean;
   /** True if another roll-out waits for it. */
   readonly isWanted: boolean;
-  /** True if no further host may start with it: one that waits could start a host, or it may have run out. */
+  /**
+   * True if no further host may start with it: a waiting roll-out could start a host, or the lease may have expired.
+   */
   readonly isOver: boolean;
 }
 
 export const NO_BATCH: BatchState = { claims: [], isUsed: false, isWanted: false, isOver: false };
 
+/** The leader's side of the lease. host/leases.ts has the side of the arbiters. */
 export class BatchLease {
   readonly #parts: BatchParts;
   /** The members that may have the lease, or a place for it in their queue. */
@@ -51,7 +57,7 @@ export class BatchLease {
   /** The requests run one after the other, so that a release never overtakes one. */
   #requests: Promise<unknown> = Promise.resolve();
 
-  /** @param rollout its id is positive, and that of this lease is its negative. */
+  /** Takes the fields of the roll-out. The id of this lease is the negative of the roll-out's id. */
   constructor(
     parts: BatchParts,
     { id, name, version, by, from }: Pick<Lease, "id" | "name" | "version" | "by" | "from">,
@@ -60,12 +66,17 @@ export class BatchLease {
     this.#lease = { id: -id, name, version, by, from, claims: [], reserves: [], restarting: [], awayMs: 0 };
   }
 
+  /** After half of its time without a renewal, the lease counts as over. */
   get state(): BatchState {
     const isOld = this.#state.claims.length > 0 && this.#parts.clock.nowMs() - this.#renewedMs > LEASE_MS / 2;
     return isOld ? { ...this.#state, isOver: true } : this.#state;
   }
 
-  /** Gets the lease from all arbiters, or from none. @returns the lease that stands in the way, behind which this one waits. */
+  /**
+   * Gets the lease from all arbiters, or from none.
+   * @param canStart false if no host is spare, so that the lease would be of no use yet.
+   * @returns the lease that stands in the way. This one then waits in the queue behind it.
+   */
   take(claims: readonly string[], canStart: boolean): Promise<Lease | undefined> {
     return this.#serially(async () => {
       this.#lease = { ...this.#lease, claims, canStart };
@@ -87,6 +98,7 @@ export class BatchLease {
     this.#state = { ...NO_BATCH, claims, isOver: claims.length > 0 };
   }
 
+  /** Call it when a host starts. See {@linkcode BatchState.isUsed}. */
   onStarted(): void {
     if (this.#state.claims.length > 0) this.#state = { ...this.#state, isUsed: true };
   }

@@ -15,7 +15,7 @@ const FILES = TEXT;
 const RETAINED_FILES = objectOf({ version: TEXT, files: FILES });
 /** Larger replies would not fit into a message. */
 export const REPLY_BYTES_MAX = 48_000;
-/** A stamp that no member takes note of. */
+/** The stamp of a roll-out that has no place yet. It does not change the order of the name. */
 export const NO_STAMP = -1;
 
 /** The promise of a member to a leader. Two leases with a common claim exclude each other. */
@@ -41,16 +41,18 @@ const LEASE = objectOf({
 }, ["canStart", "hasBegun", "files"]);
 export type Lease = Of<typeof LEASE>;
 
+/** What a member tells a leader about itself, for one name. */
 const HOST_FACTS = objectOf({
   capability: NUMBER,
   isTarget: FLAG,
+  /** True if it has a handler with `once` for the name. Such a handler does not run in a roll-out. */
   hasOnce: FLAG,
   isFailing: FLAG,
   /** The tags that it has now, and would give up for the run. */
   drained: NAMES,
   /** The stamp of the newest deployment with this name that it knows. */
   lastStamp: NUMBER,
-  /** Changes at each restart of its agent. */
+  /** A random number that changes at each restart of its agent. */
   process: NUMBER,
   /** Why it fails. */
   failure: TEXT,
@@ -76,10 +78,11 @@ const HOST_FACTS = objectOf({
   /** True if another roll-out waits for the requested lease, and true if that one could start a host. */
   isWanted: FLAG,
   isWantedToStart: FLAG,
-  /** True if the requested lease had run out, and was taken away. It is refused until the leader gives it back. */
+  /** True if the requested lease had expired, and was taken away. It is refused until the leader gives it back. */
   isLost: FLAG,
   /** The lease that stands in the way of the requested one. */
   holder: LEASE,
+  /** True if a handler for the name has `files`. */
   takesFiles: FLAG,
   retained: RETAINED_FILES,
 }, [
@@ -107,6 +110,7 @@ export const PLAN = {
   reply: HOST_FACTS,
 };
 
+/** What a target tells its leader about a run. */
 const RUN_STATE = objectOf({
   step: STEP,
   /** More exact than the step. See phases.ts. */
@@ -135,7 +139,7 @@ export const START = {
   reply: RUN_STATE,
 };
 
-/** The request has the place of the roll-out. */
+/** Asks for the state of a run. The place of the roll-out identifies it. */
 export const STATUS = {
   kind: "rollout-status",
   request: objectOf({ stamp: NUMBER, log: NUMBER, number: NUMBER, name: TEXT }),
@@ -163,13 +167,14 @@ export const ENDED = {
   reply: objectOf({}),
 };
 
-/** Lets a host that has this payload already count it as the roll-out's, so that it does not catch up. */
+/** Tells a host that already has this payload to count it as the roll-out's. It then does not catch up with it. */
 export const ADOPT = {
   kind: "rollout-adopt",
   request: objectOf({ ...EVENT_FIELDS, files: FILES }, ["files"]),
   reply: objectOf({ isAdopted: FLAG }),
 };
 
+/** Gives a lease back, or leaves its queue. */
 export const RELEASE = { kind: "rollout-release", request: objectOf({ id: NUMBER }), reply: objectOf({}) };
 
 /** Asks a leader. `known` is the number of results that the caller has. */
@@ -180,9 +185,11 @@ export const WATCH = {
 };
 
 /**
- * Stops the roll-outs with this name that the member leads. With `sparesWaiting`, one goes on if a host of it waits for an
- * earlier run, and `spared` has its stamp. With `kill`, the member also ends its runs, except those with these stamps.
- * `away` lists absent leaders. The member has ended their leases.
+ * Stops the roll-outs with this name that the member leads.
+ * - With `sparesWaiting`, a roll-out goes on if one of its hosts waits for an earlier run. The reply has its stamp in
+ * `spared`.
+ * - With `kill`, the member also ends its own runs, except those whose stamps are in the request's `spared`.
+ * - `away` lists the absent leaders whose leases the member has ended.
  */
 export const STOP = {
   kind: "rollout-stop",

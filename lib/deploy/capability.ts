@@ -8,6 +8,7 @@
 export const Capability = { rollouts: 1, records: 2, rollbacks: 3 } as const;
 export const OWN_CAPABILITY: number = Capability.rollbacks;
 
+/** The release that has introduced each capability, in their order. */
 const RELEASES = ["1.3.0", "1.4.0", "1.5.0"];
 
 /** A plan, the facts of a host, an answer to a survey, or a report. A missing field can also be 0 or false. */
@@ -19,7 +20,10 @@ interface Answer {
   readonly deployed?: unknown;
 }
 
-/** Versions before 1.5.0 send no number. Each kind of answer has one field that 1.4.0 sends, and 1.3.0 does not. */
+/**
+ * Versions before 1.5.0 send no number. For them, the result follows from one field that 1.4.0 sends and 1.3.0 does
+ * not. Each kind of answer has its own such field.
+ */
 export function capabilityOf({ capability, id, tags, isKnown, deployed }: Answer): number {
   return capability || (id || tags || isKnown || deployed ? Capability.records : Capability.rollouts);
 }

@@ -23,6 +23,7 @@ export function peersOf(roster: Roster): string[] {
   );
 }
 
+/** True if no other member is alive. Unlike {@linkcode peersOf}, it also counts older members. */
 export function isAlone(roster: Roster): boolean {
   const self = roster.localMember().name;
   return !roster.members().some(({ name, status }) => name !== self && status === MemberStatus.alive);
@@ -47,7 +48,7 @@ export class EventOrder {
     return this.#serf.lamportTimes.event;
   }
 
-  /** Makes all that this member sends with this name newer than the stamp, whatever the clocks say. */
+  /** Notes a stamp. Whatever this member sends with this name afterwards is newer, even if its clock is behind. */
   hear(name: string, stamp: number | undefined): void {
     if (stamp !== undefined && isValidPlace({ stamp, log: 0, number: 0 })) {
       this.#serf.events.onStamp(name, stamp);

@@ -183,10 +183,12 @@ export class Deployments implements RunGate {
     return this.#leader.find(id);
   }
 
+  /** See {@linkcode Deployer.admit}. */
   admit(event: UserEvent, handlers: readonly EventHandler[], isRestored: boolean): AdmittedRun[] {
     return this.#deployer.admit(event, handlers, isRestored);
   }
 
+  /** A reload has replaced the handlers. */
   onReplaced(): void {
     this.#warnOfHandlers();
     this.#deployer.review();
@@ -231,6 +233,7 @@ export class Deployments implements RunGate {
     );
   }
 
+  /** Reads what older agents have run on this host, and keeps their notes up to date. See older_agents.ts. */
   #mergeOlderState(): void {
     const { serf, handlers: { notes }, platform: { clock } } = this.#parts;
     mergeOlderState(this.#records, {
@@ -244,12 +247,14 @@ export class Deployments implements RunGate {
     for (const record of this.#records.all) this.#onRecord(record);
   }
 
+  /** After each change of a record: writes its note for older agents, and lets later events come after its marks. */
   #onRecord(record: NameRecord): void {
     const note = noteOf(record);
     if (note !== undefined) this.#parts.handlers.notes?.append(note);
     this.#order.hear(record.name, newestPlace(record)?.stamp);
   }
 
+  /** Warns of new values that are older than what this host has run, and starts the catch-ups that are due. */
   #onValues(entries: readonly Entry[]): void {
     for (const { name, place, from, isDeleted } of entries) {
       const last = newestPlace(this.#records.of(name));

@@ -62,7 +62,10 @@ export class Leader {
     return this.#rollouts.find(({ plan }) => plan.id === id);
   }
 
-  /** For a member that follows a roll-out, or asks whether a lease is still needed. @param id that of either. */
+  /**
+   * Answers a member that follows a roll-out, or that asks whether a lease is still needed.
+   * @param id the id of the roll-out or of the lease.
+   */
   watch(id: number, known: number): RolloutView | undefined {
     const rollout = this.find(id) ?? this.#rollouts.find(({ leaseId }) => leaseId === Math.abs(id));
     const isLease = rollout?.leaseId === Math.abs(id);
@@ -88,7 +91,8 @@ export class Leader {
 
   /**
    * Stops the roll-outs with this name.
-   * @param sparesWaiting true to let those go on of which a host waits for an earlier run. Their stamps are in `spared`.
+   * @param sparesWaiting if true, a roll-out goes on if one of its hosts waits for an earlier run. The result has its
+   *   stamp in `spared`.
    */
   stop(name: string, why: string, sparesWaiting: boolean): { hasStopped: boolean; spared: number[] } {
     const rollouts = this.#running.filter((rollout) => rollout.name === name);

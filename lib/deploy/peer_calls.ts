@@ -11,7 +11,7 @@ import { waitAtMost } from "../support/timing.ts";
 
 /** A member without an answer after this time counts as silent. */
 const ANSWER_MS = 5_000;
-/** The maximum share of the time that answers take. Above it, requests get none, and their senders ask again. */
+/** Answers may take this share of the agent's time. Further requests get no answer, and their senders ask again. */
 const TIME_SHARE = 0.25;
 const BURST_MS = 200;
 /** Enough for a list of all retained entries, and for a payload in base64. */
@@ -43,6 +43,7 @@ export class PeerCalls {
       this.#time.waitMs > 0 ? null : this.#time.spend(() => this.#answer(bytes));
   }
 
+  /** Sets the function that answers a kind of request. It gets requests that fit the schema and the limits. */
   serve<Request, Reply>(call: PeerCall<Request, Reply>, answer: (request: Request) => NoInfer<Reply>): void {
     this.#servers.set(call.kind, (request) => answer(repair(call.request, request, LIMITS)));
   }
@@ -87,7 +88,7 @@ export class PeerCalls {
     return answers;
   }
 
-  /** Another agent can have taken the address of the member that is meant. */
+  /** Answers only requests that name this member, because it can have taken over the address of another one. */
   #answer(bytes: Uint8Array): Uint8Array | null {
     const { to, kind, request } = Object(parseJson(bytes));
     if (to !== this.#serf.localMember().name) return null;

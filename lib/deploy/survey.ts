@@ -43,11 +43,15 @@ export class Survey {
     this.#parts = parts;
   }
 
-  /** @param name "" for all. @param withHistory true for the earlier runs too. */
+  /**
+   * Asks all members for their runs. Equal requests at the same time share one survey.
+   * @param name "" for all.
+   * @param withHistory true for the earlier runs too.
+   */
   async deployed(name: string, withHistory: boolean): Promise<Deployed> {
     checkName(name);
     const key = `${withHistory} ${name}`;
-    // Clients cannot take the room of the plain survey, which the doctor needs.
+    // The survey of all names is never refused, because the doctor needs it.
     if (!this.#running.has(key) && name !== "" && this.#running.size >= RUNNING_MAX) {
       throw new Error("Too many clients ask for deployments at the moment. Try again");
     }
@@ -57,6 +61,7 @@ export class Survey {
     return await running;
   }
 
+  /** The last run of a name on a member, with its output. @throws {Error} if the member has none, or cannot tell. */
   async log(member: string, name: string): Promise<RunLog> {
     checkName(name);
     const { roster, calls } = this.#parts;
@@ -91,7 +96,10 @@ export class Survey {
     );
   }
 
-  /** With `kill`, a roll-out that waits for a run goes on if that run is ended. */
+  /**
+   * Stops the roll-outs of a name on all members. With `kill`, it also ends the runs of that name. A roll-out that has
+   * waited for such a run then goes on.
+   */
   async stop(name: string, kill: boolean, user: string, sparesWaiting = kill): Promise<RolloutStopped> {
     checkName(name);
     const request = { name, by: userOf(user), from: this.#parts.roster.localMember().name, sparesWaiting };
@@ -135,6 +143,7 @@ export class Survey {
     };
   }
 
+  /** The running roll-outs, those with a lease first. Then the last ended one of each other name. */
   #rolloutsOf(replies: readonly [string, RunsReply][]): RolloutView[] {
     const answered = new Set(replies.map(([member]) => member));
     const away = this.#parts.leases.running.filter(({ from }) => !answered.has(from)).map(viewWithoutLeader);
@@ -149,6 +158,7 @@ export class Survey {
     return [...running, ...ended.values()];
   }
 
+  /** Asks all members that can be called. @param limitMs after this time, the remaining ones count as silent. */
   async #askAll<Request, Reply extends Answer>(
     call: PeerCall<Request, Reply>,
     request: NoInfer<Request>,
@@ -220,7 +230,10 @@ function hasRecords(answer: Answer): boolean {
   return capabilityOf(answer) >= Capability.records;
 }
 
-/** Describes the runs by the newest that is no catch-up, because a catch-up knows neither the user nor the time of the release. */
+/**
+ * Describes runs with one version and state by the newest of them. It avoids catch-ups, because they know neither the
+ * user nor the time of the release.
+ */
 function groupOf(
   runs: readonly OfMember<RunSummary>[],
   retained: Pick<RunSummary, "version" | "files"> | undefined,

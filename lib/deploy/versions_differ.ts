@@ -11,6 +11,7 @@ const PATIENCE_MS = 600_000;
 const FINDINGS_MAX = 16;
 const EVIDENCE_MAX = 8;
 
+/** One finding for each name whose hosts have different versions, unless a roll-out of it runs or has ended lately. */
 export function versionsDiffer(
   { deployments, rollouts }: Pick<Deployed, "deployments" | "rollouts">,
 ): Finding[] {

@@ -9,10 +9,17 @@ export type Histories = ReadonlyMap<string, readonly RunSummary[]>;
 /** A start of a version on a host. For a roll-out of which no record is left, the host is missing. */
 interface Start extends Origin {
   readonly member?: string;
-  /** True if it does not roll the version out again: a catch-up, or a roll-out whose runs tell what it did. */
+  /**
+   * True if it is no sign that somebody has rolled the version out again. That is so for a catch-up, and for a heard
+   * roll-out whose runs are recorded too.
+   */
   readonly isEcho: boolean;
 }
 
+/**
+ * Replays the starts on all hosts in the order of their times. A host that goes from a newer version to an older one
+ * takes the newer one back.
+ */
 export class VersionOrder {
   readonly #histories: Histories;
   /** The oldest first, by their first runs. A version that is rolled out again after a way back comes last. */
@@ -63,8 +70,8 @@ export class VersionOrder {
   }
 
   /**
-   * Where the hosts with this version would go back to: each answer with its hosts. Without such hosts, or if none of them
-   * has an earlier version, the others answer.
+   * Where the hosts with this version would go back to: each earlier version, with its hosts. If no such host has an
+   * earlier version, the answer is that of a former rollback, or else comes from all hosts.
    */
   waysBack(bad: string): Map<string, string[]> {
     const answers = this.#answers(this.hostsWith([bad]), bad);
@@ -97,7 +104,9 @@ export class VersionOrder {
     return answers;
   }
 
-  /** The last version that has succeeded on a host, or the one to which its way back has begun. */
+  /**
+   * Where one host would go back to: the version to which its rollback has already begun, or else its last good one.
+   */
   #before(runs: readonly RunSummary[], bad: string): string | undefined {
     const isGood = (version: string | undefined) => version !== bad && !this.isTakenBack(version ?? bad);
     const [last] = runs;
@@ -109,7 +118,7 @@ export class VersionOrder {
       ?.version;
   }
 
-  /** @param left the version that the host had begun before. */
+  /** Applies one start to the order. @param left the version that the host had begun before. */
   #onStart({ version, by, from, ageMs, isEcho }: Start, left: string | undefined): void {
     const { versions } = this;
     const rank = versions.indexOf(version);

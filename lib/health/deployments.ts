@@ -23,6 +23,7 @@ export type FailedRun = Of<typeof FAILED_RUN>;
 const DEPLOYED_VERSION = objectOf({ name: TEXT, version: TEXT, state: TEXT }, ["version"]);
 export type DeployedVersion = Of<typeof DEPLOYED_VERSION>;
 
+/** A catch-up that has waited for its files since `atMs`, and why they do not come. */
 const AWAITED = objectOf({ name: TEXT, atMs: NUMBER, failure: FAILURE });
 export type AwaitedReport = Of<typeof AWAITED>;
 

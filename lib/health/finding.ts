@@ -152,7 +152,7 @@ export const DIAGNOSIS = objectOf({
   notes: described(listOf(TEXT), "What the agents have seen, but is not yet enough for a finding."),
   /** Undefined if there are none. */
   drained: described(listOf(TEXT), "The members that were asked and are drained. Each has one of the notes."),
-  /** They are not among the notes, because version 1.3.0 takes each of those for a sign of a problem. */
+  /** Remarks have their own list, because version 1.3.0 takes every note for a sign of a problem. */
   remarks: described(
     listOf(REMARK),
     "What is worth knowing, but is no problem. Missing if there is nothing.",

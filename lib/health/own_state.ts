@@ -26,7 +26,7 @@ const PROBLEMS: readonly (readonly [rule: (facts: ReportIndex) => readonly unkno
 
 /**
  * Returns a sentence such as `web-1 is healthy.` It says so only if the report shows no problem of the agent.
- * @param isServiceBroken beside a broken service, that would mislead. The sentence then always names the doctor.
+ * @param isServiceBroken if true, "healthy" would mislead, so the sentence refers to the doctor in any case.
  */
 export function ownStateOf(report: AgentReport, isServiceBroken = false): string {
   const { name, healthScore } = report;

@@ -3,7 +3,7 @@ import type { PingReport } from "./report.ts";
 
 /** Older pings say nothing about the present. */
 const MEMORY_MS = 180_000;
-/** This is more than a node with the profile `lan` sends within {@linkcode MEMORY_MS}. */
+/** A node with the profile `lan` sends fewer pings than this within {@linkcode MEMORY_MS}. */
 const PINGS_MAX = 256;
 
 interface Ping {

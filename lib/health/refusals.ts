@@ -18,7 +18,7 @@ export interface RefusedLink {
   readonly from: string;
   /** The source of the messages, with the port 0 if that is unknown. For a refused member, what it advertises. */
   readonly address: string;
-  /** True if nobody has told the name. */
+  /** True if the name of the sender is unknown. */
   readonly isStranger: boolean;
   /** `key` is for a message that no key decrypts, and `plain` for one that is certainly not encrypted. */
   readonly reason: RefusalReason | "key" | "plain";

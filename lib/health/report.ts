@@ -47,7 +47,7 @@ export const MEMBER = objectOf({
   copies: described(listOf(SERVICE_COPY), "The copies of its services. Missing if it cannot report them."),
   failedRuns: described(
     listOf(TEXT),
-    "The retained names whose last run has failed on it; '' for names without room in gossip. Missing for none.",
+    "The retained names whose last run on it has failed. If they do not fit into gossip, the only entry is ''. Missing for none.",
   ),
   /** The version of the Serf protocol that the member uses. */
   protocol: NUMBER,
@@ -61,9 +61,9 @@ export const MEMBER = objectOf({
   ),
   /** The last members that suspected this member, the newest first. At most 4. */
   accusers: listOf(ACCUSER),
-  /** This field and the next one are undefined before the first ack over UDP. */
+  /** Missing before the first ack over UDP. */
   roundTripMs: described(NUMBER, "The round-trip time of recent pings in milliseconds."),
-  /** The longest round-trip time. */
+  /** The longest round-trip time. Missing before the first ack over UDP. */
   roundTripMaxMs: MS,
   heardAtMs: described(NUMBER, "When its last ping arrived."),
   udpFailedAtMs: described(NUMBER, "When the last probe over UDP failed."),

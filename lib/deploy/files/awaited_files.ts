@@ -11,7 +11,7 @@ const OVERDUE_MS = 60_000;
 
 export interface AwaitedParts {
   readonly clock: Clock;
-  /** It is ready or overdue now. */
+  /** Called when the files have become ready, or overdue. */
   onChanged(): void;
   /** Called for each new reason. */
   onFailure(failure: string): void;
@@ -49,7 +49,7 @@ export class AwaitedFiles {
       if (this.#isClosed) return;
       this.isReady = failure === "";
       if (this.isReady) return onChanged();
-      // The amount of free room changes all the time.
+      // A failure that differs only in its numbers is not new: the free space on a disk changes all the time.
       if (failure.replace(/\d/g, "") !== last.replace(/\d/g, "")) onFailure(failure);
       last = failure;
       const leftMs = overdueAtMs - clock.nowMs();

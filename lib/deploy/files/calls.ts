@@ -13,7 +13,10 @@ const KNOWN_SET = objectOf({
 });
 export type KnownSet = Of<typeof KNOWN_SET>;
 
-/** Retained values have no field for their files, because version 1.4.0 would strip it. So hosts ask for them. */
+/**
+ * Asks which sets a member knows for a version. Hosts also learn the set of a retained value in this way: the value
+ * has no field for it, because version 1.4.0 would remove that field.
+ */
 export const FIND = {
   kind: "files-find",
   request: objectOf({ name: TEXT, version: TEXT, id: TEXT, place: PLACE }, ["id", "place"]),
@@ -23,18 +26,22 @@ export const FIND = {
 export type FindRequest = Of<typeof FIND.request>;
 export type FindReply = Of<typeof FIND.reply>;
 
+/** Asks whether a member has the pieces of a set: all of them, or some. */
 export const HOLDS = {
   kind: "files-holds",
   request: objectOf({ digest: TEXT }),
   reply: objectOf({ isWhole: FLAG, hasPart: FLAG }),
 };
 
-/** Lets a target fetch and keep the files of a roll-out for a minute. Without a set, it ends that. */
+/**
+ * Tells a target to fetch the files of a roll-out, and to keep them for a minute. A request without a set ends that.
+ */
 export const OFFER = {
   kind: "files-offer",
   request: objectOf({ id: NUMBER, name: TEXT, from: TEXT, set: FILE_SET }, ["set"]),
   reply: objectOf({ presentBytes: NUMBER, isWhole: FLAG, idleMs: NUMBER, failure: TEXT }),
 };
+/** An offer ends after this time, unless the leader renews it. */
 export const OFFER_MS = 60_000;
 /** A run, and a leader, give up on a transfer that has had no piece for this time. */
 export const STALL_MS = 60_000;

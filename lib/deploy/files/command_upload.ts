@@ -34,8 +34,10 @@ export class CommandUpload {
   }
 
   /**
-   * A set that a member has run with this version keeps its id, so that equal ids stand for equal files.
-   * @returns the id. @throws the first error of the upload.
+   * Ends the upload, and claims its set. If a member has already run the same files with this version, the set gets
+   * the id that it had there. So equal ids stand for equal files.
+   * @returns the id.
+   * @throws the first error of the upload.
    */
   async finish(name: string, version: string): Promise<string> {
     const uploaded = await (await this.#upload).finish();

@@ -16,7 +16,7 @@ export interface HandlerFileParts {
 }
 
 export class HandlerFiles {
-  /** Why a handler has not got its files when it was its turn; "" if none has failed so. */
+  /** Why a handler has not got its files when it was next in its queue; "" if that has not happened. */
   failure = "";
   readonly #parts: HandlerFileParts;
   readonly #occasion: Occasion;
@@ -44,7 +44,10 @@ export class HandlerFiles {
     return this.#files.prepare(count);
   }
 
-  /** For a handler that is next in its queue. After `wait`, the queue is woken. */
+  /**
+   * Gives a copy to a handler that is next in its queue. After `wait`, it wakes the queue when the copy is made or has
+   * failed.
+   */
   take(): { readonly path: string } | { readonly failure: string } | "wait" {
     if (this.#files?.hasCopy) return { path: this.#files.take() };
     if (this.failure !== "") return { failure: this.failure };

@@ -1,4 +1,7 @@
-/** The sets on this host. It loads lib/files at the first need, and remembers its claims over a restart. */
+/**
+ * The sets on this host. A _claim_ keeps a set, and fetches its missing pieces. This file loads lib/files at the first
+ * need, and remembers the claims over a restart.
+ */
 import { errorText } from "../../base/error_text.ts";
 import type { Clock } from "../../base/ports.ts";
 import { listOf } from "../../base/schema.ts";
@@ -24,12 +27,13 @@ export class Holdings {
   /** Undefined until it is open. */
   sets: FileSets | undefined = undefined;
   readonly #parts: HoldingParts;
-  /** Each with the member that probably has its set. Runs and offers bound them. */
+  /** Each claim, with the member that probably has its set. The limits of runs and offers bound their number. */
   readonly #claims = new Map<Claim, string>();
   readonly #timer = new Timer(() => this.#forgetEarlier());
   /** The claims of the previous process. Their runs or leaders soon renew them, and the transfers resume. */
   #earlier: readonly FileSet[];
   #opening: Promise<FileSets> | undefined = undefined;
+  /** The digests that `sets.keep` has got last, so that it is called only for a change. */
   #keptText: string | undefined = undefined;
   #isClosed = false;
 
@@ -39,7 +43,7 @@ export class Holdings {
     if (this.#earlier.length > 0) parts.clock.arm(this.#timer, OFFER_MS);
   }
 
-  /** After a failure, the next call tries again. */
+  /** Loads lib/files and opens the store, once. After a failure, the next call tries again. */
   open(): Promise<FileSets> {
     this.#opening ??= this.#parts.open(this.#kept).then((sets) => {
       this.sets = sets;
@@ -53,6 +57,7 @@ export class Holdings {
     return this.#opening;
   }
 
+  /** The set with this id, if it has a claim. */
   claimed(id: string): FileSet | undefined {
     return [...this.#claims.keys()].find(({ set }) => set.id === id)?.set;
   }
@@ -62,7 +67,10 @@ export class Holdings {
     return [...new Set(claims.map(([, holder]) => holder))];
   }
 
-  /** @param holder a member that probably has the set, or "". */
+  /**
+   * Returns a claim at once, even if the store is not open yet.
+   * @param holder a member that probably has the set, or "".
+   */
   claim(set: FileSet, holder: string, isOrigin = false): Claim {
     let inner = this.sets?.claim(set, isOrigin);
     let failure = "";
@@ -83,7 +91,7 @@ export class Holdings {
       copy: async () => await (await opened()).copy(),
       release: () => {
         this.#claims.delete(claim);
-        // The set may have become one that stays.
+        // The review comes first, because a record may need the set by now. The release would delete it otherwise.
         this.review();
         inner?.release();
       },

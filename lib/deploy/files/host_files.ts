@@ -97,11 +97,14 @@ export class HostFiles {
     return set && { version: versionIn(value!).version, files: set.id };
   }
 
+  /** Begins to receive the files of one client. */
   upload(): CommandUpload {
     return new CommandUpload(this.#holdings, this.search);
   }
 
-  /** For the leader of the roll-out `id`. If it has the set, it keeps it until the end. */
+  /**
+   * Creates the transfer for the roll-out `id`, which this agent leads. If it has the set, it keeps it until the end.
+   */
   send(id: number, { name, version, files }: Pick<Settings, "name" | "version" | "files">): Sending {
     const { platform: { clock }, serf, calls } = this.#parts;
     const prepare = async () => {
@@ -120,13 +123,13 @@ export class HostFiles {
     this.#warn(`A handler has 'files', but gossip needs no key: ${effect}. Set encrypt_key`);
   }
 
-  /** A catch-up gets the copies that {@linkcode prepare} has made. */
+  /** The files for a run. A catch-up gets the copies that {@linkcode prepare} has made for it. */
   forRun(occasion: Occasion): RunFiles {
     const [, awaited] = [...this.#awaited].find(([{ place }]) => isSamePlace(place, occasion.place)) ?? [];
     return occasion.way === "catch-up" && awaited !== undefined ? awaited.files : this.#newFiles(occasion);
   }
 
-  /** The files of a catch-up stay for its next attempt, if no handler has had them. */
+  /** Call it at the end of a run. The files of a catch-up stay for its next attempt, if no handler has got them. */
   release(files: RunFiles): void {
     const [value] = [...this.#awaited].find(([, awaited]) => awaited.files === files) ?? [];
     if (value !== undefined && !files.isUsed && files.fault === "") return;
@@ -156,13 +159,16 @@ export class HostFiles {
     return this.#awaited.get(value)?.isOverdue ?? false;
   }
 
-  /** Notes the set of a roll-out that is about to be retained, on a host that had it already. */
+  /** Stores which set belongs to the deployment at this place. A retained value with that place then has this set. */
   adopt(name: string, place: Place, set: FileSet): void {
     this.#valueSets.add(name, place, set, this.#parts.retained.table.valueOf(name)?.place);
     void this.#parts.extras.save();
   }
 
-  /** For a roll-out whose handlers have not needed its files. If it is retained, later hosts can need them. */
+  /**
+   * Keeps the set of a roll-out that has succeeded here without its files, as after `only_if`. If the roll-out is
+   * retained, later hosts may have to fetch the set from this one.
+   */
   spare({ name, place, files = "" }: Occasion): void {
     const set = this.#holdings.claimed(files);
     if (set === undefined || !this.#parts.handlersOf(name).some(({ files }) => files)) return;
@@ -201,7 +207,11 @@ export class HostFiles {
     return new RunFiles({ clock: this.#parts.platform.clock, claim, advice });
   }
 
-  /** A retained roll-out has one set. An older one for the same payload would be another version. */
+  /**
+   * Finds the set for a run. A leader names it by its id. A catch-up with a roll-out takes only the set of that
+   * roll-out, because another set with the same payload is another version. An event can also take the newest set for
+   * its payload.
+   */
   async #resolve({ way, name, payload, place, files, from }: Occasion): Promise<FileSet | undefined> {
     const request = { name, version: versionIn({ payload }).version, ...place?.stamp ? { place } : {} };
     if (this.#needed().length > 0) await this.#holdings.open();
@@ -212,6 +222,7 @@ export class HostFiles {
     return set;
   }
 
+  /** The set of the deployment at this place, if this host knows it. */
   #setAt(name: string, place: Place | undefined): FileSet | undefined {
     const run = this.#parts.records.of(name).runs.findLast((run) =>
       run.files && isSamePlace(run.place, place)
@@ -219,6 +230,7 @@ export class HostFiles {
     return this.#valueSets.at(name, place) ?? run?.files;
   }
 
+  /** Answers the request FIND. */
   #find({ name, version, id, place }: FindRequest): FindReply {
     const uses = usesOf(this.#parts.records.of(name).runs).filter((use) => use.version === version);
     const placed = id === undefined
@@ -229,6 +241,7 @@ export class HostFiles {
     return { ...placed && { placed }, sets };
   }
 
+  /** The sets that must stay without a claim: those of the retained values, and those that a rollback may need. */
   #needed(): FileSet[] {
     const { records, retained } = this.#parts;
     return [

@@ -62,7 +62,8 @@ export function identified(histories: ReadonlyMap<string, readonly RunSummary[]>
   const complete = completing(withFiles);
   const identify = (run: RunSummary, index: number, runs: readonly RunSummary[]) => {
     if (run.version === undefined) return run;
-    // A host's first run of a payload belongs to an earlier set, if there is one: -skip-current spares it the later ones.
+    // A host's first run of a payload belongs to a set that existed by then, if there is one. It cannot belong to a
+    // later set, because -skip-current skips a host that has the payload and takes no files.
     const isFirst = !run.files && runs.findLastIndex(({ version }) => version === run.version) === index;
     const known = isFirst ? completing(withFiles.filter(({ ageMs }) => ageMs >= run.ageMs))(run) : run;
     return { ...run, version: identityOf({ ...complete(known), version: run.version }) };

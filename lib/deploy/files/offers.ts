@@ -18,6 +18,7 @@ export interface OfferParts {
 interface Offer {
   readonly claim: Claim;
   readonly timer: Timer;
+  /** True if only the timer ends the offer, and not the end of its roll-out. */
   isLasting?: true;
 }
 
@@ -30,6 +31,7 @@ export class Offers {
     this.#parts = parts;
   }
 
+  /** Begins, renews or ends the offer of a roll-out. @returns how far the transfer has come. */
   answer({ id, name, from, set }: Of<typeof OFFER.request>): Progress {
     const { clock, holdings, takesFiles } = this.#parts;
     if (set === undefined || !isValidSet(set) || !takesFiles(name)) {

@@ -26,6 +26,7 @@ export interface OpeningParts extends FileSupport {
   findHolders(set: FileSet): Promise<readonly string[]>;
 }
 
+/** Loads lib/files, and opens the store. @param kept the sets that it must not delete. */
 export async function openSets(parts: OpeningParts, kept: readonly FileSet[]): Promise<FileSets> {
   const { platform, serf, directory } = parts;
   const [{ FileSets }, ports] = await Promise.all([import("../../files/file_sets.ts"), platform.filePorts()]);

@@ -18,7 +18,10 @@ export interface Use {
   readonly isTakenBack: boolean;
 }
 
-/** A record is replaced, never changed, and each review needs the uses of all names. */
+/**
+ * A cache, because each review needs the uses of all names. A record is replaced, never changed, so its runs can be
+ * the key.
+ */
 const knownUses = new WeakMap<readonly RecordedRun[], readonly Use[]>();
 
 /** @param runs of one name, the oldest first, like the result. */
@@ -46,7 +49,11 @@ function findUses(runs: readonly RecordedRun[]): Use[] {
   });
 }
 
-/** @param uses of one name, the oldest first. */
+/**
+ * The sets that a host keeps for a name: that of the last run, and the newest ones that have succeeded and were not
+ * taken back.
+ * @param uses of one name, the oldest first.
+ */
 export function keptSets(uses: readonly Use[]): FileSet[] {
   const present = uses.at(-1);
   if (present === undefined) return [];
@@ -54,7 +61,10 @@ export function keptSets(uses: readonly Use[]): FileSet[] {
   return firstOfEachSet([present, ...good]).slice(0, 1 + EARLIER_KEPT).map(({ set }) => set);
 }
 
-/** The newest set that a member has whole. The member with the latest word about a set tells if it is taken back. */
+/**
+ * The newest set that some member has whole, and that is not taken back. If the members disagree on whether it is
+ * taken back, the one with the highest stamp decides.
+ */
 export function newestSet(known: readonly KnownSet[]): FileSet | undefined {
   const whole = new Set(known.filter(({ isWhole }) => isWhole).map(({ set }) => set.digest));
   const latest = known.toSorted((a, b) => b.stamp - a.stamp || Number(b.isTakenBack) - Number(a.isTakenBack));

@@ -42,7 +42,7 @@ export class RunFiles {
     if (claim === undefined || this.#copying === undefined) return this.#failure;
     const { idleMs, presentBytes } = claim.progress;
     if (idleMs >= QUIET_MS) return this.#lostText(claim.set);
-    // An attempt after a failure has got further if pieces are there.
+    // If pieces have arrived, the new attempt is getting somewhere, so the earlier failure is no longer shown.
     return presentBytes > 0 ? "" : this.#failure;
   }
 

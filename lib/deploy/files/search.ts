@@ -11,7 +11,10 @@ import { newestSet } from "./rules.ts";
 const FIRST_WAVE = 8;
 /** A search that its caller repeats asks at most so many random members. */
 const REPEATED_MAX = 120;
-/** A host takes the newest set that so many members with a set know. */
+/**
+ * The search for the set of an event ends when this many members with a set have answered. The newest of their sets
+ * wins.
+ */
 const WITNESSES = 32;
 const HOLDERS_MAX = 8;
 
@@ -92,6 +95,7 @@ export class Search {
     return [roster.localMember().name, ...peers];
   }
 
+  /** Asks the members in waves that double in size, until the replies are enough. */
   async #ask<Request, Reply>(
     call: PeerCall<Request, Reply>,
     request: NoInfer<Request>,

@@ -130,6 +130,7 @@ export class Sending {
     });
   }
 
+  /** Renews the offers, so that the hosts keep the files until the roll-out ends. */
   async #renew(): Promise<void> {
     this.#parts.clock.arm(this.#renewal, OFFER_MS / 3);
     await this.#ask([...this.#hosts.keys()]);

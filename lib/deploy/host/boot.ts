@@ -12,6 +12,7 @@ const UPTIME_STEP_MS = 2_000;
 
 export type BootPlatform = Pick<Platform, "clock" | "uptimeMs" | "runScript">;
 
+/** Reads what identifies the present boot. Its id is "" if the command fails or hangs. */
 export async function readBoot(platform: BootPlatform): Promise<Boot> {
   let id = "";
   const onOutput = (chunk: Uint8Array) => {
@@ -22,6 +23,10 @@ export async function readBoot(platform: BootPlatform): Promise<Boot> {
   return { id, uptimeMs: platform.uptimeMs(), atMs: Math.round(platform.clock.wallMs()) };
 }
 
+/**
+ * Without ids, the host has booted if its uptime has fallen, or is shorter than the time that has passed since
+ * `before`.
+ */
 export function hasBooted(before: Boot, now: Boot): boolean {
   if (before.id !== "" && now.id !== "") return before.id !== now.id;
   return now.uptimeMs < before.uptimeMs || now.uptimeMs + UPTIME_STEP_MS < now.atMs - before.atMs;

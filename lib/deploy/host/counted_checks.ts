@@ -7,7 +7,9 @@ import { covers } from "../../services/targets.ts";
 
 export type Services = Pick<HostServices, "checks" | "deploymentTags">;
 
-/** The services of which these targets include a copy that counts. */
+/**
+ * The services that have a counting check among these targets. Here, a target is a service, one of its copies, or all.
+ */
 export function countedServices(services: Services, targets: readonly string[]): string[] {
   return [...new Set(services.checks?.specs.flatMap(servicesOf(services, targets)))];
 }
@@ -24,6 +26,7 @@ export function countedChecks(
   ) ?? [];
 }
 
+/** @returns a function that lists the services for which a check counts. */
 function servicesOf({ deploymentTags }: Services, targets: readonly string[]): (spec: CheckSpec) => string[] {
   const isUndrained = (service: string, value: string) => {
     const values = deploymentTags.get(service);

@@ -31,11 +31,17 @@ import { Run, type RunParts } from "./run.ts";
 import { RunSteps, type StepParts } from "./run_steps.ts";
 import { catchUpWith, failedAttempt, holdOf, type Occasion, type Situation, verdictOf } from "./verdict.ts";
 
-/** A new value waits this long for its event, which is coalesced for up to 3 s. Catching up would drain all hosts together. */
+/**
+ * The catch-up with a new value waits this long for the event of that value, which is coalesced for up to 3 s.
+ * Otherwise all hosts would catch up at once, and so drain together.
+ */
 const EVENT_MS = 5_000;
 /** The pause after a catch-up that has not begun. */
 const AGAIN_MS = 1_000;
-/** How often a host looks whether late checks pass. Gossip does not change while they are held, so nothing else tells. */
+/**
+ * How often a host looks whether the checks pass that had not passed in time for its run. It must look, because the
+ * tags of held services do not change.
+ */
 const LATE_CHECKS_MS = 1_000;
 
 export interface DeployerParts extends Omit<StepParts, "publishHolds"> {
@@ -63,7 +69,10 @@ export class Deployer {
   readonly #timer = new Timer(() => this.review());
   /** The earliest time for a catch-up with a value. */
   readonly #notBeforeMs = new WeakMap<Entry, number>();
-  /** True until the services may enter DNS, if they had no saved results. */
+  /**
+   * True from the start of the agent until no hold waits for a deployment. It is false from the beginning if a service
+   * that the handlers drain is in DNS by its saved results.
+   */
   #isStarting: boolean;
   #isClosed = false;
 
@@ -88,7 +97,10 @@ export class Deployer {
     this.review();
   }
 
-  /** Call this method after a change of the values, the handlers, the tags or the checks. */
+  /**
+   * Publishes the holds, and starts the catch-ups that are due. Call it after a change of the values, the handlers,
+   * the tags or the checks.
+   */
   review(): void {
     const { platform: { clock }, roster, retained, records, handlers, late } = this.#parts;
     if (this.#isClosed || roster.state !== "alive") return;
@@ -145,7 +157,7 @@ export class Deployer {
     return run;
   }
 
-  /** Lets services that a failed first deployment keeps out serve anyway. */
+  /** Lets these services serve although their first deployment has failed. An operator has asked for that. */
   release(targets: readonly string[]): void {
     const { records, services } = this.#parts;
     const keptOut = services.namesOf(
@@ -161,6 +173,7 @@ export class Deployer {
     for (const run of this.#parts.state.runs.all) run.close();
   }
 
+  /** The handlers with `retained`. */
   get #catchingUp(): EventHandler[] {
     return this.#parts.handlers.configured.filter(({ retained }) => retained);
   }
@@ -184,7 +197,10 @@ export class Deployer {
     return { ...situation, knowsValues: situation.knowsValues || isAlone(this.#parts.roster) };
   }
 
-  /** A host that has yet to find its cluster serves nobody, even if it has its tags. */
+  /**
+   * Records the services that are in DNS as served. That waits for the cluster: a host that has not found it yet
+   * serves nobody, even if it has its tags.
+   */
   #noteServing(): void {
     const { roster, records, retained, services } = this.#parts;
     const counts = this.#catchingUp.length === 0 || retained.isSynced ||
@@ -192,6 +208,10 @@ export class Deployer {
     if (counts) records.onServed(services.serving);
   }
 
+  /**
+   * Gives the services all holds: those that follow from the record, and the drains of runs. Resolves when that is
+   * sent.
+   */
   #publishHolds(): Promise<void> {
     const { state, services } = this.#parts;
     this.holds = this.#recordHolds();
@@ -206,6 +226,9 @@ export class Deployer {
     });
   }
 
+  /**
+   * The holds that follow from the record. A host that starts holds its services until it knows the retained values.
+   */
   #recordHolds(): Hold[] {
     const { state, retained, records, files } = this.#parts;
     const all = drainedBy(this.#catchingUp);
@@ -245,7 +268,8 @@ export class Deployer {
     );
     if (awaited?.isReady === false) return Infinity;
     this.#notBeforeMs.set(value, clock.nowMs() + AGAIN_MS);
-    // Hosts that have long waited for the same files get them at the same moment.
+    // Hosts that repeat a catch-up, or have long waited for the same files, are likely to start at the same moment. So
+    // they take turns.
     void this.#runCatchUp(value, isRetry || awaited?.isOverdue ? drainedBy(handlers) : []);
     return Infinity;
   }
@@ -261,7 +285,7 @@ export class Deployer {
         state.retainedHandlersOf(value.name).some((handler) => handler.files && isDue(handler));
   }
 
-  /** @param guarded the services that must be able to spare the host. Hosts that fail together also repeat together. */
+  /** @param guarded the services that must be able to spare this host before it drains; none to start at once. */
   async #runCatchUp(value: Entry, guarded: readonly string[]): Promise<void> {
     const { state, services, whenSpare } = this.#parts;
     const run = this.#open(catchUpWith(value));
@@ -290,7 +314,10 @@ export class Deployer {
     await this.#end(run, failure, limits.observeMs);
   }
 
-  /** Continues a run that has waited for this start. Any other has failed. */
+  /**
+   * Handles a run that the previous process has left open. It continues if it has waited for this restart, and has
+   * failed otherwise.
+   */
   #recover(record: NameRecord, recorded: RecordedRun): void {
     const { platform: { clock }, records } = this.#parts;
     const { restart, state, payload = "", place, by, from, changedAtMs } = recorded;
@@ -303,6 +330,10 @@ export class Deployer {
       .then((failure) => this.#end(run, failure, restart.observeMs));
   }
 
+  /**
+   * Ends a roll-out or a catch-up. The leader gets the result only when the new holds are sent and the record is
+   * saved.
+   */
   async #end(run: Run, failure: Failure | undefined, observeMs: number): Promise<void> {
     const { state, records, late, explanations } = this.#parts;
     if (this.#isClosed) return;
@@ -326,6 +357,7 @@ export class Deployer {
     } else this.#log(LogLevel.error, `${subject} has failed here: ${failure.text}`);
   }
 
+  /** Waits for the handlers of a plain event, and records their result. */
   async #followEvent(run: Run): Promise<void> {
     const { state, records, services } = this.#parts;
     const failure = await run.handled();

@@ -19,6 +19,7 @@ export class Explanations {
     this.#services = services;
   }
 
+  /** True while {@linkcode fetch} waits for the command of this run. */
   isDue(run: Run): boolean {
     return this.#waiting.has(run);
   }

@@ -1,6 +1,7 @@
 /**
- * The last roll-outs that this member has heard to start a host. If their only hosts are gone, no record shows their
- * version, and `serf rollback` would otherwise take back the good one before it.
+ * The last roll-outs of which this member has heard that they started a host. If all hosts that a roll-out has started
+ * are gone, no record has its version. Without this list, `serf rollback` would then take back the good version before
+ * it.
  */
 import type { Clock } from "../../base/ports.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
@@ -33,6 +34,7 @@ export class HeardRollouts {
     this.#heard = extras.get(KEY, listOf(HEARD)) ?? [];
   }
 
+  /** Notes the roll-out of a lease, once it has started a host. */
   onLease({ name, version, files = "", by, from, claims, hasBegun }: Lease, stamp: number): void {
     const isBounded = name.length <= NAME_BYTES_MAX &&
       [version, files, by, from].every(({ length }) => length <= SENDER_LENGTH_MAX);

@@ -51,12 +51,16 @@ export class HostState {
     return this.handlersOf(name, tags).filter(({ retained }) => retained);
   }
 
-  /** A handler with `retained` can skip an event that the others run. So if there is one, only it tells the version. */
+  /**
+   * True if a run of this handler sets the version of the host. A handler with `retained` can skip an event that the
+   * others run. So if the name has such a handler, the others do not count, unless they restart in a roll-out.
+   */
   installs(handler: EventHandler, { name, way }: Occasion): boolean {
     if (handler.retained || handler.restarts !== undefined && way !== "event") return true;
     return deploys(handler, name) && this.retainedHandlersOf(name).length === 0;
   }
 
+  /** The input of the verdict for a name. */
   situationOf(name: string): Situation {
     const { clock, order, records, retained, handlers, services } = this.#parts;
     const configured = handlers.accepting(name);
@@ -208,7 +212,10 @@ export class HostState {
     return retained.length > 0 ? retained : this.handlersOf(name).filter((handler) => deploys(handler, name));
   }
 
-  /** The newer run of one handler, with another version or a failure, if another handler has caught up since. */
+  /**
+   * Handlers of one name can have different versions, if one of them has caught up with an older value after another
+   * one has run something newer. This returns that newer run, if it has another version or has failed.
+   */
   #runAhead(name: string): RecordedRun | undefined {
     const { records, handlers } = this.#parts;
     const record = records.of(name);
@@ -222,6 +229,7 @@ export class HostState {
     return positions.some(({ place }) => !isNewer(newest.place, place)) ? newest.run : undefined;
   }
 
+  /** The roll-outs and catch-ups that have begun, but have no record yet, in the form of recorded runs. */
   #unrecorded(name: string): RecordedRun[] {
     const { clock, records } = this.#parts;
     return this.runs.paced.filter(({ id, occasion, interruption }) =>

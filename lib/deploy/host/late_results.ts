@@ -33,7 +33,10 @@ export class LateResults {
     this.#parts.services.observe(run.scope.checks, forMs);
   }
 
-  /** Marks an observed run as failed if its checks fail. So a version that crashes is neither current nor good. */
+  /**
+   * Records an observed run as failed if its checks fail. So `-skip-current` does not skip a version that has crashed,
+   * and no rollback goes to it.
+   */
   noteRelapses(): void {
     const { clock, state: { runs }, records, services } = this.#parts;
     const busy = services.namesOf(runs.paced.flatMap(({ scope }) => scope.checks));
@@ -71,9 +74,9 @@ export class LateResults {
   }
 
   /**
-   * If only the checks of a name's last run were late, and pass now, the host may serve. A catch-up then counts as a
-   * success. A roll-out stays failed, as its leader has reported.
-   * @returns true while the host waits for such checks.
+   * Handles a last run that has failed only because its checks did not pass in time. If they pass now, the host may
+   * serve. A catch-up then counts as a success. A roll-out stays failed, as its leader has reported.
+   * @returns true while the host still waits for such checks.
    */
   notePass(record: NameRecord): boolean {
     const { state, records, services } = this.#parts;

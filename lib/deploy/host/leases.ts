@@ -5,6 +5,7 @@ import type { Roster } from "../cluster.ts";
 import { LIMITS_MAX } from "../limits.ts";
 import type { PeerCalls } from "../peer_calls.ts";
 
+/** A lease can be taken away if it was not renewed for this time. */
 export const LEASE_MS = 15_000;
 /** A leader that waits keeps its place in the queue if it asks again within this time. */
 const QUEUED_MS = 3_000;
@@ -22,6 +23,7 @@ export type LeaseAnswer = Pick<HostFacts, "holder" | "isLost" | "isWanted" | "is
 interface Given {
   readonly lease: Lease;
   atMs: number;
+  /** True while this member asks the leader whether it still needs the lease. */
   isAsking?: boolean;
 }
 
@@ -79,6 +81,7 @@ export class Leases {
     this.#take(-id);
   }
 
+  /** Takes a lease from its leader, and remembers that for the leader's next request. */
   #take(id: number): void {
     if (!this.#given.delete(id)) return;
     this.#lost.add(id);
@@ -119,6 +122,7 @@ export class Leases {
   }
 }
 
+/** True if two different leases claim the same, or one claims what the other reserves. */
 function excludes(a: Lease, b: Lease): boolean {
   const meet = (some: readonly string[], others: readonly string[]) =>
     !new Set(some).isDisjointFrom(new Set(others));

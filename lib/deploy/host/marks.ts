@@ -11,7 +11,9 @@ import type { Mark, NameRecord } from "./record.ts";
 /** The maximum number of marks of one name. The one that has been unchanged for the longest time is forgotten. */
 const MARKS_MAX = 32;
 
+/** A point in the order of a name. */
 export type Position = Pick<Mark, "place" | "lTime">;
+/** The part of a mark that says to which handler it belongs. */
 type Identity = Omit<Mark, keyof Position>;
 
 const identities = new WeakMap<EventHandler, Identity>();
@@ -34,12 +36,15 @@ export function positionOf(
 ): Position | undefined {
   const own = identityOf(handler);
   const present = configured.map(identityOf);
+  // A mark whose command is gone comes from an edited handler. It passes to the handlers with the same tags. If it has
+  // `retained` and no such handler has its tags any more, it passes to all.
   const isOrphan = (mark: Mark) =>
     mark.isRetained && !present.some((each) => each.isRetained && each.tags === mark.tags);
   const isPredecessor = (mark: Mark) =>
     !present.some(({ script }) => script === mark.script) && (mark.tags === own.tags || isOrphan(mark));
   const inherited = marks.filter((mark) => mark.script === own.script || isPredecessor(mark));
-  // A further handler for the same hosts is often a part of the first one that was split off.
+  // A new handler with the same tags as another one is often a part that was split off. So it begins at that one's
+  // mark.
   const siblings = marks.filter((mark) => own.isRetained && mark.isRetained && mark.tags === own.tags);
   const place = handler.retained ? older?.any : older?.all;
   return newestOf([...inherited.length > 0 ? inherited : siblings, ...place ? [{ place, lTime: "0" }] : []]);

@@ -56,6 +56,7 @@ export function mergeOlderState(records: Records, older: OlderState): void {
   }
 }
 
+/** Records the run that a note of version 1.3.0 tells of, if it is newer than all marks. */
 function mergeNote(
   records: Records,
   { name, any, all, atMs, isRunning, ...note }: Note,
@@ -74,7 +75,10 @@ function mergeNote(
   });
 }
 
-/** The handler may be newer than the delivery. So only what is strictly older counts as done. */
+/**
+ * Sets the marks for an event that version 1.2.0 has delivered. The handler may have been added after that delivery.
+ * So the marks lie just before the event, and only older events count as done.
+ */
 function mergeDelivery(records: Records, name: string, place: Place, older: OlderState): void {
   const record = records.of(name);
   const handlers = older.handlersOf(name);

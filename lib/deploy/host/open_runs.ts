@@ -12,6 +12,7 @@ export class OpenRuns {
   readonly #events = new Map<string, Set<Run>>();
   #ended: readonly Run[] = [];
 
+  /** The open roll-outs and catch-ups. Unlike plain events, they drain and check. */
   get paced(): Run[] {
     return [...this.#paced];
   }
@@ -39,6 +40,7 @@ export class OpenRuns {
     if (way === "rollout") this.#ended = [...this.#ended, run].slice(-ENDED_MAX);
   }
 
+  /** The places of the open roll-outs and catch-ups with this name. */
   placesOf(name: string): Place[] {
     return this.paced.flatMap(({ occasion }) => occasion.name === name ? occasion.place! : []);
   }

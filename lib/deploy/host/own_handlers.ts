@@ -2,7 +2,10 @@
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
 import { ALL } from "../../services/targets.ts";
 
-/** A handler for all events runs in a deployment, but makes none. One with `once` may not run here at all. */
+/**
+ * True if this handler makes an event with this name a deployment. A handler for all events does not, unless it has
+ * `retained`, although it runs too. Nor does one with `once`, because it may run on another host.
+ */
 export function deploys(handler: EventHandler, name: string): boolean {
   return !handler.once && (handler.retained || namesEvent(handler, name));
 }
@@ -15,6 +18,7 @@ export function checkedBy(handlers: readonly EventHandler[]): string[] {
   return [...new Set(acting.flatMap(({ services }) => services ?? [ALL]))];
 }
 
+/** The services that leave DNS while these handlers run. */
 export function drainedBy(handlers: readonly EventHandler[]): string[] {
   return checkedBy(handlers.filter(drains));
 }

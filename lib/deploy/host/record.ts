@@ -68,6 +68,7 @@ export function isOver({ state }: Pick<RecordedRun, "state">): boolean {
   return state === "ok" || state === "failed";
 }
 
+/** True if both runs have the same payload and the same files. */
 export function isSameVersion(a: RecordedRun, b: RecordedRun): boolean {
   return a.payload === b.payload && a.files?.digest === b.files?.digest;
 }
@@ -115,7 +116,10 @@ export function summaryOf(
   };
 }
 
-/** Call it at the start. @returns a function that tells how long the last run of a name has waited for that start. */
+/**
+ * Call it at the start of the agent.
+ * @returns a function that tells for how long the last run of a name has waited for this restart; 0 if it has not.
+ */
 export function awayTimes(records: readonly NameRecord[], wallMs: number): (name: string) => number {
   const waiting = records.filter(({ runs }) => runs.at(-1)?.state === "restarting");
   return (name) =>

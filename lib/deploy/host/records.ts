@@ -15,7 +15,7 @@ const SERVICES_MAX = 256;
 
 const HOST = objectOf({
   node: TEXT,
-  /** False if the host has run before it had this file. Then it may have served anything. */
+  /** False if the host had run before this file existed. It then counts as having served every service. */
   isNew: FLAG,
   /** The services that it has had in DNS. */
   served: listOf(TEXT),
@@ -69,7 +69,7 @@ export class Records {
   /** The most recently changed one last. */
   readonly #names = new Map<string, NameRecord>();
   readonly #sizes = new WeakMap<object, number>();
-  /** For a repetition that runs: the failed attempt whose place it has taken. */
+  /** For a repeated run that has not ended: the failed attempt that it has replaced in the record. */
   readonly #replaced = new WeakMap<RecordedRun, RecordedRun>();
   #bytes = 0;
   #host: Host;
@@ -126,6 +126,7 @@ export class Records {
     return this.of(name).runs.flatMap((run) => this.#endedAs(run) ?? []).at(-1);
   }
 
+  /** True if one of these services has ever been in DNS on this host, or may have been. */
   hasServed(services: readonly string[]): boolean {
     return !this.#host.isNew || services.some((service) => this.#host.served.includes(service));
   }
@@ -163,6 +164,7 @@ export class Records {
     return this.save();
   }
 
+  /** Applies a line of the file to the record of its name. */
   #merge(line: NameRecord): void {
     const others = this.of(line.name).runs.filter(({ id }) => !line.runs.some((run) => run.id === id));
     const record = { ...line, runs: others.concat(line.runs).sort((a, b) => a.id - b.id).slice(-RUNS_MAX) };
@@ -172,7 +174,10 @@ export class Records {
     this.#trim();
   }
 
-  /** Above a limit, the names that have been unchanged for the longest time lose their past, and then their record. */
+  /**
+   * Above a limit, the names that have been unchanged for the longest time lose their earlier runs and their output.
+   * If that is not enough, they lose their whole record.
+   */
   #trim(): void {
     for (const record of this.#names.values()) {
       if (this.#bytes <= BYTES_MAX) break;

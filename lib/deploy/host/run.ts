@@ -24,6 +24,7 @@ export type Scope = Pick<Restart, "drains" | "checks">;
 /** One handler of a run. */
 interface Part {
   readonly handler: EventHandler;
+  /** `saving` while the record of its start goes to the disk, and `ready` afterwards. An event skips both. */
   state: "queued" | "saving" | "ready" | "started" | "ended";
   readonly end: PromiseWithResolvers<RunEnd>;
   result?: RunEnd;
@@ -124,6 +125,7 @@ export class Run {
     this.#move(phase);
   }
 
+  /** Sets what the run drains and checks. */
   cover(scope: Scope): void {
     this.#scope = scope;
   }
@@ -204,7 +206,10 @@ export class Run {
     for (const part of this.#parts) if (part.state !== "started") this.#skip(part, why.text);
   }
 
-  /** The agent ends. If the handlers have just asked for that, the next process must find it in the record. */
+  /**
+   * Call it when the agent ends. If the handlers have just asked for this restart, the record must say so, or else the
+   * next process would take the run for failed.
+   */
   close(): void {
     const results = this.#parts.map(({ result }) => result);
     const isRestarting = results.every((end) => end?.failure === "") &&
@@ -221,6 +226,7 @@ export class Run {
     this.#phase = phase;
   }
 
+  /** Changes the state of the run in the record. It does nothing for a run that has no record. */
   #write(state: Result, failure?: Failure): void {
     if (this.#isClosed) return;
     this.#record.change(({ restart: _, ...run }) => ({
@@ -234,6 +240,7 @@ export class Run {
     }));
   }
 
+  /** Ends all waits of the run. The first reason counts. */
   #interrupt(why: Failure): void {
     this.#interruption ??= why;
     this.#interrupted.resolve();

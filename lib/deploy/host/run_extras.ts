@@ -6,7 +6,10 @@ import { type NameRecord, type RecordedRun, RUN_EXTRAS } from "./record.ts";
 export type Extras = Pick<ExtraFile, "get" | "set" | "keys">;
 
 const PREFIX = "run ";
-/** The start of the run tells it from one with the same number, which an older agent can have recorded since. */
+/**
+ * `atMs` is the start of the run. An older agent can have recorded another run with the same number since, and the
+ * start tells them apart.
+ */
 const VALUE = objectOf({ atMs: NUMBER, fields: RUN_EXTRAS });
 
 export class RunExtras {

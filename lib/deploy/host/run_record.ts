@@ -67,7 +67,7 @@ export class RunRecord {
     this.#mark(handlers, situation);
   }
 
-  /** Changes the recorded run, unless there is none, or its repetition has taken its entry. */
+  /** Changes the recorded run. It does nothing if there is none, or if a later attempt has taken over its entry. */
   change(change: (run: RecordedRun) => RecordedRun): void {
     if (this.#run === undefined) return;
     const { records } = this.#host;

@@ -38,7 +38,7 @@ export interface StepParts {
 export interface StepPlan extends RunLimits {
   /** Finds the handlers. @param tags those of the checks that count. */
   find(tags: Tags): readonly EventHandler[];
-  /** True if the services are out of DNS already, so that no request runs. */
+  /** True if the services are already out of DNS, so that the drain need not wait for their last requests. */
   readonly isUnused: boolean;
 }
 
@@ -95,7 +95,10 @@ export class RunSteps {
     return eventOf({ ...occasion, place: occasion.place! });
   }
 
-  /** Records a catch-up that has ended before its handlers, which the host would otherwise try again at once. */
+  /**
+   * Records a catch-up that has ended before its handlers started. Without a record, the host would try it again at
+   * once.
+   */
   #recordAttempt(handlers: readonly EventHandler[]): void {
     if (this.#run.occasion.way === "catch-up" && this.#run.id === undefined) this.#run.begin(handlers);
   }
@@ -105,6 +108,7 @@ export class RunSteps {
     return handlers.filter((handler) => deploys(handler, this.#run.occasion.name)).length;
   }
 
+  /** Runs the `only_if` of each handler, and notes the handlers that need not run. */
   async #testConditions(handlers: readonly EventHandler[], tags: Tags): Promise<Failure | undefined> {
     const run = this.#run;
     for (const handler of handlers.filter(({ onlyIf }) => onlyIf !== undefined)) {
@@ -123,7 +127,7 @@ export class RunSteps {
     return undefined;
   }
 
-  /** Why the host must not even drain. */
+  /** Sets the scope of the run, and tests what can be known before the drain. @returns why the host must not begin. */
   async #refusal(handlers: readonly EventHandler[]): Promise<Failure | undefined> {
     const { services, startFault } = this.#parts;
     const run = this.#run;
@@ -160,6 +164,7 @@ export class RunSteps {
     }
   }
 
+  /** Takes the services out of DNS, and waits for the longest `drain` of the handlers. */
   async #drain(handlers: readonly EventHandler[], isUnused: boolean): Promise<void> {
     const run = this.#run;
     run.enter("draining");
@@ -169,7 +174,10 @@ export class RunSteps {
     await run.wait(Math.max(...handlers.map(({ drainMs = 0 }) => drainMs)));
   }
 
-  /** @param planned the handlers before the drain. A reload can have changed them since. */
+  /**
+   * Queues the handlers, and waits for their end.
+   * @param planned the handlers before the drain. A reload can have changed them since.
+   */
   async #handle(
     planned: readonly EventHandler[],
     find: () => readonly EventHandler[],
@@ -210,7 +218,11 @@ export class RunSteps {
       failureOf(`the ${run.restart.of} has not restarted within ${formatGoDuration(run.restart.restartMs)}`);
   }
 
-  /** @param failure that of an earlier step. */
+  /**
+   * Waits for the checks. After a failure, it runs them only once, so that the end of the drain brings no broken
+   * service into DNS.
+   * @param failure that of an earlier step.
+   */
   async #check(failure: Failure | undefined, checkMs: number): Promise<Failure | undefined> {
     const run = this.#run;
     run.enter(failure === undefined ? "checking" : "rechecking");

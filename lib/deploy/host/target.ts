@@ -91,6 +91,7 @@ export class RolloutTarget {
       : [];
   }
 
+  /** Answers PLAN with the facts of this host. If the request has a lease, it also gives or renews that. */
   #plan({ name, version, files, stamp, lease }: Of<typeof PLAN.request>): HostFacts {
     const { roster, order, state, leases, heard, process } = this.#parts;
     // A stamp counts only with a lease, because a leader of version 1.3.0 sends one even for a dry run.
@@ -144,6 +145,7 @@ export class RolloutTarget {
     };
   }
 
+  /** Answers START. A repeated request gets the state of the run that the first one has started. */
   #start(request: Of<typeof START.request>): RunState {
     const { name, payload, lTime, place, files = "" } = request;
     if (!isValidEvent(request)) return UNKNOWN;
@@ -170,6 +172,9 @@ export class RolloutTarget {
     return running.length < RUNNING_MAX ? undefined : failureOf(`${RUNNING_MAX} other roll-outs run on it`);
   }
 
+  /**
+   * The state of the roll-out at this place, from memory or else from the record; undefined if it has not begun here.
+   */
   #find(name: string, place: Place): RunState | undefined {
     const { state, records } = this.#parts;
     const run = state.runs.rolloutAt(place);
@@ -231,6 +236,9 @@ export class RolloutTarget {
     return (place && this.#find(name, place)) ?? UNKNOWN;
   }
 
+  /**
+   * Raises the marks to the place of a roll-out, without a run. @returns false if the host does not have its version.
+   */
   #adopt(event: Of<typeof ADOPT.request>): boolean {
     const { state, records, files } = this.#parts;
     if (!isValidEvent(event) || state.currentVersion(event.name, event.files) !== versionIn(event).version) {

@@ -61,6 +61,7 @@ const WAIT: Verdict = { action: "wait" };
 const NEEDLESS: Verdict = { action: "skip", isOlder: false };
 const OLDER: Verdict = { action: "skip", isOlder: true };
 
+/** Decides whether one handler runs for an occasion, skips it, or waits. */
 export function verdictOf(occasion: Occasion, handler: EventHandler, situation: Situation): Verdict {
   const { way, place } = occasion;
   const { record, configured, knowsValues, underWay } = situation;
@@ -115,8 +116,9 @@ export function failedAttempt({ record, value }: Situation): RecordedRun | undef
 }
 
 /**
- * True if `retries` allows a further attempt. The event by which a new host gets its first value counts as a catch-up. A
- * run that may have restarted the host would do that in a loop, and one that an operator has killed would hang again.
+ * True if `retries` allows a further attempt. Only catch-ups are repeated, and the event that brings a new host its
+ * first value counts as one. Two kinds of runs are never repeated: one that may have restarted the host would do so in
+ * a loop, and one that an operator has killed would hang again.
  */
 function isRepeated(failed: RecordedRun, { hasServed, configured }: Situation): boolean {
   const isCatchUp = failed.way === "catch-up" || failed.way !== "rollout" && !hasServed;
@@ -134,7 +136,8 @@ function forEvent(
   const isCaughtUp = value !== undefined && isNewer(value.place, place) ||
     underWay.some((other) => isSamePlace(other, place));
   if (retained && isCaughtUp) return NEEDLESS;
-  // The end of the agent can take back a start that is recorded already.
+  // An event that still waited at the end of the agent is owed, even if its start was recorded. Only a run that has
+  // reached its own end, or a catch-up, has settled it.
   const hasRun = (run: RecordedRun) => run.way === "catch-up" || isOver(run) && causeOf(run) !== "ended";
   const isOwed = occasion.isRestored &&
     !record.runs.some((run) => isSamePlace(run.place, place) && hasRun(run));
@@ -153,11 +156,15 @@ function forUnplacedEvent(occasion: Occasion, position: Position | undefined, si
   return byOrder({ ...occasion, place: value!.place }, position?.place);
 }
 
+/** True if an event without a place is the one that has set the retained value. */
 export function isCopyOf({ lTime, payload }: Occasion, value: Entry | undefined): boolean {
   return value?.lTime === lTime && value.payload === payload;
 }
 
-/** The mark that a start gives to a handler. After an event without a place, the host must not go back to the value. */
+/**
+ * The mark that a handler gets when it starts; undefined for none. An event without a place gives it the mark of the
+ * retained value, so that no catch-up takes the host back to that value.
+ */
 export function markFor(
   { place, lTime }: Occasion,
   handler: EventHandler,

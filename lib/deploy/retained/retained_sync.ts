@@ -39,11 +39,14 @@ export interface SyncParts {
 }
 
 export class RetainedSync {
-  /** True once this member has had the table of a settled member, or those of all live ones. */
+  /**
+   * True once this member has had the table of a settled member, or those of all live ones. A member is _settled_ once
+   * it has run for {@linkcode SYNC_MS}, or has had the table of a settled one.
+   */
   isSynced = false;
   readonly #parts: SyncParts;
   readonly #timer = new Timer(() => this.#askAround());
-  /** Until then, others must not take this member's table for that of the cluster. */
+  /** When this member becomes settled. Until then, others must not take its table for that of the cluster. */
   #settledMs: number;
   /** The members that are being asked, and those that have answered before {@linkcode isSynced}. */
   readonly #pulling = new Set<string>();
@@ -103,6 +106,7 @@ export class RetainedSync {
     this.#parts.clock.arm(this.#timer, HURRY_MS);
   }
 
+  /** Asks a member for the entries that this one lacks, until a reply has nothing new. */
   async #pull(member: string): Promise<void> {
     const { calls, table, merge } = this.#parts;
     const ask = () => calls.ask(member, PULL, { keys: table.entries.map(({ place }) => keyOf(place)) });
@@ -124,7 +128,10 @@ export class RetainedSync {
     queueMicrotask(this.#parts.onKnown);
   }
 
-  /** The other member can have newer entries for these names. A random start keeps those from filling each reply. */
+  /**
+   * The entries that the asking member lacks, as far as they fit into a reply. It rejects those for which it has newer
+   * ones, so it lacks them again in its next request. A random start keeps these from filling every reply.
+   */
   #missing(keys: ReadonlySet<number>): Entry[] {
     return fitting(
       this.#rotated(this.#parts.table.entries.filter(({ place }) => !keys.has(keyOf(place)))),

@@ -59,6 +59,7 @@ export class RetainedTable {
     this.#toggle(entry);
   }
 
+  /** Adds an entry to the digest, or removes it. With XOR, both are the same, and the order does not matter. */
   #toggle({ place }: Entry): void {
     this.digest = (this.digest ^ keyOf(place) % 2 ** 32) >>> 0;
   }

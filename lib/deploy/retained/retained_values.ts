@@ -28,7 +28,7 @@ import { LineFile, type LineFormat } from "../../support/line_file.ts";
 /** The maximum burst and rate of log lines about dropped and replaced values. */
 const LINES_BURST = VALUES_MAX;
 const LINES_PER_SECOND = 0.1;
-/** Right clocks differ by less than this. */
+/** Clocks that are set correctly differ by less than this. */
 const CLOCKS_DIFFER_MS = 1_000;
 
 const FORMAT: LineFormat<Entry> = {
@@ -167,6 +167,7 @@ export class RetainedValues {
     this.#file?.close();
   }
 
+  /** Makes a change of this member's own, and waits until it is saved and another member has it. */
   async #set(entry: Entry): Promise<void> {
     if (this.#take([entry]).length === 0) throw new Error("The cluster has a newer value, and keeps it");
     const [isPushed, fault] = await Promise.all([this.#sync.push(entry), this.#file?.save() ?? ""]);
@@ -178,6 +179,7 @@ export class RetainedValues {
     if (fault !== "") throw new Error(`The change is made, but this member has not saved it: ${fault}`);
   }
 
+  /** Merges entries, appends the new ones to the file, and reports them. @returns the new ones. */
   #take(entries: readonly Entry[]): Entry[] {
     const before = new Map(entries.map(({ name }) => [name, this.table.valueOf(name)]));
     const taken = this.#merge(entries);
@@ -199,6 +201,7 @@ export class RetainedValues {
     return taken;
   }
 
+  /** Warns if an entry replaces one that was made later by the clocks. A wrong clock may then have chosen the value. */
   #warnIfEarlier(entry: Entry, replaced: Entry | undefined): void {
     if (replaced === undefined || replaced.atMs <= entry.atMs + CLOCKS_DIFFER_MS) return;
     const textOf = (each: Entry) =>

@@ -92,6 +92,7 @@ export class Board {
     };
   }
 
+  /** Adds a result. A host that fails after its success gets a second one. */
   add(result: HostResult | SkippedHost): void {
     if ("status" in result) this.#results.push(result);
     else this.#skipped = [...this.#skipped, result];
@@ -105,7 +106,10 @@ export class Board {
     }
   }
 
-  /** What the leader sees now. It also asks the members again whose answers are in doubt, except those that it follows. */
+  /**
+   * Returns what the leader sees now. It also begins to ask the members again whose last answers are in doubt. Hosts
+   * at work are left out of that, because the leader asks them anyway.
+   */
   look(): FleetEvidence {
     const followed = this.#ledTargets.filter(({ phase }) => isAtWork(phase) && phase !== "returning");
     const members = new Set([...this.#plan.targets, ...this.#fleet.facts.keys()]);
@@ -128,7 +132,11 @@ export class Board {
     };
   }
 
-  /** @param known undefined for the failures and the last other results, with one line of output each. */
+  /**
+   * The state for everybody but the roll-out's own client, cut to a bounded size.
+   * @param known the number of results that the caller has. If it is undefined, the view has the failures and the last
+   *   other results, with one line of output each.
+   */
   view(known: number | undefined, waiting: string): Omit<RolloutView, "ageMs" | "hasLease" | "from"> {
     const { settings: { name, version, by }, plan: { id, targets }, end } = this;
     const { results, running } = this.progress(known ?? 0, waiting);

@@ -20,7 +20,7 @@ import type { SavedRollout } from "./saved_rollout.ts";
 
 /** How often the leader looks at the fleet, if no host has news. */
 const LOOK_MS = 250;
-/** After a longer transfer of its files, a roll-out makes its plan anew. */
+/** If the transfer of its files has taken longer than this, a roll-out makes its plan anew. */
 const PLAN_MS = 5_000;
 /** After its own restart, the leader waits this long for the cluster. */
 const REJOIN_MS = 60_000;
@@ -74,7 +74,10 @@ export class Conductor {
     this.#news.resolve();
   }
 
-  /** @throws {Error} that tells the user why the roll-out has ended. */
+  /**
+   * Sends the files, waits for the lease, and leads the roll-out to its end.
+   * @throws {Error} that tells the user why the roll-out has ended.
+   */
   async begin(): Promise<void> {
     const { clock } = this.#parts;
     const { board, fleet, sending, isStopped } = this.#stage;
@@ -161,6 +164,7 @@ export class Conductor {
     }
   }
 
+  /** The main loop: it decides on a step and takes it, until the roll-out is over. */
   async #lead(): Promise<void> {
     for (;;) {
       await this.#stage.lease.confirmAfterPause();
@@ -173,6 +177,7 @@ export class Conductor {
     }
   }
 
+  /** Asks the rules for the next step. After the loss of the lease, it stops the roll-out first. */
   #decide(): Step {
     const { board, lease, batchLease, isStopped, stop } = this.#stage;
     // Without the lease, another roll-out may be at work on the finished hosts.
@@ -228,7 +233,11 @@ export class Conductor {
     }
   }
 
-  /** Ends the roll-out after a wait. With failed hosts, those are the cause. @param fault "" or undefined to go on. */
+  /**
+   * Stops the roll-out because a wait has taken too long. If hosts have failed, they count as the cause, so that
+   * `-auto-rollback` applies.
+   * @param fault "" or undefined to go on.
+   */
   #giveUpIf(fault: string | undefined): void {
     if (!fault) return;
     this.#isFailure = this.#stage.board.outcome.hasFailure;
@@ -272,6 +281,7 @@ export class Conductor {
     return "over";
   }
 
+  /** Waits for news of a host, or for the next look. */
   #idle(): Promise<void> {
     return waitAtMost(this.#parts.clock, this.#news.promise, LOOK_MS);
   }

@@ -31,13 +31,19 @@ export class Fleet {
   readonly facts = new Map<string, HostFacts>();
   readonly #parts: FleetParts;
   readonly #request: Subject;
-  /** When each member was last asked, and when it was asked for the answer that counts. Answers can overtake. */
+  /**
+   * When each member was last asked, and when the request for its stored answer was sent. A late answer to an earlier
+   * request must not replace that.
+   */
   readonly #askedMs = new Map<string, number>();
   readonly #answeredMs = new Map<string, number>();
   readonly #silent = new Set<string>();
   readonly #decoded = new WeakMap<MemberRecord, Gossip>();
   readonly #peaks = new Map<string, Omit<ServiceEvidence, "serving">>();
-  /** An agent of version 1.3.0 tells only what it would drain at the moment. These are all that it has told. */
+  /**
+   * The services that a run on each member would drain. Version 1.3.0 names only those that it serves at the moment,
+   * so its answers are added up.
+   */
   readonly #drained = new Map<string, readonly string[]>();
 
   constructor(parts: FleetParts, { name, version, files }: Subject) {
@@ -45,6 +51,10 @@ export class Fleet {
     this.#request = { name, version, ...files && { files } };
   }
 
+  /**
+   * Asks a member for its facts, and stores them. With a lease, the request also asks for that. @returns undefined
+   * without an answer.
+   */
   async ask(member: string, lease?: Lease, stamp: number = NO_STAMP): Promise<HostFacts | undefined> {
     const { calls, clock } = this.#parts;
     const askedMs = clock.nowMs();
@@ -89,6 +99,7 @@ export class Fleet {
     return this.#drained.get(member) ?? [];
   }
 
+  /** Combines the last answer of a member with what gossip says of it. */
   host(name: string): HostEvidence {
     const { roster } = this.#parts;
     const member = roster.member(name);
@@ -146,6 +157,7 @@ export class Fleet {
     }));
   }
 
+  /** True if gossip has the service on this member, and the member has not said that it holds it. */
   #isSeen(member: string, service: string): boolean {
     return this.#gossipOf(member).tags.has(service) && !this.facts.get(member)?.held.includes(service);
   }
@@ -156,7 +168,10 @@ export class Fleet {
     return facts !== undefined && [...facts.held, ...facts.drained].includes(service);
   }
 
-  /** Version 1.4.0 also names services that do not count, which its tags then lack. Version 1.3.0 names none. */
+  /**
+   * The services that a run on this member would check. Version 1.4.0 also names some that do not count, and leaves
+   * them out of `tags`. Version 1.3.0 names none, so they come from gossip.
+   */
   #checksOf(member: string): readonly string[] {
     const { checks, tags = {}, drained = [], isFailing } = this.facts.get(member) ?? {};
     if (checks !== undefined) return checks.filter((service) => Object.hasOwn(tags, service));
@@ -165,6 +180,10 @@ export class Fleet {
     return [...new Set([...drained, ...counted.map(({ service }) => service)])];
   }
 
+  /**
+   * True if a live member must be asked again: it has not answered, a deployment runs on it, or gossip contradicts its
+   * answer.
+   */
   #isDoubtful(member: string): boolean {
     const facts = this.facts.get(member);
     const { tags, copies = [] } = this.#gossipOf(member);

@@ -31,7 +31,10 @@ export interface Obstacle {
 export class LeaseKeeper {
   readonly #parts: KeeperParts;
   readonly #timer = new Timer(() => this.#renew());
-  /** The members that may have the lease, with the requests to them that a release must not overtake. */
+  /**
+   * The members that may have given the lease. Each has a promise for its open requests, which a release must not
+   * overtake.
+   */
   readonly #asked = new Map<string, Promise<unknown>>();
   /** The members at which a roll-out waits that could start a host. */
   readonly #wanting = new Set<string>();
@@ -74,6 +77,7 @@ export class LeaseKeeper {
     return this.#isAcquired;
   }
 
+  /** True if another roll-out waits for one of the targets, and could start a host. */
   get isWanted(): boolean {
     return this.#wanting.size > 0;
   }
@@ -184,6 +188,10 @@ export class LeaseKeeper {
     await (waitingAt === undefined ? waitAtMost(clock, released, TELL_MS) : released);
   }
 
+  /**
+   * Asks a member for its facts, and for the lease. Other members than the targets get a lease without claims, which
+   * only tells them of the roll-out.
+   */
   async #ask(member: string): Promise<HostFacts | undefined> {
     if (!this.#isAcquired) return await this.#fleet.ask(member);
     const services = this.#fleet.drainsOf(member).map(serviceClaim);
@@ -212,6 +220,7 @@ export class LeaseKeeper {
     if (this.#isAcquired) this.#parts.clock.arm(this.#timer, 0);
   }
 
+  /** Renews the lease at the leader itself, and at the next members in a cycle through all. */
   #renew(): void {
     const all = this.#everybody();
     const first = this.#renewed % all.length;

@@ -86,7 +86,7 @@ export class Rollout {
     const fleet = new Fleet(parts, settings);
     const plan = await planRollout(parts, fleet, settings, newId(parts.random));
     const files = await chooseFiles(parts.files.search, settings, plan, fleet.facts);
-    // With the files, other hosts are current.
+    // The set is a part of the version, so it changes which hosts are current. That needs a new plan.
     if (files !== settings.files) return await Rollout.#plan(parts, { ...settings, files });
     const checked = checkFiles(settings, plan, fleet.facts);
     return new Rollout(parts, settings, checked, fleet, leasesOf(parts, settings, fleet, plan.id));
@@ -222,6 +222,7 @@ export class Rollout {
     return this.#isStopped || state === "shutdown" || state !== "alive" && this.#saved === undefined;
   }
 
+  /** Runs the conductor, at most once, and ends the roll-out afterwards. */
   #conduct(lead: () => Promise<void>): void {
     if (this.#isStarted) return;
     this.#isStarted = true;
@@ -231,6 +232,10 @@ export class Rollout {
     }).then(() => this.#end());
   }
 
+  /**
+   * Collects the last results, gives the leases back, and publishes the end. With `-auto-rollback`, it passes the
+   * leases to the rollback instead.
+   */
   async #end(): Promise<void> {
     const { roster, retained, clock, onEnded } = this.#parts;
     const { lease, batchLease } = this.#leases;
@@ -292,6 +297,7 @@ export class Rollout {
     return "";
   }
 
+  /** What the next process needs to continue. The outputs are left out. */
   #snapshot(): SavedRollout {
     const { settings, plan, results, skipped } = this.#board;
     return {

@@ -18,7 +18,7 @@ import { type Ending, failed, OK, type RemoteParts, RemoteRun, unknown } from ".
 /** How often the leader looks at its own member list. The first looks come sooner, because gossip is mostly fast. */
 const LOOK_MS_MIN = 5;
 const LOOK_MS_MAX = 100;
-/** An older answer is too old for a start. */
+/** A host starts only if its last answer is younger than this. */
 const FRESH_MS = 1_000;
 
 export interface LedTargetParts extends RemoteParts {
@@ -176,6 +176,7 @@ export class LedTarget {
     return this.#run;
   }
 
+  /** Starts the run on the host, and follows it to its result. */
   async #deploy(event: PlacedEvent, { restarts, process, ...facts }: HostFacts): Promise<void> {
     const { calls, roster, lease, prepare, settings: { by, observeMs, restartMs, ...settings } } =
       this.#parts;
@@ -200,6 +201,7 @@ export class LedTarget {
     await this.#finish(ending);
   }
 
+  /** Reports how the run has ended. After a success, a host with checks is observed first. */
   async #finish(ran: Ending): Promise<void> {
     if (!isOpen(this.#phase)) return;
     const isObserved = ran.status === "ok" && this.evidence.checks.length > 0;

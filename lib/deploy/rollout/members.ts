@@ -70,6 +70,7 @@ export async function findMembers(
   };
 }
 
+/** Sorts out the members that cannot take part, by the reason. */
 export function absentOf({ facts }: Fleet, members: readonly MemberRecord[]): Absent {
   return {
     down: namesOf(members.filter(({ status }) => status === MemberStatus.failed)),
@@ -79,7 +80,10 @@ export function absentOf({ facts }: Fleet, members: readonly MemberRecord[]): Ab
   };
 }
 
-/** The members outside the selection that would deploy at once if this version were retained, or have not told. */
+/**
+ * The members outside the selection that lack this version or have not answered. They could deploy it at once if it
+ * were retained.
+ */
 export function behindOutside(fleet: Fleet, { all, selected, outside }: Members, version: string): string[] {
   const inside = new Set(selected);
   const { silent } = absentOf(fleet, all.filter((member) => !inside.has(member)));

@@ -9,7 +9,10 @@ import type { FleetEvidence, HostEvidence, Observation, RolloutEvidence, Target 
 import type { SkippedHost } from "./progress.ts";
 import { amountOf, isRollback, type Settings } from "./request.ts";
 
-/** A hidden host has this time even with a shorter `-wait`, because gossip and answers can always be a little late. */
+/**
+ * The leader waits at least this long to see a host's health, even with a shorter `-wait`. Gossip and answers can
+ * always be a little late.
+ */
 export const HIDDEN_MS_MIN = 15_000;
 
 /** Why a host cannot go. */
@@ -35,10 +38,12 @@ export type Step =
   | { readonly action: "end"; readonly isFailure: boolean; readonly isBusy: boolean }
   | { readonly action: "retain" };
 
+/** `hidden`: the leader cannot tell at the moment whether the host is well. */
 export type Health =
   | { readonly is: "well" | "gone" }
   | { readonly is: "failing" | "hidden"; readonly why: string };
 
+/** Decides what the leader does now. The reasons to end come first, then skips, leases and starts. */
 export function nextStep(rollout: RolloutEvidence): Step {
   const { targets, batch, settings, isStopped } = rollout;
   const replaced = targets.find((target) => isReplaced(target, settings.version));
@@ -81,7 +86,7 @@ export function skipOf(target: Target, settings: FleetEvidence["settings"]): Ski
   return isCurrent ? { member, reason: "current" } : undefined;
 }
 
-/** The services that nothing guards, and that one batch can leave without a host. */
+/** The services whose minimum is 0, and whose serving hosts can all be in one batch. The plan warns of them. */
 export function unguarded(fleet: FleetEvidence): string[] {
   const going = fleet.targets.filter((target) => skipOf(target, fleet.settings) === undefined);
   return [...fleet.services].filter(([service, { serving }]) => {
@@ -97,6 +102,7 @@ function isFailing({ failure, wasFailing }: Target): boolean {
   return failure !== "" || wasFailing === true;
 }
 
+/** True if the host counts towards `-max-failures`. In a rollback, one that was failing before does not. */
 function isCountedFailure({ phase, wasFailing }: Target): boolean {
   return (phase === "failed" || phase === "unknown") && !wasFailing;
 }
@@ -154,12 +160,18 @@ function candidatesOf({ targets, settings }: FleetEvidence): Target[] {
 
 // Rule 1, spare: a host may go only if each service that it serves, and that the run interrupts, keeps its minimum.
 
-/** A handler without `drain` may interrupt its services too. That counts only if the user has written a minimum. */
+/**
+ * The services that a run on this host interrupts: those that it drains. Without `drain`, its checked services count
+ * instead, but only if the user has set `-min-healthy`.
+ */
 function interrupted({ drains, checks }: HostEvidence, { settings }: FleetEvidence): readonly string[] {
   return drains.length === 0 && parseInt(settings.minHealthy) > 0 ? checks : drains;
 }
 
-/** The default blocks neither the only host of a service that works, nor a batch that has all targets. */
+/**
+ * How many hosts must keep serving a service. The default is 1. It is 0 if the service has not had two healthy hosts
+ * during the roll-out, because no host could ever go, and if the user has put all targets into one batch.
+ */
 function minimumOf(
   service: string,
   { services, settings: { minHealthy }, batch, targets }: FleetEvidence,
@@ -274,7 +286,7 @@ function turnStep(rollout: RolloutEvidence, { hosts, shortage }: Choice): Step |
   return isEnding || needed.length === 0 ? { action: "pass" } : undefined;
 }
 
-/** @param services those of the host that matter. */
+/** What the lease of a batch must claim for this host. @param services only these of its services are considered. */
 function claimsOf(target: Target, fleet: FleetEvidence, services: readonly string[]): string[] {
   const lost = interrupted(target, fleet).filter((service) => services.includes(service));
   return [...lost.map(drainClaim), ...target.reboots ? [REBOOT_CLAIM] : []];

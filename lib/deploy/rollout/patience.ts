@@ -23,7 +23,10 @@ export class Patience {
     this.#waitMs = waitMs;
   }
 
-  /** @returns why the roll-out gives up; "" if it goes on waiting. */
+  /**
+   * Call it again and again while another roll-out has the turn. @returns why this one gives up; "" if it goes on
+   * waiting.
+   */
   forTurn(holder: Lease): string {
     return this.#wait(
       holder.id,
@@ -32,7 +35,7 @@ export class Patience {
     );
   }
 
-  /** @returns like {@linkcode forTurn}. */
+  /** Like {@linkcode forTurn}, for the wait until a service can spare a host. */
   forSpare({ host, service, needed }: Shortage): string {
     const others = needed === 1 ? "another host" : `${needed} other hosts`;
     const atMs = this.#clock.nowMs();

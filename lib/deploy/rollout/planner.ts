@@ -66,6 +66,9 @@ export function rolesOf({ wayBack, current, failing }: RolloutPlan): (member: st
     };
 }
 
+/**
+ * Adds what only a roll-out has, and a rollback lacks. @throws {Error} if `-retain` would make other members deploy.
+ */
 async function planForward(
   parts: RecordParts,
   fleet: Fleet,

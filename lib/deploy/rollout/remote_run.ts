@@ -70,7 +70,11 @@ export class RemoteRun {
     this.#news.resolve();
   }
 
-  /** @param askFirst starts the run. @param restarts true if the host is expected to be away for a while. */
+  /**
+   * Asks the host again and again, until the run has a result.
+   * @param restarts true if the host is expected to be away for a while.
+   * @param askFirst the first request, which can start the run.
+   */
   async follow(restarts: boolean, askFirst = () => this.#askStatus()): Promise<Ending> {
     const { clock, roster, settings } = this.#parts;
     const beganMs = clock.nowMs();
@@ -138,6 +142,7 @@ export class RemoteRun {
     this.#isExplaining = isExplaining;
   }
 
+  /** The result of a host that has stopped answering. */
   #silence(restarts: boolean): Ending {
     const { settings, isDismissed } = this.#parts;
     if (restarts && this.#calls.isRemoved) {

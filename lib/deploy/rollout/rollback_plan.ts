@@ -106,7 +106,8 @@ export async function planWayBack(
 ): Promise<RolloutPlan> {
   const past = await askPast(parts, settings, plan.targets);
   const { order, replies } = past;
-  // A roll-out that the rollback has stopped can have begun a further version. One to which it has yielded is a repair.
+  // Versions that are newer than those in the request are taken back too, if they began before this rollback had its
+  // lease: they come from a roll-out that it has stopped. A later one is a repair to which it has yielded, and stays.
   const stopped = order.after([...settings.takesBack, identityOf(settings)])
     .filter((version) => order.originOf(version)!.ageMs >= leadingMs);
   const bad = [...settings.takesBack, ...stopped];
@@ -152,8 +153,10 @@ export async function planWayBack(
 }
 
 /**
- * True if the good version must be retained anew: the retained one is bad, or it is the good one from before the bad one,
- * which a host that returns with the bad one would not run again.
+ * True if the good version must be retained anew. There are two cases:
+ * - The retained version is a bad one.
+ * - It is the good one, but its place lies before the bad one. A host that returns with the bad version would then not
+ * catch up.
  */
 function isRetentionDue(
   { retained }: RecordParts,
@@ -221,6 +224,7 @@ async function askPast(
   };
 }
 
+/** The version before the newest one. @throws {Error} if there is none, or if the hosts have had different ones. */
 function onlyWayBack(order: VersionOrder, newest: string): string {
   const answers = order.waysBack(newest);
   const [version] = answers.keys();

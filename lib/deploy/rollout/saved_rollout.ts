@@ -1,6 +1,7 @@
 /**
- * What a leader saves before its own run restarts it. The next process can be of version 1.4.0, as after a rollback of the
- * agent itself, which discards a text with one unknown field. So the records keep that form, and `SNAPSHOT.extra` has the whole.
+ * What a leader saves before its own run restarts it. The next process can be of version 1.4.0, as after a rollback of
+ * the agent itself. That version discards a saved roll-out with an unknown field. So the records get only the fields
+ * that it knows, and `SNAPSHOT.extra` gets all.
  */
 import { attempt } from "../../base/attempt.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, readStored, type Schema, TEXT } from "../../base/schema.ts";
@@ -69,6 +70,8 @@ export async function saveRollout(
 export function readRollout({ extras }: SaveParts, text: string): SavedRollout | undefined {
   const released = readStored(SAVED_ROLLOUT, attempt(() => JSON.parse(text)));
   const whole = extras.get(KEY, SAVED_ROLLOUT);
+  // The whole form counts only if it is about the same run. Version 1.4.0 can have saved another one since, and does
+  // not change `SNAPSHOT.extra`.
   if (released === undefined || whole?.plan.id !== released.plan.id || whole.atMs !== released.atMs) {
     return released;
   }

@@ -95,7 +95,10 @@ function groupsOf(reports: readonly Report[], explained: ReadonlySet<Report>): G
   return groups;
 }
 
-/** @param isOutdated true if the member has left since it arrived, or has arrived since it left. */
+/**
+ * True if a report is about the same incident as those of the group.
+ * @param isOutdated true if the member has left since it arrived, or has arrived since it left.
+ */
 function fits(report: Report, group: Group, isOutdated: boolean): boolean {
   const { atMs, kind, detail, firstList } = report;
   if (isAlive(kind) && detail !== "" && group.some((other) => ![detail, ""].includes(other.detail))) {
@@ -107,6 +110,7 @@ function fits(report: Report, group: Group, isOutdated: boolean): boolean {
   return canBeLate || atMs - group[0].atMs <= SPREAD_MS;
 }
 
+/** The report whose kind says the most, such as `moved` rather than `joined`. */
 function mostTelling(group: Group): Report {
   return group.toSorted((a, b) => ARRIVALS.indexOf(b.kind) - ARRIVALS.indexOf(a.kind))[0]!;
 }

@@ -10,7 +10,7 @@ import { durationText, listNames } from "../text.ts";
 /** A deployment gets a remark when its handler has run for this time. */
 const LONG_RUN_MS = 30_000;
 
-/** A host that serves, and has no handler any more for a retained name that it has run. */
+/** A host that still serves, but has lost its handler for a retained name that it once ran. */
 interface SkippedHost {
   readonly member: string;
   readonly name: string;

@@ -5,7 +5,10 @@ import type { ReportIndex } from "../report_index.ts";
 import type { FailedWrite } from "../slow_write.ts";
 import { durationText, listNames } from "../text.ts";
 
-/** Most writes are repeated every 30 s. Those of tags and keys are not, and their command has reported the error. */
+/**
+ * An older failure is over. Most writes are repeated every 30 s, so a lasting fault stays recent. Writes of tags and
+ * keys are not repeated, but their command has shown the error.
+ */
 const RECENT_MS = 600_000;
 
 export function failedWrites(facts: ReportIndex): Finding[] {

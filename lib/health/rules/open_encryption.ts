@@ -48,7 +48,7 @@ export function uncheckedEncryption(reports: readonly AgentReport[]): string | u
   }: older versions do not report that.`;
 }
 
-/** An open agent is the default, so this is a remark. */
+/** Finds agents that give their key to every user of the host. That is the default, so it is a remark and no finding. */
 export function readableKeys({ reports }: ReportIndex): Remark[] {
   const members = reports.filter(({ isKeyReadable }) => isKeyReadable).map(({ name }) => name).sort();
   if (members.length === 0) return [];

@@ -126,6 +126,7 @@ function lastFailures(failures: readonly Incident[]): Incident[] {
   return sorted.length - first > 1 ? sorted.slice(first) : [];
 }
 
+/** For an agent that is the only witness, and has lost several members at once. Its own network can be the cause. */
 function tellLost(loner: string, failures: readonly Incident[]): Sentence {
   const text =
     `${loner} lost contact with ${namesText(failures.map(subjectOf))}, and reaches no member now: ` +

@@ -74,6 +74,7 @@ function factsOf(incidents: readonly Incident[], splits: readonly Split[]): Fact
   ];
 }
 
+/** True if another sentence already tells what this finding says. See {@linkcode SAME_AS}. */
 function isToldOtherwise(same: readonly Incident[], facts: ReadonlyMap<string, readonly Fact[]>): boolean {
   const { about: code, detail: text, atMs } = same[0]!;
   if (!Object.hasOwn(SAME_AS, code)) return false;
