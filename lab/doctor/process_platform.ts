@@ -31,6 +31,8 @@ export class Hardware {
   readonly disks = new Map<string, SimDisk>();
   /** The application. Its port is undefined while it is down. */
   readonly app: { port: number | undefined; version: string } = { port: APP_PORT, version: "" };
+  /** The payloads of the events for which the handler NOTIFY has begun. */
+  readonly notified = new Set<string>();
   /** How the handlers end from now on. */
   notifyEnd: ScriptEnd = "well";
   deployEnd: ScriptEnd = "well";
@@ -115,7 +117,9 @@ export class ProcessPlatform extends FakePlatform {
 
   /** Every other script succeeds at once, and prints nothing. */
   override async runScript(script: string, options: ScriptOptions): Promise<ScriptResult> {
-    const { app, notifyEnd, deployEnd, deployMs } = this.#hardware;
+    const { app, notified, notifyEnd, deployEnd, deployMs } = this.#hardware;
+    const payload = new TextDecoder().decode(options.input).trim();
+    if (script === NOTIFY) notified.add(payload);
     const end = script === NOTIFY ? notifyEnd : script === DEPLOY ? deployEnd : "well";
     const lengthMs = end === "never" ? Infinity : script === DEPLOY ? deployMs : 0;
     if (lengthMs > 0 && !await this.#outlasts(lengthMs, options.abort)) return resultOf("signal: terminated");
@@ -123,7 +127,7 @@ export class ProcessPlatform extends FakePlatform {
       options.onOutput(new TextEncoder().encode("cannot connect to the database\n"));
       return resultOf("exit status 3");
     }
-    if (script === DEPLOY) app.version = new TextDecoder().decode(options.input).trim();
+    if (script === DEPLOY) app.version = payload;
     return resultOf(undefined);
   }
 

@@ -138,7 +138,7 @@ export class Board {
    *   other results, with one line of output each.
    */
   view(known: number | undefined, waiting: string): Omit<RolloutView, "ageMs" | "hasLease" | "from"> {
-    const { settings: { name, version, by }, plan: { id, targets }, end } = this;
+    const { settings: { name, version, by }, plan: { id, targets, previous, wayBack }, end } = this;
     const { results, running } = this.progress(known ?? 0, waiting);
     const { notStarted, summary, exitCode, results: last } = this.outcome;
     const cut = <T>(items: readonly T[]) => fitting(items.slice(0, VIEWED_MAX), VIEWED_BYTES);
@@ -152,6 +152,7 @@ export class Board {
     const pending = notStarted.filter((member) => !passed.has(member));
     // A caller that follows the results gets the end with the last of them.
     const isWhole = known === undefined || shown.length === results.length;
+    const isFirst = previous === undefined && wayBack === undefined;
     return {
       id,
       name,
@@ -163,7 +164,7 @@ export class Board {
       results: shown,
       running: cut(atWork),
       pending: cut(pending),
-      ...end && isWhole && { end: { summary, fault: end.retainFault, exitCode } },
+      ...end && isWhole && { end: { summary, fault: end.retainFault, exitCode, ...isFirst && { isFirst } } },
     };
   }
 }
