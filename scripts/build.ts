@@ -12,11 +12,12 @@
  */
 import { resolve } from "node:path";
 import { parseOptions } from "./arguments.ts";
-import { bundle, ENTRY, packedFiles, SCRIPTS } from "./executable/bundle.ts";
-import { packScripts } from "./executable/code_cache.ts";
+import { bundle } from "./executable/bundle.ts";
+import { packEngine } from "./executable/code_cache.ts";
 import { type Compile, compileExecutable, UnreachableRuntimeError } from "./executable/compile.ts";
 import { DASHBOARD } from "./executable/dashboard.ts";
 import { writeDenoWrapper } from "./executable/deno_wrapper.ts";
+import { ENTRY, SCRIPT_FILES } from "./executable/file_names.ts";
 import { BuildError, run } from "./executable/run.ts";
 import { isFresh, newestSource } from "./freshness.ts";
 import { ROOT } from "./root.ts";
@@ -104,10 +105,9 @@ async function buildTarget(
   compile: Compile,
 ): Promise<void> {
   await Deno.mkdir(file.slice(0, file.lastIndexOf("/")), { recursive: true });
-  await packScripts(directory, target === Deno.build.target ? compile : undefined);
-  const included = [DASHBOARD, ...SCRIPTS.map(packedFiles).flatMap(({ text, cache }) => [text, cache])];
-  const paths = included.map((name) => `${directory}/${name}`);
-  await compile({ entry: `${directory}/${ENTRY}`, included: paths }, file);
+  await packEngine(directory, target === Deno.build.target ? compile : undefined);
+  const included = [DASHBOARD, ...SCRIPT_FILES].map((name) => `${directory}/${name}`);
+  await compile({ entry: `${directory}/${ENTRY}`, included }, file);
   if (target === Deno.build.target) await smokeRun(file);
   else console.log(`${file}: compiled for ${target}, not run on this machine`);
 }

@@ -65,6 +65,9 @@ const LIBRARY_PLATFORM = "lib/library/host_platform.ts";
 /** The only file in `lib/cli/commands` that may import `lib/sim`. */
 const SIMULATOR_COMMAND = "lib/cli/commands/sim.ts";
 
+/** The only file of `lib` that may end the process. */
+const PROGRAM_RUNNER = "lib/platform/process/run_program.ts";
+
 const BANNED_IN_CORE: readonly (readonly [RegExp, string])[] = [
   [/\basync\b|\bawait\b|\bPromise\b/, "the core is synchronous: take a callback"],
   [/\bDeno\./, "the core is independent of the runtime: use a port"],
@@ -76,7 +79,6 @@ const BANNED_IN_CORE: readonly (readonly [RegExp, string])[] = [
 ];
 
 const BANNED_EVERYWHERE: readonly (readonly [RegExp, string])[] = [
-  [/\bDeno\.exit\b/, "only main.ts ends the process"],
   [/\blocaleCompare\b|\bIntl\b|\btoLocale/, "costs 10 ms at start-up: compare with < and >"],
   [/\bas any\b/, "use the real type"],
 ];
@@ -193,6 +195,9 @@ function checkFile(file: string, source: string): string[] {
     const place = `${file}:${index + 1}`;
     for (const [pattern, advice] of banned) {
       if (pattern.test(code)) violations.push(`${place}: ${pattern.source}: ${advice}`);
+    }
+    if (layer !== undefined && file !== PROGRAM_RUNNER && /\bDeno\.exit\b/.test(code)) {
+      violations.push(`${place}: only ${PROGRAM_RUNNER} ends the process`);
     }
     const specifier = code.trim() === "" ? undefined : lines[index]!.match(IMPORT)?.[1];
     const problem = specifier === undefined ? undefined : checkImport(file, specifier);

@@ -1,4 +1,5 @@
 /** Quoting, trimming, ordering and number formats with the same results as in Go. */
+import { unicodePattern } from "./unicode_pattern.ts";
 
 const ESCAPES = new Map<number, string>([
   [7, "\\a"],
@@ -15,6 +16,9 @@ const ESCAPES = new Map<number, string>([
 /** Matches printable ASCII text without `"` and `\`. Go's `%q` escapes nothing in such text. */
 const PLAIN = /^[ !#-[\]-~]*$/;
 
+/** Matches a character that Go prints without an escape: a letter, mark, number, punctuation or symbol. */
+const PRINTED_BY_GO = unicodePattern(String.raw`^[\p{L}\p{M}\p{N}\p{P}\p{S}]$`);
+
 /** Puts `text` in double quotes and escapes it as Go's `%q` does. An invalid UTF-8 byte becomes hexadecimal: `\xff`. */
 export function goQuote(text: string): string {
   if (PLAIN.test(text)) return `"${text}"`;
@@ -28,7 +32,7 @@ export function goEscape(char: string): string {
   const code = char.codePointAt(0)!;
   const escape = ESCAPES.get(code);
   if (escape !== undefined) return escape;
-  return (code >= 0x20 && code < 0x7f) || isPrintedByGo(char) ? char : hexEscape(char);
+  return (code >= 0x20 && code < 0x7f) || PRINTED_BY_GO().test(char) ? char : hexEscape(char);
 }
 
 /** Returns the escape sequence for one character, as Go's `%q` writes it: `\x1b`, `\u202e`, `\U000e0041`. */
@@ -39,11 +43,6 @@ export function hexEscape(char: string): string {
   return code < 0x10000
     ? "\\u" + code.toString(16).padStart(4, "0")
     : "\\U" + code.toString(16).padStart(8, "0");
-}
-
-/** True if Go prints this non-ASCII character without an escape: a letter, mark, number, punctuation or symbol. */
-function isPrintedByGo(char: string): boolean {
-  return /^[\p{L}\p{M}\p{N}\p{P}\p{S}]$/u.test(char);
 }
 
 /** White space as Unicode defines it. Unlike `trim()`, it includes U+0085 and excludes U+FEFF. */

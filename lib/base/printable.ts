@@ -6,6 +6,7 @@
  * bytes that are not UTF-8. The escapes are those of Go's `%q`: `\n`, `\x1b`, `\u202e`. A backslash is not escaped.
  */
 import { goEscape, hexEscape } from "./go_text.ts";
+import { unicodePattern } from "./unicode_pattern.ts";
 
 /** Matches each text that needs an escape, and some others. {@linkcode ESCAPED} is exact, but several times as slow. */
 const UNUSUAL = /[^ -~]/;
@@ -14,12 +15,15 @@ const UNUSUAL = /[^ -~]/;
  * like a space. A joiner or the variation selector U+FE0F is not escaped in an emoji or after a letter of an Arabic,
  * Indic or similar script, because correct text contains it there.
  */
-const ESCAPED =
-  /(?<![\u0600-\u1cff\ufe0f\u{1f000}-\u{1ffff}\p{Extended_Pictographic}])[\u200c\u200d\ufe0f](?!\u20e3)|(?![\u200c\u200d\ufe0f])[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}\p{DI}\u2800]/gu;
+const ESCAPED = unicodePattern(
+  String
+    .raw`(?<![\u0600-\u1cff\ufe0f\u{1f000}-\u{1ffff}\p{Extended_Pictographic}])[\u200c\u200d\ufe0f](?!\u20e3)|(?![\u200c\u200d\ufe0f])[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}\p{DI}\u2800]`,
+  "g",
+);
 
 /** Escapes control characters and line ends. The result is one line. */
 export function printableLine(text: string): string {
-  return UNUSUAL.test(text) ? text.replace(ESCAPED, escape) : text;
+  return UNUSUAL.test(text) ? text.replace(ESCAPED(), escape) : text;
 }
 
 /**
@@ -28,7 +32,7 @@ export function printableLine(text: string): string {
  */
 export function printableText(text: string): string {
   if (!UNUSUAL.test(text)) return text;
-  return text.replace(ESCAPED, (char) => char === "\n" || char === "\t" ? char : escape(char));
+  return text.replace(ESCAPED(), (char) => char === "\n" || char === "\t" ? char : escape(char));
 }
 
 /**

@@ -4,6 +4,7 @@
  * A command is one line of visible characters without a backtick. So no screen has to escape it, and a message can put it
  * between backticks.
  */
+import { unicodePattern } from "./unicode_pattern.ts";
 import { printableLine } from "./printable.ts";
 
 /** The last argument of a command: the name of a member, or the path of a file. */
@@ -15,12 +16,14 @@ const PLAIN = /^[\w.:/-]+$/;
  * Matches what single quotes do not protect in every shell (sh, fish, PowerShell, cmd), and spaces that a browser changes
  * when they are copied.
  */
-const UNQUOTABLE = /['"`\\&|<>^%\u2018-\u201f]| {2}|(?! )\p{Zs}/u;
+const UNQUOTABLE = unicodePattern(String.raw`['"\x60\\&|<>^%\u2018-\u201f]| {2}|(?! )\p{Zs}`);
 /**
  * Matches text that a command cannot pass on: an argument ends at a zero byte, `$(...)` drops the last line ends, and
  * this program reads its arguments as UTF-8. The command would then act on another member or file.
  */
-const UNWRITABLE = /\0|\n$|\p{Cs}/u;
+const UNWRITABLE = unicodePattern(String.raw`\0|\n$|\p{Cs}`);
+/** Matches a word that the program would take for a flag. */
+const LEADING_DASH = unicodePattern(String.raw`^[\p{Pd}\u2212]`);
 
 /**
  * Returns a command for a POSIX shell, such as `serf force-leave 'web 1'`. If no command can name the operand, the
@@ -34,7 +37,7 @@ export function shellCommand(start: string, operand: Operand): string {
   }
   const { name } = operand;
   const word = shellWord(name) ?? "NAME";
-  return `${start} ${/^[\p{Pd}\u2212]/u.test(name) ? "-- " : ""}${word}`;
+  return `${start} ${LEADING_DASH().test(name) ? "-- " : ""}${word}`;
 }
 
 /** Quotes a text if that is necessary. @returns undefined if no command can pass it on. */
@@ -43,8 +46,8 @@ export function shellWord(text: string): string | undefined {
 }
 
 function quoted(text: string): string | undefined {
-  if (UNWRITABLE.test(text)) return undefined;
-  if (!UNQUOTABLE.test(text) && printableLine(text) === text) return `'${text}'`;
+  if (UNWRITABLE().test(text)) return undefined;
+  if (!UNQUOTABLE().test(text) && printableLine(text) === text) return `'${text}'`;
   // Debian's sh does not know `$'...'`. printf would read a hyphen at the start as an option.
   return `"$(printf '${text.replace(/^-|[^\w./-]/gu, octal)}')"`;
 }

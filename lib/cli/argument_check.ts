@@ -6,12 +6,16 @@
  * protects an agent is an error. The messages show no argument that can be a secret.
  */
 import { printableLine } from "../base/printable.ts";
+import { unicodePattern } from "../base/unicode_pattern.ts";
 import type { ParsedFlags } from "./flags.ts";
 import type { CommandSpec } from "./help.ts";
 import { hasKey, HIDDEN, hideKeys } from "./hidden_key.ts";
 
 /** Matches a flag after a space of any kind, such as U+00A0, which web pages contain. A shell does not split there. */
-const INNER_FLAG = /[\s\p{Z}\p{C}][-\u2010-\u2015\u2212]+([a-z-]+)(?=$|[^\w/.])/gu;
+const INNER_FLAG = unicodePattern(
+  String.raw`[\s\p{Z}\p{C}][-\u2010-\u2015\u2212]+([a-z-]+)(?=$|[^\w/.])`,
+  "g",
+);
 
 const SEPARATE = "Put an ordinary space before it, outside of quotes";
 
@@ -35,7 +39,8 @@ export function argumentWarnings(spec: CommandSpec, flags: ParsedFlags): string[
 
 /** Describes why a flag that protects an agent would have no effect. Returns undefined if there is no such flag. */
 export function lostProtection(spec: CommandSpec, flags: ParsedFlags): string | undefined {
-  const { protectingFlags = [] } = spec;
+  const { protectingFlags } = spec;
+  if (protectingFlags === undefined) return undefined;
   const protecting = (args: readonly string[]) =>
     args.map(nameIn).find((name) => protectingFlags.includes(name.replace(/^[^a-z]+/, "")));
   const value = protecting(flags.flagsAsValues);
@@ -78,7 +83,7 @@ function innerFlags({ flags: specs, protectingFlags = [] }: CommandSpec, flags: 
     return canHaveFlags === true ? values.map((text) => text.replace(/[ \t\r\n]/g, "_")) : values;
   });
   const words = [...texts, ...flags.rest].flatMap((text) =>
-    Array.from(text.matchAll(INNER_FLAG), ([, name]) => name!)
+    Array.from(text.matchAll(INNER_FLAG()), ([, name]) => name!)
   );
   return words.filter((word) => names.includes(word));
 }

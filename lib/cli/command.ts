@@ -1,23 +1,23 @@
 /** What all commands share: how they parse flags and report errors. */
 import { AssertionError } from "../base/assert.ts";
 import { printableText } from "../base/printable.ts";
-import type { Platform } from "../platform/platform.ts";
+import type { ClientPlatform } from "../platform/platform.ts";
 import { AdviceWatch } from "./advice_watch.ts";
 import { argumentWarnings, lostProtection } from "./argument_check.ts";
 import { FlagError, ParsedFlags, parseFlags } from "./flags.ts";
 import { type CommandSpec, renderHelp } from "./help.ts";
 
-/** A subcommand of `serf`, such as `serf members`. */
-export interface Command {
+/** A subcommand of `serf`, such as `serf members`. `P` is the platform that it needs. */
+export interface Command<P extends ClientPlatform = ClientPlatform> {
   readonly spec: CommandSpec;
   /** The help text, without a trailing newline. */
   readonly help: string;
   /** @param args the arguments after the command's name. @returns the exit code. */
-  run(args: readonly string[], platform: Platform): Promise<number>;
+  readonly run: (args: readonly string[], platform: P) => Promise<number>;
 }
 
-export interface CommandContext {
-  readonly platform: Platform;
+export interface CommandContext<P extends ClientPlatform = ClientPlatform> {
+  readonly platform: P;
   readonly flags: ParsedFlags;
 }
 
@@ -42,14 +42,13 @@ export interface CommandStyle {
 }
 
 /** Creates a command that parses its flags, calls `body`, and prints errors. @param body returns the exit code. */
-export function defineCommand(
+export function defineCommand<P extends ClientPlatform = ClientPlatform>(
   spec: CommandSpec,
-  body: (context: CommandContext) => Promise<number>,
+  body: (context: CommandContext<P>) => Promise<number>,
   { outputPrefix = "", failureCode = 1, namesCluster = false }: CommandStyle = {},
-): Command {
+): Command<P> {
   // Control characters are escaped, because an error message can contain text from another host.
-  const say = (platform: Platform, text: string) =>
-    platform.ui.out(`${outputPrefix}${printableText(text)}\n`);
+  const say = (platform: P, text: string) => platform.ui.out(`${outputPrefix}${printableText(text)}\n`);
   return {
     spec,
     get help() {

@@ -1,62 +1,72 @@
 /**
- * The table of all commands. The module of a command is loaded only when the command runs, so that short commands start
- * fast.
+ * The table of all commands, without their code. The files in `sets` load that, and only when a command runs, so that
+ * short commands start fast.
  */
+import { assert } from "../base/assert.ts";
+import type { ClientPlatform, Platform } from "../platform/platform.ts";
 import type { Command } from "./command.ts";
 
+/** Each command's description in the list of commands, sorted by name. */
+const SYNOPSES = {
+  agent: "Runs a Serf agent",
+  deployed: "Shows which version each host runs",
+  doctor: "Finds out what is wrong with the cluster",
+  drain: "Removes the tags of all checks, for maintenance",
+  event: "Send a custom event through the Serf cluster",
+  "force-leave": 'Forces a member of the cluster to enter the "left" state',
+  handlers: "Shows which event handlers would run",
+  history: "Tells what happened in the cluster",
+  info: "Provides debugging information for operators",
+  init: "Prepares this host for an encrypted cluster",
+  join: "Tell Serf agent to join cluster",
+  keygen: "Generates a new encryption key",
+  keys: "Manipulate the internal encryption keyring used by Serf",
+  leave: "Gracefully leaves the Serf cluster and shuts down",
+  members: "Lists the members of a Serf cluster",
+  monitor: "Stream logs from a Serf agent",
+  query: "Send a query to the Serf cluster",
+  reachability: "Test network reachability",
+  reload: "Makes the agent read its configuration again",
+  retained: "Lists or deletes the retained events",
+  rollback: "Takes the newest version back",
+  rollout: "Runs an event on one host after the other",
+  rtt: "Estimates network round trip time between nodes",
+  services: "Lists the services, and how many copies of each pass",
+  sim: "Simulates a cluster in memory",
+  status: "Shows the state of the cluster, problems first",
+  tags: "Modify tags of a running Serf agent",
+  ui: "Shows the cluster in a browser",
+  validate: "Checks configuration files",
+  version: "Prints the Serf version",
+};
+
+export type CommandName = keyof typeof SYNOPSES;
+
+type Load<P extends ClientPlatform> = () => Promise<{ readonly default: Command<P> }>;
+
+/** The functions that load some of the commands. `P` is the platform that these commands need. */
+export type CommandSet<P extends ClientPlatform> = Readonly<Partial<Record<CommandName, Load<P>>>>;
+
 /** A command whose module is not loaded yet. */
-export interface CommandEntry {
+export interface CommandEntry<P extends ClientPlatform = Platform> {
   readonly name: string;
   /** The command's description in the list of commands, in one line. */
   readonly synopsis: string;
-  load(): Promise<{ readonly default: Command }>;
+  readonly load: Load<P>;
 }
 
-/** All commands, sorted by name. */
-export const COMMANDS: readonly CommandEntry[] = [
-  entry("agent", "Runs a Serf agent", () => import("./commands/agent.ts")),
-  entry("deployed", "Shows which version each host runs", () => import("./commands/deployed.ts")),
-  entry("doctor", "Finds out what is wrong with the cluster", () => import("./commands/doctor.ts")),
-  entry("drain", "Removes the tags of all checks, for maintenance", () => import("./commands/drain.ts")),
-  entry("event", "Send a custom event through the Serf cluster", () => import("./commands/event.ts")),
-  entry(
-    "force-leave",
-    'Forces a member of the cluster to enter the "left" state',
-    () => import("./commands/force_leave.ts"),
-  ),
-  entry("handlers", "Shows which event handlers would run", () => import("./commands/handlers.ts")),
-  entry("history", "Tells what happened in the cluster", () => import("./commands/history.ts")),
-  entry("info", "Provides debugging information for operators", () => import("./commands/info.ts")),
-  entry("init", "Prepares this host for an encrypted cluster", () => import("./commands/init.ts")),
-  entry("join", "Tell Serf agent to join cluster", () => import("./commands/join.ts")),
-  entry("keygen", "Generates a new encryption key", () => import("./commands/keygen.ts")),
-  entry(
-    "keys",
-    "Manipulate the internal encryption keyring used by Serf",
-    () => import("./commands/keys.ts"),
-  ),
-  entry("leave", "Gracefully leaves the Serf cluster and shuts down", () => import("./commands/leave.ts")),
-  entry("members", "Lists the members of a Serf cluster", () => import("./commands/members.ts")),
-  entry("monitor", "Stream logs from a Serf agent", () => import("./commands/monitor.ts")),
-  entry("query", "Send a query to the Serf cluster", () => import("./commands/query.ts")),
-  entry("reachability", "Test network reachability", () => import("./commands/reachability.ts")),
-  entry("reload", "Makes the agent read its configuration again", () => import("./commands/reload.ts")),
-  entry("retained", "Lists or deletes the retained events", () => import("./commands/retained.ts")),
-  entry("rollback", "Takes the newest version back", () => import("./commands/rollback.ts")),
-  entry("rollout", "Runs an event on one host after the other", () => import("./commands/rollout.ts")),
-  entry("rtt", "Estimates network round trip time between nodes", () => import("./commands/rtt.ts")),
-  entry(
-    "services",
-    "Lists the services, and how many copies of each pass",
-    () => import("./commands/services.ts"),
-  ),
-  entry("sim", "Simulates a cluster in memory", () => import("./commands/sim.ts")),
-  entry("status", "Shows the state of the cluster, problems first", () => import("./commands/status.ts")),
-  entry("tags", "Modify tags of a running Serf agent", () => import("./commands/tags.ts")),
-  entry("ui", "Shows the cluster in a browser", () => import("./commands/ui.ts")),
-  entry("validate", "Checks configuration files", () => import("./commands/validate.ts")),
-  entry("version", "Prints the Serf version", () => import("./commands/version.ts")),
-];
+/** Lists all commands, sorted by name. Only those of `set` can be loaded. */
+export function commandTable<P extends ClientPlatform>(set: CommandSet<P>): CommandEntry<P>[] {
+  return Object.entries(SYNOPSES).map(([name, synopsis]) => ({
+    name,
+    synopsis,
+    load() {
+      const load = set[name as CommandName];
+      assert(load !== undefined, "a command runs in the script that has its set");
+      return load();
+    },
+  }));
+}
 
 /** The headings of `serf help`, with the names of their commands in the order in which users meet them. */
 export const COMMAND_GROUPS: Readonly<Record<string, readonly string[]>> = {
@@ -67,7 +77,3 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Watch and diagnose": ["status", "doctor", "history", "ui", "monitor", "info", "reachability", "rtt"],
   "Other commands": ["sim", "version"],
 };
-
-function entry(name: string, synopsis: string, load: CommandEntry["load"]): CommandEntry {
-  return { name, synopsis, load };
-}

@@ -1,11 +1,11 @@
-import type { Platform, SignalName } from "../platform/platform.ts";
+import type { ClientPlatform, SignalName } from "../platform/platform.ts";
 
 /**
  * Returns the result of `work`. After one of the signals, returns the result of `onInterrupt` instead, but does not stop
  * `work`.
  */
 export async function interruptible(
-  platform: Platform,
+  platform: ClientPlatform,
   onInterrupt: () => number,
   work: () => Promise<number>,
   signals: readonly SignalName[] = ["SIGINT"],

@@ -53,7 +53,7 @@ export function columnize(rows: readonly string[]): string {
  * spaces at both ends, repeated spaces, and special spaces such as U+00A0. A single space between two words stays.
  */
 export function nameCell(name: string): string {
-  return name.replace(/\||^ | (?= |$)|(?! )\p{Zs}/gu, hexEscape);
+  return name.replace(/\||^ | (?= |$)|[\u00a0\u1680\u2000-\u200a\u202f\u205f\u3000]/g, hexEscape);
 }
 
 function codePoints(text: string): number {

@@ -13,7 +13,8 @@ import {
 import { sleep } from "../support/timing.ts";
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
-import type { Platform } from "../platform/platform.ts";
+import { unicodePattern } from "../base/unicode_pattern.ts";
+import type { ClientPlatform } from "../platform/platform.ts";
 import { connectWithFoundToken } from "../rpc/local_login.ts";
 import { clustersInsteadOf, type LocalAgent, StoppedClusterError } from "../rpc/named_agent.ts";
 import { RpcClient } from "../rpc/rpc_client.ts";
@@ -28,7 +29,9 @@ const START_MS_MAX = 1_000;
 const START_POLL_MS = 50;
 
 /** Matches an address with quotes or spaces. A path can contain them, but hardly at its ends. */
-const STRAY_QUOTE = /^[\s\p{Quotation_Mark}]|[\s\p{Quotation_Mark}]$|^(?!unix:).*[\s\p{Quotation_Mark}]/u;
+const STRAY_QUOTE = unicodePattern(
+  String.raw`^[\s\p{Quotation_Mark}]|[\s\p{Quotation_Mark}]$|^(?!unix:).*[\s\p{Quotation_Mark}]`,
+);
 
 /** Matches the refusal of a client without a token (audit_log.ts). */
 const GUEST_REFUSAL = /needs a token with the role \w+\. Use sudo/;
@@ -78,7 +81,7 @@ export const FORMAT_FLAG: FlagSpec = flag(
  * @returns undefined if the variable is not set.
  * @throws {CommandFailure} if the file cannot be read.
  */
-function tokenFromFile(platform: Platform): string | undefined {
+function tokenFromFile(platform: ClientPlatform): string | undefined {
   const path = platform.env("SERF_RPC_AUTH_FILE");
   if (path === undefined || path === "") return path;
   try {
@@ -153,7 +156,7 @@ function advise(context: CommandContext, failure: unknown): void {
   const address = agentIfChosen(context)?.address;
   if (address === undefined) return;
   const { flags, platform: { ui } } = context;
-  if (STRAY_QUOTE.test(address)) {
+  if (STRAY_QUOTE().test(address)) {
     const source = flags.text("rpc-addr") === undefined ? "SERF_RPC_ADDR" : "-rpc-addr";
     ui.err(`Remove the quotes and spaces in the value of ${source}\n`);
   } else if (isAbsence(failure)) {

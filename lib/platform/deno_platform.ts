@@ -1,14 +1,12 @@
 /** Builds the {@linkcode Platform} that uses Deno's functions. */
 import { once } from "../base/once.ts";
 import { SystemClock } from "./system_clock.ts";
-import { DenoFiles } from "./files/deno_files.ts";
+import { createClientPlatform } from "./deno_client.ts";
 import { defaultRoute } from "./default_route.ts";
-import { collectGarbage, hasInterface, memoryRoom, memoryUsage, onSignal, runtimeInfo } from "./deno_host.ts";
+import { collectGarbage, hasInterface, memoryRoom, memoryUsage } from "./deno_host.ts";
 import { createPorts } from "./deno_ports.ts";
 import { listenStream } from "./net/deno_stream.ts";
-import { DenoUi } from "./terminal/deno_ui.ts";
 import { FaultHook } from "./faults.ts";
-import { readPayload, readSecretLine } from "./terminal/input.ts";
 import type { Platform } from "./platform.ts";
 
 /**
@@ -24,19 +22,14 @@ export function createPlatform(): Platform {
   };
   const socketLimits = once(findLimits);
   return {
+    ...createClientPlatform(),
+    // These replace the clock, and all that uses it.
     ...createPorts(clock, faults, async () => (await socketLimits()).gossipStreams),
-    ui: new DenoUi(),
-    files: new DenoFiles(),
-    runtime: runtimeInfo(),
-    env: (name) => Deno.env.get(name),
-    readSecretLine,
-    readPayload,
     hasInterface,
     defaultRoute,
     socketLimits,
     uptimeMs: () => Deno.osUptime() * 1_000,
     systemMonotonicUs: async () => (await import("./process/c_library.ts")).systemMonotonicUs(),
-    filePorts: async () => (await import("./files/deno_file_ports.ts")).FILE_PORTS,
     listenStream,
     bindService: async (host, port) =>
       (await import("./net/deno_service.ts")).bindService(host, port, faults),
@@ -60,7 +53,6 @@ export function createPlatform(): Platform {
     collectGarbage,
     openMulticast: async (options, onPacket) =>
       (await import("./net/deno_multicast.ts")).openMulticast(options, onPacket, faults),
-    onSignal,
     onFault: (listener) => faults.listen(listener),
     onStall: (listener) => {
       clock.onStall = listener;

@@ -1,18 +1,12 @@
 /** The part of the platform that members in other programs use, too (lib/library). */
-import { attempt } from "../base/attempt.ts";
 import { interfaceAddresses, resolveHost, resolveService } from "./deno_host.ts";
+import { createRandom } from "./deno_random.ts";
 import type { FaultHook } from "./faults.ts";
 import { connect } from "./net/deno_tcp.ts";
 import { dialStream } from "./net/dial.ts";
-import { isPermitted } from "./permitted.ts";
+import { dialUnix } from "./net/dial_unix.ts";
 import type { Platform } from "./platform.ts";
 import type { SystemClock } from "./system_clock.ts";
-import { SystemRandom } from "./system_random.ts";
-
-/** One for the process, because it is never closed. */
-const randomDevice = isPermitted({ name: "read", path: "/dev/urandom" })
-  ? attempt(() => Deno.openSync("/dev/urandom"))
-  : undefined;
 
 /** @param gossipStreams returns the maximum number of gossip streams in each direction. */
 export function createPorts(
@@ -22,7 +16,7 @@ export function createPorts(
 ) {
   return {
     clock,
-    random: new SystemRandom(randomDevice),
+    random: createRandom(),
     hostname: Deno.hostname,
     interfaces: interfaceAddresses,
     resolveHost,
@@ -34,7 +28,7 @@ export function createPorts(
     openStorage: async (path, options) =>
       (await import("./files/deno_storage.ts")).openDenoStorage(path, options, faults),
     dialStream: (...dial) => dialStream({ connect, resolveHost }, ...dial),
-    dialUnix: async (path) => (await import("./net/unix_stream.ts")).dialUnix(path),
+    dialUnix,
     onFault: (listener) => faults.listen(listener),
   } satisfies Partial<Platform>;
 }

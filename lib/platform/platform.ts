@@ -432,3 +432,20 @@ export interface Platform {
    */
   onStall(listener: (stalledMs: number) => void): void;
 }
+
+/** The part of the platform for commands that only talk to an agent. It has little code, so they start fast. */
+export type ClientPlatform = Pick<
+  Platform,
+  | "clock"
+  | "random"
+  | "ui"
+  | "files"
+  | "runtime"
+  | "env"
+  | "readSecretLine"
+  | "readPayload"
+  | "filePorts"
+  | "dialStream"
+  | "dialUnix"
+  | "onSignal"
+>;

@@ -1,14 +1,15 @@
-/** The system's clock, and timers. One `setTimeout` waits for the earliest timer. */
+/** The system's clock, and timers. One alarm waits for the earliest timer. */
 import type { Clock } from "../base/ports.ts";
 import { type Timer, TimerHeap } from "../base/timer_heap.ts";
+import { type Alarm, timeoutAlarm } from "./alarms.ts";
 import type { FaultHook } from "./faults.ts";
 
-/** The longest delay that `setTimeout` accepts. */
+/** The longest delay that an alarm accepts. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
 /**
- * The maximum time from the end of the running `setTimeout` to the deadline of the earliest timer. Within this limit, a
- * change of the timers needs no new `setTimeout`. This saves processor time.
+ * The maximum time from the end of the running alarm to the deadline of the earliest timer. Within this limit, a
+ * change of the timers needs no new alarm. This saves processor time.
  */
 const WAKE_TOLERANCE_MS = 10;
 
@@ -19,7 +20,7 @@ const WAKE_TOLERANCE_MS = 10;
 const STALL_MS_MIN = 500;
 
 /**
- * The real clock, with `performance.now` and one `setTimeout` at a time, the *wake-up*.
+ * The real clock, with `performance.now` and one alarm at a time, the *wake-up*.
  *
  * The wake-up comes when the earliest timer is due, or up to {@linkcode WAKE_TOLERANCE_MS} earlier. It fires all timers
  * that are due, in the order of their deadlines. Then the next wake-up is set. If a callback throws, the error is
@@ -31,17 +32,18 @@ const STALL_MS_MIN = 500;
 export class SystemClock implements Clock {
   readonly #heap = new TimerHeap();
   readonly #faults: FaultHook;
+  readonly #alarm: Alarm;
   readonly #onWake = () => {
     this.#wakeAtMs = Infinity;
     this.#fireDue();
   };
   readonly #onLoopTurnEnd = () => {
-    this.#loopTurnEnd = undefined;
+    this.#cancelLoopTurnEnd = undefined;
     this.#fireDue();
   };
-  #wakeId: ReturnType<typeof setTimeout> | undefined = undefined;
-  /** The `setImmediate` that fires the timers without delay. `setTimeout` would take at least a millisecond. */
-  #loopTurnEnd: ReturnType<typeof setImmediate> | undefined = undefined;
+  #cancelWake: (() => void) | undefined = undefined;
+  /** Cancels the alarm that fires the timers without delay. */
+  #cancelLoopTurnEnd: (() => void) | undefined = undefined;
   /** The time of the next wake-up; Infinity when no wake-up is set. */
   #wakeAtMs = Infinity;
   #firing = false;
@@ -51,8 +53,9 @@ export class SystemClock implements Clock {
    */
   onStall: ((stalledMs: number) => void) | undefined = undefined;
 
-  constructor(faults: FaultHook) {
+  constructor(faults: FaultHook, alarm: Alarm = timeoutAlarm) {
     this.#faults = faults;
+    this.#alarm = alarm;
   }
 
   nowMs(): number {
@@ -85,22 +88,22 @@ export class SystemClock implements Clock {
     if (top === undefined) return this.#clearWakes();
     const gain = top.deadlineMs - this.#wakeAtMs;
     if (gain >= 0 && gain <= WAKE_TOLERANCE_MS) return;
-    // setTimeout() takes whole milliseconds. Round up, so that it does not end before the timer is due.
+    // An alarm takes whole milliseconds. Round up, so that it does not end before the timer is due.
     const delayMs = Math.ceil(top.deadlineMs - performance.now());
     if (delayMs <= 0) {
-      this.#loopTurnEnd ??= setImmediate(this.#onLoopTurnEnd);
+      this.#cancelLoopTurnEnd ??= this.#alarm(this.#onLoopTurnEnd, 0);
       return;
     }
-    clearTimeout(this.#wakeId);
+    this.#cancelWake?.();
     this.#wakeAtMs = top.deadlineMs;
-    this.#wakeId = setTimeout(this.#onWake, Math.min(TIMEOUT_MS_MAX, delayMs));
+    this.#cancelWake = this.#alarm(this.#onWake, Math.min(TIMEOUT_MS_MAX, delayMs));
   }
 
   #clearWakes(): void {
-    clearTimeout(this.#wakeId);
+    this.#cancelWake?.();
     this.#wakeAtMs = Infinity;
-    if (this.#loopTurnEnd !== undefined) clearImmediate(this.#loopTurnEnd);
-    this.#loopTurnEnd = undefined;
+    this.#cancelLoopTurnEnd?.();
+    this.#cancelLoopTurnEnd = undefined;
   }
 
   #fireDue(): void {

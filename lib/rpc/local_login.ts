@@ -7,7 +7,7 @@ import {
   type TokenHost,
 } from "../access/token_files.ts";
 import { errorText } from "../base/error_text.ts";
-import { type ClientPlatform, RpcClient } from "./rpc_client.ts";
+import { type DialPlatform, RpcClient } from "./rpc_client.ts";
 import { RpcErrorText } from "./rpc_error.ts";
 
 export type { TokenHost };
@@ -19,7 +19,7 @@ export type { TokenHost };
  * has taken the address in the agent's absence never receives a valid one.
  */
 export async function connectWithFoundToken(
-  platform: ClientPlatform,
+  platform: DialPlatform,
   host: TokenHost,
   address: string,
   canceled?: AbortSignal,

@@ -58,7 +58,7 @@ interface Pending {
   readonly reject: (error: Error) => void;
 }
 
-export type ClientPlatform = Pick<Platform, "dialStream" | "dialUnix" | "clock">;
+export type DialPlatform = Pick<Platform, "dialStream" | "dialUnix" | "clock">;
 
 /** A connection to the RPC server of an agent. */
 export class RpcClient {
@@ -114,7 +114,7 @@ export class RpcClient {
    *   address`.
    */
   static async connect(
-    platform: ClientPlatform,
+    platform: DialPlatform,
     address: string,
     authKey: string | ((peer: string) => string),
     canceled?: AbortSignal,

@@ -1,5 +1,5 @@
 /** The help texts of all commands, for the manual page and the completions. */
-import { COMMANDS } from "../../lib/cli/command_table.ts";
+import { COMMANDS } from "../../lib/cli/all_commands.ts";
 import type { CommandSpec } from "../../lib/cli/help.ts";
 
 /** A command and its help texts. */

@@ -1,14 +1,14 @@
 /**
- * Makes the code caches of the bundle's scripts, so that V8 does not compile the scripts at each start. With a code
- * cache, an agent is ready after 126 ms instead of 166 ms.
+ * Makes the code cache of the script `engine.js`, so that V8 does not compile it at each start. With a code cache, an
+ * agent is ready after 126 ms instead of 166 ms.
  *
- * A helper program runs all scripts, because V8 only caches functions that were called. The helper program is compiled
- * like the executable, so that the executable accepts the caches.
+ * A helper program runs the script, because V8 only caches functions that were called. The helper program is compiled
+ * like the executable, so that the executable accepts the cache.
  */
 import { createHash } from "node:crypto";
 import { deflateRawSync } from "node:zlib";
-import { packedFiles, SCRIPTS } from "./bundle.ts";
 import type { Compile } from "./compile.ts";
+import { ENGINE_CACHE, ENGINE_TEXT } from "./file_names.ts";
 import { BuildError, run } from "./run.ts";
 import { executableFor } from "../targets.ts";
 
@@ -18,32 +18,28 @@ const RUN_MS_MAX = 60_000;
 /** The number of successive runs that must make the same code cache before the build uses the cache. */
 const EQUAL_RUNS = 3;
 
-/** Maximum number of runs for the code cache of one script. The build fails if the runs still make different caches. */
+/** Maximum number of runs for the code cache. The build fails if the runs still make different caches. */
 const RUNS_MAX = 30;
 
-/** The name of the cache file in a run that only helps another one. */
-const UNUSED = "unused";
+const SCRIPT = "engine.js";
+const CACHE = "engine.cache";
 
 /** Timeouts up to this length still end while the clock stands still: the pause between two writes of the log. */
 const PAUSE_MS_MAX = 10;
 
 /**
- * The source of the program that makes code caches. The variables `CODE_SCRIPT` and `CODE_CACHE` name a script and its
- * cache file. With arguments, the program runs the script and writes the cache. Without arguments, the program checks
- * the cache: the exit code is 1 if V8 rejects the cache.
+ * The source of the program that makes the code cache, in its working directory. With arguments, the program runs the
+ * script and writes the cache. Without arguments, it checks the cache: the exit code is 1 if V8 rejects it.
  *
- * The clock stands still in the runs whose cache is used. Otherwise, more timers would fire on a busy machine, and their
- * functions would be in the cache.
+ * The clock stands still. Otherwise, more timers would fire on a busy machine, and their functions would be in the cache.
  */
 const MAKER_TEXT = `import { Script } from "node:vm";
-const filename = Deno.env.get("CODE_SCRIPT") + ".js", path = Deno.env.get("CODE_CACHE");
+const filename = "${SCRIPT}", path = "${CACHE}";
 const source = Deno.readTextFileSync(import.meta.dirname + "/" + filename);
 Deno.unrefTimer(setTimeout(() => Deno.exit(1), ${RUN_MS_MAX}));
-if (!path.endsWith("/${UNUSED}")) {
-  const setRealTimeout = setTimeout;
-  performance.now = () => 0;
-  globalThis.setTimeout = (callback, ms) => ms <= ${PAUSE_MS_MAX} ? setRealTimeout(callback, ms) : undefined;
-}
+const setRealTimeout = setTimeout;
+performance.now = () => 0;
+globalThis.setTimeout = (callback, ms) => ms <= ${PAUSE_MS_MAX} ? setRealTimeout(callback, ms) : undefined;
 if (Deno.args.length > 0) {
   const script = new Script(source, { filename });
   addEventListener("unload", () => Deno.writeFileSync(path, script.createCachedData()));
@@ -55,84 +51,55 @@ if (Deno.args.length > 0) {
 `;
 
 /**
- * Writes the compressed scripts and their code caches into the bundle's directory. In a build for another system, the
- * caches are empty, because only that system can make them.
+ * Writes the engine's compressed text and code cache into the bundle's directory. In a build for another system, the
+ * cache is empty, because only that system can make it.
  *
  * @param directory the bundle's directory.
  * @param compile makes executables for this system. Omit it in a build for another system.
- * @throws {BuildError} when a cache cannot be made, or when V8 does not accept it.
+ * @throws {BuildError} when the cache cannot be made, or when V8 does not accept it.
  */
-export async function packScripts(directory: string, compile?: Compile): Promise<void> {
-  const isHost = compile !== undefined;
-  if (isHost) await makeCaches(directory, compile);
-  for (const script of SCRIPTS) {
-    const { text, cache } = packedFiles(script);
-    const code = isHost ? await Deno.readFile(`${directory}/${script}.cache`) : new Uint8Array(0);
-    await Deno.writeFile(
-      `${directory}/${text}`,
-      deflateRawSync(await Deno.readFile(`${directory}/${script}.js`)),
-    );
-    await Deno.writeFile(`${directory}/${cache}`, deflateRawSync(code));
-  }
+export async function packEngine(directory: string, compile?: Compile): Promise<void> {
+  const cache = compile === undefined ? new Uint8Array(0) : await makeCache(directory, compile);
+  const text = await Deno.readFile(`${directory}/${SCRIPT}`);
+  await Deno.writeFile(`${directory}/${ENGINE_TEXT}`, deflateRawSync(text));
+  await Deno.writeFile(`${directory}/${ENGINE_CACHE}`, deflateRawSync(cache));
 }
 
-async function makeCaches(directory: string, compile: Compile): Promise<void> {
+async function makeCache(directory: string, compile: Compile): Promise<Uint8Array> {
   const entry = `${directory}/cache_maker.js`;
   const maker = `${directory}/${executableFor(Deno.build.target)}`;
   await Deno.writeTextFile(entry, MAKER_TEXT);
-  const texts = SCRIPTS.map((script) => `${directory}/${script}.js`);
-  // A cache marks the functions that another thread is just compiling, so it would differ from run to run. V8 accepts
+  // A cache notes the functions that another thread is just compiling, so it would differ from run to run. V8 accepts
   // a cache with and without this flag.
-  await compile({ entry, included: texts, v8Flags: ["--no-concurrent-sparkplug"] }, maker);
-  const runScript = (script: typeof SCRIPTS[number], cache: string, ...args: string[]) =>
-    run(directory, maker, args, { CODE_SCRIPT: script, CODE_CACHE: `${directory}/${cache}` }, true);
+  await compile(
+    { entry, included: [`${directory}/${SCRIPT}`], v8Flags: ["--no-concurrent-sparkplug"] },
+    maker,
+  );
 
-  const start = ["agent", "-node=a", "-bind=127.0.0.1:0"];
   // Nothing listens on the address `join`. So the agent cannot join, and exits. This is intended: an agent that
   // continues to run calls functions in a different order each time, and each run would make a different cache.
   const join = `127.0.0.1:${freePort()}`;
-  await repeatUntilEqual(`${directory}/engine.cache`, async () => {
-    const failed = await runScript(
-      "engine",
-      "engine.cache",
-      ...start,
-      "-rpc-addr=127.0.0.1:0",
-      `-join=${join}`,
-    );
-    if (!failed.text.includes(`Failed to join ${join}`)) {
-      throw new BuildError(`no code cache: ${failed.text}`);
-    }
+  const agent = ["agent", "-node=a", "-bind=127.0.0.1:0", "-rpc-addr=127.0.0.1:0", `-join=${join}`];
+  await repeatUntilEqual(`${directory}/${CACHE}`, async () => {
+    const { text } = await run(directory, maker, agent, {}, true);
+    if (!text.includes(`Failed to join ${join}`)) throw new BuildError(`no code cache: ${text}`);
   });
 
-  const rpc = `-rpc-addr=127.0.0.1:${freePort()}`;
-  let isRunning = true;
-  const agent = runScript("engine", UNUSED, ...start, rpc).finally(() => isRunning = false);
-  const members = () => runScript("brief", "brief.cache", "members", rpc);
-  const info = () => runScript("commands", "commands.cache", "info", rpc);
-  let listed = await members();
-  while (!listed.ok && isRunning) listed = await members();
-  if (listed.ok) await repeatUntilEqual(`${directory}/brief.cache`, members);
-  if (listed.ok) await repeatUntilEqual(`${directory}/commands.cache`, info);
-  await runScript("commands", UNUSED, "leave", rpc);
-  const ended = await agent;
-  if (!listed.ok || !ended.ok) throw new BuildError(`no code cache: ${listed.text}${ended.text}`);
-
-  for (const script of SCRIPTS) {
-    const taken = await runScript(script, `${script}.cache`);
-    if (!taken.ok) throw new BuildError(`V8 refuses the code cache: ${taken.text.trim()}`);
-  }
+  const taken = await run(directory, maker, [], {}, true);
+  if (!taken.ok) throw new BuildError(`V8 refuses the code cache: ${taken.text.trim()}`);
   await Deno.remove(maker);
+  return await Deno.readFile(`${directory}/${CACHE}`);
 }
 
 /**
- * Repeats `makeCache` until {@linkcode EQUAL_RUNS} successive runs have made the same cache, so that every build has
+ * Repeats `writeCache` until {@linkcode EQUAL_RUNS} successive runs have made the same cache, so that every build has
  * the same bytes. Input and output can still end in another order, which makes a different cache.
  */
-async function repeatUntilEqual(cache: string, makeCache: () => Promise<unknown>): Promise<void> {
+async function repeatUntilEqual(cache: string, writeCache: () => Promise<unknown>): Promise<void> {
   let last = "";
   let equal = 0;
   for (let runs = 0; runs < RUNS_MAX && equal < EQUAL_RUNS; runs++) {
-    await makeCache();
+    await writeCache();
     const hash = createHash("sha256").update(await Deno.readFile(cache)).digest("hex");
     equal = hash === last ? equal + 1 : 1;
     last = hash;

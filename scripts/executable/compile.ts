@@ -18,7 +18,7 @@ const FALLBACK_DENO = "2.4.2";
  *
  * `--no-code-cache` turns off Deno's own code cache. Its file has a predictable name in a directory that every user can
  * write to. So any user could put code there, and an agent that runs as root would execute it. The executable contains
- * its own code caches: code_cache.ts.
+ * its own code cache: code_cache.ts.
  *
  * The V8 flags reduce the memory of an agent:
  * - The space for new objects has 1 MiB. By default, it grows to 16 MiB. With 4 MiB, a flood of events is a quarter

@@ -1,4 +1,5 @@
 /** Bundles programs into modules. Each part of a program that is loaded only when it is needed is a module of its own. */
+import { basename } from "node:path";
 import { numberChunks } from "./chunk_names.ts";
 import { commitOf } from "./commit.ts";
 import { BuildError, run } from "./run.ts";
@@ -14,7 +15,7 @@ const PLACEHOLDER = "@@SERF_COMMIT@@";
  * @param entries the main files of the programs in `root`, without the ending `.ts`. The modules contain code that several
  * of them use once.
  * @param options further options of `deno bundle`.
- * @returns the modules' texts by file name. The main files keep their names. Equal sources give equal modules.
+ * @returns the modules' texts by file name. The main files keep their names, without their directory. Equal sources give equal modules.
  * @throws {BuildError} when bundling fails.
  */
 export async function bundleParts(
@@ -40,5 +41,5 @@ export async function bundleParts(
     throw new BuildError(`the commit stamp stands in ${stamped} bundled files instead of one`);
   }
   // `deno bundle` chooses file names that depend on the directory.
-  return numberChunks(texts, ...entries.map((entry) => `${entry}.js`));
+  return numberChunks(texts, ...entries.map((entry) => `${basename(entry)}.js`));
 }

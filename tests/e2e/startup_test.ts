@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { eventually, PATIENCE_MS, runCommand, RunningAgent, withAgents } from "../../lab/agents.ts";
 import { testOurs } from "../../lab/binaries.ts";
-import { COMMANDS } from "../../lib/cli/command_table.ts";
+import { COMMANDS } from "../../lib/cli/all_commands.ts";
 import { RunningChild } from "../support/running_child.ts";
 
 testOurs("e2e: version prints the release, the protocol and the commit", async (ours) => {

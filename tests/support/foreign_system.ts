@@ -4,8 +4,9 @@
  *
  * Both emulators are installed in a Debian system, which `scripts/debian_root.sh` creates in $DEBIAN_ROOT.
  */
-import { bundle, ENTRY } from "../../scripts/executable/bundle.ts";
-import { packScripts } from "../../scripts/executable/code_cache.ts";
+import { bundle } from "../../scripts/executable/bundle.ts";
+import { packEngine } from "../../scripts/executable/code_cache.ts";
+import { ENTRY } from "../../scripts/executable/file_names.ts";
 import { ROOT } from "../../scripts/root.ts";
 import { ok } from "./assert.ts";
 import { runCommand } from "../../lab/agents.ts";
@@ -62,7 +63,7 @@ export async function foreignSerf(system: ForeignSystem, directory: string): Pro
   // The Debian system outlives this run, and can have the bundle of another commit.
   await Deno.remove(BUNDLE, { recursive: true }).catch(() => {});
   await bundle(ROOT, BUNDLE);
-  await packScripts(BUNDLE);
+  await packEngine(BUNDLE);
   const runtime = `${DEBIAN_ROOT}/opt/${system.runtime}`;
   if (!await Deno.stat(runtime).then(() => true, () => false)) {
     await installRuntime(system, directory, runtime);

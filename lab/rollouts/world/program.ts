@@ -4,7 +4,7 @@ import { TransportError } from "../../../lib/base/errors.ts";
 import type { Clock, Random, TransportSink } from "../../../lib/base/ports.ts";
 import { Timer } from "../../../lib/base/timer_heap.ts";
 import { TransportCounters } from "../../../lib/base/transport_counters.ts";
-import { runCli } from "../../../lib/cli/dispatcher.ts";
+import { runCli } from "../../../lib/cli/all_commands.ts";
 import type * as ports from "../../../lib/platform/platform.ts";
 import type { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import { SimProcess } from "../../../lib/sim/sim_process.ts";

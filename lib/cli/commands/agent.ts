@@ -5,6 +5,7 @@ import { AGENT_OPTIONS } from "../../agent/config/agent_options.ts";
 import { SignalWatch } from "../../daemon/signals.ts";
 import { errorText } from "../../base/error_text.ts";
 import { parseGoDuration } from "../../base/go_duration.ts";
+import type { Platform } from "../../platform/platform.ts";
 import { flaggedCluster } from "../chosen_agent.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
 import type { FlagKind, FlagSpec, ParsedFlags } from "../flags.ts";
@@ -54,7 +55,7 @@ const FLAG_KINDS: Readonly<Record<OptionType, FlagKind>> = {
 };
 
 /** Runs an agent until a signal or `serf leave` ends it. */
-export default defineCommand(
+export default defineCommand<Platform>(
   {
     name: "agent",
     args: "[options]",

@@ -33,7 +33,7 @@ const AGENT_FLAGS = [
   "role",
 ];
 
-const test = defineCommand({
+const test = defineCommand<Platform>({
   name: "handlers",
   args: "test [options] event [payload]",
   about: [
@@ -70,7 +70,7 @@ const test = defineCommand({
 export default {
   ...test,
   run: ([action, ...args], platform) => test.run(action === "test" ? args : [], platform),
-} satisfies Command;
+} satisfies Command<Platform>;
 
 async function readConfiguration(
   flags: ParsedFlags,

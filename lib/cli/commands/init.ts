@@ -47,7 +47,7 @@ const SET_UP_FLAGS: readonly FlagSpec[] = [
   flag("label", "text", "=name", "The option 'label' of a new cluster."),
 ];
 
-export default defineCommand({
+export default defineCommand<Platform>({
   name: "init",
   args: "[options]",
   about: [

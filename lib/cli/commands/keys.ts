@@ -1,4 +1,4 @@
-import type { Platform, Ui } from "../../platform/platform.ts";
+import type { ClientPlatform, Ui } from "../../platform/platform.ts";
 import type { KeyRequestResult } from "../../rpc/key_result.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { CommandFailure, defineCommand, orFail, UsageFailure } from "../command.ts";
@@ -119,7 +119,7 @@ async function warnOfAbsent(client: RpcClient, ui: Ui): Promise<void> {
 }
 
 /** Returns the key that a flag gives. If the flag's value is `-`, reads the key from standard input. */
-async function readKey(given: string, platform: Platform): Promise<string> {
+async function readKey(given: string, platform: ClientPlatform): Promise<string> {
   if (given !== "-") return given;
   const key = (await orFail("Error reading the key from standard input", platform.readSecretLine("key")))
     .trim();

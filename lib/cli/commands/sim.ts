@@ -13,6 +13,7 @@ import {
 } from "../../sim/experiments/scenario.ts";
 import { Trial, type TrialProgress } from "../../sim/experiments/trial.ts";
 import type { TrialReport } from "../../sim/experiments/trial_report.ts";
+import type { Platform } from "../../platform/platform.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
 import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";
 import { goJson, type JsonValue } from "../output.ts";
@@ -102,7 +103,7 @@ const RENDERERS: Readonly<Record<string, (report: TrialReport) => string>> = {
 };
 
 /** Simulates a cluster on a virtual clock. The simulated members run the code of the agent. */
-export default defineCommand({
+export default defineCommand<Platform>({
   name: "sim",
   args: "[options]",
   about: [

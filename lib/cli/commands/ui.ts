@@ -29,7 +29,7 @@ const LOOPBACK = "127.0.0.1";
 const DEFAULT_ADDRESS = `${LOOPBACK}:0`;
 
 /** Serves the dashboard until the user interrupts the command. */
-export default defineCommand(
+export default defineCommand<Platform>(
   {
     name: "ui",
     args: "[options]",
@@ -58,7 +58,7 @@ class DashboardSource extends RpcSource {
   }
 }
 
-async function serve(context: CommandContext): Promise<number> {
+async function serve(context: CommandContext<Platform>): Promise<number> {
   const { platform } = context;
   const address = rpcAddress(context);
   let hasToken: boolean | undefined;
@@ -95,7 +95,10 @@ function randomToken({ random }: Platform): string {
 }
 
 /** Accepts `token`. If the agent has tokens, also accepts its other ones. */
-function accessRules(context: CommandContext, token: string): Pick<HttpServerOptions, "access" | "admit"> {
+function accessRules(
+  context: CommandContext<Platform>,
+  token: string,
+): Pick<HttpServerOptions, "access" | "admit"> {
   if (token === "") return { access: AccessTokens.of(token) };
   const visitors = new Visitors(
     token,
@@ -104,7 +107,11 @@ function accessRules(context: CommandContext, token: string): Pick<HttpServerOpt
   return { access: visitors.access, admit: (other) => visitors.admit(other) };
 }
 
-async function startServer(source: RpcSource, context: CommandContext, token: string): Promise<HttpServer> {
+async function startServer(
+  source: RpcSource,
+  context: CommandContext<Platform>,
+  token: string,
+): Promise<HttpServer> {
   const { flags, platform } = context;
   const text = withLoopback(flags.text("http-addr") ?? DEFAULT_ADDRESS);
   const address = await resolveListenAddress(text, platform);

@@ -1,9 +1,10 @@
+import type { Platform } from "../../platform/platform.ts";
 import { clusterFlag, existingDirectory, flaggedCluster } from "../chosen_agent.ts";
 import { defineCommand, UsageFailure } from "../command.ts";
 import { flag } from "../flags.ts";
 import { CONFIG_FLAGS, CONFIG_PATHS } from "./agent.ts";
 
-export default defineCommand(
+export default defineCommand<Platform>(
   {
     name: "validate",
     args: "[options] [file ...]",

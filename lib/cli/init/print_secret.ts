@@ -17,7 +17,7 @@ import { encodeSecret } from "./secret.ts";
 
 const FAILURE = "Error getting the secret";
 
-export async function printSecret(context: CommandContext): Promise<number> {
+export async function printSecret(context: CommandContext<Platform>): Promise<number> {
   const { flags, platform } = context;
   const print = (invitation: Invitation) =>
     platform.ui.out(`${encodeSecret(withAddresses(invitation, flags.list("retry-join") ?? []))}\n`);
@@ -42,7 +42,7 @@ export async function printSecret(context: CommandContext): Promise<number> {
  * agent keeps its files up to date.
  * @returns undefined if an agent is to be asked.
  */
-async function directoryToRead(context: CommandContext): Promise<string | undefined> {
+async function directoryToRead(context: CommandContext<Platform>): Promise<string | undefined> {
   const { flags, platform } = context;
   const dir = flags.text("dir");
   if (dir !== undefined) {

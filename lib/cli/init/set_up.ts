@@ -18,6 +18,7 @@ import { decodeGoBase64 } from "../../base/go_base64.ts";
 import { unixPath } from "../../base/host_port.ts";
 import type { Files, NewFile } from "../../platform/platform.ts";
 import { withTokenDirectory } from "../../rpc/named_agent.ts";
+import type { Platform } from "../../platform/platform.ts";
 import { flaggedCluster } from "../chosen_agent.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
 import { newKey } from "../commands/keygen.ts";
@@ -41,7 +42,7 @@ import { FAULTS, tryAddresses } from "./try_addresses.ts";
  * @throws {CommandFailure}
  */
 export async function setUp(
-  context: CommandContext,
+  context: CommandContext<Platform>,
   flagged: ConfigLayer,
   invitation: Invitation | undefined,
 ): Promise<void> {
@@ -59,7 +60,7 @@ export async function setUp(
 }
 
 /** The name comes from the secret or from the flag. With the flag, a host can join the default cluster of other hosts. */
-function clusterToSetUp(context: CommandContext, invitation: Invitation | undefined): string {
+function clusterToSetUp(context: CommandContext<Platform>, invitation: Invitation | undefined): string {
   const flagged = flaggedCluster(context);
   const invited = invitation?.cluster;
   if (flagged !== undefined && invited !== undefined && flagged !== invited) {
@@ -75,7 +76,7 @@ function clusterToSetUp(context: CommandContext, invitation: Invitation | undefi
 }
 
 class SetUp {
-  readonly #context: CommandContext;
+  readonly #context: CommandContext<Platform>;
   readonly #files: Files;
   readonly #places: Places;
   readonly #flagged: ConfigLayer;
@@ -83,7 +84,7 @@ class SetUp {
   readonly #invitation: Invitation | undefined;
 
   constructor(
-    context: CommandContext,
+    context: CommandContext<Platform>,
     places: Places,
     flagged: ConfigLayer,
     invitation: Invitation | undefined,

@@ -1,6 +1,7 @@
 /** Opens byte streams over TCP. */
 import { joinHostPort } from "../../base/address.ts";
 import { TransportError } from "../../base/errors.ts";
+import { type Alarm, timeoutAlarm } from "../alarms.ts";
 import { dialError, dialLookupError, timeoutError } from "../go_errors.ts";
 import type { StreamConnection } from "../platform.ts";
 import { QueuedConnection } from "./queued_connection.ts";
@@ -17,7 +18,11 @@ const LOOPBACK = "127.0.0.1";
  * @param canceled ends the attempt to connect.
  */
 export async function dialStream(
-  { connect, resolveHost }: { connect: Connect; resolveHost(host: string): Promise<string[]> },
+  { connect, resolveHost, alarm }: {
+    connect: Connect;
+    resolveHost(host: string): Promise<string[]>;
+    alarm?: Alarm;
+  },
   host: string,
   port: number,
   timeoutMs: number,
@@ -26,7 +31,7 @@ export async function dialStream(
   const hosts = host === "" ? [host] : await resolveHost(host).catch((cause) => {
     throw dialLookupError(cause);
   });
-  return await dialFirst(connect, hosts, port, timeoutMs, canceled);
+  return await dialFirst(connect, hosts, port, timeoutMs, canceled, alarm);
 }
 
 /**
@@ -43,6 +48,7 @@ export async function dialFirst(
   port: number,
   timeoutMs: number,
   canceled?: AbortSignal,
+  alarm: Alarm = timeoutAlarm,
 ): Promise<StreamConnection> {
   // Deno refuses port 0 with its own error text. Use the system's error text instead.
   if (port === 0) {
@@ -52,13 +58,13 @@ export async function dialFirst(
   // Node.js 20 can lose a timeout in `AbortSignal.any()` to the garbage collector.
   const end = new AbortController();
   const abort = () => end.abort();
-  const timer = setTimeout(abort, timeoutMs);
+  const cancelAlarm = alarm(abort, timeoutMs);
   canceled?.addEventListener("abort", abort);
   if (canceled?.aborted) abort();
   try {
     return await connectFirst(connect, hosts, port, end.signal);
   } finally {
-    clearTimeout(timer);
+    cancelAlarm();
     canceled?.removeEventListener("abort", abort);
   }
 }

@@ -1,11 +1,11 @@
-/** Unix sockets for RPC. The mode of the socket file decides which users can connect. */
+/** Listens on Unix sockets for RPC. The mode of the socket file decides which users can connect. */
 import { dirname } from "node:path";
 import { attempt } from "../../base/attempt.ts";
-import { dialError, listenError } from "../go_errors.ts";
+import { listenError } from "../go_errors.ts";
 import { acceptStreams } from "./deno_stream.ts";
 import { QueuedConnection } from "./queued_connection.ts";
-import type { StreamConnection, StreamListener } from "../platform.ts";
-import { BlockPool } from "./send_queue.ts";
+import type { StreamListener } from "../platform.ts";
+import type { BlockPool } from "./send_queue.ts";
 import { closeQuietly } from "./stream_io.ts";
 import { fromStartDirectory } from "../files/working_directory.ts";
 
@@ -70,15 +70,5 @@ async function isInUse(path: string): Promise<boolean> {
     if (error instanceof Deno.errors.NotFound) return false;
     if (!(error instanceof Deno.errors.ConnectionRefused)) throw error;
     return !Deno.lstatSync(path).isSocket;
-  }
-}
-
-/** Connects to a Unix socket. @throws {TransportError} `dial unix PATH: connect: no such file or directory`. */
-export async function dialUnix(path: string): Promise<StreamConnection> {
-  try {
-    const conn = await Deno.connect({ transport: "unix", path: fromStartDirectory(path) });
-    return new QueuedConnection(conn, `unix:${path}`, new BlockPool());
-  } catch (error) {
-    throw dialError(path, error, "unix");
   }
 }

@@ -1,7 +1,7 @@
 import { deepEqual, equal } from "../../support/assert.ts";
 import { argumentWarnings, lostProtection } from "../../../lib/cli/argument_check.ts";
 import agent from "../../../lib/cli/commands/agent.ts";
-import { runCli } from "../../../lib/cli/dispatcher.ts";
+import { runCli } from "../../../lib/cli/all_commands.ts";
 import { type ParsedFlags, parseFlags } from "../../../lib/cli/flags.ts";
 import { FakeAgent } from "./fake_agent.ts";
 

@@ -1,5 +1,5 @@
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
-import { runCli } from "../../../lib/cli/dispatcher.ts";
+import { runCli } from "../../../lib/cli/all_commands.ts";
 import { type Answer, FakeAgent, type Request } from "./fake_agent.ts";
 import { fakeReport } from "../health/fake_reports.ts";
 import { FakePlatform } from "./fake_platform.ts";

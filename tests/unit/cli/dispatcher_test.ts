@@ -1,7 +1,8 @@
 import { deepEqual, equal, ok } from "../../support/assert.ts";
 import type { Command } from "../../../lib/cli/command.ts";
-import { type CommandEntry, COMMANDS } from "../../../lib/cli/command_table.ts";
-import { runCli } from "../../../lib/cli/dispatcher.ts";
+import { COMMANDS } from "../../../lib/cli/all_commands.ts";
+import type { CommandEntry } from "../../../lib/cli/command_table.ts";
+import { dispatch } from "../../../lib/cli/dispatcher.ts";
 import { RELEASE } from "../../../lib/version.ts";
 import { FakePlatform } from "./fake_platform.ts";
 
@@ -37,16 +38,16 @@ const TABLE = [entry("echo", "Says what it was told"), entry("long-name", "Has a
 
 async function run(args: string[], table: readonly CommandEntry[] = TABLE): Promise<Outcome> {
   const fake = new FakePlatform();
-  const code = await runCli(args, fake.platform, table);
+  const code = await dispatch(args, fake.platform, table);
   return { code, out: fake.stdout, err: fake.stderr };
 }
 
-Deno.test("runCli() passes all arguments after the name to a command", async () => {
+Deno.test("dispatch() passes all arguments after the name to a command", async () => {
   deepEqual(await run(["echo", "a", "-b", "--", "-h"]), { code: 7, out: '["a","-b","--","-h"]', err: "" });
   deepEqual(await run(["", "echo", "", "echo"]), { code: 7, out: '["","echo"]', err: "" });
 });
 
-Deno.test("runCli() without a command, or with an unknown command, prints the usage and exits with 127", async () => {
+Deno.test("dispatch() without a command, or with an unknown command, prints the usage and exits with 127", async () => {
   for (const args of [[], ["-x"], ["--"], ["--", "echo"], ["-version"], [""], ["-"]]) {
     deepEqual(await run(args), { code: 127, out: "", err: USAGE }, args.join(" "));
   }
@@ -59,7 +60,7 @@ Deno.test("runCli() without a command, or with an unknown command, prints the us
   }
 });
 
-Deno.test("runCli() suggests the command that an unknown one resembles", async () => {
+Deno.test("dispatch() suggests the command that an unknown one resembles", async () => {
   for (const [typed, meant] of [["ehco", "echo"], ["Echo", "echo"], ["longname", "long-name"]]) {
     const { err } = await run([typed!]);
     equal(err, `${USAGE}unknown command '${typed}'. Did you mean '${meant}'?\n`);
@@ -67,13 +68,13 @@ Deno.test("runCli() suggests the command that an unknown one resembles", async (
   equal((await run(["echo\x1b[2J x"])).err, `${USAGE}unknown command 'echo\\x1b[2J x'\n`);
 });
 
-Deno.test("runCli() with a help flag, but without a command, prints the usage and exits with 0", async () => {
+Deno.test("dispatch() with a help flag, but without a command, prints the usage and exits with 0", async () => {
   for (const args of [["-h"], ["-help"], ["--help"], ["-x", "-h"], ["-h", "--", "echo"]]) {
     deepEqual(await run(args), { code: 0, out: USAGE, err: "" }, args.join(" "));
   }
 });
 
-Deno.test("runCli() prints a command's help on standard output for a help flag anywhere before --", async () => {
+Deno.test("dispatch() prints a command's help on standard output for a help flag anywhere before --", async () => {
   const lines = [["echo", "-h"], ["-h", "echo"], ["echo", "a", "--help"], ["-x", "echo", "-help"], [
     "help",
     "echo",
@@ -86,7 +87,7 @@ Deno.test("runCli() prints a command's help on standard output for a help flag a
   equal((await run(["echo", "-h=1"])).code, 7);
 });
 
-Deno.test("runCli() rejects flags before the command", async () => {
+Deno.test("dispatch() rejects flags before the command", async () => {
   const refusal = "Invalid flags before the subcommand. If these flags are for\n" +
     "the subcommand, please put them after the subcommand.\n\nHelp of echo\n";
   for (const args of [["-x", "echo"], ["--x=y", "echo"], ["-", "echo"]]) {
@@ -95,7 +96,7 @@ Deno.test("runCli() rejects flags before the command", async () => {
   equal((await run(["-version", "echo"])).code, 7, "except one that is not looked at");
 });
 
-Deno.test("runCli() prints the version for -v or --version anywhere", async () => {
+Deno.test("dispatch() prints the version for -v or --version anywhere", async () => {
   for (const args of [["-v"], ["--version"], ["echo", "-v"], ["echo", "--", "--version"], ["-x", "-v"]]) {
     deepEqual(await run(args, COMMANDS), { code: 0, out: VERSION_TEXT, err: "" }, args.join(" "));
   }

@@ -1,6 +1,6 @@
 /** `serf status` and `serf doctor`. */
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
-import { runCli } from "../../../lib/cli/dispatcher.ts";
+import { runCli } from "../../../lib/cli/all_commands.ts";
 import type { Diagnosis, Finding } from "../../../lib/health/finding.ts";
 import type { AgentReport } from "../../../lib/health/report.ts";
 import { RELEASE } from "../../../lib/version.ts";

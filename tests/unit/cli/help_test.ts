@@ -1,5 +1,5 @@
 import { equal, ok } from "../../support/assert.ts";
-import { COMMANDS } from "../../../lib/cli/command_table.ts";
+import { COMMANDS } from "../../../lib/cli/all_commands.ts";
 import { flag } from "../../../lib/cli/flags.ts";
 import { renderHelp } from "../../../lib/cli/help.ts";
 

@@ -2,7 +2,7 @@
 import { equal, match, ok } from "../../support/assert.ts";
 import type { ClusterHistory } from "../../../lib/health/history/schema.ts";
 import { historyText } from "../../../lib/cli/health/history_text.ts";
-import { runCli } from "../../../lib/cli/dispatcher.ts";
+import { runCli } from "../../../lib/cli/all_commands.ts";
 import { type Answer, FakeAgent } from "./fake_agent.ts";
 
 const HOUR = 3_600_000;

@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok } from "../../support/assert.ts";
-import { runCli } from "../../../lib/cli/dispatcher.ts";
+import { runCli } from "../../../lib/cli/all_commands.ts";
 import { FakeAgent } from "./fake_agent.ts";
 
 const USER_EVENT = {

@@ -1,6 +1,6 @@
 /** The commands `event`, `query`, `keys` and `reachability`, with a fake agent. */
 import { deepEqual, equal, ok } from "../../support/assert.ts";
-import { runCli } from "../../../lib/cli/dispatcher.ts";
+import { runCli } from "../../../lib/cli/all_commands.ts";
 import { type Answer, FakeAgent } from "./fake_agent.ts";
 import type { FakePlatform } from "./fake_platform.ts";
 import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";

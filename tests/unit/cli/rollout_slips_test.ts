@@ -1,5 +1,5 @@
 /** Slips of the keyboard that must not deploy. Those that need the members are in tests/e2e/rollout_commands_test.ts. */
-import { runCli } from "../../../lib/cli/dispatcher.ts";
+import { runCli } from "../../../lib/cli/all_commands.ts";
 import { deepEqual, match, ok } from "../../support/assert.ts";
 import { FakeAgent } from "./fake_agent.ts";
 

@@ -1,5 +1,5 @@
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
-import { runCli } from "../../../lib/cli/dispatcher.ts";
+import { runCli } from "../../../lib/cli/all_commands.ts";
 import { FakePlatform } from "./fake_platform.ts";
 
 async function run(...args: string[]): Promise<{ code: number; out: string; err: string }> {

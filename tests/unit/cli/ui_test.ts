@@ -1,6 +1,6 @@
 /** `serf ui`, up to its server. tests/ui has the page. */
 import { equal, match } from "../../support/assert.ts";
-import { runCli } from "../../../lib/cli/dispatcher.ts";
+import { runCli } from "../../../lib/cli/all_commands.ts";
 import { shareFiles } from "../../../lib/platform/process/open_files.ts";
 import type { HttpHandler } from "../../../lib/platform/platform.ts";
 import { fakeReport } from "../health/fake_reports.ts";

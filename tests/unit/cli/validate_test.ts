@@ -1,6 +1,6 @@
 /** `serf validate` reads all files that the user names, and says how many it has read. */
 import { deepEqual } from "../../support/assert.ts";
-import { runCli } from "../../../lib/cli/dispatcher.ts";
+import { runCli } from "../../../lib/cli/all_commands.ts";
 import { FakePlatform } from "../agent/fake_platform.ts";
 
 const FILES = {

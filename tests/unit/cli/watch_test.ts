@@ -1,6 +1,6 @@
 /** `serf status -watch`. */
 import { equal, match, ok } from "../../support/assert.ts";
-import { runCli } from "../../../lib/cli/dispatcher.ts";
+import { runCli } from "../../../lib/cli/all_commands.ts";
 import { WatchScreen } from "../../../lib/cli/health/watch_screen.ts";
 import type { Finding } from "../../../lib/health/finding.ts";
 import { fakeMemberReport, fakeReport, NOW_MS } from "../health/fake_reports.ts";

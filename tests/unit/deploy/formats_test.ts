@@ -1,5 +1,5 @@
 /** What must stay readable for and from version 1.4.0, and the tables from which options and capabilities come. */
-import { runCli } from "../../../lib/cli/dispatcher.ts";
+import { runCli } from "../../../lib/cli/all_commands.ts";
 import { checkOptions } from "../../../lib/cli/deploy/option_flags.ts";
 import { progressText } from "../../../lib/cli/deploy/rollout_text.ts";
 import { capabilityOf } from "../../../lib/deploy/capability.ts";

@@ -1,6 +1,6 @@
 /** The manual page and the shell completions have the program's commands and flags. */
 import { deepEqual, equal, ok } from "../../support/assert.ts";
-import { COMMANDS } from "../../../lib/cli/command_table.ts";
+import { COMMANDS } from "../../../lib/cli/all_commands.ts";
 import { flag } from "../../../lib/cli/flags.ts";
 import { generatedDocs } from "../../../scripts/docs/generated_docs.ts";
 import { bashCompletion } from "../../../scripts/docs/bash_completion.ts";

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match } from "../../../support/assert.ts";
 import { checkFiles } from "../../../../lib/daemon/validate/config_faults.ts";
-import { runCli } from "../../../../lib/cli/dispatcher.ts";
+import { runCli } from "../../../../lib/cli/all_commands.ts";
 import { resolveHost } from "../../../../lib/platform/deno_host.ts";
 import { FakePlatform } from "../../agent/fake_platform.ts";
 

@@ -1,5 +1,6 @@
 import { deepEqual, equal, ok, rejects } from "../../../support/assert.ts";
-import { dialUnix, listenUnix } from "../../../../lib/platform/net/unix_stream.ts";
+import { dialUnix } from "../../../../lib/platform/net/dial_unix.ts";
+import { listenUnix } from "../../../../lib/platform/net/unix_stream.ts";
 
 /** Runs a test with a path for a socket, in a directory of its own. */
 async function withPath(test: (path: string, directory: string) => Promise<void>): Promise<void> {

@@ -1,0 +1,38 @@
+/** Finds the command in the arguments of the process. */
+
+export interface Invocation {
+  /** The first argument that is not a flag; "" if all arguments are flags. */
+  readonly name: string;
+  /** All arguments after the command's name. */
+  readonly args: readonly string[];
+  readonly wantsHelp: boolean;
+  /** True if there are flags before the command, which is an error. */
+  readonly hasLeadingFlags: boolean;
+}
+
+/**
+ * Finds the command's name in the arguments. A help flag can be at any place before `--`. The word `help` before the
+ * name has the same effect. Other flags before the name are errors, except `-version`. With `-v` or `--version`, the
+ * command is `version`.
+ */
+export function readInvocation(given: readonly string[]): Invocation {
+  const asksVersion = given.includes("-v") || given.includes("--version");
+  const args = asksVersion ? ["version", ...given] : given;
+  let nameIndex = -1;
+  let wantsHelp = false;
+  let hasLeadingFlags = false;
+  for (let i = 0; i < args.length && args[i] !== "--"; i++) {
+    const arg = args[i]!;
+    if (arg === "-h" || arg === "-help" || arg === "--help" || (arg === "help" && nameIndex < 0)) {
+      wantsHelp = true;
+    } else if (nameIndex >= 0 || arg === "" || arg === "-version") continue;
+    else if (arg.startsWith("-")) hasLeadingFlags = true;
+    else nameIndex = i;
+  }
+  return {
+    name: args[nameIndex] ?? "",
+    args: nameIndex < 0 ? [] : args.slice(nameIndex + 1),
+    wantsHelp,
+    hasLeadingFlags,
+  };
+}

@@ -1,0 +1,13 @@
+/** The agent, and the commands that share much of its code: its configuration, its engine or the doctor's rules. */
+import type { Platform } from "../../platform/platform.ts";
+import type { CommandSet } from "../command_table.ts";
+
+export const ENGINE_COMMANDS: CommandSet<Platform> = {
+  agent: () => import("../commands/agent.ts"),
+  doctor: () => import("../commands/doctor.ts"),
+  handlers: () => import("../commands/handlers.ts"),
+  init: () => import("../commands/init.ts"),
+  sim: () => import("../commands/sim.ts"),
+  ui: () => import("../commands/ui.ts"),
+  validate: () => import("../commands/validate.ts"),
+};

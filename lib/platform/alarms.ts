@@ -1,0 +1,29 @@
+/** Two ways to ask the runtime for a call after a delay. */
+
+/**
+ * Calls `callback` once, and keeps the process running until then.
+ * @param delayMs whole milliseconds, less than 2^31.
+ * @returns a function that cancels the call.
+ */
+export type Alarm = (callback: () => void, delayMs: number) => () => void;
+
+/** For members. A call without delay comes at the end of this turn of the event loop: `setTimeout` takes a millisecond. */
+export const timeoutAlarm: Alarm = (callback, delayMs) => {
+  if (delayMs === 0) {
+    const immediate = setImmediate(callback);
+    return () => clearImmediate(immediate);
+  }
+  const timeout = setTimeout(callback, delayMs);
+  return () => clearTimeout(timeout);
+};
+
+/**
+ * For commands, and only on Deno. In Deno 2.9, the first `setTimeout` compiles 22 modules of Node.js, and this alarm
+ * compiles none. A canceled alarm takes memory until its delay has passed, so it does not suit an agent.
+ */
+export const signalAlarm: Alarm = (callback, delayMs) => {
+  const signal = AbortSignal.timeout(delayMs);
+  const listener = () => callback();
+  signal.addEventListener("abort", listener);
+  return () => signal.removeEventListener("abort", listener);
+};

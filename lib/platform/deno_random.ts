@@ -1,0 +1,13 @@
+/** Random numbers on Deno. */
+import { attempt } from "../base/attempt.ts";
+import { isPermitted } from "./permitted.ts";
+import { SystemRandom } from "./system_random.ts";
+
+/** One for the process, because it is never closed. */
+const randomDevice = isPermitted({ name: "read", path: "/dev/urandom" })
+  ? attempt(() => Deno.openSync("/dev/urandom"))
+  : undefined;
+
+export function createRandom(): SystemRandom {
+  return new SystemRandom(randomDevice);
+}

@@ -1,0 +1,38 @@
+/** Runs a command as the process's whole job. No other file of the program calls `Deno.exit`. */
+import { faultText } from "../../base/error_text.ts";
+import { printableLine } from "../../base/printable.ts";
+import { signalAlarm } from "../alarms.ts";
+import type { Ui } from "../platform.ts";
+
+/** Short commands end before this time. The threads that have written the first output still exist then. */
+const LONG_RUN_MS = 2_000;
+
+/**
+ * Runs the command, and ends the process with its exit code, or with 141 if the reader of the output has closed the
+ * pipe. An unexpected error is printed in one line, and the exit code is 1. Its cause is a bug in this program, or the
+ * operating system refused something that every command needs.
+ */
+export function runProgram(ui: Ui, command: (args: readonly string[]) => Promise<number>): void {
+  let isDying = false;
+  const die = async (error: unknown) => {
+    if (isDying) return;
+    isDying = true;
+    ui.err(`serf: internal error: ${printableLine(faultText(error))}\n`);
+    // Write the waiting log lines before the exit. They can show the cause of the error.
+    await ui.flush();
+    Deno.exit(1);
+  };
+  addEventListener("error", (event) => {
+    event.preventDefault();
+    die(event.error);
+  });
+  addEventListener("unhandledrejection", (event) => {
+    event.preventDefault();
+    die(event.reason);
+  });
+  signalAlarm(async () => (await import("./spare_threads.ts")).keepThreads(), LONG_RUN_MS);
+  command(Deno.args).then(async (code) => {
+    await ui.flush();
+    Deno.exit(ui.exitCode(code));
+  }).catch(die);
+}

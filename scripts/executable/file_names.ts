@@ -1,0 +1,14 @@
+/** The names of the files in the executable. */
+
+/** The scripts, without the ending `.js`. Each has a file in `entries`, and the commands of one set in lib/cli/sets. */
+export type ScriptName = "brief" | "client" | "engine";
+
+/** The file with which the executable starts. It runs one of the scripts. */
+export const ENTRY = "serf.js";
+
+/** The engine's text and code cache. They are compressed, because the runtime reads all files into memory at each start. */
+export const ENGINE_TEXT = "engine.js.deflated";
+export const ENGINE_CACHE = "engine.cache.deflated";
+
+/** The files that {@linkcode ENTRY} can read. */
+export const SCRIPT_FILES: readonly string[] = ["brief.js", "client.js", ENGINE_TEXT, ENGINE_CACHE];
