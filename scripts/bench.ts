@@ -2,16 +2,17 @@
  * Measures this project's agent and HashiCorp's in turns. Prints the medians and their ratios, and marks each missed
  * goal. A missed goal does not change the exit code.
  *
- *     deno task bench [--against PATH|NAME] [--quick] [--only GROUP,...] [--markdown]
+ *     deno task bench [--against PATH|NAME] [--run-with-deno] [--quick] [--only GROUP,...] [--markdown]
  *                     [--baseline [FILE]] [--write-baseline [FILE]]
  */
 import { THEIRS } from "../lab/binaries.ts";
 import { CAN_MAKE_NETWORKS } from "../lab/network/network_lab.ts";
 import { LARGE_GROUP, pingGroup, REQUEST_GROUP } from "./bench/agent_cases.ts";
-import { BURST_GROUP } from "./bench/burst_cases.ts";
+import { BURST_GROUP, WARM_FLOOD_GROUP } from "./bench/burst_cases.ts";
 import { CLUSTER_GROUP } from "./bench/cluster_cases.ts";
 import { ENCRYPTED_GROUP, EVENT_GROUP } from "./bench/event_cases.ts";
 import { MEMBER_GROUP, REST_GROUP, SIZE_GROUP, START_GROUP } from "./bench/footprint_cases.ts";
+import { IN_USE_GROUP } from "./bench/in_use_case.ts";
 import { type Group, measureGroup } from "./bench/meter.ts";
 import { READY_GROUP } from "./bench/ready_case.ts";
 import { type BenchOptions, findProgram, parseBenchOptions } from "./bench/options.ts";
@@ -47,6 +48,8 @@ const GROUPS: readonly Group[] = [
   REPAIR_GROUP,
   TRAFFIC_GROUP,
 ];
+/** The groups that run only if `--only` has their whole name. Their peer is another version of this program. */
+const VERSION_GROUPS: readonly Group[] = [WARM_FLOOD_GROUP, IN_USE_GROUP];
 /** The groups that give each agent a network namespace. */
 const LAB_GROUPS: readonly Group[] = [REPAIR_GROUP, TRAFFIC_GROUP];
 /**
@@ -57,12 +60,19 @@ const QUICK_OPENS_MS = 40_000;
 /** When a benchmark with `--quick` has run for this time, it starts no further measurement. */
 const QUICK_MEASURES_MS = 65_000;
 
+function chosenGroups({ only, runsWithDeno }: BenchOptions): Group[] {
+  const usual = GROUPS.filter(({ name }) => only.length === 0 || only.some((part) => name.includes(part)));
+  const named = VERSION_GROUPS.filter(({ name }) => only.includes(name));
+  // A script that starts Deno has no meaningful size.
+  return [...usual, ...named].filter((group) => group !== SIZE_GROUP || !runsWithDeno);
+}
+
 async function measure(options: BenchOptions): Promise<Row[]> {
   const peer = options.against === undefined
     ? THEIRS
     : findProgram(options.against, Deno.env.get("PATH") ?? "");
   if (peer === undefined) console.error("nothing to compare with: the peer's columns stay empty");
-  const sides = await prepareSides(ROOT, peer);
+  const sides = await prepareSides(ROOT, peer, options.runsWithDeno);
   const startMs = performance.now();
   const effort = {
     isQuick: options.isQuick,
@@ -70,8 +80,7 @@ async function measure(options: BenchOptions): Promise<Row[]> {
     untilMs: options.isQuick ? startMs + QUICK_MEASURES_MS : Infinity,
   };
   const rows: Row[] = [];
-  for (const group of GROUPS) {
-    if (options.only.length > 0 && !options.only.some((part) => group.name.includes(part))) continue;
+  for (const group of chosenGroups(options)) {
     if (options.isQuick && performance.now() - startMs > QUICK_OPENS_MS) {
       console.error(`left out, for time: ${group.name}`);
       continue;

@@ -47,11 +47,13 @@ jobs:
         run: >
           npx -y deno@2.9.6 test --no-check --quiet --parallel --allow-all --ignore='tests/**/*_long_test.ts'
           tests/golden tests/scenario tests/unit/{base,wire,memberlist,serf}
-      - name: An agent starts, answers and leaves
+      - name: An agent starts, answers and leaves; the start-up time of a command
         run: |
           serf=$(ls "$PWD/dist/targets/$TARGET"/serf*)
           "$serf" agent -bind=127.0.0.1 &
           for _ in {1..30}; do "$serf" members && break; sleep 1; done
+          TIMEFORMAT="100 runs of 'serf members' took %R s"
+          time for _ in {1..100}; do "$serf" members >/dev/null; done
           "$serf" leave
           wait $!
       - name: The npm package runs

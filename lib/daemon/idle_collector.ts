@@ -1,4 +1,4 @@
-/** Requests a garbage collection when the agent is idle after a burst of work. */
+/** Requests a garbage collection when the agent is idle, and its memory has grown. */
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { MemoryUsage } from "../platform/platform.ts";
@@ -10,7 +10,7 @@ const REST_CPU_MS = 80;
  * The agent requests a garbage collection only if the process's memory has grown by this number of bytes since the last
  * request.
  */
-const GROWTH_BYTES_MIN = 8 * 1024 * 1024;
+const GROWTH_BYTES_MIN = 3 * 1024 * 1024;
 /**
  * The agent requests no garbage collection if V8's heap is larger than this. The collection would stop the agent for
  * too long.
@@ -25,10 +25,9 @@ export interface CollectorPlatform {
 }
 
 /**
- * Requests a garbage collection when the agent is idle after a burst of work. Without the request, V8 would keep the
- * garbage, because V8 collects only when the program allocates memory.
- *
- * Call {@linkcode IdleCollector.wake} after each burst of work. Without this call, no timer runs.
+ * Requests a garbage collection when the agent is idle, and its memory has grown. Without the request, V8 would keep
+ * the garbage of a burst of work, because it collects only when the program allocates memory. And the C library would
+ * keep what was freed.
  */
 export class IdleCollector {
   readonly #platform: CollectorPlatform;
@@ -37,14 +36,11 @@ export class IdleCollector {
   /** The memory of the process after the last requested collection, or at the start. */
   #keptBytes: number;
 
+  /** Starts the timer. */
   constructor(platform: CollectorPlatform) {
     this.#platform = platform;
     this.#keptBytes = platform.memoryUsage().residentBytes;
-  }
-
-  /** Starts the timer for a garbage collection. Call it after work that can leave garbage. */
-  wake(): void {
-    if (!this.#timer.armed) this.#wait();
+    this.#wait();
   }
 
   /** Stops the timer. Idempotent. */
@@ -58,7 +54,11 @@ export class IdleCollector {
   }
 
   #onTimer(): void {
-    if (this.#platform.cpuTimeMs() - this.#cpuMs > REST_CPU_MS) return this.#wait();
+    if (this.#platform.cpuTimeMs() - this.#cpuMs <= REST_CPU_MS) this.#collectIfGrown();
+    this.#wait();
+  }
+
+  #collectIfGrown(): void {
     const { residentBytes, usedBytes } = this.#platform.memoryUsage();
     if (residentBytes - this.#keptBytes < GROWTH_BYTES_MIN || usedBytes > HEAP_BYTES_MAX) return;
     this.#platform.collectGarbage();

@@ -101,10 +101,9 @@ async function startServer<T>(protocol: "RPC" | "DNS" | "HTTP", start: () => Pro
 
 /**
  * Starts the RPC server.
- * @param onSessionEnd called when a client has disconnected.
  * @throws {ConfigError} `Error starting RPC listener: ...`
  */
-export async function startRpc(process: AgentProcess, onSessionEnd: () => void): Promise<RpcServer> {
+export async function startRpc(process: AgentProcess): Promise<RpcServer> {
   const { agent, config, platform } = process;
   const clientsMax = (await platform.socketLimits()).rpcClients - await dnsSockets(process);
   const { listener, address } = await startServer("RPC", () => listenForRpc(process));
@@ -115,7 +114,6 @@ export async function startRpc(process: AgentProcess, onSessionEnd: () => void):
   const server = new RpcServer(agent, platform.clock, listener, {
     access: config.access,
     clientsMax,
-    onSessionEnd,
   });
   server.start();
   return server;

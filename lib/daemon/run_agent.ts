@@ -131,7 +131,7 @@ async function serve(process: AgentProcess, signals: SignalWatch): Promise<numbe
     const control = new AgentControl(process);
     reportProcess(process);
     mdns = await startMdns(process);
-    rpc = await startRpc(process, () => collector.wake());
+    rpc = await startRpc(process);
     dns = await startDns(process, () => control.settings);
     http = await startHttp(process, dns);
     say("Starting Serf agent RPC...");
@@ -148,7 +148,6 @@ async function serve(process: AgentProcess, signals: SignalWatch): Promise<numbe
     agent.handlers.resume();
     void warnOfHandlers(config.eventHandlers, agent.serf.tags, platform, logger);
     joins = new AgentJoins(process, () => control.end(1));
-    agent.onEvent(() => collector.wake());
     void reportReady(process, joins.start());
     return await control.run(signals);
   } finally {

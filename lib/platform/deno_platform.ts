@@ -7,6 +7,7 @@ import { collectGarbage, hasInterface, memoryRoom, memoryUsage } from "./deno_ho
 import { createPorts } from "./deno_ports.ts";
 import { listenStream } from "./net/deno_stream.ts";
 import { FaultHook } from "./faults.ts";
+import { readOpenFiles, systemMonotonicUs, trimHeap } from "./process/c_library.ts";
 import type { Platform } from "./platform.ts";
 
 /**
@@ -29,7 +30,7 @@ export function createPlatform(): Platform {
     defaultRoute,
     socketLimits,
     uptimeMs: () => Deno.osUptime() * 1_000,
-    systemMonotonicUs: async () => (await import("./process/c_library.ts")).systemMonotonicUs(),
+    systemMonotonicUs: () => Promise.resolve(systemMonotonicUs()),
     listenStream,
     bindService: async (host, port) =>
       (await import("./net/deno_service.ts")).bindService(host, port, faults),
@@ -47,10 +48,13 @@ export function createPlatform(): Platform {
     readDashboard: async () => (await import("./files/dashboard_file.ts")).readDashboard(),
     memoryRoom,
     memoryUsage,
-    openFiles: async () => (await import("./process/c_library.ts")).readOpenFiles(),
+    openFiles: () => Promise.resolve(readOpenFiles()),
     listeningPorts: async () => (await import("./listening_ports.ts")).listeningPorts(),
     cpuTimeMs: () => clock.cpuMs(),
-    collectGarbage,
+    collectGarbage() {
+      collectGarbage();
+      trimHeap();
+    },
     openMulticast: async (options, onPacket) =>
       (await import("./net/deno_multicast.ts")).openMulticast(options, onPacket, faults),
     onFault: (listener) => faults.listen(listener),

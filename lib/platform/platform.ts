@@ -402,7 +402,7 @@ export interface Platform {
   listeningPorts(): Promise<ReadonlySet<number> | undefined>;
   /** Processor time of the process since its start, user and system together, in milliseconds. */
   cpuTimeMs(): number;
-  /** Collects all garbage now. Does nothing if the runtime was started without the V8 flag `--expose-gc`. */
+  /** Collects all garbage now, if the runtime has the V8 flag `--expose-gc`, and returns free memory to the system. */
   collectGarbage(): void;
   /**
    * Joins the multicast groups in `options.groups`. Ignores a group that cannot be joined.

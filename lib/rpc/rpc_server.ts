@@ -24,8 +24,6 @@ export interface RpcServerOptions {
   readonly clientsMax: number;
   /** The commands that the server knows. @default {all} */
   readonly commands?: readonly RpcCommand[];
-  /** Called when a client has disconnected and its system resources are free. */
-  readonly onSessionEnd?: () => void;
 }
 
 export class RpcServer {
@@ -108,7 +106,6 @@ export class RpcServer {
     this.#unreleased++;
     await client.released();
     this.#unreleased--;
-    this.#options.onSessionEnd?.();
   }
 
   #refuse(client: StreamConnection): void {

@@ -54,6 +54,26 @@ export const BURST_GROUP: Group = {
   },
 };
 
+/** Repeats the flood in one cluster, after V8 has optimized the agents' code. HashiCorp's queues would never empty. */
+export const WARM_FLOOD_GROUP: Group = {
+  name: "warm-flood",
+  roles: ["ours", "peer"],
+  figures: [
+    figure("events without a pause that reach 7 warm agents", "/s", { of: "limit", min: 5_000 }, [5, 1]),
+  ],
+  open: async (side, { scale }) => {
+    let series: Series;
+    const bus = await openBus(side, SIZE, (index, payload) => series.onEvent(index, numberOf(payload)));
+    const sample = async () => {
+      series = new Series(FLOOD_EVENTS * scale, Infinity);
+      await series.play(bus);
+      return series.outcome().wholePerSecond;
+    };
+    await sample();
+    return { meters: [{ sample }], close: () => bus.stop() };
+  },
+};
+
 /** Creates meters that share one series of events. */
 function metersOf(run: () => Promise<Outcome>, keys: readonly (keyof Outcome)[]): Meter[] {
   let outcome: Promise<Outcome> | undefined;

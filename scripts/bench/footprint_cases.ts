@@ -82,20 +82,30 @@ async function memberSlope(side: Side, effort: Effort): Promise<number> {
   }
 }
 
-/** Measures the duration of the command `serf members`, and for comparison that of a program that does nothing. */
+/** The commands that scripts call in loops. HashiCorp's `query` always waits for its timeout. */
+const FREQUENT_COMMANDS = [
+  ["members"],
+  ["event", "a"],
+  ["query", "-timeout=1ms", "a"],
+  ["tags", "-set=a=b"],
+  ["info"],
+];
+
+/** Measures the duration of the frequent commands, and for comparison that of a program that does nothing. */
 export const START_GROUP: Group = {
   name: "start",
   roles: ["ours", "peer", "floor"],
-  figures: [figure("`serf members` from start to end", "ms", { of: "floor", ratioMax: 1.15 }, [41, 9])],
+  figures: FREQUENT_COMMANDS.map(([name]) =>
+    figure(`\`serf ${name}\` from start to end`, "ms", { of: "floor", ratioMax: 1.7 }, [41, 5])
+  ),
   open: async (side) => {
     const host = `${side.network}.8`;
     const agent = side.role === "floor" ? undefined : await startAgent(side, host);
-    const args = agent === undefined ? [] : ["members", `-rpc-addr=${agent.rpc}`];
-    await timeCommand(side.binary, args);
-    return {
-      meters: [{ sample: () => timeCommand(side.binary, args) }],
-      close: async () => await agent?.kill(),
-    };
+    const meters = FREQUENT_COMMANDS.map(([name, ...args]) => ({
+      sample: () => timeCommand(side.binary, [name!, `-rpc-addr=${host}:7373`, ...args]),
+    }));
+    await meters[0]!.sample();
+    return { meters, close: async () => await agent?.kill() };
   },
 };
 

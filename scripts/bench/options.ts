@@ -4,6 +4,8 @@ import { parseOptions } from "../arguments.ts";
 export interface BenchOptions {
   /** The path of HashiCorp's executable, or its name on $PATH. By default, $HASHICORP_SERF or `/usr/bin/serf`. */
   readonly against: string | undefined;
+  /** True to run our program and the empty one on the Deno that runs the benchmark, in place of the executables. */
+  readonly runsWithDeno: boolean;
   readonly isQuick: boolean;
   readonly isMarkdown: boolean;
   /**
@@ -18,6 +20,7 @@ export interface BenchOptions {
 
 const USAGE = [
   "--against PATH|NAME",
+  "--run-with-deno",
   "--quick",
   "--markdown",
   "--only GROUP,...",
@@ -32,6 +35,7 @@ export function parseBenchOptions(args: readonly string[], defaultBaseline: stri
   const fileOf = (name: string) => valueOf(name) === "" ? defaultBaseline : valueOf(name);
   return {
     against: valueOf("--against"),
+    runsWithDeno: options.has("--run-with-deno"),
     isQuick: options.has("--quick"),
     isMarkdown: options.has("--markdown"),
     only: valueOf("--only")?.split(",") ?? [],

@@ -27,6 +27,45 @@ testOurs(
   },
 );
 
+// CI runs this file on both runtimes. Deno 2.4 has all modules in its snapshot, and logs none.
+testOurs("e2e: the frequent commands load no module of Node.js", (ours) =>
+  withAgents(async (start) => {
+    const directory = await Deno.makeTempDir();
+    const config = { token_dir: `${directory}/tokens`, event_handlers: ["query:slow=sleep 3; echo late"] };
+    await Deno.writeTextFile(`${directory}/config.json`, JSON.stringify(config));
+    const socket = `unix:${directory}/rpc.sock`;
+    const [tcp] = await Promise.all([
+      start({
+        binary: ours,
+        name: "tcp",
+        host: "127.0.71.5",
+        args: [`-config-file=${directory}/config.json`],
+      }),
+      start({ binary: ours, name: "unix", host: "127.0.71.6", args: [`-rpc-addr=${socket}`] }),
+    ]);
+    const run = async (line: string, address = tcp.rpc) => {
+      const env = { DENO_LOG_LAZY_LOAD: "1", SERF_RPC_ADDR: address, SERF_TOKEN_DIR: config.token_dir };
+      const { code, stdout, stderr } = await runCommand(ours, line.split(" "), { env });
+      equal(code, 0, `${line}: ${stdout}${stderr}`);
+      return { stdout, modules: stderr.split("\n").filter((each) => /^\[lazy\].*node/.test(each)) };
+    };
+    const lines = [
+      "members",
+      "members -format=json",
+      "event a b",
+      "query -timeout=1s a",
+      "tags -set a=b",
+      "info",
+    ];
+    for (const line of lines) {
+      for (const address of [tcp.rpc, socket]) deepEqual((await run(line, address)).modules, [], line);
+    }
+    deepEqual((await run("query slow")).modules, []);
+    const isLazy = !/version = deno 2\.4\./.test((await run("info")).stdout);
+    equal((await run("agent -h")).modules.length > 0, isLazy, "the runtime logs the modules that it loads");
+    await Deno.remove(directory, { recursive: true });
+  }));
+
 testOurs(
   "e2e: if its output pipe is closed, a command exits with 141, as after SIGPIPE",
   async (ours) => {

@@ -7,6 +7,9 @@ import { attempt } from "../../base/attempt.ts";
 const START = attempt(Deno.cwd) ?? "/";
 let hasLeft = false;
 
+/** Matches a POSIX path from the root directory in which no name is empty or begins with a dot. */
+const RESOLVED = /^(?:\/[^/.][^/]*)+$/;
+
 /** Resolves a relative `path` from the directory in which the program was started, even if the process has left it. */
 export function fromStartDirectory(path: string): string {
   return hasLeft && path !== "" && !path.startsWith("/") ? `${START}/${path}` : path;
@@ -14,6 +17,8 @@ export function fromStartDirectory(path: string): string {
 
 /** Returns the path from the root directory, without `.` and `..`. */
 export function absolutePath(path: string): string {
+  // Commands pass the path of the RPC socket, and would start much later with a module of Node.js.
+  if (Deno.build.os !== "windows" && RESOLVED.test(path)) return path;
   return process.getBuiltinModule("node:path").resolve(START, path);
 }
 

@@ -1,6 +1,6 @@
 /**
  * Calls the C library of Linux, where Deno has no function: for the process's limit of open files, the
- * receive buffer of a UDP socket, the system's monotonic clock, and a thread that waits. No other file calls it.
+ * receive buffer of a UDP socket, the system's monotonic clock, free memory, and a thread that waits. No other file calls it.
  *
  * On another system, without Deno's permission, or with another C library, the functions return undefined. The agent
  * then runs with the values that the system gave it.
@@ -26,6 +26,7 @@ const FUNCTIONS = {
   getsockopt: { parameters: ["i32", "i32", "i32", "buffer", "buffer"], result: "i32" },
   setsockopt: { parameters: ["i32", "i32", "i32", "buffer", "u32"], result: "i32" },
   clock_gettime: { parameters: ["i32", "buffer"], result: "i32" },
+  malloc_trim: { parameters: ["usize"], result: "i32" },
   pause: { parameters: [], result: "i32", nonblocking: true },
 } as const;
 type Library = Deno.DynamicLibrary<typeof FUNCTIONS>;
@@ -110,6 +111,11 @@ export function systemMonotonicUs(): number | undefined {
     if (getTime(CLOCK_MONOTONIC, time) !== 0) return undefined;
     return Number(time[0]! * 1_000_000n + time[1]! / 1_000n);
   });
+}
+
+/** Returns the C library's free memory to the system. By itself, it returns only that at the end of its heap. */
+export function trimHeap(): void {
+  withLibrary(({ malloc_trim: trim }) => trim(0n));
 }
 
 /** Makes a thread of Deno's pool wait until the process ends. */

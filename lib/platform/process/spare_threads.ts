@@ -5,6 +5,7 @@
  * without work. If the system refuses a new thread, the work waits for one that exists. But if the pool is empty, Deno
  * aborts the process with "OS can't spawn worker thread".
  */
+import { signalAlarm } from "../alarms.ts";
 import { occupyThread } from "./c_library.ts";
 
 /** Less than half of the time after which an idle thread ends. */
@@ -16,6 +17,11 @@ const ERRAND_MS = 4_000;
  */
 export function keepThreads(): void {
   void occupyThread();
-  // An errand does not wait for the last one: only new work makes Deno try again to start a thread.
-  setInterval(() => Deno.lstat("/dev/null").catch(() => {}), ERRAND_MS);
+  signalAlarm(runErrand, ERRAND_MS);
+}
+
+/** An errand does not wait for the last one: only new work makes Deno try again to start a thread. */
+function runErrand(): void {
+  Deno.lstat("/dev/null").catch(() => {});
+  signalAlarm(runErrand, ERRAND_MS);
 }

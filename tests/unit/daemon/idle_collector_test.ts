@@ -1,4 +1,4 @@
-import { deepEqual } from "../../support/assert.ts";
+import { deepEqual, ok } from "../../support/assert.ts";
 import { IdleCollector } from "../../../lib/daemon/idle_collector.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 
@@ -38,37 +38,40 @@ function create() {
   return { process, collector: new IdleCollector(process) };
 }
 
-Deno.test("IdleCollector collects once after a burst, and arms no timer afterwards", () => {
-  const { process, collector } = create();
+Deno.test("IdleCollector collects once after a burst", () => {
+  const { process } = create();
   process.residentBytes = 70 * MIB;
-  collector.wake();
-  process.run(8);
-  deepEqual([process.collections, process.clock.runFor(100 * REST_MS)], [1, undefined]);
-  collector.wake();
-  process.run(8);
+  for (let i = 0; i < 100; i++) process.run(8);
   deepEqual(process.collections, 1);
 });
 
-Deno.test("IdleCollector waits until the agent rests, however often it is woken", () => {
-  const { process, collector } = create();
-  process.residentBytes = 70 * MIB;
-  for (let i = 0; i < 5; i++) {
-    collector.wake();
-    process.run(400);
+Deno.test("IdleCollector collects the garbage that checks leave over time, without any burst", () => {
+  const { process } = create();
+  let mostBytes = 0;
+  for (let i = 0; i < 300; i++) {
+    process.residentBytes += MIB / 10;
+    mostBytes = Math.max(mostBytes, process.residentBytes);
+    process.run(20);
   }
+  ok(mostBytes < 54 * MIB, `${mostBytes / MIB} MiB`);
+  ok(process.collections <= 10, `${process.collections} collections`);
+});
+
+Deno.test("IdleCollector waits until the agent rests", () => {
+  const { process } = create();
+  process.residentBytes = 70 * MIB;
+  for (let i = 0; i < 5; i++) process.run(400);
   deepEqual(process.collections, 0);
   process.run(8);
   deepEqual(process.collections, 1);
 });
 
 Deno.test("IdleCollector does not collect after small growth, nor a large heap", () => {
-  const { process, collector } = create();
-  process.residentBytes = 57 * MIB;
-  collector.wake();
+  const { process } = create();
+  process.residentBytes = 52 * MIB;
   process.run(8);
   process.residentBytes = 120 * MIB;
   process.usedBytes = 60 * MIB;
-  collector.wake();
   process.run(8);
   deepEqual(process.collections, 0);
 });
@@ -76,7 +79,6 @@ Deno.test("IdleCollector does not collect after small growth, nor a large heap",
 Deno.test("IdleCollector does not collect after stop()", () => {
   const { process, collector } = create();
   process.residentBytes = 70 * MIB;
-  collector.wake();
   collector.stop();
   process.run(8);
   deepEqual(process.collections, 0);
