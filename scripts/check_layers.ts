@@ -59,7 +59,7 @@ const MEMBERLIST = [
 /** The only file of `lib/platform` that the layers above the core may import. */
 const PLATFORM_TYPES = "lib/platform/platform.ts";
 
-/** The only file above the core, besides main.ts, that may import the real platforms: programs do not choose one. */
+/** The only file of the layers above the core that may import the real platforms: programs do not choose one. */
 const LIBRARY_PLATFORM = "lib/library/host_platform.ts";
 
 /** The only file in `lib/cli/commands` that may import `lib/sim`. */

@@ -10,7 +10,7 @@ const REST_CPU_MS = 80;
  * The agent requests a garbage collection only if the process's memory has grown by this number of bytes since the last
  * request.
  */
-const GROWTH_BYTES_MIN = 3 * 1024 * 1024;
+const GROWTH_BYTES_MIN = 2 * 1024 * 1024;
 /**
  * The agent requests no garbage collection if V8's heap is larger than this. The collection would stop the agent for
  * too long.
@@ -33,7 +33,7 @@ export class IdleCollector {
   readonly #platform: CollectorPlatform;
   readonly #timer: Timer = new Timer(() => this.#onTimer());
   #cpuMs = 0;
-  /** The memory of the process after the last requested collection, or at the start. */
+  /** The lowest memory of the process since the last requested collection, or since the start. */
   #keptBytes: number;
 
   /** Starts the timer. */
@@ -60,6 +60,8 @@ export class IdleCollector {
 
   #collectIfGrown(): void {
     const { residentBytes, usedBytes } = this.#platform.memoryUsage();
+    // The system takes back pages of the executable that are not in use. That must not hide the growth of the rest.
+    this.#keptBytes = Math.min(this.#keptBytes, residentBytes);
     if (residentBytes - this.#keptBytes < GROWTH_BYTES_MIN || usedBytes > HEAP_BYTES_MAX) return;
     this.#platform.collectGarbage();
     this.#keptBytes = this.#platform.memoryUsage().residentBytes;

@@ -1,6 +1,6 @@
 /**
- * The interfaces to the operating system. This file has only types. `main.ts` builds the real platform
- * (deno_platform.ts) and passes it to the commands. Tests build platforms of their own.
+ * The interfaces to the operating system. This file has only types. The program's entry builds the real
+ * platform (deno_platform.ts or deno_client.ts) and passes it to the commands. Tests build platforms of their own.
  */
 import type { Address } from "../base/address.ts";
 import type { ServiceSockets, StreamConnection, StreamListener } from "./net/service_sockets.ts";
