@@ -2,7 +2,7 @@
 import { commandAt, eventually, PATIENCE_MS, type RunningAgent } from "../../lab/agents.ts";
 import { OURS } from "../../lab/binaries.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { example } from "../support/discovery_examples.ts";
+import { SECOND_NAME_SERVER } from "../support/discovery_examples.ts";
 import { HAPROXY, type WebFarm, type WebServer, withWebFarm } from "../support/web_farm.ts";
 
 function test(name: string, network: string, use: (farm: WebFarm) => Promise<void>): void {
@@ -113,7 +113,7 @@ test(
       await farm.agent(number, { checks });
     }
     // Over UDP, a client on another host would get 1232 bytes. HAProxy asks only the second agent, and only over TCP.
-    match(example("haproxy"), /nameserver \w+ tcp@10\.0\.0\.2:8600/);
+    match(SECOND_NAME_SERVER, /nameserver \w+ tcp@10\.0\.0\.2:8600/);
     await farm.startHaproxy();
     await farm.untilBalanced(farm.servers);
     deepEqual(await farm.underLoad(() => farm.untilServed(300)), []);

@@ -1,7 +1,7 @@
 /** Web servers with agents behind Debian's HAProxy, which has the configuration of docs/discovery.md. */
 import { eventually, PATIENCE_MS, type RunningAgent, sleep, withAgents } from "../../lab/agents.ts";
 import { existing, OURS } from "../../lab/binaries.ts";
-import { example } from "./discovery_examples.ts";
+import { example, SECOND_NAME_SERVER } from "./discovery_examples.ts";
 import { RunningChild } from "./running_child.ts";
 
 export const HAPROXY = existing("/usr/sbin/haproxy");
@@ -94,7 +94,11 @@ export class WebFarm {
   /** HAProxy asks the agents 1 and 2, and serves the port 8000. */
   startHaproxy(changes: Record<string, string> = {}): Promise<void> {
     const { front, network } = this;
-    const own = { "127.0.0.1": front, "10.0.0.2": `${network}.2`, ":80\n": `${front}:8000\n`, ...changes };
+    const own = {
+      "127.0.0.1:8600\n": `${front}:8600\n${SECOND_NAME_SERVER.replace("10.0.0.2", `${network}.2`)}`,
+      ":80\n": `${front}:8000\n`,
+      ...changes,
+    };
     const statistics =
       `listen stats\n  mode http\n  bind ${front}:8002\n  stats uri /\n  stats show-legends\n`;
     return this.run(HAPROXY!, example("haproxy", own) + statistics, "-db", "-f", "FILE");

@@ -11,7 +11,7 @@ import { quoted } from "../support/bridged_hosts.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { installRpm, ourRpm } from "./rpm_hosts.ts";
 import { packReleased, testServices } from "./service.ts";
-import { downloadWithDependencies } from "./tutorial_hosts.ts";
+import { atTerminal, downloadWithDependencies } from "./tutorial_hosts.ts";
 
 const TARGET = "x86_64-unknown-linux-gnu";
 const URL = "http://127.0.0.1:8000";
@@ -79,15 +79,6 @@ async function refuses(host: BootedDebian): Promise<void> {
   }
   await host.try(`for lines in $(seq $(($(wc -l <${SCRIPT}) - 1))); do head -n $lines ${SCRIPT} | sh; done`);
   await host.run("! command -v serf && ! id _serf");
-}
-
-/** Runs a command at a terminal, at which the user types one line when it asks. */
-function atTerminal(command: string, question: string, line: string): string {
-  return `rm -f /root/screen; { until grep -qs ${
-    quoted(question)
-  } /root/screen; do sleep 0.2; done; echo ${line}
-    until grep -qs '^end' /root/screen; do sleep 0.2; done; } |
-    script -qfec ${quoted(`${command}\ncode=$?; echo; echo end; exit $code`)} /root/screen`;
 }
 
 async function makesMembers(one: BootedDebian, two: BootedDebian): Promise<void> {

@@ -1,6 +1,9 @@
 /** The three hosts of docs/tutorial.md. The first line of a block of code names those on which it runs. */
 import { eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
 import { RELEASE } from "../../lib/version.ts";
+import { installScript } from "../../scripts/install_script.ts";
+import { sumsOf } from "../../scripts/release_archive.ts";
+import { ROOT } from "../../scripts/root.ts";
 import { deepEqual, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
@@ -8,12 +11,14 @@ import { type CodeBlock, prints } from "../support/documents.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
 
 const NAMES = ["lb", "web1", "web2"];
+/** Each host serves the files of the release to itself. */
+const URL = "http://127.0.0.1:8000";
 /** Requests the page until the file `stop` exists. */
 const LOAD = "until [ -e /root/stop ]; do busybox wget -qO- http://10.0.0.1 || echo failed; sleep 0.02; done";
 
 /** Does what a reader of the tutorial does. */
 export class Reader {
-  /** The standard input of each block. */
+  /** What the reader pastes when `serf init` asks. */
   secret = "";
   readonly #hosts: readonly BootedDebian[];
 
@@ -27,16 +32,28 @@ export class Reader {
 
   async runOn(name: string, { line, text, output }: CodeBlock): Promise<void> {
     const host = this.#hosts[NAMES.indexOf(name)]!;
-    const printed = await host.run(`cd /root; echo ${quoted(this.secret)} | bash -euc ${quoted(text)}`);
+    const command = `cd /root; URL=${URL} bash -euo pipefail -c ${quoted(text)}`;
+    const printed = await host.run(
+      text.includes("-join=-") ? atTerminal(command, "secret", this.secret) : command,
+    );
     ok(output === undefined || prints(printed, output), `line ${line} on ${name}:\n${printed}`);
-    this.secret = /^serf2:.*/m.exec(printed)?.[0] ?? this.secret;
+    this.secret = /^serf2:\S*/m.exec(printed)?.[0] ?? this.secret;
   }
+}
+
+/** Runs a command at a terminal, at which the user types one line when it asks. */
+export function atTerminal(command: string, question: string, line: string): string {
+  return `rm -f /root/screen; { until grep -qs ${
+    quoted(question)
+  } /root/screen; do sleep 0.2; done; echo ${line}
+    until grep -qs '^end' /root/screen; do sleep 0.2; done; } |
+    script -qfec ${quoted(`${command}\ncode=$?; echo; echo end; exit $code`)} /root/screen`;
 }
 
 /** Shell commands that make the archive of the tutorial for a version, as `/root/app.tar.gz`. */
 export function build(version: string): string {
-  return `cd /root; echo 'exec busybox httpd -f -p 8080' >start; echo '${version} on HOST' >index.html; touch health
-    tar -czf app.tar.gz start index.html health`;
+  return `cd /root; echo 'echo "${version} on $(hostname)" >/tmp/index.html; touch /tmp/health' >start
+    echo 'exec ./busybox httpd -f -p 8080 -h /tmp' >>start; tar -czf app.tar.gz start -C /bin busybox`;
 }
 
 /** Copies a small text file to the same path, or to another one. */
@@ -50,7 +67,7 @@ export function hostsOf({ text }: CodeBlock): string[] {
 
 /** Gives the hosts their names, their network and the package. They reach no package server, so others come too. */
 export async function prepare(hosts: readonly BootedDebian[], shared: string): Promise<void> {
-  await downloadWithDependencies("busybox cron openssh-server", `${shared}/others`);
+  await downloadWithDependencies("busybox cron curl openssh-server", `${shared}/others`);
   await hosts[0]!.connect(hosts.slice(1));
   for (const [index, host] of hosts.entries()) {
     await host.run(`set -e
@@ -59,6 +76,18 @@ export async function prepare(hosts: readonly BootedDebian[], shared: string): P
       DEBIAN_FRONTEND=noninteractive apt-get install -y /shared/others/*.deb
       cp /shared/ours.deb /root/serf_${RELEASE}_amd64.deb`);
   }
+}
+
+/** Lets each host download `install.sh` and the package, until it reboots. */
+export async function serveRelease(hosts: readonly BootedDebian[], shared: string): Promise<void> {
+  const files = new Map([
+    [`serf_${RELEASE}_amd64.deb`, await Deno.readFile(`${shared}/ours.deb`)],
+    ["install.sh", await installScript(ROOT, RELEASE, URL)],
+  ]);
+  await Deno.mkdir(`${shared}/release`);
+  for (const [name, bytes] of files) await Deno.writeFile(`${shared}/release/${name}`, bytes);
+  await Deno.writeTextFile(`${shared}/release/SHA256SUMS`, sumsOf(files));
+  for (const host of hosts) await host.run("busybox httpd -p 127.0.0.1:8000 -h /shared/release");
 }
 
 /** Downloads packages of the booted systems' own release, with the dependencies that these lack, into a new folder. */

@@ -6,9 +6,10 @@ import { codeBlocks, readDocument } from "../support/documents.ts";
 import { checkAccess, checkCron } from "./host_access.ts";
 import { checkRollouts } from "./rollouts.ts";
 import { testServices } from "./service.ts";
-import { build, copy, hostsOf, prepare, Reader, underLoad, untilServed } from "./tutorial_hosts.ts";
+import { build, copy, prepare, Reader, serveRelease, underLoad, untilServed } from "./tutorial_hosts.ts";
 
 const BLOCKS = codeBlocks(await readDocument("docs/tutorial.md"));
+const [FIRST_HOST, JOIN, DESCRIBE, DEPLOY, HAPROXY, NEXT_VERSION, BREAK, ...OTHERS] = BLOCKS;
 const RECIPES = codeBlocks(await readDocument("docs/access.md")).filter(({ text }) =>
   text.startsWith("# on ")
 );
@@ -24,6 +25,12 @@ Deno.test("the tutorial has the configurations of discovery.md and deploy.md", a
   }
 });
 
+Deno.test("the tutorial needs at most 15 commands until the first deployment", () => {
+  const script = [FIRST_HOST, JOIN, DESCRIBE, DEPLOY].map(({ text }) => text).join("");
+  const commands = script.replace(/<<'END'\n[^]*?^END$|^#.*\n/gm, "").trim().split(/\n|;|&&/);
+  ok(commands.length <= 15, commands.join("\n"));
+});
+
 testServices(
   "the tutorial leads from three new hosts to a roll-out behind HAProxy",
   3,
@@ -31,25 +38,25 @@ testServices(
     const [lb, web1, web2] = hosts as [BootedDebian, BootedDebian, BootedDebian];
     const reader = new Reader(hosts);
     await prepare(hosts, shared);
-    for (const block of BLOCKS.slice(0, -2)) await reader.follow(block);
+    await serveRelease(hosts, shared);
+    equal(OTHERS.length, 0);
+    for (const block of [FIRST_HOST, JOIN, DESCRIBE, DEPLOY]) await reader.follow(block);
+    for (const block of [JOIN, DESCRIBE]) await reader.runOn("web2", block);
+    await lb.untilSucceeds("serf deployed | grep 'v1  *web1, web2'");
+    await reader.follow(HAPROXY);
     await untilServed(lb, "v1 on web1", "v1 on web2");
 
-    const pages = await underLoad(lb, "v2", () => reader.follow(BLOCKS.at(-2)!));
+    const pages = await underLoad(lb, "v2", () => reader.follow(NEXT_VERSION));
     match(pages, /^(?:v1 on web\d\n)+v2 on web1\nv2 on web2\n$/);
 
-    equal(await underLoad(lb, "v2", () => reader.follow(BLOCKS.at(-1)!)), "v2 on web1\nv2 on web2\n");
+    equal(await underLoad(lb, "v2", () => reader.follow(BREAK)), "v2 on web1\nv2 on web2\n");
 
     // The sender has left when the new host joins.
     await rebuild(web2);
     await lb.run("rm /root/app.tar.gz; systemctl stop serf");
     await web1.untilSucceeds("serf members -status=left | grep lb");
     reader.secret = (await web1.run("serf init -print")).trim();
-    for (const block of BLOCKS.filter((each) => hostsOf(each).includes("web2"))) {
-      await reader.runOn(
-        "web2",
-        block,
-      );
-    }
+    for (const block of [JOIN, DESCRIBE]) await reader.runOn("web2", block);
     await web2.untilSucceeds("busybox wget -qO- http://127.0.0.1:8080 | grep -x 'v2 on web2'");
     await lb.run("systemctl start serf && serf join 10.0.0.2");
     await untilServed(lb, "v2 on web1", "v2 on web2");
