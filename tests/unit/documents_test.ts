@@ -1,6 +1,7 @@
 /** In the documents, links, named files and named tasks exist. In the code, cited sections of the documents exist. */
 import { deepEqual, ok } from "../support/assert.ts";
 import { DOCUMENTS, readDocument } from "../support/documents.ts";
+import { RELEASE } from "../../lib/version.ts";
 import { ROOT } from "../../scripts/root.ts";
 
 const texts = new Map(
@@ -34,6 +35,20 @@ Deno.test("documents: every named file and task exists", async () => {
     }
   }
   deepEqual(missing, []);
+});
+
+Deno.test("documents: only the pages that compare versions name an earlier one", () => {
+  const comparing = ["docs/upgrade.md", "docs/protocol.md", "docs/performance.md", "docs/evidence.md"];
+  const mentions: string[] = [];
+  for (const [path, text] of texts) {
+    if (comparing.includes(path)) continue;
+    const prose = path === "docs/interfaces.md" ? text.replace(/^\|.*/gm, "") : text;
+    const versions = /(?<![\w.])(?:(?:before|older than)\s+(?:version\s+)?)?1\.\d+\.0(?!\.?\d)/g;
+    for (const [words] of prose.matchAll(versions)) {
+      if (words !== RELEASE) mentions.push(`${path}: ${words}`);
+    }
+  }
+  deepEqual(mentions, []);
 });
 
 Deno.test("documents: every section that the code cites exists", async () => {
