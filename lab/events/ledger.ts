@@ -1,4 +1,4 @@
-/** Holds every delivery and every report of a user event against what was sent, and against docs/events.md. */
+/** Checks each delivery and report of a user event against what was sent, and against docs/event-rules.md. */
 import type { EventGap } from "../../lib/serf/event_log/gap_reports.ts";
 import { type Life, type Membership, type Sent, TWIN_NAME } from "./membership.ts";
 

@@ -257,7 +257,7 @@ export class EventWorld {
     this.host(node).onJoined(this.nowMs);
   }
 
-  /** Older members do not keep the number of the cluster. If it gets a second one, events.md promises as for a merge. */
+  /** Older members do not keep the cluster's number. A second number counts as a merge: see event-rules.md. */
   #noticeMerge(node: Node): void {
     if (!node.running) return;
     const host = this.host(node);

@@ -191,7 +191,7 @@ export class CampaignWorld {
 
   /**
    * A join that ignores old events can reach only other newcomers. If the member then meets the older cluster before it has
-   * had any event, this counts as its join: see "Two clusters merge" in events.md.
+   * had any event, this counts as its join: see "Two clusters merge" in event-rules.md.
    */
   #noteMerge(member: Member): void {
     const record = this.recordOf(member);
