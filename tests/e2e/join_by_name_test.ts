@@ -15,15 +15,19 @@ type SetRecords = (records: Record<string, unknown[]>) => Promise<void>;
 
 /**
  * Runs a test in a sandbox with a DNS server, which has no records at first.
- * @param options the second line of resolv.conf.
+ * @param options the second line of resolv.conf. By default, resolvers wait as long as they can for a slow server.
  */
 async function withDns(
   run: (sandbox: Sandbox, setRecords: SetRecords) => Promise<void>,
-  options = "",
+  options = "options timeout:30",
 ): Promise<void> {
   await using sandbox = await Sandbox.create(OURS!);
   const zone = await Deno.makeTempFile();
-  const setRecords: SetRecords = (records) => Deno.writeTextFile(zone, JSON.stringify(records));
+  // The server reads the file for each question, and ends if it finds it half written.
+  const setRecords: SetRecords = async (records) => {
+    await Deno.writeTextFile(`${zone}.new`, JSON.stringify(records));
+    await Deno.rename(`${zone}.new`, zone);
+  };
   await setRecords({});
   const server = `${ROOT}/tests/support/dns_server.ts`;
   const dns = sandbox.run(`
@@ -62,8 +66,8 @@ Deno.test({
       const three = start("web3", 7002, "nothing.test");
       // The DNS server has no records yet. So each attempt fails, and the agents try again.
       for (const agent of [one, two, three]) ok(await agent.until("retrying in 1s"), agent.stdout);
-      ok(one.stdout.includes("lookup all.test: no such host"), one.stdout);
-      ok(two.stdout.includes("lookup _serf._tcp.test: no SRV records"), two.stdout);
+      ok(await one.until("lookup all.test: no such host"), one.stdout);
+      ok(await two.until("lookup _serf._tcp.test: no SRV records"), two.stdout);
 
       // web1 first finds only its own address, so it continues to search for other members.
       await setRecords({ "all.test A": [HOSTS.web1] });
@@ -80,7 +84,7 @@ Deno.test({
         const lists = await Promise.all(Object.values(HOSTS).map((host) => membersAt(sandbox, host)));
         return lists.every((list) => Object.keys(HOSTS).every((name) => list.includes(name)));
       });
-      ok(two.stdout.includes("Synced with 2 initial agents"), two.stdout);
+      ok(await two.until("Synced with 2 initial agents"), two.stdout);
     }),
 });
 
@@ -123,7 +127,9 @@ Deno.test({
       });
       const two = startAgent(sandbox, "web2", `${HOSTS.web2}:7001`);
       ok(await two.until("Log data will now stream"), two.stdout);
-      const one = startAgent(sandbox, "web1", `${HOSTS.web1}:7946`, "-join=_serf._tcp.test");
+      // Deno now reads no timeout from the file either, so an attempt can end before a slow server has answered.
+      const join = "-retry-join=_serf._tcp.test -retry-interval=1s";
+      const one = startAgent(sandbox, "web1", `${HOSTS.web1}:7946`, join);
       ok(await one.until("Synced with 1 initial agents"), one.stdout);
     }, "options edns0 no-aaaa"),
 });

@@ -2,7 +2,7 @@
  * A DNS server for tests: `deno run -A dns_server.ts ADDRESS ZONE`. It answers on port 53, by UDP.
  *
  * ZONE is a JSON file with lists of records by name and type: `{"a.test A": ["10.0.0.2"]}`. It is read for each
- * question, so tests can change it.
+ * question, so tests can replace it. They must do that with a rename.
  */
 import { Buffer } from "node:buffer";
 import dnsPacket from "dns-packet";
