@@ -65,7 +65,22 @@ export async function runDoctor({ seed, among, count }: DoctorTask): Promise<Doc
     size: plan.size,
     askedAt: observer.name,
     findings,
-    ...judge(findings, truths),
+    ...judge(findings, [...truths, missedEvents(world)]),
+  };
+}
+
+/** Many faults can cost a host an event. That is no fault of its own, but a finding about it is true. */
+export function missedEvents({ members }: DoctorWorld): Truth {
+  const all = new Set(members.flatMap(({ notified }) => [...notified]));
+  return {
+    name: "missed-events",
+    expected: {
+      what: "a host has not run an event that another one has run",
+      right: [],
+      alsoTrue: ["events-missed"],
+      about: "host",
+    },
+    members: members.filter(({ notified }) => notified.size < all.size).map(({ name }) => name),
   };
 }
 

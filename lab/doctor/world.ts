@@ -177,15 +177,15 @@ export class DoctorWorld extends SimWorld {
     process.blockFor(lengthMs);
   }
 
-  /** Lets members send user events, without end. */
+  /** Lets members send user events, without end. Each has its number as its payload. */
   beginEvents(): void {
     const random = this.random("events");
     const send = () => {
       const running = this.machines.filter(({ running }) => running);
       const { agent } = running[random.below(running.length)]!;
       if (agent.serf.state === "alive") {
-        agent.userEvent("notify", null, false);
         this.eventsSent++;
+        agent.userEvent("notify", new TextEncoder().encode(`${this.eventsSent}`), false);
       }
       this.later(EVENT_INTERVAL_MS, send);
     };

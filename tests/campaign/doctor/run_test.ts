@@ -1,6 +1,6 @@
 import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { doctorPlanOf, type FaultName, HELD_OUT_NAMES, KNOWN_FAULTS } from "../../../lab/doctor/plan.ts";
-import { askDoctor, runDoctor } from "../../../lab/doctor/run.ts";
+import { askDoctor, missedEvents, runDoctor } from "../../../lab/doctor/run.ts";
 import { DoctorWorld } from "../../../lab/doctor/world.ts";
 import { FAULT_LIST } from "../../../lab/doctor/fault_list.ts";
 import { type BeginFault, FAULTS } from "../../../lab/doctor/faults.ts";
@@ -52,6 +52,17 @@ for (const [faults, codes] of ORDERS) {
     }
   });
 }
+
+Deno.test("doctor: only a host whose handler has not run for an event counts as having missed it", async () => {
+  const world = new DoctorWorld({ seed: 1, size: 4, isEncrypted: false });
+  await world.form();
+  world.beginEvents();
+  await world.run(35_000);
+  deepEqual([world.eventsSent, missedEvents(world).members], [2, []]);
+  world.members[2].crash();
+  await world.run(15_000);
+  deepEqual(missedEvents(world).members, ["n2"]);
+});
 
 Deno.test("doctor: it answers within its time limit on the slowest networks, too", async () => {
   for (const delayMs of [500, 550, 600]) {
