@@ -70,7 +70,7 @@ export function Rollout({ view, hasBegun, isNew, onMember }: RolloutProps) {
         total={end ? 0 : total}
         onMember={onMember}
       />
-      {end && hasBegun && (
+      {end && !end.isFirst && hasBegun && (
         <p class="advice">
           To go back, run <code>{rollbackCommand(name)}</code>
         </p>

@@ -40,8 +40,16 @@ export function nothingLeftText(plan: RolloutPlan): string {
   );
 }
 
-/** Says what to do after a roll-out or a rollback in which a host has failed. */
-export function failureText({ results, notStarted }: Outcome, plan: RolloutPlan, typed: Typed): string {
+/**
+ * Says what to do after a roll-out or a rollback in which a host has failed.
+ * @param askRefusal tells why the agent would refuse `serf rollback`; "" if it would not.
+ */
+export async function failureText(
+  { results, notStarted }: Outcome,
+  plan: RolloutPlan,
+  typed: Typed,
+  askRefusal: () => Promise<string>,
+): Promise<string> {
   const rest = notStarted.length === 0 ? [] : [`Not started: ${listNames(notStarted)}`];
   const failed = results.filter(({ status }) => status !== "ok");
   const away = failed.filter((result) => causeOf(result) === "away").map(({ member }) => member);
@@ -57,18 +65,20 @@ export function failureText({ results, notStarted }: Outcome, plan: RolloutPlan,
       [...rest, "A newer deployment has begun. 'serf deployed' shows the versions"].join(". "),
     );
   }
+  const hosts = listNames(failed.map(({ member }) => member));
   if (plan.wayBack !== undefined) {
     const version = typed.version === undefined ? "" : ` ${shellWord(typed.version) ?? typed.version}`;
-    const advice = `Repair ${listNames(failed.map(({ member }) => member))}. To finish the rollback, run: `;
+    const advice = `Repair ${hosts}. To finish the rollback, run: `;
     return printableLine([...rest, advice + rollbackCommand(typed.name, typed.flags) + version].join(". "));
   }
   const state = [...rest, ...typed.hasPayload ? [] : ["The payload was empty"], "Nothing is undone"].join(
     ". ",
   );
-  const back = backCommand(plan, typed);
-  return `${printableLine(state)}\n${
-    printableLine(`To go back, ${back === undefined ? "roll out the earlier version" : `run: ${back}`}`)
-  }`;
+  const advice = await backAdvice(plan, typed, askRefusal) ??
+    `To go on, repair ${hosts} and repeat the roll-out${
+      typed.hasPayload ? ", or roll out a corrected version" : ""
+    }`;
+  return `${printableLine(state)}\n${printableLine(advice)}`;
 }
 
 /** For a roll-out after which a different payload stays retained. */
@@ -79,8 +89,19 @@ export function stillRetainedText(retained: RetainedValue): string {
   );
 }
 
-/** An older agent cannot roll back, but may know the earlier version. */
-function backCommand(plan: RolloutPlan, { name, flags }: Typed): string | undefined {
-  if (capabilityOf(plan) >= Capability.rollbacks) return rollbackCommand(name, flags);
-  return plan.previous && rolloutCommand(["-skip-current", ...flags], name, plan.previous);
+/** @returns undefined if there is nothing to go back to, as after a first deployment or a reboot. */
+async function backAdvice(
+  plan: RolloutPlan,
+  { name, flags }: Typed,
+  askRefusal: () => Promise<string>,
+): Promise<string | undefined> {
+  // An older agent cannot roll back, but may know the earlier version.
+  if (capabilityOf(plan) < Capability.rollbacks) {
+    const command = plan.previous && rolloutCommand(["-skip-current", ...flags], name, plan.previous);
+    return `To go back, ${command === undefined ? "roll out the earlier version" : `run: ${command}`}`;
+  }
+  const command = rollbackCommand(name, flags);
+  const refusal = await askRefusal();
+  if (refusal === "") return `To go back, run: ${command}`;
+  return plan.previous && `'${command}' would refuse: ${refusal}`;
 }

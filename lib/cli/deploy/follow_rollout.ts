@@ -4,11 +4,13 @@ import { DEFAULT_LIMITS } from "../../deploy/limits.ts";
 import { flagOf } from "../../deploy/rollout/options.ts";
 import type { HostResult, RolloutEnd, RolloutPlan, RolloutProgress } from "../../deploy/rollout/progress.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
+import { RpcError } from "../../rpc/rpc_error.ts";
 import { sleep } from "../../support/timing.ts";
 import { type CommandContext, CommandFailure } from "../command.ts";
 import { readFormat } from "../output.ts";
 import { connectToAgent } from "../rpc_options.ts";
 import { takingBackText } from "./advice_text.ts";
+import type { SentRequest } from "./option_flags.ts";
 import { ProgressScreen } from "./progress_screen.ts";
 
 /** The time between two requests for the progress grows within these limits, so that a short roll-out ends at once. */
@@ -51,6 +53,17 @@ export class RolloutFollower {
       screen.close()
     );
     return { ...followed, end };
+  }
+
+  /** Asks for a dry run. @returns why the agent would refuse this rollback; "" if it would not, or has not told. */
+  async refusalOf(request: SentRequest & { readonly name: string }): Promise<string> {
+    // The roll-out still runs after a second Ctrl-C, and its records are not final.
+    if (this.#interrupts > 1) return "";
+    const refusal = this.#client.ask("rollback", { ...request, dryRun: true }).then(
+      () => "",
+      (error) => error instanceof RpcError && error.reply !== undefined ? error.message : "",
+    );
+    return await Promise.race([this.#abandoned.promise, refusal]) ?? "";
   }
 
   close(): void {

@@ -100,9 +100,9 @@ async function run(
   try {
     const first = await follower.follow(plan);
     const id = first.end?.rollbackId;
-    const exitCode = report(context, request, first);
+    const exitCode = await report(context, request, first, follower);
     const back = id === undefined ? undefined : await follower.follow({ ...first.plan, id });
-    if (back !== undefined) report(context, { ...request, retain: false }, back);
+    if (back !== undefined) await report(context, { ...request, retain: false }, back, follower);
     if (readFormat(flags) === "json") {
       ui.out(`${goJson({ ...resultJson(first), ...back && { rollback: resultJson(back) } } as JsonValue)}\n`);
     }
@@ -113,17 +113,19 @@ async function run(
 }
 
 /** Prints the summary, and what to do next. @returns the exit code. */
-function report(
+async function report(
   { flags, platform: { ui } }: CommandContext,
   request: Request,
   { plan, results, end }: Followed,
-): number {
+  follower: RolloutFollower,
+): Promise<number> {
   const isText = readFormat(flags) === "text";
   const outcome = outcomeOf(plan, results, end, request.retain);
   if (isText && end !== undefined) ui.out(printable`${outcome.summary}\n`);
   if (isText && outcome.hasFailure && end?.rollbackId === undefined) {
     const hasPayload = request.payload?.length !== 0 || flags.get("file") !== undefined;
-    ui.err(`${failureText(outcome, plan, { ...request, flags: selectionFlags(request), hasPayload })}\n`);
+    const typed = { ...request, flags: selectionFlags(request), hasPayload };
+    ui.err(`${await failureText(outcome, plan, typed, () => follower.refusalOf(request))}\n`);
   }
   if (end?.retainFault) ui.err(printable`${end.retainFault}\n`);
   return outcome.exitCode;

@@ -137,7 +137,15 @@ export const ROLLOUT_VIEW = objectOf({
   done: described(NUMBER, "How many of them have a result, or were skipped."),
   ...STEP_FIELDS,
   pending: described(NAMES, "The first targets that have not started."),
-  end: objectOf({ summary: TEXT, fault: TEXT, exitCode: NUMBER }),
+  end: objectOf({
+    summary: TEXT,
+    fault: TEXT,
+    exitCode: NUMBER,
+    isFirst: described(
+      FLAG,
+      "True if no target that it changes had succeeded with another payload. Otherwise missing.",
+    ),
+  }, ["isFirst"]),
 }, ["sending", "end"]);
 export type RolloutView = Of<typeof ROLLOUT_VIEW>;
 

@@ -54,11 +54,12 @@ function reportedRuns(facts: ReportIndex): Finding[] {
 }
 
 function backAdvice(name: string): string {
-  return advise`If the version is at fault, take it back: \`${rollbackCommand(name)}\`.`;
+  return advise`If the version is at fault, take it back: \`${rollbackCommand(name)}\`.` +
+    " Without an earlier version, roll out a corrected one.";
 }
 
 function repairAdvice(member: string, run: FailedRun): string {
-  const start = " Otherwise, repair the host, and give it the retained version";
+  const start = " If the host is at fault, repair it, and give it the retained version";
   const command = repeatCommand(member, run);
   return command === undefined ? `${start} with a roll-out.` : start + advise`: \`${command}\`.`;
 }

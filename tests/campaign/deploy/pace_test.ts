@@ -166,6 +166,7 @@ Deno.test("-retain takes a selection if each live target outside it has the payl
     summary: "Done: 1 ok. Retained",
     fault: "",
     exitCode: 0,
+    isFirst: true,
   });
   await fleet.pass(30_000);
   deepEqual(h2.payloads, ["v1"]);
@@ -181,6 +182,7 @@ Deno.test("A host that leaves before its turn is skipped and named, and one that
     summary: "Done: 3 ok, 1 skipped. Left the cluster: h2. Retained",
     fault: "",
     exitCode: 0,
+    isFirst: true,
   });
 });
 

@@ -1,0 +1,63 @@
+/** After a failed roll-out, `serf rollback` is advised only if it has a way back. Each test follows the advice. */
+import { DEPLOY, REBOOT } from "../../../lab/rollouts/world/host_spec.ts";
+import { deepEqual, equal, match } from "../../support/assert.ts";
+import { CRASHES, retain, scenario, versionsOf, webHosts } from "./fleets.ts";
+
+const GO_ON = /^To go on, repair w1 and repeat the roll-out, or roll out a corrected version$/m;
+
+/** What the dashboard knows of the last roll-out. */
+async function lastEnd(world, lb) {
+  return JSON.parse((await world.run(lb, "deployed -format=json")).output).rollouts[0].end;
+}
+
+scenario("A failed first deployment advises a corrected version", webHosts(2), async (world, lb) => {
+  world.release("v1", CRASHES);
+  const failed = await world.run(lb, "rollout -retain deploy v1");
+  match(failed.output, GO_ON);
+  deepEqual([failed.advice, (await lastEnd(world, lb)).isFirst], [undefined, true]);
+  equal((await world.run(lb, "rollback deploy")).exitCode, 1);
+  equal((await world.run(lb, "rollout -retain deploy v2")).exitCode, 0);
+  equal(lb.resolve("web").length, 2);
+});
+
+for (const [what, earlier] of [["first", 0], ["second", 1]]) {
+  scenario(
+    `A ${what} reboot that fails advises a repair`,
+    webHosts(2, { handlers: [DEPLOY, REBOOT] }),
+    async (world, lb, w1) => {
+      await retain(world, "v1");
+      const reboot = () => world.run(lb, "rollout -observe=0s -check-timeout=15s reboot");
+      if (earlier > 0) equal((await reboot()).exitCode, 0);
+      w1.application.doomed.add("web");
+      const failed = await reboot();
+      match(failed.output, /^To go on, repair w1 and repeat the roll-out$/m);
+      equal(failed.advice, undefined);
+      w1.application.doomed.clear();
+      deepEqual([(await reboot()).summary, lb.resolve("web").length], ["Done: 2 ok", 2]);
+    },
+  );
+}
+
+scenario("A version that has never worked is no way back", webHosts(2), async (world, lb) => {
+  for (const version of ["v1", "v2"]) world.release(version, { handler: "fails" });
+  await world.run(lb, "rollout deploy v1");
+  match((await world.run(lb, "rollout deploy v2")).output, GO_ON);
+});
+
+scenario(
+  "If the hosts had different versions, the advice asks for one",
+  webHosts(2),
+  async (world, lb, ...hosts) => {
+    await retain(world, "v1");
+    await world.run(lb, "rollout -node=w1 -observe=0s deploy v2");
+    world.release("v3", { handler: "fails", hosts: ["w2"] });
+    const failed = await world.run(lb, "rollout -observe=0s deploy v3");
+    match(
+      failed.output,
+      /^'serf rollback deploy' would refuse: The hosts had different versions before v3: v2 on w1; v1 on w2\. Add /m,
+    );
+    deepEqual([failed.advice, (await lastEnd(world, lb)).isFirst], [undefined, undefined]);
+    equal((await world.run(lb, "rollback deploy v1")).exitCode, 0);
+    deepEqual(versionsOf(...hosts), ["v1", "v1"]);
+  },
+);
