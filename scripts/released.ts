@@ -17,9 +17,12 @@ export const RELEASES = {
 /** The commit of the latest release. */
 export const RELEASED_COMMIT: string = Object.values(RELEASES).at(-1)!;
 
+/** The directory of the built releases. A release never changes, so several clones can share `$SERF_RELEASED`. */
+const DIRECTORY = Deno.env.get("SERF_RELEASED") ?? `${ROOT}/build`;
+
 /** @returns the directory with the sources of a release. */
 export function releasedSources(commit: string = RELEASED_COMMIT): string {
-  return `${ROOT}/build/released-${commit}`;
+  return `${DIRECTORY}/released-${commit}`;
 }
 
 /** @returns the path of a release's executable. */
@@ -34,14 +37,15 @@ async function run(command: string, args: readonly string[], cwd: string): Promi
 
 /** The directory gets its name last, so that an interrupted build leaves no incomplete release. */
 async function build(commit: string): Promise<void> {
-  for (const name of ["build", ".cache"]) await Deno.mkdir(`${ROOT}/${name}`, { recursive: true });
-  const source = await Deno.makeTempDir({ dir: `${ROOT}/build` });
+  for (const path of [DIRECTORY, `${ROOT}/.cache`]) await Deno.mkdir(path, { recursive: true });
+  const source = await Deno.makeTempDir({ dir: DIRECTORY });
   try {
     await run("git", ["archive", `--output=${source}/source.tar`, commit], ROOT);
     await run("tar", ["-xf", "source.tar"], source);
     // All builds share one download of the runtime.
     await Deno.symlink(`${ROOT}/.cache`, `${source}/.cache`);
     await run(Deno.execPath(), ["run", "--allow-all", "scripts/build.ts"], source);
+    await Deno.remove(`${source}/.cache`);
     await Deno.chmod(source, 0o755);
     await Deno.rename(source, releasedSources(commit));
   } catch (error) {

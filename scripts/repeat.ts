@@ -3,11 +3,15 @@
  *
  *     deno run --allow-env --allow-read scripts/repeat.ts < OUTPUT
  */
+import { dirname } from "node:path";
 import { isScript, OURS } from "../lab/binaries.ts";
 
-/** The variables that decide what a test does, and those that only the tests of `tests/systems` need. */
+/** The variables that decide what a test does, and those that only the tests of a folder need. */
 const SEEDS = ["TEST_SEED", "FUZZ_CASES"];
-const SYSTEMS = ["DEBIAN_ROOT", "KUBERNETES_BIN"];
+const BY_FOLDER: Readonly<Record<string, readonly string[]>> = {
+  "tests/systems": ["DEBIAN_ROOT", "KUBERNETES_BIN", "SERF_RELEASED"],
+  "tests/released": ["SERF_RELEASED"],
+};
 
 /** With `--parallel`, the line of a test begins with its file. The line of a step is indented, or has a further part. */
 const FAILED_IN_PARALLEL = /^\.\/(\S+) => ((?:(?! \.\.\. ).)+) \.\.\. FAILED/gm;
@@ -19,7 +23,7 @@ function quoted(word: string): string {
 }
 
 function variables(file: string): string {
-  const names = file.startsWith("tests/systems/") ? [...SEEDS, ...SYSTEMS] : SEEDS;
+  const names = [...SEEDS, ...BY_FOLDER[dirname(file)] ?? []];
   return names.filter((name) => Deno.env.has(name)).map((name) => `${name}=${quoted(Deno.env.get(name)!)} `)
     .join("");
 }

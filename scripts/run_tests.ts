@@ -3,12 +3,13 @@
  * process and its own network namespace, in which every address and port is free. Without the right to create
  * namespaces, the files run one after the other.
  *
- *     deno run -A scripts/run_tests.ts [--full] [--jobs N] [--filter TEXT] FOLDER|FILE...
+ *     deno run -A scripts/run_tests.ts [--full] [--jobs N] [--host-network] [--filter TEXT] FOLDER|FILE...
  *
  * `--full` adds the files `*_long_test.ts` of the folders. `--jobs` is the number of files at a time. With `--jobs 1`,
- * the default, the tests use this machine's network. Files start in the order of the arguments, so name a long one before
- * its folder. No file runs twice, also not after a failure. The output of failed files comes last, and then a
- * command for each failed test that repeats it. `--filter` runs only the tests whose names contain the text.
+ * the default, the tests use this machine's network. With `--host-network` they do so for any number of jobs: this is for
+ * tests that download packages, and give their hosts networks of their own. Files start in the order of the arguments, so
+ * name a long one before its folder. No file runs twice, also not after a failure. The output of failed files comes last,
+ * and then a command for each failed test that repeats it. `--filter` runs only the tests whose names contain the text.
  */
 import { parseArgs } from "node:util";
 import { sleep } from "../lab/waiting.ts";
@@ -19,8 +20,8 @@ const SET_UP =
   '(PATH=$PATH:/usr/sbin:/sbin; ip link set lo up && ip address add 10.0.0.1/32 dev lo) && exec "$@"';
 /** The beginning of a command line that runs in a new network namespace. */
 const ISOLATED = ["unshare", "--net", "sh", "-c", SET_UP, "sh"];
-/** Ends a file that hangs, so that the report about the others is not lost. The longest file takes five minutes. */
-const FILE_MS_MAX = 15 * 60_000;
+/** Ends a file that hangs, so that the report about the others is not lost. The longest file takes ten minutes. */
+const FILE_MS_MAX = 20 * 60_000;
 /** The time between the starts of the first files. If all started their agents at once, these would pause for seconds. */
 const START_GAP_MS = 4_000;
 
@@ -78,13 +79,17 @@ function print({ file, hasPassed, seconds, output }: FileResult): void {
 }
 
 /** Runs `jobs` files at a time, and prints those that pass. @returns the others. */
-async function runAll(files: readonly string[], jobs: number, filter?: string): Promise<FileResult[]> {
+async function runAll(
+  files: readonly string[],
+  jobs: number,
+  run: (file: string) => Promise<FileResult>,
+): Promise<FileResult[]> {
   const waiting = files.values();
   const failed: FileResult[] = [];
   await Promise.all(Array.from({ length: Math.min(jobs, files.length) }, async (_, job) => {
     await sleep(job * START_GAP_MS);
     for (const file of waiting) {
-      const result = await runFile(file, jobs > 1 ? ISOLATED : [], filter);
+      const result = await run(file);
       if (result.hasPassed) print(result);
       else {
         failed.push(result);
@@ -100,6 +105,7 @@ const { values, positionals } = parseArgs({
   options: {
     full: { type: "boolean", default: false },
     jobs: { type: "string", default: "1" },
+    "host-network": { type: "boolean", default: false },
     filter: { type: "string" },
   },
 });
@@ -107,9 +113,11 @@ const files = [...new Set(positionals.flatMap((path) => testFiles(path, values.f
 const jobs = Number(values.jobs);
 if (files.length === 0) throw new RangeError("name a folder or a file with tests");
 if (!Number.isInteger(jobs) || jobs < 1) throw new RangeError(`--jobs: ${values.jobs} is no number of files`);
-const failed = await runAll(files, canIsolate() ? jobs : 1, values.filter);
+const isIsolated = jobs > 1 && !values["host-network"] && canIsolate();
+const run = (file: string) => runFile(file, isIsolated ? ISOLATED : [], values.filter);
+const failed = await runAll(files, isIsolated || values["host-network"] ? jobs : 1, run);
 failed.forEach(print);
-for (const command of failed.flatMap(({ file, output }) => repeatFile(file, jobs, output))) {
+for (const command of failed.flatMap(({ file, output }) => repeatFile(file, isIsolated ? jobs : 1, output))) {
   console.log(`repeat: ${command}`);
 }
 console.log(`${files.length} files; failed: ${failed.map(({ file }) => file).join(" ") || "none"}`);

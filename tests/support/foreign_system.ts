@@ -52,6 +52,9 @@ const BUNDLE = `${DEBIAN_ROOT}/serf`;
 /** Deno's options for the bundled program. An executable from `deno compile` has them built in. */
 const OPTIONS = "run --quiet --allow-all --unstable-net --no-config --no-lock --no-npm";
 
+/** Test files can run side by side, but share the bundle and wine's files. The lock ends with this process. */
+let lock: Deno.FsFile | undefined;
+
 /**
  * Writes an executable that runs our program on an emulated system. The program uses this machine's network. When the
  * executable is killed, all processes of the emulator end too.
@@ -60,6 +63,8 @@ const OPTIONS = "run --quiet --allow-all --unstable-net --no-config --no-lock --
  * @returns the path of the executable.
  */
 export async function foreignSerf(system: ForeignSystem, directory: string): Promise<string> {
+  lock ??= await Deno.open(`${DEBIAN_ROOT}.lock`, { create: true, write: true });
+  await lock.lock(true);
   // The Debian system outlives this run, and can have the bundle of another commit.
   await Deno.remove(BUNDLE, { recursive: true }).catch(() => {});
   await bundle(ROOT, BUNDLE);
