@@ -1,5 +1,5 @@
-/** The situations that alerts_test.ts leaves out. */
+/** Each alert fires for its faults, and none in a healthy cluster. */
 import { testAlerts } from "./alerts/rule_check.ts";
 import { FAULTS, HEALTHY } from "./alerts/situations.ts";
 
-[...FAULTS, ...HEALTHY].filter(({ isVariant }) => isVariant).forEach(testAlerts);
+[...FAULTS, ...HEALTHY].forEach(testAlerts);

@@ -1,8 +1,8 @@
-/** Commands in a cluster print the same as in the released version. The quick tier compares them with HashiCorp's. */
-import { COMMANDS_IN_CLUSTERS, compareLeave } from "../interop/parity/comparisons.ts";
+/** Commands print the same as in the released version. The quick tier compares them with HashiCorp's. */
+import { COMMANDS_ALONE, COMMANDS_IN_CLUSTERS, compareLeave } from "../interop/parity/comparisons.ts";
 import { testReleased } from "./released.ts";
 
-for (const [what, , compare] of COMMANDS_IN_CLUSTERS) {
+for (const [what, , compare] of [...COMMANDS_ALONE, ...COMMANDS_IN_CLUSTERS]) {
   testReleased(`commands print the same: ${what}`, compare);
 }
 

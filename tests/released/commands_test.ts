@@ -1,7 +1,7 @@
-/** Commands that reach no agent print the same as in the released version. commands_long_test.ts has the others. */
+/** The commands and flags of the released version remain. commands_long_test.ts compares what they print. */
 import { deepEqual } from "../support/assert.ts";
 import { runCommand } from "../../lab/agents.ts";
-import { COMMANDS_ALONE, flagsOf } from "../interop/parity/comparisons.ts";
+import { flagsOf } from "../interop/parity/comparisons.ts";
 import { CORRECTED_FLAGS } from "./corrections.ts";
 import { testReleased } from "./released.ts";
 
@@ -24,5 +24,3 @@ testReleased("every command and flag still exists", async ({ ours, theirs }) => 
   }
   deepEqual(missing, []);
 });
-
-for (const [what, , compare] of COMMANDS_ALONE) testReleased(`commands print the same: ${what}`, compare);

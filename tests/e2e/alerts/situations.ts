@@ -12,8 +12,6 @@ export interface Situation {
   readonly name: string;
   /** All alerts that fire at some time, each with its `instance` or `member` if it has one: `SerfAgentNotReady c`. */
   readonly alerts: readonly string[];
-  /** True if another situation tests the same rule. Only the full tier runs this one. */
-  readonly isVariant?: boolean;
   play(cluster: ScrapedCluster): Promise<void>;
 }
 
@@ -33,7 +31,6 @@ export const FAULTS: readonly Situation[] = [
   },
   {
     name: "a host is cut off",
-    isVariant: true,
     alerts: ["SerfMemberFailed", "SerfAgentNotReady c"],
     async play(cluster) {
       await cluster.start();
@@ -50,7 +47,6 @@ export const FAULTS: readonly Situation[] = [
   },
   ...[btoa("another key 0123"), ""].map((key): Situation => ({
     name: `a new host has ${key === "" ? "no" : "the wrong"} key for 17 minutes`,
-    isVariant: key === "",
     alerts: ["SerfKeyMismatch a", "SerfKeyMismatch b", "SerfAgentNotReady c"],
     async play(cluster) {
       cluster.c.configure({ encrypt_key: key });
@@ -60,7 +56,6 @@ export const FAULTS: readonly Situation[] = [
   })),
   ...["5m", "15m"].map((interval): Situation => ({
     name: `a link is blocked, and an agent has the diagnosis_interval ${interval}`,
-    isVariant: interval !== "5m",
     alerts: ["SerfProblemFound"],
     async play(cluster) {
       cluster.a.configure({ diagnosis_interval: interval });
@@ -120,7 +115,6 @@ export const FAULTS: readonly Situation[] = [
   },
   {
     name: "a service fails for 20 s of each minute",
-    isVariant: true,
     alerts: ["SerfCheckFails c"],
     async play(cluster) {
       await cluster.start(CHECKED);
@@ -147,7 +141,6 @@ export const FAULTS: readonly Situation[] = [
   },
   {
     name: "a handler that has often worked begins to fail",
-    isVariant: true,
     alerts: ["SerfHandlerFails c"],
     async play(cluster) {
       await cluster.start();
@@ -217,7 +210,6 @@ export const HEALTHY: readonly Situation[] = [
     [signal, downMs],
   ): Situation => ({
     name: `two rolling restarts with ${signal}, in which each agent is away for ${downMs / SECOND} s`,
-    isVariant: signal !== "SIGTERM" || downMs === SECOND,
     alerts: [],
     async play(cluster) {
       await cluster.start({ diagnosis_interval: "1m" });
@@ -233,7 +225,6 @@ export const HEALTHY: readonly Situation[] = [
   })),
   {
     name: "a service restarts for a minute, and another one is drained and down for ten minutes",
-    isVariant: true,
     alerts: [],
     async play(cluster) {
       await cluster.start(CHECKED);
@@ -249,7 +240,6 @@ export const HEALTHY: readonly Situation[] = [
   },
   {
     name: "a missed event arrives a minute late",
-    isVariant: true,
     alerts: [],
     async play(cluster) {
       await cluster.start();
@@ -259,7 +249,6 @@ export const HEALTHY: readonly Situation[] = [
   },
   {
     name: "a host is cut off for four minutes, and somebody asks the doctor once",
-    isVariant: true,
     alerts: [],
     async play(cluster) {
       await cluster.start();
@@ -269,7 +258,6 @@ export const HEALTHY: readonly Situation[] = [
   },
   {
     name: "a handler fails for every third event, and a load balancer sends HTTP to the gossip port",
-    isVariant: true,
     alerts: [],
     async play(cluster) {
       await cluster.start();

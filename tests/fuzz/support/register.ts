@@ -5,7 +5,7 @@ import { BATCH_CASES, runBatch } from "./fuzz_run.ts";
 import type { Target } from "./target.ts";
 
 /** Number of cases per target. `FUZZ_CASES` changes the default. `deno task fuzz` runs more cases. */
-const CASES = Number(Deno.env.get("FUZZ_CASES") ?? 3_000);
+const CASES = Number(Deno.env.get("FUZZ_CASES") ?? 1_000);
 
 export function testTargets(targets: readonly Target[]): void {
   for (const target of targets) {

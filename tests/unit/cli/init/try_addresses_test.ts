@@ -1,4 +1,4 @@
-/** What is no agent. tests/e2e/init_test.ts tries the addresses of real agents. */
+/** What is no agent. tests/e2e/init_long_test.ts tries the addresses of real agents. */
 import { FAULTS, tryAddresses } from "../../../../lib/cli/init/try_addresses.ts";
 import type { StreamConnection } from "../../../../lib/platform/platform.ts";
 import { deepEqual } from "../../../support/assert.ts";

@@ -1,4 +1,4 @@
-/** `serf init` with the Debian package under systemd. tests/e2e/init_test.ts has the cases that need no service. */
+/** `serf init` with the Debian package under systemd. tests/e2e/init_long_test.ts has the cases that need no service. */
 import { equal, match } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { INSTALL, testServices } from "./service.ts";

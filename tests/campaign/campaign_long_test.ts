@@ -1,0 +1,36 @@
+import { ok } from "../support/assert.ts";
+import { runSeed } from "./run.ts";
+import { effectsOf } from "./faults/schedule.ts";
+import { FAULTS } from "./plan.ts";
+import { CORPUS } from "./corpus.ts";
+
+const SEEDS = 200;
+
+Deno.test("campaign: 200 fixed seeds pass, and together they show an effect of every fault", () => {
+  const counts = new Map<string, number>();
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const report = runSeed(seed, {}, CORPUS);
+    ok(report.checks > 100, `seed ${seed}: ${report.checks} checks`);
+    for (const [name, times] of report.counts) counts.set(name, (counts.get(name) ?? 0) + times);
+  }
+  const packets = ["lost", "duplicated", "held back", "cut", "delayed by a block"].map((what) =>
+    `packets: ${what}`
+  );
+  const effects = [
+    ...packets,
+    "streams: broken",
+    "disks: refused",
+    "keys rotated",
+    "lost name conflict",
+    "refutations",
+    "pruned while alive",
+    "departures",
+    "failures confirmed",
+    "snapshots compared",
+    "snapshots rewritten",
+    "snapshots torn when read",
+  ];
+  for (const name of [...FAULTS, ...FAULTS.map(effectsOf), ...effects]) {
+    ok((counts.get(name) ?? 0) >= 10, `${name} happened ${counts.get(name) ?? 0} times`);
+  }
+});
