@@ -61,7 +61,7 @@ export class HostFiles {
     const takesFiles = (name: string) => parts.handlersOf(name).some(({ files }) => files);
     this.#parts = parts;
     this.search = new Search({ roster: serf, calls, random });
-    this.#valueSets = new ValueSets(extras);
+    this.#valueSets = new ValueSets(extras, (name) => parts.retained.table.valueOf(name)?.place);
     this.#holdings = new Holdings({ clock, extras, open, needed: () => this.#needed() });
     this.#offers = new Offers({ clock, holdings: this.#holdings, takesFiles });
     calls.serve(FIND, (request) => this.#find(request));
@@ -161,7 +161,7 @@ export class HostFiles {
 
   /** Stores which set belongs to the deployment at this place. A retained value with that place then has this set. */
   adopt(name: string, place: Place, set: FileSet): void {
-    this.#valueSets.add(name, place, set, this.#parts.retained.table.valueOf(name)?.place);
+    this.#valueSets.add(name, place, set);
     void this.#parts.extras.save();
   }
 
@@ -186,7 +186,7 @@ export class HostFiles {
     if (this.sets === undefined) return;
     for (const { name, place } of this.#parts.retained.table.values) {
       const set = this.#setAt(name, place);
-      if (set !== undefined) this.#valueSets.add(name, place, set, place);
+      if (set !== undefined) this.#valueSets.add(name, place, set);
     }
     this.#holdings.review();
   }
