@@ -31,6 +31,7 @@ export class MemoryDisk {
   capacityBytes = Infinity;
   /** If it is not "", each read fails with this text. */
   readFault = "";
+  readonly #unsynced = new Set<string>();
   #process: object = {};
 
   constructor(readonly path: string) {}
@@ -61,6 +62,11 @@ export class MemoryDisk {
     else this.files.set(name!, how === 1 ? bytes : bytes.subarray(0, bytes.length - 1));
   }
 
+  /** Empties the pieces that were not synced. */
+  losePower(): void {
+    for (const name of this.#unsynced) if (this.files.has(name)) this.files.set(name, NO_BYTES);
+  }
+
   /** Ends the access of the previous process: its calls never return. */
   open(isTemporary = false): FileDisk {
     const process = this.#process = {};
@@ -69,12 +75,21 @@ export class MemoryDisk {
     return {
       list: () => act(() => [...new Set(this.files.keys().map((name) => name.split("/")[0]!))]),
       read: (name, bytesMax) => act(() => this.#read(name)?.slice(0, bytesMax)),
-      write: (name, bytes) => act(() => this.#put(name, bytes.slice())),
-      append: (directory, name, bytes) =>
+      write: (name, bytes) =>
+        act(() => {
+          this.#put(name, bytes.slice());
+          this.#unsynced.add(name);
+        }),
+      sync: (name) => act(() => void this.#unsynced.delete(name)),
+      create: (directory, name) =>
         act(() => {
           const path = `${directory}/${name}`;
-          this.#put(path, concatBytes([this.files.get(path) ?? NO_BYTES, bytes]));
-          return `${this.path}/${directory}`;
+          this.#put(path, NO_BYTES);
+          return {
+            directory: `${this.path}/${directory}`,
+            append: (bytes) => act(() => this.#append(path, bytes)),
+            close() {},
+          };
         }),
       remove: (name) => act(() => this.#remove(name)),
       freeBytes: () => act(() => this.#freeBytes),
@@ -96,6 +111,12 @@ export class MemoryDisk {
       throw new Error(`write ${this.path}: no space left on device`);
     }
     this.files.set(name, bytes);
+  }
+
+  /** As on a real disk, a file that was deleted while it is open does not come back. */
+  #append(name: string, bytes: Uint8Array): void {
+    const earlier = this.files.get(name);
+    if (earlier !== undefined) this.#put(name, concatBytes([earlier, bytes]));
   }
 
   #remove(name: string): void {

@@ -57,6 +57,8 @@ export interface FrameReader {
   scan(bytes: Uint8Array, length: number): number;
   /** The message length that the sender announced; 0 or undefined while it is unknown. */
   readonly announcedBytes?: number;
+  /** A message up to this length gets all its memory as soon as its length is announced. Only for a bounded number of streams. */
+  readonly trustedBytes?: number;
 }
 
 /** Receives packets and requests from the network. */

@@ -174,6 +174,7 @@ export class Download {
       await this.#checkRoom();
     }
     if (!store.has(hash)) await store.write(hash, content);
+    store.syncSoon(hash);
     return true;
   }
 

@@ -59,7 +59,8 @@ export interface Claim {
   /** Resolves when {@linkcode progress} counts the pieces that the disk had already. */
   readonly loaded: Promise<unknown>;
   /**
-   * Waits without a time limit until the set is whole, and makes a verified copy.
+   * Waits without a time limit until the set is whole, and makes a verified copy. The kept set then survives
+   * a power failure.
    * @throws {Error} without room, after another failure of the disk, and after {@linkcode release}.
    */
   copy(): Promise<PrivateCopy>;
@@ -226,10 +227,10 @@ export class FileSets {
       if (failure !== "") throw new Error(failure);
       // An earlier handler can have left a directory that this user cannot delete.
       const directory = `copy-${newSetId(this.#parts.random)}`;
-      const copy = await makeCopy(
-        { store: this.#store, disk: this.#parts.disk, directory, isWanted },
-        entry.held.list!,
-      );
+      const [copy] = await Promise.all([
+        makeCopy({ store: this.#store, disk: this.#parts.disk, directory, isWanted }, entry.held.list!),
+        this.#store.sync(entry.held.hashes),
+      ]);
       if (copy !== undefined) return copy;
     }
     throw new Error("its disk damages the files again and again. Check the disk");
@@ -237,7 +238,7 @@ export class FileSets {
 
   #onDamaged(hash: string): void {
     this.#transfer.count("damagedPieces", 1);
-    for (const entry of this.#entries.values().filter(({ held }) => held.includes(hash))) {
+    for (const entry of this.#entries.values().filter(({ held }) => held.hashes.includes(hash))) {
       this.#transfer.warn(
         `The kept files ${entry.held.set.id} are damaged, and are fetched again. Check the disk`,
       );

@@ -39,10 +39,12 @@ export interface Frame {
 /** Finds the end of a frame with a message of at most `messageBytesMax` bytes. */
 export class FileFrameReader implements FrameReader {
   announcedBytes = 0;
+  readonly trustedBytes: number;
   readonly #bytesMax: number;
 
   constructor(messageBytesMax: number) {
     this.#bytesMax = PREFIX_BYTES + CIPHER_OVERHEAD_BYTES + messageBytesMax;
+    this.trustedBytes = this.#bytesMax;
   }
 
   scan(bytes: Uint8Array, length: number): number {

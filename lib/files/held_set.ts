@@ -42,16 +42,17 @@ export class HeldSet {
     return this.pieces.reduce((sum, { hash, bytes }) => this.#store.has(hash) ? sum + bytes : sum, 0);
   }
 
+  /** Those of the list and of the pieces. */
+  get hashes(): string[] {
+    return [this.set.digest, ...this.pieces.map(({ hash }) => hash)];
+  }
+
   indexes(isWanted: (index: number, isPresent: boolean) => boolean): number[] {
     const found: number[] = [];
     this.pieces.forEach(({ hash }, index) => {
       if (isWanted(index, this.#store.has(hash))) found.push(index);
     });
     return found;
-  }
-
-  includes(hash: string): boolean {
-    return hash === this.set.digest || this.pieces.some((piece) => piece.hash === hash);
   }
 
   /** Reads the list from the store, if it is there. */
@@ -79,7 +80,6 @@ export class HeldSet {
   /** Lets the store delete the pieces. */
   drop(): void {
     this.#isDropped = true;
-    this.#store.unpin(this.set.digest);
-    for (const { hash } of this.pieces) this.#store.unpin(hash);
+    for (const hash of this.hashes) this.#store.unpin(hash);
   }
 }

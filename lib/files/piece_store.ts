@@ -5,6 +5,7 @@
 import { errorText } from "../base/error_text.ts";
 import type { Clock } from "../base/ports.ts";
 import type { FileCrypto, FileDisk } from "../platform/platform.ts";
+import { PARALLEL } from "./choice.ts";
 import { hexOf } from "./file_list.ts";
 import { isHash, sizeText } from "./file_set.ts";
 
@@ -28,6 +29,9 @@ export class PieceStore {
   readonly #pins = new Map<string, number>();
   /** The last change of each file that is being changed. Changes of one file take turns. */
   readonly #changes = new Map<string, Promise<void>>();
+  /** The pieces that this process has written, and that a power failure could still damage. */
+  readonly #unsynced = new Set<string>();
+  #syncing: Promise<void> = Promise.resolve();
   #sweep: Promise<void> = Promise.resolve();
 
   constructor(parts: StoreParts) {
@@ -75,7 +79,24 @@ export class PieceStore {
       await this.checkRoom(bytes.length);
       await this.#parts.disk.write(hash, bytes);
       this.#present.set(hash, this.#parts.clock.nowMs());
+      this.#unsynced.add(hash);
     });
+  }
+
+  /** Lets these pieces survive a power failure. Writes do not wait for that, because it takes long. Never rejects. */
+  async sync(hashes: readonly string[]): Promise<void> {
+    const queue = hashes.values();
+    const work = async () => {
+      for (const hash of queue) if (this.#unsynced.has(hash)) await this.#syncPiece(hash);
+    };
+    await Promise.all(Array.from({ length: PARALLEL }, work)).catch((error) =>
+      this.#parts.warn(`A power failure can damage the kept files: ${errorText(error)}. Check the disk`)
+    );
+  }
+
+  /** Syncs one piece at a time in the background, so that {@linkcode sync} later has little to wait for. */
+  syncSoon(hash: string): void {
+    this.#syncing = this.#syncing.then(() => this.sync([hash]));
   }
 
   /** @throws {Error} without room. */
@@ -126,10 +147,18 @@ export class PieceStore {
     }
   }
 
+  #syncPiece(hash: string): Promise<void> {
+    return this.#change(hash, async () => {
+      if (this.#unsynced.has(hash)) await this.#parts.disk.sync(hash);
+      this.#unsynced.delete(hash);
+    });
+  }
+
   #remove(hash: string): Promise<void> {
     this.#present.delete(hash);
     return this.#change(hash, () => {
       this.#present.delete(hash);
+      this.#unsynced.delete(hash);
       return this.removeEntry(hash);
     });
   }

@@ -1,5 +1,4 @@
 /** Puts the files of a set together for a handler, which may then change or move them. */
-import { NO_BYTES } from "../base/bytes.ts";
 import type { FileDisk } from "../platform/platform.ts";
 import { PARALLEL } from "./choice.ts";
 import { discard } from "./discard.ts";
@@ -41,19 +40,35 @@ async function writeFiles(parts: CopyParts, { files }: FileList): Promise<string
   let path = "";
   let isIntact = true;
   for (const { name, pieces } of files) {
-    path = await disk.append(directory, name, NO_BYTES);
-    for (let at = 0; at < pieces.length; at += PARALLEL) {
-      if (!isWanted()) return undefined;
-      const contents = await Promise.all(
-        pieces.slice(at, at + PARALLEL).map((piece) => readExactly(store, piece)),
-      );
-      isIntact &&= !contents.includes(undefined);
-      if (!isIntact) continue;
-      for (const content of contents) await disk.append(directory, name, content!);
-      for (const content of contents) discard(content!);
+    const file = await disk.create(directory, name);
+    path = file.directory;
+    try {
+      for await (const content of readAhead(store, pieces)) {
+        if (!isWanted()) return undefined;
+        if (content === undefined) isIntact = false;
+        else if (isIntact) await file.append(content);
+        if (content !== undefined) discard(content);
+      }
+    } finally {
+      file.close();
     }
   }
   return isIntact ? path : undefined;
+}
+
+/** Other threads hash the next pieces while the caller writes one. */
+async function* readAhead(
+  store: PieceStore,
+  pieces: readonly Piece[],
+): AsyncGenerator<Uint8Array | undefined> {
+  const reads: Promise<Uint8Array | undefined>[] = [];
+  for (const piece of pieces) {
+    const read = readExactly(store, piece);
+    // Its error is thrown at its turn, if it comes to that.
+    read.catch(() => {});
+    if (reads.push(read) === PARALLEL) yield reads.shift();
+  }
+  yield* reads;
 }
 
 async function readExactly(store: PieceStore, { hash, bytes }: Piece): Promise<Uint8Array | undefined> {

@@ -106,14 +106,16 @@ export class Upload {
     this.#storing.shift();
   }
 
-  /** Also writes a piece that the store has, because the kept one may be damaged, and nobody else may have it. */
+  /** Verifies a piece that the store has already, because it may be damaged, and nobody else may have it. */
   #store(bytes: Uint8Array): Promise<Piece> {
     const { store } = this.#parts;
     const work = async () => {
       const hash = await store.hashOf(bytes);
       store.pin(hash);
       this.#pinned.push(hash);
-      await store.write(hash, bytes);
+      const kept = await store.read(hash, bytes.length);
+      if (kept === undefined) await store.write(hash, bytes);
+      else discard(kept);
       const piece = { hash, bytes: bytes.length };
       discard(bytes);
       return piece;

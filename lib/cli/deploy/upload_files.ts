@@ -69,8 +69,9 @@ async function uploadFile(
 ): Promise<void> {
   let sent: Promise<unknown> = Promise.resolve();
   let total = 0;
+  // The client copies a request before `ask` returns.
+  const buffer = new Uint8Array(PIECE_BYTES);
   for (let count = PIECE_BYTES; count === PIECE_BYTES;) {
-    const buffer = new Uint8Array(PIECE_BYTES);
     [count] = await Promise.all([input.read(buffer), sent]);
     total += count;
     sent = client.ask("upload", { name, content: buffer.subarray(0, count) });

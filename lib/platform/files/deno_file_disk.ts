@@ -2,7 +2,8 @@
 import { statfs } from "node:fs";
 import { attempt } from "../../base/attempt.ts";
 import { systemErrorText } from "../go_errors.ts";
-import type { FileDisk } from "./file_ports.ts";
+import type { FileDisk, NewFile } from "./file_ports.ts";
+import { writeAll } from "./file_writing.ts";
 import { ownDirectory } from "./new_files.ts";
 
 const DIRECTORY_MODE = 0o700;
@@ -49,26 +50,36 @@ export class DenoFileDisk implements FileDisk {
   }
 
   async write(name: string, bytes: Uint8Array): Promise<void> {
-    const directory = await this.#create();
-    const temporary = `${directory}/${name}.part`;
+    const writeIn = (directory: string) => replacePiece(`${directory}/${name}`, bytes);
+    const isWritten = await this.#creation?.then(writeIn).then(() => true, () => false);
+    if (!isWritten) await writeIn(await this.#ensureDirectory());
+  }
+
+  async sync(name: string): Promise<void> {
+    const path = `${this.#path}/${name}`;
+    let file: Deno.FsFile | undefined;
     try {
-      await writeSynced(temporary, bytes);
-      await Deno.rename(temporary, `${directory}/${name}`);
+      // Windows syncs only a file that is open for writing.
+      file = await Deno.open(path, { write: true });
+      await file.syncData();
     } catch (error) {
-      await Deno.remove(temporary).catch(() => {});
-      throw pathError("write", temporary, error);
+      if (!(error instanceof Deno.errors.NotFound)) throw pathError("sync", path, error);
+    } finally {
+      file?.close();
     }
   }
 
-  async append(directory: string, name: string, bytes: Uint8Array): Promise<string> {
-    const path = `${await this.#create()}/${directory}`;
-    try {
-      await Deno.mkdir(path, { recursive: true, mode: DIRECTORY_MODE });
-      await Deno.writeFile(`${path}/${name}`, bytes, { append: true, mode: FILE_MODE });
-      return path;
-    } catch (error) {
-      throw pathError("write", `${path}/${name}`, error);
-    }
+  async create(directory: string, name: string): Promise<NewFile> {
+    const path = `${await this.#ensureDirectory()}/${directory}`;
+    const explain = (error: unknown) => Promise.reject(pathError("write", `${path}/${name}`, error));
+    await Deno.mkdir(path, { recursive: true, mode: DIRECTORY_MODE }).catch(explain);
+    const options = { write: true, create: true, truncate: true, mode: FILE_MODE };
+    const file = await Deno.open(`${path}/${name}`, options).catch(explain);
+    return {
+      directory: path,
+      append: (bytes) => writeAll(file, bytes).catch(explain),
+      close: () => file.close(),
+    };
   }
 
   async remove(name: string): Promise<void> {
@@ -80,10 +91,8 @@ export class DenoFileDisk implements FileDisk {
   }
 
   async freeBytes(): Promise<number> {
-    const path = await this.#create();
-    return await new Promise((resolve) =>
-      statfs(path, (error, facts) => resolve(error ? Infinity : facts.bavail * facts.bsize))
-    );
+    const known = await this.#creation?.then(freeBytesOf, () => undefined);
+    return known ?? await freeBytesOf(await this.#ensureDirectory()) ?? Infinity;
   }
 
   close(): void {
@@ -92,8 +101,8 @@ export class DenoFileDisk implements FileDisk {
     if (this.#isTemporary && path !== undefined) attempt(() => Deno.removeSync(path, { recursive: true }));
   }
 
-  /** An operator can delete the directory at any time, so each write looks for it. */
-  async #create(): Promise<string> {
+  /** An operator can delete the directory at any time. Calls for single pieces look for it only after a failure. */
+  async #ensureDirectory(): Promise<string> {
     const known = this.#creation;
     const path = await known?.catch(() => undefined);
     if (path !== undefined && await Deno.stat(path).then(() => true, () => false)) return path;
@@ -124,13 +133,20 @@ export async function fill(file: Pick<Deno.FsFile, "read">, buffer: Uint8Array):
   return length;
 }
 
-async function writeSynced(path: string, bytes: Uint8Array): Promise<void> {
-  const file = await Deno.open(path, { write: true, create: true, truncate: true, mode: FILE_MODE });
+function freeBytesOf(directory: string): Promise<number | undefined> {
+  return new Promise((resolve) =>
+    statfs(directory, (error, facts) => resolve(error ? undefined : facts.bavail * facts.bsize))
+  );
+}
+
+async function replacePiece(path: string, bytes: Uint8Array): Promise<void> {
+  const temporary = `${path}.part`;
   try {
-    for (let written = 0; written < bytes.length;) written += await file.write(bytes.subarray(written));
-    await file.syncData();
-  } finally {
-    file.close();
+    await Deno.writeFile(temporary, bytes, { mode: FILE_MODE });
+    await Deno.rename(temporary, path);
+  } catch (error) {
+    await Deno.remove(temporary).catch(() => {});
+    throw pathError("write", temporary, error);
   }
 }
 

@@ -33,15 +33,25 @@ export interface FileDisk {
   list(): Promise<string[]>;
   /** @returns undefined if the file is missing, or the device cannot read it. Reads at most `bytesMax` bytes. */
   read(name: string, bytesMax: number): Promise<Uint8Array | undefined>;
-  /** Replaces a file atomically, and syncs its content. */
+  /** Replaces a file atomically. Until {@linkcode sync}, a power failure can leave it empty or damaged. */
   write(name: string, bytes: Uint8Array): Promise<void>;
-  /** Adds bytes to a file in a subdirectory, and creates both if necessary. @returns the subdirectory's absolute path. */
-  append(directory: string, name: string, bytes: Uint8Array): Promise<string>;
+  /** Waits until the device has the content of a written file. A missing one is no error. */
+  sync(name: string): Promise<void>;
+  /** Begins a file in a subdirectory, and creates that if necessary. */
+  create(directory: string, name: string): Promise<NewFile>;
   /** Removes a file, or a subdirectory with its content. A missing one is no error. */
   remove(name: string): Promise<void>;
   /** Infinity if the system does not tell it. */
   freeBytes(): Promise<number>;
   /** Waits for the disk, because the process is about to end. */
+  close(): void;
+}
+
+/** A file that is written once, from its beginning. */
+export interface NewFile {
+  /** The absolute path of its directory. */
+  readonly directory: string;
+  append(bytes: Uint8Array): Promise<void>;
   close(): void;
 }
 

@@ -41,7 +41,7 @@ export class MessageBuffer {
    */
   async readFrom(conn: Connection, reader: FrameReader, share: StreamShare): Promise<ReadEnd> {
     for (;;) {
-      if (this.#received === this.#bytes.length && !this.#grow(share, reader.announcedBytes ?? 0)) {
+      if (this.#received === this.#bytes.length && !this.#grow(share, reader)) {
         return "over limit";
       }
       const count = await conn.read(this.#bytes.subarray(this.#received, this.#received + BLOCK_BYTES));
@@ -62,8 +62,9 @@ export class MessageBuffer {
     share.resize(0);
   }
 
-  #grow(share: StreamShare, announcedBytes: number): boolean {
-    const isTrusted = announcedBytes > this.#received && this.#received >= announcedBytes * TRUSTED_PART;
+  #grow(share: StreamShare, { announcedBytes = 0, trustedBytes = 0 }: FrameReader): boolean {
+    const trustedMax = Math.max(trustedBytes, this.#received / TRUSTED_PART);
+    const isTrusted = announcedBytes > this.#received && announcedBytes <= trustedMax;
     const capacity = isTrusted ? announcedBytes : Math.max(FIRST_BYTES, this.#bytes.length * 2);
     if (!share.resize(capacity)) return false;
     const grown = new Uint8Array(capacity);

@@ -51,7 +51,7 @@ Deno.test("files: a transfer resumes after a restart, and a new version fetches 
   const { swarm, hosts: [first, host], files, set, receive } = await begin(2);
   const claim = host.sets.claim(set);
   await swarm.time.until(() => claim.progress.presentBytes > 20 * PIECE, MINUTE);
-  await host.disk.open().append("copy-1", "left", Uint8Array.of(1));
+  await host.disk.open().create("copy-1", "left");
   await swarm.start(host, [set]);
   deepEqual([...host.disk.files.keys()], host.disk.pieces);
   await receive(host);
@@ -116,6 +116,23 @@ Deno.test("files: a damaged kept copy is noticed by its own copy, or by a reques
   await swarm.time.until(() => second.sets.hasWhole(set), MINUTE);
   match(second.log[0], /The kept files \w{8} are damaged, and are fetched again/);
   equal(first.sets.counters.damagedPieces, 0);
+});
+
+Deno.test("files: a set that a handler has got survives a power failure, whether it was uploaded or fetched", async () => {
+  const { swarm, hosts, receive, set } = await begin(2);
+  for (const host of hosts.toReversed()) await receive(host);
+  swarm.holders = [];
+  for (const host of hosts) {
+    host.disk.losePower();
+    await swarm.start(host, [set]);
+    await receive(host);
+  }
+});
+
+Deno.test("files: an upload mends the damaged pieces that it has in common with a kept set", async () => {
+  const { swarm, hosts: [first], files, receive } = await begin(1);
+  first.disk.losePower();
+  await receive(first, await swarm.upload(first, files));
 });
 
 Deno.test("files: without a holder a host keeps trying, and frozen holders do not stop it", async () => {

@@ -18,6 +18,7 @@ Deno.test("files: a set travels between two real hosts, and only their user can 
 }, async () => {
   const directory = await Deno.makeTempDir();
   const addresses = new Map();
+  const log = [];
   const start = async (self: string, path: string | undefined) => {
     const transport = await platform.bindGossip("127.0.0.1", 0, { tcpTimeoutMs: 60_000 });
     const port = new SharedPort();
@@ -32,7 +33,7 @@ Deno.test("files: a set travels between two real hosts, and only their user can 
       disk: ports.openDisk(path),
       keyring: new Keyring([new Uint8Array(16).fill(7)]),
       label: "",
-      logger: { enabled: () => false, log() {} },
+      logger: { enabled: () => true, log: (_, text) => log.push(text) },
       metrics: NO_METRICS,
       setBytesMax: SET_BYTES_DEFAULT,
       addressOf: (name) => name === self ? undefined : addresses.get(name),
@@ -58,6 +59,7 @@ Deno.test("files: a set travels between two real hosts, and only their user can 
       `${copy.path}/app`,
     ];
     for (const path of paths) equal(Deno.statSync(path).mode & 0o077, 0, path);
+    deepEqual(log, []);
     await Deno.remove(`${directory}/files`, { recursive: true });
     const again = await claim.copy();
     deepEqual(await Deno.readFile(`${again.path}/app`), content);
