@@ -110,7 +110,16 @@ Deno.test("doctor: a published port without a socket is a note, with any kind of
   const [site, n1, n2] = await Site.start();
   await site.suffer("moved-port", n1, 0);
   await site.until(reload(n2, { checks: [{ tags: WEB_CHECK.tags, command: "true" }] }, WEB_FILE));
+  const dialed = new Set();
+  const dial = n1.platform.dialStream.bind(n1.platform);
+  n1.platform.dialStream = (host, port) => {
+    dialed.add(port);
+    return dial(host, port);
+  };
+  await site.run(10_000);
+  deepEqual(await site.codes(n1), ["note port-unused n1"]);
   deepEqual(await site.codes(), ["note port-unused n1"]);
+  deepEqual([...dialed], [9_090], "only the check opens connections");
   n2.app.port = 9_090;
   deepEqual([await site.codes(), site.reached()], [["note port-unused n1,n2"], ["n0"]]);
   const checks = [{ tags: { web: "9090" }, tcp: "127.0.0.1:9090" }];
