@@ -106,13 +106,18 @@ export class HostState {
     return payloads.findLast((payload) => versionIn({ payload }).version === version);
   }
 
-  /** The last successful run with another version. */
-  versionBefore(name: string, version: string): Version | undefined {
-    return this.#parts.records.of(name).runs.toReversed().values()
-      .flatMap(({ state, payload }) =>
-        state === "ok" && payload !== undefined ? [versionIn({ payload })] : []
-      )
-      .find((earlier) => earlier.version !== version);
+  /**
+   * The last successful run with another version.
+   * @param files the id of a set. A run with the same payload and another set has another version too.
+   */
+  versionBefore(name: string, version: string, files = ""): Version | undefined {
+    const hasOtherFiles = (run: RecordedRun) =>
+      files !== "" && run.files !== undefined && run.files.id !== files;
+    const payload = this.#parts.records.of(name).runs.findLast((run) =>
+      run.state === "ok" && run.payload !== undefined &&
+      (versionIn({ payload: run.payload }).version !== version || hasOtherFiles(run))
+    )?.payload;
+    return payload === undefined ? undefined : versionIn({ payload });
   }
 
   /** The names with a handler that catches up or with a run, the most recent ones first. */

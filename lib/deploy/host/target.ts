@@ -106,7 +106,7 @@ export class RolloutTarget {
     );
     const current = state.currentVersion(name, files);
     const retained = this.#parts.files.retainedOf(name);
-    const previous = state.versionBefore(name, version);
+    const previous = state.versionBefore(name, version, files);
     return {
       ...this.#serviceFacts(handlers),
       ...lease === undefined ? { isWanted: false, isLost: false } : leases.request(lease),

@@ -143,7 +143,7 @@ export const ROLLOUT_VIEW = objectOf({
     exitCode: NUMBER,
     isFirst: described(
       FLAG,
-      "True if no target that it changes had succeeded with another payload. Otherwise missing.",
+      "True if no target that it changes had succeeded with another version. Otherwise missing.",
     ),
   }, ["isFirst"]),
 }, ["sending", "end"]);

@@ -76,6 +76,22 @@ Deno.test("files: they are part of the version, for -skip-current, for deployed 
   deepEqual(lastOf(b), ["v1 A"]);
 });
 
+Deno.test("files: a failure with the same payload is a first deployment only if no other set has worked", async () => {
+  const [fleet, leader, a] = await startWithFiles(1);
+  const fail = async (letter) => {
+    a.behave = () => ({ ms: 100, outcome: "fails" });
+    const rollout = await planWith(fleet, leader, "v1", letter);
+    await fleet.finish(rollout);
+    return [rollout.view().end.isFirst, rollout.plan.previous?.version];
+  };
+  await send(fleet, leader, "v1", "A");
+  deepEqual(await fail("A"), [true, undefined]);
+  deepEqual(await fail("B"), [undefined, "v1"]);
+  a.behave = () => ({ ms: 100, outcome: "works" });
+  deepEqual(await fleet.finish(await fleet.planRollback(leader, NOW)), ["h1 ok"]);
+  deepEqual(lastOf(a), ["v1 A"]);
+});
+
 Deno.test("files: a host keeps the present set, the retained one and two good ones, so going back needs no upload", async () => {
   const [fleet, leader, a, b] = await startWithFiles(2);
   await send(fleet, leader, "v1", "A", RETAIN);
