@@ -31,7 +31,10 @@ export class MemoryDisk {
   capacityBytes = Infinity;
   /** If it is not "", each read fails with this text. */
   readFault = "";
+  /** The sync of each of these files fails. */
+  syncFaults: readonly string[] = [];
   readonly #unsynced = new Set<string>();
+  readonly #unsyncedNames = new Set<string>();
   #process: object = {};
 
   constructor(readonly path: string) {}
@@ -62,9 +65,10 @@ export class MemoryDisk {
     else this.files.set(name!, how === 1 ? bytes : bytes.subarray(0, bytes.length - 1));
   }
 
-  /** Empties the pieces that were not synced. */
+  /** Empties the pieces that were not synced, and deletes those whose names were not. */
   losePower(): void {
     for (const name of this.#unsynced) if (this.files.has(name)) this.files.set(name, NO_BYTES);
+    for (const name of this.#unsyncedNames) this.files.delete(name);
   }
 
   /** Ends the access of the previous process: its calls never return. */
@@ -79,8 +83,10 @@ export class MemoryDisk {
         act(() => {
           this.#put(name, bytes.slice());
           this.#unsynced.add(name);
+          this.#unsyncedNames.add(name);
         }),
-      sync: (name) => act(() => void this.#unsynced.delete(name)),
+      sync: (name) => act(() => this.#sync(name)),
+      syncDirectory: () => act(() => this.#unsyncedNames.clear()),
       create: (directory, name) =>
         act(() => {
           const path = `${directory}/${name}`;
@@ -104,6 +110,11 @@ export class MemoryDisk {
   #read(name: string): Uint8Array | undefined {
     if (this.readFault !== "") throw new Error(`read ${this.path}: ${this.readFault}`);
     return this.files.get(name);
+  }
+
+  #sync(name: string): void {
+    if (this.syncFaults.includes(name)) throw new Error(`sync ${this.path}: input/output error`);
+    this.#unsynced.delete(name);
   }
 
   #put(name: string, bytes: Uint8Array): void {

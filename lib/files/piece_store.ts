@@ -29,7 +29,7 @@ export class PieceStore {
   readonly #pins = new Map<string, number>();
   /** The last change of each file that is being changed. Changes of one file take turns. */
   readonly #changes = new Map<string, Promise<void>>();
-  /** The pieces that this process has written, and that a power failure could still damage. */
+  /** The pieces that this process has not synced. An earlier one can have ended before its syncs. */
   readonly #unsynced = new Set<string>();
   #syncing: Promise<void> = Promise.resolve();
   #sweep: Promise<void> = Promise.resolve();
@@ -44,6 +44,7 @@ export class PieceStore {
       if (isHash(name)) this.#present.set(name, -Infinity);
       else await this.removeEntry(name);
     }
+    for (const hash of this.#present.keys()) this.#unsynced.add(hash);
   }
 
   has(hash: string): boolean {
@@ -89,14 +90,13 @@ export class PieceStore {
     const work = async () => {
       for (const hash of queue) if (this.#unsynced.has(hash)) await this.#syncPiece(hash);
     };
-    await Promise.all(Array.from({ length: PARALLEL }, work)).catch((error) =>
-      this.#parts.warn(`A power failure can damage the kept files: ${errorText(error)}. Check the disk`)
-    );
+    await Promise.all(Array.from({ length: PARALLEL }, work));
+    await this.#parts.disk.syncDirectory();
   }
 
   /** Syncs one piece at a time in the background, so that {@linkcode sync} later has little to wait for. */
   syncSoon(hash: string): void {
-    this.#syncing = this.#syncing.then(() => this.sync([hash]));
+    this.#syncing = this.#syncing.then(() => this.#syncPiece(hash));
   }
 
   /** @throws {Error} without room. */
@@ -147,11 +147,15 @@ export class PieceStore {
     }
   }
 
+  /** Never rejects. */
   #syncPiece(hash: string): Promise<void> {
+    const { disk, warn } = this.#parts;
     return this.#change(hash, async () => {
-      if (this.#unsynced.has(hash)) await this.#parts.disk.sync(hash);
+      if (this.#unsynced.has(hash)) await disk.sync(hash);
       this.#unsynced.delete(hash);
-    });
+    }).catch((error) =>
+      warn(`A power failure can damage the kept files: ${errorText(error)}. Check the disk`)
+    );
   }
 
   #remove(hash: string): Promise<void> {

@@ -69,6 +69,14 @@ export class DenoFileDisk implements FileDisk {
     }
   }
 
+  async syncDirectory(): Promise<void> {
+    const directory = this.#path === undefined
+      ? undefined
+      : await Deno.open(this.#path).catch(() => undefined);
+    await directory?.sync().catch(() => {});
+    directory?.close();
+  }
+
   async create(directory: string, name: string): Promise<NewFile> {
     const path = `${await this.#ensureDirectory()}/${directory}`;
     const explain = (error: unknown) => Promise.reject(pathError("write", `${path}/${name}`, error));

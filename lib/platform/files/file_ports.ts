@@ -37,6 +37,8 @@ export interface FileDisk {
   write(name: string, bytes: Uint8Array): Promise<void>;
   /** Waits until the device has the content of a written file. A missing one is no error. */
   sync(name: string): Promise<void>;
+  /** Waits until the device has the names of the files, where the system allows that. Never rejects. */
+  syncDirectory(): Promise<void>;
   /** Begins a file in a subdirectory, and creates that if necessary. */
   create(directory: string, name: string): Promise<NewFile>;
   /** Removes a file, or a subdirectory with its content. A missing one is no error. */

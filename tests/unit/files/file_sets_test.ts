@@ -129,9 +129,22 @@ Deno.test("files: a set that a handler has got survives a power failure, whether
   }
 });
 
+Deno.test("files: the pieces of an earlier process are synced too, and a failed sync costs only its piece", async () => {
+  const { swarm, hosts: [first], receive, set } = await begin(1);
+  await swarm.start(first, [set]);
+  first.disk.syncFaults = first.disk.pieces.slice(0, 8);
+  await receive(first);
+  match(first.log[0], /A power failure can damage the kept files: sync .*input\/output error/);
+  first.disk.losePower();
+  deepEqual(
+    first.disk.pieces.filter((name) => first.disk.files.get(name).length === 0),
+    first.disk.syncFaults,
+  );
+});
+
 Deno.test("files: an upload mends the damaged pieces that it has in common with a kept set", async () => {
   const { swarm, hosts: [first], files, receive } = await begin(1);
-  first.disk.losePower();
+  for (const name of first.disk.pieces) first.disk.damage(swarm.random, name);
   await receive(first, await swarm.upload(first, files));
 });
 
