@@ -8,7 +8,7 @@ const REST_MS = 4_000;
 const REST_CPU_MS = 80;
 /**
  * The agent requests a garbage collection only if the process's memory has grown by this number of bytes since the last
- * request.
+ * request. A collection takes about 50 ms of processor time, and two checks leave this much garbage in a minute.
  */
 const GROWTH_BYTES_MIN = 2 * 1024 * 1024;
 /**

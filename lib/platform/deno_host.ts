@@ -41,6 +41,8 @@ export function memoryRoom(): MemoryRoom {
 export function collectGarbage(): void {
   const { gc } = globalThis as { gc?: (options: Readonly<Record<string, string>>) => void };
   gc?.({ type: "major", execution: "sync", flavor: "regular" });
+  // Another thread frees the dead buffers. Each collection first waits for that thread, and a minor one is short.
+  gc?.({ type: "minor", execution: "sync" });
 }
 
 export function interfaceAddresses(): InterfaceAddress[] {

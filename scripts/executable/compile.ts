@@ -21,8 +21,8 @@ const FALLBACK_DENO = "2.4.2";
  * its own code cache: code_cache.ts.
  *
  * The V8 flags reduce the memory of an agent:
- * - The space for new objects has 1 MiB. By default, it grows to 16 MiB. With 4 MiB, a flood of events is a quarter
- *   faster, but an agent at rest takes 1 MiB more.
+ * - The space for new objects grows to 4 MiB, not to 16 MiB. With 1 MiB, a flood of events takes a quarter more CPU
+ *   time, and 8 MiB are no faster than 4.
  * - V8 collects garbage when the heap has grown by half. By default, it waits longer.
  * - `--expose-gc` lets lib/daemon/idle_collector.ts start a collection when the agent is idle.
  *
@@ -37,7 +37,7 @@ export const RUNTIME_OPTIONS: readonly string[] = [
   "--no-config",
   "--no-code-cache",
   "--unstable-net",
-  "--v8-flags=--max-semi-space-size=1,--no-parallel-scavenge,--heap-growing-percent=50,--expose-gc",
+  "--v8-flags=--max-semi-space-size=4,--no-parallel-scavenge,--heap-growing-percent=50,--expose-gc",
 ];
 
 /** The files of a bundle that an executable contains. */

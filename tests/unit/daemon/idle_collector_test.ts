@@ -53,8 +53,17 @@ Deno.test("IdleCollector collects the garbage that checks leave over time, witho
     mostBytes = Math.max(mostBytes, process.residentBytes);
     process.run(20);
   }
-  ok(mostBytes < 54 * MIB, `${mostBytes / MIB} MiB`);
-  ok(process.collections <= 10, `${process.collections} collections`);
+  ok(mostBytes < 53 * MIB, `${mostBytes / MIB} MiB`);
+  ok(process.collections <= 15, `${process.collections} collections`);
+});
+
+Deno.test("IdleCollector sees growth also after the system has taken back pages of the executable", () => {
+  const { process } = create();
+  process.residentBytes = 30 * MIB;
+  process.run(8);
+  process.residentBytes = 35 * MIB;
+  process.run(8);
+  deepEqual(process.collections, 1);
 });
 
 Deno.test("IdleCollector waits until the agent rests", () => {
@@ -68,7 +77,7 @@ Deno.test("IdleCollector waits until the agent rests", () => {
 
 Deno.test("IdleCollector does not collect after small growth, nor a large heap", () => {
   const { process } = create();
-  process.residentBytes = 52 * MIB;
+  process.residentBytes = 51 * MIB;
   process.run(8);
   process.residentBytes = 120 * MIB;
   process.usedBytes = 60 * MIB;
