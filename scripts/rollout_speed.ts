@@ -2,7 +2,7 @@
  * Measures roll-outs of dist/serf beside the released version and Ansible, for docs/performance.md. The part `costs` measures what
  * a user without roll-outs pays for them. It needs root.
  */
-import { existing } from "../lab/binaries.ts";
+import { existing, OURS } from "../lab/binaries.ts";
 import { parseNames, parseOptions } from "./arguments.ts";
 import { releasedSerf } from "./released.ts";
 import { ANSIBLE_PLAYBOOK, SSHD } from "./rollout_speed/ansible.ts";
@@ -34,7 +34,7 @@ async function main(): Promise<number> {
   const parts = parseNames(options.get("--only")?.at(-1), PART_NAMES, "part") ?? ["released", "ansible"];
   const rounds = Number(options.get("--rounds")?.at(-1) ?? 3);
   if (!Number.isInteger(rounds) || rounds < 1) throw new RangeError("--rounds needs a whole number above 0");
-  const ours = need(`${ROOT}/dist/serf`, "Run 'deno task build'");
+  const ours = need(OURS ?? `${ROOT}/dist/serf`, "Run 'deno task build'");
   const released = need(releasedSerf(), "Run 'deno run -A scripts/released.ts'");
   if (parts.includes("ansible")) {
     need(ANSIBLE_PLAYBOOK, "Install ansible-core");
