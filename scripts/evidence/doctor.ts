@@ -15,7 +15,7 @@ export interface DoctorMeasurement extends Omit<DoctorTask, "seed"> {
   readonly workers: number;
 }
 
-const EVIDENCE: DoctorMeasurement = { seeds: 210, from: 600_001, workers: 2, among: KNOWN_FAULTS };
+const EVIDENCE: DoctorMeasurement = { seeds: 270, from: 600_001, workers: 2, among: KNOWN_FAULTS };
 
 /** Runs all clusters. @returns the tables in Markdown. */
 export async function doctorTables(progress: Progress): Promise<string> {

@@ -14,7 +14,7 @@ export interface HistoryMeasurement extends Omit<HistoryTask, "seed"> {
   readonly workers: number;
 }
 
-const EVIDENCE: HistoryMeasurement = { seeds: 500, from: 20_001, workers: 2, among: INCIDENT_NAMES };
+const EVIDENCE: HistoryMeasurement = { seeds: 130, from: 20_001, workers: 2, among: INCIDENT_NAMES };
 
 /** Runs all clusters. @returns the table in Markdown. */
 export async function historyTable(progress: Progress): Promise<string> {
