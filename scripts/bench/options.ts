@@ -1,8 +1,9 @@
 /** The arguments of `deno task bench`. */
+import { resolve } from "node:path";
 import { parseOptions } from "../arguments.ts";
 
 export interface BenchOptions {
-  /** The path of HashiCorp's executable, or its name on $PATH. By default, $HASHICORP_SERF or `/usr/bin/serf`. */
+  /** The path of the peer's executable, or its name on $PATH. By default, $HASHICORP_SERF or `/usr/bin/serf`. */
   readonly against: string | undefined;
   /** True to run our program and the empty one on the Deno that runs the benchmark, in place of the executables. */
   readonly runsWithDeno: boolean;
@@ -52,7 +53,7 @@ export function parseBenchOptions(args: readonly string[], defaultBaseline: stri
  * @returns the path of the executable; undefined if no directory has it.
  */
 export function findProgram(name: string, path: string): string | undefined {
-  if (name.includes("/")) return name;
+  if (name.includes("/")) return resolve(name);
   for (const directory of path.split(":")) {
     try {
       if (Deno.statSync(`${directory}/${name}`).isFile) return `${directory}/${name}`;

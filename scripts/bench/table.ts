@@ -23,7 +23,7 @@ export interface Row {
   readonly floor: number;
 }
 
-const HEAD = ["what", "ours", "HashiCorp's", "ratio", "floor", "of floor", "goal", ""];
+const HEAD = ["what", "ours", "peer", "ratio", "floor", "of floor", "goal", ""];
 
 /** Divides our value by that of HashiCorp's executable, by that of the runtime alone, or by a limit, as the goal says. */
 export function goalRatio({ goal, ours, peer, floor }: Row): number {

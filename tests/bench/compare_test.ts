@@ -137,10 +137,10 @@ Deno.test("parseBenchOptions() accepts a leading --, and has a default for the f
   throws(() => parseBenchOptions(["--against", "--quick"], ""), /--against needs a value/);
 });
 
-Deno.test("findProgram() searches PATH for a name, and returns a path unchanged", () => {
+Deno.test("findProgram() searches PATH for a name, and makes a path absolute, because agents run elsewhere", () => {
   equal(findProgram("sh", "/nowhere:/bin"), "/bin/sh");
   equal(findProgram("sh", "/nowhere"), undefined);
-  equal(findProgram("./sh", "/bin"), "./sh");
+  equal(findProgram("./sh", "/bin"), `${Deno.cwd()}/sh`);
 });
 
 Deno.test("encodeMembers() returns a push/pull with the given number of members and the given port", () => {
