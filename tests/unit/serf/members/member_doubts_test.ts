@@ -43,7 +43,7 @@ Deno.test("D.11: while there are failed members, the reconnector contacts one pe
   deepEqual(times.map((atMs) => Math.round(atMs - times[0]!)), [0, INTERVAL, 2 * INTERVAL]);
   equal(f.logger.lines[0], "INFO serf: attempting reconnect to gone 127.0.0.1:2");
   f.table.setStatus(gone, alive);
-  equal(f.about("reconnect")[2]!.holds!(), false);
+  equal(f.about("reconnect")[2]!.persists!(), false);
   f.clock.run(6 * INTERVAL);
   deepEqual([f.about("reconnect").length, f.clock.armedCount], [3, 0]);
 });
