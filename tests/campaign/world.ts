@@ -191,13 +191,13 @@ export class CampaignWorld {
 
   /**
    * A join that ignores old events can reach only other newcomers. If the member then meets the older cluster before it has
-   * had any event, this counts as its join: see "Two clusters merge" in event-rules.md.
+   * had any numbered event, this counts as its join: see "Two clusters merge" in event-rules.md.
    */
   #noteMerge(member: Member): void {
     const record = this.recordOf(member);
     const { serf: { events: { cluster }, lamportTimes }, userEvents } = member.life;
     const isMerge = cluster < record.cluster && record.ignoredTime >= 0n;
-    if (isMerge && userEvents.length === 0) {
+    if (isMerge && userEvents.every(({ id }) => id === undefined)) {
       record.ignoredTime = latestTime(record.ignoredTime, lamportTimes.event - 1n);
     }
     record.cluster = cluster;
