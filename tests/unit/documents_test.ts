@@ -38,7 +38,7 @@ Deno.test("documents: every named file and task exists", async () => {
 });
 
 Deno.test("documents: only the pages that compare versions name an earlier one", () => {
-  const comparing = ["docs/upgrade.md", "docs/protocol.md", "docs/performance.md"];
+  const comparing = ["docs/upgrade.md", "docs/protocol.md"];
   const mentions: string[] = [];
   for (const [path, text] of texts) {
     if (comparing.includes(path)) continue;
