@@ -9,7 +9,7 @@
  * the default, the tests use this machine's network. With `--host-network` they do so for any number of jobs: this is for
  * tests that download packages, and give their hosts networks of their own. Files start in the order of the arguments, so
  * name a long one before its folder. No file runs twice, also not after a failure. The output of failed files comes last,
- * and then a command for each failed test that repeats it. `--filter` runs only the tests whose names contain the text.
+ * and then the commands that repeat the failed tests. `--filter` selects the tests whose names contain the text.
  */
 import { parseArgs } from "node:util";
 import { sleep } from "../lab/waiting.ts";

@@ -11,7 +11,7 @@ const PATIENCE_MS = 600_000;
 const FINDINGS_MAX = 16;
 const EVIDENCE_MAX = 8;
 
-/** One finding for each name whose hosts have different versions, unless a roll-out of it runs or has ended lately. */
+/** Reports each name whose hosts have different versions. It skips names with a running or recent roll-out. */
 export function versionsDiffer(
   { deployments, rollouts }: Pick<Deployed, "deployments" | "rollouts">,
 ): Finding[] {

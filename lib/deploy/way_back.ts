@@ -10,8 +10,8 @@ export type Histories = ReadonlyMap<string, readonly RunSummary[]>;
 interface Start extends Origin {
   readonly member?: string;
   /**
-   * True if it is no sign that somebody has rolled the version out again. That is so for a catch-up, and for a heard
-   * roll-out whose runs are recorded too.
+   * True if this entry does not show a new roll-out of the version. That applies to a catch-up, and to a roll-out that
+   * members remember if the hosts have also recorded its runs.
    */
   readonly isEcho: boolean;
 }

@@ -36,8 +36,8 @@ export function positionOf(
 ): Position | undefined {
   const own = identityOf(handler);
   const present = configured.map(identityOf);
-  // A mark whose command is gone comes from an edited handler. It passes to the handlers with the same tags. If it has
-  // `retained` and no such handler has its tags any more, it passes to all.
+  // If no handler has the command of a mark, that handler was edited. The handlers with the same tags inherit the mark.
+  // If the mark has `retained`, and no retained handler has its tags any more, every handler inherits it.
   const isOrphan = (mark: Mark) =>
     mark.isRetained && !present.some((each) => each.isRetained && each.tags === mark.tags);
   const isPredecessor = (mark: Mark) =>

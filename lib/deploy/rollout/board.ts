@@ -107,8 +107,8 @@ export class Board {
   }
 
   /**
-   * Returns what the leader sees now. It also begins to ask the members again whose last answers are in doubt. Hosts
-   * at work are left out of that, because the leader asks them anyway.
+   * Returns what the leader sees now. If the last answer of a member is in doubt, this also sends it a new request.
+   * Hosts at work get no such request, because the leader asks them anyway.
    */
   look(): FleetEvidence {
     const followed = this.#ledTargets.filter(({ phase }) => isAtWork(phase) && phase !== "returning");

@@ -86,7 +86,7 @@ export function skipOf(target: Target, settings: FleetEvidence["settings"]): Ski
   return isCurrent ? { member, reason: "current" } : undefined;
 }
 
-/** The services whose minimum is 0, and whose serving hosts can all be in one batch. The plan warns of them. */
+/** Finds the services that one batch can take down, because their minimum is 0. The plan warns of them. */
 export function unguarded(fleet: FleetEvidence): string[] {
   const going = fleet.targets.filter((target) => skipOf(target, fleet.settings) === undefined);
   return [...fleet.services].filter(([service, { serving }]) => {

@@ -20,7 +20,7 @@ export function keepThreads(): void {
   signalAlarm(runErrand, ERRAND_MS);
 }
 
-/** An errand does not wait for the last one: only new work makes Deno try again to start a thread. */
+/** Gives the pool a task, even if the previous one still waits. Deno tries to start a thread only for a new task. */
 function runErrand(): void {
   Deno.lstat("/dev/null").catch(() => {});
   signalAlarm(runErrand, ERRAND_MS);
