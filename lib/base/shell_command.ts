@@ -22,7 +22,7 @@ const UNQUOTABLE = unicodePattern(String.raw`['"\x60\\&|<>^%\u2018-\u201f]| {2}|
  * this program reads its arguments as UTF-8. The command would then act on another member or file.
  */
 const UNWRITABLE = unicodePattern(String.raw`\0|\n$|\p{Cs}`);
-/** Matches a word that the program would take for a flag. */
+/** Matches a word that begins with any kind of dash. */
 const LEADING_DASH = unicodePattern(String.raw`^[\p{Pd}\u2212]`);
 
 /**
@@ -37,7 +37,12 @@ export function shellCommand(start: string, operand: Operand): string {
   }
   const { name } = operand;
   const word = shellWord(name) ?? "NAME";
-  return `${start} ${LEADING_DASH().test(name) ? "-- " : ""}${word}`;
+  return `${start} ${looksLikeFlag(name) ? "-- " : ""}${word}`;
+}
+
+/** True if this program would take the word for a flag, unless `--` comes before it. */
+export function looksLikeFlag(word: string): boolean {
+  return LEADING_DASH().test(word);
 }
 
 /** Quotes a text if that is necessary. @returns undefined if no command can pass it on. */

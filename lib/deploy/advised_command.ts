@@ -1,7 +1,7 @@
 /** Writes the command that advice suggests for a roll-out. lib/health/deployments.ts has the one for going back. */
 import { decodeGoBase64 } from "../base/go_base64.ts";
 import { attempt } from "../base/attempt.ts";
-import { shellWord } from "../base/shell_command.ts";
+import { looksLikeFlag, shellWord } from "../base/shell_command.ts";
 import { decodeText } from "../wire/text.ts";
 import type { Version } from "./rollout/progress.ts";
 
@@ -18,8 +18,7 @@ export function rolloutCommand(
   const bytes = payload === undefined ? undefined : attempt(() => decodeGoBase64(payload));
   if (bytes === undefined) return undefined;
   const text = decodeText(bytes, 0, bytes.length).replace(/\n$/, "");
-  // A word that begins with any kind of dash could be taken for a flag, so `--` ends the flags.
-  const end = [name, text].some((word) => /^[\p{Pd}\u2212]/u.test(word)) ? ["--"] : [];
+  const end = [name, text].some(looksLikeFlag) ? ["--"] : [];
   const operands = [name, ...text === "" ? [] : [text]].map(shellWord);
   return operands.includes(undefined) ? undefined : ["serf rollout", ...flags, ...end, ...operands].join(" ");
 }

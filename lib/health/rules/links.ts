@@ -15,10 +15,10 @@ import { listNames, portOf } from "../text.ts";
  * half of this time, a timeout over TCP does not prove that TCP is blocked.
  */
 const TCP_ROUND_TRIP_MS_MAX = 700;
+/** A member that answers over UDP within this time has ample time to answer over TCP. */
+const PROMPT_MS = TCP_ROUND_TRIP_MS_MAX / 2;
 /** The round trips on links of the same length differ by less than this factor. */
 const EVENNESS = 1.2;
-/** A process that answers a ping within this time is not stuck. */
-const PROMPT_MS = 100;
 
 function noFiles(facts: ReportIndex, name: string): Finding {
   return {
@@ -104,7 +104,7 @@ function blockedHost(facts: ReportIndex, name: string, peers: readonly string[])
 export function blockedTcp(facts: ReportIndex): Conclusion {
   const slow = slowestAnswers(facts.tests);
   // On the way to such a slow member, one lost packet is enough for a timeout. So a single failed link proves nothing.
-  const isHalfAsSlow = (name: string) => (slow.get(name) ?? 0) >= TCP_ROUND_TRIP_MS_MAX / 2;
+  const isHalfAsSlow = (name: string) => (slow.get(name) ?? 0) >= PROMPT_MS;
   // If the whole network is slow, agents give TCP more time. So slowness excuses a timeout only on a link that is slower
   // than those on which connections succeed.
   const connectedMs = median(facts.tests.filter(overTcp).map(({ roundTripMs }) => roundTripMs));
@@ -146,7 +146,7 @@ export function blockedTcp(facts: ReportIndex): Conclusion {
 /** Chooses among the causes for which no connection to a member gets an answer. */
 function acceptsNoTcp(facts: ReportIndex, name: string, canConnect: boolean): Finding {
   const tests = facts.tests.filter(({ to }) => to === name);
-  // If most agents get an answer over UDP at once, the process runs.
+  // If most agents get a prompt answer over UDP, the process runs.
   const prompt = tests.filter(({ udpMs = Infinity }) => udpMs < PROMPT_MS);
   if (tests.every(isUnanswered) && prompt.length > tests.length / 2) return noFiles(facts, name);
   return tests.some(isUnanswered)

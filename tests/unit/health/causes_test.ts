@@ -92,6 +92,20 @@ Deno.test("diagnose() names what the system of a host says: no file descriptors,
   }
 });
 
+Deno.test("diagnose() tells an agent without file descriptors from a stuck one, also on a busy or distant host", () => {
+  const codesWith = (udpMs: number) => {
+    const tcp = (_: string, to: string) => to === "c" ? "read tcp 10.0.0.3:7946: i/o timeout" : "";
+    const { self, others, ...facts } = factsOf(NAMES, "a", { tcp });
+    const delayed = (report: AgentReport): AgentReport => ({
+      ...report,
+      checks: report.checks.map((check) => check.to === "c" ? { ...check, udpMs } : check),
+    });
+    return codes(diagnose({ ...facts, self: delayed(self), others: others.map(delayed) }));
+  };
+  for (const udpMs of [1, 135, 300]) deepEqual(codesWith(udpMs), ["files-exhausted c"], `${udpMs} ms`);
+  deepEqual(codesWith(600), ["process-stuck c", "network-slow c"]);
+});
+
 Deno.test("diagnose() tells a limit of UDP from a wrong MTU and from blocked UDP", () => {
   const passes = { b: 0, d: 100, e: 576, f: 1_200 } as Readonly<Record<string, number>>;
   const udp = (from: string, to: string) => from === "c" ? passes[to] ?? 1_400 : 1_400;
