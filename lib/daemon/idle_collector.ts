@@ -33,13 +33,12 @@ export class IdleCollector {
   readonly #platform: CollectorPlatform;
   readonly #timer: Timer = new Timer(() => this.#onTimer());
   #cpuMs = 0;
-  /** The lowest memory of the process since the last requested collection, or since the start. */
-  #keptBytes: number;
+  /** The lowest memory of the process since the last requested collection. The first one frees the garbage of the start. */
+  #keptBytes = 0;
 
   /** Starts the timer. */
   constructor(platform: CollectorPlatform) {
     this.#platform = platform;
-    this.#keptBytes = platform.memoryUsage().residentBytes;
     this.#wait();
   }
 

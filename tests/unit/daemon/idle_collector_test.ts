@@ -33,10 +33,22 @@ class FakeProcess {
   }
 }
 
+/** Returns an agent whose first collection is over. */
 function create() {
   const process = new FakeProcess();
-  return { process, collector: new IdleCollector(process) };
+  const collector = new IdleCollector(process);
+  process.run(8);
+  process.collections = 0;
+  return { process, collector };
 }
+
+Deno.test("IdleCollector collects the garbage of the start once", () => {
+  const process = new FakeProcess();
+  process.residentBytes = 58 * MIB;
+  new IdleCollector(process);
+  for (let i = 0; i < 100; i++) process.run(8);
+  deepEqual(process.collections, 1);
+});
 
 Deno.test("IdleCollector collects once after a burst", () => {
   const { process } = create();
