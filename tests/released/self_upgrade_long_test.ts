@@ -6,10 +6,18 @@ import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts"
 import { allAlive, allPrint, catchingUp, restart, stayAt } from "./deploy_hosts.ts";
 import { testReleased } from "./released.ts";
 
-function upgrading({ directory }: ServiceHost): Record<string, unknown> {
-  return {
-    event_handlers: [{ command: `cat >> ${directory}/ran`, events: ["user:upgrade"], restarts: "agent" }],
-  };
+function upgrading(host: ServiceHost): Record<string, unknown> {
+  const upgrade = { command: `cat >> ${host.directory}/ran`, events: ["user:upgrade"], restarts: "agent" };
+  return { event_handlers: [upgrade, ...catchingUp(host).event_handlers] };
+}
+
+/** The retained values, and the hosts of each version of `deploy`. */
+async function deployments(host: ServiceHost): Promise<unknown> {
+  const lines = (await host.run("deployed", "deploy")).trim().split("\n");
+  return [
+    JSON.parse(await host.run("retained", "-format=json")),
+    lines.map((line) => line.split(/ {2,}/, 3)),
+  ];
 }
 
 /** Does what the package does: when the handler has ended, it restarts the agent with another executable. */
@@ -33,23 +41,33 @@ async function replaceAll(hosts: readonly ServiceHost[], binary: string, payload
   equal(code, 0, stdout + stderr);
   match(stdout, new RegExp(`^Done: ${hosts.length} ok`, "m"));
   await allAlive(hosts);
-  await allPrint(hosts, new RegExp(`^upgrade +${payload} +a, b, c `), "deployed");
+  await allPrint(hosts, new RegExp(`^upgrade +${payload} +a, b, c `), "deployed", "upgrade");
 }
 
 testReleased(
-  "a roll-out upgrades its targets and its leader from 1.4.0, takes them back, and upgrades them again",
+  "a roll-out upgrades a cluster of 1.4.0 and takes it back, and no deployment is lost or runs again",
   ({ ours, theirs }) =>
     withServiceHosts("127.187.0", async (add) => {
       const hosts = ["a", "b", "c"].map(add);
       for (const host of hosts) await host.boot(theirs, upgrading(host));
       await allAlive(hosts);
-      await replaceAll(hosts, ours, "new");
-      await replaceAll(hosts, theirs, "old");
+      await hosts[1]!.run("event", "-retain", "motd", "hello");
+      await hosts[1]!.run("rollout", "-retain", "deploy", "v1");
+      await hosts[1]!.run("rollout", "-node=c", "deploy", "v2");
+      await allPrint(hosts, /^deploy +v2 +c .*\ndeploy +v1 +a, b .*Retained\n$/, "deployed");
+      await allPrint(hosts, /deploy[^]*motd/, "retained");
+      const before = await deployments(hosts[0]!);
+      const replace = async (binary: string, payload: string, ran: string) => {
+        await replaceAll(hosts, binary, payload);
+        await Promise.all([stayAt(hosts.slice(0, 2), `v1 ${ran}`), stayAt(hosts.slice(2), `v1 v2 ${ran}`)]);
+        for (const host of hosts) deepEqual(await deployments(host), before, `${payload}: ${host.name}`);
+      };
+      await replace(ours, "new", "new");
+      await replace(theirs, "old", "new old");
       // This time, the leader is ahead of its targets.
       await restart(hosts[0]!, ours, upgrading(hosts[0]!));
       await allAlive(hosts);
-      await replaceAll(hosts, ours, "again");
-      for (const host of hosts) equal(await host.ran(), "new old again", host.name);
+      await replace(ours, "again", "new old again");
     }),
   RELEASES["1.4.0"],
 );
