@@ -28,9 +28,18 @@ has_terminal() {
   (: </dev/tty) 2>/dev/null
 }
 
-# A B: succeeds if the version A is lower than B.
+has_unit() {
+  [ -n "$(systemctl list-unit-files --no-legend "$1" 2>/dev/null)" ]
+}
+
+# A B: succeeds if both files exist, and are equal. Small systems lack cmp.
+are_equal() {
+  [ -e "$1" ] && [ -e "$2" ] && [ "$(cat "$1")" = "$(cat "$2")" ]
+}
+
+# A B: succeeds if the version A is lower than B. A tilde sorts after a hyphen, so 2.0.0-rc1 is lower than 2.0.0.
 is_lower() {
-  [ "$1" != "$2" ] && [ "$(printf '%s\n' "$1" "$2" | sort -t . -k 1,1n -k 2,2n -k 3,3n | head -n 1)" = "$1" ]
+  [ "$1" != "$2" ] && [ "$(printf '%s~\n' "$1" "$2" | LC_ALL=C sort -t . -k 1,1n -k 2,2n -k 3,3n | head -n 1)" = "$1~" ]
 }
 
 # Sets $system and $processor to the words in the names of archives, and $rpm_processor.
@@ -105,17 +114,17 @@ fetch() {
 }
 
 install_deb() {
-  package=serf_$(echo "$version" | sed 's/-/~/')_$processor.deb
+  package=serf_${version}_$processor.deb
   fetch "$package"
   # Just after the first boot, automatic upgrades often hold the lock.
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq -o DPkg::Lock::Timeout=300 \
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --reinstall -o DPkg::Lock::Timeout=300 \
     -o Dpkg::Options::=--force-confold "$work/$package"
 }
 
 install_rpm() {
-  package=serf-$(echo "$version" | sed 's/-/~/')-1.$rpm_processor.rpm
+  package=serf-$version-1.$rpm_processor.rpm
   fetch "$package"
-  rpm --upgrade "$work/$package"
+  rpm --upgrade --replacepkgs "$work/$package"
 }
 
 install_archive() {
@@ -140,7 +149,7 @@ install_archive() {
 install_service() {
   add_accounts
   mkdir -p /etc/serf
-  had_unit=$(systemctl list-unit-files --no-legend serf.service 2>/dev/null) || had_unit=
+  had_unit=$(has_unit serf.service && echo yes) || true
   for unit in serf.service serf@.service; do install_unit "$1/$unit" "/etc/systemd/system/$unit"; done
   if [ -d /etc/needrestart/conf.d ]; then install -m 644 "$1/needrestart.conf" /etc/needrestart/conf.d/serf.conf; fi
   # Without a unit, an agent that was there before is started in another way, and has the ports.
@@ -154,23 +163,32 @@ install_service() {
   [ -n "$running" ] || echo "serf: The service does not run. If you start the agent in another way, restart it."
 }
 
-# SOURCE TARGET. A unit that the administrator has written stays.
+# SOURCE TARGET. TARGET.dist is the unit of the version that this script has installed last. A unit that differs from
+# it can have changes of the administrator, such as another user, so it stays.
 install_unit() {
-  own=$(systemctl cat "${2##*/}" 2>/dev/null) || own=
-  if [ -n "$own" ] && ! echo "$own" | grep -q '^Description=Serf agent\(:\| of the cluster\)'; then
-    echo "serf: ${2##*/} is your own unit, and was not changed."
-    return
-  fi
+  name=${2##*/}
   sed "s|/usr/bin/serf|$serf|g" "$1" >"$work/unit"
-  if [ -e "$2" ] && [ "$(cat "$2")" != "$(cat "$work/unit")" ]; then
-    cp -p "$2" "$2.old"
-    echo "serf: The earlier unit is now $2.old. Put changes of your own into a drop-in: systemctl edit ${2##*/}"
+  if ! has_unit "$name" || are_equal "$2" "$2.dist"; then
+    install -m 644 "$work/unit" "$2"
+  elif ! are_equal "$2" "$work/unit"; then
+    echo "serf: $name can have changes of your own, so it was not replaced. Compare it with $2.dist."
   fi
-  install -m 644 "$work/unit" "$2"
+  install -m 644 "$work/unit" "$2.dist"
+}
+
+# Succeeds if the executable was only copied to this host, or if its installation was interrupted.
+lacks_service() {
+  has systemctl && ! { getent passwd _serf >/dev/null && has_unit serf.service; }
+}
+
+warn_of_old_systemd() {
+  systemd=$(systemctl --version 2>/dev/null | sed -n '1s/^systemd \([0-9][0-9]*\).*/\1/p')
+  [ "${systemd:-244}" -ge 244 ] ||
+    echo "serf: With systemd $systemd, the agent leaves its cluster at each restart. The service needs systemd 244." >&2
 }
 
 install_serf() {
-  if [ "$present_version" = "$version" ] || is_lower "$version" "${present_version:-0}"; then
+  if is_lower "$version" "${present_version:-0}" || { [ "$present_version" = "$version" ] && ! lacks_service; }; then
     serf=$present
     echo "serf: Version $present_version is installed already."
     return
@@ -193,17 +211,22 @@ choose_input() {
   input=/dev/tty
 }
 
+fail_set_up() {
+  fail "The setup was not completed. Repeat this command, which also enables the service"
+}
+
 # Runs `serf init`, and starts the service that it names.
 set_up() {
   has_systemd=$([ -d /run/systemd/system ] && echo yes) || true
+  trap fail_set_up HUP INT TERM
   # The installation has started this agent without a key.
   if [ -n "$has_systemd" ] && [ -z "$present" ]; then systemctl --quiet disable --now serf.service; fi
-  status=0
-  if [ -z "$input" ]; then "$serf" init "$@"; else "$serf" init "$@" <"$input"; fi >"$work/output" || status=$?
+  if [ -z "$input" ]; then "$serf" init "$@"; else "$serf" init "$@" <"$input"; fi >"$work/output" ||
+    { cat "$work/output" && fail_set_up; }
   unit=$(sed -n 's/.*: systemctl .* \(serf[@a-z0-9_-]*\)$/\1/p' "$work/output" | head -n 1)
-  if [ "$status" != 0 ] || [ -z "$unit" ] || [ -z "$has_systemd" ]; then
+  if [ -z "$unit" ] || [ -z "$has_systemd" ]; then
     cat "$work/output"
-    exit "$status"
+    return
   fi
   grep -v ': systemctl .* serf[@a-z0-9_-]*$' "$work/output"
   systemctl --quiet enable "$unit"
@@ -229,5 +252,6 @@ trap 'exit 1' HUP INT TERM
 (umask 077 && : >"$work/output")
 chmod 755 "$work"
 install_serf </dev/null
+warn_of_old_systemd
 if [ $# -gt 0 ]; then set_up "$@"; fi
 }

@@ -15,7 +15,7 @@ const CONTROL_FILES = ["control", "conffiles", "postinst", "prerm", "postrm"];
 /** The file name of the package, such as `serf_1.0.0_amd64.deb`; undefined if Debian does not run on the target. */
 export function packageName(release: string, target: string): string | undefined {
   const architecture = ARCHITECTURES[target];
-  return architecture === undefined ? undefined : `serf_${packageVersion(release)}_${architecture}.deb`;
+  return architecture === undefined ? undefined : `serf_${release}_${architecture}.deb`;
 }
 
 /**

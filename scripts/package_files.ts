@@ -24,7 +24,10 @@ export const DOCUMENTATION = "usr/share/doc/serf";
 /** 1980-01-01, in seconds since the epoch. All files have this time, so that equal contents give equal packages. */
 export const TIME = "315532800";
 
-/** Converts `1.1.0-rc1` to `1.1.0~rc1`, which dpkg and rpm sort before `1.1.0`. */
+/**
+ * Converts `1.1.0-rc1` to `1.1.0~rc1`, which dpkg and rpm sort before `1.1.0`. The names of the packages' files keep the
+ * hyphen, because GitHub renames a file with a tilde.
+ */
 export function packageVersion(release: string): string {
   return release.replace("-", "~");
 }

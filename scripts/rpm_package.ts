@@ -19,9 +19,7 @@ const PLACES: Readonly<Record<string, string>> = {
 
 /** Such as `serf-1.5.0-1.x86_64.rpm`; undefined if the target is not Linux. */
 export function rpmName(release: string, target: string): string | undefined {
-  return target.includes("linux")
-    ? `serf-${packageVersion(release)}-1.${processorOf(target)}.rpm`
-    : undefined;
+  return target.includes("linux") ? `serf-${release}-1.${processorOf(target)}.rpm` : undefined;
 }
 
 function processorOf(target: string): string {
@@ -49,6 +47,7 @@ export async function packRpm(
     const macros = [
       `_topdir ${directory}`,
       `_binary_payload ${compression === "xz" ? "w1.xzdio" : "w0.gzdio"}`,
+      "_rpmfilename serf.rpm",
       "_buildhost localhost",
       "use_source_date_epoch_as_buildtime 1",
       "clamp_mtime_to_source_date_epoch 1",
@@ -63,7 +62,7 @@ export async function packRpm(
         throw new BuildError("an RPM package needs rpmbuild: install the package rpm", { cause });
       });
     if (!outcome.ok) throw new BuildError(`rpmbuild failed:\n${outcome.text}`);
-    return await Deno.readFile(`${directory}/RPMS/${processorOf(target)}/${rpmName(release, target)}`);
+    return await Deno.readFile(`${directory}/RPMS/serf.rpm`);
   } finally {
     await Deno.remove(directory, { recursive: true });
   }

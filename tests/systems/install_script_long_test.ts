@@ -5,7 +5,7 @@ import { installScript } from "../../scripts/install_script.ts";
 import { archiveNames, packRelease, readReleaseFiles, sumsOf } from "../../scripts/release_archive.ts";
 import { releasedSerf, releasedSources, RELEASES } from "../../scripts/released.ts";
 import { ROOT } from "../../scripts/root.ts";
-import { equal, match, notEqual } from "../support/assert.ts";
+import { deepEqual, equal, match, notEqual } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
@@ -19,6 +19,7 @@ const SCRIPT = "/shared/release/install.sh";
 /** Without a terminal, as in cloud-init. */
 const PIPED = `cat ${SCRIPT} | setsid --wait sh -s --`;
 const AGENT = "systemctl show -P InvocationID serf";
+const KEY = btoa("sixteen bytes ok");
 const [FIRST, FURTHER] = codeBlocks(await readDocument("docs/service.md"))[0]!.text.split("\n");
 
 testServices("install.sh makes members from nothing, and upgrades in each way", 2, async (hosts, shared) => {
@@ -36,6 +37,9 @@ testServices("install.sh makes members from nothing, and upgrades in each way", 
   await upgradesPackage(two, shared);
   await upgradesInPlace(two, shared);
   await replacesHashicorp(two);
+  await completesCopy(two);
+  await ordersVersions(two);
+  await usesUsrBin(two);
   await usesOptBin(two);
   await usesRpm(two, shared);
 });
@@ -56,11 +60,13 @@ async function publish(shared: string): Promise<void> {
   await Deno.writeTextFile(`${shared}/release/damaged/serf_${RELEASE}_amd64.deb`, "other bytes");
 }
 
+/** A command that runs install.sh, with a shell script in place of one program. */
+function pretend(program: string, script: string): string {
+  const text = quoted(`#!/bin/sh\n${script}`);
+  return `d=$(mktemp -d); echo ${text} >$d/${program}; chmod +x $d/*; PATH=$d:$PATH sh ${SCRIPT}`;
+}
+
 async function refuses(host: BootedDebian): Promise<void> {
-  const pretend = (program: string, script: string) =>
-    `d=$(mktemp -d); echo ${
-      quoted(`#!/bin/sh\n${script}`)
-    } >$d/${program}; chmod +x $d/*; PATH=$d:$PATH sh ${SCRIPT}`;
   const cases = [
     [pretend("getconf", "exit 1"), /such as musl/],
     [pretend("getconf", 'test $1 = LONG_BIT && echo 32 || echo "glibc 2.36"'), /64 bits/],
@@ -84,6 +90,9 @@ async function refuses(host: BootedDebian): Promise<void> {
 async function makesMembers(one: BootedDebian, two: BootedDebian): Promise<void> {
   const output = await one.run(`URL=${URL}; ${FIRST}`);
   match(output, /^serf: The service serf runs\.\n$/m);
+  const failed = await two.try(`echo serf2:wrong | sh ${SCRIPT} -join=-`);
+  match(failed.stdout, /^serf: The setup was not completed\. Repeat this command.*\n$/m);
+  equal(failed.code, 1);
   await two.run(atTerminal(`URL=${URL}; ${FURTHER}`, "secret", /^serf2:.*/m.exec(output)![0]));
   await one.untilSucceeds("serf members -status=alive | grep ^two");
   equal(await two.run("systemctl is-enabled serf; dpkg -S /usr/bin/serf"), "enabled\nserf: /usr/bin/serf\n");
@@ -94,6 +103,8 @@ async function makesMembers(one: BootedDebian, two: BootedDebian): Promise<void>
     await two.run(`echo ${secret} | sh ${SCRIPT} -join=-`),
     /is installed already[^]*Nothing was changed/,
   );
+  const oldSystemd = 'test $1 = --version && echo "systemd 239 (239-82.el8)" || exec /usr/bin/systemctl "$@"';
+  match(await two.run(pretend("systemctl", oldSystemd)), /With systemd 239, the agent leaves/);
   equal(await two.run(AGENT), agent);
 }
 
@@ -119,8 +130,10 @@ async function upgradesInPlace(host: BootedDebian, shared: string): Promise<void
     `${shared}/serf.service`,
   );
   await host.run(`set -e; cp /shared/released /usr/local/bin/serf; cp /shared/serf.service /etc/systemd/system
+    sed -i s/^User=_serf/User=root/ /etc/systemd/system/serf.service
     useradd --system _serf; systemctl daemon-reload; systemctl start serf`);
   await checkUpgrade(host);
+  equal(await host.run("ps -o user= -p $(systemctl show -P MainPID serf)"), "root\n");
   await host.run(
     "test ! -e /usr/bin/serf && grep ^ExecStart=/usr/local/bin/serf /etc/systemd/system/serf@.service",
   );
@@ -140,6 +153,45 @@ async function replacesHashicorp(host: BootedDebian): Promise<void> {
 
 const REMOVE = `systemctl stop 'serf*'; find /usr/local/bin /opt /etc/systemd/system -name 'serf*' -delete
   rm -rf /etc/serf* /var/lib/serf*; systemctl daemon-reload`;
+
+/** The README copies the executable, and has no service. */
+async function completesCopy(host: BootedDebian): Promise<void> {
+  await host.run(`set -e; tar -xzf /shared/release/*.tar.gz -C /tmp; cp /tmp/serf_*/serf /usr/local/bin
+    userdel _serf; ${PIPED} -access=group`);
+  equal(await host.run("systemctl is-enabled serf; serf members | cut -c 1-3"), "enabled\ntwo\n");
+
+  // A later version replaces the units that nobody has changed.
+  const unit = "/etc/systemd/system/serf.service";
+  await host.run(`set -e; echo '# earlier' | tee -a ${unit} ${unit}.dist
+    install /shared/released /usr/local/bin/serf; ${PIPED}; ! grep '# earlier' ${unit}`);
+  await host.run(REMOVE);
+}
+
+async function ordersVersions(host: BootedDebian): Promise<void> {
+  const installs = async (present: string, offered: string) => {
+    const { stdout } = await host.try(
+      `printf '#!/bin/sh\\necho ${present}' | install /dev/stdin /usr/local/bin/serf
+      sed "s/^version=.*/version=${offered}/" ${SCRIPT} | SERF_RELEASE_URL=${URL}/missing sh`,
+    );
+    match(stdout, /could not be downloaded|is installed already/);
+    return stdout.includes("could not be downloaded");
+  };
+  const versions = ["1.9.0", "1.10.0-rc1", "1.10.0-rc2", "1.10.0", "1.10.1", "2.0.0"];
+  for (const [index, higher] of versions.slice(1).entries()) {
+    const lower = versions[index]!;
+    deepEqual([await installs(lower, higher), await installs(higher, lower)], [true, false], higher);
+  }
+  await host.run(REMOVE);
+}
+
+/** The host has no package manager, and its configuration has a key already. */
+async function usesUsrBin(host: BootedDebian): Promise<void> {
+  await host.run(`set -e; mkdir /etc/serf; echo '{ "encrypt_key": "${KEY}" }' >/etc/serf/key.json
+    ${pretend("dpkg-query", "exit 1")} -access=open`);
+  equal(await host.run("systemctl is-enabled serf; command -v serf"), "enabled\n/usr/bin/serf\n");
+  match(await host.run("! dpkg -S /usr/bin/serf && serf info"), /encrypted = true/);
+  await host.run(`${REMOVE}; rm /usr/bin/serf`);
+}
 
 async function usesOptBin(host: BootedDebian): Promise<void> {
   await host.run(`mount --bind -o ro /usr /usr && ${PIPED} -cluster=cache -access=group`);

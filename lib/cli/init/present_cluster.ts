@@ -20,6 +20,8 @@ import { adviseOnToken, connectToAgent, isAbsence } from "../rpc_options.ts";
 export interface PresentKeys {
   /** Where the host has them, for messages. */
   readonly source: string;
+  /** True if the running agent has them. It may not have read the keys in its files yet. */
+  readonly areInUse?: true;
   /** Empty if the agent does not tell them, as HashiCorp's. */
   readonly fingerprints: readonly string[];
 }
@@ -72,7 +74,7 @@ async function askForKeys(
 ): Promise<PresentKeys | undefined> {
   const [stats, members] = await Promise.all([client.stats(), client.members()]);
   if (stats.get("serf")?.get("encrypted") === "true") {
-    return { source, fingerprints: await client.report().then(({ keys }) => keys, () => []) };
+    return { source, areInUse: true, fingerprints: await client.report().then(({ keys }) => keys, () => []) };
   }
   if (members.filter(({ status }) => status !== "left").length <= 1) return undefined;
   throw inOpenCluster(`${source} has other members`, leave);

@@ -165,7 +165,7 @@ class SetUp {
   }
 
   /** Changes nothing on a host that has a key, except who may use its agent. */
-  async #keep({ source, fingerprints }: PresentKeys, present: ConfigValues): Promise<void> {
+  async #keep({ source, areInUse, fingerprints }: PresentKeys, present: ConfigValues): Promise<void> {
     const { config, keyring, snapshot, restartCommand, printCommand } = this.#places;
     const invitation = this.#invitation;
     const wanted = invitation && attempt(() => keyFingerprint(decodeGoBase64(invitation.key)));
@@ -199,7 +199,7 @@ class SetUp {
     this.#report.say(
       `This host has ${invitation === undefined ? "a" : "this"} key in ${source}. Nothing was changed.`,
     );
-    if (source === keyring) this.#report.say(`If the agent does not use it yet: ${restartCommand}`);
+    if (!areInUse) this.#report.say(`If the agent does not use it yet: ${restartCommand}`);
     if (invitation === undefined) this.#report.say(`'${printCommand}' prints the secret for further hosts.`);
   }
 

@@ -233,10 +233,10 @@ function dpkgDeb(...args: string[]): string {
   return new TextDecoder().decode(new Deno.Command("dpkg-deb", { args }).outputSync().stdout);
 }
 
-Deno.test("packageName() uses Debian's names of architectures, and its order of versions", () => {
+Deno.test("packageName() uses Debian's names of architectures, and no tilde", () => {
   deepEqual(TARGETS.map((target) => packageName("1.2.0-rc1", target)), [
-    "serf_1.2.0~rc1_amd64.deb",
-    "serf_1.2.0~rc1_arm64.deb",
+    "serf_1.2.0-rc1_amd64.deb",
+    "serf_1.2.0-rc1_arm64.deb",
     ...[undefined, undefined, undefined, undefined],
   ]);
 });
