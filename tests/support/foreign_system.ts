@@ -79,12 +79,17 @@ export async function foreignSerf(system: ForeignSystem, directory: string): Pro
   return file;
 }
 
-/** @returns a shell command that runs `command` and its arguments in the Debian system. */
+/**
+ * Each command has process ids of its own, so it needs a server of wine of its own, whose socket is in /run/user/0. A
+ * shared server would send its signals to the wrong processes.
+ * @returns a shell command that runs `command` and its arguments in the Debian system.
+ */
 function inDebian(command: string): string {
   return `export PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root DENO_DIR=/tmp/deno NO_COLOR=1
 exec unshare --mount --pid --fork --kill-child sh -c '
   root=$1 && shift &&
   mount --rbind /dev "$root/dev" && mount -t proc proc "$root/proc" &&
+  mkdir -p "$root/run/user" && mount -t tmpfs tmpfs "$root/run/user" && mkdir -m 700 "$root/run/user/0" &&
   exec chroot "$root" ${command} "$@"
 ' serf "${DEBIAN_ROOT}"`;
 }

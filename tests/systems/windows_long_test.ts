@@ -1,66 +1,144 @@
-/** `serf init`, the steps of the README and handlers with quotes on Windows, under an emulator. */
-import { eventually, runCommand } from "../../lab/agents.ts";
-import { equal, match, ok } from "../support/assert.ts";
+/** `serf init`, and the steps of the README, on two Windows hosts under an emulator. */
+import { runCommand } from "../../lab/agents.ts";
+import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { DEBIAN_ROOT, foreignSerf, WINDOWS } from "../support/foreign_system.ts";
 import { RunningChild } from "../support/running_child.ts";
-import { OURS } from "../../lab/binaries.ts";
 
 const LIMIT_MS = 300_000;
-const RPC = "-rpc-addr=127.16.3.1:7373";
+const SCRIPTS = {
+  "deploy.cmd": [
+    "@echo off",
+    "set /p version=",
+    'copy /y "%SERF_FILES%\\page" "%~dp0page" >nul',
+    'echo %~1>"%~dp0argument"',
+    "echo installed %version%",
+  ],
+  "check.cmd": ["@echo off", 'set /p page=<"%~dp0page"', 'if not "%page%"=="hello" exit 1'],
+};
+
+/** A directory stands for a host. */
+class Host {
+  /** The directory as Windows sees it. */
+  readonly directory: string;
+  agent: RunningChild | undefined;
+
+  constructor(readonly serf: string, readonly folder: string, readonly address: string) {
+    this.directory = `Z:${folder.slice(DEBIAN_ROOT!.length).replaceAll("/", "\\")}`;
+  }
+
+  /** @returns the output of `serf init`. */
+  async setUp(...flags: string[]): Promise<string> {
+    const { serf, folder, directory, address } = this;
+    await Deno.mkdir(folder);
+    for (const [name, lines] of Object.entries(SCRIPTS)) {
+      await Deno.writeTextFile(`${folder}/${name}`, `${lines.join("\r\n")}\r\n`);
+    }
+    const config = {
+      bind: address,
+      checks: [{ name: "web", command: `"${directory}\\check.cmd"`, interval: "1s", tags: { web: "80" } }],
+      event_handlers: [{
+        command: `"${directory}\\deploy.cmd" "two words"`,
+        events: ["user:deploy"],
+        files: true,
+      }],
+    };
+    await Deno.writeTextFile(`${folder}/web.json`, JSON.stringify(config));
+    const args = [
+      "init",
+      `-dir=${directory}`,
+      `-node=${folder.split("/").at(-1)}`,
+      `-rpc-addr=${address}:7373`,
+    ];
+    const { code, stdout, stderr } = await runCommand(serf, [...args, ...flags], { timeoutMs: LIMIT_MS });
+    equal(code, 0, stdout + stderr);
+    return stdout + stderr;
+  }
+
+  async start(): Promise<void> {
+    const args = ["agent", "-config-dir", this.directory, `-rpc-addr=${this.address}:7373`];
+    this.agent = new RunningChild(this.serf, args, "/");
+    ok(
+      await this.agent.until("Log data will now stream in", LIMIT_MS),
+      this.agent.stdout + this.agent.stderr,
+    );
+  }
+
+  async expect(code: number, text: RegExp, command: string, ...args: string[]): Promise<void> {
+    const rpc = `-rpc-addr=${this.address}:7373`;
+    const result = await runCommand(this.serf, [command, rpc, ...args], { timeoutMs: LIMIT_MS });
+    match(result.stdout, text, result.stdout + result.stderr + this.agent!.stdout);
+    equal(result.code, code);
+  }
+
+  read(name: string): Promise<string> {
+    return Deno.readTextFile(`${this.folder}/${name}`);
+  }
+}
 
 Deno.test({
-  name: "on Windows, serf init sets up an agent that deploys with a handler in a folder with a space",
-  ignore: OURS === undefined || DEBIAN_ROOT === undefined,
+  name: "on Windows, hosts from serf init deploy a file with a handler in a folder with a space, and go back",
+  ignore: DEBIAN_ROOT === undefined,
   fn: async () => {
     const outside = await Deno.makeTempDir({ prefix: "serf-systems-" });
     const folder = await Deno.makeTempDir({ dir: `${DEBIAN_ROOT}/tmp`, prefix: "my app " });
+    const serf = await foreignSerf(WINDOWS, outside);
+    const one = new Host(serf, `${folder}/one`, "127.16.3.1");
+    const two = new Host(serf, `${folder}/two`, "127.16.3.2");
     try {
-      await deploy(await foreignSerf(WINDOWS, outside), folder);
+      await makeCluster(one, two);
+      await deploy(one, two);
     } finally {
+      for (const { agent } of [two, one]) await agent?.kill();
       for (const path of [outside, folder]) await Deno.remove(path, { recursive: true });
     }
   },
 });
 
-async function deploy(serf: string, folder: string): Promise<void> {
-  const directory = `Z:${folder.slice(DEBIAN_ROOT!.length).replaceAll("/", "\\")}`;
-  const run = (program: string, ...args: string[]) => runCommand(program, args, { timeoutMs: LIMIT_MS });
-  equal((await run(serf, "init")).stdout, "Name a directory for the agent's files with -dir\n");
-  const { code, stdout, stderr } = await run(serf, "init", `-dir=${directory}\\one`, "-advertise=127.16.3.1");
-  equal(code, 0, stdout + stderr);
-  ok(stdout.includes(`Start the agent: serf agent -config-dir "${directory}\\one"\n`), stdout);
-  ok(!/sudo|systemctl|service/.test(stdout + stderr), stdout + stderr);
+async function makeCluster(one: Host, two: Host): Promise<void> {
+  const refused = await runCommand(one.serf, ["init"], { timeoutMs: LIMIT_MS });
+  equal(refused.stdout, "Name a directory for the agent's files with -dir\n");
+  const output = await one.setUp();
+  ok(output.includes(`Start the agent: serf agent -config-dir "${one.directory}"\n`), output);
+  ok(!/sudo|systemctl|service/.test(output), output);
+  await one.start();
+  await Deno.writeTextFile(`${one.folder}/secret`, `${/^serf\d:.*/m.exec(output)![0]}\r\n`);
+  await two.setUp(`-join=${one.directory}\\secret`);
+  await two.start();
+  await two.expect(0, /encrypted = true/, "info");
+}
 
-  await Deno.writeTextFile(
-    `${folder}/deploy.cmd`,
-    '@echo off\r\nset /p version=\r\necho %~1 %version%>"%~dp0version"\r\n',
+async function deploy(one: Host, two: Host): Promise<void> {
+  const file = `-file=page=${one.directory}\\new`;
+  await Deno.writeTextFile(`${one.folder}/new`, "hello\r\n");
+  await one.expect(
+    0,
+    /^two +ok .* installed v1$[^]*^Done: 2 ok/m,
+    "rollout",
+    "-observe=1s",
+    file,
+    "deploy",
+    "v1",
   );
-  const config = {
-    checks: [{ name: "web", command: `type "${directory}\\version"`, interval: "1s", tags: { web: "80" } }],
-    event_handlers: [{
-      command: `"${directory}\\deploy.cmd" "two words"`,
-      events: ["user:deploy"],
-      retained: true,
-    }],
-  };
-  await Deno.writeTextFile(`${folder}/one/web.json`, JSON.stringify(config));
-  const agent = new RunningChild(
-    serf,
-    ["agent", "-config-dir", `${directory}\\one`, "-bind=127.16.3.1", RPC],
-    "/",
+  equal(await two.read("argument"), "two words\r\n");
+  await one.expect(0, /^web +2 of 2/m, "services");
+
+  await Deno.writeTextFile(`${one.folder}/new`, "oops\r\n");
+  await one.expect(
+    1,
+    /^two +FAILED .* the check 'web' fails/m,
+    "rollout",
+    "-check-timeout=10s",
+    file,
+    "deploy",
+    "v2",
   );
-  try {
-    ok(await agent.until("Log data will now stream in", LIMIT_MS), agent.stdout + agent.stderr);
-    const rollout = await run(OURS!, "rollout", RPC, "-retain", "-observe=0", "deploy", "v1");
-    equal(rollout.code, 0, rollout.stdout + agent.stdout);
-    match(await Deno.readTextFile(`${folder}/version`), /^two words v1\s*$/);
-    await eventually(
-      "the check passes",
-      LIMIT_MS,
-      async () => (await run(OURS!, "members", RPC)).stdout.includes("web=80"),
-    );
-    match((await run(OURS!, "info", RPC)).stdout, /encrypted = true/);
-  } finally {
-    await agent.kill();
-  }
+  await one.expect(1, /The check `web` has failed on two/, "doctor");
+
+  // The records and the files must survive a restart.
+  await two.expect(0, /^Graceful leave complete/, "leave");
+  await two.agent!.ended();
+  await two.start();
+  await two.expect(0, /^Done: 1 ok, 1 skipped/m, "rollback", "-observe=1s", "deploy");
+  deepEqual([await one.read("page"), await two.read("page")], ["hello\r\n", "hello\r\n"]);
+  await one.expect(0, /^deploy +v1 +one, two /, "deployed");
 }

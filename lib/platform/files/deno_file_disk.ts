@@ -5,6 +5,7 @@ import { systemErrorText } from "../go_errors.ts";
 import type { FileDisk, NewFile } from "./file_ports.ts";
 import { writeAll } from "./file_writing.ts";
 import { ownDirectory } from "./new_files.ts";
+import { absolutePath } from "./working_directory.ts";
 
 const DIRECTORY_MODE = 0o700;
 const FILE_MODE = 0o600;
@@ -78,7 +79,8 @@ export class DenoFileDisk implements FileDisk {
   }
 
   async create(directory: string, name: string): Promise<NewFile> {
-    const path = `${await this.#ensureDirectory()}/${directory}`;
+    // Handlers get this path, and the commands of Windows take a slash for the start of an option.
+    const path = absolutePath(`${await this.#ensureDirectory()}/${directory}`);
     const explain = (error: unknown) => Promise.reject(pathError("write", `${path}/${name}`, error));
     await Deno.mkdir(path, { recursive: true, mode: DIRECTORY_MODE }).catch(explain);
     const options = { write: true, create: true, truncate: true, mode: FILE_MODE };

@@ -29,6 +29,8 @@ export async function createNewFile({ path, text, mode, user }: NewFile): Promis
 export async function ownDirectory(path: string, mode: number): Promise<void> {
   const directory = await followLinks(Deno, path);
   await withUsualUmask(() => Deno.mkdir(directory, { recursive: true, mode }));
+  // Windows has neither user ids nor modes. A directory inherits the access rules of its parent.
+  if (Deno.build.os === "windows") return;
   const found = await Deno.lstat(directory);
   if (found.uid !== Deno.uid() || (found.mode! & WRITABLE_BY_OTHERS) !== 0) {
     throw new Error(
