@@ -141,4 +141,7 @@ async function deploy(one: Host, two: Host): Promise<void> {
   await two.expect(0, /^Done: 1 ok, 1 skipped/m, "rollback", "-observe=1s", "deploy");
   deepEqual([await one.read("page"), await two.read("page")], ["hello\r\n", "hello\r\n"]);
   await one.expect(0, /^deploy +v1 +one, two /, "deployed");
+
+  const device = `-file=nul=${one.directory}\\new`;
+  await one.expect(1, /Windows allows no file with the name 'nul'/, "rollout", device, "deploy", "v3");
 }

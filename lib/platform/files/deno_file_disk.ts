@@ -9,6 +9,8 @@ import { absolutePath } from "./working_directory.ts";
 
 const DIRECTORY_MODE = 0o700;
 const FILE_MODE = 0o600;
+/** Matches the names that Windows takes for a device, or whose last dot it drops. */
+const SPECIAL_ON_WINDOWS = /^(?:con|prn|aux|nul|com\d|lpt\d)(?:\.|$)|\.$/i;
 
 export class DenoFileDisk implements FileDisk {
   readonly #isTemporary: boolean;
@@ -79,6 +81,11 @@ export class DenoFileDisk implements FileDisk {
   }
 
   async create(directory: string, name: string): Promise<NewFile> {
+    if (Deno.build.os === "windows" && SPECIAL_ON_WINDOWS.test(name)) {
+      throw new Error(
+        `Windows allows no file with the name '${name}'. Write -file=NAME=PATH with another name`,
+      );
+    }
     // Handlers get this path, and the commands of Windows take a slash for the start of an option.
     const path = absolutePath(`${await this.#ensureDirectory()}/${directory}`);
     const explain = (error: unknown) => Promise.reject(pathError("write", `${path}/${name}`, error));

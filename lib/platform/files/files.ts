@@ -71,7 +71,7 @@ export interface Files {
   /** Changes no file. @throws {Error} if this process could neither open this file for writing nor create it. */
   checkWritable(path: string): Promise<void>;
   /**
-   * Provides a directory in which only this user can write.
+   * Provides a directory in which only this user can write. On Windows, it has the access rules of its parent instead.
    * @param mode of a new directory, whatever the umask is. An existing one keeps its mode and its group.
    * @throws {Error} like {@linkcode readText}, also if another user can write in it.
    */
