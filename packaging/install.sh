@@ -168,7 +168,7 @@ install_service() {
 install_unit() {
   name=${2##*/}
   sed "s|/usr/bin/serf|$serf|g" "$1" >"$work/unit"
-  if ! has_unit "$name" || are_equal "$2" "$2.dist"; then
+  if { [ ! -e "$2" ] && ! has_unit "$name"; } || are_equal "$2" "$2.dist"; then
     install -m 644 "$work/unit" "$2"
   elif ! are_equal "$2" "$work/unit"; then
     echo "serf: $name can have changes of your own, so it was not replaced. Compare it with $2.dist."
@@ -176,7 +176,7 @@ install_unit() {
   install -m 644 "$work/unit" "$2.dist"
 }
 
-# Succeeds if the executable was only copied to this host, or if its installation was interrupted.
+# Succeeds if the executable is on this host without its service, for example because it was only copied.
 lacks_service() {
   has systemctl && ! { getent passwd _serf >/dev/null && has_unit serf.service; }
 }
@@ -212,7 +212,7 @@ choose_input() {
 }
 
 fail_set_up() {
-  fail "The setup was not completed. Repeat this command, which also enables the service"
+  fail "The setup was not completed${has_systemd:+, so no service was enabled}. Correct the cause, and repeat this command"
 }
 
 # Runs `serf init`, and starts the service that it names.
@@ -229,8 +229,11 @@ set_up() {
     return
   fi
   grep -v ': systemctl .* serf[@a-z0-9_-]*$' "$work/output"
-  systemctl --quiet enable "$unit"
+  systemctl cat "$unit" | grep -q /etc/serf ||
+    fail "Your unit $unit.service would run without the key. Give its agent -config-dir=/etc/$unit, and restart it"
   if grep -q '^Wrote ' "$work/output"; then systemctl restart "$unit"; else systemctl start "$unit"; fi
+  # If an agent that is started in another way has the ports, the start has failed, and the unit must stay disabled.
+  systemctl --quiet enable "$unit"
   echo "serf: The service $unit runs."
 }
 

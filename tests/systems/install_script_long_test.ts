@@ -91,7 +91,7 @@ async function makesMembers(one: BootedDebian, two: BootedDebian): Promise<void>
   const output = await one.run(`URL=${URL}; ${FIRST}`);
   match(output, /^serf: The service serf runs\.\n$/m);
   const failed = await two.try(`echo serf2:wrong | sh ${SCRIPT} -join=-`);
-  match(failed.stdout, /^serf: The setup was not completed\. Repeat this command.*\n$/m);
+  match(failed.stdout, /^serf: The setup was not completed, so no service was enabled\..*\n$/m);
   equal(failed.code, 1);
   await two.run(atTerminal(`URL=${URL}; ${FURTHER}`, "secret", /^serf2:.*/m.exec(output)![0]));
   await one.untilSucceeds("serf members -status=alive | grep ^two");
@@ -148,6 +148,9 @@ async function replacesHashicorp(host: BootedDebian): Promise<void> {
   await host.run(`cmp /shared/hashicorp-serf /usr/local/bin/serf && ${PIPED} --replace`);
   await host.untilSucceeds(`serf status | grep -F ${RELEASE}`);
   equal(await host.run("cat /etc/systemd/system/serf.service"), unit);
+  const keyless = await host.try(`${PIPED} -access=group`);
+  match(keyless.stdout, /^serf: Your unit serf\.service would run without the key\..*\n$/m);
+  equal(keyless.code, 1);
   await host.run(REMOVE);
 }
 
@@ -163,7 +166,7 @@ async function completesCopy(host: BootedDebian): Promise<void> {
   // A later version replaces the units that nobody has changed.
   const unit = "/etc/systemd/system/serf.service";
   await host.run(`set -e; echo '# earlier' | tee -a ${unit} ${unit}.dist
-    install /shared/released /usr/local/bin/serf; ${PIPED}; ! grep '# earlier' ${unit}`);
+    install /shared/released /usr/local/bin/serf; ${PIPED}; cmp ${unit} ${unit}.dist; ! grep '# earlier' ${unit}`);
   await host.run(REMOVE);
 }
 
