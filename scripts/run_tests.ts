@@ -8,8 +8,9 @@
  * `--full` adds the files `*_long_test.ts` of the folders. `--jobs` is the number of files at a time. With `--jobs 1`,
  * the default, the tests use this machine's network. With `--host-network` they do so for any number of jobs: this is for
  * tests that download packages, and give their hosts networks of their own. Files start in the order of the arguments, so
- * name a long one before its folder. No file runs twice, also not after a failure. The output of failed files comes last,
- * and then the commands that repeat the failed tests. `--filter` selects the tests whose names contain the text.
+ * name a long one before its folder. No file runs twice, also not after a failure. At the end, the script prints the
+ * output of the failed files, and a command to repeat each failed test. With `--filter`, it runs a test only if the
+ * test's name contains the text.
  */
 import { parseArgs } from "node:util";
 import { sleep } from "../lab/waiting.ts";

@@ -11,7 +11,10 @@ const PATIENCE_MS = 600_000;
 const FINDINGS_MAX = 16;
 const EVIDENCE_MAX = 8;
 
-/** Reports each name whose hosts have different versions. It skips names with a running or recent roll-out. */
+/**
+ * Returns a finding for each deployment that has different versions on different hosts. It skips a deployment during a
+ * roll-out, and for a short time afterwards.
+ */
 export function versionsDiffer(
   { deployments, rollouts }: Pick<Deployed, "deployments" | "rollouts">,
 ): Finding[] {

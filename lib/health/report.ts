@@ -47,7 +47,7 @@ export const MEMBER = objectOf({
   copies: described(listOf(SERVICE_COPY), "The copies of its services. Missing if it cannot report them."),
   failedRuns: described(
     listOf(TEXT),
-    "The retained names whose last run on this member has failed. If there are too many for gossip, the list has only an empty name. Missing if no run has failed.",
+    "Lists a retained name if its last run has failed on this member. If the names do not fit into a gossip message, the list contains one empty string. The field is missing if no run has failed.",
   ),
   /** The version of the Serf protocol that the member uses. */
   protocol: NUMBER,

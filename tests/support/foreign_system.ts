@@ -80,8 +80,8 @@ export async function foreignSerf(system: ForeignSystem, directory: string): Pro
 }
 
 /**
- * Each command has process ids of its own, so it needs a server of wine of its own, whose socket is in /run/user/0. A
- * shared server would send its signals to the wrong processes.
+ * Each command runs in its own PID namespace, so a shared wineserver would send signals to the wrong processes. A private
+ * /run/user/0, where wineserver puts its socket, gives each command its own server.
  * @returns a shell command that runs `command` and its arguments in the Debian system.
  */
 function inDebian(command: string): string {

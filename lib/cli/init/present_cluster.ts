@@ -20,7 +20,7 @@ import { adviseOnToken, connectToAgent, isAbsence } from "../rpc_options.ts";
 export interface PresentKeys {
   /** Where the host has them, for messages. */
   readonly source: string;
-  /** True if the running agent has them. It may not have read the keys in its files yet. */
+  /** True if the running agent has reported these keys. Missing if they come from files, which it may not have read yet. */
   readonly areInUse?: true;
   /** Empty if the agent does not tell them, as HashiCorp's. */
   readonly fingerprints: readonly string[];

@@ -104,7 +104,7 @@ function blockedHost(facts: ReportIndex, name: string, peers: readonly string[])
 export function blockedTcp(facts: ReportIndex): Conclusion {
   const slow = slowestAnswers(facts.tests);
   // On the way to such a slow member, one lost packet is enough for a timeout. So a single failed link proves nothing.
-  const isHalfAsSlow = (name: string) => (slow.get(name) ?? 0) >= PROMPT_MS;
+  const answersLate = (name: string) => (slow.get(name) ?? 0) >= PROMPT_MS;
   // If the whole network is slow, agents give TCP more time. So slowness excuses a timeout only on a link that is slower
   // than those on which connections succeed.
   const connectedMs = median(facts.tests.filter(overTcp).map(({ roundTripMs }) => roundTripMs));
@@ -139,7 +139,7 @@ export function blockedTcp(facts: ReportIndex): Conclusion {
       ...Array.from(inbound.keys(), (name) => acceptsNoTcp(facts, name, !outbound.has(name))),
       ...Array.from(outbound, ([name, peers]) => cannotConnect(facts, name, peers)),
     ],
-    explains: { brokenLinks: rest.filter((link) => !isHalfAsSlow(link.to) && !mayBeOpen(link)) },
+    explains: { brokenLinks: rest.filter((link) => !answersLate(link.to) && !mayBeOpen(link)) },
   };
 }
 

@@ -9,7 +9,7 @@ import { absolutePath } from "./working_directory.ts";
 
 const DIRECTORY_MODE = 0o700;
 const FILE_MODE = 0o600;
-/** Matches the names that Windows takes for a device, or whose last dot it drops. */
+/** Matches the reserved device names of Windows, and names that end with a dot. Windows removes that dot. */
 const SPECIAL_ON_WINDOWS = /^(?:con|prn|aux|nul|com\d|lpt\d)(?:\.|$)|\.$/i;
 
 export class DenoFileDisk implements FileDisk {

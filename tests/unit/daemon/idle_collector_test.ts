@@ -33,7 +33,7 @@ class FakeProcess {
   }
 }
 
-/** Returns an agent whose first collection is over. */
+/** Creates a process and its collector, runs the first collection, and resets the count of collections. */
 function create() {
   const process = new FakeProcess();
   const collector = new IdleCollector(process);
