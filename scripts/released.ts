@@ -12,6 +12,7 @@ export const RELEASES = {
   "1.2.0": "e85d6fe8",
   "1.3.0": "b7d53ae0",
   "1.4.0": "68f3c1d9",
+  "1.5.0": "0a01fadc",
 } as const;
 
 /** The commit of the latest release. */
@@ -44,7 +45,9 @@ async function build(commit: string): Promise<void> {
     await run("tar", ["-xf", "source.tar"], source);
     // All builds share one download of the runtime.
     await Deno.symlink(`${ROOT}/.cache`, `${source}/.cache`);
-    await run(Deno.execPath(), ["run", "--allow-all", "scripts/build.ts"], source);
+    // On a busy machine, the builds of 1.0.0 and 1.1.0 sometimes fail their own test of reproducibility.
+    const compile = () => run(Deno.execPath(), ["task", "build"], source);
+    await compile().catch(compile).catch(compile);
     await Deno.remove(`${source}/.cache`);
     await Deno.chmod(source, 0o755);
     await Deno.rename(source, releasedSources(commit));

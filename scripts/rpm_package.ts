@@ -17,7 +17,7 @@ const PLACES: Readonly<Record<string, string>> = {
   "LICENSE": `${DOCUMENTATION}/LICENSE`,
 };
 
-/** Such as `serf-1.5.0-1.x86_64.rpm`; undefined if the target is not Linux. */
+/** Such as `serf-1.6.0-1.x86_64.rpm`; undefined if the target is not Linux. */
 export function rpmName(release: string, target: string): string | undefined {
   return target.includes("linux") ? `serf-${release}-1.${processorOf(target)}.rpm` : undefined;
 }

@@ -3,19 +3,13 @@ import { type Differences, RUNS } from "../interop/parity/differences.ts";
 import type { AgentCase } from "../interop/parity/start_runner.ts";
 
 export const CORRECTIONS: Differences = {
-  commands: [...RUNS.commands, ["The list of commands has new ones.", /^ {4}rollback +[A-Z].*\n/gm, ""]],
+  commands: [...RUNS.commands],
   starts: [...RUNS.starts],
   records: [...RUNS.records],
 };
 
 /** The help of these flags shows a corrected default. Each entry has the released form, the new form, and the reason. */
-export const CORRECTED_FLAGS: readonly (readonly [before: string, now: string, why: string])[] = [
-  [
-    "-min-healthy=1",
-    "-min-healthy=auto",
-    "The default has a name, because it makes exceptions that the number 1 does not.",
-  ],
-];
+export const CORRECTED_FLAGS: readonly (readonly [before: string, now: string, why: string])[] = [];
 
 /** Agents that start or end otherwise than those of the released version, and the reason. */
 export const CORRECTED_STARTS: readonly (readonly [why: string, agentCase: AgentCase])[] = [];
