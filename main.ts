@@ -1,4 +1,4 @@
-/** The program `serf`, with all commands. The executable has entries of its own: scripts/executable/entries. */
+/** The program `serf`, with all commands. The executable has entries of its own: scripts/build/executable/entries. */
 import { runCli } from "./lib/cli/all_commands.ts";
 import { createPlatform } from "./lib/platform/deno_platform.ts";
 import { runProgram } from "./lib/platform/process/run_program.ts";

@@ -2,7 +2,7 @@
 
 export const RELEASE = "1.6.0";
 
-/** `scripts/executable/parts.ts` replaces this placeholder by the commit. */
+/** `scripts/build/executable/parts.ts` replaces this placeholder by the commit. */
 const COMMIT_STAMP = "@@SERF_COMMIT@@";
 
 /**

@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 /// <reference lib="dom.iterable" />
-/** The dashboard: one page that an operator leaves open. scripts/executable/dashboard.ts builds it as one HTML file. */
+/** The dashboard: one page that an operator leaves open. scripts/build/executable/dashboard.ts builds it as one HTML file. */
 import { render } from "preact";
 import { useCallback, useEffect, useMemo, useState } from "preact/hooks";
 import { printableLine } from "../lib/base/printable.ts";

@@ -80,7 +80,7 @@ export async function outputOf(command: string, args: readonly string[]): Promis
 
 /** Resolves a name to IP literals: see lib/platform/name_lookup.ts. */
 export function resolveHost(host: string): Promise<string[]> {
-  // `await import()` does not work here: scripts/executable/bundle.ts turns the program into scripts, which cannot import
+  // `await import()` does not work here: scripts/build/executable/bundle.ts turns the program into scripts, which cannot import
   // modules.
   return lookUpHost(host, (...query) => process.getBuiltinModule("node:dns").lookup(...query));
 }

@@ -1,4 +1,4 @@
-# scripts/rpm_package.ts fills in the words in capitals, and puts the files into the directory `tree`.
+# scripts/build/rpm_package.ts fills in the words in capitals, and puts the files into the directory `tree`.
 # The program is appended to its runtime, so stripping would destroy it.
 %global __os_install_post %{nil}
 %global debug_package %{nil}

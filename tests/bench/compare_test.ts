@@ -1,11 +1,11 @@
-/** The parts of the benchmark that compares this agent with HashiCorp's (scripts/bench), without agents. */
+/** The parts of the benchmark that compares this agent with HashiCorp's (scripts/measure/bench), without agents. */
 import { nodesOf } from "../support/push_pull_nodes.ts";
-import { encodeMembers } from "../../scripts/bench/inject.ts";
-import { alternate, type Group, measureGroup, type Side } from "../../scripts/bench/meter.ts";
-import { findProgram, parseBenchOptions } from "../../scripts/bench/options.ts";
-import { pingBytes } from "../../scripts/bench/ping_flood.ts";
-import { startResponder } from "../../scripts/bench/responder.ts";
-import { repliesTo } from "../../scripts/bench/responder_answers.ts";
+import { encodeMembers } from "../../scripts/measure/bench/inject.ts";
+import { alternate, type Group, measureGroup, type Side } from "../../scripts/measure/bench/meter.ts";
+import { findProgram, parseBenchOptions } from "../../scripts/measure/bench/options.ts";
+import { pingBytes } from "../../scripts/measure/bench/ping_flood.ts";
+import { startResponder } from "../../scripts/measure/bench/responder.ts";
+import { repliesTo } from "../../scripts/measure/bench/responder_answers.ts";
 import {
   isReached,
   renderAgainstBaseline,
@@ -13,7 +13,7 @@ import {
   renderText,
   type Row,
   toBaseline,
-} from "../../scripts/bench/table.ts";
+} from "../../scripts/measure/bench/table.ts";
 import {
   compressMessage,
   createAck,

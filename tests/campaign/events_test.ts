@@ -27,7 +27,7 @@ for (const { name, older = 0, missed = 0, play } of EDGES) {
 Deno.test("events: 20 random runs keep the promise", () => {
   for (let seed = 1; seed <= 20; seed++) {
     const { breaches, deliveries } = runEvents(seed);
-    deepEqual(breaches, [], `deno run -A scripts/events.ts --seed ${seed}`);
+    deepEqual(breaches, [], `deno run -A scripts/check/events.ts --seed ${seed}`);
     ok(deliveries > 0);
   }
 });

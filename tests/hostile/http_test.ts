@@ -2,8 +2,8 @@
  * Attacks the HTTP server of the compiled agent. During an attack, the agent limits its memory and its connections, and
  * serves other clients. Other members do not report it as failed.
  */
-import { injectMembers } from "../../scripts/bench/inject.ts";
-import { startResponder } from "../../scripts/bench/responder.ts";
+import { injectMembers } from "../../scripts/measure/bench/inject.ts";
+import { startResponder } from "../../scripts/measure/bench/responder.ts";
 import { eventually, type RunningAgent, sleep, withAgents } from "../../lab/agents.ts";
 import { equal, ok } from "../support/assert.ts";
 import { testOurs } from "../../lab/binaries.ts";

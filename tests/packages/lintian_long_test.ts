@@ -2,9 +2,9 @@
 import { runCommand } from "../../lab/agents.ts";
 import { existing, OURS } from "../../lab/binaries.ts";
 import { RELEASE } from "../../lib/version.ts";
-import { packDebian } from "../../scripts/debian_package.ts";
-import { readReleaseFiles } from "../../scripts/release_archive.ts";
-import { ROOT } from "../../scripts/root.ts";
+import { packDebian } from "../../scripts/build/debian_package.ts";
+import { readReleaseFiles } from "../../scripts/build/release_archive.ts";
+import { ROOT } from "../../lab/root.ts";
 import { deepEqual, equal } from "../support/assert.ts";
 import { ENV, inFolder } from "../support/installation.ts";
 

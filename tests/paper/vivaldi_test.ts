@@ -9,7 +9,7 @@
  */
 import { equal, ok } from "../support/assert.ts";
 import { GoRandom } from "../../lab/paper/go_random.ts";
-import { median } from "../../scripts/tables.ts";
+import { median } from "../../scripts/measure/tables.ts";
 import { relativeErrors, seededErrors, TRIALS } from "../../lab/paper/vivaldi_networks.ts";
 
 const SEEDS = Array.from({ length: 21 }, (_, index) => index + 1);

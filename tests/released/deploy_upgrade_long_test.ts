@@ -1,6 +1,6 @@
 /** The records of deployments survive the way from a released version to this one, and back. */
 import { match } from "node:assert/strict";
-import { RELEASES } from "../../scripts/released.ts";
+import { RELEASES } from "../../scripts/check/released.ts";
 import { deepEqual, equal } from "../support/assert.ts";
 import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";
 import { allAlive, allPrint, catchingUp, restart, stayAt } from "./deploy_hosts.ts";

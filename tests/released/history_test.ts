@@ -3,7 +3,7 @@ import { commandAt, eventually, PATIENCE_MS, type RunningAgent, withAgents } fro
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { lostFields } from "./fields.ts";
 import { testReleased, UNMARKED_COMMIT } from "./released.ts";
-import { RELEASED_COMMIT, RELEASES } from "../../scripts/released.ts";
+import { RELEASED_COMMIT, RELEASES } from "../../scripts/check/released.ts";
 
 interface Incident {
   readonly kind: string;

@@ -1,6 +1,6 @@
 /** Describes the types that a library exports as a list of facts, so that two versions can be compared. */
 import ts from "typescript";
-import { LIBRARY, writeDeclarations } from "../../scripts/declarations.ts";
+import { LIBRARY, writeDeclarations } from "../../scripts/build/declarations.ts";
 
 /** The facts of a type below an export are listed down to this depth. Types can contain themselves. */
 const DEPTH_MAX = 6;

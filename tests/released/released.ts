@@ -1,5 +1,5 @@
 /** Registers tests that compare the program with the released version. */
-import { releasedSerf, RELEASES } from "../../scripts/released.ts";
+import { releasedSerf, RELEASES } from "../../scripts/check/released.ts";
 import type { Programs } from "../interop/parity/differences.ts";
 import { existing, OURS } from "../../lab/binaries.ts";
 import { CORRECTIONS } from "./corrections.ts";

@@ -1,6 +1,6 @@
 /** Roll-outs that replace the agents themselves, and rollbacks on hosts of version 1.4.0. */
 import { eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
-import { RELEASES } from "../../scripts/released.ts";
+import { RELEASES } from "../../scripts/check/released.ts";
 import { deepEqual, equal, match } from "../support/assert.ts";
 import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";
 import { allAlive, allPrint, catchingUp, restart, stayAt } from "./deploy_hosts.ts";

@@ -2,7 +2,7 @@
 import { equal, ok } from "./assert.ts";
 import { eventually } from "../../lab/agents.ts";
 import { within } from "../../lib/platform/waiting.ts";
-import { injectMembers } from "../../scripts/bench/inject.ts";
+import { injectMembers } from "../../scripts/measure/bench/inject.ts";
 import { STREAM_LIMIT_MS } from "./hostile_gossip.ts";
 import { MemberProgram, type Runtime, RUNTIMES } from "./member_runtimes.ts";
 import { allowOpenFiles, openFiles } from "./process_facts.ts";

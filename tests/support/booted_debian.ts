@@ -1,5 +1,5 @@
 /**
- * A Debian system with a running systemd and its own network. `scripts/debian_root.sh` creates the folder of the
+ * A Debian system with a running systemd and its own network. `scripts/check/debian_root.sh` creates the folder of the
  * system. All changes are in memory, and are lost when it is disposed of. The system needs root and `systemd-nspawn`
  * (Debian's package `systemd-container`).
  */

@@ -1,5 +1,5 @@
 /** Reads the project's documents for tests. */
-import { ROOT } from "../../scripts/root.ts";
+import { ROOT } from "../../lab/root.ts";
 
 /** All documents for users and developers. */
 export const DOCUMENTS: readonly string[] = [

@@ -2,12 +2,12 @@
  * Runs our program on two emulated systems: Linux arm64 with the emulator qemu, and Windows with the emulator wine.
  * Deno's runtimes for both systems come from npm.
  *
- * Both emulators are installed in a Debian system, which `scripts/debian_root.sh` creates in $DEBIAN_ROOT.
+ * Both emulators are installed in a Debian system, which `scripts/check/debian_root.sh` creates in $DEBIAN_ROOT.
  */
-import { bundle } from "../../scripts/executable/bundle.ts";
-import { packEngine } from "../../scripts/executable/code_cache.ts";
-import { ENTRY } from "../../scripts/executable/file_names.ts";
-import { ROOT } from "../../scripts/root.ts";
+import { bundle } from "../../scripts/build/executable/bundle.ts";
+import { packEngine } from "../../scripts/build/executable/code_cache.ts";
+import { ENTRY } from "../../scripts/build/executable/file_names.ts";
+import { ROOT } from "../../lab/root.ts";
 import { ok } from "./assert.ts";
 import { runCommand } from "../../lab/agents.ts";
 

@@ -1,6 +1,6 @@
 /** Runs tests in Node.js. */
-import { ROOT } from "../../scripts/root.ts";
-import { run } from "../../scripts/executable/run.ts";
+import { ROOT } from "../../lab/root.ts";
+import { run } from "../../scripts/build/executable/run.ts";
 
 /**
  * Runs test files in Node.js. They use only `Deno.test(name, fn)` and the modules of Node.js.

@@ -1,6 +1,6 @@
 /** docs/several-clusters.md on booted hosts, and these clusters after an upgrade, a reboot and a removal. */
 import { RELEASE } from "../../lib/version.ts";
-import { releasedSerf, RELEASES } from "../../scripts/released.ts";
+import { releasedSerf, RELEASES } from "../../scripts/check/released.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";

@@ -4,9 +4,9 @@ import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
 import { OURS, THEIRS } from "../../lab/binaries.ts";
 import { BootedDebian } from "../support/booted_debian.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
-import { packDebian } from "../../scripts/debian_package.ts";
-import { readReleaseFiles } from "../../scripts/release_archive.ts";
-import { ROOT } from "../../scripts/root.ts";
+import { packDebian } from "../../scripts/build/debian_package.ts";
+import { readReleaseFiles } from "../../scripts/build/release_archive.ts";
+import { ROOT } from "../../lab/root.ts";
 import { RELEASE } from "../../lib/version.ts";
 import { downloadPackage } from "./service.ts";
 

@@ -5,10 +5,10 @@ import { ok } from "../support/assert.ts";
 import { OURS, THEIRS } from "../../lab/binaries.ts";
 import { BootedDebian } from "../support/booted_debian.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
-import { packDebian } from "../../scripts/debian_package.ts";
-import { readReleaseFiles } from "../../scripts/release_archive.ts";
-import { releasedSerf, releasedSources, RELEASES } from "../../scripts/released.ts";
-import { ROOT } from "../../scripts/root.ts";
+import { packDebian } from "../../scripts/build/debian_package.ts";
+import { readReleaseFiles } from "../../scripts/build/release_archive.ts";
+import { releasedSerf, releasedSources, RELEASES } from "../../scripts/check/released.ts";
+import { ROOT } from "../../lab/root.ts";
 import { RELEASE } from "../../lib/version.ts";
 
 const TARGET = "x86_64-unknown-linux-gnu";
@@ -63,8 +63,8 @@ export async function packOurs(version: string, path: string): Promise<void> {
 /** Makes the package of a release with that release's own scripts. */
 export async function packReleased(version: keyof typeof RELEASES, path: string): Promise<void> {
   const root = releasedSources(RELEASES[version]);
-  const { packDebian } = await import(`file://${root}/scripts/debian_package.ts`);
-  const { readReleaseFiles } = await import(`file://${root}/scripts/release_archive.ts`);
+  const { packDebian } = await import(`file://${root}/scripts/build/debian_package.ts`);
+  const { readReleaseFiles } = await import(`file://${root}/scripts/build/release_archive.ts`);
   const files = await readReleaseFiles(root, TARGET, releasedSerf(RELEASES[version]));
   await Deno.writeFile(path, await packDebian(root, version, TARGET, files));
 }

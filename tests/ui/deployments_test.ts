@@ -6,7 +6,7 @@ import { exampleCluster, type ExampleSource } from "../../lab/dashboard/example_
 import { exampleRollout } from "../../lab/dashboard/example_rollout.ts";
 import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
 import type { Deployed } from "../../lib/deploy/inventory.ts";
-import { withExamplePage } from "../../scripts/example_page.ts";
+import { withExamplePage } from "../../scripts/build/example_page.ts";
 
 /** Answers inside the page, so that a request takes no virtual time. */
 const FAKE_AGENT = `{

@@ -1,4 +1,4 @@
-/** Reads the dashboard. scripts/executable/dashboard.ts writes it beside the program as a separate file. */
+/** Reads the dashboard. scripts/build/executable/dashboard.ts writes it beside the program as a separate file. */
 import { brotliDecompressSync } from "node:zlib";
 
 const NAME = "dashboard.html.br";

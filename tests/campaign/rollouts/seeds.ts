@@ -18,7 +18,9 @@ export async function assertSeeds(
     [],
     [
       ...lines,
-      `To see a timeline: deno run -A scripts/rollouts.ts ${Run === RandomRun ? "" : "--files "}--seed SEED`,
+      `To see a timeline: deno run -A scripts/check/rollouts.ts ${
+        Run === RandomRun ? "" : "--files "
+      }--seed SEED`,
     ].join("\n"),
   );
   deepEqual(needed.filter((what) => !totals.has(what)), []);

@@ -4,9 +4,9 @@
  *
  *     deno run -A tests/packages/socket_io/bench.ts [--seconds N]
  */
-import { parseOptions } from "../../../scripts/arguments.ts";
-import { cpuMicros } from "../../../scripts/bench/measure.ts";
-import { count, markdownTable, quantile } from "../../../scripts/tables.ts";
+import { parseOptions } from "../../../lab/arguments.ts";
+import { cpuMicros } from "../../../scripts/measure/bench/measure.ts";
+import { count, markdownTable, quantile } from "../../../scripts/measure/tables.ts";
 import {
   inChatProject,
   type Load,

@@ -2,7 +2,7 @@ import { equal, ok, throws } from "../../support/assert.ts";
 import { NAMES, noFailureReports, noWidespreadReports, others } from "../../../lab/faults/fault_cluster.ts";
 import { slopePerMinute } from "../../../lab/faults/soak.ts";
 import type { Usage } from "../../../lab/faults/usage.ts";
-import { median } from "../../../scripts/tables.ts";
+import { median } from "../../../scripts/measure/tables.ts";
 
 const usage = (atMs: number, residentKib: number): Usage => {
   return { atMs, residentKib, anonymousKib: 0, threads: 4, files: 20, wakeUps: 0 };

@@ -1,5 +1,5 @@
 import { stop } from "esbuild";
-import { scriptOf } from "../../../scripts/executable/bundle.ts";
+import { scriptOf } from "../../../scripts/build/executable/bundle.ts";
 import { deepEqual, rejects } from "../../support/assert.ts";
 
 const PARTS = {

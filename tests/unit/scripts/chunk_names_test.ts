@@ -1,5 +1,5 @@
 import { deepEqual } from "../../support/assert.ts";
-import { numberChunks } from "../../../scripts/executable/chunk_names.ts";
+import { numberChunks } from "../../../scripts/build/executable/chunk_names.ts";
 
 Deno.test("numberChunks() gives names that do not depend on the bundler's hashes, also with circular imports", () => {
   const bundle = (a: string, b: string) =>

@@ -1,11 +1,11 @@
 /** What git does with the sources: the commit that a build names, and the line ends of a clone. */
 import { pathToFileURL } from "node:url";
-import { commitOf } from "../../../scripts/executable/commit.ts";
-import { run } from "../../../scripts/executable/run.ts";
-import { ROOT } from "../../../scripts/root.ts";
+import { commitOf } from "../../../scripts/build/executable/commit.ts";
+import { run } from "../../../scripts/build/executable/run.ts";
+import { ROOT } from "../../../lab/root.ts";
 import { equal, ok } from "../../support/assert.ts";
 
-const FILES = [".gitattributes", "scripts/executable/commit.ts", "scripts/executable/run.ts"];
+const FILES = [".gitattributes", "scripts/build/executable/commit.ts", "scripts/build/executable/run.ts"];
 
 async function shell(directory: string, script: string): Promise<string> {
   const { ok: hasSucceeded, text } = await run(directory, "sh", ["-ec", script]);
@@ -17,7 +17,7 @@ async function shell(directory: string, script: string): Promise<string> {
 async function inRepository(test: (directory: string, commit: string) => Promise<void>): Promise<void> {
   const directory = await Deno.makeTempDir();
   try {
-    await Deno.mkdir(`${directory}/scripts/executable`, { recursive: true });
+    await Deno.mkdir(`${directory}/scripts/build/executable`, { recursive: true });
     for (const file of FILES) await Deno.copyFile(`${ROOT}/${file}`, `${directory}/${file}`);
     await shell(directory, "git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm first");
     await test(directory, (await shell(directory, "git rev-parse HEAD")).slice(0, 8));
@@ -39,7 +39,9 @@ Deno.test("commitOf() does not name the commit of a repository that only contain
 Deno.test("commitOf() names the commit of an archive", () =>
   inRepository(async (directory, commit) => {
     await shell(directory, "git archive --prefix=unpacked/ HEAD | tar -x; rm -rf .git");
-    const unpacked = await import(pathToFileURL(`${directory}/unpacked/scripts/executable/commit.ts`).href);
+    const unpacked = await import(
+      pathToFileURL(`${directory}/unpacked/scripts/build/executable/commit.ts`).href
+    );
     equal(await unpacked.commitOf(`${directory}/unpacked`), commit);
   }));
 

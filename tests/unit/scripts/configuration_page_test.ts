@@ -6,8 +6,8 @@ import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { SignalWatch } from "../../../lib/daemon/signals.ts";
 import { OPTION_ENTRIES } from "../../../lib/agent/config/config_layer.ts";
 import { runAgent } from "../../../lib/daemon/run_agent.ts";
-import { GROUP_NOTES, OPTION_NOTES } from "../../../scripts/docs/configuration_notes.ts";
-import { configurationPage } from "../../../scripts/docs/configuration_page.ts";
+import { GROUP_NOTES, OPTION_NOTES } from "../../../scripts/build/docs/configuration_notes.ts";
+import { configurationPage } from "../../../scripts/build/docs/configuration_page.ts";
 import { FakePlatform, inTime, pass } from "../agent/fake_platform.ts";
 
 const PAGE = configurationPage();

@@ -1,7 +1,7 @@
 import { zipSync } from "fflate";
 import { equal, throws } from "../../support/assert.ts";
-import { ARM64_LINUX, largePageRuntime } from "../../../scripts/executable/arm64_runtime.ts";
-import { endAtLargePage } from "../../../scripts/executable/elf_pages.ts";
+import { ARM64_LINUX, largePageRuntime } from "../../../scripts/build/executable/arm64_runtime.ts";
+import { endAtLargePage } from "../../../scripts/build/executable/elf_pages.ts";
 
 const LOAD = 1;
 const NOTE = 4;

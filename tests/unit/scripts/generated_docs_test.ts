@@ -2,12 +2,12 @@
 import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { COMMANDS } from "../../../lib/cli/all_commands.ts";
 import { flag } from "../../../lib/cli/flags.ts";
-import { generatedDocs } from "../../../scripts/docs/generated_docs.ts";
-import { bashCompletion } from "../../../scripts/docs/bash_completion.ts";
-import { fishCompletion } from "../../../scripts/docs/fish_completion.ts";
-import { manPage } from "../../../scripts/docs/man_page.ts";
-import { zshCompletion } from "../../../scripts/docs/zsh_completion.ts";
-import { ROOT } from "../../../scripts/root.ts";
+import { generatedDocs } from "../../../scripts/build/docs/generated_docs.ts";
+import { bashCompletion } from "../../../scripts/build/docs/bash_completion.ts";
+import { fishCompletion } from "../../../scripts/build/docs/fish_completion.ts";
+import { manPage } from "../../../scripts/build/docs/man_page.ts";
+import { zshCompletion } from "../../../scripts/build/docs/zsh_completion.ts";
+import { ROOT } from "../../../lab/root.ts";
 
 function has(program: string): boolean {
   return (Deno.env.get("PATH") ?? "").split(":").some((directory) => {

@@ -5,7 +5,7 @@ import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { Agent } from "../../../lib/agent/agent.ts";
 import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
 import { FakePlatform } from "../agent/fake_platform.ts";
-import { maintainerOf, packageName, packDebian } from "../../../scripts/debian_package.ts";
+import { maintainerOf, packageName, packDebian } from "../../../scripts/build/debian_package.ts";
 import {
   archiveNames,
   packRelease,
@@ -13,10 +13,10 @@ import {
   readReleaseFiles,
   sumsOf,
   templateUnit,
-} from "../../../scripts/release_archive.ts";
-import { ROOT } from "../../../scripts/root.ts";
+} from "../../../scripts/build/release_archive.ts";
+import { ROOT } from "../../../lab/root.ts";
 import { RELEASE } from "../../../lib/version.ts";
-import { executableFor, TARGETS } from "../../../scripts/targets.ts";
+import { executableFor, TARGETS } from "../../../scripts/build/targets.ts";
 
 const EXAMPLE = Deno.readTextFileSync(`${ROOT}/packaging/serf.json.example`);
 const UNIT = Deno.readTextFileSync(`${ROOT}/packaging/serf.service`);

@@ -1,13 +1,13 @@
 /** The project works in a folder with any name. */
 import { equal, match } from "../../support/assert.ts";
-import { ROOT } from "../../../scripts/root.ts";
+import { ROOT } from "../../../lab/root.ts";
 
 Deno.test("scripts run from a checkout whose path has a space, a percent sign and a number sign", async () => {
   const directory = await Deno.makeTempDir({ prefix: "sp ace 100%25 #1 " });
   try {
     await Deno.symlink(ROOT, `${directory}/serf`);
     const { code, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
-      args: ["run", "--quiet", "--allow-read", `${directory}/serf/scripts/check_layers.ts`],
+      args: ["run", "--quiet", "--allow-read", `${directory}/serf/scripts/check/layers.ts`],
       cwd: directory,
       stdin: "null",
     }).output();

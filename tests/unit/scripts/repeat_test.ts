@@ -1,7 +1,7 @@
 /** A failure prints a command that runs only the failed test. */
 import { deepEqual, equal, match } from "../../support/assert.ts";
-import { run } from "../../../scripts/executable/run.ts";
-import { repeatFile, repeatParallel } from "../../../scripts/repeat.ts";
+import { run } from "../../../scripts/build/executable/run.ts";
+import { repeatFile, repeatParallel } from "../../../scripts/check/repeat.ts";
 
 const TESTS = `
 Deno.test("it passes", () => {});

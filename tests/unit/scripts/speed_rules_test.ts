@@ -1,7 +1,7 @@
 /** No test of the quick tier depends on the speed of the machine, as far as its source shows. */
 import { deepEqual, equal, ok } from "../../support/assert.ts";
-import { type Rule, violationsIn } from "../../../scripts/speed_rules.ts";
-import { quickSources } from "../../../scripts/tiers.ts";
+import { type Rule, violationsIn } from "../../../scripts/check/speed_rules.ts";
+import { quickSources } from "../../../scripts/check/tiers.ts";
 
 /** The places that break a rule, although no verdict depends on them. An entry excuses so many violations in its file. */
 const EXCEPTIONS: Readonly<Record<string, readonly [count: number, why: string]>> = {

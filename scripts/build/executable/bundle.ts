@@ -1,0 +1,116 @@
+/**
+ * Bundles the program into three scripts, and the dashboard into a page.
+ *
+ * A script has its file in `entries` and all that this file imports, so it lacks the commands of the others: V8 needs
+ * time for each byte of a script, and keeps the whole text in memory. They are scripts, not modules, because V8 accepts
+ * a code cache (code_cache.ts) only for scripts.
+ */
+import { build, stop } from "esbuild";
+import { BRIEF_COMMANDS } from "../../../lib/cli/sets/brief.ts";
+import { CLIENT_COMMANDS } from "../../../lib/cli/sets/client.ts";
+import { ENGINE_COMMANDS } from "../../../lib/cli/sets/engine.ts";
+import { writeDashboard } from "./dashboard.ts";
+import { ENTRY, type ScriptName } from "./file_names.ts";
+import { bundleParts } from "./parts.ts";
+import { BuildError } from "./run.ts";
+
+const ENTRIES = "scripts/build/executable/entries";
+
+const SETS: Readonly<Record<ScriptName, object>> = {
+  brief: BRIEF_COMMANDS,
+  client: CLIENT_COMMANDS,
+  engine: ENGINE_COMMANDS,
+};
+
+/**
+ * JavaScript code that defines `require` for the built-in modules of Node.js. In a script, `require` is not defined.
+ */
+const REQUIRE = "const require=(name)=>process.getBuiltinModule(name);";
+const MODULE_REQUIRE =
+  /import \{ createRequire as (\w+) \} from "node:module";\nvar __require = \1\(import\.meta\.url\);\n/;
+const SCRIPT_REQUIRE = "var __require = require;\n";
+
+/**
+ * Matches the path of a module in Deno's package cache. The bundle keeps only the end of the path, from the package's
+ * name on, because the beginning differs from machine to machine.
+ */
+const PACKAGE_PATH = /"[^"\n]*\/npm\/[^"\/\n]+\/([^"\n]+)"\(/g;
+
+/**
+ * Writes the scripts, the file that starts them, and the dashboard into `directory`.
+ *
+ * @param root the project's directory.
+ * @param directory the directory for the scripts. Its old contents are removed first.
+ * @throws {BuildError} when bundling fails, or when the bundler's output does not have the expected form.
+ */
+export async function bundle(root: string, directory: string): Promise<void> {
+  await Deno.remove(directory, { recursive: true }).catch(() => {});
+  const parts = `${directory}/parts`;
+  // esbuild cannot find the npm packages. So `deno bundle` runs first, and esbuild makes the scripts from its output.
+  await writeParts(
+    parts,
+    await bundleParts(root, parts, Object.keys(SETS).map((script) => `${ENTRIES}/${script}`)),
+  );
+  try {
+    await writeDashboard(root, directory);
+    for (const script of Object.keys(SETS)) {
+      await Deno.writeTextFile(`${directory}/${script}.js`, await scriptOf(parts, `${script}.js`));
+    }
+    await Deno.writeTextFile(`${directory}/${ENTRY}`, await startText(root));
+  } finally {
+    await stop();
+  }
+  await Deno.remove(parts, { recursive: true });
+}
+
+async function writeParts(directory: string, texts: ReadonlyMap<string, string>): Promise<void> {
+  let required = 0;
+  for (const [name, text] of texts) {
+    if (MODULE_REQUIRE.test(text)) required++;
+    const finished = text.replace(MODULE_REQUIRE, SCRIPT_REQUIRE).replaceAll(PACKAGE_PATH, '"$1"(');
+    await Deno.writeTextFile(`${directory}/${name}`, finished);
+  }
+  if (required !== 1) {
+    throw new BuildError(`the bundler's require() stands in ${required} files instead of one`);
+  }
+}
+
+/**
+ * Joins a module and all that it can load into one script. The code of a command is evaluated only when the command is
+ * called. The script is minified, but stack traces still have the names of methods.
+ *
+ * @param directory the directory with the files from `deno bundle`.
+ * @throws {BuildError} when an `import()` remains: a script cannot import at run time.
+ */
+export async function scriptOf(directory: string, name: string): Promise<string> {
+  const { outputFiles } = await build({
+    entryPoints: [`${directory}/${name}`],
+    format: "iife",
+    minify: true,
+    legalComments: "none",
+    banner: { js: REQUIRE },
+    footer: { js: `//# sourceURL=${name}` },
+    bundle: true,
+    write: false,
+    external: ["node:*"],
+  });
+  const { text } = outputFiles[0]!;
+  const call = text.match(/\bimport\([^)]*\)/)?.[0];
+  if (call !== undefined) throw new BuildError(`a script can reach a module that it lacks: ${call}`);
+  return text;
+}
+
+async function startText(root: string): Promise<string> {
+  const scripts = Object.entries(SETS).flatMap(([script, set]) =>
+    Object.keys(set).map((name) => [name, script])
+  );
+  const { outputFiles } = await build({
+    entryPoints: [`${root}/${ENTRIES}/start.ts`],
+    define: { SCRIPT_OF_COMMAND: JSON.stringify(scripts) },
+    format: "esm",
+    minify: true,
+    bundle: true,
+    write: false,
+  });
+  return outputFiles[0]!.text;
+}

@@ -1,0 +1,133 @@
+/**
+ * Creates `dist/release/`: the archives `serf_VERSION_OS_ARCH` for every target, a Debian and an RPM package for each Linux target, the
+ * npm package, `install.sh`, and `SHA256SUMS`. An archive has the executable, manual page, completions, systemd unit (Linux), example configuration,
+ * licenses, README and changelog.
+ *
+ * ```
+ * deno task release [--no-fallback] [TARGET...]
+ * ```
+ * If Deno's runtime for a target cannot be downloaded, the target is reported and left out. If no runtime can be
+ * downloaded, Linux x64 is built with the fallback runtime of `scripts/build/build.ts`, unless `--no-fallback` forbids it.
+ *
+ * Exit codes: 0 when all archives were created, 2 when a target was left out, 1 after an error.
+ */
+import { rm } from "node:fs/promises";
+import { RELEASE } from "../../lib/version.ts";
+import { BuildError, run } from "./executable/run.ts";
+import { packageName, packDebian } from "./debian_package.ts";
+import { generatedDocs } from "./docs/generated_docs.ts";
+import { installScript, releaseUrl } from "./install_script.ts";
+import { archiveNames, packRelease, packXz, readReleaseFiles, sumsOf } from "./release_archive.ts";
+import { ROOT } from "../../lab/root.ts";
+import { packRpm, rpmName } from "./rpm_package.ts";
+import { executableFor, EXIT_UNREACHABLE, TARGETS } from "./targets.ts";
+
+const BINARIES = `${ROOT}/dist/targets`;
+const RELEASES = `${ROOT}/dist/release`;
+const NPM_FILES = `${ROOT}/dist/npm`;
+
+/**
+ * Builds the executable for one target, and packs it.
+ *
+ * @returns the archives and, for Linux, the packages, by file name. The map is empty if the runtime cannot be
+ *   downloaded.
+ * @throws {Error} after any other error.
+ */
+async function release(target: string, mayFallBack: boolean): Promise<Map<string, Uint8Array>> {
+  // Each build runs in a separate process, because a build exits at its first error.
+  const build = await run(ROOT, Deno.execPath(), [
+    "run",
+    "--allow-all",
+    `${ROOT}/scripts/build/build.ts`,
+    "--target",
+    target,
+    "--output",
+    BINARIES,
+    ...mayFallBack ? [] : ["--no-fallback"],
+  ]);
+  if (build.code === EXIT_UNREACHABLE) return new Map();
+  if (!build.ok) throw new BuildError(`${target}: ${build.text.trim()}`);
+  if (mayFallBack) console.error(build.text.trim());
+  const files = await readReleaseFiles(ROOT, target, `${BINARIES}/${target}/${executableFor(target)}`);
+  const archives = new Map(archiveNames(RELEASE, target).map((name) => [name, packRelease(files, name)]));
+  const xz = archiveNames(RELEASE, target)[1]?.replace(/gz$/, "xz");
+  if (xz !== undefined) archives.set(xz, await packXz(files, xz));
+  const rpm = rpmName(RELEASE, target);
+  if (rpm !== undefined) archives.set(rpm, await packRpm(ROOT, RELEASE, target, files));
+  const debian = packageName(RELEASE, target);
+  if (debian !== undefined) archives.set(debian, await packDebian(ROOT, RELEASE, target, files));
+  return archives;
+}
+
+/** @returns the npm package by its file name. It is the same for all targets. */
+async function releaseNpm(): Promise<[string, Uint8Array]> {
+  const outcome = await run(ROOT, "npm", ["pack", `--pack-destination=${BINARIES}`]);
+  if (!outcome.ok) throw new BuildError(`npm pack: ${outcome.text.trim()}`);
+  const name = `serf-agent-${RELEASE}.tgz`;
+  return [name, await Deno.readFile(`${BINARIES}/${name}`)];
+}
+
+async function releaseAll(
+  targets: readonly string[],
+  allowsFallback: boolean,
+): Promise<Map<string, Uint8Array>> {
+  const archives = new Map<string, Uint8Array>();
+  for (const mayFallBack of [false, true]) {
+    for (const target of targets) {
+      for (const [name, bytes] of await release(target, mayFallBack)) archives.set(name, bytes);
+    }
+    if (archives.size > 0 || !allowsFallback) break;
+  }
+  return archives;
+}
+
+async function write(archives: ReadonlyMap<string, Uint8Array>): Promise<void> {
+  await Deno.mkdir(RELEASES, { recursive: true });
+  for (const [name, bytes] of archives) await Deno.writeFile(`${RELEASES}/${name}`, bytes);
+  await Deno.writeTextFile(`${RELEASES}/SHA256SUMS`, sumsOf(archives));
+}
+
+async function staleDocs(): Promise<string[]> {
+  const stale: string[] = [];
+  for (const [path, text] of await generatedDocs()) {
+    if (await Deno.readTextFile(`${ROOT}/${path}`).catch(() => "") !== text) stale.push(path);
+  }
+  return stale;
+}
+
+/** @returns true if all archives were created. */
+async function main(args: readonly string[]): Promise<boolean> {
+  const named = args.filter((arg) => arg !== "--no-fallback");
+  const unknown = named.filter((target) => !TARGETS.includes(target));
+  if (unknown.length > 0) {
+    throw new BuildError(`unknown target ${unknown.join(", ")}; known: ${TARGETS.join(", ")}`);
+  }
+  const stale = await staleDocs();
+  if (stale.length > 0) throw new BuildError(`${stale.join(", ")} out of date: run 'deno task docs'`);
+  // Old archives are removed first, so that none of them remains after a failed run. The files of an earlier npm
+  // package can name an earlier commit.
+  for (const directory of [BINARIES, RELEASES, NPM_FILES]) {
+    await rm(directory, { recursive: true, force: true });
+  }
+  const targets = named.length > 0 ? named : TARGETS;
+  const archives = await releaseAll(targets, !args.includes("--no-fallback"));
+  const leftOut = targets.filter((target) => !archives.has(archiveNames(RELEASE, target)[0]));
+  // The workflow for releases runs this script once for each target, on different systems. Only the first adds these two.
+  if (!leftOut.includes(TARGETS[0]!) && targets.includes(TARGETS[0]!)) {
+    archives.set(...await releaseNpm());
+    archives.set("install.sh", await installScript(ROOT, RELEASE, releaseUrl(RELEASE, Deno.env.toObject())));
+  }
+  if (archives.size > 0) await write(archives);
+  for (const name of archives.keys()) console.log(`${RELEASES}/${name}`);
+  for (const target of leftOut) {
+    console.error(`${target}: left out, because Deno's runtime for it cannot be downloaded`);
+  }
+  return leftOut.length === 0;
+}
+
+try {
+  Deno.exitCode = await main(Deno.args) ? 0 : 2;
+} catch (error) {
+  console.error(`release: ${error instanceof Error ? error.message : error}`);
+  Deno.exitCode = 1;
+}

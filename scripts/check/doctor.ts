@@ -1,0 +1,58 @@
+/**
+ * Tests `serf doctor` in simulated clusters with one to three random faults, one cluster for each seed. A finding is
+ * false if it accuses a member without a fault, or gives a cause that is not there (lab/doctor/fault_list.ts).
+ *
+ * ```
+ * deno run -A scripts/check/doctor.ts --seeds 2000 --from 515f1a0 --workers 2
+ * deno run -A scripts/check/doctor.ts --seeds 100 --only crashed,small-mtu --count 1
+ * deno run -A scripts/check/doctor.ts --seed 14
+ * ```
+ * The first command prints the missed faults and the false findings, each with a seed, and the tables of
+ * docs/evidence.md. `--from` is the first seed: a number or a commit's hash. The second has only some faults, one at a time. The third repeats one
+ * cluster and prints its findings. It needs the same `--only`, `--count` and `--held-out` as the first run.
+ *
+ * `--held-out` adds the faults for which no finding was written. Use it for the final count only.
+ *
+ * The exit code is 1 when a finding was false.
+ */
+import { parseArgs } from "node:util";
+import { HELD_OUT_NAMES, KNOWN_FAULTS } from "../../lab/doctor/plan.ts";
+import { type DoctorTask, runDoctor } from "../../lab/doctor/run.ts";
+import { parseNames, parseSeed } from "../../lab/arguments.ts";
+import { measureDoctor, mistakesOf, tablesOf } from "../measure/evidence/doctor.ts";
+
+async function runOne(task: DoctorTask): Promise<boolean> {
+  const { size, askedAt, truths, findings, missed, falseFindings } = await runDoctor(task);
+  console.log(`seed ${task.seed}: ${size} members, asked at ${askedAt}`);
+  for (const { name, members } of truths) {
+    console.log(`${missed.includes(name) ? "MISSED " : ""}${name} at ${members.join(", ")}`);
+  }
+  for (const finding of findings) {
+    const { code, text, evidence } = finding;
+    console.log(`\n${falseFindings.includes(finding) ? "FALSE " : ""}${code}: ${text}`);
+    for (const line of evidence) console.log(`  ${line}`);
+  }
+  return falseFindings.length === 0;
+}
+
+async function main(): Promise<boolean> {
+  const text = { type: "string" } as const;
+  const options = { seed: text, seeds: text, from: text, workers: text, only: text, count: text };
+  const { values } = parseArgs({ options: { ...options, "held-out": { type: "boolean" } } });
+  const known = values["held-out"] ? [...KNOWN_FAULTS, ...HELD_OUT_NAMES] : KNOWN_FAULTS;
+  const among = parseNames(values.only, known, "fault") ?? known;
+  const count = values.count === undefined ? undefined : Number(values.count);
+  if (values.seed !== undefined) return await runOne({ seed: parseSeed(values.seed), among, count });
+  const outcomes = await measureDoctor({
+    seeds: Number(values.seeds ?? 100),
+    from: parseSeed(values.from ?? "1"),
+    workers: Number(values.workers ?? 1),
+    among,
+    count,
+  }, (line) => console.log(line));
+  for (const line of mistakesOf(outcomes)) console.log(line);
+  console.log(`\n${tablesOf(outcomes)}`);
+  return outcomes.every(({ falseFindings }) => falseFindings.length === 0);
+}
+
+if (import.meta.main) Deno.exitCode = await main() ? 0 : 1;

@@ -1,0 +1,237 @@
+/**
+ * Checks the rules for the structure of the code. Prints each violation as `file:line: problem`, and exits with code 1
+ * if there is one.
+ *
+ * - A layer imports only the layers below it, and no imports are circular.
+ * - The folders import each other in one direction: `tests`, `scripts`, `lab`, `lib`.
+ * - So do the folders of `lib/memberlist`.
+ * - The core is synchronous. It gets the time and random numbers only from `Clock` and `Random`. It calls no functions
+ *   of Deno.
+ * - Files are short.
+ */
+import { ROOT } from "../../lab/root.ts";
+
+/** The layers of the core, from the lowest to the highest. All code in them must be synchronous. */
+const ENGINE = ["base", "wire", "health", "coordinate", "memberlist", "serf"];
+const CORE = [...ENGINE, "sim"];
+/** The agent, and the layers of its parts. */
+const AGENT = ["support", "services", "handlers", "files", "deploy", "agent"];
+
+/** The layers that each layer may import, besides itself. */
+const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
+  base: [],
+  wire: ["base"],
+  health: ["base"],
+  coordinate: ["base", "wire"],
+  memberlist: ["base", "wire", "health"],
+  serf: ENGINE,
+  sim: ENGINE,
+  dns: ["base", "memberlist", "serf"],
+  platform: ["base"],
+  access: ["base"],
+  support: ENGINE,
+  services: [...ENGINE, "support"],
+  handlers: [...ENGINE, "support"],
+  files: [...ENGINE, "support"],
+  deploy: [...ENGINE, "support", "services", "handlers", "files"],
+  agent: [...ENGINE, "access", ...AGENT],
+  rpc: [...ENGINE, "access", ...AGENT],
+  http: ["base", "wire", "health", "coordinate", "serf", "dns", "access", ...AGENT, "rpc"],
+  library: [...ENGINE, ...AGENT, "rpc"],
+  testing: [...CORE, ...AGENT, "library"],
+  daemon: ["base", "wire", "serf", "dns", "access", ...AGENT, "rpc", "http"],
+  cli: [...ENGINE, "access", ...AGENT, "rpc", "http", "daemon"],
+};
+
+/** The folders of the project. Each may import those before it, but none after it. */
+const FOLDERS = ["lib", "lab", "scripts", "tests"];
+
+/**
+ * The folders and the other files of `lib/memberlist`. Each may import those before it, but none after it. So the files
+ * that all folders share cannot hide a circle.
+ */
+// deno-fmt-ignore
+const MEMBERLIST = [
+  "formulas.ts", "counters.ts", "state", "options.ts", "messages", "delegate.ts", "engine.ts", "network", "ping",
+  "membership", "gossip", "detector", "push_pull", "repair", "diagnosis", "inbound", "memberlist.ts",
+];
+
+/** The only file of `lib/platform` that the layers above the core may import. */
+const PLATFORM_TYPES = "lib/platform/platform.ts";
+
+/** The only file of the layers above the core that may import the real platforms: programs do not choose one. */
+const LIBRARY_PLATFORM = "lib/library/host_platform.ts";
+
+/** The only file in `lib/cli/commands` that may import `lib/sim`. */
+const SIMULATOR_COMMAND = "lib/cli/commands/sim.ts";
+
+/** The only file of `lib` that may end the process. */
+const PROGRAM_RUNNER = "lib/platform/process/run_program.ts";
+
+const BANNED_IN_CORE: readonly (readonly [RegExp, string])[] = [
+  [/\basync\b|\bawait\b|\bPromise\b/, "the core is synchronous: take a callback"],
+  [/\bDeno\./, "the core is independent of the runtime: use a port"],
+  [/\bDate\b/, "take the time from Clock"],
+  [/\bMath\.random\b|\bcrypto\.getRandomValues\b/, "take randomness from Random"],
+  [/\bperformance\b/, "take the time from Clock"],
+  [/\bsetTimeout\b|\bsetInterval\b|\bqueueMicrotask\b/, "arm a Timer"],
+  [/\bconsole\./, "log through Logger"],
+];
+
+const BANNED_EVERYWHERE: readonly (readonly [RegExp, string])[] = [
+  [/\blocaleCompare\b|\bIntl\b|\btoLocale/, "costs 10 ms at start-up: compare with < and >"],
+  [/\bas any\b/, "use the real type"],
+];
+
+/**
+ * For each npm package, the files that may import it. They import it as deno.json names it, such as `npm:re2js@2.10.0`, so
+ * that the program also runs without deno.json: `deno install --global` ignores that file.
+ */
+const PACKAGES: Readonly<Record<string, RegExp>> = {
+  "@noble/ciphers": /^lib\/wire\/aes192\.ts$/,
+  "dns-packet": /^lib\/daemon\//,
+  "re2js": /^lib\/support\/regex\//,
+};
+const { imports: VERSIONS } = JSON.parse(await Deno.readTextFile(`${ROOT}/deno.json`)) as {
+  imports: Readonly<Record<string, string>>;
+};
+const NODE_IN_CORE = /^node:(crypto|zlib|buffer)$/;
+
+const FILE_LINES_MAX = 450;
+const IMPORT = /(?:from|import)\s*\(?\s*"([^"]+)"/;
+
+function layerOf(path: string): string | undefined {
+  return path.match(/^lib\/([a-z]+)\//)?.[1];
+}
+
+/** Converts `specifier`, a path relative to `file`, to a path relative to the project's directory. */
+function resolveImport(file: string, specifier: string): string {
+  return new URL(specifier, `file:///${file}`).pathname.slice(1);
+}
+
+function checkImport(file: string, specifier: string): string | undefined {
+  const layer = layerOf(file);
+  if (layer === undefined) return undefined;
+  if (specifier.startsWith("node:")) {
+    if (!CORE.includes(layer)) return undefined;
+    return layer === "wire" && NODE_IN_CORE.test(specifier)
+      ? undefined
+      : `lib/${layer} must not import ${specifier}`;
+  }
+  if (!specifier.startsWith(".")) {
+    const name = Object.keys(PACKAGES).find((name) => `${specifier}/`.startsWith(`${VERSIONS[name]}/`));
+    return name !== undefined && PACKAGES[name]!.test(file)
+      ? undefined
+      : `${file} must not import ${specifier}`;
+  }
+  const target = resolveImport(file, specifier);
+  if (!target.startsWith("lib/")) return `${target} is outside lib: the program cannot use it`;
+  const below = layerOf(target);
+  if (below === undefined || below === layer || target === PLATFORM_TYPES && !CORE.includes(layer)) {
+    return undefined;
+  }
+  if (below === "sim" && file === SIMULATOR_COMMAND) return undefined;
+  if (below === "platform" && file === LIBRARY_PLATFORM) return undefined;
+  return MAY_IMPORT[layer]?.includes(below) ? undefined : `lib/${layer} must not import lib/${below}`;
+}
+
+/**
+ * Finds circular imports, including imports of types. To understand one file of a circle, a reader has to read all
+ * files of the circle.
+ */
+function findCircularImports(imports: ReadonlyMap<string, readonly string[]>): string[] {
+  const violations: string[] = [];
+  const done = new Set<string>();
+  const visit = (file: string, path: readonly string[]) => {
+    const start = path.indexOf(file);
+    if (start >= 0) {
+      const circle = path.slice(start).concat(file).join(" -> ");
+      violations.push(`${file}:1: circular import: ${circle}`);
+    } else if (!done.has(file)) {
+      for (const target of imports.get(file) ?? []) visit(target, [...path, file]);
+      done.add(file);
+    }
+  };
+  for (const file of imports.keys()) visit(file, []);
+  return violations;
+}
+
+/** Finds the imports that go against the order of {@linkcode FOLDERS}. */
+function checkDirection(file: string, targets: readonly string[]): string[] {
+  const rank = (path: string) => FOLDERS.indexOf(path.split("/")[0]!);
+  return targets.filter((target) => rank(target) > rank(file))
+    .map((target) => `${file}:1: ${FOLDERS[rank(file)]} must not import ${target}`);
+}
+
+/** Finds the imports that go against the order of {@linkcode MEMBERLIST}. */
+function checkMemberlist(file: string, targets: readonly string[]): string[] {
+  const rank = (path: string) => MEMBERLIST.indexOf(path.split("/")[2]!);
+  if (layerOf(file) !== "memberlist") return [];
+  if (rank(file) < 0) return [`${file}:1: give it a place in MEMBERLIST of scripts/check/layers.ts`];
+  return targets.filter((target) => layerOf(target) === "memberlist" && rank(target) > rank(file))
+    .map((target) => `${file}:1: ${MEMBERLIST[rank(file)]} must not import ${target}`);
+}
+
+/** All files that `file` imports, statically or dynamically, or starts as a worker. */
+function importsOf(file: string, source: string): string[] {
+  const found = source.matchAll(/\b(?:from|import|new URL)\s*\(?\s*"(\.[^"]+)"/g);
+  return Array.from(found, ([, specifier]) => resolveImport(file, specifier!));
+}
+
+function checkFile(file: string, source: string): string[] {
+  const violations: string[] = [];
+  const lines = source.split("\n");
+  const texts = withoutComments(source).split("\n");
+  const layer = layerOf(file);
+  const banned = layer === undefined
+    ? []
+    : CORE.includes(layer)
+    ? [...BANNED_IN_CORE, ...BANNED_EVERYWHERE]
+    : BANNED_EVERYWHERE;
+  if (lines.length > FILE_LINES_MAX) {
+    violations.push(`${file}:${lines.length}: longer than ${FILE_LINES_MAX} lines: one idea per file`);
+  }
+  texts.forEach((code, index) => {
+    const place = `${file}:${index + 1}`;
+    for (const [pattern, advice] of banned) {
+      if (pattern.test(code)) violations.push(`${place}: ${pattern.source}: ${advice}`);
+    }
+    if (layer !== undefined && file !== PROGRAM_RUNNER && /\bDeno\.exit\b/.test(code)) {
+      violations.push(`${place}: only ${PROGRAM_RUNNER} ends the process`);
+    }
+    const specifier = code.trim() === "" ? undefined : lines[index]!.match(IMPORT)?.[1];
+    const problem = specifier === undefined ? undefined : checkImport(file, specifier);
+    if (problem !== undefined) violations.push(`${place}: ${problem}`);
+  });
+  return violations;
+}
+
+/** Removes comments and the contents of strings, but no line breaks. */
+function withoutComments(source: string): string {
+  const part = /"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|\/\*[^]*?\*\/|\/\/.*/g;
+  return source.replace(part, (text) => text.startsWith("/") ? text.replace(/./g, "") : '""');
+}
+
+async function* sources(path: string): AsyncGenerator<string> {
+  for await (const entry of Deno.readDir(`${ROOT}/${path}`)) {
+    const child = `${path}/${entry.name}`;
+    if (entry.isDirectory) yield* sources(child);
+    else if (entry.name.endsWith(".ts")) yield child;
+  }
+}
+
+const violations: string[] = [];
+const imports = new Map<string, string[]>();
+for (const folder of FOLDERS.slice(0, -1)) {
+  for await (const file of sources(folder)) {
+    const source = await Deno.readTextFile(`${ROOT}/${file}`);
+    const targets = importsOf(file, source);
+    imports.set(file, targets);
+    violations.push(...checkFile(file, source), ...checkDirection(file, targets));
+    violations.push(...checkMemberlist(file, targets));
+  }
+}
+violations.push(...findCircularImports(imports));
+for (const violation of violations) console.log(violation);
+console.log(`layers: ${imports.size} files, ${violations.length} violations`);
+if (violations.length > 0) Deno.exit(1);

@@ -1,0 +1,86 @@
+/**
+ * Tests roll-outs in simulated fleets of whole agents, one fleet for each seed. A simulated application knows the
+ * truth, and lab/rollouts/judge holds DNS and the output of the commands against it.
+ *
+ * ```
+ * deno run -A scripts/check/rollouts.ts --seeds 2000 --from 1
+ * deno run -A scripts/check/rollouts.ts --seed 14
+ * ```
+ * The first command prints each breach, how often each rule has judged, and the seeds by the kind of their breach.
+ * Ctrl-C ends it early, with the same summary. `--from` is the first seed: a number or a commit's hash. `--save DIR`
+ * writes the timeline of each seed with a breach.
+ *
+ * The second command prints the timeline of one seed. In it, `$3` is the third command, and `*` marks a random action.
+ * `--logs` adds the logs of the agents.
+ *
+ * With `--files`, the roll-outs have files, and the faults and the rules are about those.
+ *
+ * The exit code is 1 after a breach.
+ */
+import { parseArgs } from "node:util";
+import { FileRun } from "../../lab/rollouts/file_run.ts";
+import type { Breach } from "../../lab/rollouts/judge/facts.ts";
+import { type Outcome, RandomRun } from "../../lab/rollouts/run.ts";
+import { breachLines, totalsOf } from "../../lab/rollouts/summary.ts";
+import { timeText } from "../../lab/rollouts/world/stage.ts";
+import { parseSeed } from "../../lab/arguments.ts";
+
+type RunClass = new (seed: number) => Pick<RandomRun, "world" | "play">;
+
+function lineOf({ kind, atMs, text }: Breach): string {
+  return `BREACH ${kind} at ${timeText(atMs)}: ${text}`;
+}
+
+function reportOf(
+  { world }: Pick<RandomRun, "world">,
+  breaches: readonly Breach[],
+  withLogs: boolean,
+): string {
+  return [world.timeline(withLogs), ...breaches.map(lineOf)].join("\n");
+}
+
+async function runOne(Run: RunClass, seed: number, withLogs: boolean): Promise<boolean> {
+  const run = new Run(seed);
+  const { breaches } = await run.play();
+  console.log(reportOf(run, breaches, withLogs));
+  return breaches.length === 0;
+}
+
+async function runMany(
+  Run: RunClass,
+  from: number,
+  count: number,
+  directory: string | undefined,
+): Promise<boolean> {
+  const outcomes: Outcome[] = [];
+  let isInterrupted = false;
+  Deno.addSignalListener("SIGINT", () => isInterrupted = true);
+  for (let seed = from; seed < from + count && !isInterrupted; seed++) {
+    const run = new Run(seed);
+    const outcome = await run.play();
+    outcomes.push(outcome);
+    if (outcomes.length % 100 === 0) console.error(`${outcomes.length} seeds`);
+    for (const breach of outcome.breaches) console.log(`seed ${seed}: ${lineOf(breach)}`);
+    if (directory === undefined || outcome.breaches.length === 0) continue;
+    await Deno.writeTextFile(`${directory}/${seed}.txt`, reportOf(run, outcome.breaches, true));
+  }
+  const failed = outcomes.filter(({ breaches }) => breaches.length > 0);
+  for (const [what, total] of totalsOf(outcomes)) console.log(`${`${total}`.padStart(7)}  ${what}`);
+  console.log(
+    [...breachLines(outcomes), `${failed.length} of ${outcomes.length} seeds have a breach`].join("\n"),
+  );
+  return failed.length === 0;
+}
+
+function main(): Promise<boolean> {
+  const text = { type: "string" } as const;
+  const flag = { type: "boolean" } as const;
+  const { values } = parseArgs({
+    options: { seed: text, seeds: text, from: text, save: text, logs: flag, files: flag },
+  });
+  const Run = values.files ? FileRun : RandomRun;
+  if (values.seed !== undefined) return runOne(Run, parseSeed(values.seed), values.logs ?? false);
+  return runMany(Run, parseSeed(values.from ?? "1"), Number(values.seeds ?? 100), values.save);
+}
+
+if (import.meta.main) Deno.exitCode = await main() ? 0 : 1;

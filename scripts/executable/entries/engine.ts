@@ -1,9 +1,0 @@
-/** The script `engine.js` of the executable. */
-import { commandTable } from "../../../lib/cli/command_table.ts";
-import { dispatch } from "../../../lib/cli/dispatcher.ts";
-import { ENGINE_COMMANDS } from "../../../lib/cli/sets/engine.ts";
-import { createPlatform } from "../../../lib/platform/deno_platform.ts";
-import { runProgram } from "../../../lib/platform/process/run_program.ts";
-
-const platform = createPlatform();
-runProgram(platform.ui, (args) => dispatch(args, platform, commandTable(ENGINE_COMMANDS)));

@@ -1,0 +1,111 @@
+/**
+ * Measures this project's agent and HashiCorp's in turns. Prints the medians and their ratios, and marks each missed
+ * goal. A missed goal does not change the exit code.
+ *
+ *     deno task bench [--against PATH|NAME] [--run-with-deno] [--quick] [--only GROUP,...] [--markdown]
+ *                     [--baseline [FILE]] [--write-baseline [FILE]]
+ */
+import { THEIRS } from "../../lab/binaries.ts";
+import { CAN_MAKE_NETWORKS } from "../../lab/network/network_lab.ts";
+import { LARGE_GROUP, pingGroup, REQUEST_GROUP } from "./bench/agent_cases.ts";
+import { BURST_GROUP, WARM_FLOOD_GROUP } from "./bench/burst_cases.ts";
+import { CLUSTER_GROUP } from "./bench/cluster_cases.ts";
+import { ENCRYPTED_GROUP, EVENT_GROUP } from "./bench/event_cases.ts";
+import { MEMBER_GROUP, REST_GROUP, SIZE_GROUP, START_GROUP } from "./bench/footprint_cases.ts";
+import { IN_USE_GROUP } from "./bench/in_use_case.ts";
+import { type Group, measureGroup } from "./bench/meter.ts";
+import { READY_GROUP } from "./bench/ready_case.ts";
+import { type BenchOptions, findProgram, parseBenchOptions } from "./bench/options.ts";
+import { REPAIR_GROUP } from "./bench/repair_cases.ts";
+import { prepareSides } from "./bench/subjects.ts";
+import {
+  type Baseline,
+  renderAgainstBaseline,
+  renderLine,
+  renderMarkdown,
+  renderText,
+  type Row,
+  toBaseline,
+} from "./bench/table.ts";
+import { TRAFFIC_GROUP } from "./bench/traffic_cases.ts";
+import { ROOT } from "../../lab/root.ts";
+
+/** All groups of measurements. Those that start whole clusters are the last ones, because they take the longest time. */
+const GROUPS: readonly Group[] = [
+  pingGroup(false),
+  pingGroup(true),
+  REQUEST_GROUP,
+  LARGE_GROUP,
+  REST_GROUP,
+  MEMBER_GROUP,
+  START_GROUP,
+  READY_GROUP,
+  SIZE_GROUP,
+  EVENT_GROUP,
+  ENCRYPTED_GROUP,
+  CLUSTER_GROUP,
+  BURST_GROUP,
+  REPAIR_GROUP,
+  TRAFFIC_GROUP,
+];
+/** The groups that run only if `--only` has their whole name. Their peer is another version of this program. */
+const VERSION_GROUPS: readonly Group[] = [WARM_FLOOD_GROUP, IN_USE_GROUP];
+/** The groups that give each agent a network namespace. */
+const LAB_GROUPS: readonly Group[] = [REPAIR_GROUP, TRAFFIC_GROUP];
+/**
+ * When a benchmark with `--quick` has run for this time, it starts no further group of measurements. This limits the
+ * duration of the benchmark to about 90 s.
+ */
+const QUICK_OPENS_MS = 40_000;
+/** When a benchmark with `--quick` has run for this time, it starts no further measurement. */
+const QUICK_MEASURES_MS = 65_000;
+
+function chosenGroups({ only, runsWithDeno }: BenchOptions): Group[] {
+  const usual = GROUPS.filter(({ name }) => only.length === 0 || only.some((part) => name.includes(part)));
+  const named = VERSION_GROUPS.filter(({ name }) => only.includes(name));
+  // A script that starts Deno has no meaningful size.
+  return [...usual, ...named].filter((group) => group !== SIZE_GROUP || !runsWithDeno);
+}
+
+async function measure(options: BenchOptions): Promise<Row[]> {
+  const peer = options.against === undefined
+    ? THEIRS
+    : findProgram(options.against, Deno.env.get("PATH") ?? "");
+  if (peer === undefined) console.error("nothing to compare with: the peer's columns stay empty");
+  const sides = await prepareSides(ROOT, peer, options.runsWithDeno);
+  const startMs = performance.now();
+  const effort = {
+    isQuick: options.isQuick,
+    scale: options.isQuick ? 0.1 : 1,
+    untilMs: options.isQuick ? startMs + QUICK_MEASURES_MS : Infinity,
+  };
+  const rows: Row[] = [];
+  for (const group of chosenGroups(options)) {
+    if (options.isQuick && performance.now() - startMs > QUICK_OPENS_MS) {
+      console.error(`left out, for time: ${group.name}`);
+      continue;
+    }
+    if (LAB_GROUPS.includes(group) && !CAN_MAKE_NETWORKS) {
+      console.error(`left out, because it needs root and /dev/net/tun: ${group.name}`);
+      continue;
+    }
+    await measureGroup(group, sides, effort, (row) => {
+      rows.push(row);
+      console.error(renderLine(row));
+    });
+  }
+  return rows;
+}
+
+// A quick run measures agents that still compile their code, so its ratios compare only with those of a quick run.
+const baselineName = Deno.args.includes("--quick") ? "baseline_quick" : "baseline";
+const options = parseBenchOptions(Deno.args, `${ROOT}/scripts/measure/bench/${baselineName}.json`);
+const rows = await measure(options);
+console.log(options.isMarkdown ? renderMarkdown(rows) : renderText(rows));
+if (options.baseline !== undefined) {
+  const baseline = JSON.parse(await Deno.readTextFile(options.baseline)) as Baseline;
+  console.log(`\n${renderAgainstBaseline(rows, baseline)}`);
+}
+if (options.writeBaseline !== undefined) {
+  await Deno.writeTextFile(options.writeBaseline, JSON.stringify(toBaseline(rows), undefined, 2) + "\n");
+}

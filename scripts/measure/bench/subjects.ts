@@ -1,0 +1,68 @@
+/**
+ * The executables to compare: this project's, HashiCorp's (`peer`), and a program that does nothing (`floor`). The last
+ * one shows what the runtime alone costs.
+ */
+import { compileExecutable, type Program } from "../../build/executable/compile.ts";
+import { writeDenoWrapper } from "../../build/executable/deno_wrapper.ts";
+import { BuildError, run } from "../../build/executable/run.ts";
+import { isFresh } from "../../build/freshness.ts";
+import { RunningAgent } from "../../../lab/agents.ts";
+import type { Side } from "./meter.ts";
+
+export const AGENT_NAME = "bench";
+
+/**
+ * Lists the executables to compare. Each executable has its own range of addresses. Compiles the program that does
+ * nothing, if necessary.
+ * @param peer the path of HashiCorp's executable, if there is one.
+ * @param runsWithDeno true for scripts that run the programs on this Deno, in place of the executables.
+ */
+export async function prepareSides(
+  root: string,
+  peer: string | undefined,
+  runsWithDeno: boolean,
+): Promise<Side[]> {
+  const { ours, empty } = runsWithDeno ? await writeWrappers(root) : await findExecutables(root);
+  const sides: Side[] = [{ role: "ours", binary: ours, network: "127.0.60" }];
+  if (peer !== undefined) sides.push({ role: "peer", binary: peer, network: "127.0.61" });
+  sides.push({ role: "floor", binary: empty, network: "127.0.62" });
+  return sides;
+}
+
+async function writeEmptyProgram(root: string): Promise<Program> {
+  await Deno.mkdir(`${root}/.cache/empty`, { recursive: true });
+  const entry = `${root}/.cache/empty/main.js`;
+  await Deno.writeTextFile(
+    entry,
+    "if (Deno.args[0] === 'stay') AbortSignal.timeout(1e9).onabort = () => {};\n",
+  );
+  return { entry, included: [] };
+}
+
+async function findExecutables(root: string): Promise<{ ours: string; empty: string }> {
+  const empty = `${root}/.cache/empty/empty`;
+  const flags = await Deno.stat(`${root}/scripts/build/executable/compile.ts`);
+  if (!await isFresh(empty, flags.mtime?.getTime() ?? Infinity)) {
+    await compileExecutable(root, await writeEmptyProgram(root), Deno.build.target, empty, true);
+  }
+  return { ours: `${root}/dist/serf`, empty };
+}
+
+async function writeWrappers(root: string): Promise<{ ours: string; empty: string }> {
+  const directory = `${root}/.cache/with-deno`;
+  const build = ["task", "build", "--if-needed", "--run-with-deno", "--output", directory];
+  const { ok, text } = await run(root, Deno.execPath(), build);
+  if (!ok) throw new BuildError(text);
+  await writeDenoWrapper(await writeEmptyProgram(root), `${directory}/empty`);
+  return { ours: `${directory}/serf`, empty: `${directory}/empty` };
+}
+
+/** Starts an agent that logs errors only. */
+export function startAgent(side: Side, host: string, args: readonly string[] = []): Promise<RunningAgent> {
+  return RunningAgent.start({
+    binary: side.binary,
+    name: AGENT_NAME,
+    host,
+    args: ["-log-level=ERR", ...args],
+  });
+}

@@ -1,0 +1,50 @@
+/**
+ * Measures the transfer of files for docs/performance.md. The part `hosts` runs dist/serf in network namespaces beside scp,
+ * and needs root. The part `simulated` runs lib/files on up to 1 000 simulated hosts.
+ */
+import { existing } from "../../lab/binaries.ts";
+import { spread } from "../../lab/files/swarm.ts";
+import { parseNames, parseOptions } from "../../lab/arguments.ts";
+import { measureHosts } from "./file_speed/hosts.ts";
+import { SSHD } from "./rollout_speed/ansible.ts";
+import { ROOT } from "../../lab/root.ts";
+import { count, markdownTable, reported } from "./tables.ts";
+
+/** The pieces of 100 MB. */
+const PIECES = 191;
+
+async function simulate(): Promise<string> {
+  const rows = [];
+  for (const hosts of [1, 10, 100, 1_000]) {
+    const [small, large] = [await spread(hosts, 1, 1), await spread(hosts, PIECES, 1)];
+    const row = [count(hosts), count(small.rounds), count(large.rounds), large.uploaded.toFixed(2)];
+    rows.push(reported(console.error, row));
+  }
+  return markdownTable(["hosts", "rounds for one piece", "rounds for 100 MB", "the sender's upload"], rows);
+}
+
+/** Runs this script again with a network and a /run of its own. All its processes end with it. */
+async function runIsolated(): Promise<number> {
+  const setUp = 'ip link set lo up && mount -t tmpfs -o mode=755 tmpfs /run && exec "$@"';
+  const script = [Deno.execPath(), "run", "-A", import.meta.filename!, "--isolated", ...Deno.args];
+  const args = ["--net", "--pid", "--mount-proc", "--kill-child", "sh", "-c", setUp, "sh", ...script];
+  return (await new Deno.Command("unshare", { args }).spawn().status).code;
+}
+
+async function main(): Promise<number> {
+  const options = parseOptions(Deno.args, ["--only PART,...", "--rounds N", "--isolated"]);
+  const parts = parseNames(options.get("--only")?.at(-1), ["hosts", "simulated"], "part") ?? ["hosts"];
+  const rounds = Number(options.get("--rounds")?.at(-1) ?? 3);
+  if (!Number.isInteger(rounds) || rounds < 1) throw new RangeError("--rounds needs a whole number above 0");
+  if (parts.includes("hosts")) {
+    const binary = existing(Deno.env.get("SERF_BINARY") ?? `${ROOT}/dist/serf`);
+    if (binary === undefined) throw new Error("dist/serf is missing. Run 'deno task build'");
+    if (existing(SSHD) === undefined) throw new Error(`${SSHD} is missing. Install openssh-server`);
+    if (!options.has("--isolated")) return await runIsolated();
+    console.log(await measureHosts(binary, rounds));
+  }
+  if (parts.includes("simulated")) console.log(await simulate());
+  return 0;
+}
+
+if (import.meta.main) Deno.exit(await main());

@@ -1,0 +1,59 @@
+/**
+ * Measures roll-outs of dist/serf beside the released version and Ansible, for docs/performance.md. The part `costs` measures what
+ * a user without roll-outs pays for them. It needs root.
+ */
+import { existing, OURS } from "../../lab/binaries.ts";
+import { parseNames, parseOptions } from "../../lab/arguments.ts";
+import { releasedSerf } from "../check/released.ts";
+import { ANSIBLE_PLAYBOOK, SSHD } from "./rollout_speed/ansible.ts";
+import type { Comparison } from "./rollout_speed/comparison.ts";
+import { measureCosts } from "./rollout_speed/costs.ts";
+import { measureAgainstAnsible, measureAgainstReleased } from "./rollout_speed/rollouts.ts";
+import { ROOT } from "../../lab/root.ts";
+import { markdownTable } from "./tables.ts";
+
+const PARTS = { released: measureAgainstReleased, ansible: measureAgainstAnsible, costs: measureCosts };
+const PART_NAMES = Object.keys(PARTS) as (keyof typeof PARTS)[];
+
+/** Runs this script again with a network and a /run of its own. All its processes end with it. */
+async function runIsolated(): Promise<number> {
+  const setUp = 'ip link set lo up && mount -t tmpfs -o mode=755 tmpfs /run && exec "$@"';
+  const namespaces = ["--net", "--pid", "--mount-proc", "--kill-child"];
+  const script = [Deno.execPath(), "run", "-A", import.meta.filename!, "--isolated", ...Deno.args];
+  const args = [...namespaces, "sh", "-c", setUp, "sh", ...script];
+  return (await new Deno.Command("unshare", { args }).spawn().status).code;
+}
+
+function need(path: string, advice: string): string {
+  if (existing(path) === undefined) throw new Error(`${path} is missing. ${advice}`);
+  return path;
+}
+
+async function main(): Promise<number> {
+  const options = parseOptions(Deno.args, ["--only PART,...", "--rounds N", "--isolated"]);
+  const parts = parseNames(options.get("--only")?.at(-1), PART_NAMES, "part") ?? ["released", "ansible"];
+  const rounds = Number(options.get("--rounds")?.at(-1) ?? 3);
+  if (!Number.isInteger(rounds) || rounds < 1) throw new RangeError("--rounds needs a whole number above 0");
+  const ours = need(OURS ?? `${ROOT}/dist/serf`, "Run 'deno task build'");
+  const released = need(releasedSerf(), "Run 'deno run -A scripts/check/released.ts'");
+  if (parts.includes("ansible")) {
+    need(ANSIBLE_PLAYBOOK, "Install ansible-core");
+    need(SSHD, "Install openssh-server");
+  }
+  if (!options.has("--isolated")) return await runIsolated();
+  const directory = await Deno.makeTempDir({ prefix: "serf-speed-" });
+  const comparison: Comparison = { ours, released, rounds, directory, rows: [] };
+  try {
+    for (const part of parts) await PARTS[part](comparison);
+  } finally {
+    await Deno.remove(directory, { recursive: true });
+  }
+  const head = ["what", "here", "released", "ratio", "Ansible", "ratio"].slice(
+    0,
+    parts.includes("ansible") ? 6 : 4,
+  );
+  console.log(markdownTable(head, comparison.rows.map((row) => head.map((_, index) => row[index] ?? ""))));
+  return 0;
+}
+
+if (import.meta.main) Deno.exit(await main());
