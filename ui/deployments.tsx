@@ -1,7 +1,7 @@
 /** Shows the roll-outs, and which version runs where, in the words of `serf deployed`. */
-import type { Deployed, Deployment, RunGroup } from "../lib/deploy/inventory.ts";
-import type { RolloutView } from "../lib/deploy/rollout/progress.ts";
-import { runText, versionText } from "../lib/deploy/run_text.ts";
+import type { Deployed, Deployment, RunGroup } from "../lib/deploy/model/inventory.ts";
+import type { RolloutView } from "../lib/deploy/model/progress.ts";
+import { runText, versionText } from "../lib/deploy/model/run_text.ts";
 import type { Finding } from "../lib/health/finding.ts";
 import { isTold } from "./faults.ts";
 import { clockText } from "./format.ts";

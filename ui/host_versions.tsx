@@ -1,6 +1,6 @@
 /** The versions that each host has deployed, for the table and the panel of a member. */
-import type { Deployed, RunGroup } from "../lib/deploy/inventory.ts";
-import { versionText } from "../lib/deploy/run_text.ts";
+import type { Deployed, RunGroup } from "../lib/deploy/model/inventory.ts";
+import { versionText } from "../lib/deploy/model/run_text.ts";
 import { NONE } from "./format.ts";
 import { Icon } from "./icons.tsx";
 

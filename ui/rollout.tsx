@@ -1,7 +1,7 @@
 /** A roll-out that runs or has failed: each host's step, its time and its last line. */
 import { useState } from "preact/hooks";
-import type { HostResult, RolloutView, RunningHost } from "../lib/deploy/rollout/progress.ts";
-import { requesterText } from "../lib/deploy/run_text.ts";
+import type { HostResult, RolloutView, RunningHost } from "../lib/deploy/model/progress.ts";
+import { requesterText } from "../lib/deploy/model/run_text.ts";
 import { filesText } from "../lib/files/file_set.ts";
 import { rollbackCommand } from "../lib/health/deployments.ts";
 import { countText, numberText, shortDuration } from "./format.ts";

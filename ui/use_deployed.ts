@@ -1,6 +1,6 @@
 /** Polls the versions and roll-outs. No event announces them, and each request makes the agent call all members. */
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Deployed } from "../lib/deploy/inventory.ts";
+import type { Deployed } from "../lib/deploy/model/inventory.ts";
 import type { AgentReport } from "../lib/health/report.ts";
 import { get, RequestError } from "./api.ts";
 

@@ -6,7 +6,7 @@ import type { AgentReport, MemberReport } from "../../lib/health/report.ts";
 import type { ClusterSource, MemberCoordinate, SourceEvent } from "../../lib/http/cluster_source.ts";
 import { type ServiceCopy, tagsOf } from "../../lib/base/service_copy.ts";
 import { SeededRandom } from "../../lib/base/seeded_random.ts";
-import type { Deployed } from "../../lib/deploy/inventory.ts";
+import type { Deployed } from "../../lib/deploy/model/inventory.ts";
 
 const MINUTE_MS = 60_000;
 const ROLES = ["web", "web", "web", "worker", "worker", "cache", "db"];

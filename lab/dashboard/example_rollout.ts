@@ -1,6 +1,6 @@
 /** A roll-out in the cluster of example_cluster.ts. */
-import type { Deployed, RunGroup } from "../../lib/deploy/inventory.ts";
-import type { RolloutView } from "../../lib/deploy/rollout/progress.ts";
+import type { Deployed, RunGroup } from "../../lib/deploy/model/inventory.ts";
+import type { RolloutView } from "../../lib/deploy/model/progress.ts";
 import type { AgentReport } from "../../lib/health/report.ts";
 
 /** An agent cuts the lists of a view at this length. */

@@ -1,6 +1,6 @@
 /** Clusters with services and deployments, for the pictures of the dashboard and its tests. */
 import { type ServiceCopy, tagsOf } from "../../lib/base/service_copy.ts";
-import type { Deployed } from "../../lib/deploy/inventory.ts";
+import type { Deployed } from "../../lib/deploy/model/inventory.ts";
 import { diagnoseWithoutLinks } from "../../lib/health/diagnose.ts";
 import type { AgentReport, MemberReport } from "../../lib/health/report.ts";
 import type { Example, ExampleSource } from "./example_cluster.ts";

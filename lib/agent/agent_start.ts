@@ -22,7 +22,7 @@ import { createKeyring } from "./gossip_keys.ts";
 import { type LaunchedSerf, launchSerf, type SerfLaunch } from "./serf_launch.ts";
 import { readTagsFile } from "./tags_file.ts";
 import { ExtraFile } from "../support/extra_file.ts";
-import type { RecordStorage } from "../deploy/host/records.ts";
+import type { RecordStorage } from "../deploy/records/records.ts";
 import type { FileSupport } from "../deploy/files/opening.ts";
 import { SharedPort } from "../files/shared_port.ts";
 

@@ -5,7 +5,7 @@ import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import type { SerfPorts } from "../serf/serf_ports.ts";
 import { isUsableSnapshot } from "../serf/snapshot/snapshot.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
-import type { RecordStorage } from "../deploy/host/records.ts";
+import type { RecordStorage } from "../deploy/records/records.ts";
 
 /** The files that are not Serf's own. The owner of a started member closes them. */
 export interface DeployFiles {

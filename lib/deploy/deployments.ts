@@ -14,29 +14,29 @@ import type { UserEvent } from "../serf/events.ts";
 import type { Serf } from "../serf/serf.ts";
 import type { HostServices } from "../services/host_services.ts";
 import type { ExtraFile } from "../support/extra_file.ts";
-import { EventOrder, newId } from "./cluster.ts";
+import { EventOrder, newId } from "./peers/cluster.ts";
 import { HostFiles } from "./files/host_files.ts";
 import type { FileSupport } from "./files/opening.ts";
 import { Deployer } from "./host/deployer.ts";
 import { Explanations } from "./host/explanations.ts";
-import { HeardRollouts } from "./host/heard_rollouts.ts";
+import { HeardRollouts } from "./records/heard_rollouts.ts";
 import { HostState } from "./host/host_state.ts";
-import { LateResults } from "./host/late_results.ts";
-import { Leases } from "./host/leases.ts";
-import { newestPlace } from "./host/marks.ts";
-import { mergeOlderState, noteOf } from "./host/older_agents.ts";
-import { awayTimes, type NameRecord } from "./host/record.ts";
-import { Records, type RecordStorage } from "./host/records.ts";
-import { whenSpare } from "./host/spare_turn.ts";
+import { PostRunMonitor } from "./host/post_run_monitor.ts";
+import { GrantedLeases } from "./leases/granted_leases.ts";
+import { newestRevision } from "./records/handler_cursors.ts";
+import { mergeOlderState, noteOf } from "./records/older_agents.ts";
+import { awayTimes, type NameRecord } from "./records/record.ts";
+import { Records, type RecordStorage } from "./records/records.ts";
+import { whenSpare } from "./leases/catch_up_turn.ts";
 import { RolloutTarget } from "./host/target.ts";
-import { Leader, type RolloutHistory } from "./leader.ts";
-import { PeerCalls } from "./peer_calls.ts";
-import type { Entry } from "./retained/entry.ts";
+import { Leader, type RolloutHistory } from "./leader/leader.ts";
+import { PeerCalls } from "./peers/peer_calls.ts";
+import type { Entry } from "./model/entry.ts";
 import { checkDeployable, RetainedValues } from "./retained/retained_values.ts";
-import type { RollbackRequest, RolloutRequest } from "./rollout/request.ts";
-import type { Rollout } from "./rollout/led_rollout.ts";
-import type { Survey } from "./survey.ts";
-import { answerSurveys } from "./survey_answers.ts";
+import type { RollbackRequest, RolloutRequest } from "./model/request.ts";
+import type { Rollout } from "./leader/rollout.ts";
+import type { Survey } from "./status/survey.ts";
+import { answerSurveys } from "./status/survey_answers.ts";
 
 /** The maximum burst and rate of log lines. Other members cause them. */
 const LINES_BURST = 600;
@@ -70,7 +70,7 @@ export class Deployments implements RunGate {
   readonly #records: Records;
   readonly #state: HostState;
   readonly #deployer: Deployer;
-  readonly #leases: Leases;
+  readonly #leases: GrantedLeases;
   readonly #leader: Leader;
 
   /** Create it before the handlers restore their events, and before the first result of a check. */
@@ -87,7 +87,7 @@ export class Deployments implements RunGate {
     this.#order = order;
     this.retained = retained;
     this.#records = this.#openRecords();
-    this.#leases = new Leases({ clock, calls, roster: serf });
+    this.#leases = new GrantedLeases({ clock, calls, roster: serf });
     const files = new HostFiles({
       ...parts.fileSupport,
       serf,
@@ -114,7 +114,7 @@ export class Deployments implements RunGate {
       state,
       heard,
       explanations,
-      late: new LateResults({ ...host, state, explanations }),
+      monitor: new PostRunMonitor({ ...host, state, explanations }),
     };
     this.#deployer = new Deployer({
       ...runs,
@@ -134,7 +134,7 @@ export class Deployments implements RunGate {
     new RolloutTarget({ ...runs, deployer: this.#deployer, process: newId(random) }).serve();
     answerSurveys(calls, { ...runs, leader: this.#leader });
     this.survey = once(async () =>
-      new (await import("./survey.ts")).Survey({ ...cluster, table: retained.table })
+      new (await import("./status/survey.ts")).Survey({ ...cluster, table: retained.table })
     );
     this.#warnOfHandlers();
   }
@@ -251,13 +251,13 @@ export class Deployments implements RunGate {
   #onRecord(record: NameRecord): void {
     const note = noteOf(record);
     if (note !== undefined) this.#parts.handlers.notes?.append(note);
-    this.#order.hear(record.name, newestPlace(record)?.stamp);
+    this.#order.hear(record.name, newestRevision(record)?.stamp);
   }
 
   /** Warns of new values that are older than what this host has run, and starts the catch-ups that are due. */
   #onValues(entries: readonly Entry[]): void {
     for (const { name, place, from, isDeleted } of entries) {
-      const last = newestPlace(this.#records.of(name));
+      const last = newestRevision(this.#records.of(name));
       if (isDeleted || !last || !isNewer(last, place) || this.#state.retainedHandlersOf(name).length === 0) {
         continue;
       }

@@ -24,7 +24,7 @@ import type {
   SourceEvent,
 } from "./cluster_source.ts";
 import { readinessOf } from "./readiness.ts";
-import type { Deployed } from "../deploy/inventory.ts";
+import type { Deployed } from "../deploy/model/inventory.ts";
 
 /** The part of the agent that the HTTP server uses. */
 export type HttpBackend = Pick<

@@ -6,7 +6,7 @@
  */
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
-import type { Deployed, RetainedValue } from "../deploy/inventory.ts";
+import type { Deployed, RetainedValue } from "../deploy/model/inventory.ts";
 import type { Diagnosis } from "../health/finding.ts";
 import type { ClusterHistory } from "../health/history/schema.ts";
 import type { AgentReport } from "../health/report.ts";

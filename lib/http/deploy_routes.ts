@@ -1,6 +1,6 @@
 /** The routes of deployments and retained values. */
 import { objectOf, type Of, TEXT } from "../base/schema.ts";
-import { DEPLOYED, RETAINED } from "../deploy/inventory.ts";
+import { DEPLOYED, RETAINED } from "../deploy/model/inventory.ts";
 import { HttpError } from "./http_error.ts";
 import { BASE64, decodePayload, orRefuse } from "./payloads.ts";
 import { jsonResponse, type Route } from "./route.ts";

@@ -22,8 +22,8 @@ import type {
 import { HttpError } from "./http_error.ts";
 import { keyUse } from "./key_use.ts";
 import { readinessOf } from "./readiness.ts";
-import { Capability, capabilityOf } from "../deploy/capability.ts";
-import type { Deployed } from "../deploy/inventory.ts";
+import { Capability, capabilityOf } from "../deploy/model/capability.ts";
+import type { Deployed } from "../deploy/model/inventory.ts";
 
 const NS_PER_MS = 1_000_000;
 

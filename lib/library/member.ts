@@ -1,7 +1,7 @@
 /** A member of a cluster in the user's program. */
 import type { DiskWatch } from "../support/disk_watch.ts";
 import { sourceOf } from "../handlers/event_source.ts";
-import { PeerCalls } from "../deploy/peer_calls.ts";
+import { PeerCalls } from "../deploy/peers/peer_calls.ts";
 import { RetainedValues } from "../deploy/retained/retained_values.ts";
 import { FilterCheck } from "../support/regex/filter_check.ts";
 import { isLiteral } from "../support/regex/re2_engine.ts";
@@ -46,7 +46,7 @@ import { abortable, closeLater, onAbort, signalOf } from "./signals.ts";
 import type { Stats } from "./stats.ts";
 import { statsOf } from "./stats_report.ts";
 import { UnreadFlag } from "./unread_flag.ts";
-import { answerWithoutHandlers } from "../deploy/calls.ts";
+import { answerWithoutHandlers } from "../deploy/peers/calls.ts";
 
 /**
  * Starts a member on any platform. The simulator uses this function.

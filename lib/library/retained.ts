@@ -1,5 +1,5 @@
 /** Retained events in the library. */
-import { payloadOf } from "../deploy/retained/entry.ts";
+import { payloadOf } from "../deploy/model/entry.ts";
 import type { CallOptions, Payload } from "./cluster.ts";
 import { textOfPayload } from "./payload.ts";
 

@@ -26,8 +26,8 @@ import {
   STREAM,
   version,
 } from "./messages.ts";
-import { OPTION_FIELDS } from "../deploy/rollout/options.ts";
-import type { AuditedRequest } from "../deploy/labels.ts";
+import { OPTION_FIELDS } from "../deploy/model/options.ts";
+import type { AuditedRequest } from "../deploy/model/labels.ts";
 
 /** Names the payload and the user of a deployment. The server provides it, because a client needs no hash function. */
 type Describe = (request: AuditedRequest) => string;
@@ -198,7 +198,7 @@ export const RPC_COMMANDS = {
     }),
     audit: (request: AuditedRequest & { dryRun: boolean }, describe) =>
       `rollout ${request.dryRun ? "-dry-run " : ""}${describe(request)}`,
-    ...json(async () => (await import("../deploy/rollout/progress.ts")).ROLLOUT_PLAN),
+    ...json(async () => (await import("../deploy/model/progress.ts")).ROLLOUT_PLAN),
   },
   /** Stops the roll-outs of the name, unless it is a dry run, and plans the way back. */
   "rollback": {
@@ -207,7 +207,7 @@ export const RPC_COMMANDS = {
     request: record({ name: ["Name", text], version: ["Version", optional(text)], ...ROLLOUT_FIELDS }),
     audit: (request: AuditedRequest & { dryRun: boolean }, describe) =>
       `rollback ${request.dryRun ? "-dry-run " : ""}${describe(request)}`,
-    ...json(async () => (await import("../deploy/rollout/progress.ts")).ROLLOUT_PLAN),
+    ...json(async () => (await import("../deploy/model/progress.ts")).ROLLOUT_PLAN),
   },
   /** Starts, follows or stops the roll-out that this client has planned. Its id finds it after a restart, and finds an automatic rollback. */
   "rollout-progress": {
@@ -215,14 +215,14 @@ export const RPC_COMMANDS = {
     roleOf: ({ stop }: { stop: boolean }) => stop ? "write" : "guest",
     since: "1.3.0",
     request: record({ known: ["Known", int], stop: ["Stop", flag], id: ["ID", int] }),
-    ...json(async () => (await import("../deploy/rollout/progress.ts")).ROLLOUT_PROGRESS),
+    ...json(async () => (await import("../deploy/model/progress.ts")).ROLLOUT_PROGRESS),
   },
   /** Follows a roll-out that `deployed` has named. */
   "rollout-watch": {
     role: "guest",
     since: "1.4.0",
     request: record({ leader: ["Leader", text], id: ["ID", int], known: ["Known", int] }),
-    ...json(async () => (await import("../deploy/rollout/progress.ts")).ROLLOUT_VIEW),
+    ...json(async () => (await import("../deploy/model/progress.ts")).ROLLOUT_VIEW),
   },
   "rollout-stop": {
     role: "write",
@@ -230,25 +230,25 @@ export const RPC_COMMANDS = {
     request: record({ name: ["Name", text], kill: ["Kill", flag], user: ["User", text] }),
     audit: (request: AuditedRequest & { kill: boolean }, describe) =>
       `rollout-stop ${request.kill ? "-kill " : ""}${describe(request)}`,
-    ...json(async () => (await import("../deploy/rollout/progress.ts")).ROLLOUT_STOPPED),
+    ...json(async () => (await import("../deploy/model/progress.ts")).ROLLOUT_STOPPED),
   },
   /** The name is "" for all. */
   "deployed": {
     role: "guest",
     since: "1.4.0",
     request: record({ name: ["Name", text], withHistory: ["History", flag] }),
-    ...json(async () => (await import("../deploy/inventory.ts")).DEPLOYED),
+    ...json(async () => (await import("../deploy/model/inventory.ts")).DEPLOYED),
   },
   "deployed-log": {
     role: "write",
     since: "1.4.0",
     request: record({ name: ["Name", text], member: ["Member", text] }),
-    ...json(async () => (await import("../deploy/inventory.ts")).RUN_LOG),
+    ...json(async () => (await import("../deploy/model/inventory.ts")).RUN_LOG),
   },
   "retained": {
     role: "guest",
     since: "1.3.0",
-    ...json(async () => (await import("../deploy/inventory.ts")).RETAINED),
+    ...json(async () => (await import("../deploy/model/inventory.ts")).RETAINED),
   },
   /** A command of its own, because an older agent would ignore a further field of `event`. */
   "retain": {

@@ -1,7 +1,7 @@
 /** Handles the RPC commands for roll-outs and retained values. */
-import { versionOf } from "../deploy/labels.ts";
-import type { Rollout } from "../deploy/rollout/led_rollout.ts";
-import type { RolloutPlan } from "../deploy/rollout/progress.ts";
+import { versionOf } from "../deploy/model/labels.ts";
+import type { Rollout } from "../deploy/leader/rollout.ts";
+import type { RolloutPlan } from "../deploy/model/progress.ts";
 import type { RpcBackend } from "./rpc_backend.ts";
 import type { RpcSession } from "./rpc_session.ts";
 import type { Handlers } from "./served_commands.ts";

@@ -32,7 +32,7 @@ import type { BudgetedClient, ClientAccount } from "./client_budget.ts";
 import type { EvictableClient } from "./client_eviction.ts";
 import { EventReplies } from "./event_replies.ts";
 import type { CommandUpload } from "../deploy/files/command_upload.ts";
-import type { Rollout } from "../deploy/rollout/led_rollout.ts";
+import type { Rollout } from "../deploy/leader/rollout.ts";
 import type { EventStream } from "./event_stream.ts";
 import { FrameDecoder } from "./frame_decoder.ts";
 import type { LogStream } from "./log_stream.ts";
@@ -43,7 +43,7 @@ import { PendingQueries } from "./pending_queries.ts";
 import type { QueryStream } from "./query_stream.ts";
 import type { RpcContext } from "./rpc_context.ts";
 import { RpcErrorText } from "./rpc_error.ts";
-import { auditText } from "../deploy/labels.ts";
+import { auditText } from "../deploy/model/labels.ts";
 
 /** The maximum size of a request's header, and also of its body, in bytes. HashiCorp's agents have no limit. */
 export const REQUEST_BYTES_MAX = 1 << 20;

@@ -11,7 +11,7 @@ import { retain, scenario, webHosts } from "./rollouts/fleets.ts";
 
 // The first `import()` of a module takes real time, and time is virtual here.
 await import("../../lib/agent/diagnosis/agent_diagnosis.ts");
-await import("../../lib/deploy/survey.ts");
+await import("../../lib/deploy/status/survey.ts");
 await import("../../lib/services/closed_copies.ts");
 
 /** h0 has no service. The others run `web`. */

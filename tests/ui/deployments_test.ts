@@ -5,7 +5,7 @@ import { HAS_BROWSER, withBrowser, withPage } from "../../lab/dashboard/browser.
 import { exampleCluster, type ExampleSource } from "../../lab/dashboard/example_cluster.ts";
 import { exampleRollout } from "../../lab/dashboard/example_rollout.ts";
 import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
-import type { Deployed } from "../../lib/deploy/inventory.ts";
+import type { Deployed } from "../../lib/deploy/model/inventory.ts";
 import { withExamplePage } from "../../scripts/build/example_page.ts";
 
 /** Answers inside the page, so that a request takes no virtual time. */

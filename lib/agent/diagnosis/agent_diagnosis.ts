@@ -15,10 +15,10 @@ import { encodeRequest } from "./report_exchange.ts";
 import { type DiagnosingAgent, runDiagnosis } from "./run_diagnosis.ts";
 import { guestView } from "../../base/guest_view.ts";
 import type { Deployments } from "../../deploy/deployments.ts";
-import { versionsDiffer } from "../../deploy/versions_differ.ts";
+import { versionsDiffer } from "../../deploy/status/versions_differ.ts";
 import { type AgentReport, type Refusal, REPORT } from "../../health/report.ts";
 import { REFUSAL_MS } from "../../health/refusals.ts";
-import { DEPLOYED } from "../../deploy/inventory.ts";
+import { DEPLOYED } from "../../deploy/model/inventory.ts";
 
 /** The time for names and answers together. The rest of a diagnosis takes at least as long. */
 const LOOK_MS = 1_800;

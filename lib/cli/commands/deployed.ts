@@ -1,7 +1,7 @@
 import { printableText } from "../../base/printable.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, defineCommand } from "../command.ts";
-import { runText, versionText } from "../../deploy/run_text.ts";
+import { runText, versionText } from "../../deploy/model/run_text.ts";
 import { deployedLines } from "../deploy/deployed_text.ts";
 import { flag } from "../flags.ts";
 import { orFailIfOlder } from "../newer_command.ts";

@@ -1,5 +1,5 @@
 import { printableLine } from "../../base/printable.ts";
-import type { RetainedValue } from "../../deploy/inventory.ts";
+import type { RetainedValue } from "../../deploy/model/inventory.ts";
 import { ageText } from "../../health/text.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
 import { flag } from "../flags.ts";

@@ -1,13 +1,13 @@
 /** Says what a rollback does, and what to do after a roll-out or a rollback that has failed. */
 import { printableLine } from "../../base/printable.ts";
 import { shellWord } from "../../base/shell_command.ts";
-import { rolloutCommand } from "../../deploy/advised_command.ts";
-import { Capability, capabilityOf } from "../../deploy/capability.ts";
-import { causeOf } from "../../deploy/failure.ts";
-import type { RetainedValue } from "../../deploy/inventory.ts";
-import { absentTexts, type Outcome } from "../../deploy/rollout/outcome.ts";
-import type { RolloutPlan, WayBack } from "../../deploy/rollout/progress.ts";
-import { versionText } from "../../deploy/run_text.ts";
+import { rolloutCommand } from "../../deploy/model/advised_command.ts";
+import { Capability, capabilityOf } from "../../deploy/model/capability.ts";
+import { causeOf } from "../../deploy/model/failure.ts";
+import type { RetainedValue } from "../../deploy/model/inventory.ts";
+import { absentTexts, type Outcome } from "../../deploy/model/outcome.ts";
+import type { RolloutPlan, WayBack } from "../../deploy/model/progress.ts";
+import { versionText } from "../../deploy/model/run_text.ts";
 import { rollbackCommand } from "../../health/deployments.ts";
 import { ageText, listNames } from "../../health/text.ts";
 import { shortPayload } from "./retained_text.ts";

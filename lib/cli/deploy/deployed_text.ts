@@ -1,10 +1,10 @@
 /** Formats what the hosts run. */
 import { printableLine } from "../../base/printable.ts";
-import type { Deployed, Deployment } from "../../deploy/inventory.ts";
-import { deploymentText, requesterText } from "../../deploy/labels.ts";
-import { absentTexts } from "../../deploy/rollout/outcome.ts";
-import type { RolloutView } from "../../deploy/rollout/progress.ts";
-import { runText, versionText } from "../../deploy/run_text.ts";
+import type { Deployed, Deployment } from "../../deploy/model/inventory.ts";
+import { deploymentText, requesterText } from "../../deploy/model/labels.ts";
+import { absentTexts } from "../../deploy/model/outcome.ts";
+import type { RolloutView } from "../../deploy/model/progress.ts";
+import { runText, versionText } from "../../deploy/model/run_text.ts";
 import { listNames } from "../../health/text.ts";
 import { columnize, nameCell } from "../output.ts";
 

@@ -1,8 +1,8 @@
 /** Starts a planned roll-out, and follows it to its end, also over a restart of the agent that leads it. */
 import { errorText } from "../../base/error_text.ts";
-import { DEFAULT_LIMITS } from "../../deploy/limits.ts";
-import { flagOf } from "../../deploy/rollout/options.ts";
-import type { HostResult, RolloutEnd, RolloutPlan, RolloutProgress } from "../../deploy/rollout/progress.ts";
+import { DEFAULT_LIMITS } from "../../deploy/model/limits.ts";
+import { flagOf } from "../../deploy/model/options.ts";
+import type { HostResult, RolloutEnd, RolloutPlan, RolloutProgress } from "../../deploy/model/progress.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { RpcError } from "../../rpc/rpc_error.ts";
 import { sleep } from "../../support/timing.ts";

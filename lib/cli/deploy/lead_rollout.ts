@@ -1,9 +1,9 @@
 /** Plans a roll-out or a rollback, runs it, and prints its result. */
 import { encodeBase64 } from "../../base/go_base64.ts";
 import { printableLine } from "../../base/printable.ts";
-import { capabilityOf } from "../../deploy/capability.ts";
-import { absentTexts, outcomeOf, planExitCode } from "../../deploy/rollout/outcome.ts";
-import type { RolloutPlan } from "../../deploy/rollout/progress.ts";
+import { capabilityOf } from "../../deploy/model/capability.ts";
+import { absentTexts, outcomeOf, planExitCode } from "../../deploy/model/outcome.ts";
+import type { RolloutPlan } from "../../deploy/model/progress.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, orFail, UsageFailure } from "../command.ts";
 import { nameAndPayload } from "../name_and_payload.ts";

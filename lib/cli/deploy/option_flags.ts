@@ -1,8 +1,8 @@
 /** The flags of `serf rollout` and `serf rollback`, from the table of options. */
 import { formatGoDuration } from "../../base/go_duration.ts";
-import { releaseOf } from "../../deploy/capability.ts";
-import { flagOf, type Option, OPTIONS, type SentOptions } from "../../deploy/rollout/options.ts";
-import type { PacedRequest } from "../../deploy/rollout/request.ts";
+import { releaseOf } from "../../deploy/model/capability.ts";
+import { flagOf, type Option, OPTIONS, type SentOptions } from "../../deploy/model/options.ts";
+import type { PacedRequest } from "../../deploy/model/request.ts";
 import { type CommandContext, CommandFailure } from "../command.ts";
 import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";
 import { parseTags } from "../tag_flags.ts";

@@ -1,8 +1,8 @@
 /** `serf rollout -watch` and `-stop`: for a roll-out that another command has started, on any member. */
 import { printableLine } from "../../base/printable.ts";
-import { deploymentText, requesterText } from "../../deploy/labels.ts";
-import { absentTexts } from "../../deploy/rollout/outcome.ts";
-import type { HostResult, RolloutView } from "../../deploy/rollout/progress.ts";
+import { deploymentText, requesterText } from "../../deploy/model/labels.ts";
+import { absentTexts } from "../../deploy/model/outcome.ts";
+import type { HostResult, RolloutView } from "../../deploy/model/progress.ts";
 import { ageText, listNames } from "../../health/text.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { sleep } from "../../support/timing.ts";

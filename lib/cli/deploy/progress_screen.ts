@@ -1,6 +1,6 @@
 /** Shows a roll-out while it runs. A terminal gets a status line, and a log gets a line for each step on standard error. */
 import { printableLine } from "../../base/printable.ts";
-import type { RolloutProgress, RunningHost } from "../../deploy/rollout/progress.ts";
+import type { RolloutProgress, RunningHost } from "../../deploy/model/progress.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { paintFor, quotedLines } from "../paint.ts";
 import { StatusLine } from "../status_line.ts";

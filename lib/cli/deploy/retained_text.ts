@@ -1,6 +1,6 @@
 /** Shows the payload of a retained value. */
 import { decodeGoBase64 } from "../../base/go_base64.ts";
-import type { RetainedValue } from "../../deploy/inventory.ts";
+import type { RetainedValue } from "../../deploy/model/inventory.ts";
 import { decodeText } from "../../wire/text.ts";
 import { fit } from "../paint.ts";
 

@@ -1,9 +1,9 @@
 /** Formats the plan, the progress and the results of a roll-out. */
 import { printableLine } from "../../base/printable.ts";
 import { shellCommand } from "../../base/shell_command.ts";
-import { absentTexts, MINORITY_TEXT } from "../../deploy/rollout/outcome.ts";
-import type { HostResult, RolloutPlan, RunningHost } from "../../deploy/rollout/progress.ts";
-import { versionText } from "../../deploy/run_text.ts";
+import { absentTexts, MINORITY_TEXT } from "../../deploy/model/outcome.ts";
+import type { HostResult, RolloutPlan, RunningHost } from "../../deploy/model/progress.ts";
+import { versionText } from "../../deploy/model/run_text.ts";
 import { listNames } from "../../health/text.ts";
 import { type Paint, quotedLines } from "../paint.ts";
 

@@ -1,5 +1,5 @@
 /** Formats the transfer of the files of a roll-out. */
-import type { SendingView } from "../../deploy/files/sending_view.ts";
+import type { TransferView } from "../../deploy/model/transfer_view.ts";
 import { filesText } from "../../files/file_set.ts";
 
 const BAR_CELLS = 10;
@@ -7,7 +7,7 @@ const FULL_CELL = "\u2588";
 const EMPTY_CELL = "\u2591";
 
 /** Such as `Sending app.tar.gz (38 MB) to 3 hosts`, a bar of blocks, and `2 s`. */
-export function sendingBar(view: SendingView): string {
+export function sendingBar(view: TransferView): string {
   const full = Math.floor(BAR_CELLS * Math.min(1, Math.max(0, view.share)));
   return `${sendingText(view)}  ${FULL_CELL.repeat(full)}${EMPTY_CELL.repeat(BAR_CELLS - full)}  ${
     secondsOf(view)
@@ -15,7 +15,7 @@ export function sendingBar(view: SendingView): string {
 }
 
 /** For a log. It changes only with each quarter, and at the end. */
-export function sendingLine(view: SendingView): string {
+export function sendingLine(view: TransferView): string {
   const { isOver, share, lacking } = view;
   if (isOver) {
     return `${sendingText(view)}: ${lacking.length === 0 ? "done" : "ended"} after ${secondsOf(view)} s`;
@@ -23,10 +23,10 @@ export function sendingLine(view: SendingView): string {
   return `${sendingText(view)}: ${25 * Math.floor(4 * share)} %`;
 }
 
-function sendingText(view: SendingView): string {
+function sendingText(view: TransferView): string {
   return `Sending ${filesText(view)} to ${view.hosts === 1 ? "1 host" : `${view.hosts} hosts`}`;
 }
 
-function secondsOf({ durationMs }: SendingView): number {
+function secondsOf({ durationMs }: TransferView): number {
   return Math.round(durationMs / 1_000);
 }

@@ -1,7 +1,7 @@
 /** The requests between members about the files of deployments. Members before 1.5.0 reply with the defaults. */
 import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
 import { FILE_SET } from "../../files/file_set.ts";
-import { PLACE } from "../retained/entry.ts";
+import { REVISION } from "../model/entry.ts";
 
 /** A set with which a member has run a version. */
 const KNOWN_SET = objectOf({
@@ -19,7 +19,7 @@ export type KnownSet = Of<typeof KNOWN_SET>;
  */
 export const FIND = {
   kind: "files-find",
-  request: objectOf({ name: TEXT, version: TEXT, id: TEXT, place: PLACE }, ["id", "place"]),
+  request: objectOf({ name: TEXT, version: TEXT, id: TEXT, place: REVISION }, ["id", "place"]),
   /** `placed` is the set with this id, or else that of the deployment at this place. */
   reply: objectOf({ placed: FILE_SET, sets: listOf(KNOWN_SET) }, ["placed"]),
 };

@@ -2,21 +2,21 @@
 import type { NamedSize } from "../../files/file_set.ts";
 import type { Claim } from "../../files/file_sets.ts";
 import type { Upload } from "../../files/upload.ts";
-import type { Holdings } from "./holdings.ts";
+import type { FileClaims } from "./file_claims.ts";
 import type { Search } from "./search.ts";
 
 export class CommandUpload {
-  readonly #holdings: Holdings;
+  readonly #claims: FileClaims;
   readonly #search: Pick<Search, "known">;
   readonly #upload: Promise<Upload>;
   #claim: Claim | undefined = undefined;
   #isOver = false;
   #isClosed = false;
 
-  constructor(holdings: Holdings, search: Pick<Search, "known">) {
-    this.#holdings = holdings;
+  constructor(claims: FileClaims, search: Pick<Search, "known">) {
+    this.#claims = claims;
     this.#search = search;
-    this.#upload = holdings.open().then((sets) => sets.upload());
+    this.#upload = claims.open().then((sets) => sets.upload());
   }
 
   /** True once a roll-out has taken the files. */
@@ -44,7 +44,7 @@ export class CommandUpload {
     const known = await this.#search.known(name, version);
     const set = known.find(({ set }) => set.digest === uploaded.digest)?.set ?? uploaded;
     if (this.#isClosed) throw new Error("the upload has ended");
-    this.#claim = this.#holdings.claim(set, "");
+    this.#claim = this.#claims.claim(set, "");
     this.#isOver = true;
     await this.#claim.loaded;
     if (this.#claim.progress.isWhole) return set.id;

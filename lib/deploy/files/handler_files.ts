@@ -1,11 +1,11 @@
 /** Gives each handler of a run its copy of the files. A run whose handlers take no files costs nothing here. */
 import type { FileSet } from "../../files/file_set.ts";
-import type { Occasion } from "../host/verdict.ts";
+import type { RunRequest } from "../host/verdict.ts";
 import type { RunFiles } from "./run_files.ts";
 
 export interface FileSource {
   /** Nothing is fetched before the run asks for copies. */
-  forRun(occasion: Occasion): RunFiles;
+  forRun(runRequest: RunRequest): RunFiles;
   release(files: RunFiles): void;
 }
 
@@ -19,13 +19,13 @@ export class HandlerFiles {
   /** Why a handler has not got its files when it was next in its queue; "" if that has not happened. */
   failure = "";
   readonly #parts: HandlerFileParts;
-  readonly #occasion: Occasion;
+  readonly #runRequest: RunRequest;
   #files: RunFiles | undefined = undefined;
   #isPreparing = false;
 
-  constructor(parts: HandlerFileParts, occasion: Occasion) {
+  constructor(parts: HandlerFileParts, runRequest: RunRequest) {
     this.#parts = parts;
-    this.#occasion = occasion;
+    this.#runRequest = runRequest;
   }
 
   /** Undefined until it is found. */
@@ -40,7 +40,7 @@ export class HandlerFiles {
 
   /** Makes so many copies in advance. @returns the failure, or "". */
   prepare(count: number): Promise<string> {
-    this.#files ??= this.#parts.files.forRun(this.#occasion);
+    this.#files ??= this.#parts.files.forRun(this.#runRequest);
     return this.#files.prepare(count);
   }
 

@@ -9,24 +9,24 @@ import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { AwaitedReport } from "../../health/deployments.ts";
 import type { Serf } from "../../serf/serf.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
-import type { Records } from "../host/records.ts";
-import { catchUpWith, type Occasion } from "../host/verdict.ts";
-import { deploymentText } from "../labels.ts";
-import type { PeerCalls } from "../peer_calls.ts";
-import { type Entry, isSamePlace, type Place, versionIn } from "../retained/entry.ts";
+import type { Records } from "../records/records.ts";
+import { catchUpWith, type RunRequest } from "../host/verdict.ts";
+import { deploymentText } from "../model/labels.ts";
+import type { PeerCalls } from "../peers/peer_calls.ts";
+import { type Entry, isSameRevision, type Revision, versionIn } from "../model/entry.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
-import type { Settings } from "../rollout/request.ts";
+import type { Settings } from "../model/request.ts";
 import { AwaitedFiles } from "./awaited_files.ts";
 import { FIND, type FindReply, type FindRequest, HOLDS, OFFER } from "./calls.ts";
 import { CommandUpload } from "./command_upload.ts";
-import { Holdings } from "./holdings.ts";
-import type { partsOf } from "./identity.ts";
+import { FileClaims } from "./file_claims.ts";
+import type { partsOf } from "../model/identity.ts";
 import { Offers } from "./offers.ts";
 import { type FileSupport, openSets } from "./opening.ts";
 import { firstOfEachSet, keptSets, usesOf } from "./rules.ts";
 import { RunFiles } from "./run_files.ts";
 import { Search } from "./search.ts";
-import { Sending } from "./sending.ts";
+import { FileDistribution } from "./file_distribution.ts";
 import { ValueSets } from "./value_sets.ts";
 
 /** A reply about one version has at most so many sets. */
@@ -48,7 +48,7 @@ export interface HostFileParts extends FileSupport {
 export class HostFiles {
   readonly search: Search;
   readonly #parts: HostFileParts;
-  readonly #holdings: Holdings;
+  readonly #claims: FileClaims;
   readonly #offers: Offers;
   readonly #valueSets: ValueSets;
   /** For the retained values with which a catch-up is due. */
@@ -56,14 +56,14 @@ export class HostFiles {
 
   constructor(parts: HostFileParts) {
     const { platform: { clock, random, files }, serf, calls, extras, directory } = parts;
-    const findHolders = (set: FileSet) => this.search.holders(set, this.#holdings.likelyHolders(set));
+    const findHolders = (set: FileSet) => this.search.holders(set, this.#claims.likelyHolders(set));
     const open = (kept: readonly FileSet[]) => openSets({ ...parts, findHolders }, kept);
     const takesFiles = (name: string) => parts.handlersOf(name).some(({ files }) => files);
     this.#parts = parts;
     this.search = new Search({ roster: serf, calls, random });
     this.#valueSets = new ValueSets(extras, (name) => parts.retained.table.valueOf(name)?.place);
-    this.#holdings = new Holdings({ clock, extras, open, needed: () => this.#needed() });
-    this.#offers = new Offers({ clock, holdings: this.#holdings, takesFiles });
+    this.#claims = new FileClaims({ clock, extras, open, needed: () => this.#needed() });
+    this.#offers = new Offers({ clock, claims: this.#claims, takesFiles });
     calls.serve(FIND, (request) => this.#find(request));
     calls.serve(
       HOLDS,
@@ -72,15 +72,13 @@ export class HostFiles {
     calls.serve(OFFER, (offer) => this.#offers.answer(offer));
     const hasDirectory = directory !== undefined && attempt(() => files.stat(directory)) !== undefined;
     if (hasDirectory || this.#needed().length > 0) {
-      this.#holdings.open().catch((error) =>
-        this.#warn(`The kept files cannot be read: ${errorText(error)}`)
-      );
+      this.#claims.open().catch((error) => this.#warn(`The kept files cannot be read: ${errorText(error)}`));
     }
   }
 
   /** Undefined as long as this agent has no files. */
   get sets(): FileSets | undefined {
-    return this.#holdings.sets;
+    return this.#claims.sets;
   }
 
   /** These catch-ups wait for files that have not arrived. */
@@ -99,19 +97,19 @@ export class HostFiles {
 
   /** Begins to receive the files of one client. */
   upload(): CommandUpload {
-    return new CommandUpload(this.#holdings, this.search);
+    return new CommandUpload(this.#claims, this.search);
   }
 
   /**
    * Creates the transfer for the roll-out `id`, which this agent leads. If it has the set, it keeps it until the end.
    */
-  send(id: number, { name, version, files }: Pick<Settings, "name" | "version" | "files">): Sending {
+  send(id: number, { name, version, files }: Pick<Settings, "name" | "version" | "files">): FileDistribution {
     const { platform: { clock }, serf, calls } = this.#parts;
     const prepare = async () => {
       const set = files === "" ? undefined : await this.search.named({ name, version, id: files }, "");
-      return set && { set, claim: this.#hasWhole(set) ? this.#holdings.claim(set, "", true) : undefined };
+      return set && { set, claim: this.#hasWhole(set) ? this.#claims.claim(set, "", true) : undefined };
     };
-    return new Sending({ clock, calls, prepare }, { id, name, from: serf.localMember().name });
+    return new FileDistribution({ clock, calls, prepare }, { id, name, from: serf.localMember().name });
   }
 
   /** Whoever may roll out can run code through a handler with `files`. Without a key, that is every host in the network. */
@@ -124,9 +122,12 @@ export class HostFiles {
   }
 
   /** The files for a run. A catch-up gets the copies that {@linkcode prepare} has made for it. */
-  forRun(occasion: Occasion): RunFiles {
-    const [, awaited] = [...this.#awaited].find(([{ place }]) => isSamePlace(place, occasion.place)) ?? [];
-    return occasion.way === "catch-up" && awaited !== undefined ? awaited.files : this.#newFiles(occasion);
+  forRun(runRequest: RunRequest): RunFiles {
+    const [, awaited] = [...this.#awaited].find(([{ place }]) => isSameRevision(place, runRequest.place)) ??
+      [];
+    return runRequest.trigger === "catch-up" && awaited !== undefined
+      ? awaited.files
+      : this.#newFiles(runRequest);
   }
 
   /** Call it at the end of a run. The files of a catch-up stay for its next attempt, if no handler has got them. */
@@ -160,7 +161,7 @@ export class HostFiles {
   }
 
   /** Stores which set belongs to the deployment at this place. A retained value with that place then has this set. */
-  adopt(name: string, place: Place, set: FileSet): void {
+  linkSet(name: string, place: Revision, set: FileSet): void {
     this.#valueSets.add(name, place, set);
     void this.#parts.extras.save();
   }
@@ -169,11 +170,11 @@ export class HostFiles {
    * Keeps the set of a roll-out that has succeeded here without its files, as after `only_if`. If the roll-out is
    * retained, later hosts may have to fetch the set from this one.
    */
-  spare({ name, place, files = "" }: Occasion): void {
-    const set = this.#holdings.claimed(files);
+  keepSetOfSkippedRun({ name, place, files = "" }: RunRequest): void {
+    const set = this.#claims.claimed(files);
     if (set === undefined || !this.#parts.handlersOf(name).some(({ files }) => files)) return;
-    this.adopt(name, place!, set);
-    this.#offers.outlast(set);
+    this.linkSet(name, place!, set);
+    this.#offers.keepUntilExpiry(set);
   }
 
   /** Call it after a change of the records, the values or the handlers. @param isDue true while a catch-up is due, or runs. */
@@ -188,21 +189,21 @@ export class HostFiles {
       const set = this.#setAt(name, place);
       if (set !== undefined) this.#valueSets.add(name, place, set);
     }
-    this.#holdings.review();
+    this.#claims.review();
   }
 
   close(): void {
-    this.#holdings.close();
+    this.#claims.close();
     this.#offers.close();
     for (const awaited of this.#awaited.values()) awaited.stop();
   }
 
-  #newFiles(occasion: Occasion): RunFiles {
+  #newFiles(runRequest: RunRequest): RunFiles {
     const claim = async () => {
-      const set = await this.#resolve(occasion);
-      return set && this.#holdings.claim(set, occasion.from);
+      const set = await this.#resolve(runRequest);
+      return set && this.#claims.claim(set, runRequest.from);
     };
-    const flags = occasion.way === "catch-up" ? "-retain -file" : "-file";
+    const flags = runRequest.trigger === "catch-up" ? "-retain -file" : "-file";
     const advice = `Start a host that has them, or roll out with ${flags}`;
     return new RunFiles({ clock: this.#parts.platform.clock, claim, advice });
   }
@@ -212,20 +213,22 @@ export class HostFiles {
    * roll-out, because another set with the same payload is another version. An event can also take the newest set for
    * its payload.
    */
-  async #resolve({ way, name, payload, place, files, from }: Occasion): Promise<FileSet | undefined> {
+  async #resolve(
+    { trigger: way, name, payload, place, files, from }: RunRequest,
+  ): Promise<FileSet | undefined> {
     const request = { name, version: versionIn({ payload }).version, ...place?.stamp ? { place } : {} };
-    if (this.#needed().length > 0) await this.#holdings.open();
+    if (this.#needed().length > 0) await this.#claims.open();
     if (files) return await this.search.named({ ...request, id: files }, from);
     const isOfRollout = way === "catch-up" && place?.number === 0;
     const set = await (isOfRollout ? this.search.placed(request) : this.search.forEvent(request));
-    if (set !== undefined && way === "catch-up") this.adopt(name, place!, set);
+    if (set !== undefined && way === "catch-up") this.linkSet(name, place!, set);
     return set;
   }
 
   /** The set of the deployment at this place, if this host knows it. */
-  #setAt(name: string, place: Place | undefined): FileSet | undefined {
+  #setAt(name: string, place: Revision | undefined): FileSet | undefined {
     const run = this.#parts.records.of(name).runs.findLast((run) =>
-      run.files && isSamePlace(run.place, place)
+      run.files && isSameRevision(run.place, place)
     );
     return this.#valueSets.at(name, place) ?? run?.files;
   }
@@ -235,7 +238,7 @@ export class HostFiles {
     const uses = usesOf(this.#parts.records.of(name).runs).filter((use) => use.version === version);
     const placed = id === undefined
       ? this.#setAt(name, place)
-      : this.#holdings.claimed(id) ?? uses.find(({ set }) => set.id === id)?.set;
+      : this.#claims.claimed(id) ?? uses.find(({ set }) => set.id === id)?.set;
     const sets = firstOfEachSet(uses.reverse()).slice(0, KNOWN_MAX)
       .map(({ set, stamp, isTakenBack }) => ({ set, stamp, isTakenBack, isWhole: this.#hasWhole(set) }));
     return { ...placed && { placed }, sets };

@@ -5,13 +5,13 @@ import { Timer } from "../../base/timer_heap.ts";
 import { type FileSet, isValidSet } from "../../files/file_set.ts";
 import type { Claim, Progress } from "../../files/file_sets.ts";
 import { type OFFER, OFFER_MS } from "./calls.ts";
-import type { Holdings } from "./holdings.ts";
+import type { FileClaims } from "./file_claims.ts";
 
 const OFFERS_MAX = 16;
 
 export interface OfferParts {
   readonly clock: Clock;
-  readonly holdings: Pick<Holdings, "claim">;
+  readonly claims: Pick<FileClaims, "claim">;
   takesFiles(name: string): boolean;
 }
 
@@ -33,7 +33,7 @@ export class Offers {
 
   /** Begins, renews or ends the offer of a roll-out. @returns how far the transfer has come. */
   answer({ id, name, from, set }: Of<typeof OFFER.request>): Progress {
-    const { clock, holdings, takesFiles } = this.#parts;
+    const { clock, claims, takesFiles } = this.#parts;
     if (set === undefined || !isValidSet(set) || !takesFiles(name)) {
       if (!this.#open.get(id)?.isLasting) this.#end(id);
       return refusal("it takes no files");
@@ -43,14 +43,14 @@ export class Offers {
       return refusal(`it fetches ${OFFERS_MAX} other sets`);
     }
     const offer = this.#open.get(id) ??
-      { claim: holdings.claim(set, from), timer: new Timer(() => this.#end(id)) };
+      { claim: claims.claim(set, from), timer: new Timer(() => this.#end(id)) };
     this.#open.set(id, offer);
     clock.arm(offer.timer, OFFER_MS);
     return offer.claim.progress;
   }
 
   /** Keeps a set for the rest of its minute after the end of its roll-out. The retained value arrives within that time. */
-  outlast({ id }: FileSet): void {
+  keepUntilExpiry({ id }: FileSet): void {
     for (const offer of this.#open.values()) if (offer.claim.set.id === id) offer.isLasting = true;
   }
 

@@ -6,7 +6,7 @@ import type { FileSets } from "../../files/file_sets.ts";
 import type { SharedPort } from "../../files/shared_port.ts";
 import type { GossipTransport, Platform } from "../../platform/platform.ts";
 import type { Serf } from "../../serf/serf.ts";
-import { isCallable } from "../cluster.ts";
+import { isCallable } from "../peers/cluster.ts";
 
 /** What an agent gives its deployments for files. */
 export interface FileSupport {

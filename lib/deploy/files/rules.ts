@@ -1,9 +1,9 @@
 /** Decides which sets a host keeps, and which set a deployment gets that names none. */
 import type { FileSet } from "../../files/file_set.ts";
-import { type RecordedRun, summaryOf } from "../host/record.ts";
-import { VersionOrder } from "../way_back.ts";
+import { type RecordedRun, summaryOf } from "../records/record.ts";
+import { VersionOrder } from "../records/way_back.ts";
 import type { KnownSet } from "./calls.ts";
-import { identified, identityOf } from "./identity.ts";
+import { identified, identityOf } from "../model/identity.ts";
 
 /** So many good sets stay besides the present one, so that a rollback needs no upload. */
 const EARLIER_KEPT = 2;

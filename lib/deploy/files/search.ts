@@ -2,8 +2,8 @@
 import type { Random } from "../../base/ports.ts";
 import { shuffle } from "../../base/sampling.ts";
 import { type FileSet, isValidSet } from "../../files/file_set.ts";
-import { peersOf, type Roster } from "../cluster.ts";
-import type { PeerCall, PeerCalls } from "../peer_calls.ts";
+import { peersOf, type Roster } from "../peers/cluster.ts";
+import type { PeerCall, PeerCalls } from "../peers/peer_calls.ts";
 import { FIND, type FindReply, type FindRequest, HOLDS, type KnownSet } from "./calls.ts";
 import { newestSet } from "./rules.ts";
 

@@ -2,24 +2,24 @@
 import { listOf, objectOf, type Of } from "../../base/schema.ts";
 import { FILE_SET, type FileSet, isValidSet } from "../../files/file_set.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
-import { isSamePlace, PLACE, type Place } from "../retained/entry.ts";
+import { isSameRevision, REVISION, type Revision } from "../model/entry.ts";
 import { VALUES_MAX } from "../retained/retained_table.ts";
 
 const PREFIX = "files of ";
-const PLACED_SETS = listOf(objectOf({ place: PLACE, set: FILE_SET }));
+const PLACED_SETS = listOf(objectOf({ place: REVISION, set: FILE_SET }));
 /** Room for each retained value, and for as many roll-outs that are not retained yet. */
 const NAMES_MAX = 2 * VALUES_MAX;
 
 export class ValueSets {
   readonly #extras: Pick<ExtraFile, "get" | "keys" | "set">;
-  readonly #retainedPlace: (name: string) => Place | undefined;
+  readonly #retainedPlace: (name: string) => Revision | undefined;
   /** A name has at most two: that of its value, and that of a roll-out that is about to be retained. */
   readonly #byName = new Map<string, Of<typeof PLACED_SETS>>();
 
   /** @param retainedPlace returns the place of the present value of a name. */
   constructor(
     extras: Pick<ExtraFile, "get" | "keys" | "set">,
-    retainedPlace: (name: string) => Place | undefined,
+    retainedPlace: (name: string) => Revision | undefined,
   ) {
     this.#extras = extras;
     this.#retainedPlace = retainedPlace;
@@ -29,14 +29,14 @@ export class ValueSets {
     }
   }
 
-  at(name: string, place: Place | undefined): FileSet | undefined {
-    return this.#byName.get(name)?.find((each) => isSamePlace(each.place, place))?.set;
+  at(name: string, place: Revision | undefined): FileSet | undefined {
+    return this.#byName.get(name)?.find((each) => isSameRevision(each.place, place))?.set;
   }
 
-  add(name: string, place: Place, set: FileSet): void {
+  add(name: string, place: Revision, set: FileSet): void {
     if (this.at(name, place) !== undefined) return;
     const retained = this.#retainedPlace(name);
-    const kept = (this.#byName.get(name) ?? []).filter((each) => isSamePlace(each.place, retained));
+    const kept = (this.#byName.get(name) ?? []).filter((each) => isSameRevision(each.place, retained));
     // The map is in the order of the last changes.
     this.#byName.delete(name);
     this.#byName.set(name, [...kept, { place, set }]);

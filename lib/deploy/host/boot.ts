@@ -1,7 +1,7 @@
 /** Tells whether the host has booted since a run began. */
 import type { Platform } from "../../platform/platform.ts";
 import { waitAtMost } from "../../support/timing.ts";
-import type { Boot } from "./record.ts";
+import type { Boot } from "../records/record.ts";
 
 /** The runtime does not let the agent read /proc itself. A container has an id of its own, but its host's uptime. */
 export const BOOT_ID_COMMAND = "cat /proc/sys/kernel/random/boot_id || sysctl -n kern.bootsessionuuid";

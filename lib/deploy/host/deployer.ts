@@ -8,28 +8,35 @@ import type { UserEvent } from "../../serf/events.ts";
 import type { Tags } from "../../services/check_spec.ts";
 import type { HostServices } from "../../services/host_services.ts";
 import { ALL, type Hold } from "../../services/targets.ts";
-import { isAlone, peersOf, type Roster } from "../cluster.ts";
-import { ENDED, type Failure, failureOf } from "../failure.ts";
+import { isAlone, peersOf, type Roster } from "../peers/cluster.ts";
+import { AGENT_ENDED, type Failure, failureOf } from "../model/failure.ts";
 import type { HostFiles } from "../files/host_files.ts";
-import { deploymentText, requesterText } from "../labels.ts";
-import { DEFAULT_LIMITS, type RunLimits } from "../limits.ts";
+import { deploymentText, requesterText } from "../model/labels.ts";
+import { DEFAULT_LIMITS, type RunLimits } from "../model/limits.ts";
 import {
   encodePayload,
   type Entry,
-  isSamePlace,
+  isSameRevision,
   NAME_BYTES_MAX,
-  placeOf,
+  revisionOf,
   versionIn,
-} from "../retained/entry.ts";
+} from "../model/entry.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
 import type { HostState } from "./host_state.ts";
-import type { LateResults } from "./late_results.ts";
+import type { PostRunMonitor } from "./post_run_monitor.ts";
 import { checkMsOf, deploys, drainedBy } from "./own_handlers.ts";
-import { isOver, type NameRecord, type RecordedRun } from "./record.ts";
-import type { Records } from "./records.ts";
+import { isOver, type NameRecord, type RecordedRun } from "../records/record.ts";
+import type { Records } from "../records/records.ts";
 import { Run, type RunParts } from "./run.ts";
 import { RunSteps, type StepParts } from "./run_steps.ts";
-import { catchUpWith, failedAttempt, holdOf, type Occasion, type Situation, verdictOf } from "./verdict.ts";
+import {
+  catchUpWith,
+  type DeploymentState,
+  failedAttempt,
+  holdOf,
+  type RunRequest,
+  runVerdict,
+} from "./verdict.ts";
 
 /**
  * The catch-up with a new value waits this long for the event of that value, which is coalesced for up to 3 s.
@@ -51,13 +58,16 @@ export interface DeployerParts extends Omit<StepParts, "publishHolds"> {
   readonly retained: Pick<RetainedValues, "table" | "isKnown" | "isSynced" | "hurry">;
   readonly handlers: Pick<EventHandlers, "add" | "testCondition" | "startAll" | "configured">;
   readonly services: StepParts["services"] & Pick<HostServices, "hold" | "serving">;
-  readonly late: LateResults;
-  readonly files: Pick<HostFiles, "forRun" | "release" | "prepare" | "isOverdue" | "spare" | "review">;
+  readonly monitor: PostRunMonitor;
+  readonly files: Pick<
+    HostFiles,
+    "forRun" | "release" | "prepare" | "isOverdue" | "keepSetOfSkippedRun" | "review"
+  >;
   readonly logger: Logger;
   /** The member that has sent an event; "" if it is unknown. */
   senderOf(event: UserEvent): string;
   /** Calls `work` if these services can spare this host now. */
-  whenSpare(occasion: Occasion, services: readonly string[], work: () => Promise<void>): Promise<void>;
+  whenSpare(runRequest: RunRequest, services: readonly string[], work: () => Promise<void>): Promise<void>;
 }
 
 export class Deployer {
@@ -84,8 +94,8 @@ export class Deployer {
       clock,
       records,
       files: parts.files,
-      situationOf: (run) => this.#situationOf(run),
-      installs: (handler, occasion) => parts.state.installs(handler, occasion),
+      deploymentStateOf: (run) => this.#deploymentStateOf(run),
+      installs: (handler, runRequest) => parts.state.installs(handler, runRequest),
       wake: () => handlers.startAll(),
     };
     this.#stepParts = { ...parts, publishHolds: () => this.#publishHolds() };
@@ -102,12 +112,12 @@ export class Deployer {
    * the tags or the checks.
    */
   review(): void {
-    const { platform: { clock }, roster, retained, records, handlers, late } = this.#parts;
+    const { platform: { clock }, roster, retained, records, handlers, monitor } = this.#parts;
     if (this.#isClosed || roster.state !== "alive") return;
     this.#noteServing();
     this.#parts.files.review((value) => this.#needsFiles(value));
-    if (this.holds.length === 0) late.noteRelapses();
-    const waiting = retained.table.values.filter(({ name }) => late.notePass(records.of(name)));
+    if (this.holds.length === 0) monitor.noteRelapses();
+    const waiting = retained.table.values.filter(({ name }) => monitor.notePass(records.of(name)));
     void this.#publishHolds();
     if (this.#catchingUp.length === 0) return;
     retained.hurry();
@@ -128,11 +138,11 @@ export class Deployer {
     }
     const { name, id, lTime, payload } = event;
     const run = this.#open({
-      way: "event",
+      trigger: "event",
       name,
       payload: encodePayload(payload),
       lTime: `${lTime}`,
-      place: id && placeOf(id),
+      place: id && revisionOf(id),
       by: "",
       from: this.#parts.senderOf(event),
       isRestored,
@@ -145,13 +155,13 @@ export class Deployer {
   }
 
   /** Starts this host's part of a roll-out. It replaces the earlier runs of the name that only wait, drain or check. */
-  rollOut(occasion: Occasion, limits: RunLimits, onEnded: () => void): Run {
+  rollOut(runRequest: RunRequest, limits: RunLimits, onEnded: () => void): Run {
     const find = (tags: Tags) =>
-      this.#parts.state.handlersOf(occasion.name, tags).filter(({ once }) => !once);
-    const earlier = this.#parts.state.runs.paced.filter((other) =>
-      other.occasion.name === occasion.name && !other.hasRunningHandler && other.phase !== "restarting"
+      this.#parts.state.handlersOf(runRequest.name, tags).filter(({ once }) => !once);
+    const earlier = this.#parts.state.runs.nonEventRuns.filter((other) =>
+      other.runRequest.name === runRequest.name && !other.hasRunningHandler && other.phase !== "restarting"
     );
-    const run = this.#open(occasion);
+    const run = this.#open(runRequest);
     void this.#deploy(run, limits, find).then(onEnded);
     for (const other of earlier) other.kill(failureOf("a newer roll-out has replaced it", "replaced"));
     return run;
@@ -190,11 +200,11 @@ export class Deployer {
       records.of(name).runs.some(({ way }) => way === "rollout");
   }
 
-  #situationOf({ occasion: { name, way } }: Run): Situation {
-    const situation = this.#parts.state.situationOf(name);
+  #deploymentStateOf({ runRequest: { name, trigger: way } }: Run): DeploymentState {
+    const deployment = this.#parts.state.deploymentStateOf(name);
     // Once a run is open, the queue of its handler orders it among the others.
-    if (way !== "event") return { ...situation, underWay: [], hasEvents: false };
-    return { ...situation, knowsValues: situation.knowsValues || isAlone(this.#parts.roster) };
+    if (way !== "event") return { ...deployment, openRevisions: [], hasEvents: false };
+    return { ...deployment, knowsValues: deployment.knowsValues || isAlone(this.#parts.roster) };
   }
 
   /**
@@ -216,7 +226,9 @@ export class Deployer {
     const { state, services } = this.#parts;
     this.holds = this.#recordHolds();
     this.#isStarting &&= this.holds.some(({ failure }) => failure === "");
-    const draining = state.runs.paced.filter(({ phase }) => phase !== "starting" && phase !== "fetching");
+    const draining = state.runs.nonEventRuns.filter(({ phase }) =>
+      phase !== "starting" && phase !== "fetching"
+    );
     return services.hold([
       ...this.holds,
       ...draining.map(({ scope }) => ({ targets: scope.drains, failure: "" })),
@@ -240,7 +252,7 @@ export class Deployer {
       const targets = drainedBy(handlers);
       const hold = targets.length === 0
         ? "none"
-        : holdOf(handlers, state.situationOf(name), this.#isStarting && !files.isOverdue(value));
+        : holdOf(handlers, state.deploymentStateOf(name), this.#isStarting && !files.isOverdue(value));
       return hold === "none"
         ? []
         : { targets, failure: hold === "held" ? "" : `its first run of '${name}' has failed` };
@@ -252,12 +264,12 @@ export class Deployer {
     const { platform: { clock }, state } = this.#parts;
     const handlers = state.retainedHandlersOf(value.name);
     if (handlers.length === 0) return Infinity;
-    const situation = state.situationOf(value.name);
-    const verdicts = handlers.map((handler) => verdictOf(catchUpWith(value), handler, situation));
+    const deployment = state.deploymentStateOf(value.name);
+    const verdicts = handlers.map((handler) => runVerdict(catchUpWith(value), handler, deployment));
     if (!verdicts.some(({ action }) => action === "run")) {
       return Math.min(...verdicts.map((verdict) => verdict.action === "wait" && verdict.forMs || Infinity));
     }
-    const isRetry = failedAttempt(situation) !== undefined;
+    const isRetry = failedAttempt(deployment) !== undefined;
     const dueMs = this.#notBeforeMs.get(value) ??
       clock.nowMs() + (this.#isStarting || isRetry ? 0 : EVENT_MS);
     this.#notBeforeMs.set(value, dueMs);
@@ -277,11 +289,11 @@ export class Deployer {
   /** True while a handler with `files` has yet to catch up with this value, or does so. */
   #needsFiles(value: Entry): boolean {
     const { state } = this.#parts;
-    const situation = state.situationOf(value.name);
+    const deployment = state.deploymentStateOf(value.name);
     const isDue = (handler: EventHandler) =>
-      verdictOf(catchUpWith(value), handler, situation).action !== "skip";
-    return situation.underWay.some((place) => isSamePlace(place, value.place)) ||
-      situation.value === value &&
+      runVerdict(catchUpWith(value), handler, deployment).action !== "skip";
+    return deployment.openRevisions.some((place) => isSameRevision(place, value.place)) ||
+      deployment.value === value &&
         state.retainedHandlersOf(value.name).some((handler) => handler.files && isDue(handler));
   }
 
@@ -291,16 +303,18 @@ export class Deployer {
     const run = this.#open(catchUpWith(value));
     const find = (tags: Tags) =>
       state.retainedHandlersOf(value.name, tags)
-        .filter((handler) => verdictOf(run.occasion, handler, this.#situationOf(run)).action === "run");
+        .filter((handler) =>
+          runVerdict(run.runRequest, handler, this.#deploymentStateOf(run)).action === "run"
+        );
     const serving = services.namesOf(guarded).filter((service) => services.serving.includes(service));
     const checkMs = checkMsOf(state.retainedHandlersOf(value.name)) || DEFAULT_LIMITS.checkMs;
-    await whenSpare(run.occasion, serving, () => this.#deploy(run, { ...DEFAULT_LIMITS, checkMs }, find));
+    await whenSpare(run.runRequest, serving, () => this.#deploy(run, { ...DEFAULT_LIMITS, checkMs }, find));
     state.runs.delete(run);
     this.review();
   }
 
-  #open(occasion: Occasion, recorded?: RecordedRun): Run {
-    const run = new Run(this.#runParts, occasion, recorded);
+  #open(runRequest: RunRequest, recorded?: RecordedRun): Run {
+    const run = new Run(this.#runParts, runRequest, recorded);
     this.#parts.state.runs.add(run);
     return run;
   }
@@ -309,7 +323,7 @@ export class Deployer {
     const held = this.holds.flatMap(({ targets }) => targets);
     const isUnused = held.includes(ALL) ||
       drainedBy(find(this.#parts.services.deploymentTags)).every((target) => held.includes(target));
-    this.#log(LogLevel.info, `${subjectOf(run.occasion)} ${requesterText(run.occasion)} begins here`);
+    this.#log(LogLevel.info, `${subjectOf(run.runRequest)} ${requesterText(run.runRequest)} begins here`);
     const failure = await new RunSteps(this.#stepParts, run).deploy({ ...limits, find, isUnused });
     await this.#end(run, failure, limits.observeMs);
   }
@@ -322,10 +336,18 @@ export class Deployer {
     const { platform: { clock }, records } = this.#parts;
     const { restart, state, payload = "", place, by, from, changedAtMs } = recorded;
     if (restart === undefined || place === undefined || state === "running") {
-      return records.put(record, { ...recorded, state: "failed", failure: ENDED.text, cause: ENDED.cause });
+      return records.put(record, {
+        ...recorded,
+        state: "failed",
+        failure: AGENT_ENDED.text,
+        cause: AGENT_ENDED.cause,
+      });
     }
     const way = recorded.way === "rollout" ? "rollout" : "catch-up";
-    const run = this.#open({ way, name: record.name, payload, lTime: "0", place, by, from }, recorded);
+    const run = this.#open(
+      { trigger: way, name: record.name, payload, lTime: "0", place, by, from },
+      recorded,
+    );
     void new RunSteps(this.#stepParts, run).resume(restart, clock.wallMs() - changedAtMs)
       .then((failure) => this.#end(run, failure, restart.observeMs));
   }
@@ -335,24 +357,26 @@ export class Deployer {
    * saved.
    */
   async #end(run: Run, failure: Failure | undefined, observeMs: number): Promise<void> {
-    const { state, records, late, explanations } = this.#parts;
+    const { state, records, monitor, explanations } = this.#parts;
     if (this.#isClosed) return;
-    if (failure === undefined && run.files.set === undefined) this.#parts.files.spare(run.occasion);
+    if (failure === undefined && run.files.set === undefined) {
+      this.#parts.files.keepSetOfSkippedRun(run.runRequest);
+    }
     const settle = () => {
       state.runs.delete(run);
       this.review();
       return Promise.all([this.#publishHolds(), records.save()]);
     };
-    const subject = subjectOf(run.occasion);
+    const subject = subjectOf(run.runRequest);
     if (run.phase === "skipped") {
       await settle();
       return this.#log(LogLevel.info, `${subject} is not needed here, as only_if says`);
     }
-    if (failure === undefined) late.observe(run, observeMs);
+    if (failure === undefined) monitor.observe(run, observeMs);
     else if (run.id !== undefined) void explanations.fetch(run);
     await run.end(failure, settle);
     if (failure === undefined) this.#log(LogLevel.info, `${subject} has succeeded here`);
-    else if (run.id === undefined && run.occasion.way === "catch-up") {
+    else if (run.id === undefined && run.runRequest.trigger === "catch-up") {
       this.#log(LogLevel.info, `${subject} has ended before a handler started`);
     } else this.#log(LogLevel.error, `${subject} has failed here: ${failure.text}`);
   }
@@ -363,12 +387,12 @@ export class Deployer {
     const failure = await run.handled();
     void run.end(failure);
     if (run.files.failure !== "") {
-      this.#log(LogLevel.error, `The event '${run.occasion.name}' has failed here: ${run.files.failure}`);
+      this.#log(LogLevel.error, `The event '${run.runRequest.name}' has failed here: ${run.files.failure}`);
     }
     if (run.isOlder) {
-      const advice = run.occasion.place === undefined ? "send it again" : "check the clocks";
+      const advice = run.runRequest.place === undefined ? "send it again" : "check the clocks";
       const text =
-        `Skipped the event '${run.occasion.name}', because a newer roll-out or retained value exists`;
+        `Skipped the event '${run.runRequest.name}', because a newer roll-out or retained value exists`;
       this.#log(LogLevel.warn, `${text}. If the event is the newer one, ${advice}`);
     }
     // The checks run anew, because their results from before the run must not bring held services into DNS.
@@ -386,7 +410,7 @@ export class Deployer {
   }
 }
 
-function subjectOf(occasion: Occasion): string {
-  const what = deploymentText(occasion.name, versionIn(occasion).version);
-  return occasion.way === "rollout" ? `The roll-out of ${what}` : `Catching up with ${what}`;
+function subjectOf(runRequest: RunRequest): string {
+  const what = deploymentText(runRequest.name, versionIn(runRequest).version);
+  return runRequest.trigger === "rollout" ? `The roll-out of ${what}` : `Catching up with ${what}`;
 }

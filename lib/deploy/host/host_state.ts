@@ -7,18 +7,25 @@ import type { DeployedVersion, FailedRun } from "../../health/deployments.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Tags } from "../../services/check_spec.ts";
 import type { HostServices } from "../../services/host_services.ts";
-import { rolloutCommand } from "../advised_command.ts";
-import type { HostRuns } from "../calls.ts";
-import type { EventOrder, Roster } from "../cluster.ts";
-import { versionIn } from "../retained/entry.ts";
+import { rolloutCommand } from "../model/advised_command.ts";
+import type { HostRuns } from "../peers/calls.ts";
+import type { EventOrder, Roster } from "../peers/cluster.ts";
+import { versionIn } from "../model/entry.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
-import type { Version } from "../rollout/progress.ts";
-import { newestOf, positionOf } from "./marks.ts";
+import type { Version } from "../model/progress.ts";
+import { newestOf, positionOf } from "../records/handler_cursors.ts";
 import { OpenRuns } from "./open_runs.ts";
 import { deploys, drainedBy, namesOf } from "./own_handlers.ts";
-import { isSameVersion, nextRun, type RecordedRun, summaryOf } from "./record.ts";
-import type { Records } from "./records.ts";
-import { catchUpWith, failedAttempt, holdOf, type Occasion, type Situation, verdictOf } from "./verdict.ts";
+import { isSameVersion, nextRun, type RecordedRun, summaryOf } from "../records/record.ts";
+import type { Records } from "../records/records.ts";
+import {
+  catchUpWith,
+  type DeploymentState,
+  failedAttempt,
+  holdOf,
+  type RunRequest,
+  runVerdict,
+} from "./verdict.ts";
 
 /** A report has room for so many names. */
 const REPORTED_MAX = 16;
@@ -55,13 +62,13 @@ export class HostState {
    * True if a run of this handler sets the version of the host. A handler with `retained` can skip an event that the
    * others run. So if the name has such a handler, the others do not count, unless they restart in a roll-out.
    */
-  installs(handler: EventHandler, { name, way }: Occasion): boolean {
+  installs(handler: EventHandler, { name, trigger: way }: RunRequest): boolean {
     if (handler.retained || handler.restarts !== undefined && way !== "event") return true;
     return deploys(handler, name) && this.retainedHandlersOf(name).length === 0;
   }
 
   /** The input of the verdict for a name. */
-  situationOf(name: string): Situation {
+  deploymentStateOf(name: string): DeploymentState {
     const { clock, order, records, retained, handlers, services } = this.#parts;
     const configured = handlers.accepting(name);
     const catchingUp = configured.filter((handler) => handler.retained);
@@ -71,7 +78,7 @@ export class HostState {
       configured,
       value: retained.table.valueOf(name),
       knowsValues: retained.isKnown,
-      underWay: this.runs.placesOf(name),
+      openRevisions: this.runs.revisionsOf(name),
       hasEvents: catchingUp.length > 0 && this.runs.hasRetainedEvents(name),
       hasServed: drained.length === 0 || records.hasServed(drained),
       time: order.time,
@@ -84,7 +91,7 @@ export class HostState {
    * @param files the id of a set. If this host takes files, the run must have had these.
    */
   currentVersion(name: string, files = ""): string | undefined {
-    const { record, configured, underWay, hasEvents } = this.situationOf(name);
+    const { record, configured, openRevisions: underWay, hasEvents } = this.deploymentStateOf(name);
     const last = record.runs.at(-1);
     if (last?.state !== "ok" || last.payload === undefined || underWay.length > 0 || hasEvents) {
       return undefined;
@@ -147,7 +154,8 @@ export class HostState {
   /** What the last run has printed so far. */
   outputOf(name: string): string {
     const last = this.#parts.records.of(name).runs.at(-1);
-    const open = last && this.runs.all.find(({ id, occasion }) => occasion.name === name && id === last.id);
+    const open = last &&
+      this.runs.all.find(({ id, runRequest }) => runRequest.name === name && id === last.id);
     return open?.output.log ?? last?.output ?? "";
   }
 
@@ -194,11 +202,11 @@ export class HostState {
       const last = ahead?.state === "failed" ? ahead : records.lastEnded(name);
       // No run could end the failure of a name that has lost its handler. A note tells of that name.
       if (last?.state !== "failed" || this.unhandled.includes(name)) return [];
-      const situation = this.situationOf(name);
+      const deployment = this.deploymentStateOf(name);
       const handlers = this.retainedHandlersOf(name);
-      const isRepeated = situation.underWay.length > 0 || failedAttempt(situation) !== undefined &&
-          handlers.some((handler) => verdictOf(catchUpWith(value), handler, situation).action !== "skip");
-      const isKeptOut = drainedBy(handlers).length > 0 && holdOf(handlers, situation, false) === "failing";
+      const isRepeated = deployment.openRevisions.length > 0 || failedAttempt(deployment) !== undefined &&
+          handlers.some((handler) => runVerdict(catchUpWith(value), handler, deployment).action !== "skip");
+      const isKeptOut = drainedBy(handlers).length > 0 && holdOf(handlers, deployment, false) === "failing";
       const repeat = node && rolloutCommand([`-node=${node}`], name, versionIn(value));
       return {
         name,
@@ -237,10 +245,10 @@ export class HostState {
   /** The roll-outs and catch-ups that have begun, but have no record yet, in the form of recorded runs. */
   #unrecorded(name: string): RecordedRun[] {
     const { clock, records } = this.#parts;
-    return this.runs.paced.filter(({ id, occasion, interruption }) =>
-      occasion.name === name && id === undefined && !interruption
+    return this.runs.nonEventRuns.filter(({ id, runRequest, interruption }) =>
+      runRequest.name === name && id === undefined && !interruption
     )
-      .map(({ occasion: { way, payload, by, from }, files: { set } }) => ({
+      .map(({ runRequest: { trigger: way, payload, by, from }, files: { set } }) => ({
         ...nextRun(records.of(name), clock.wallMs()),
         ...set && { files: set },
         way,

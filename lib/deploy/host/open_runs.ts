@@ -1,5 +1,5 @@
 /** The runs on this host that have not ended. */
-import { isSamePlace, type Place } from "../retained/entry.ts";
+import { isSameRevision, type Revision } from "../model/entry.ts";
 import type { Run } from "./run.ts";
 
 /** The number of ended roll-outs whose leaders can still ask for the result. */
@@ -7,14 +7,14 @@ const ENDED_MAX = 64;
 
 export class OpenRuns {
   /** Roll-outs and catch-ups. Their callers bound their number. */
-  readonly #paced = new Set<Run>();
+  readonly #nonEventRuns = new Set<Run>();
   /** Plain events, by name. The queues of the handlers bound their number. */
   readonly #events = new Map<string, Set<Run>>();
   #ended: readonly Run[] = [];
 
   /** The open roll-outs and catch-ups. Unlike plain events, they drain and check. */
-  get paced(): Run[] {
-    return [...this.#paced];
+  get nonEventRuns(): Run[] {
+    return [...this.#nonEventRuns];
   }
 
   get ended(): readonly Run[] {
@@ -22,27 +22,27 @@ export class OpenRuns {
   }
 
   get all(): Run[] {
-    return [...this.#paced, ...this.#events.values().flatMap((runs) => runs)];
+    return [...this.#nonEventRuns, ...this.#events.values().flatMap((runs) => runs)];
   }
 
   add(run: Run): void {
-    const { way, name } = run.occasion;
+    const { trigger: way, name } = run.runRequest;
     if (way === "event") this.#events.set(name, (this.#events.get(name) ?? new Set<Run>()).add(run));
-    else this.#paced.add(run);
+    else this.#nonEventRuns.add(run);
   }
 
   delete(run: Run): void {
-    const { way, name } = run.occasion;
+    const { trigger: way, name } = run.runRequest;
     const events = this.#events.get(name);
-    this.#paced.delete(run);
+    this.#nonEventRuns.delete(run);
     events?.delete(run);
     if (events?.size === 0) this.#events.delete(name);
     if (way === "rollout") this.#ended = [...this.#ended, run].slice(-ENDED_MAX);
   }
 
   /** The places of the open roll-outs and catch-ups with this name. */
-  placesOf(name: string): Place[] {
-    return this.paced.flatMap(({ occasion }) => occasion.name === name ? occasion.place! : []);
+  revisionsOf(name: string): Revision[] {
+    return this.nonEventRuns.flatMap(({ runRequest }) => runRequest.name === name ? runRequest.place! : []);
   }
 
   hasRetainedEvents(name: string): boolean {
@@ -50,8 +50,8 @@ export class OpenRuns {
   }
 
   /** Also finds one that has ended lately, even if it has no record. */
-  rolloutAt(place: Place): Run | undefined {
-    return [...this.#paced, ...this.#ended]
-      .find(({ occasion }) => occasion.way === "rollout" && isSamePlace(occasion.place, place));
+  rolloutAt(place: Revision): Run | undefined {
+    return [...this.#nonEventRuns, ...this.#ended]
+      .find(({ runRequest }) => runRequest.trigger === "rollout" && isSameRevision(runRequest.place, place));
   }
 }

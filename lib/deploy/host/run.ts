@@ -3,17 +3,17 @@ import { assert } from "../../base/assert.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { Admission, RunEnd, RunWatcher } from "../../handlers/script_queue.ts";
 import { waitAtMost } from "../../support/timing.ts";
-import { ENDED, type Failure, failureOf } from "../failure.ts";
+import { AGENT_ENDED, type Failure, failureOf } from "../model/failure.ts";
 import { type FileSource, HandlerFiles } from "../files/handler_files.ts";
-import { PHASES, type Result, type RunPhase } from "../phases.ts";
-import type { RecordedRun, Restart } from "./record.ts";
+import { PHASES, type Result, type RunPhase } from "../model/phases.ts";
+import type { RecordedRun, Restart } from "../records/record.ts";
 import { RunOutput } from "./run_output.ts";
 import { type RecordWriter, RunRecord } from "./run_record.ts";
-import { type Occasion, type Situation, verdictOf } from "./verdict.ts";
+import { type DeploymentState, type RunRequest, runVerdict } from "./verdict.ts";
 
 export interface RunParts extends RecordWriter {
   readonly files: FileSource;
-  situationOf(run: Run): Situation;
+  deploymentStateOf(run: Run): DeploymentState;
   /** Lets the queues of the handlers ask again. */
   wake(): void;
 }
@@ -32,7 +32,7 @@ interface Part {
 }
 
 export class Run {
-  readonly occasion: Occasion;
+  readonly runRequest: RunRequest;
   readonly output = new RunOutput();
   readonly files: HandlerFiles;
   readonly #host: RunParts;
@@ -50,11 +50,11 @@ export class Run {
   #isClosed = false;
 
   /** @param recorded for a run that continues after a restart. */
-  constructor(host: RunParts, occasion: Occasion, recorded?: RecordedRun) {
+  constructor(host: RunParts, runRequest: RunRequest, recorded?: RecordedRun) {
     this.#host = host;
-    this.occasion = occasion;
-    this.files = new HandlerFiles(host, occasion);
-    this.#record = new RunRecord(host, occasion, recorded);
+    this.runRequest = runRequest;
+    this.files = new HandlerFiles(host, runRequest);
+    this.#record = new RunRecord(host, runRequest, recorded);
     this.#phase = recorded === undefined ? "starting" : "restarting";
     this.#restart = recorded?.restart;
     this.#scope = recorded?.restart ?? { drains: [], checks: [] };
@@ -126,7 +126,7 @@ export class Run {
   }
 
   /** Sets what the run drains and checks. */
-  cover(scope: Scope): void {
+  setScope(scope: Scope): void {
     this.#scope = scope;
   }
 
@@ -164,7 +164,7 @@ export class Run {
     const ends = await Promise.all(this.#parts.map(({ end }) => end.promise));
     // The lines of a failure come last, where the user sees them.
     const sorted = ends.toSorted((a, b) => Number(a.failure !== "") - Number(b.failure !== ""));
-    if (this.occasion.way !== "event") this.output.lastLines = sorted.flatMap(({ lines }) => lines());
+    if (this.runRequest.trigger !== "event") this.output.lastLines = sorted.flatMap(({ lines }) => lines());
     const asked = this.#parts.flatMap(({ handler, result }) => result!.isRestarting ? handler.restarts! : []);
     const of = asked.includes("host") ? "host" : asked[0];
     this.#restart = of && this.#restart && { ...this.#restart, of };
@@ -175,13 +175,13 @@ export class Run {
   /** Records the start of these handlers. */
   begin(handlers: readonly EventHandler[]): void {
     this.#hasBegun = true;
-    this.#record.begin(handlers, this.#host.situationOf(this), this.#restart, this.files.set);
+    this.#record.begin(handlers, this.#host.deploymentStateOf(this), this.#restart, this.files.set);
   }
 
   /** Records that these handlers need not run for this deployment. */
-  excuse(handlers: readonly EventHandler[]): void {
+  markSkipped(handlers: readonly EventHandler[]): void {
     this.#hasBegun = true;
-    this.#record.excuse(handlers, this.#host.situationOf(this));
+    this.#record.markSkipped(handlers, this.#host.deploymentStateOf(this));
   }
 
   /** Waits for this time, or until an interruption. */
@@ -218,7 +218,7 @@ export class Run {
       this.#write(this.#restart && isRestarting ? "restarting" : "running");
     }
     this.#isClosed = true;
-    this.#interrupt(ENDED);
+    this.#interrupt(AGENT_ENDED);
   }
 
   #move(phase: RunPhase): void {
@@ -264,25 +264,28 @@ export class Run {
 
   /** Asks for the verdict, and records the start. */
   #admit(part: Part): Admission {
-    const occasion = { ...this.occasion, hasBegun: this.#hasBegun };
-    const situation = this.#host.situationOf(this);
-    const verdict = verdictOf(occasion, part.handler, situation);
+    const runRequest = { ...this.runRequest, hasBegun: this.#hasBegun };
+    const deployment = this.#host.deploymentStateOf(this);
+    const verdict = runVerdict(runRequest, part.handler, deployment);
     if (verdict.action === "wait") return "wait";
     if (verdict.action === "skip") {
       this.#isOlder ||= verdict.isOlder;
-      return this.#skip(part, occasion.way === "event" ? "" : "a newer event with this name has arrived");
+      return this.#skip(
+        part,
+        runRequest.trigger === "event" ? "" : "a newer event with this name has arrived",
+      );
     }
     const copy = part.handler.files ? this.files.take() : undefined;
     if (copy === "wait") return "wait";
     this.begin([part.handler]);
     if (copy !== undefined && "failure" in copy) return this.#skip(part, copy.failure);
     if (copy !== undefined) part.env = { SERF_FILES: copy.path };
-    if (occasion.way !== "event") {
+    if (runRequest.trigger !== "event") {
       void this.#saveStart(part);
       return "wait";
     }
     // An event waits for its note in the file of positions, so it does not wait for the record as well.
-    if (situation.configured.some(({ retained }) => retained)) void this.#host.records.save();
+    if (deployment.configured.some(({ retained }) => retained)) void this.#host.records.save();
     return "start";
   }
 

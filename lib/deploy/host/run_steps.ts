@@ -6,14 +6,14 @@ import type { UserEvent } from "../../serf/events.ts";
 import type { Tags } from "../../services/check_spec.ts";
 import type { HostServices } from "../../services/host_services.ts";
 import { ALL } from "../../services/targets.ts";
-import { type Failure, failureOf } from "../failure.ts";
-import type { RunLimits } from "../limits.ts";
-import { eventOf } from "../retained/entry.ts";
+import { type Failure, failureOf } from "../model/failure.ts";
+import type { RunLimits } from "../model/limits.ts";
+import { eventOf } from "../model/entry.ts";
 import { type BootPlatform, hasBooted, readBoot } from "./boot.ts";
 import type { Explanations } from "./explanations.ts";
 import { checkedBy, deploys, drainedBy } from "./own_handlers.ts";
-import { isSameVersion, type Restart } from "./record.ts";
-import type { Records } from "./records.ts";
+import { isSameVersion, type Restart } from "../records/record.ts";
+import type { Records } from "../records/records.ts";
 import type { Run } from "./run.ts";
 
 /** The time from one run of the checks to the next. */
@@ -67,7 +67,7 @@ export class RunSteps {
       return refusal;
     }
     if (this.#unneeded.size > 0 && this.#count(handlers) === 0) {
-      run.excuse(plan.find(tags));
+      run.markSkipped(plan.find(tags));
       return void run.enter("skipped");
     }
     const lack = await this.#fetch(handlers);
@@ -77,7 +77,7 @@ export class RunSteps {
     const unneeded = plan.find(tags).filter(({ script }) => this.#unneeded.has(script));
     const handled = await this.#handle(handlers, find, plan, tags);
     // Their marks come last, because a handler without a mark would inherit them, and would not run.
-    if (run.id !== undefined && unneeded.length > 0) run.excuse(unneeded);
+    if (run.id !== undefined && unneeded.length > 0) run.markSkipped(unneeded);
     const failure = handled ?? await this.#awaitRestart(plan.restartMs);
     if (failure?.cause === "killed") this.#recordAttempt(handlers);
     return await this.#check(failure, plan.checkMs);
@@ -91,8 +91,8 @@ export class RunSteps {
   }
 
   get #event(): UserEvent {
-    const { occasion } = this.#run;
-    return eventOf({ ...occasion, place: occasion.place! });
+    const { runRequest } = this.#run;
+    return eventOf({ ...runRequest, place: runRequest.place! });
   }
 
   /**
@@ -100,12 +100,12 @@ export class RunSteps {
    * once.
    */
   #recordAttempt(handlers: readonly EventHandler[]): void {
-    if (this.#run.occasion.way === "catch-up" && this.#run.id === undefined) this.#run.begin(handlers);
+    if (this.#run.runRequest.trigger === "catch-up" && this.#run.id === undefined) this.#run.begin(handlers);
   }
 
   /** How many of these handlers make a deployment. */
   #count(handlers: readonly EventHandler[]): number {
-    return handlers.filter((handler) => deploys(handler, this.#run.occasion.name)).length;
+    return handlers.filter((handler) => deploys(handler, this.#run.runRequest.name)).length;
   }
 
   /** Runs the `only_if` of each handler, and notes the handlers that need not run. */
@@ -131,7 +131,7 @@ export class RunSteps {
   async #refusal(handlers: readonly EventHandler[]): Promise<Failure | undefined> {
     const { services, startFault } = this.#parts;
     const run = this.#run;
-    run.cover({ drains: drainedBy(handlers), checks: checkedBy(handlers) });
+    run.setScope({ drains: drainedBy(handlers), checks: checkedBy(handlers) });
     const unknown = run.scope.checks.find((service) =>
       service !== ALL && services.namesOf([service]).length === 0
     );
@@ -266,7 +266,7 @@ export class RunSteps {
 
   /** True if a later run has installed another version, which the checks would judge instead. */
   #isReplaced(): boolean {
-    const { runs } = this.#parts.records.of(this.#run.occasion.name);
+    const { runs } = this.#parts.records.of(this.#run.runRequest.name);
     const own = runs.find(({ id }) => id === this.#run.id);
     return own !== undefined && runs.some((other) => other.id > own.id && !isSameVersion(other, own));
   }

@@ -4,38 +4,38 @@ import { shellCommand } from "../../base/shell_command.ts";
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
 import type { HostServices } from "../../services/host_services.ts";
 import {
-  ADOPT,
-  ENDED,
   type HostFacts,
+  MARK_CURRENT,
   OBSERVE,
   PLAN,
   RELAPSE,
-  RELEASE,
+  RELEASE_LEASE,
+  RUN_ENDED,
   type RunState,
   START,
   STATUS,
-} from "../calls.ts";
-import { OWN_CAPABILITY } from "../capability.ts";
-import type { EventOrder, Roster } from "../cluster.ts";
-import { causeOf, type Failure, failureOf } from "../failure.ts";
+} from "../peers/calls.ts";
+import { OWN_CAPABILITY } from "../model/capability.ts";
+import type { EventOrder, Roster } from "../peers/cluster.ts";
+import { causeOf, type Failure, failureOf } from "../model/failure.ts";
 import type { HostFiles } from "../files/host_files.ts";
-import { userOf } from "../labels.ts";
-import { boundedLimits, LIMITS_MAX } from "../limits.ts";
-import type { PeerCalls } from "../peer_calls.ts";
-import { PHASES } from "../phases.ts";
-import { isSamePlace, isValidEvent, type Place, SENDER_LENGTH_MAX, versionIn } from "../retained/entry.ts";
+import { userOf } from "../model/labels.ts";
+import { boundedLimits, LIMITS_MAX } from "../model/limits.ts";
+import type { PeerCalls } from "../peers/peer_calls.ts";
+import { PHASES } from "../model/phases.ts";
+import { isSameRevision, isValidEvent, type Revision, SENDER_LENGTH_MAX, versionIn } from "../model/entry.ts";
 import { countedServices, type Services } from "./counted_checks.ts";
 import type { Deployer } from "./deployer.ts";
 import type { Explanations } from "./explanations.ts";
-import type { HeardRollouts } from "./heard_rollouts.ts";
+import type { HeardRollouts } from "../records/heard_rollouts.ts";
 import type { HostState } from "./host_state.ts";
-import type { LateResults } from "./late_results.ts";
-import type { Leases } from "./leases.ts";
-import { newestOf, newestPlace, withMarks } from "./marks.ts";
+import type { PostRunMonitor } from "./post_run_monitor.ts";
+import type { GrantedLeases } from "../leases/granted_leases.ts";
+import { newestOf, newestRevision, withCursors } from "../records/handler_cursors.ts";
 import { checkedBy, checkMsOf, drainedBy } from "./own_handlers.ts";
-import type { Records } from "./records.ts";
+import type { Records } from "../records/records.ts";
 import type { Run } from "./run.ts";
-import { type Occasion, verdictOf } from "./verdict.ts";
+import { type RunRequest, runVerdict } from "./verdict.ts";
 
 /** The maximum number of roll-outs that run on this host. */
 const RUNNING_MAX = 16;
@@ -48,12 +48,12 @@ export interface TargetParts {
   readonly order: Pick<EventOrder, "hear">;
   readonly state: HostState;
   readonly deployer: Pick<Deployer, "rollOut" | "holds" | "review">;
-  readonly files: Pick<HostFiles, "adopt" | "retainedOf">;
-  readonly late: Pick<LateResults, "fail">;
+  readonly files: Pick<HostFiles, "linkSet" | "retainedOf">;
+  readonly monitor: Pick<PostRunMonitor, "fail">;
   readonly explanations: Pick<Explanations, "isDue">;
   readonly heard: Pick<HeardRollouts, "onLease">;
   readonly records: Pick<Records, "of" | "put" | "save">;
-  readonly leases: Pick<Leases, "request" | "release">;
+  readonly leases: Pick<GrantedLeases, "request" | "release">;
   readonly services: Services & Pick<HostServices, "namesOf" | "failureOf" | "tagsLostBy" | "observe">;
   /** A random number above 0. */
   readonly process: number;
@@ -76,8 +76,8 @@ export class RolloutTarget {
       services.observe(checkedBy(this.#handlersOf(name)), Math.min(LIMITS_MAX.observeMs, forMs));
       return {};
     });
-    calls.serve(ADOPT, (event) => ({ isAdopted: this.#adopt(event) }));
-    calls.serve(RELEASE, ({ id }) => {
+    calls.serve(MARK_CURRENT, (event) => ({ isAdopted: this.#markCurrent(event) }));
+    calls.serve(RELEASE_LEASE, ({ id }) => {
       leases.release(id);
       return {};
     });
@@ -100,9 +100,9 @@ export class RolloutTarget {
       heard.onLease(lease, stamp);
     }
     const handlers = this.#handlersOf(name);
-    const { record, value, underWay } = state.situationOf(name);
+    const { record, value, openRevisions: underWay } = state.deploymentStateOf(name);
     const last = newestOf(
-      [newestPlace(record), value?.place, ...underWay].flatMap((place) => place ? [{ place }] : []),
+      [newestRevision(record), value?.place, ...underWay].flatMap((place) => place ? [{ place }] : []),
     );
     const current = state.currentVersion(name, files);
     const retained = this.#parts.files.retainedOf(name);
@@ -139,8 +139,8 @@ export class RolloutTarget {
       drained: services.tagsLostBy(drainedBy(handlers)).filter((service) => drains.includes(service)),
       drains,
       checks: countedServices(services, checkedBy(handlers)),
-      held: services.namesOf([...waiting, ...runs.paced.flatMap(({ scope }) => scope.drains)]),
-      busy: services.namesOf(runs.paced.flatMap(({ scope }) => scope.checks)),
+      held: services.namesOf([...waiting, ...runs.nonEventRuns.flatMap(({ scope }) => scope.drains)]),
+      busy: services.namesOf(runs.nonEventRuns.flatMap(({ scope }) => scope.checks)),
       tags: Object.fromEntries(services.deploymentTags),
     };
   }
@@ -152,35 +152,36 @@ export class RolloutTarget {
     const known = this.#find(name, place);
     if (known !== undefined || request.process !== this.#parts.process) return known ?? UNKNOWN;
     const requester = { by: userOf(request.by), from: request.from.slice(0, SENDER_LENGTH_MAX) };
-    const occasion: Occasion = { way: "rollout", name, payload, lTime, place, files, ...requester };
-    const failure = this.#refusal(occasion);
+    const runRequest: RunRequest = { trigger: "rollout", name, payload, lTime, place, files, ...requester };
+    const failure = this.#refusal(runRequest);
     if (failure !== undefined) {
       return { step: "failed", failure: failure.text, cause: failure.cause, output: [] };
     }
     const { calls, deployer, roster } = this.#parts;
-    const onEnded = () => void calls.ask(request.from, ENDED, { name, member: roster.localMember().name });
-    return this.#stateOf(deployer.rollOut(occasion, boundedLimits(request), onEnded));
+    const onEnded = () =>
+      void calls.ask(request.from, RUN_ENDED, { name, member: roster.localMember().name });
+    return this.#stateOf(deployer.rollOut(runRequest, boundedLimits(request), onEnded));
   }
 
-  #refusal(occasion: Occasion): Failure | undefined {
+  #refusal(runRequest: RunRequest): Failure | undefined {
     const { state } = this.#parts;
-    const [handler] = this.#handlersOf(occasion.name);
+    const [handler] = this.#handlersOf(runRequest.name);
     if (handler === undefined) return failureOf("it no longer has a handler for this event");
-    const { action } = verdictOf(occasion, handler, state.situationOf(occasion.name));
+    const { action } = runVerdict(runRequest, handler, state.deploymentStateOf(runRequest.name));
     if (action !== "run") return failureOf("it has had a newer event with this name", "replaced");
-    const running = state.runs.paced.filter((run) => run.occasion.way === "rollout");
+    const running = state.runs.nonEventRuns.filter((run) => run.runRequest.trigger === "rollout");
     return running.length < RUNNING_MAX ? undefined : failureOf(`${RUNNING_MAX} other roll-outs run on it`);
   }
 
   /**
    * The state of the roll-out at this place, from memory or else from the record; undefined if it has not begun here.
    */
-  #find(name: string, place: Place): RunState | undefined {
+  #find(name: string, place: Revision): RunState | undefined {
     const { state, records } = this.#parts;
     const run = state.runs.rolloutAt(place);
     if (run !== undefined) return this.#stateOf(run);
     const recorded = records.of(name).runs.find((each) =>
-      each.way === "rollout" && isSamePlace(each.place, place)
+      each.way === "rollout" && isSameRevision(each.place, place)
     );
     if (recorded === undefined) return undefined;
     const { state: result, failure } = recorded;
@@ -191,7 +192,7 @@ export class RolloutTarget {
   }
 
   #stateOf(run: Run): RunState {
-    const { phase, failure, output: { lines: output, explanation }, occasion: { name } } = run;
+    const { phase, failure, output: { lines: output, explanation }, runRequest: { name } } = run;
     const held = phase === "ok" ? this.#heldState(run) : undefined;
     if (held !== undefined) return { ...held, output };
     const { step } = PHASES[phase];
@@ -229,8 +230,8 @@ export class RolloutTarget {
   }
 
   #relapse({ name, version, files, failure }: Of<typeof RELAPSE.request>): RunState {
-    const { state, records, late, deployer } = this.#parts;
-    if (state.currentVersion(name, files) === version) late.fail(name, failureOf(failure, "relapse"));
+    const { state, records, monitor, deployer } = this.#parts;
+    if (state.currentVersion(name, files) === version) monitor.fail(name, failureOf(failure, "relapse"));
     deployer.review();
     const { place } = records.of(name).runs.at(-1) ?? {};
     return (place && this.#find(name, place)) ?? UNKNOWN;
@@ -239,14 +240,14 @@ export class RolloutTarget {
   /**
    * Raises the marks to the place of a roll-out, without a run. @returns false if the host does not have its version.
    */
-  #adopt(event: Of<typeof ADOPT.request>): boolean {
+  #markCurrent(event: Of<typeof MARK_CURRENT.request>): boolean {
     const { state, records, files } = this.#parts;
     if (!isValidEvent(event) || state.currentVersion(event.name, event.files) !== versionIn(event).version) {
       return false;
     }
     const set = records.of(event.name).runs.at(-1)!.files;
-    if (set !== undefined) files.adopt(event.name, event.place, set);
-    records.put(withMarks(records.of(event.name), this.#handlersOf(event.name), event));
+    if (set !== undefined) files.linkSet(event.name, event.place, set);
+    records.put(withCursors(records.of(event.name), this.#handlersOf(event.name), event));
     void records.save();
     return true;
   }

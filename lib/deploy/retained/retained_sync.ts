@@ -3,9 +3,9 @@ import type { Clock, Random } from "../../base/ports.ts";
 import { FLAG, listOf, NUMBER, objectOf } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { Extension } from "../../serf/extension.ts";
-import { isAlone, peersOf, type Roster } from "../cluster.ts";
-import { fitting, type PeerCalls } from "../peer_calls.ts";
-import { ENTRY, type Entry, isValidEntry, keyOf } from "./entry.ts";
+import { isAlone, peersOf, type Roster } from "../peers/cluster.ts";
+import { fitting, type PeerCalls } from "../peers/peer_calls.ts";
+import { ENTRY, type Entry, isValidEntry, keyOf } from "../model/entry.ts";
 import type { RetainedTable } from "./retained_table.ts";
 
 /** The request has the keys of the entries that its sender has. `isSettled` is false if the other member is new too. */

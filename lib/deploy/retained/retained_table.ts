@@ -1,6 +1,6 @@
 /** The newest entry of each name. Members that have merged the same entries have the same table. */
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import { type Entry, keyOf } from "./entry.ts";
+import { type Entry, keyOf } from "../model/entry.ts";
 
 export const VALUES_MAX = 256;
 const DELETIONS_MAX = 1_024;

@@ -4,11 +4,11 @@ import { SizeLimitError, StateError } from "../../base/errors.ts";
 import { compareBytewise } from "../../base/go_text.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { type Logger, LogLevel, type Storage } from "../../base/ports.ts";
-import type { RetainedValue } from "../inventory.ts";
+import type { RetainedValue } from "../model/inventory.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { hasExtension } from "../../serf/extension.ts";
 import type { Serf } from "../../serf/serf.ts";
-import type { PeerCalls } from "../peer_calls.ts";
+import type { PeerCalls } from "../peers/peer_calls.ts";
 import {
   createEntry,
   encodePayload,
@@ -16,13 +16,13 @@ import {
   type Entry,
   isValidEntry,
   NAME_BYTES_MAX,
-  type PlacedEvent,
+  type OrderedEvent,
   versionIn,
-} from "./entry.ts";
+} from "../model/entry.ts";
 import { RetainedSync } from "./retained_sync.ts";
 import { RetainedTable, VALUES_MAX } from "./retained_table.ts";
 import { readStored } from "../../base/schema.ts";
-import { EventOrder, type Roster } from "../cluster.ts";
+import { EventOrder, type Roster } from "../peers/cluster.ts";
 import { LineFile, type LineFormat } from "../../support/line_file.ts";
 
 /** The maximum burst and rate of log lines about dropped and replaced values. */
@@ -140,7 +140,7 @@ export class RetainedValues {
    * Retains a value without an event. Resolves when it is on the disk, and another member has it.
    * @throws {Error} that says whether it is retained.
    */
-  async keep(event: PlacedEvent): Promise<void> {
+  async keep(event: OrderedEvent): Promise<void> {
     this.checkRoom(event.name);
     await this.#set(createEntry(event, this.#serf.localMember().name, this.#platform.clock.wallMs()));
   }

@@ -3,7 +3,7 @@ import { Agent } from "../../../lib/agent/agent.ts";
 import type { CommandLine } from "../../../lib/agent/config/agent_config.ts";
 import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
 import { AgentLogger } from "../../../lib/agent/log/agent_logger.ts";
-import type { Rollout } from "../../../lib/deploy/rollout/led_rollout.ts";
+import type { Rollout } from "../../../lib/deploy/leader/rollout.ts";
 import { LogLevel } from "../../../lib/base/ports.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { Timer } from "../../../lib/base/timer_heap.ts";
@@ -13,7 +13,7 @@ import { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { nextTurn } from "../../../lab/waiting.ts";
 import { FakePlatform, pass } from "../../unit/agent/fake_platform.ts";
-import type { RolloutRequest } from "../../../lib/deploy/rollout/request.ts";
+import type { RolloutRequest } from "../../../lib/deploy/model/request.ts";
 import { parseEventHandler } from "../../../lib/agent/config/handler_spec.ts";
 import type { JsonObject } from "../../../lib/base/go_json.ts";
 import { MemberStatus } from "../../../lib/serf/members/member.ts";
@@ -21,8 +21,8 @@ import { MemberStatus } from "../../../lib/serf/members/member.ts";
 // An agent loads these modules on demand. The first `import()` of a module takes real time, and time is virtual here.
 await import("../../../lib/services/service_checks.ts");
 await import("../../../lib/agent/history/cluster_history.ts");
-await import("../../../lib/deploy/rollout/led_rollout.ts");
-await import("../../../lib/deploy/survey.ts");
+await import("../../../lib/deploy/leader/rollout.ts");
+await import("../../../lib/deploy/status/survey.ts");
 await import("../../../lib/agent/diagnosis/agent_diagnosis.ts");
 
 export const CHECK = { tags: { web: "8080" }, command: "check", interval: "2s" };

@@ -4,7 +4,7 @@ import { diagnoseWithoutLinks } from "../../../lib/health/diagnose.ts";
 import { tellHistory } from "../../../lib/health/history/story.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import { bytesOf, CHECK, Fleet, type FleetHost, HANDLER } from "./fleet.ts";
-import { absentTexts } from "../../../lib/deploy/rollout/outcome.ts";
+import { absentTexts } from "../../../lib/deploy/model/outcome.ts";
 
 type Four = [FleetHost, FleetHost, FleetHost, FleetHost];
 

@@ -1,5 +1,5 @@
-import { NO_BATCH } from "../../../lib/deploy/batch_lease.ts";
-import { nextStep, verdictOf } from "../../../lib/deploy/rollout/next_step.ts";
+import { NO_BATCH } from "../../../lib/deploy/leases/batch_lease.ts";
+import { nextStep, observationResult } from "../../../lib/deploy/leader/next_step.ts";
 import { equal } from "../../support/assert.ts";
 
 const HELD = { ...NO_BATCH, claims: ["batch-service:web", "batch-service:api"] };
@@ -175,6 +175,9 @@ const VERDICTS = [
 for (const [host, seen, hidden, status] of VERDICTS) {
   Deno.test(`verdictOf(): ${host}, seen for ${seen} s and hidden for ${hidden} s: ${status}`, () => {
     const observation = { seenMs: seen * 1_000, hiddenMs: hidden * 1_000 };
-    equal(verdictOf(hostOf(host), observation, { observeMs: 10_000, waitMs: 60_000 })?.status, status);
+    equal(
+      observationResult(hostOf(host), observation, { observeMs: 10_000, waitMs: 60_000 })?.status,
+      status,
+    );
   });
 }

@@ -1,8 +1,13 @@
 /** The table in architecture.md, row by row, and the hold. */
-import { withMarks } from "../../../lib/deploy/host/marks.ts";
-import { noteOf } from "../../../lib/deploy/host/older_agents.ts";
-import { type NameRecord, nextRun, type RecordedRun } from "../../../lib/deploy/host/record.ts";
-import { holdOf, type Occasion, type Situation, verdictOf } from "../../../lib/deploy/host/verdict.ts";
+import { withCursors } from "../../../lib/deploy/records/handler_cursors.ts";
+import { noteOf } from "../../../lib/deploy/records/older_agents.ts";
+import { type NameRecord, nextRun, type RecordedRun } from "../../../lib/deploy/records/record.ts";
+import {
+  type DeploymentState,
+  holdOf,
+  type RunRequest,
+  runVerdict,
+} from "../../../lib/deploy/host/verdict.ts";
 import type { EventHandler } from "../../../lib/handlers/event_handler.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
@@ -27,20 +32,20 @@ const version = (n: number) => ({
   place: place(n),
   from: "lb",
 });
-const occasion = (way: Occasion["way"], n: number, more: Partial<Occasion> = {}) => ({
+const runRequest = (trigger: RunRequest["trigger"], n: number, more: Partial<RunRequest> = {}) => ({
   ...version(n),
-  way,
+  trigger,
   by: "",
   ...more,
 });
 
 /** Version 2 is retained. */
-const USUAL: Situation = {
+const USUAL: DeploymentState = {
   record: EMPTY,
   configured: [PLAIN, RETAINED],
   value: { ...version(2), atMs: 0, isDeleted: false },
   knowsValues: true,
-  underWay: [],
+  openRevisions: [],
   hasEvents: false,
   hasServed: true,
   time: 10n,
@@ -56,50 +61,62 @@ function ran(n: number, more: Partial<RecordedRun> = {}): { record: NameRecord }
     hasRetained: true,
     ...more,
   };
-  return { record: { ...withMarks(EMPTY, [PLAIN, RETAINED], version(n)), runs: [run] } };
+  return { record: { ...withCursors(EMPTY, [PLAIN, RETAINED], version(n)), runs: [run] } };
 }
 
 const failed = (retries: number) => ran(2, { way: "catch-up", state: "failed", retries });
-const CATCH_UP = occasion("catch-up", 2);
+const CATCH_UP = runRequest("catch-up", 2);
 
-const VERDICTS: readonly (readonly [string, Occasion, Partial<Situation>, string, EventHandler?])[] = [
-  ["a roll-out after a newer run", occasion("rollout", 3), ran(4), "skip"],
-  ["a roll-out beside a newer one", occasion("rollout", 3), { underWay: [place(4)] }, "skip"],
-  ["a roll-out before the values are known", occasion("rollout", 3), { knowsValues: false }, "run"],
-  ["an event that does not coalesce", occasion("event", 0), ran(4), "run"],
-  ["an event before the values are known", occasion("event", 3), { knowsValues: false }, "wait"],
-  ["the same without `retained`", occasion("event", 3), { knowsValues: false }, "run", PLAIN],
-  ["a catch-up with a replaced value", occasion("catch-up", 1), {}, "skip"],
-  ["an old event from before a restart", occasion("event", 3, { isRestored: true }), ran(4), "run", PLAIN],
-  ["the same with `retained`", occasion("event", 3, { isRestored: true }), ran(4), "skip"],
-  ["an event that is older than the value", occasion("event", 1), {}, "skip"],
+const VERDICTS: readonly (readonly [string, RunRequest, Partial<DeploymentState>, string, EventHandler?])[] =
   [
-    "an event arrives while a catch-up runs the same version",
-    occasion("event", 2),
-    { underWay: [place(2)] },
-    "skip",
-  ],
-  ["a late event without a place", occasion("event", 1, { place: undefined }), ran(2), "skip"],
-  ["a new event without a place", occasion("event", 3, { place: undefined }), ran(2), "run"],
-  ["an event after a lost Lamport clock", occasion("event", 0, { place: undefined }), { time: 1n }, "run"],
-  ["a catch-up on a canary", CATCH_UP, ran(3), "skip"],
-  ["a catch-up on a current host", CATCH_UP, ran(2), "skip"],
-  ["a catch-up after a failed roll-out", CATCH_UP, ran(2, { state: "failed" }), "skip"],
-  ["a failed catch-up", CATCH_UP, failed(0), "run"],
-  ["a catch-up that has used up `retries`", CATCH_UP, failed(10), "skip"],
-  ["a catch-up beside an event", CATCH_UP, { hasEvents: true }, "wait"],
-  ["a catch-up on a host that is behind", CATCH_UP, ran(1), "run"],
-];
+    ["a roll-out after a newer run", runRequest("rollout", 3), ran(4), "skip"],
+    ["a roll-out beside a newer one", runRequest("rollout", 3), { openRevisions: [place(4)] }, "skip"],
+    ["a roll-out before the values are known", runRequest("rollout", 3), { knowsValues: false }, "run"],
+    ["an event that does not coalesce", runRequest("event", 0), ran(4), "run"],
+    ["an event before the values are known", runRequest("event", 3), { knowsValues: false }, "wait"],
+    ["the same without `retained`", runRequest("event", 3), { knowsValues: false }, "run", PLAIN],
+    ["a catch-up with a replaced value", runRequest("catch-up", 1), {}, "skip"],
+    [
+      "an old event from before a restart",
+      runRequest("event", 3, { isRestored: true }),
+      ran(4),
+      "run",
+      PLAIN,
+    ],
+    ["the same with `retained`", runRequest("event", 3, { isRestored: true }), ran(4), "skip"],
+    ["an event that is older than the value", runRequest("event", 1), {}, "skip"],
+    [
+      "an event arrives while a catch-up runs the same version",
+      runRequest("event", 2),
+      { openRevisions: [place(2)] },
+      "skip",
+    ],
+    ["a late event without a place", runRequest("event", 1, { place: undefined }), ran(2), "skip"],
+    ["a new event without a place", runRequest("event", 3, { place: undefined }), ran(2), "run"],
+    [
+      "an event after a lost Lamport clock",
+      runRequest("event", 0, { place: undefined }),
+      { time: 1n },
+      "run",
+    ],
+    ["a catch-up on a canary", CATCH_UP, ran(3), "skip"],
+    ["a catch-up on a current host", CATCH_UP, ran(2), "skip"],
+    ["a catch-up after a failed roll-out", CATCH_UP, ran(2, { state: "failed" }), "skip"],
+    ["a failed catch-up", CATCH_UP, failed(0), "run"],
+    ["a catch-up that has used up `retries`", CATCH_UP, failed(10), "skip"],
+    ["a catch-up beside an event", CATCH_UP, { hasEvents: true }, "wait"],
+    ["a catch-up on a host that is behind", CATCH_UP, ran(1), "run"],
+  ];
 
-for (const [name, given, situation, action, handler = RETAINED] of VERDICTS) {
-  Deno.test(`verdictOf(): ${name}: ${action}`, () => {
-    equal(verdictOf(given, handler, { ...USUAL, ...situation }).action, action);
+for (const [name, given, deployment, action, handler = RETAINED] of VERDICTS) {
+  Deno.test(`runVerdict(): ${name}: ${action}`, () => {
+    equal(runVerdict(given, handler, { ...USUAL, ...deployment }).action, action);
   });
 }
 
-Deno.test("verdictOf() doubles the pause between attempts up to 5 minutes, and ends it if the clock goes back", () => {
+Deno.test("runVerdict() doubles the pause between attempts up to 5 minutes, and ends it if the clock goes back", () => {
   const verdict = (retries: number, wallMs: number) =>
-    verdictOf(CATCH_UP, RETAINED, { ...USUAL, ...failed(retries), wallMs });
+    runVerdict(CATCH_UP, RETAINED, { ...USUAL, ...failed(retries), wallMs });
   deepEqual(
     [0, 1, 8, 9].map((retries) => verdict(retries, 0)),
     [1_000, 2_000, 256_000, 300_000].map((forMs) => ({ action: "wait", forMs })),
@@ -109,7 +126,7 @@ Deno.test("verdictOf() doubles the pause between attempts up to 5 minutes, and e
 
 Deno.test("holdOf() keeps only a new host out after a failure", () => {
   /** The holds of a host that serves, of one that boots, and of a new one. */
-  const holds = (more: Partial<Situation>) => [
+  const holds = (more: Partial<DeploymentState>) => [
     holdOf([RETAINED], { ...USUAL, ...more }, false),
     holdOf([RETAINED], { ...USUAL, ...more }, true),
     holdOf([RETAINED], { ...USUAL, ...more, hasServed: false }, true),

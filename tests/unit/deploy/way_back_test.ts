@@ -1,4 +1,4 @@
-import { VersionOrder } from "../../../lib/deploy/way_back.ts";
+import { VersionOrder } from "../../../lib/deploy/records/way_back.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
 /**

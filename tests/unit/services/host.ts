@@ -13,7 +13,7 @@ await import("../../../lib/services/service_checks.ts");
 await import("../../../lib/agent/history/cluster_history.ts");
 await import("../../../lib/agent/diagnosis/agent_diagnosis.ts");
 await import("../../../lib/agent/diagnosis/find_services.ts");
-await import("../../../lib/deploy/survey.ts");
+await import("../../../lib/deploy/status/survey.ts");
 
 export const WEB = { tags: { web: "8080" }, command: "web", interval: "1s" };
 export const DB = { tags: { db: "5432" }, command: "db", interval: "1s" };

@@ -1,0 +1,138 @@
+/** Lets the targets of a roll-out fetch its files, and follows them. The roll-out starts no host before that has ended. */
+import type { Clock } from "../../base/ports.ts";
+import type { Of } from "../../base/schema.ts";
+import { Timer } from "../../base/timer_heap.ts";
+import { type FileSet, summaryOfSet, totalBytes } from "../../files/file_set.ts";
+import type { Claim, Progress } from "../../files/file_sets.ts";
+import { sleep } from "../../support/timing.ts";
+import type { PeerCalls } from "../peers/peer_calls.ts";
+import { OFFER, OFFER_MS, STALL_MS } from "./calls.ts";
+import type { TransferView } from "../model/transfer_view.ts";
+
+/** The time between two looks is a tenth of the time so far, within these limits. */
+const LOOK_MS_MIN = 20;
+const LOOK_MS_MAX = 250;
+/** In a large fleet, the leader asks no more hosts than this in a second. */
+const HOSTS_PER_SECOND = 200;
+/** Nobody waits for a host that has not answered for this time. Its run fetches the files, if it comes to that. */
+const SILENT_MS = 10_000;
+/** The view names so many hosts. */
+const NAMED_MAX = 16;
+
+export interface DistributionParts {
+  readonly clock: Clock;
+  readonly calls: Pick<PeerCalls, "ask" | "askEach">;
+  /** Finds the set. `claim` is the leader's own, if it has the files. */
+  prepare(): Promise<{ readonly set: FileSet; readonly claim: Claim | undefined } | undefined>;
+}
+
+/** The id and the name of a roll-out, and its leader. */
+type Offer = Omit<Of<typeof OFFER.request>, "set">;
+
+interface Receiver extends Progress {
+  readonly heardAtMs: number;
+}
+
+export class FileDistribution {
+  readonly #parts: DistributionParts;
+  readonly #offer: Offer;
+  readonly #hosts = new Map<string, Receiver>();
+  readonly #renewal = new Timer(() => void this.#renew());
+  /** The hosts that lacked a part at their first answer. */
+  #receivers: readonly string[] = [];
+  #set: FileSet | undefined = undefined;
+  #claim: Claim | undefined = undefined;
+  #beganMs = 0;
+  #endedMs: number | undefined = undefined;
+  #isOver = false;
+
+  constructor(parts: DistributionParts, offer: Offer) {
+    this.#parts = parts;
+    this.#offer = offer;
+  }
+
+  /** Undefined as long as no host is known to lack a part. */
+  get view(): TransferView | undefined {
+    const set = this.#set;
+    const hosts = this.#receivers.map((member) => [member, this.#hosts.get(member)!] as const);
+    if (set === undefined || hosts.length === 0) return undefined;
+    const bytes = totalBytes(set);
+    const shareOf = ({ isWhole, presentBytes }: Receiver) =>
+      isWhole ? 1 : Math.min(0.99, Math.max(0, presentBytes / Math.max(1, bytes)));
+    const lacking = hosts.filter(([, { isWhole }]) => !isWhole);
+    return {
+      ...summaryOfSet(set),
+      hosts: hosts.length,
+      share: hosts.reduce((sum, [, host]) => sum + shareOf(host), 0) / hosts.length,
+      durationMs: Math.round((this.#endedMs ?? this.#parts.clock.nowMs()) - this.#beganMs),
+      isOver: this.#endedMs !== undefined,
+      lacking: lacking.slice(0, NAMED_MAX).map(([member, host]) => ({
+        member,
+        share: shareOf(host),
+        failure: this.#failureOf(host),
+      })),
+    };
+  }
+
+  /** Call it once. Resolves when each host has the files, or cannot get them. */
+  async deliver(members: readonly string[], isEnding: () => boolean): Promise<void> {
+    const { clock, prepare } = this.#parts;
+    this.#beganMs = clock.nowMs();
+    const prepared = members.length === 0 ? undefined : await prepare();
+    if (prepared === undefined) return;
+    this.#set = prepared.set;
+    this.#claim = prepared.claim;
+    const fresh = { presentBytes: 0, isWhole: false, idleMs: 0, failure: "", heardAtMs: clock.nowMs() };
+    for (const member of members) this.#hosts.set(member, fresh);
+    clock.arm(this.#renewal, OFFER_MS / 3);
+    await this.#ask(members);
+    this.#receivers = members.filter((member) => !this.#hosts.get(member)!.isWhole);
+    for (let waiting = this.#receivers; !isEnding(); await this.#ask(waiting)) {
+      waiting = waiting.filter((member) => this.#isFetching(this.#hosts.get(member)!));
+      if (waiting.length === 0) break;
+      const pauseMs = Math.min(LOOK_MS_MAX, Math.max(LOOK_MS_MIN, (clock.nowMs() - this.#beganMs) / 10));
+      await sleep(clock, Math.max(pauseMs, 1_000 * waiting.length / HOSTS_PER_SECOND));
+    }
+    this.#endedMs = clock.nowMs();
+  }
+
+  /** Lets the hosts delete the files, unless they have run them. */
+  end(): void {
+    const { clock, calls } = this.#parts;
+    this.#isOver = true;
+    clock.disarm(this.#renewal);
+    this.#claim?.release();
+    void calls.askEach([...this.#hosts.keys()], (member) => calls.ask(member, OFFER, this.#offer));
+  }
+
+  #isFetching(host: Receiver): boolean {
+    return !host.isWhole && this.#failureOf(host) === "";
+  }
+
+  #failureOf({ failure, idleMs, heardAtMs }: Receiver): string {
+    const nowMs = this.#endedMs ?? this.#parts.clock.nowMs();
+    if (failure !== "") return failure.slice(0, 512);
+    if (idleMs >= STALL_MS) return "no piece has arrived for a minute";
+    return nowMs - heardAtMs >= SILENT_MS ? "it does not answer" : "";
+  }
+
+  async #ask(members: readonly string[]): Promise<void> {
+    const { clock, calls } = this.#parts;
+    await calls.askEach(members, async (member) => {
+      const progress = this.#isOver
+        ? undefined
+        : await calls.ask(member, OFFER, { ...this.#offer, set: this.#set! });
+      // The view of a transfer that has ended does not change.
+      if (progress && this.#endedMs === undefined) {
+        this.#hosts.set(member, { ...progress, heardAtMs: clock.nowMs() });
+      }
+      return progress;
+    });
+  }
+
+  /** Renews the offers, so that the hosts keep the files until the roll-out ends. */
+  async #renew(): Promise<void> {
+    this.#parts.clock.arm(this.#renewal, OFFER_MS / 3);
+    await this.#ask([...this.#hosts.keys()]);
+  }
+}

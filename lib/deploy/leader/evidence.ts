@@ -1,0 +1,80 @@
+/** What a leader has seen. fleet.ts collects it, and next_step.ts decides from it. */
+import type { BatchState } from "../leases/batch_lease.ts";
+import type { TargetPhase } from "../model/phases.ts";
+import type { Settings } from "../model/request.ts";
+
+/** A host, by its last answer and by gossip. Its lists have only services that count for the rules. */
+export interface HostEvidence {
+  readonly name: string;
+  /** `left` includes a host that is leaving, or was removed. */
+  readonly presence: "alive" | "failed" | "left";
+  /** True if the last request to it has got no answer. */
+  readonly isSilent: boolean;
+  /** The services that the run would drain, and those that it would check. */
+  readonly drains: readonly string[];
+  readonly checks: readonly string[];
+  /** Those of them that this agent has in DNS, unless the host says that it has taken them out. */
+  readonly seen: readonly string[];
+  /** Those that it may be serving: by gossip, or by its own word. */
+  readonly serves: readonly string[];
+  /** Why it fails, by its own word; "" if it does not. */
+  readonly failure: string;
+  /** True if a deployment runs on it that may interrupt the services of this one. */
+  readonly isBusy: boolean;
+  readonly reboots: boolean;
+  /** True if it is the leader, and its run restarts the agent. */
+  readonly endsLeader: boolean;
+  /** The version of its last run, if that has succeeded. */
+  readonly current: string | undefined;
+  /** The stamp of the newest deployment with this name that it knows. */
+  readonly lastStamp: number;
+}
+
+/** A target's part in this roll-out. */
+export interface TargetProgress {
+  readonly phase: TargetPhase;
+  /** The stamp of the roll-out when it started the host, or found the payload there. */
+  readonly stamp?: number;
+  /** The services that it was seen serving for `-observe`. */
+  readonly proves: readonly string[];
+  /** In a rollback: true if it has nothing to take back, if it was failing before, and if a handler still runs on it. */
+  readonly isUnaffected?: boolean;
+  readonly wasFailing?: boolean;
+  readonly wasRunning?: boolean;
+}
+
+export type Target = HostEvidence & TargetProgress;
+
+export interface ServiceEvidence {
+  /** The members that are seen serving it. */
+  readonly serving: ReadonlySet<string>;
+  /** The highest numbers during the roll-out: of its healthy hosts, and of all its hosts. */
+  readonly mostHealthy: number;
+  readonly mostOffering: number;
+}
+
+export interface FleetEvidence {
+  /** In the planned order. */
+  readonly targets: readonly Target[];
+  /** The services that the targets check. */
+  readonly services: ReadonlyMap<string, ServiceEvidence>;
+  readonly batch: number;
+  readonly settings: Pick<
+    Settings,
+    "version" | "minHealthy" | "maxFailures" | "skipCurrent" | "retain" | "takesBack"
+  >;
+}
+
+export interface RolloutEvidence extends FleetEvidence {
+  readonly isStopped: boolean;
+  /** True if another roll-out waits for the targets, and could start a host. */
+  readonly isWanted: boolean;
+  readonly batchLease: BatchState;
+}
+
+/** How long the leader has watched a host after its run. */
+export interface Observation {
+  /** The time in which it was seen serving, and the time in which something hid its health. */
+  readonly seenMs: number;
+  readonly hiddenMs: number;
+}

@@ -1,0 +1,63 @@
+/** What files add to the plan of a roll-out. */
+import { listNames } from "../../health/text.ts";
+import type { HostFacts } from "../peers/calls.ts";
+import type { RolloutPlan } from "../model/progress.ts";
+import { isRollback, type Settings } from "../model/request.ts";
+import { versionText } from "../model/run_text.ts";
+import type { Search } from "../files/search.ts";
+import { newestSet } from "../files/rules.ts";
+
+type Facts = ReadonlyMap<string, HostFacts>;
+
+/** The targets that need the files of the roll-out. */
+export function receiversOf({ targets, current }: RolloutPlan, facts: Facts): string[] {
+  const skipped = new Set(current);
+  return targets.filter((member) => facts.get(member)?.takesFiles && !skipped.has(member));
+}
+
+/**
+ * The id of the set for a roll-out that names none: the newest one for its payload. "" if there is none, or no target takes
+ * files. @throws {Error} for a rollback to a set that nobody has any more.
+ */
+export async function chooseFiles(
+  search: Pick<Search, "known">,
+  settings: Settings,
+  plan: RolloutPlan,
+  facts: Facts,
+): Promise<string> {
+  const { name, version, files } = settings;
+  if (!isRollback(settings)) {
+    const isNeeded = files === "" && plan.targets.some((member) => facts.get(member)?.takesFiles);
+    return isNeeded ? newestSet(await search.known(name, version))?.id ?? "" : files;
+  }
+  if (files === "" || receiversOf(plan, facts).length === 0) return files;
+  if ((await search.known(name, version)).some(({ set, isWhole }) => set.id === files && isWhole)) {
+    return files;
+  }
+  throw new Error(
+    `No live member has the files of ${versionText(settings)} any more. Roll it out with -file`,
+  );
+}
+
+/** Adds the warnings about files. @throws {Error} if the roll-out has files, and no target takes them. */
+export function checkFiles(settings: Settings, plan: RolloutPlan, facts: Facts): RolloutPlan {
+  const { name, files, retain } = settings;
+  if (files === "" || plan.targets.length === 0 || isRollback(settings)) return plan;
+  const without = plan.targets.filter((member) => !facts.get(member)?.takesFiles);
+  if (without.length === plan.targets.length) {
+    throw new Error(
+      `No target takes files. Add "files": true to the handler for 'user:${name}', and reload the agents`,
+    );
+  }
+  const isOtherRetained = !retain && plan.targets.some((member) => {
+    const { version, files: retained = files } = facts.get(member)!.retained ?? {};
+    return version === settings.version && retained !== files;
+  });
+  const alone = `the payload goes without the files to ${listNames(without)}, where no handler has 'files'`;
+  const other = "other files are still retained for this payload, so new hosts will get those. " +
+    "To replace them, roll out to all hosts with -retain";
+  return {
+    ...plan,
+    warnings: [...plan.warnings, ...without.length > 0 ? [alone] : [], ...isOtherRetained ? [other] : []],
+  };
+}

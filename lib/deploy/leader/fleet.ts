@@ -1,0 +1,208 @@
+/** Collects what a leader knows about the members: their last answers, and what gossip says. It decides nothing. */
+import type { Clock } from "../../base/ports.ts";
+import { tagsOf } from "../../base/service_copy.ts";
+import { MemberStatus } from "../../serf/members/member.ts";
+import type { MemberRecord } from "../../serf/members/member_table.ts";
+import type { Tags } from "../../services/check_spec.ts";
+import { type HostFacts, type Lease, NO_STAMP, PLAN } from "../peers/calls.ts";
+import { hasLeft, type Roster } from "../peers/cluster.ts";
+import type { PeerCalls } from "../peers/peer_calls.ts";
+import { isAtWork } from "../model/phases.ts";
+import type { HostEvidence, ServiceEvidence, Target } from "./evidence.ts";
+
+/** An answer that gossip contradicts is renewed at most this often, and only so many at a time. */
+const REFRESH_MS = 1_000;
+const REFRESHED_MAX = 16;
+
+export interface FleetParts {
+  readonly roster: Roster;
+  readonly calls: Pick<PeerCalls, "ask" | "askEach">;
+  readonly clock: Clock;
+}
+
+type Subject = { readonly name: string; readonly version: string; readonly files?: string };
+
+/** The decoded metadata of a live member. */
+type Gossip = Pick<MemberRecord, "tags" | "copies">;
+const GONE: Gossip = { tags: new Map(), copies: [] };
+
+export class Fleet {
+  /** The last answer of each member. */
+  readonly facts = new Map<string, HostFacts>();
+  readonly #parts: FleetParts;
+  readonly #request: Subject;
+  /**
+   * When each member was last asked, and when the request for its stored answer was sent. A late answer to an earlier
+   * request must not replace that.
+   */
+  readonly #askedMs = new Map<string, number>();
+  readonly #answeredMs = new Map<string, number>();
+  readonly #silent = new Set<string>();
+  readonly #decoded = new WeakMap<MemberRecord, Gossip>();
+  readonly #peaks = new Map<string, Omit<ServiceEvidence, "serving">>();
+  /**
+   * The services that a run on each member would drain. Version 1.3.0 names only those that it serves at the moment,
+   * so its answers are added up.
+   */
+  readonly #drained = new Map<string, readonly string[]>();
+
+  constructor(parts: FleetParts, { name, version, files }: Subject) {
+    this.#parts = parts;
+    this.#request = { name, version, ...files && { files } };
+  }
+
+  /**
+   * Asks a member for its facts, and stores them. With a lease, the request also asks for that. @returns undefined
+   * without an answer.
+   */
+  async ask(member: string, lease?: Lease, stamp: number = NO_STAMP): Promise<HostFacts | undefined> {
+    const { calls, clock } = this.#parts;
+    const askedMs = clock.nowMs();
+    this.#askedMs.set(member, askedMs);
+    const facts = await calls.ask(member, PLAN, { ...this.#request, stamp, ...lease && { lease } });
+    if (askedMs < (this.#answeredMs.get(member) ?? -Infinity)) return facts;
+    if (facts === undefined) return void this.#silent.add(member);
+    this.#silent.delete(member);
+    this.#answeredMs.set(member, askedMs);
+    this.#keep(member, facts);
+    return facts;
+  }
+
+  /** An agent that leaves for its reboot names no handlers and no services any more, but its run still interrupts them. */
+  #keep(member: string, facts: HostFacts): void {
+    const known = facts.isLeaving ? this.facts.get(member) : undefined;
+    if (known !== undefined) return void this.facts.set(member, { ...known, isLeaving: true });
+    this.facts.set(member, facts);
+    this.#drained.set(member, facts.drains ?? [...new Set([...this.drainsOf(member), ...facts.drained])]);
+  }
+
+  /** Asks those of these members again that are silent, or whose last answer gossip contradicts. */
+  refresh(members: readonly string[]): void {
+    const askedMs = (member: string) => this.#askedMs.get(member) ?? -Infinity;
+    const dueMs = this.#parts.clock.nowMs() - REFRESH_MS;
+    const doubtful = members.filter((member) => askedMs(member) <= dueMs && this.#isDoubtful(member));
+    for (const member of doubtful.sort((a, b) => askedMs(a) - askedMs(b)).slice(0, REFRESHED_MAX)) {
+      void this.ask(member);
+    }
+  }
+
+  /** The tags by which a member is selected. Those of a check count while it fails. */
+  tagsOf({ name, tags, copies = [] }: MemberRecord): Tags {
+    const told = this.facts.get(name)?.tags;
+    const repaired = copies.map((copy) =>
+      copy.state === "failing" ? { ...copy, state: "passing" as const } : copy
+    );
+    return new Map([...tags, ...told === undefined ? tagsOf(repaired) : Object.entries(told)]);
+  }
+
+  drainsOf(member: string): readonly string[] {
+    return this.#drained.get(member) ?? [];
+  }
+
+  /** Combines the last answer of a member with what gossip says of it. */
+  host(name: string): HostEvidence {
+    const { roster } = this.#parts;
+    const member = roster.member(name);
+    const facts = this.facts.get(name);
+    const { tags } = this.#gossipOf(name);
+    const drains = this.drainsOf(name);
+    const checks = this.#checksOf(name);
+    const own = [...new Set([...checks, ...drains])];
+    return {
+      name,
+      presence: hasLeft(member) || facts?.isLeaving
+        ? "left"
+        : member!.status === MemberStatus.failed
+        ? "failed"
+        : "alive",
+      isSilent: this.#silent.has(name),
+      drains,
+      checks,
+      seen: own.filter((service) => this.#isSeen(name, service)),
+      serves: own.filter((service) => tags.has(service) || facts?.drained.includes(service)),
+      failure: facts?.isFailing ? facts.failure || "a check fails" : "",
+      isBusy: [...facts?.busy ?? [], ...facts?.held ?? []].some((service) => checks.includes(service)),
+      reboots: facts?.reboots ?? facts?.restarts ?? false,
+      endsLeader: name === roster.localMember().name && facts?.restarts === true,
+      current: facts?.current,
+      lastStamp: facts?.lastStamp ?? NO_STAMP,
+    };
+  }
+
+  /** The services that these targets check or drain. Each call also raises their highest numbers of hosts. */
+  services(targets: readonly Target[]): Map<string, ServiceEvidence> {
+    const phases = new Map(targets.map(({ name, phase }) => [name, phase]));
+    const members = this.#parts.roster.members().map(({ name }) => name).filter((name) =>
+      this.#gossipOf(name) !== GONE
+    );
+    const services = new Set(targets.flatMap(({ checks, drains }) => [...checks, ...drains]));
+    return new Map(Array.from(services, (service) => {
+      const serving = new Set(members.filter((member) => this.#isSeen(member, service)));
+      const healthy = members.filter((member) => {
+        const phase = phases.get(member) ?? "pending";
+        return serving.has(member)
+          ? !isAtWork(phase)
+          : phase === "pending" && this.#isReturning(member, service);
+      });
+      const offering = members.filter((member) =>
+        serving.has(member) || this.#gossipOf(member).copies?.some((copy) => copy.service === service)
+      );
+      const before = this.#peaks.get(service);
+      const peaks = {
+        mostHealthy: Math.max(healthy.length, before?.mostHealthy ?? 0),
+        mostOffering: Math.max(offering.length, before?.mostOffering ?? 0),
+      };
+      this.#peaks.set(service, peaks);
+      return [service, { serving, ...peaks }];
+    }));
+  }
+
+  /** True if gossip has the service on this member, and the member has not said that it holds it. */
+  #isSeen(member: string, service: string): boolean {
+    return this.#gossipOf(member).tags.has(service) && !this.facts.get(member)?.held.includes(service);
+  }
+
+  /** True if only another deployment or late gossip hides the host's service. */
+  #isReturning(member: string, service: string): boolean {
+    const facts = this.facts.get(member);
+    return facts !== undefined && [...facts.held, ...facts.drained].includes(service);
+  }
+
+  /**
+   * The services that a run on this member would check. Version 1.4.0 also names some that do not count, and leaves
+   * them out of `tags`. Version 1.3.0 names none, so they come from gossip.
+   */
+  #checksOf(member: string): readonly string[] {
+    const { checks, tags = {}, drained = [], isFailing } = this.facts.get(member) ?? {};
+    if (checks !== undefined) return checks.filter((service) => Object.hasOwn(tags, service));
+    const copies = this.#parts.roster.member(member)?.copies ?? [];
+    const counted = copies.filter(({ state }) => state === "passing" || state === "failing" && isFailing);
+    return [...new Set([...drained, ...counted.map(({ service }) => service)])];
+  }
+
+  /**
+   * True if a live member must be asked again: it has not answered, a deployment runs on it, or gossip contradicts its
+   * answer.
+   */
+  #isDoubtful(member: string): boolean {
+    const facts = this.facts.get(member);
+    const { tags, copies = [] } = this.#gossipOf(member);
+    if (this.#gossipOf(member) === GONE) return false;
+    if (facts === undefined || this.#silent.has(member) || facts.isLeaving) return true;
+    const checks = this.#checksOf(member);
+    const seemsFailing = copies.some(({ service, state }) =>
+      state === "failing" && (facts.checks?.includes(service) ?? true)
+    );
+    const lacksTag = !facts.isFailing && checks.some((service) => !tags.has(service));
+    return facts.isFailing !== seemsFailing || lacksTag || facts.held.length + facts.busy.length > 0 ||
+      facts.drained.some((service) => !tags.has(service));
+  }
+
+  #gossipOf(name: string): Gossip {
+    const member = this.#parts.roster.member(name);
+    if (member?.status !== MemberStatus.alive) return GONE;
+    const gossip = this.#decoded.get(member) ?? { tags: member.tags, copies: member.copies };
+    this.#decoded.set(member, gossip);
+    return gossip;
+  }
+}

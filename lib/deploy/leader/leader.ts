@@ -1,0 +1,151 @@
+/** The roll-outs that this agent leads. Their code is loaded on demand, because few agents lead one. */
+import { type Logger, LogLevel } from "../../base/ports.ts";
+import { deploymentText, requesterText } from "../model/labels.ts";
+import type { RolloutView } from "../model/progress.ts";
+import type { RollbackRequest, RolloutRequest } from "../model/request.ts";
+import type { LeaderParts, Rollout } from "./rollout.ts";
+import { listNames } from "../../health/text.ts";
+
+const RUNNING_MAX = 64;
+/** The number of ended roll-outs that the agent can still tell about. */
+const ENDED_MAX = 16;
+
+/** The part of the agent's history that is about roll-outs. */
+export interface RolloutHistory {
+  onRollout(name: string, summary: string): void;
+  /** A roll-out lets this member restart. */
+  onRestart(member: string, name: string): void;
+}
+
+export class Leader {
+  /** Resolves when a roll-out from before the restart runs again. */
+  readonly resumed: Promise<void>;
+  readonly #parts: LeaderParts;
+  readonly #logger: Logger;
+  readonly #history: RolloutHistory;
+  /** The oldest first. */
+  #rollouts: readonly Rollout[] = [];
+
+  /** @param saved what `parts.save` has got before the restart. */
+  constructor(
+    parts: Omit<LeaderParts, "onStarted" | "onRestart" | "onEnded">,
+    logger: Logger,
+    history: RolloutHistory,
+    saved: string,
+  ) {
+    this.#logger = logger;
+    this.#history = history;
+    this.#parts = {
+      ...parts,
+      onStarted: (rollout) => this.#onStarted(rollout),
+      onRestart: ({ name }, member) => history.onRestart(member, name),
+      onEnded: (rollout) => this.#onEnded(rollout),
+    };
+    this.resumed = saved === ""
+      ? Promise.resolve()
+      : load().then(({ Rollout }) => Rollout.resume(this.#parts, saved));
+  }
+
+  /** See {@linkcode Rollout.plan}. */
+  async plan(request: RolloutRequest): Promise<Rollout> {
+    this.#checkRoom();
+    return await (await load()).Rollout.plan(this.#parts, request);
+  }
+
+  /** See {@linkcode Rollout.planRollback}. */
+  async planRollback(request: RollbackRequest): Promise<Rollout> {
+    this.#checkRoom();
+    return await (await load()).Rollout.planRollback(this.#parts, request);
+  }
+
+  find(id: number): Rollout | undefined {
+    return this.#rollouts.find(({ plan }) => plan.id === id);
+  }
+
+  /**
+   * Answers a member that follows a roll-out, or that asks whether a lease is still needed.
+   * @param id the id of the roll-out or of the lease.
+   */
+  watch(id: number, known: number): RolloutView | undefined {
+    const rollout = this.find(id) ?? this.#rollouts.find(({ leaseId }) => leaseId === Math.abs(id));
+    const isLease = rollout?.leaseId === Math.abs(id);
+    return rollout &&
+      {
+        ...rollout.view(known),
+        ...isLease && { hasLease: this.#running.some((each) => each.ownsLease(id)) },
+      };
+  }
+
+  /** The running ones, and then the last ended one of each name. @param name "" for all. */
+  views(name: string): RolloutView[] {
+    const ended = new Map(
+      this.#rollouts.filter(({ isOver }) => isOver).map((rollout) => [rollout.name, rollout]),
+    );
+    return [...this.#running, ...ended.values()].filter((rollout) => name === "" || rollout.name === name)
+      .map((rollout) => rollout.view());
+  }
+
+  onHostEnded(name: string, member: string): void {
+    for (const rollout of this.#running) if (rollout.name === name) rollout.onHostEnded(member);
+  }
+
+  /**
+   * Stops the roll-outs with this name.
+   * @param sparesWaiting if true, a roll-out goes on if one of its hosts waits for an earlier run. The result has its
+   *   stamp in `spared`.
+   */
+  stop(name: string, why: string, sparesWaiting: boolean): { hasStopped: boolean; spared: number[] } {
+    const rollouts = this.#running.filter((rollout) => rollout.name === name);
+    const spared = sparesWaiting ? rollouts.flatMap(({ waitingStamp }) => waitingStamp ?? []) : [];
+    const stopped = rollouts.filter(({ waitingStamp }) => !spared.includes(waitingStamp!));
+    for (const rollout of stopped) rollout.dismiss(why);
+    return { hasStopped: stopped.length > 0, spared };
+  }
+
+  #checkRoom(): void {
+    if (this.#running.length < RUNNING_MAX) return;
+    throw new Error(`This agent leads ${RUNNING_MAX} roll-outs, which is the limit. Wait for their end`);
+  }
+
+  get #running(): Rollout[] {
+    return this.#rollouts.filter(({ isOver }) => !isOver);
+  }
+
+  #onStarted(rollout: Rollout): void {
+    const view = rollout.view();
+    this.#rollouts = [...this.#rollouts, rollout];
+    this.#log(`Leading the roll-out of ${deploymentText(view.name, view.version)} ${requesterText(view)}`);
+  }
+
+  #onEnded(rollout: Rollout): void {
+    const { name, version, by, end, done } = rollout.view();
+    const { counts, remarks, results } = rollout.outcome;
+    const ended = this.#rollouts.filter((other) => other.isOver && other !== rollout);
+    this.#rollouts = [...ended.slice(1 - ENDED_MAX), rollout, ...this.#running];
+    if (this.#parts.roster.state === "shutdown") return;
+    this.#log(
+      [`The roll-out of ${deploymentText(name, version)} has ended`, end!.summary, end!.fault].filter(Boolean)
+        .join(". "),
+    );
+    const failed = results.filter(({ status }) => status !== "ok").map(({ member }) => member);
+    const takenBack = rollout.plan.wayBack?.from.map((origin) => `\`${origin.version}\``) ?? [];
+    // The counts come first, because the history cuts a long entry at its end.
+    const entry = [
+      counts,
+      version && `Payload \`${version}\``,
+      takenBack.length > 0 && `A rollback of ${listNames(takenBack)}`,
+      by && `Requested by ${by}`,
+      failed.length > 0 && `Not ok: ${listNames(failed)}`,
+      ...remarks,
+    ];
+    if (done > 0) this.#history.onRollout(name, entry.filter(Boolean).join(". "));
+  }
+
+  #log(text: string): void {
+    this.#logger.log(LogLevel.info, `agent: ${text}`);
+  }
+}
+
+function load(): Promise<typeof import("./rollout.ts")> {
+  return import("./rollout.ts");
+}

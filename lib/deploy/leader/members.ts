@@ -1,0 +1,121 @@
+/** Finds the members that a roll-out selects, by asking them, and those that cannot take part. It changes no state. */
+import { compareBytewise } from "../../base/go_text.ts";
+import { hasExtension } from "../../serf/extension.ts";
+import { MemberStatus } from "../../serf/members/member.ts";
+import type { MemberRecord } from "../../serf/members/member_table.ts";
+import { FilterCheck } from "../../support/regex/filter_check.ts";
+import { hasLeft, isCallable } from "../peers/cluster.ts";
+import type { Fleet, FleetParts } from "./fleet.ts";
+import type { RolloutPlan } from "../model/progress.ts";
+import type { Settings } from "../model/request.ts";
+import { checkPlainWords, selectByTags, whyNobody } from "./selection.ts";
+
+/** Members that have failed within this time of each other can be the other side of a partition. */
+const TOGETHER_MS = 120_000;
+
+export interface Members {
+  /** Sorted by their names. */
+  readonly all: readonly MemberRecord[];
+  readonly selected: readonly MemberRecord[];
+  /** The names of the selected members with a handler, and of those outside the selection, as far as they were asked. */
+  readonly targets: readonly string[];
+  readonly outside: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+export type Absent = Pick<RolloutPlan, "down" | "silent" | "older" | "left">;
+
+/**
+ * @param asksAll false to ask only the members that the selection can have.
+ * @throws {Error} for a selection that is invalid, or probably not what the user means.
+ */
+export async function findMembers(
+  { roster, clock, calls }: FleetParts,
+  fleet: Fleet,
+  { filterNodes, ...settings }: Pick<Settings, "filterNodes" | "filterTags">,
+  asksAll: boolean,
+): Promise<Members> {
+  const filterTags = new Map(Object.entries(settings.filterTags));
+  const unknown = filterNodes.find((name) => roster.member(name) === undefined);
+  if (unknown !== undefined) throw new Error(`The cluster has no member '${unknown}'`);
+  await new FilterCheck(clock).check(filterTags);
+  const all = roster.members().toSorted((a, b) => compareBytewise(a.name, b.name));
+  const wanted = new Set(filterNodes);
+  const named = all.filter(({ name }) => wanted.size === 0 || wanted.has(name));
+  const tagged = (members: readonly MemberRecord[]) =>
+    members.map((member) => ({ member, name: member.name, tags: fleet.tagsOf(member) }));
+  const select = async () =>
+    new Set((await selectByTags(tagged(named), filterTags, clock)).map(({ member }) => member));
+  // Only a member itself knows whether the tag of one of its checks counts.
+  const mayHaveTag = ({ copies }: MemberRecord) =>
+    copies?.some(({ service }) => filterTags.has(service)) ?? true;
+  const likely = await select();
+  const asked = asksAll ? all : named.filter((member) => likely.has(member) || mayHaveTag(member));
+  fleet.facts.clear();
+  await calls.askEach(
+    namesOf(asked.filter(isCallable)),
+    async (name) => await fleet.ask(name) ?? await fleet.ask(name),
+  );
+  const selected = await select();
+  const isTarget = ({ name }: MemberRecord) => fleet.facts.get(name)?.isTarget;
+  const targets = [...selected].filter(isTarget);
+  return {
+    all,
+    selected: [...selected],
+    targets: namesOf(targets),
+    outside: namesOf(all.filter((member) => !selected.has(member) && isTarget(member))),
+    warnings: selected.size === 0
+      ? [await whyNobody(tagged(named), filterTags, clock)]
+      : checkPlainWords(tagged(targets), filterTags),
+  };
+}
+
+/** Sorts out the members that cannot take part, by the reason. */
+export function absentOf({ facts }: Fleet, members: readonly MemberRecord[]): Absent {
+  return {
+    down: namesOf(members.filter(({ status }) => status === MemberStatus.failed)),
+    silent: namesOf(members.filter((member) => isCallable(member) && !facts.has(member.name))),
+    older: namesOf(members.filter((member) => member.status === MemberStatus.alive && !hasExtension(member))),
+    left: namesOf(members.filter((member) => hasLeft(member) || facts.get(member.name)?.isLeaving)),
+  };
+}
+
+/**
+ * The members outside the selection that lack this version or have not answered. They could deploy it at once if it
+ * were retained.
+ */
+export function behindOutside(fleet: Fleet, { all, selected, outside }: Members, version: string): string[] {
+  const inside = new Set(selected);
+  const { silent } = absentOf(fleet, all.filter((member) => !inside.has(member)));
+  return [...outside.filter((name) => fleet.facts.get(name)!.current !== version), ...silent];
+}
+
+/**
+ * True if this agent may be on the smaller side of a partition. Members outside the selection count only if it is cut off
+ * from most of the cluster.
+ */
+export function isMinority(fleet: Fleet, { all, selected, targets, outside }: Members): boolean {
+  const lostOf = (members: readonly MemberRecord[]) => {
+    const possible = members.filter(hasExtension);
+    const failed = possible.filter(({ status }) => status === MemberStatus.failed);
+    return largestGroup(failed) + absentOf(fleet, possible).silent.length;
+  };
+  return lostOf(selected) > targets.length + outside.length || lostOf(all) > fleet.facts.size;
+}
+
+/** How many of these members can have failed together. A failure that a push/pull has told of has no known time. */
+function largestGroup(failed: readonly MemberRecord[]): number {
+  const seen = failed.filter(({ reason: { kind } }) => kind !== "listedGone" && kind !== "listedFailed");
+  const times = seen.map(({ goneMs }) => goneMs).sort((a, b) => a - b);
+  let largest = 0;
+  let first = 0;
+  for (let last = 0; last < times.length; last++) {
+    while (times[last]! - times[first]! > TOGETHER_MS) first++;
+    largest = Math.max(largest, last - first + 1);
+  }
+  return largest + failed.length - seen.length;
+}
+
+function namesOf(members: readonly MemberRecord[]): string[] {
+  return members.map(({ name }) => name);
+}

@@ -1,0 +1,293 @@
+/**
+ * The four rules of a roll-out: spare, proof, evidence and turns. Each decision is a function of what the leader has seen.
+ * deploy.md states the rules for users.
+ */
+import { listNames } from "../../health/text.ts";
+import { drainClaim, REBOOT_CLAIM } from "../leases/batch_lease.ts";
+import { isAtWork, isOpen } from "../model/phases.ts";
+import type { FleetEvidence, HostEvidence, Observation, RolloutEvidence, Target } from "./evidence.ts";
+import type { SkippedHost } from "../model/progress.ts";
+import { amountOf, isRollback, type Settings } from "../model/request.ts";
+
+/**
+ * The leader waits at least this long to see a host's health, even with a shorter `-wait`. Gossip and answers can
+ * always be a little late.
+ */
+export const HIDDEN_MS_MIN = 15_000;
+
+/** Why a host cannot go. */
+export interface Shortage {
+  readonly host: string;
+  readonly service: string;
+  readonly needed: number;
+}
+
+export type Step =
+  | { readonly action: "start"; readonly hosts: readonly string[] }
+  | { readonly action: "skip"; readonly hosts: readonly SkippedHost[] }
+  /** For a spare host, or else for the hosts that have started. */
+  | { readonly action: "wait"; readonly shortage?: Shortage }
+  /** Take the lease of a batch, and give it back. */
+  | { readonly action: "claim"; readonly claims: readonly string[]; readonly canStart: boolean }
+  | { readonly action: "pass" }
+  /** Give the targets to another roll-out, and plan again afterwards. */
+  | { readonly action: "yield" }
+  /** Stop, because a newer deployment has replaced the version on this host. */
+  | { readonly action: "resign"; readonly host: string }
+  /** No further host starts. `isFailure` if failures are the reason. `isBusy` while hosts have no result. */
+  | { readonly action: "end"; readonly isFailure: boolean; readonly isBusy: boolean }
+  | { readonly action: "retain" };
+
+/** `hidden`: the leader cannot tell at the moment whether the host is well. */
+export type Health =
+  | { readonly is: "well" | "gone" }
+  | { readonly is: "failing" | "hidden"; readonly why: string };
+
+/** Decides what the leader does now. The reasons to end come first, then skips, leases and starts. */
+export function nextStep(rollout: RolloutEvidence): Step {
+  const { targets, batch, settings, isStopped } = rollout;
+  const replaced = targets.find((target) => isReplaced(target, settings.version));
+  if (replaced !== undefined && !isStopped) return { action: "resign", host: replaced.name };
+  const failures = targets.filter(isCountedFailure);
+  const isBusy = targets.some(({ phase }) => isOpen(phase));
+  const isFailure = failures.length > amountOf(settings.maxFailures, targets.length) ||
+    failures.filter(({ phase }) => phase === "unknown").length >= batch;
+  if (isStopped || isFailure) return { action: "end", isFailure: isFailure && !isStopped, isBusy };
+  const skipped = targets.flatMap((target) => skipOf(target, settings) ?? []);
+  if (skipped.length > 0) return { action: "skip", hosts: skipped };
+  const choice = choose(rollout);
+  const { hosts, shortage } = choice;
+  const turn = turnStep(rollout, choice);
+  if (turn !== undefined) return turn;
+  if (hosts.length > 0) return { action: "start", hosts: hosts.map(({ name }) => name) };
+  if (isBusy) return { action: "wait" };
+  if (shortage !== undefined) return { action: "wait", shortage };
+  const hasPayload = isRollback(settings) ||
+    targets.some(({ phase, stamp, presence }) =>
+      stamp !== undefined || phase === "skipped" && presence !== "left"
+    );
+  const retains = settings.retain && failures.length === 0 && hasPayload;
+  return retains ? { action: "retain" } : { action: "end", isFailure: false, isBusy };
+}
+
+/** True if the roll-out would not have to wait for a spare host. */
+export function canStart(fleet: FleetEvidence): boolean {
+  const { hosts, shortage } = choose(fleet);
+  return hosts.length > 0 || shortage === undefined;
+}
+
+/** Why a target that has not started needs no run. */
+export function skipOf(target: Target, settings: FleetEvidence["settings"]): SkippedHost | undefined {
+  const { name: member, phase, presence, current, failure, isUnaffected } = target;
+  if (phase !== "pending") return undefined;
+  if (presence === "left") return { member, reason: "left" };
+  if (isUnaffected) return { member, reason: "unaffected" };
+  const isCurrent = settings.skipCurrent && current === settings.version && failure === "";
+  return isCurrent ? { member, reason: "current" } : undefined;
+}
+
+/** Finds the services that one batch can take down, because their minimum is 0. The plan warns of them. */
+export function unguarded(fleet: FleetEvidence): string[] {
+  const going = fleet.targets.filter((target) => skipOf(target, fleet.settings) === undefined);
+  return [...fleet.services].filter(([service, { serving }]) => {
+    const lost = going.filter((target) =>
+      serving.has(target.name) && interrupted(target, fleet).includes(service)
+    );
+    return minimumOf(service, fleet) === 0 && lost.length > 0 && lost.length === serving.size &&
+      lost.length <= fleet.batch;
+  }).map(([service]) => service);
+}
+
+function isFailing({ failure, wasFailing }: Target): boolean {
+  return failure !== "" || wasFailing === true;
+}
+
+/** True if the host counts towards `-max-failures`. In a rollback, one that was failing before does not. */
+function isCountedFailure({ phase, wasFailing }: Target): boolean {
+  return (phase === "failed" || phase === "unknown") && !wasFailing;
+}
+
+interface Choice {
+  readonly hosts: readonly Target[];
+  /** The first host that a service cannot spare. */
+  readonly shortage?: Shortage | undefined;
+}
+
+/** The hosts that may start now, by the rules 1 and 2. */
+function choose(fleet: FleetEvidence): Choice {
+  // A host with an unknown result may still be at work, so it keeps its place in the batch.
+  const placed = fleet.targets.filter((target) =>
+    isAtWork(target.phase) || target.phase === "unknown" && !target.wasFailing
+  );
+  const proven = provenServices(fleet);
+  const spare = spareHosts(fleet, proven);
+  const tried = hostsOnTrial(fleet, proven);
+  const hosts: Target[] = [];
+  let shortage: Shortage | undefined;
+  for (const target of candidatesOf(fleet)) {
+    const { name, serves, checks } = target;
+    if (placed.length + hosts.length >= fleet.batch) break;
+    // While a whole batch is on trial, only a repair can overtake it.
+    const full = [...tried.keys()].filter((service) => tried.get(service)! >= fleet.batch);
+    if (full.some((service) => !isFailing(target) || serves.includes(service))) break;
+    const lost = interrupted(target, fleet).filter((service) => serves.includes(service));
+    const service = lost.find((each) =>
+      spare.get(each)!.size - Number(spare.get(each)!.has(name)) < minimumOf(each, fleet)
+    );
+    if (service !== undefined) {
+      shortage ??= { host: name, service, needed: minimumOf(service, fleet) };
+      continue;
+    }
+    hosts.push(target);
+    for (const each of lost) spare.get(each)!.delete(name);
+    for (const each of checks) if (tried.has(each)) tried.set(each, tried.get(each)! + 1);
+  }
+  return { hosts, shortage };
+}
+
+/** Failing hosts come first. A handler that still runs, and then the leader's own restart, wait for all other hosts. */
+function candidatesOf({ targets, settings }: FleetEvidence): Target[] {
+  const pending = targets.filter((target) =>
+    target.phase === "pending" && skipOf(target, settings) === undefined
+  );
+  const stageOf = ({ endsLeader, wasRunning }: Target) => endsLeader ? 2 : wasRunning ? 1 : 0;
+  const stage = pending.reduce((lowest, target) => Math.min(lowest, stageOf(target)), 2);
+  if (stage === 2 && targets.some(({ phase }) => isOpen(phase))) return [];
+  return pending.filter((target) => stageOf(target) === stage).sort((a, b) =>
+    Number(isFailing(b)) - Number(isFailing(a))
+  );
+}
+
+// Rule 1, spare: a host may go only if each service that it serves, and that the run interrupts, keeps its minimum.
+
+/**
+ * The services that a run on this host interrupts: those that it drains. Without `drain`, its checked services count
+ * instead, but only if the user has set `-min-healthy`.
+ */
+function interrupted({ drains, checks }: HostEvidence, { settings }: FleetEvidence): readonly string[] {
+  return drains.length === 0 && parseInt(settings.minHealthy) > 0 ? checks : drains;
+}
+
+/**
+ * How many hosts must keep serving a service. The default is 1. It is 0 if the service has not had two healthy hosts
+ * during the roll-out, because no host could ever go, and if the user has put all targets into one batch.
+ */
+function minimumOf(
+  service: string,
+  { services, settings: { minHealthy }, batch, targets }: FleetEvidence,
+): number {
+  const { mostHealthy, mostOffering } = services.get(service)!;
+  if (minHealthy !== "") return amountOf(minHealthy, mostOffering, Math.ceil);
+  return Number(mostHealthy >= 2 && batch < targets.length);
+}
+
+/** For each service, the hosts that count towards its minimum. One with a version that has no proof yet does not. */
+function spareHosts(fleet: FleetEvidence, proven: ReadonlySet<string>): Map<string, Set<string>> {
+  const spare = new Map(Array.from(fleet.services, ([service, { serving }]) => [service, new Set(serving)]));
+  for (const target of fleet.targets) {
+    const isOut = isAtWork(target.phase) || target.phase === "unknown";
+    const unproven = target.phase === "observing"
+      ? target.checks.filter((service) => !proven.has(service))
+      : [];
+    for (const service of isOut ? interrupted(target, fleet) : unproven) {
+      spare.get(service)!.delete(target.name);
+    }
+  }
+  return spare;
+}
+
+// Rule 2, proof: until a host was seen serving a service for `-observe`, at most one batch of its hosts is on trial.
+
+function provenServices({ targets }: FleetEvidence): Set<string> {
+  return new Set(targets.flatMap(({ phase, proves }) => phase === "ok" ? proves : []));
+}
+
+/** For each service without a proof, how many of its hosts are at work or observed. */
+function hostsOnTrial(
+  { targets, services }: FleetEvidence,
+  proven: ReadonlySet<string>,
+): Map<string, number> {
+  const open = targets.filter(({ phase }) => isOpen(phase));
+  const unproven = [...services.keys()].filter((service) => !proven.has(service));
+  return new Map(
+    unproven.map((service) => [service, open.filter(({ checks }) => checks.includes(service)).length]),
+  );
+}
+
+// Rule 3, evidence: only what was seen counts.
+
+/** What the evidence says of a host whose run has succeeded. */
+export function healthOf({ presence, isSilent, checks, seen, failure, isBusy }: HostEvidence): Health {
+  if (presence === "left") return { is: "gone" };
+  if (presence === "failed") return { is: "failing", why: "its agent has failed" };
+  if (checks.length === 0) return { is: "well" };
+  if (isSilent) return { is: "hidden", why: "its agent does not answer" };
+  if (failure !== "" && !isBusy) return { is: "failing", why: failure };
+  const unseen = checks.filter((service) => !seen.includes(service));
+  if (failure === "" && unseen.length === 0) return { is: "well" };
+  const why = isBusy
+    ? "another deployment runs on it"
+    : `gossip has not brought its tag ${listNames(unseen)} back`;
+  return { is: "hidden", why };
+}
+
+/** The result of a host that the leader watches after its run; undefined while it must go on watching. */
+export function observationResult(
+  host: HostEvidence,
+  { seenMs, hiddenMs }: Observation,
+  { observeMs, waitMs }: Pick<Settings, "observeMs" | "waitMs">,
+): { readonly status: "ok" | "failed" | "unknown"; readonly why: string } | undefined {
+  const health = healthOf(host);
+  switch (health.is) {
+    case "gone":
+      return { status: "unknown", why: "it has left the cluster before the end of its observation" };
+    case "failing":
+      return { status: "failed", why: health.why };
+    case "hidden":
+      return hiddenMs < Math.max(HIDDEN_MS_MIN, waitMs) ? undefined : { status: "unknown", why: health.why };
+    case "well":
+      return seenMs >= observeMs || host.checks.length === 0 ? { status: "ok", why: "" } : undefined;
+  }
+}
+
+/** True if a newer deployment has begun on a host that has this version, so that its health is about another one. */
+export function isReplaced(
+  { stamp, lastStamp, current }: Pick<Target, "stamp" | "lastStamp" | "current">,
+  version: string,
+): boolean {
+  return stamp !== undefined && lastStamp > stamp && current !== version;
+}
+
+// Rule 4, turns: roll-outs take turns batch by batch if they interrupt a common service, or both reboot hosts.
+
+/** What to do about the leases before the chosen hosts can start; undefined for nothing. */
+function turnStep(rollout: RolloutEvidence, { hosts, shortage }: Choice): Step | undefined {
+  const { targets, batchLease: { claims, isUsed, isWanted, isOver } } = rollout;
+  const isBusy = targets.some(({ phase }) => isOpen(phase));
+  const isShort = hosts.length === 0 && shortage !== undefined && !isBusy;
+  if (isShort && rollout.isWanted) return { action: "yield" };
+  // Another roll-out's batch may be the cause of a shortage, so this one queues for the turn then too.
+  const next = isShort ? targets.filter(({ name }) => name === shortage.host) : hosts;
+  const needed = next.flatMap((target) => claimsOf(target, rollout, target.serves));
+  if (claims.length === 0) {
+    if (needed.length === 0) return undefined;
+    const all = targets.flatMap((target) =>
+      target.phase === "pending" ? claimsOf(target, rollout, target.checks) : []
+    );
+    return { action: "claim", claims: [...new Set([...needed, ...all])], canStart: !isShort };
+  }
+  const isEnding = isOver || isUsed && isWanted || needed.some((claim) => !claims.includes(claim));
+  const proven = provenServices(rollout);
+  const isInBatch = (target: Target) =>
+    claimsOf(target, rollout, target.checks).length > 0 &&
+    (isAtWork(target.phase) ||
+      target.phase === "observing" && target.checks.some((service) => !proven.has(service)));
+  if (targets.some(isInBatch)) return isEnding && needed.length > 0 ? { action: "wait" } : undefined;
+  return isEnding || needed.length === 0 ? { action: "pass" } : undefined;
+}
+
+/** What the lease of a batch must claim for this host. @param services only these of its services are considered. */
+function claimsOf(target: Target, fleet: FleetEvidence, services: readonly string[]): string[] {
+  const lost = interrupted(target, fleet).filter((service) => services.includes(service));
+  return [...lost.map(drainClaim), ...target.reboots ? [REBOOT_CLAIM] : []];
+}

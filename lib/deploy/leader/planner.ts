@@ -1,0 +1,138 @@
+/** Makes the plan of a roll-out or a rollback from the answers of the members. Planning changes no state. */
+import { listNames } from "../../health/text.ts";
+import { OWN_CAPABILITY } from "../model/capability.ts";
+import type { Target } from "./evidence.ts";
+import type { Fleet } from "./fleet.ts";
+import type { Role } from "./target_tracker.ts";
+import { absentOf, behindOutside, findMembers, isMinority, type Members } from "./members.ts";
+import { skipOf, unguarded } from "./next_step.ts";
+import type { RolloutPlan, Version } from "../model/progress.ts";
+import { amountOf, isRollback, type Settings } from "../model/request.ts";
+import { chooseFallback, planWayBack, type RecordParts } from "./rollback_plan.ts";
+
+/**
+ * @param leadingMs the time since the roll-out first had its lease; 0 before that.
+ * @throws {Error} for a selection that is invalid, or probably not what the user means.
+ */
+export async function planRollout(
+  parts: RecordParts,
+  fleet: Fleet,
+  settings: Settings,
+  id: number,
+  leadingMs = 0,
+): Promise<RolloutPlan> {
+  const members = await findMembers(parts, fleet, settings, settings.retain || isRollback(settings));
+  const { targets, selected, warnings } = members;
+  const plan: RolloutPlan = {
+    id,
+    capability: OWN_CAPABILITY,
+    targets,
+    failing: targets.filter((name) => fleet.facts.get(name)!.isFailing),
+    current: [],
+    batch: Math.max(1, amountOf(settings.batch, targets.length)),
+    interrupted: [],
+    restartsLeader: false,
+    ...absentOf(fleet, selected),
+    withOnce: selected.map(({ name }) => name).filter((name) => fleet.facts.get(name)?.hasOnce),
+    outside: [],
+    isMinority: false,
+    warnings,
+  };
+  const specific = isRollback(settings)
+    ? await planWayBack(parts, fleet, settings, members, plan, leadingMs)
+    : await planForward(parts, fleet, settings, members, plan);
+  const retains = retainsWith(settings, specific) && targets.length > 0;
+  return {
+    ...withOrder(parts, fleet, settings, specific),
+    isMinority: retains && !settings.retainMinority && isMinority(fleet, members),
+  };
+}
+
+/** True if the payload is retained at the end, unless something fails. */
+export function retainsWith(settings: Pick<Settings, "retain">, { wayBack }: RolloutPlan): boolean {
+  return settings.retain || wayBack?.retains === true;
+}
+
+/** @returns what the plan of a rollback says of each host. */
+export function rolesOf({ wayBack, current, failing }: RolloutPlan): (member: string) => Role {
+  const [unaffected, wereFailing, running] = [current, failing, wayBack?.running].map((names) =>
+    new Set(names)
+  );
+  return (member) =>
+    wayBack === undefined ? {} : {
+      isUnaffected: unaffected!.has(member),
+      wasFailing: wereFailing!.has(member),
+      wasRunning: running!.has(member),
+    };
+}
+
+/**
+ * Adds what only a roll-out has, and a rollback lacks. @throws {Error} if `-retain` would make other members deploy.
+ */
+async function planForward(
+  parts: RecordParts,
+  fleet: Fleet,
+  settings: Settings,
+  members: Members,
+  plan: RolloutPlan,
+): Promise<RolloutPlan> {
+  if (plan.targets.length === 0) return plan;
+  const behind = settings.retain ? behindOutside(fleet, members, settings.version) : [];
+  if (behind.length > 0) {
+    throw new Error(
+      `A retained roll-out cannot select members while others may lack the payload, because ${
+        listNames(behind)
+      } ` +
+        "would then deploy at once. Leave out -retain, or select all and use -skip-current",
+    );
+  }
+  const changing = plan.targets.map((name) => fleet.facts.get(name)!).filter(({ current }) =>
+    current !== settings.version
+  );
+  const previous = mostCommon(changing.flatMap((facts) => facts.previous ?? []));
+  const { fallback, warning } = settings.autoRollback
+    ? await chooseFallback(parts, settings, plan.targets)
+    : {};
+  return {
+    ...plan,
+    outside: settings.retain ? members.outside : [],
+    warnings: [...plan.warnings, ...warning ? [warning] : []],
+    ...previous && { previous },
+    ...fallback && { fallback },
+  };
+}
+
+/** Sorts the targets, and adds what the rules say before the first host starts. */
+function withOrder(
+  { roster }: RecordParts,
+  fleet: Fleet,
+  settings: Settings,
+  plan: RolloutPlan,
+): RolloutPlan {
+  const roleOf = rolesOf(plan);
+  const targets = plan.targets.map((name): Target => ({
+    ...fleet.host(name),
+    ...roleOf(name),
+    phase: "pending",
+    proves: [],
+  }));
+  // Hosts that serve nobody go first. The leader goes last, because a handler on its host may restart the agent.
+  const rank = ({ name, failure, endsLeader, wasFailing, wasRunning }: Target) => {
+    const isOut = failure !== "" || wasFailing || fleet.facts.get(name)!.held.length > 0;
+    if (endsLeader || wasRunning) return endsLeader ? 4 : 3;
+    return isOut ? 0 : name === roster.localMember().name ? 2 : 1;
+  };
+  const reasonOf = (target: Target) => skipOf(target, settings)?.reason;
+  return {
+    ...plan,
+    targets: targets.toSorted((a, b) => rank(a) - rank(b)).map(({ name }) => name),
+    interrupted: unguarded({ targets, services: fleet.services(targets), batch: plan.batch, settings }),
+    current: targets.filter((target) => (reasonOf(target) ?? "left") !== "left").map(({ name }) => name),
+    restartsLeader: targets.some((target) => target.endsLeader && reasonOf(target) === undefined),
+  };
+}
+
+function mostCommon(versions: readonly Version[]): Version | undefined {
+  const groups = [...Map.groupBy(versions, ({ version }) => version).values()];
+  return groups.sort((a, b) => b.length - a.length)[0]?.[0];
+}

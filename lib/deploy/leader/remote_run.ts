@@ -1,0 +1,179 @@
+/** Follows the run on one target by asking it, until the host reports a result or the leader can see none. */
+import { formatGoDuration } from "../../base/go_duration.ts";
+import { sleep, waitAtMost } from "../../support/timing.ts";
+import { RELAPSE, type RunState, STATUS } from "../peers/calls.ts";
+import { hasLeft } from "../peers/cluster.ts";
+import { type Cause, causeOf, type Failure, failureOf, RELEASED_TEXTS } from "../model/failure.ts";
+import { isAtWork, type TargetPhase } from "../model/phases.ts";
+import type { OrderedEvent } from "../model/entry.ts";
+import type { FleetParts } from "./fleet.ts";
+import { HostCalls } from "./host_calls.ts";
+import { HIDDEN_MS_MIN } from "./next_step.ts";
+import { isRollback, type Settings } from "../model/request.ts";
+
+/** The pause between two requests to a host is a tenth of its time so far, within these limits. */
+const PAUSE_MS_MIN = 100;
+const PAUSE_MS_MAX = 1_000;
+/** The longest wait for the explanation of a failure. */
+const EXPLAIN_MS = 9_000;
+
+export interface Ending {
+  readonly status: "ok" | "skipped" | "failed" | "unknown";
+  readonly failure?: Failure;
+}
+
+export const OK: Ending = { status: "ok" };
+export const failed = (text: string, cause?: Cause): Ending => ({
+  status: "failed",
+  failure: failureOf(text, cause),
+});
+export const unknown = (text: string, cause?: Cause): Ending => ({
+  status: "unknown",
+  failure: failureOf(text, cause),
+});
+
+export interface RemoteParts extends FleetParts {
+  readonly settings: Settings;
+  isStopped(): boolean;
+  /** True after `serf rollout -stop`. */
+  isDismissed(): boolean;
+}
+
+export class RemoteRun {
+  /** The last lines of the handlers, and of the command `explain`. */
+  output: readonly string[] = [];
+  explanation: readonly string[] = [];
+  readonly #parts: RemoteParts;
+  readonly #member: string;
+  readonly #event: OrderedEvent;
+  readonly #calls: HostCalls;
+  readonly #show: (phase: TargetPhase, waitingFor: string) => void;
+  #news = Promise.withResolvers<void>();
+  #isExplaining = false;
+
+  /** @param show is called with each phase of the run, and with what it waits for. */
+  constructor(
+    parts: RemoteParts,
+    member: string,
+    event: OrderedEvent,
+    show: (phase: TargetPhase, waitingFor: string) => void,
+  ) {
+    this.#parts = parts;
+    this.#member = member;
+    this.#event = event;
+    this.#calls = new HostCalls(parts, member);
+    this.#show = show;
+  }
+
+  /** The host says that its run has ended, so the next request need not wait. */
+  onEnded(): void {
+    this.#news.resolve();
+  }
+
+  /**
+   * Asks the host again and again, until the run has a result.
+   * @param restarts true if the host is expected to be away for a while.
+   * @param askFirst the first request, which can start the run.
+   */
+  async follow(restarts: boolean, askFirst = () => this.#askStatus()): Promise<Ending> {
+    const { clock, roster, settings } = this.#parts;
+    const beganMs = clock.nowMs();
+    let queuedMs = Infinity;
+    for (let ask = askFirst;; ask = () => this.#askStatus()) {
+      this.#news = Promise.withResolvers();
+      const state = await (restarts ? this.#awaitReturn(ask) : this.#retryWhileAlive(ask));
+      const ending = state === undefined ? this.#silence(restarts) : this.#take(state, restarts);
+      if (ending !== undefined && state !== undefined) return ending;
+      if (!restarts && hasLeft(roster.member(this.#member))) {
+        return unknown("it has left the cluster during its run");
+      }
+      if (ending !== undefined) return ending;
+      queuedMs = state!.phase === "waiting" ? Math.min(queuedMs, clock.nowMs()) : Infinity;
+      if (isRollback(settings) && clock.nowMs() - queuedMs >= Math.max(PAUSE_MS_MAX, settings.waitMs)) {
+        return failed(`after -wait=${formatGoDuration(settings.waitMs)}, ${state!.failure}`);
+      }
+      const pauseMs = Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, (clock.nowMs() - beganMs) / 10));
+      await waitAtMost(clock, this.#news.promise, pauseMs);
+    }
+  }
+
+  /** Asks whether the host has noted a failure since its success, which gossip can miss if it was short. */
+  async askRelapse(): Promise<Ending | undefined> {
+    const state = await this.#askStatus();
+    return state?.step === "failed" ? this.#take(state, false) : undefined;
+  }
+
+  /** Writes a failure that only the leader has seen into the host's record, and waits for what its check explains. */
+  async settle({ cause, text }: Failure): Promise<void> {
+    const { clock, calls, settings: { name, version, files } } = this.#parts;
+    const tell = () => calls.ask(this.#member, RELAPSE, { name, version, files, failure: text });
+    const ask = cause === "relapse" ? tell : () => this.#askStatus();
+    // The failure of an agent can be that of the network, and says nothing about the version on its host.
+    if (cause === "relapse" && this.#calls.isAlive) {
+      this.#takeOutput(await this.#calls.retryWhileAlive(ask, () => HIDDEN_MS_MIN));
+    }
+    const endMs = clock.nowMs() + EXPLAIN_MS;
+    while (this.#isExplaining && clock.nowMs() < endMs && this.#calls.isAlive) {
+      await sleep(clock, PAUSE_MS_MIN);
+      this.#takeOutput(await ask());
+    }
+  }
+
+  /** @returns undefined while the run goes on. */
+  #take(state: RunState, restarts: boolean): Ending | undefined {
+    const { step, phase = step, failure } = state;
+    this.#takeOutput(state);
+    if (step === "failed") return failed(failure, causeOf(state));
+    if (step === "ok" || phase === "returning") return phase === "skipped" ? { status: phase } : OK;
+    if (!isAtWork(step)) {
+      return unknown(`its agent has restarted${restarts ? " before its handler had ended" : ""}`, "ended");
+    }
+    this.#show(
+      isAtWork(phase) ? phase : step,
+      phase === "restarting" ? this.#restartText : failure.slice(0, 512),
+    );
+    return undefined;
+  }
+
+  #takeOutput(state: RunState | undefined): void {
+    const { output = [], explanation = [], isExplaining = false } = state ?? {};
+    if (output.length > 0) this.output = output.slice(-10).map((line) => line.slice(0, 256));
+    if (explanation.length > 0) this.explanation = explanation.slice(-20).map((line) => line.slice(0, 320));
+    this.#isExplaining = isExplaining;
+  }
+
+  /** The result of a host that has stopped answering. */
+  #silence(restarts: boolean): Ending {
+    const { settings, isDismissed } = this.#parts;
+    if (restarts && this.#calls.isRemoved) {
+      return unknown("it was removed from the cluster during its restart");
+    }
+    if (!restarts || isDismissed()) return unknown("its agent no longer answers");
+    return unknown(`${RELEASED_TEXTS.away} within ${formatGoDuration(settings.restartMs)}`, "away");
+  }
+
+  #retryWhileAlive(ask: () => Promise<RunState | undefined>): Promise<RunState | undefined> {
+    const { settings, isStopped } = this.#parts;
+    const limitMs = () => Math.max(HIDDEN_MS_MIN, isStopped() ? 0 : settings.waitMs);
+    return this.#calls.retryWhileAlive(
+      ask,
+      limitMs,
+      () => this.#show("running", "its agent does not answer; -wait limits this"),
+    );
+  }
+
+  #awaitReturn(ask: () => Promise<RunState | undefined>): Promise<RunState | undefined> {
+    const { settings: { restartMs }, isDismissed } = this.#parts;
+    const limitMs = () => isDismissed() ? Math.min(HIDDEN_MS_MIN, restartMs) : restartMs;
+    return this.#calls.awaitReturn(ask, limitMs, () => this.#show("restarting", this.#restartText));
+  }
+
+  get #restartText(): string {
+    return `for at most ${formatGoDuration(this.#parts.settings.restartMs)}; -restart-timeout sets this`;
+  }
+
+  #askStatus(): Promise<RunState | undefined> {
+    const { name, place } = this.#event;
+    return this.#parts.calls.ask(this.#member, STATUS, { ...place, name });
+  }
+}

@@ -1,0 +1,179 @@
+/** The state of a roll-out: its plan, its targets, and their results. Clients see it as progress, or as a view. */
+import { isAtWork, isOpen } from "../model/phases.ts";
+import { fitting } from "../peers/peer_calls.ts";
+import type { OrderedEvent } from "../model/entry.ts";
+import type { FleetEvidence } from "./evidence.ts";
+import type { Fleet } from "./fleet.ts";
+import type { Role, TargetTracker } from "./target_tracker.ts";
+import { type Outcome, outcomeOf } from "../model/outcome.ts";
+import { retainsWith, rolesOf } from "./planner.ts";
+import type {
+  HostResult,
+  RolloutEnd,
+  RolloutPlan,
+  RolloutProgress,
+  RolloutView,
+  SkippedHost,
+} from "../model/progress.ts";
+import type { Settings } from "../model/request.ts";
+
+/** The limits of each list in a view. */
+const VIEWED_MAX = 24;
+const VIEWED_BYTES = 6_000;
+const SURVEYED_LINES = 8;
+
+export class RolloutState {
+  readonly settings: Settings;
+  end: RolloutEnd | undefined = undefined;
+  readonly #fleet: Fleet;
+  readonly #createTarget: (member: string, role: Role) => TargetTracker;
+  readonly #results: HostResult[] = [];
+  #plan: RolloutPlan;
+  #trackers: readonly TargetTracker[] = [];
+  #skipped: readonly SkippedHost[] = [];
+
+  constructor(
+    settings: Settings,
+    plan: RolloutPlan,
+    fleet: Fleet,
+    createTarget: (member: string, role: Role) => TargetTracker,
+  ) {
+    this.settings = settings;
+    this.#plan = plan;
+    this.#fleet = fleet;
+    this.#createTarget = createTarget;
+  }
+
+  get plan(): RolloutPlan {
+    return this.#plan;
+  }
+
+  get trackers(): readonly TargetTracker[] {
+    return this.#trackers;
+  }
+
+  get results(): readonly HostResult[] {
+    return this.#results;
+  }
+
+  get skipped(): readonly SkippedHost[] {
+    return this.#skipped;
+  }
+
+  get outcome(): Outcome {
+    return outcomeOf(this.#plan, this.#results, this.end, this.settings.retain);
+  }
+
+  /** Takes a new plan. The hosts that have a result, or have the payload, keep their state. */
+  applyPlan(plan: RolloutPlan): void {
+    const unneeded = new Set(
+      this.#skipped.filter(({ reason }) => reason === "unneeded").map(({ member }) => member),
+    );
+    const isDone = ({ member, phase, stamp }: TargetTracker) =>
+      phase === "skipped" ? stamp !== undefined || unneeded.has(member) : phase !== "pending";
+    const kept = this.#trackers.filter(isDone);
+    const done = new Set(kept.map(({ member }) => member));
+    const roleOf = rolesOf(plan);
+    const others = (names: readonly string[]) => names.filter((member) => !done.has(member));
+    this.#trackers = [
+      ...kept,
+      ...others(plan.targets).map((member) => this.#createTarget(member, roleOf(member))),
+    ];
+    this.#skipped = this.#skipped.filter(({ member }) => done.has(member));
+    const current = [...this.#skipped.map(({ member }) => member), ...others(plan.current)];
+    const [down, silent, outside] = [others(plan.down), others(plan.silent), others(plan.outside)];
+    this.#plan = {
+      ...plan,
+      targets: this.#trackers.map(({ member }) => member),
+      current,
+      down,
+      silent,
+      outside,
+    };
+  }
+
+  /** Adds a result. A host that fails after its success gets a second one. */
+  add(result: HostResult | SkippedHost): void {
+    if ("status" in result) this.#results.push(result);
+    else this.#skipped = [...this.#skipped, result];
+  }
+
+  skip(event: OrderedEvent, hosts: readonly SkippedHost[]): void {
+    const reasons = new Map(hosts.map(({ member, reason }) => [member, reason]));
+    this.#skipped = [...this.#skipped, ...hosts];
+    for (const target of this.#trackers) {
+      if (reasons.has(target.member)) target.skip(event, reasons.get(target.member)!);
+    }
+  }
+
+  /**
+   * Returns what the leader sees now. If the last answer of a member is in doubt, this also sends it a new request.
+   * Hosts at work get no such request, because the leader asks them anyway.
+   */
+  look(): FleetEvidence {
+    const followed = this.#trackers.filter(({ phase }) => isAtWork(phase) && phase !== "returning");
+    const members = new Set([...this.#plan.targets, ...this.#fleet.facts.keys()]);
+    for (const { member } of followed) members.delete(member);
+    this.#fleet.refresh([...members]);
+    const targets = this.#trackers.map(({ evidence }) => evidence);
+    const settings = { ...this.settings, retain: retainsWith(this.settings, this.#plan) };
+    return { targets, services: this.#fleet.services(targets), batch: this.#plan.batch, settings };
+  }
+
+  /** @param known the number of results that the caller has. */
+  progress(known: number, waiting: string): RolloutProgress {
+    const { plan, end } = this;
+    return {
+      results: this.#results.slice(Math.max(0, known)),
+      running: this.#trackers.filter(({ phase }) => isOpen(phase)).map(({ progress }) => progress),
+      waiting,
+      ...(known <= 0 || end) && { plan },
+      ...end && { end },
+    };
+  }
+
+  /**
+   * The state for everybody but the roll-out's own client, cut to a bounded size.
+   * @param known the number of results that the caller has. If it is undefined, the view has the failures and the last
+   *   other results, with one line of output each.
+   */
+  view(known: number | undefined, waiting: string): Omit<RolloutView, "ageMs" | "hasLease" | "from"> {
+    const { settings: { name, version, by }, plan: { id, targets, previous, wayBack }, end } = this;
+    const { results, running } = this.progress(known ?? 0, waiting);
+    const { notStarted, summary, exitCode, results: last } = this.outcome;
+    const cut = <T>(items: readonly T[]) => fitting(items.slice(0, VIEWED_MAX), VIEWED_BYTES);
+    const brief = () =>
+      withOneExplanation(last).map((result) => ({ ...result, output: result.output.slice(-1) }))
+        .sort((a, b) => Number(a.status !== "ok") - Number(b.status !== "ok"));
+    const shown = known === undefined ? cut(brief().reverse()).reverse() : cut(results);
+    const atWork = (known === undefined ? withOneExplanation(running) : running)
+      .toSorted((a, b) => Number(a.step === "observing") - Number(b.step === "observing"));
+    const passed = new Set([...running, ...this.#skipped].map(({ member }) => member));
+    const pending = notStarted.filter((member) => !passed.has(member));
+    // A caller that follows the results gets the end with the last of them.
+    const isWhole = known === undefined || shown.length === results.length;
+    const isFirst = previous === undefined && wayBack === undefined;
+    return {
+      id,
+      name,
+      version,
+      by,
+      waiting,
+      total: targets.length,
+      done: targets.length - pending.length - running.length,
+      results: shown,
+      running: cut(atWork),
+      pending: cut(pending),
+      ...end && isWhole && { end: { summary, fault: end.retainFault, exitCode, ...isFirst && { isFirst } } },
+    };
+  }
+}
+
+/** A survey has little room, and hosts mostly fail alike. So only the first explanation stays, and only its end. */
+function withOneExplanation<Host extends Pick<HostResult, "explanation">>(hosts: readonly Host[]): Host[] {
+  const first = hosts.find(({ explanation }) => explanation !== undefined);
+  return hosts.map((host) => {
+    const { explanation, ...rest } = host;
+    return (host === first ? { ...host, explanation: explanation!.slice(-SURVEYED_LINES) } : rest) as Host;
+  });
+}

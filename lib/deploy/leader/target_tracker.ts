@@ -1,0 +1,308 @@
+/** The leader's side of one target: start its run, follow it, and then observe the host. */
+import { formatGoDuration } from "../../base/go_duration.ts";
+import { sleep } from "../../support/timing.ts";
+import { type HostFacts, OBSERVE, START } from "../peers/calls.ts";
+import { relapseOf } from "../model/failure.ts";
+import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { isAtWork, isOpen, type TargetPhase } from "../model/phases.ts";
+import type { OrderedEvent } from "../model/entry.ts";
+import type { Target, TargetProgress } from "./evidence.ts";
+import type { Fleet } from "./fleet.ts";
+import { HostCalls } from "./host_calls.ts";
+import type { RolloutLease } from "../leases/rollout_lease.ts";
+import { healthOf, HIDDEN_MS_MIN, isReplaced, observationResult } from "./next_step.ts";
+import { Observer } from "./observer.ts";
+import type { HostResult, RunningHost, SkippedHost } from "../model/progress.ts";
+import { type Ending, failed, OK, type RemoteParts, RemoteRun, unknown } from "./remote_run.ts";
+
+/** How often the leader looks at its own member list. The first looks come sooner, because gossip is mostly fast. */
+const LOOK_MS_MIN = 5;
+const LOOK_MS_MAX = 100;
+/** A host starts only if its last answer is younger than this. */
+const FRESH_MS = 1_000;
+
+export interface TrackerParts extends RemoteParts {
+  readonly fleet: Fleet;
+  readonly lease: Pick<RolloutLease, "renewAt" | "expectRestart">;
+  /** Called when a run starts. @returns why it must not, or "". */
+  prepare(member: string, restarts: boolean): Promise<string>;
+  /** Called when the phase has changed, and later with the result. */
+  onChanged(result?: HostResult | SkippedHost): void;
+}
+
+/** What the plan of a rollback says of a host. */
+export type Role = Pick<TargetProgress, "isUnaffected" | "wasFailing" | "wasRunning">;
+
+export class TargetTracker {
+  readonly member: string;
+  readonly #parts: TrackerParts;
+  readonly #role: Role;
+  #phase: TargetPhase = "pending";
+  #waitingFor = "";
+  #run: RemoteRun | undefined = undefined;
+  #stamp: number | undefined = undefined;
+  #proves: readonly string[] = [];
+  /** The answer on which a start can rely, and its time. */
+  #ready: { readonly facts: HostFacts; readonly atMs: number } | undefined = undefined;
+  #beganMs = 0;
+  #durationMs = 0;
+  #reported = Promise.resolve();
+
+  constructor(parts: TrackerParts, member: string, role: Role = {}) {
+    this.#parts = parts;
+    this.member = member;
+    this.#role = role;
+  }
+
+  get phase(): TargetPhase {
+    return this.#phase;
+  }
+
+  /** The stamp of the roll-out when it started the host, or found the payload there. */
+  get stamp(): number | undefined {
+    return this.#stamp;
+  }
+
+  /** Resolves when the last result has been given to `onChanged`. */
+  get reported(): Promise<void> {
+    return this.#reported;
+  }
+
+  get evidence(): Target {
+    const stamp = this.#stamp;
+    const progress = { phase: this.#phase, proves: this.#proves, ...stamp !== undefined && { stamp } };
+    return { ...this.#parts.fleet.host(this.member), ...this.#role, ...progress };
+  }
+
+  /** True while another leader could not see that the host is at work: before its drain, and during a restart. */
+  get needsLease(): boolean {
+    const restarts = this.#parts.fleet.facts.get(this.member)?.restarts || this.#phase === "restarting";
+    return this.#phase === "starting" || isAtWork(this.#phase) && restarts && !this.#parts.isDismissed();
+  }
+
+  get progress(): RunningHost {
+    const { output = [], explanation = [] } = this.#run ?? {};
+    return {
+      member: this.member,
+      step: this.#phase,
+      failure: this.#waitingFor,
+      // The observation counts from its own start.
+      durationMs: this.#elapsedMs - this.#durationMs,
+      lastLine: output.at(-1) ?? "",
+      ...this.#phase === "checking" && explanation.length > 0 && { explanation },
+    };
+  }
+
+  /**
+   * Starts the run if the host has just answered. Otherwise it only asks the host and renews its lease, and the host is
+   * pending again, so that the rules decide once more with that answer.
+   */
+  async start(event: OrderedEvent): Promise<void> {
+    const { clock, lease, onChanged } = this.#parts;
+    const ready = this.#ready;
+    this.#ready = undefined;
+    this.#phase = "starting";
+    this.#beganMs = clock.nowMs();
+    if (ready !== undefined && clock.nowMs() - ready.atMs < FRESH_MS) {
+      return await this.#deploy(event, ready.facts);
+    }
+    const facts = await new HostCalls(this.#parts, this.member).retryWhileAlive(
+      () => lease.renewAt(this.member),
+      () => HIDDEN_MS_MIN,
+    );
+    if (this.#phase !== "starting") return;
+    if (facts === undefined && this.evidence.presence !== "left" && !this.#parts.isStopped()) {
+      this.#durationMs = this.#elapsedMs;
+      return this.#end(failed("it does not answer, and was not started"));
+    }
+    this.#ready = facts && { facts, atMs: clock.nowMs() };
+    this.#phase = "pending";
+    onChanged();
+  }
+
+  /** Follows the leader's own run after its restart. @param agoMs the time since it began. */
+  async resume(event: OrderedEvent, agoMs: number): Promise<void> {
+    this.#phase = "restarting";
+    this.#beganMs = this.#parts.clock.nowMs() - agoMs;
+    await this.#finish(await this.#open(event).follow(true));
+  }
+
+  /** For a host that had its result before the leader restarted. */
+  restore(event: OrderedEvent, { status, durationMs }: HostResult): void {
+    this.#open(event);
+    this.#phase = status;
+    this.#durationMs = durationMs;
+  }
+
+  /** A host that has the payload already, such as a canary, is watched like a finished one. */
+  skip(event: OrderedEvent, reason: SkippedHost["reason"]): void {
+    this.#phase = "skipped";
+    if (reason === "current") this.#open(event);
+  }
+
+  onEnded(): void {
+    this.#run?.onEnded();
+  }
+
+  /** Takes the success of a finished host back if it fails now. */
+  watch(): void {
+    if (this.#phase !== "ok" && (this.#phase !== "skipped" || this.#stamp === undefined)) return;
+    const target = this.evidence;
+    const health = healthOf(target);
+    if (health.is === "failing" && !isReplaced(target, this.#parts.settings.version)) {
+      this.#end(this.#relapse(health.why));
+    }
+  }
+
+  /** Stops following a host that has no result yet. */
+  abandon(why: string): void {
+    if (!isOpen(this.#phase)) return;
+    if (this.#run === undefined) this.#phase = "pending";
+    else this.#end(unknown(why));
+  }
+
+  get #elapsedMs(): number {
+    return Math.round(this.#parts.clock.nowMs() - this.#beganMs);
+  }
+
+  #open(event: OrderedEvent): RemoteRun {
+    this.#stamp = event.place.stamp;
+    this.#run = new RemoteRun(
+      this.#parts,
+      this.member,
+      event,
+      (phase, waitingFor) => this.#show(phase, waitingFor),
+    );
+    return this.#run;
+  }
+
+  /** Starts the run on the host, and follows it to its result. */
+  async #deploy(event: OrderedEvent, { restarts, process, ...facts }: HostFacts): Promise<void> {
+    const { calls, roster, lease, prepare, settings: { by, observeMs, restartMs, ...settings } } =
+      this.#parts;
+    const checkMs = settings.checkMs || facts.checkMs || DEFAULT_LIMITS.checkMs;
+    const start = {
+      ...event,
+      ...settings.files && { files: settings.files },
+      process,
+      by,
+      from: roster.localMember().name,
+      checkMs,
+      observeMs,
+      restartMs,
+    };
+    const run = this.#open(event);
+    if (restarts) lease.expectRestart(this.member, true);
+    const fault = await prepare(this.member, restarts);
+    const ending = fault === ""
+      ? await run.follow(restarts, () => calls.ask(this.member, START, start))
+      : failed(fault);
+    if (restarts) lease.expectRestart(this.member, false);
+    await this.#finish(ending);
+  }
+
+  /** Reports how the run has ended. After a success, a host with checks is observed first. */
+  async #finish(ran: Ending): Promise<void> {
+    if (!isOpen(this.#phase)) return;
+    const isObserved = ran.status === "ok" && this.evidence.checks.length > 0;
+    if (isObserved) this.#show("returning", "");
+    const ending = isObserved ? await this.#observe() : ran;
+    if (!isOpen(this.#phase)) return;
+    if (this.#phase !== "observing") this.#durationMs = this.#elapsedMs;
+    if (ending.status === "ok") this.#proves = this.evidence.checks;
+    this.#end(ending);
+  }
+
+  /** Watches the host until there is a verdict. A success needs an answer of the host from after the observation. */
+  async #observe(): Promise<Ending> {
+    const { clock, fleet, settings: { observeMs } } = this.#parts;
+    const observer = new Observer(clock);
+    let pauseMs = LOOK_MS_MIN;
+    await fleet.ask(this.member);
+    for (let isConfirmed = observeMs === 0; isOpen(this.#phase);) {
+      const ending = this.#judge(observer);
+      if (ending !== undefined && (ending !== OK || isConfirmed)) return ending;
+      isConfirmed = ending === OK || observeMs === 0;
+      if (ending === undefined) await sleep(clock, pauseMs = Math.min(LOOK_MS_MAX, 2 * pauseMs));
+      else {
+        const [relapse] = await Promise.all([this.#run!.askRelapse(), fleet.ask(this.member)]);
+        if (relapse !== undefined) return relapse;
+      }
+    }
+    return OK;
+  }
+
+  /** Looks at the host once. @returns undefined while the verdict is open. */
+  #judge(observer: Observer): Ending | undefined {
+    const { fleet, settings, isStopped } = this.#parts;
+    const target = this.evidence;
+    const health = healthOf(target);
+    // The subject changes if the agent restarts or the drain of a service ends, because earlier results do not cover that.
+    const subject = `${fleet.facts.get(this.member)?.process} ${target.checks.toSorted()}`;
+    if (observer.look(health.is === "well", subject)) this.#onVisible(observer);
+    if (health.is === "hidden") this.#waitingFor = `${health.why}; -wait limits this`;
+    if (isReplaced(target, settings.version)) {
+      return unknown("a newer deployment has replaced its version", "replaced");
+    }
+    const verdict = observationResult(target, observer, settings);
+    if (verdict?.status === "ok") return OK;
+    if (verdict !== undefined) {
+      return verdict.status === "failed" ? this.#relapse(verdict.why) : unknown(verdict.why);
+    }
+    // Without -observe, a stop still waits for the moment in which gossip brings the tags.
+    const isCut = isStopped() && (settings.observeMs > 0 || observer.hiddenMs >= HIDDEN_MS_MIN);
+    return isCut ? unknown("it was stopped before the end of its observation") : undefined;
+  }
+
+  /** The host is seen serving, for the first time or again. */
+  #onVisible({ seenMs, hiddenMs }: Observer): void {
+    const { calls, settings: { name, observeMs }, onChanged } = this.#parts;
+    if (seenMs >= observeMs) return;
+    // The host runs its checks often only for -observe after its run, and forgets that at a restart.
+    if (hiddenMs >= FRESH_MS || this.#phase === "observing") {
+      void calls.ask(this.member, OBSERVE, { name, forMs: observeMs - seenMs });
+    }
+    if (this.#phase !== "observing") this.#durationMs = this.#elapsedMs;
+    this.#show(
+      "observing",
+      `its checks must keep passing for ${formatGoDuration(observeMs)}; -observe sets this`,
+    );
+    onChanged();
+  }
+
+  #relapse(why: string): Ending {
+    return { status: "failed", failure: relapseOf(why) };
+  }
+
+  #show(phase: TargetPhase, waitingFor: string): void {
+    if (!isOpen(this.#phase)) return;
+    this.#phase = phase;
+    this.#waitingFor = waitingFor;
+  }
+
+  /** The rules see the new phase at once. The result follows when the host has recorded and explained a failure. */
+  #end({ status, failure }: Ending): void {
+    const { member } = this;
+    const { onChanged } = this.#parts;
+    this.#phase = status;
+    if (status === "skipped") {
+      this.#stamp = undefined;
+      return onChanged({ member, reason: "unneeded" });
+    }
+    const report = () => {
+      const { output = [], explanation = [] } = this.#run ?? {};
+      const details = failure && { cause: failure.cause, ...explanation.length > 0 && { explanation } };
+      onChanged({
+        member,
+        status,
+        durationMs: this.#durationMs,
+        failure: failure?.text ?? "",
+        output,
+        ...details,
+      });
+    };
+    if (status !== "failed" || this.#run === undefined) return report();
+    onChanged();
+    this.#reported = this.#run.settle(failure!).then(report);
+  }
+}

@@ -1,0 +1,70 @@
+/** Limits the waits of a roll-out to `-wait`, and says what it waits for. */
+import { formatGoDuration } from "../../base/go_duration.ts";
+import type { Clock } from "../../base/ports.ts";
+import { shellCommand } from "../../base/shell_command.ts";
+import type { Lease } from "../peers/calls.ts";
+import { rolloutText } from "../model/labels.ts";
+import type { Shortage } from "./next_step.ts";
+
+/** The time begins anew whenever the roll-out waits for something else, as when a turn changes hands. */
+export class WaitDeadline {
+  /** For the user; "" while the roll-out does not wait. */
+  text = "";
+  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #waitMs: number;
+  /** The id of the lease that it waits for; 0 for a spare host. */
+  #cause: number | undefined = undefined;
+  #endMs = 0;
+  /** How long it has waited for a spare host since the last start, and when it last looked. */
+  readonly #spare = { waitedMs: 0, atMs: 0 };
+
+  constructor(clock: Pick<Clock, "nowMs">, waitMs: number) {
+    this.#clock = clock;
+    this.#waitMs = waitMs;
+  }
+
+  /**
+   * Call it again and again while another roll-out has the turn. @returns why this one gives up; "" if it goes on
+   * waiting.
+   */
+  forTurn(holder: Lease): string {
+    return this.#wait(
+      holder.id,
+      rolloutText(holder),
+      `\`${shellCommand("serf rollout -stop", holder)}\` stops it`,
+    );
+  }
+
+  /** Like {@linkcode forTurn}, for the wait until a service can spare a host. */
+  forSpare({ host, service, needed }: Shortage): string {
+    const others = needed === 1 ? "another host" : `${needed} other hosts`;
+    const atMs = this.#clock.nowMs();
+    // These waits add up, because two roll-outs without a spare host can pass the turn to each other for ever.
+    if (this.#cause !== 0) this.#endMs = atMs + this.#waitMs - this.#spare.waitedMs;
+    else this.#spare.waitedMs += atMs - this.#spare.atMs;
+    this.#spare.atMs = atMs;
+    this.#cause = 0;
+    return this.#wait(
+      0,
+      `${others} to serve ${service} before ${host} goes`,
+      "-min-healthy=0 lets it go anyway",
+    );
+  }
+
+  onStarted(): void {
+    this.#spare.waitedMs = 0;
+  }
+
+  reset(): void {
+    this.#cause = undefined;
+    this.text = "";
+  }
+
+  #wait(cause: number, what: string, remedy: string): string {
+    const limit = `-wait=${formatGoDuration(this.#waitMs)}`;
+    if (cause !== this.#cause) this.#endMs = this.#clock.nowMs() + this.#waitMs;
+    this.#cause = cause;
+    this.text = `Waiting for ${what}. ${remedy}, and ${limit} ends the wait`;
+    return this.#clock.nowMs() < this.#endMs ? "" : `Gave up after ${limit} for ${what}. ${remedy}`;
+  }
+}

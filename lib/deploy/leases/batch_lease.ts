@@ -1,0 +1,180 @@
+/**
+ * The right to take hosts of a service out of DNS, or to reboot hosts, for one batch. Roll-outs without a common target
+ * meet at no host, so the first members of the cluster by name give this lease. See protocol.md D.15.
+ */
+import { compareBytewise } from "../../base/go_text.ts";
+import type { Clock } from "../../base/ports.ts";
+import { type HostFacts, type Lease, NO_STAMP, PLAN, RELEASE_LEASE } from "../peers/calls.ts";
+import { Capability, capabilityOf } from "../model/capability.ts";
+import { isCallable, type Roster } from "../peers/cluster.ts";
+import { LEASE_MS } from "./granted_leases.ts";
+import type { PeerCalls } from "../peers/peer_calls.ts";
+
+/**
+ * The number of members that give the lease. With several, it outlasts the reboot of one of them, and two leaders with
+ * slightly different member lists still ask a common one.
+ */
+const ARBITERS = 3;
+/** The search for arbiters ends after this many members. Library members and version 1.3.0 give no lease. */
+const CANDIDATES_MAX = 16;
+const ANSWER_MS = 2_000;
+/** A renewal also tells whether another roll-out waits. */
+const RENEW_MS = 2_000;
+
+export const REBOOT_CLAIM = "batch-reboot";
+export const drainClaim = (service: string): string => `batch-service:${service}`;
+
+export interface BatchParts {
+  readonly roster: Roster;
+  readonly calls: Pick<PeerCalls, "ask">;
+  readonly clock: Pick<Clock, "nowMs">;
+}
+
+/** What the holder knows about its lease. */
+export interface BatchState {
+  /** None if it has no lease. */
+  readonly claims: readonly string[];
+  /** True if a host has started with it. */
+  readonly isUsed: boolean;
+  /** True if another roll-out waits for it. */
+  readonly isWanted: boolean;
+  /**
+   * True if no further host may start with it: a waiting roll-out could start a host, or the lease may have expired.
+   */
+  readonly isOver: boolean;
+}
+
+export const NO_BATCH: BatchState = { claims: [], isUsed: false, isWanted: false, isOver: false };
+
+/** The leader's side of the lease. host/leases.ts has the side of the arbiters. */
+export class BatchLease {
+  readonly #parts: BatchParts;
+  /** The members that may have the lease, or a place for it in their queue. */
+  readonly #asked = new Set<string>();
+  #lease: Lease;
+  #state = NO_BATCH;
+  #renewedMs = -Infinity;
+  /** The requests run one after the other, so that a release never overtakes one. */
+  #requests: Promise<unknown> = Promise.resolve();
+
+  /** Takes the fields of the roll-out. The id of this lease is the negative of the roll-out's id. */
+  constructor(
+    parts: BatchParts,
+    { id, name, version, by, from }: Pick<Lease, "id" | "name" | "version" | "by" | "from">,
+  ) {
+    this.#parts = parts;
+    this.#lease = { id: -id, name, version, by, from, claims: [], reserves: [], restarting: [], awayMs: 0 };
+  }
+
+  /** After half of its time without a renewal, the lease counts as over. */
+  get state(): BatchState {
+    const isOld = this.#state.claims.length > 0 && this.#parts.clock.nowMs() - this.#renewedMs > LEASE_MS / 2;
+    return isOld ? { ...this.#state, isOver: true } : this.#state;
+  }
+
+  /**
+   * Gets the lease from all arbiters, or from none.
+   * @param canStart false if no host is spare, so that the lease would be of no use yet.
+   * @returns the lease that stands in the way. This one then waits in the queue behind it.
+   */
+  take(claims: readonly string[], canStart: boolean): Promise<Lease | undefined> {
+    return this.#serially(async () => {
+      this.#lease = { ...this.#lease, claims, canStart };
+      const answers = await this.#askArbiters(true);
+      const [member, refusal] = [...answers].find(([, facts]) => isRefusal(facts)) ?? [];
+      if (refusal === undefined) {
+        this.#state = { ...NO_BATCH, claims };
+        this.#renewedMs = this.#parts.clock.nowMs();
+        return undefined;
+      }
+      await this.#release(refusal.isLost ? undefined : member);
+      return refusal.holder;
+    });
+  }
+
+  /** Continues with the lease that this agent had before its restart. */
+  reclaim(claims: readonly string[]): void {
+    this.#lease = { ...this.#lease, claims };
+    this.#state = { ...NO_BATCH, claims, isOver: claims.length > 0 };
+  }
+
+  /** Call it when a host starts. See {@linkcode BatchState.isUsed}. */
+  onStarted(): void {
+    if (this.#state.claims.length > 0) this.#state = { ...this.#state, isUsed: true };
+  }
+
+  /** Renews the lease if that is due. Call it often. */
+  keep(): void {
+    const { isOver } = this.state;
+    if (this.#state.claims.length === 0 || this.#parts.clock.nowMs() - this.#renewedMs < RENEW_MS) return;
+    this.#state = { ...this.#state, isOver };
+    void this.#renew();
+  }
+
+  /** Makes the lease outlast a restart of this agent. */
+  extend(awayMs: number): Promise<void> {
+    this.#lease = { ...this.#lease, awayMs };
+    return this.#renew();
+  }
+
+  /** Gives the lease back, or leaves its queue. */
+  release(): Promise<void> {
+    this.#state = NO_BATCH;
+    return this.#serially(() => this.#release());
+  }
+
+  #renew(): Promise<void> {
+    this.#renewedMs = this.#parts.clock.nowMs();
+    return this.#serially(async () => {
+      if (this.#state.claims.length === 0) return;
+      const answers = [...(await this.#askArbiters(false)).values()];
+      if (this.#state.claims.length === 0) return;
+      // An arbiter of version 1.4.0 does not know whether the other roll-out could start a host.
+      const isOver = answers.some((facts) => isRefusal(facts) || (facts.isWantedToStart ?? facts.isWanted));
+      const isWanted = answers.some(({ isWanted }) => isWanted);
+      this.#state = { ...this.#state, isWanted, isOver: this.#state.isOver || isOver };
+    });
+  }
+
+  /** Asks them in their order, so that two leaders meet at the first one. @returns the answers by their names. */
+  async #askArbiters(stopsAtRefusal: boolean): Promise<Map<string, HostFacts>> {
+    const { roster, calls } = this.#parts;
+    const { name, version } = this.#lease;
+    const candidates = roster.members().filter(isCallable).map(({ name }) => name).sort(compareBytewise);
+    const answers = new Map<string, HostFacts>();
+    for (const member of candidates.slice(0, CANDIDATES_MAX)) {
+      this.#asked.add(member);
+      const facts = await calls.ask(
+        member,
+        PLAN,
+        { name, version, stamp: NO_STAMP, lease: this.#lease },
+        ANSWER_MS,
+      );
+      if (facts === undefined || capabilityOf(facts) < Capability.records) continue;
+      answers.set(member, facts);
+      if (answers.size === ARBITERS || stopsAtRefusal && isRefusal(facts)) break;
+    }
+    return answers;
+  }
+
+  /** @param waitingAt a member in whose queue the lease stays. */
+  async #release(waitingAt?: string): Promise<void> {
+    const members = [...this.#asked].filter((member) => member !== waitingAt);
+    for (const member of members) this.#asked.delete(member);
+    await Promise.all(
+      members.map((member) =>
+        this.#parts.calls.ask(member, RELEASE_LEASE, { id: this.#lease.id }, ANSWER_MS)
+      ),
+    );
+  }
+
+  #serially<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#requests.then(work);
+    this.#requests = result;
+    return result;
+  }
+}
+
+function isRefusal({ holder, isLost }: HostFacts): boolean {
+  return holder !== undefined || isLost;
+}

@@ -1,0 +1,79 @@
+/** What agents tell their clients about the versions in the cluster. See deploy.md. */
+import { FAILURE, OUTPUT } from "../../base/guest_view.ts";
+import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
+import { RESULT } from "./phases.ts";
+import { ROLLOUT_VIEW, VERSION, VERSION_FIELDS } from "./progress.ts";
+
+const NAMES = listOf(TEXT);
+
+const RETAINED_VALUE = objectOf({
+  name: TEXT,
+  payload: described(TEXT, "In base64."),
+  from: described(TEXT, "The member that has sent it."),
+  atMs: described(NUMBER, "When that was, by its clock, in milliseconds since the Unix epoch."),
+});
+export const RETAINED = objectOf({ values: listOf(RETAINED_VALUE) });
+export type RetainedValue = Of<typeof RETAINED_VALUE>;
+
+/** `unknown` is for the runs of older agents. */
+export const TRIGGER = oneOf("rollout", "catch-up", "event", "unknown");
+
+/** `version` and `payload` are missing for a run of an older agent, which has not recorded them. */
+const RUN_FIELDS = {
+  ...VERSION_FIELDS,
+  files: described(TEXT, "The id of its set of files. Missing for none."),
+  state: RESULT,
+  failure: FAILURE,
+  way: TRIGGER,
+  by: described(TEXT, "The user, as the client has claimed it; '' if unknown."),
+  from: described(TEXT, "The member that has sent it; '' if unknown."),
+  ageMs: described(NUMBER, "The time since the run began."),
+  failedAgeMs: described(
+    NUMBER,
+    "The time since it has failed. Only for a failed run, and not from version 1.4.0.",
+  ),
+};
+export const RUN_SUMMARY = objectOf(RUN_FIELDS, ["version", "payload", "files", "failedAgeMs"]);
+export type RunSummary = Of<typeof RUN_SUMMARY>;
+
+/** The hosts with one version and state. The other fields are those of their newest run that is no catch-up. */
+const RUN_GROUP = objectOf({
+  ...RUN_FIELDS,
+  members: NAMES,
+  isRetained: FLAG,
+  isTakenBack: described(
+    FLAG,
+    "Only with the earlier runs: true if the version was taken back. Otherwise missing.",
+  ),
+  label: described(
+    TEXT,
+    "The version with the id of its files, if another set has the same payload. Otherwise missing.",
+  ),
+}, ["version", "payload", "files", "label", "failedAgeMs", "isTakenBack"]);
+export type RunGroup = Of<typeof RUN_GROUP>;
+
+const DEPLOYMENT = objectOf({
+  name: TEXT,
+  runs: described(listOf(RUN_GROUP), "The newest first. A run of an older agent has no version."),
+  retained: described(VERSION, "Missing if no value is retained."),
+  catchingUp: described(NAMES, "The hosts that have a handler with 'retained'."),
+  withoutRun: described(NAMES, "Those among them that have not run it yet."),
+}, ["retained"]);
+export type Deployment = Of<typeof DEPLOYMENT>;
+
+export const DEPLOYED = objectOf({
+  deployments: listOf(DEPLOYMENT),
+  rollouts: described(
+    listOf(ROLLOUT_VIEW),
+    "The running roll-outs, and the last ended one of each other name.",
+  ),
+  down: described(NAMES, "The failed members."),
+  silent: described(NAMES, "The live members that have not answered."),
+  older: described(NAMES, "The members that are older than version 1.4.0, and cannot tell."),
+  cut: described(NAMES, "The members with more names than fit into an answer. Ask for a single name."),
+});
+export type Deployed = Of<typeof DEPLOYED>;
+
+/** The last run of a name on one host. */
+export const RUN_LOG = objectOf({ run: RUN_SUMMARY, output: OUTPUT });
+export type RunLog = Of<typeof RUN_LOG>;

@@ -1,0 +1,50 @@
+/** The short texts by which logs and screens name a payload and its requester. */
+import { createHash } from "node:crypto";
+import { printableLine } from "../../base/printable.ts";
+import { decodeText } from "../../wire/text.ts";
+import { requesterText } from "./run_text.ts";
+
+export { requesterText };
+
+const SHOWN_BYTES_MAX = 64;
+const HASH_DIGITS = 16;
+const USER_LENGTH_MAX = 64;
+const LINE_END = 0x0a;
+
+/**
+ * The version that a payload stands for: the payload itself if it is short and printable, and otherwise a hash. A final
+ * line end does not count, because handlers get one in any case.
+ */
+export function versionOf(payload: Uint8Array | null): string {
+  if (payload === null) return "";
+  const bytes = payload.at(-1) === LINE_END ? payload.subarray(0, -1) : payload;
+  const text = bytes.length > SHOWN_BYTES_MAX ? undefined : decodeText(bytes, 0, bytes.length);
+  if (text !== undefined && printableLine(text) === text) return text;
+  return `sha256:${createHash("sha256").update(bytes).digest("hex").slice(0, HASH_DIGITS)}`;
+}
+
+/** Bounds the name that a client claims for its user. */
+export function userOf(claim: string): string {
+  return claim.slice(0, USER_LENGTH_MAX);
+}
+
+/** Such as `'deploy v2'`. */
+export function deploymentText(name: string, version: string): string {
+  return version === "" ? `'${name}'` : `'${name} ${version}'`;
+}
+
+export interface AuditedRequest {
+  readonly name: string;
+  readonly payload?: Uint8Array | null;
+  readonly user: string;
+}
+
+/** Such as `'deploy v2' for alice`. The request is not checked yet. */
+export function auditText({ name, payload = null, user }: AuditedRequest): string {
+  return deploymentText(name.slice(0, 256), versionOf(payload)) + (user && ` for ${userOf(user)}`);
+}
+
+/** Such as `the roll-out of 'deploy v2' by alice on lb`. */
+export function rolloutText(rollout: Record<"name" | "version" | "by" | "from", string>): string {
+  return `the roll-out of ${deploymentText(rollout.name, rollout.version)} ${requesterText(rollout)}`;
+}

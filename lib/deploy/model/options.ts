@@ -1,0 +1,158 @@
+/** The options of a roll-out. Their flags, their help, their fields in RPC and their defaults all come from this table. */
+import { type Codec, flag, int, text } from "../../wire/record.ts";
+import { Capability } from "./capability.ts";
+
+interface Common {
+  /** Its name in the checked request, with the unit of a time. */
+  readonly setting: string;
+  readonly about: string;
+  /** The capability that the leader needs. An agent without it would ignore the option in silence. */
+  readonly since: number;
+  /** True if `serf rollback` lacks it. */
+  readonly isForwardOnly?: true;
+}
+
+export type Option =
+  | Common & { readonly kind: "flag" }
+  /** A number of hosts, or a share such as `25%`. `what` names it in errors. */
+  | Common & { readonly kind: "amount"; readonly default: string; readonly what: string }
+  /** RPC has a `duration` as a text such as `10s`, and `milliseconds` as a number. */
+  | Common & {
+    readonly kind: "duration" | "milliseconds";
+    readonly defaultMs: number;
+    readonly msMax: number;
+    readonly what: string;
+    readonly isZeroDefault?: true;
+  };
+
+/** The default of `-min-healthy`, which has exceptions that no number has. RPC and the settings have "" for it. */
+export const AUTO = "auto";
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+
+/** The key `maxFailures` gives the flag `-max-failures`, and the field `MaxFailures`. */
+export const ROLLOUT_OPTIONS = {
+  batch: {
+    setting: "batch",
+    kind: "amount",
+    default: "1",
+    what: "the batch",
+    since: Capability.rollouts,
+    about: "How many hosts are at work at a time: a number, or a share of the targets such as 25%.",
+  },
+  maxFailures: {
+    setting: "maxFailures",
+    kind: "amount",
+    default: "0",
+    what: "the allowed failures",
+    since: Capability.rollouts,
+    about: "How many hosts may fail before no further one starts: a number or a share.",
+  },
+  checkTimeout: {
+    setting: "checkMs",
+    kind: "milliseconds",
+    defaultMs: MINUTE_MS,
+    msMax: HOUR_MS,
+    isZeroDefault: true,
+    what: "for the checks",
+    since: Capability.rollouts,
+    about:
+      "The time that the checks of a host have to pass after its handlers. A handler's key 'check_timeout' sets another default.",
+  },
+  observe: {
+    setting: "observeMs",
+    kind: "duration",
+    defaultMs: 10_000,
+    msMax: HOUR_MS,
+    what: "to observe",
+    since: Capability.records,
+    about:
+      "How long a host must be seen serving. Only one batch of a service goes before that has proven the version.",
+  },
+  minHealthy: {
+    setting: "minHealthy",
+    kind: "amount",
+    default: AUTO,
+    what: "the healthy hosts",
+    since: Capability.records,
+    about:
+      "How many hosts must keep serving each service: a number or a share. 0 turns this off. 'auto' keeps one, " +
+      "unless the service has only one, or the batch has all targets.",
+  },
+  wait: {
+    setting: "waitMs",
+    kind: "duration",
+    defaultMs: 10 * MINUTE_MS,
+    msMax: 24 * HOUR_MS,
+    what: "to wait",
+    since: Capability.records,
+    about:
+      "How long to wait for another roll-out, for a host that the service can spare, or to see a host's health.",
+  },
+  restartTimeout: {
+    setting: "restartMs",
+    kind: "duration",
+    defaultMs: 10 * MINUTE_MS,
+    msMax: 24 * HOUR_MS,
+    isZeroDefault: true,
+    what: "for a restart",
+    since: Capability.records,
+    about: "How long to wait for the restart of a handler with 'restarts'.",
+  },
+  skipCurrent: {
+    setting: "skipCurrent",
+    kind: "flag",
+    since: Capability.records,
+    isForwardOnly: true,
+    about: "Skip healthy hosts whose last run had this payload and succeeded.",
+  },
+  retain: {
+    setting: "retain",
+    kind: "flag",
+    since: Capability.rollouts,
+    isForwardOnly: true,
+    about: "If all targets succeed, retain the event, so that new and absent hosts catch up.",
+  },
+  retainMinority: {
+    setting: "retainMinority",
+    kind: "flag",
+    // Version 1.3.0 ignores it, but always does what it asks for.
+    since: Capability.rollouts,
+    about: "Retain even if most possible targets are out of reach.",
+  },
+  autoRollback: {
+    setting: "autoRollback",
+    kind: "flag",
+    since: Capability.rollbacks,
+    isForwardOnly: true,
+    about:
+      "If failures stop the roll-out, take it back at once, as 'serf rollback' does. The exit code stays 1.",
+  },
+} as const satisfies Readonly<Record<string, Option>>;
+
+type Table = typeof ROLLOUT_OPTIONS;
+export type OptionKey = keyof Table;
+
+/** In the order of the help. */
+export const OPTIONS = Object.entries(ROLLOUT_OPTIONS) as readonly (readonly [OptionKey, Option])[];
+
+type Sent = { flag: boolean; amount: string; duration: string; milliseconds: number };
+type Checked = { flag: boolean; amount: string; duration: number; milliseconds: number };
+
+/** The options as a client sends them. false, "" and 0 stand for the defaults. */
+export type SentOptions = { readonly [Key in OptionKey]: Sent[Table[Key]["kind"]] };
+export type CheckedOptions = {
+  readonly [Key in OptionKey as Table[Key]["setting"]]: Checked[Table[Key]["kind"]];
+};
+
+const CODECS = { flag, amount: text, duration: text, milliseconds: int };
+
+/** The options as fields of an RPC request. */
+export const OPTION_FIELDS = Object.fromEntries(
+  OPTIONS.map(([key, { kind }]) => [key, [key[0]!.toUpperCase() + key.slice(1), CODECS[kind]]]),
+) as unknown as { readonly [Key in OptionKey]: readonly [string, Codec<SentOptions[Key]>] };
+
+export function flagOf(key: OptionKey): string {
+  return key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+}

@@ -1,0 +1,91 @@
+/**
+ * The phases of a run, and the only mapping from them to the wire and to the record.
+ *
+ * ```text
+ * starting --> fetching --> draining --> waiting --> running --> restarting --> checking --> ok
+ *    |                         |            |           |             |            |         |
+ *    |                         +------------+-----------+-------------+            |         | a check fails later
+ *    v                                           v                                 v         |
+ * skipped                                    rechecking ----------------------> failed <-----+
+ * ```
+ *
+ * Only a run with files is `fetching`, and fails there without them. Most runs need no restart,
+ * and go from `running` to `checking`. A plain event has no drain and no checks. A run that
+ * the host refuses fails from `starting`. The table has these ways too.
+ *
+ * The leader has four more phases for a target: `pending` before its run, `returning` and `observing` after the host has
+ * reported `ok`, and `unknown` if no result was seen.
+ */
+import { type Of, oneOf } from "../../base/schema.ts";
+
+export type RunPhase =
+  | "starting"
+  | "fetching"
+  | "draining"
+  | "waiting"
+  | "running"
+  | "restarting"
+  | "checking"
+  | "rechecking"
+  | "ok"
+  | "skipped"
+  | "failed";
+export type TargetPhase = RunPhase | "pending" | "returning" | "observing" | "unknown";
+
+/** What a host tells its leader. Version 1.3.0 takes any further step for the end. `unknown`: the host has no such run. */
+export const REPORTED_STEP = oneOf("draining", "running", "checking", "ok", "failed", "unknown");
+export type ReportedStep = Of<typeof REPORTED_STEP>;
+
+/** What a record, and so `serf deployed`, says of a run. */
+export const RESULT = oneOf("running", "restarting", "checking", "ok", "failed");
+export type Result = Of<typeof RESULT>;
+
+interface Row {
+  readonly next: readonly RunPhase[];
+  readonly step: ReportedStep;
+  /** Written into the record when the phase begins. The record itself begins when a handler starts. */
+  readonly result?: Result;
+}
+
+export const PHASES: Readonly<Record<RunPhase, Row>> = {
+  /** The host decides whether it takes the run. */
+  starting: { step: "draining", next: ["fetching", "draining", "running", "ok", "skipped", "failed"] },
+  /** It waits for the rest of its files, and verifies a copy for each handler. */
+  fetching: { step: "draining", next: ["draining", "failed"] },
+  /** Its services are out of DNS, and their last requests end. */
+  draining: { step: "draining", next: ["waiting", "rechecking"] },
+  /** A handler waits for its earlier runs. */
+  waiting: { step: "running", next: ["running", "rechecking"] },
+  running: { step: "running", next: ["restarting", "checking", "rechecking", "ok", "failed"] },
+  /** The handlers have succeeded, and have asked for a restart. The next process continues here. */
+  restarting: { step: "checking", result: "restarting", next: ["checking", "rechecking"] },
+  checking: { step: "checking", result: "checking", next: ["ok", "failed"] },
+  /** The run has failed. The checks run once before the drain ends, because the service may be down now. */
+  rechecking: { step: "checking", next: ["failed"] },
+  ok: { step: "ok", result: "ok", next: ["failed"] },
+  /** `only_if` has said that no handler needs to run. */
+  skipped: { step: "ok", next: [] },
+  failed: { step: "failed", result: "failed", next: [] },
+};
+
+const AT_WORK: ReadonlySet<string> = new Set<TargetPhase>([
+  "starting",
+  "fetching",
+  "draining",
+  "waiting",
+  "running",
+  "restarting",
+  "checking",
+  "rechecking",
+  "returning",
+]);
+
+/** True from the start of a run until the leader sees the host's services again. */
+export function isAtWork(phase: string): phase is TargetPhase {
+  return AT_WORK.has(phase);
+}
+
+/** True if the leader has started the host, and has no result yet. */
+export function isOpen(phase: TargetPhase): boolean {
+  return isAtWork(phase) || phase === "observing";
+}

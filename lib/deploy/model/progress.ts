@@ -1,0 +1,161 @@
+/** What agents tell their clients about roll-outs. See deploy.md. */
+import { FAILURE, OUTPUT, OUTPUT_LINES } from "../../base/guest_view.ts";
+import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
+import { CAUSE } from "./failure.ts";
+import { TRANSFER_VIEW } from "./transfer_view.ts";
+
+const NAMES = listOf(TEXT);
+
+export const VERSION_FIELDS = {
+  version: described(TEXT, "The payload if it is printable and has at most 64 bytes, and otherwise a hash."),
+  payload: described(TEXT, "In base64. Missing if it has more than 768 bytes."),
+};
+export const VERSION = objectOf(VERSION_FIELDS, ["payload"]);
+export type Version = Of<typeof VERSION>;
+
+/** A version, and the roll-out or event that has brought it. */
+const ORIGIN = objectOf({ version: TEXT, by: TEXT, from: TEXT, ageMs: NUMBER });
+export type Origin = Of<typeof ORIGIN>;
+
+const WAY_BACK = objectOf({
+  /** The versions that the rollback takes back, the newest first. */
+  from: listOf(ORIGIN),
+  to: VERSION,
+  /** True if it replaces the retained value, or renews it for hosts that are down. */
+  retains: FLAG,
+  /** The targets with a handler that still runs. They go last. */
+  running: NAMES,
+});
+export type WayBack = Of<typeof WAY_BACK>;
+
+export const ROLLOUT_PLAN = objectOf({
+  /** In the order in which they start. */
+  targets: NAMES,
+  /** The targets with a check that fails already. In a rollback, also those whose last run has not succeeded. */
+  failing: NAMES,
+  batch: NUMBER,
+  /** The services that can be without a host during a drain. */
+  interrupted: NAMES,
+  /** The selected members that cannot take part. */
+  down: NAMES,
+  silent: NAMES,
+  older: NAMES,
+  left: NAMES,
+  /** The members with a matching handler that does not run, because it has `once`. */
+  withOnce: NAMES,
+  /** 0 from an agent of version 1.3.0, which has none of the following fields. */
+  id: NUMBER,
+  /** The targets that `-skip-current` skips, or that have nothing to take back. */
+  current: NAMES,
+  /** The targets that have the payload and do not run it, but would catch up if it were retained. */
+  outside: NAMES,
+  /** True if the leading agent restarts at the end. */
+  restartsLeader: FLAG,
+  /** True if it will not be retained, because too many members are out of reach. */
+  isMinority: FLAG,
+  /** What most targets ran before. */
+  previous: VERSION,
+  warnings: listOf(TEXT),
+  /** That of the leader. See capability.ts. */
+  capability: NUMBER,
+  /** Only for a rollback. */
+  wayBack: WAY_BACK,
+  /** Where `-auto-rollback` would go, with the whole payload. */
+  fallback: objectOf({ version: TEXT, payload: TEXT, files: TEXT }, ["files"]),
+}, ["previous", "wayBack", "fallback"]);
+export type RolloutPlan = Of<typeof ROLLOUT_PLAN>;
+
+const EXPLANATION = described(OUTPUT_LINES, "What the command 'explain' of a failing check has printed.");
+
+export const HOST_RESULT = objectOf({
+  member: TEXT,
+  status: oneOf("ok", "failed", "unknown"),
+  durationMs: NUMBER,
+  failure: described(FAILURE, "'' if the status is 'ok'."),
+  cause: CAUSE,
+  output: described(OUTPUT_LINES, "The last lines that the handlers have printed."),
+  explanation: EXPLANATION,
+}, ["cause", "explanation"]);
+export type HostResult = Of<typeof HOST_RESULT>;
+
+const RUNNING_HOST = objectOf({
+  member: TEXT,
+  step: TEXT,
+  failure: described(FAILURE, "What the host waits for; '' for nothing."),
+  durationMs: NUMBER,
+  lastLine: OUTPUT,
+  explanation: EXPLANATION,
+}, ["explanation"]);
+export type RunningHost = Of<typeof RUNNING_HOST>;
+
+/** `unaffected`: a rollback has nothing to take back there. `unneeded`: `only_if` has said so. */
+export const SKIPPED_HOST = objectOf({
+  member: TEXT,
+  reason: oneOf("current", "unaffected", "unneeded", "left"),
+});
+export type SkippedHost = Of<typeof SKIPPED_HOST>;
+
+const STEP_FIELDS = {
+  results: described(
+    listOf(HOST_RESULT),
+    "In the order of their ends. A host that fails after its success gets a second one.",
+  ),
+  running: listOf(RUNNING_HOST),
+  waiting: described(TEXT, "Why no further host starts for now, unless the batch is full."),
+  sending: described(TRANSFER_VIEW, "The transfer of its files. Missing if no target has lacked any."),
+};
+
+const END = objectOf({
+  isRetained: FLAG,
+  /** Why it was not retained, or has stopped without a failed host. Clients of version 1.3.0 print it. */
+  retainFault: TEXT,
+  skipped: listOf(SKIPPED_HOST),
+  /** The id of the rollback that `-auto-rollback` has started. */
+  rollbackId: NUMBER,
+}, ["rollbackId"]);
+export type RolloutEnd = Of<typeof END>;
+
+/** For the client that has planned the roll-out. The results only grow, so it asks for the rest of them. */
+export const ROLLOUT_PROGRESS = objectOf({
+  ...STEP_FIELDS,
+  /** The present plan, until the client has a result, and again at the end. It can change after a wait. */
+  plan: ROLLOUT_PLAN,
+  end: END,
+}, ["sending", "plan", "end"]);
+export type RolloutProgress = Of<typeof ROLLOUT_PROGRESS>;
+
+/** For everybody else. Its size does not depend on the number of hosts, so its lists can be cut. */
+export const ROLLOUT_VIEW = objectOf({
+  id: NUMBER,
+  name: TEXT,
+  version: TEXT,
+  by: described(TEXT, "The user, as the client has claimed it."),
+  from: described(TEXT, "The member that leads it."),
+  ageMs: described(NUMBER, "The time since its start, or since its end."),
+  hasLease: FLAG,
+  total: described(NUMBER, "The number of targets."),
+  done: described(NUMBER, "How many of them have a result, or were skipped."),
+  ...STEP_FIELDS,
+  pending: described(NAMES, "The first targets that have not started."),
+  end: objectOf({
+    summary: TEXT,
+    fault: TEXT,
+    exitCode: NUMBER,
+    isFirst: described(
+      FLAG,
+      "True if no target that it changes had succeeded with another version. Otherwise missing.",
+    ),
+  }, ["isFirst"]),
+}, ["sending", "end"]);
+export type RolloutView = Of<typeof ROLLOUT_VIEW>;
+
+export const ROLLOUT_STOPPED = objectOf({
+  /** The members that have stopped a roll-out, and those that have ended a run. */
+  leaders: NAMES,
+  killed: NAMES,
+  /** The members that lead a roll-out which has waited for a killed run, and goes on. */
+  spared: NAMES,
+  silent: NAMES,
+  older: NAMES,
+});
+export type RolloutStopped = Of<typeof ROLLOUT_STOPPED>;

@@ -1,0 +1,109 @@
+/** What a client asks of a roll-out, and its checked form. */
+import { formatGoDuration, parseGoDuration } from "../../base/go_duration.ts";
+import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, type Schema, TEXT } from "../../base/schema.ts";
+import { userOf, versionOf } from "./labels.ts";
+import { encodePayload } from "./entry.ts";
+import { AUTO, type CheckedOptions, type Option, OPTIONS, type SentOptions } from "./options.ts";
+
+/** What a roll-out and a rollback have in common. */
+export interface PacedRequest extends Partial<SentOptions> {
+  readonly name: string;
+  readonly filterNodes: readonly string[];
+  readonly filterTags: ReadonlyMap<string, string>;
+  readonly user?: string;
+}
+
+export interface RolloutRequest extends PacedRequest {
+  readonly payload: Uint8Array | null;
+  /** The id of the set that the client has uploaded. */
+  readonly files?: string | undefined;
+}
+
+export interface RollbackRequest extends PacedRequest {
+  /** The version to go to. Without it, the records decide. */
+  readonly version?: string | undefined;
+  readonly dryRun?: boolean;
+}
+
+const SCHEMAS = { flag: FLAG, amount: TEXT, duration: NUMBER, milliseconds: NUMBER };
+const OPTION_SCHEMAS = Object.fromEntries(
+  OPTIONS.map(([, { setting, kind }]) => [setting, SCHEMAS[kind]]),
+) as {
+  readonly [Key in keyof CheckedOptions]: Schema<CheckedOptions[Key]>;
+};
+
+/** A valid request. `checkMs` is 0 if each host decides. */
+export const SETTINGS = objectOf({
+  name: TEXT,
+  /** In base64. */
+  payload: TEXT,
+  version: TEXT,
+  /** The id of its set of files; "" for none. */
+  files: TEXT,
+  by: TEXT,
+  filterNodes: listOf(TEXT),
+  filterTags: mapOf(TEXT),
+  /** The identities (identity.ts) of the versions that a rollback takes back. Any other roll-out has none. */
+  takesBack: listOf(TEXT),
+  ...OPTION_SCHEMAS,
+});
+export type Settings = Of<typeof SETTINGS>;
+
+/** @throws {Error} for an invalid request. */
+export function settingsOf(request: RolloutRequest): Settings {
+  const { name, payload, filterNodes, filterTags, user = "" } = request;
+  const options = Object.fromEntries(
+    OPTIONS.map(([key, option]) => [option.setting, checkOption(option, request[key])]),
+  ) as CheckedOptions;
+  if (amountOf(options.batch, 100) === 0) throw new Error("The batch must be at least 1");
+  return {
+    name,
+    payload: encodePayload(payload),
+    version: versionOf(payload),
+    files: request.files ?? "",
+    by: userOf(user),
+    filterNodes,
+    filterTags: Object.fromEntries(filterTags),
+    takesBack: [],
+    ...options,
+  };
+}
+
+export function isRollback({ takesBack }: Pick<Settings, "takesBack">): boolean {
+  return takesBack.length > 0;
+}
+
+/** Reads a valid amount, such as `2` or `25%`. @param round is for a share. */
+export function amountOf(text: string, total: number, round: (share: number) => number = Math.floor): number {
+  return text.endsWith("%") ? round(total * parseInt(text) / 100) : parseInt(text);
+}
+
+function checkOption(option: Option, sent: string | number | boolean | undefined): string | number | boolean {
+  switch (option.kind) {
+    case "flag":
+      return Boolean(sent);
+    case "amount": {
+      const text = `${sent || option.default}`;
+      return text === AUTO && option.default === AUTO ? "" : checkAmount(text, option.what);
+    }
+    case "milliseconds":
+      return checkTime(Number(sent ?? 0), option);
+    case "duration": {
+      const ms = sent ? checkTime(parseGoDuration(`${sent}`), option) : option.defaultMs;
+      return ms === 0 && option.isZeroDefault ? option.defaultMs : ms;
+    }
+  }
+}
+
+function checkAmount(text: string, what: string): string {
+  if (/^\d{1,6}%?$/.test(text) && !(text.endsWith("%") && parseInt(text) > 100)) return text;
+  throw new Error(`Write ${what} as a number such as 2, or a share such as 25%`);
+}
+
+function checkTime(ms: number, { msMax, what }: { readonly msMax: number; readonly what: string }): number {
+  if (ms < 0) throw new Error(`The time ${what} is negative. Write a time such as 30s`);
+  if (ms > msMax) {
+    throw new Error(`The time ${what} must be at most ${formatGoDuration(msMax).replace("0m0s", "")}`);
+  }
+  return ms;
+}

@@ -1,0 +1,17 @@
+/** What clients learn about the transfer of the files of a roll-out. It has no hash. */
+import { FAILURE } from "../../base/guest_view.ts";
+import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
+import { SET_SUMMARY_FIELDS } from "../../files/file_set.ts";
+
+export const TRANSFER_VIEW = objectOf({
+  ...SET_SUMMARY_FIELDS,
+  hosts: described(NUMBER, "The number of targets that get the files."),
+  share: described(NUMBER, "How much of the files they have together, from 0 to 1."),
+  durationMs: NUMBER,
+  isOver: FLAG,
+  lacking: described(
+    listOf(objectOf({ member: TEXT, share: NUMBER, failure: FAILURE })),
+    "Up to 16 targets that lack a part. Nobody waits for one with a failure.",
+  ),
+});
+export type TransferView = Of<typeof TRANSFER_VIEW>;

@@ -1,0 +1,273 @@
+/** The requests between members about deployments. See protocol.md D.15. */
+import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
+import { OWN_CAPABILITY } from "../model/capability.ts";
+import { CAUSE } from "../model/failure.ts";
+import { RUN_SUMMARY } from "../model/inventory.ts";
+import { REPORTED_STEP } from "../model/phases.ts";
+import { EVENT_FIELDS } from "../model/entry.ts";
+import { ROLLOUT_VIEW, VERSION } from "../model/progress.ts";
+import type { PeerCalls } from "./peer_calls.ts";
+
+const NAMES = listOf(TEXT);
+/** The id of the set of files that belongs to the version. Missing for none. */
+const FILES = TEXT;
+/** The version of a retained value with the id of its files, if a host knows that it has any. */
+const RETAINED_FILES = objectOf({ version: TEXT, files: FILES });
+/** Larger replies would not fit into a message. */
+export const REPLY_BYTES_MAX = 48_000;
+/** The stamp of a roll-out that has no place yet. It does not change the order of the name. */
+export const NO_STAMP = -1;
+
+/** The promise of a member to a leader. Two leases with a common claim exclude each other. */
+const LEASE = objectOf({
+  id: NUMBER,
+  name: TEXT,
+  version: TEXT,
+  by: TEXT,
+  /** The leader. */
+  from: TEXT,
+  claims: NAMES,
+  /** Only from a leader of version 1.4.0: claims that no other lease may have. Several leases can reserve the same one. */
+  reserves: NAMES,
+  /** The hosts that are expected to restart now. */
+  restarting: NAMES,
+  /** How much longer than usual the lease lasts, because the leader itself restarts. */
+  awayMs: NUMBER,
+  /** False if the leader could start no host with the lease, because none is spare. */
+  canStart: FLAG,
+  /** True once the leader has started a host with a new version. */
+  hasBegun: FLAG,
+  files: FILES,
+}, ["canStart", "hasBegun", "files"]);
+export type Lease = Of<typeof LEASE>;
+
+/** What a member tells a leader about itself, for one name. */
+const HOST_FACTS = objectOf({
+  capability: NUMBER,
+  isTarget: FLAG,
+  /** True if it has a handler with `once` for the name. Such a handler does not run in a roll-out. */
+  hasOnce: FLAG,
+  isFailing: FLAG,
+  /** The tags that it has now, and would give up for the run. */
+  drained: NAMES,
+  /** The stamp of the newest deployment with this name that it knows. */
+  lastStamp: NUMBER,
+  /** A random number that changes at each restart of its agent. */
+  process: NUMBER,
+  /** Why it fails. */
+  failure: TEXT,
+  /** The services that the run would drain, and those that it would check. Only those that count for the rules. */
+  drains: NAMES,
+  checks: NAMES,
+  /** The services that a deployment keeps out of DNS for now. */
+  held: NAMES,
+  /** The services that a running deployment may interrupt. */
+  busy: NAMES,
+  /** The tags of its checks that count for deployments. */
+  tags: mapOf(TEXT),
+  isLeaving: FLAG,
+  /** True if a handler restarts the agent or the host, and true if it restarts the host. */
+  restarts: FLAG,
+  reboots: FLAG,
+  /** The time for the checks that its handlers ask for; 0 for the default. */
+  checkMs: NUMBER,
+  /** The version of its last run, if that has succeeded. */
+  current: TEXT,
+  /** Its last successful run with another version than that of the request. */
+  previous: VERSION,
+  /** True if another roll-out waits for the requested lease, and true if that one could start a host. */
+  isWanted: FLAG,
+  isWantedToStart: FLAG,
+  /** True if the requested lease had expired, and was taken away. It is refused until the leader gives it back. */
+  isLost: FLAG,
+  /** The lease that stands in the way of the requested one. */
+  holder: LEASE,
+  /** True if a handler for the name has `files`. */
+  takesFiles: FLAG,
+  retained: RETAINED_FILES,
+}, [
+  "takesFiles",
+  "retained",
+  "lastStamp",
+  "drains",
+  "checks",
+  "tags",
+  "reboots",
+  "current",
+  "previous",
+  "isWantedToStart",
+  "holder",
+]);
+export type HostFacts = Of<typeof HOST_FACTS>;
+
+/** Asks a member for its present state. With {@linkcode NO_STAMP} and without a lease, it changes nothing. */
+export const PLAN = {
+  kind: "rollout-plan",
+  request: objectOf({ name: TEXT, version: TEXT, files: FILES, stamp: NUMBER, lease: LEASE }, [
+    "files",
+    "lease",
+  ]),
+  reply: HOST_FACTS,
+};
+
+/** What a target tells its leader about a run. */
+const RUN_STATE = objectOf({
+  step: REPORTED_STEP,
+  /** More exact than the step. See phases.ts. */
+  phase: TEXT,
+  /** Before the end, what the run waits for. */
+  failure: TEXT,
+  cause: CAUSE,
+  output: listOf(TEXT),
+  /** What the command `explain` of a failing check has printed. */
+  explanation: listOf(TEXT),
+  /** True while a run that has failed waits for that command. */
+  isExplaining: FLAG,
+}, ["phase", "cause", "explanation", "isExplaining"]);
+export type RunState = Of<typeof RUN_STATE>;
+
+/** The time for the checks to pass, the time for which they are then run often, and the time for a restart. */
+export const LIMIT_FIELDS = { checkMs: NUMBER, observeMs: NUMBER, restartMs: NUMBER };
+
+/** Starts the run, unless it has started before. Only the process that has answered {@linkcode PLAN} does so. */
+export const START = {
+  kind: "rollout-start",
+  request: objectOf(
+    { ...EVENT_FIELDS, ...LIMIT_FIELDS, process: NUMBER, by: TEXT, from: TEXT, files: FILES },
+    ["files"],
+  ),
+  reply: RUN_STATE,
+};
+
+/** Asks for the state of a run. The place of the roll-out identifies it. */
+export const STATUS = {
+  kind: "rollout-status",
+  request: objectOf({ stamp: NUMBER, log: NUMBER, number: NUMBER, name: TEXT }),
+  reply: RUN_STATE,
+};
+
+/** Tells a host whose last run had succeeded with this version that a leader has seen it fail since. Idempotent. */
+export const RELAPSE = {
+  kind: "rollout-relapse",
+  request: objectOf({ name: TEXT, version: TEXT, files: FILES, failure: TEXT }, ["files"]),
+  reply: RUN_STATE,
+};
+
+/** Lets a host run its checks often for a further time, because its observation was postponed. */
+export const OBSERVE = {
+  kind: "rollout-observe",
+  request: objectOf({ name: TEXT, forMs: NUMBER }),
+  reply: objectOf({}),
+};
+
+/** Tells the leader to ask for the status now. If it is lost, the leader asks a little later. */
+export const RUN_ENDED = {
+  kind: "rollout-ended",
+  request: objectOf({ name: TEXT, member: TEXT }),
+  reply: objectOf({}),
+};
+
+/** Tells a host that already has this payload to count it as the roll-out's. It then does not catch up with it. */
+export const MARK_CURRENT = {
+  kind: "rollout-adopt",
+  request: objectOf({ ...EVENT_FIELDS, files: FILES }, ["files"]),
+  reply: objectOf({ isAdopted: FLAG }),
+};
+
+/** Gives a lease back, or leaves its queue. */
+export const RELEASE_LEASE = {
+  kind: "rollout-release",
+  request: objectOf({ id: NUMBER }),
+  reply: objectOf({}),
+};
+
+/** Asks a leader. `known` is the number of results that the caller has. */
+export const WATCH = {
+  kind: "rollout-watch",
+  request: objectOf({ id: NUMBER, known: NUMBER }),
+  reply: objectOf({ view: ROLLOUT_VIEW }, ["view"]),
+};
+
+/**
+ * Stops the roll-outs with this name that the member leads.
+ * - With `sparesWaiting`, a roll-out goes on if one of its hosts waits for an earlier run. The reply has its stamp in
+ * `spared`.
+ * - With `kill`, the member also ends its own runs, except those whose stamps are in the request's `spared`.
+ * - `away` lists the absent leaders whose leases the member has ended.
+ */
+export const STOP = {
+  kind: "rollout-stop",
+  request: objectOf({
+    name: TEXT,
+    kill: FLAG,
+    by: TEXT,
+    from: TEXT,
+    sparesWaiting: FLAG,
+    spared: listOf(NUMBER),
+  }),
+  reply: objectOf({
+    capability: NUMBER,
+    isKnown: FLAG,
+    hasStopped: FLAG,
+    hasKilled: FLAG,
+    spared: listOf(NUMBER),
+    away: NAMES,
+  }),
+};
+
+/** A roll-out that has started a host. `isTarget` is true if the member that tells of it was one of its targets. */
+const HEARD_ROLLOUT = objectOf({
+  version: TEXT,
+  by: TEXT,
+  from: TEXT,
+  stamp: NUMBER,
+  ageMs: NUMBER,
+  isTarget: FLAG,
+  files: FILES,
+}, ["files"]);
+export type HeardRollout = Of<typeof HEARD_ROLLOUT>;
+
+const HOST_RUNS = objectOf({
+  name: TEXT,
+  /** True if a handler with `retained` matches. */
+  hasRetained: FLAG,
+  /** The newest first. */
+  runs: listOf(RUN_SUMMARY),
+  retained: RETAINED_FILES,
+}, ["retained"]);
+export type HostRuns = Of<typeof HOST_RUNS>;
+
+/**
+ * Asks for the last run of each name, or of one. `detail` asks for all runs of that name, or for the output of the last.
+ * With all runs comes `heard`. `isKnown` is for version 1.4.0, which reads no capability.
+ */
+export const RUNS = {
+  kind: "deployed",
+  request: objectOf({ name: TEXT, detail: oneOf("history", "output", "") }),
+  reply: objectOf({
+    capability: NUMBER,
+    isKnown: FLAG,
+    isCut: FLAG,
+    names: listOf(HOST_RUNS),
+    rollouts: listOf(ROLLOUT_VIEW),
+    output: TEXT,
+    heard: listOf(HEARD_ROLLOUT),
+  }),
+};
+export type RunsReply = Of<typeof RUNS.reply>;
+
+/** Asks for a recorded payload that is too long for a list of runs. */
+export const PAYLOAD = {
+  kind: "deployed-payload",
+  request: objectOf({ name: TEXT, version: TEXT }),
+  reply: objectOf({ payload: TEXT }, ["payload"]),
+};
+
+/** What each answer to a survey has. */
+export const KNOWN = { capability: OWN_CAPABILITY, isKnown: true };
+
+/** For a member of the library, which deploys nothing. Without these answers, it would count as too old. */
+export function answerWithoutHandlers(calls: Pick<PeerCalls, "serve">): void {
+  calls.serve(RUNS, () => ({ ...KNOWN, isCut: false, names: [], rollouts: [], output: "", heard: [] }));
+  calls.serve(STOP, () => ({ ...KNOWN, hasStopped: false, hasKilled: false, spared: [], away: [] }));
+}

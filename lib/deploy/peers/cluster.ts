@@ -1,0 +1,68 @@
+/** What deployments use of Serf. */
+import type { Random } from "../../base/ports.ts";
+import { hasExtension } from "../../serf/extension.ts";
+import type { LamportTime } from "../../serf/lamport/lamport_clock.ts";
+import { MemberStatus } from "../../serf/members/member.ts";
+import type { MemberRecord } from "../../serf/members/member_table.ts";
+import type { Serf } from "../../serf/serf.ts";
+import { isValidRevision, type Revision } from "../model/entry.ts";
+
+/** The member list. */
+export type Roster = Pick<Serf, "state" | "member" | "members" | "localMember">;
+
+/** True if the member is alive, and accepts the calls of deployments. */
+export function isCallable(member: MemberRecord): boolean {
+  return member.status === MemberStatus.alive && hasExtension(member);
+}
+
+/** The names of the other members that can be called. */
+export function peersOf(roster: Roster): string[] {
+  const self = roster.localMember().name;
+  return roster.members().filter((member) => member.name !== self && isCallable(member)).map(({ name }) =>
+    name
+  );
+}
+
+/** True if no other member is alive. Unlike {@linkcode peersOf}, it also counts older members. */
+export function isAlone(roster: Roster): boolean {
+  const self = roster.localMember().name;
+  return !roster.members().some(({ name, status }) => name !== self && status === MemberStatus.alive);
+}
+
+/** True if the member has left, is leaving, or was removed from the list. */
+export function hasLeft(member: MemberRecord | undefined): boolean {
+  return member === undefined || member.status === MemberStatus.left ||
+    member.status === MemberStatus.leaving;
+}
+
+/** The one order of the roll-outs, retained values and coalescing events with a name. */
+export class EventOrder {
+  readonly #serf: Pick<Serf, "events" | "lamportTimes">;
+
+  constructor(serf: Pick<Serf, "events" | "lamportTimes">) {
+    this.#serf = serf;
+  }
+
+  /** The first unused Lamport time of user events. */
+  get time(): LamportTime {
+    return this.#serf.lamportTimes.event;
+  }
+
+  /** Notes a stamp. Whatever this member sends with this name afterwards is newer, even if its clock is behind. */
+  hear(name: string, stamp: number | undefined): void {
+    if (stamp !== undefined && isValidRevision({ stamp, log: 0, number: 0 })) {
+      this.#serf.events.onStamp(name, stamp);
+    }
+  }
+
+  /** Takes a place after all that this member has heard of, and after these stamps. */
+  take(name: string, after: readonly (number | undefined)[]): Revision {
+    for (const stamp of after) this.hear(name, stamp);
+    return this.#serf.events.nextPlace(name);
+  }
+}
+
+/** A random number above 0 that fits into a signed integer of 32 bits. */
+export function newId(random: Random): number {
+  return 1 + random.below(2 ** 31 - 1);
+}

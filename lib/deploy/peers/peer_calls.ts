@@ -1,0 +1,109 @@
+/** Requests between members, as JSON over TCP. See protocol.md D.15. */
+import type { Clock } from "../../base/ports.ts";
+import { repair, type Schema } from "../../base/schema.ts";
+import { TimeShare } from "../../base/time_share.ts";
+import { hasExtension } from "../../serf/extension.ts";
+import type { Serf } from "../../serf/serf.ts";
+import { decodeText, encodeText } from "../../wire/text.ts";
+import { attempt } from "../../base/attempt.ts";
+import { fittingCount } from "../../base/fitting_count.ts";
+import { waitAtMost } from "../../support/timing.ts";
+
+/** A member without an answer after this time counts as silent. */
+const ANSWER_MS = 5_000;
+/** Answers may take this share of the agent's time. Further requests get no answer, and their senders ask again. */
+const TIME_SHARE = 0.25;
+const BURST_MS = 200;
+/** Enough for a list of all retained entries, and for a payload in base64. */
+const LIMITS = { entries: 2_048, textLength: 16_384 };
+
+/** The maximum number of requests at a time in {@linkcode PeerCalls.askEach}. */
+const ASKING_MAX = 64;
+
+type Caller = Pick<Serf, "extension" | "state" | "member" | "localMember">;
+
+/** A kind of request. A member that does not serve it replies with the defaults of `reply`. */
+export interface PeerCall<Request, Reply> {
+  readonly kind: string;
+  readonly request: Schema<Request>;
+  readonly reply: Schema<Reply>;
+}
+
+export class PeerCalls {
+  readonly #serf: Caller;
+  readonly #clock: Clock;
+  readonly #time: TimeShare;
+  readonly #servers = new Map<unknown, (request: unknown) => unknown>();
+
+  constructor(serf: Caller, clock: Clock) {
+    this.#serf = serf;
+    this.#clock = clock;
+    this.#time = new TimeShare(clock, TIME_SHARE, BURST_MS);
+    serf.extension.onRequest = (bytes) =>
+      this.#time.waitMs > 0 ? null : this.#time.spend(() => this.#answer(bytes));
+  }
+
+  /** Sets the function that answers a kind of request. It gets requests that fit the schema and the limits. */
+  serve<Request, Reply>(call: PeerCall<Request, Reply>, answer: (request: Request) => NoInfer<Reply>): void {
+    this.#servers.set(call.kind, (request) => answer(repair(call.request, request, LIMITS)));
+  }
+
+  /** @param name can be that of this member. @returns undefined without an answer. */
+  async ask<Request, Reply>(
+    name: string,
+    call: PeerCall<Request, Reply>,
+    request: NoInfer<Request>,
+    limitMs: number = ANSWER_MS,
+  ): Promise<Reply | undefined> {
+    const serf = this.#serf;
+    const member = serf.member(name);
+    if (member === undefined || !hasExtension(member) || serf.state === "shutdown") return undefined;
+    const bytes = encodeText(JSON.stringify({ to: name, kind: call.kind, request }));
+    let reply: unknown;
+    const answered = new Promise<void>((resolve) => {
+      const done = (answer?: Uint8Array | null) => {
+        reply = answer && parseJson(answer);
+        resolve();
+      };
+      if (name === serf.localMember().name) done(this.#answer(bytes));
+      else serf.extension.ask(member, bytes, done);
+    });
+    await waitAtMost(this.#clock, answered, limitMs);
+    return reply ? repair(call.reply, reply, LIMITS) : undefined;
+  }
+
+  /** Asks many members, a bounded number at a time. @returns the answers by the names of the members. */
+  async askEach<Reply>(
+    names: readonly string[],
+    ask: (name: string) => Promise<Reply | undefined>,
+  ): Promise<Map<string, Reply>> {
+    const answers = new Map<string, Reply>();
+    const queue = names.values();
+    await Promise.all(Array.from({ length: Math.min(ASKING_MAX, names.length) }, async () => {
+      for (const name of queue) {
+        const answer = await ask(name);
+        if (answer !== undefined) answers.set(name, answer);
+      }
+    }));
+    return answers;
+  }
+
+  /** Answers only requests that name this member, because it can have taken over the address of another one. */
+  #answer(bytes: Uint8Array): Uint8Array | null {
+    const { to, kind, request } = Object(parseJson(bytes));
+    if (to !== this.#serf.localMember().name) return null;
+    return encodeText(JSON.stringify(this.#servers.get(kind)?.(request) ?? {}));
+  }
+}
+
+/** The first items that fit into so many bytes of a reply, but at least one. */
+export function fitting<T>(items: readonly T[], bytes: number): T[] {
+  return items.slice(
+    0,
+    Math.max(1, fittingCount(items, bytes, (item) => encodeText(JSON.stringify(item)).length)),
+  );
+}
+
+function parseJson(bytes: Uint8Array): unknown {
+  return attempt(() => JSON.parse(decodeText(bytes, 0, bytes.length)));
+}

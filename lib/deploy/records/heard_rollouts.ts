@@ -1,0 +1,64 @@
+/**
+ * The last roll-outs of which this member has heard that they started a host. If all hosts that a roll-out has started
+ * are gone, no record has its version. Without this list, `serf rollback` would then take back the good version before
+ * it.
+ */
+import type { Clock } from "../../base/ports.ts";
+import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
+import type { ExtraFile } from "../../support/extra_file.ts";
+import type { HeardRollout, Lease } from "../peers/calls.ts";
+import { NAME_BYTES_MAX, SENDER_LENGTH_MAX } from "../model/entry.ts";
+
+const HEARD = objectOf({
+  name: TEXT,
+  version: TEXT,
+  by: TEXT,
+  from: TEXT,
+  stamp: NUMBER,
+  atMs: NUMBER,
+  isTarget: FLAG,
+  files: TEXT,
+}, ["files"]);
+const KEY = "rollouts";
+const HEARD_MAX = 16;
+
+export class HeardRollouts {
+  readonly #clock: Pick<Clock, "wallMs">;
+  readonly #extras: Pick<ExtraFile, "set">;
+  /** The oldest first. */
+  #heard: readonly Of<typeof HEARD>[];
+
+  constructor(clock: Pick<Clock, "wallMs">, extras: Pick<ExtraFile, "get" | "set">) {
+    this.#clock = clock;
+    this.#extras = extras;
+    this.#heard = extras.get(KEY, listOf(HEARD)) ?? [];
+  }
+
+  /** Notes the roll-out of a lease, once it has started a host. */
+  onLease({ name, version, files = "", by, from, claims, hasBegun }: Lease, stamp: number): void {
+    const isBounded = name.length <= NAME_BYTES_MAX &&
+      [version, files, by, from].every(({ length }) => length <= SENDER_LENGTH_MAX);
+    if (
+      !hasBegun || !isBounded || this.#heard.some((known) => known.name === name && known.stamp === stamp)
+    ) return;
+    const heard = {
+      name,
+      version,
+      ...files && { files },
+      by,
+      from,
+      stamp,
+      atMs: Math.round(this.#clock.wallMs()),
+      isTarget: claims.length > 0,
+    };
+    this.#heard = [...this.#heard, heard].slice(-HEARD_MAX);
+    this.#extras.set(KEY, this.#heard);
+  }
+
+  of(wanted: string): HeardRollout[] {
+    return this.#heard.filter(({ name }) => name === wanted).map(({ name: _, atMs, ...heard }) => ({
+      ...heard,
+      ageMs: Math.max(0, Math.round(this.#clock.wallMs() - atMs)),
+    }));
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * Lets older agents run on this host before and after this one. Version 1.3.0 has its records as notes in `SNAPSHOT.events`.
+ * Version 1.2.0 only knows the newest delivered event of each name.
+ */
+import { FLAG, NUMBER, objectOf, type Of, repair, TEXT } from "../../base/schema.ts";
+import type { EventHandler } from "../../handlers/event_handler.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
+import { AGENT_ENDED } from "../model/failure.ts";
+import { type Entry, isSameRevision, isValidRevision, REVISION, type Revision } from "../model/entry.ts";
+import { newestOf, newestRevision, withCursors } from "./handler_cursors.ts";
+import { isOver, type NameRecord, nextRun } from "./record.ts";
+import type { Records } from "./records.ts";
+
+const NOTE = objectOf({
+  name: TEXT,
+  any: REVISION,
+  all: REVISION,
+  atMs: NUMBER,
+  isRunning: FLAG,
+  failure: TEXT,
+}, [
+  "all",
+]);
+type Note = Of<typeof NOTE>;
+
+export interface OlderState {
+  readonly notes: readonly unknown[];
+  /** The newest coalescing event of each name that the agent has delivered, with or without a handler. */
+  readonly delivered: ReadonlyMap<string, Revision>;
+  readonly wallMs: number;
+  valueOf(name: string): Entry | undefined;
+  handlersOf(name: string): readonly EventHandler[];
+}
+
+/** The record as version 1.3.0 reads it; undefined if it has no mark. */
+export function noteOf(record: NameRecord): Note | undefined {
+  const { name, runs, older } = record;
+  const any = newestRevision(record);
+  const last = runs.at(-1);
+  if (any === undefined) return undefined;
+  const forAll = runs.filter(({ way }) => way === "rollout" || way === "event").map(({ place }) => place);
+  const all = newestOf([older?.all, ...forAll].flatMap((place) => place ? [{ place }] : []))?.place;
+  return {
+    name,
+    any,
+    ...all && { all },
+    atMs: last?.atMs ?? 0,
+    isRunning: last !== undefined && !isOver(last),
+    failure: last?.failure ?? "",
+  };
+}
+
+/** Adds what older agents have run. Call it at each start. */
+export function mergeOlderState(records: Records, older: OlderState): void {
+  const valid = older.notes.map((note) => repair(NOTE, note))
+    .filter(({ any, all }) => isValidRevision(any) && isValidRevision(all ?? any));
+  const notes = new Map(valid.map((note) => [note.name, note]));
+  for (const note of notes.values()) mergeNote(records, note, older.valueOf(note.name));
+  for (const [name, place] of older.delivered) {
+    // Version 1.2.0 drops the notes.
+    const hasLostNote = noteOf(records.of(name)) !== undefined;
+    if (!notes.has(name) && (records.isFirstStart || hasLostNote)) mergeDelivery(records, name, place, older);
+  }
+}
+
+/** Records the run that a note of version 1.3.0 tells of, if it is newer than all marks. */
+function mergeNote(
+  records: Records,
+  { name, any, all, atMs, isRunning, ...note }: Note,
+  value: Entry | undefined,
+): void {
+  const record = records.of(name);
+  if (!isNews(record, any)) return;
+  const failure = note.failure || (isRunning ? AGENT_ENDED.text : "");
+  records.put({ ...record, older: { any, ...all && { all } } }, {
+    ...nextRun(record, atMs),
+    ...isSameRevision(value?.place, any) && { payload: value!.payload, from: value!.from },
+    place: any,
+    state: failure === "" ? "ok" : "failed",
+    failure,
+    hasRetained: true,
+  });
+}
+
+/**
+ * Sets the marks for an event that version 1.2.0 has delivered. The handler may have been added after that delivery.
+ * So the marks lie just before the event, and only older events count as done.
+ */
+function mergeDelivery(records: Records, name: string, place: Revision, older: OlderState): void {
+  const record = records.of(name);
+  const handlers = older.handlersOf(name);
+  const before = { stamp: place.stamp, log: place.log, number: Math.max(0, place.number - 1) };
+  if (handlers.length === 0 || !isNews(record, place)) return;
+  // The last recorded run no longer tells what the host has.
+  const run = record.runs.length === 0
+    ? undefined
+    : { ...nextRun(record, older.wallMs), state: "ok" as const };
+  records.put(withCursors(record, handlers, { place: before, lTime: "0" }), run);
+}
+
+function isNews(record: NameRecord, place: Revision): boolean {
+  const newest = newestRevision(record);
+  return newest === undefined || isNewer(place, newest);
+}

@@ -1,0 +1,127 @@
+/** What a host remembers about one name. */
+import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
+import { FILE_SET } from "../../files/file_set.ts";
+import { LIMIT_FIELDS } from "../peers/calls.ts";
+import { CAUSE } from "../model/failure.ts";
+import { type RunSummary, TRIGGER } from "../model/inventory.ts";
+import { RESULT } from "../model/phases.ts";
+import { REVISION, versionIn } from "../model/entry.ts";
+
+/** The newest deployment for which one handler has started. See marks.ts. */
+const HANDLER_CURSOR = objectOf({ script: TEXT, tags: TEXT, isRetained: FLAG, place: REVISION, lTime: TEXT });
+export type HandlerCursor = Of<typeof HANDLER_CURSOR>;
+
+/** Tells one boot of a host from another. `id` is "" where the system has none. */
+const BOOT = objectOf({ id: TEXT, uptimeMs: NUMBER, atMs: NUMBER });
+export type Boot = Of<typeof BOOT>;
+
+/** All that the next process needs to finish a run. */
+const RESTART = objectOf({
+  of: oneOf("agent", "host"),
+  boot: BOOT,
+  drains: listOf(TEXT),
+  checks: listOf(TEXT),
+  ...LIMIT_FIELDS,
+});
+export type Restart = Of<typeof RESTART>;
+
+/** A run in `SNAPSHOT.deployed`. Version 1.4.0 must still read that file, so new fields belong in {@linkcode RUN_EXTRAS}. */
+const RUN = objectOf({
+  /** Counts the runs of the name. */
+  id: NUMBER,
+  /** Missing for an event outside the order. */
+  place: REVISION,
+  /** In base64. Missing if an older agent has run it. */
+  payload: TEXT,
+  by: TEXT,
+  from: TEXT,
+  way: TRIGGER,
+  /** The start and the last change, by the wall clock. */
+  atMs: NUMBER,
+  changedAtMs: NUMBER,
+  state: RESULT,
+  failure: TEXT,
+  output: TEXT,
+  /** True if a handler with `retained` takes part. */
+  hasRetained: FLAG,
+  /** How often it was repeated. */
+  retries: NUMBER,
+  /** Missing unless a restart may follow or has followed. */
+  restart: RESTART,
+}, ["place", "payload", "restart"]);
+
+/** The fields of a run in `SNAPSHOT.extra`. All are optional. */
+export const RUN_EXTRAS = objectOf({ cause: CAUSE, files: FILE_SET }, ["cause", "files"]);
+export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;
+
+export const NAME_RECORD = objectOf({
+  name: TEXT,
+  marks: listOf(HANDLER_CURSOR),
+  /** The marks of version 1.3.0: `any` stands for the handlers with `retained`, and `all` for the others. */
+  older: objectOf({ any: REVISION, all: REVISION }, ["all"]),
+  /** The oldest first. */
+  runs: listOf(RUN),
+}, ["older"]);
+export type NameRecord = Omit<Of<typeof NAME_RECORD>, "runs"> & { readonly runs: readonly RecordedRun[] };
+
+export function isOver({ state }: Pick<RecordedRun, "state">): boolean {
+  return state === "ok" || state === "failed";
+}
+
+/** True if both runs have the same payload and the same files. */
+export function isSameVersion(a: RecordedRun, b: RecordedRun): boolean {
+  return a.payload === b.payload && a.files?.digest === b.files?.digest;
+}
+
+/** A run of which only the start is known. */
+export function nextRun({ runs }: NameRecord, wallMs: number): RecordedRun {
+  return {
+    id: (runs.at(-1)?.id ?? 0) + 1,
+    by: "",
+    from: "",
+    way: "unknown",
+    atMs: Math.round(wallMs),
+    changedAtMs: Math.round(wallMs),
+    state: "running",
+    failure: "",
+    output: "",
+    hasRetained: false,
+    retries: 0,
+  };
+}
+
+/** The last run of the handlers with `retained`, if it has failed. */
+export function failedRetainedRun({ runs }: NameRecord): RecordedRun | undefined {
+  const last = runs.findLast((run) => run.hasRetained && (isOver(run) || run.way === "catch-up"));
+  return last?.state === "failed" ? last : undefined;
+}
+
+export function summaryOf(
+  { payload, state, failure, way, by, from, atMs, changedAtMs, files }: RecordedRun,
+  wallMs: number,
+): RunSummary {
+  const version = payload === undefined ? {} : versionIn({ payload });
+  const ageOf = (ms: number) => Math.max(0, Math.round(wallMs - ms));
+  const failed = state === "failed" ? { failedAgeMs: ageOf(changedAtMs) } : {};
+  return {
+    ...version,
+    ...files && { files: files.id },
+    state,
+    failure,
+    way,
+    by,
+    from,
+    ageMs: ageOf(atMs),
+    ...failed,
+  };
+}
+
+/**
+ * Call it at the start of the agent.
+ * @returns a function that tells for how long the last run of a name has waited for this restart; 0 if it has not.
+ */
+export function awayTimes(records: readonly NameRecord[], wallMs: number): (name: string) => number {
+  const waiting = records.filter(({ runs }) => runs.at(-1)?.state === "restarting");
+  return (name) =>
+    wallMs - (waiting.find((record) => record.name === name)?.runs.at(-1)?.changedAtMs ?? wallMs);
+}

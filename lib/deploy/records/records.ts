@@ -1,0 +1,222 @@
+/** The records of all names, and `SNAPSHOT.deployed`. See interfaces.md 5. */
+import { Buffer } from "node:buffer";
+import type { Clock, Logger, Storage } from "../../base/ports.ts";
+import { FLAG, listOf, objectOf, type Of, readStored, TEXT } from "../../base/schema.ts";
+import { LineFile, type LineFormat } from "../../support/line_file.ts";
+import { isLamportTime, isValidRevision } from "../model/entry.ts";
+import { isOver, NAME_RECORD, type NameRecord, type RecordedRun } from "./record.ts";
+import { type Extras, RunExtras } from "./run_extras.ts";
+
+const RUNS_MAX = 20;
+const NAMES_MAX = 4_096;
+/** For all records together, as JSON. The file can have twice this size. */
+const BYTES_MAX = 8 * 1024 * 1024;
+const SERVICES_MAX = 256;
+
+const HOST = objectOf({
+  node: TEXT,
+  /** False if the host had run before this file existed. It then counts as having served every service. */
+  isNew: FLAG,
+  /** The services that it has had in DNS. */
+  served: listOf(TEXT),
+  /** The JSON of the roll-out that this agent leads over its own restart; "" for none. */
+  leading: TEXT,
+});
+type Host = Of<typeof HOST>;
+
+/** A line of a name has only the runs that have changed. */
+type Line = Host | NameRecord;
+
+const FORMAT: LineFormat<Line> = {
+  header: "serf-deployed 1",
+  read(line) {
+    if ("node" in Object(line)) return readStored(HOST, line);
+    const record = "name" in Object(line) ? readStored(NAME_RECORD, line) : undefined;
+    return record?.marks.every(({ place, lTime }) => isValidRevision(place) && isLamportTime(lTime))
+      ? record
+      : undefined;
+  },
+  subject: "The records of deployments",
+  damageText: "The runs in its damaged lines are forgotten",
+  // Only ordinary events leave their lines unsaved. After a kill, their notes still tell that they have run.
+  flushMs: 500,
+};
+
+export interface RecordStorage {
+  readonly storage: Storage;
+  /** True if the snapshot was empty. */
+  readonly isNewHost: boolean;
+  /** True if the files come from the image of another host. */
+  readonly isFromImage?: boolean;
+}
+
+export interface RecordParts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly node: string;
+  readonly extras: Extras;
+  /** True for a name that must not be forgotten. */
+  isKept(name: string): boolean;
+  onChanged(record: NameRecord): void;
+}
+
+export class Records {
+  /** True if this host had no file at the start. */
+  readonly isFirstStart: boolean;
+  readonly #parts: RecordParts;
+  readonly #file: LineFile<Line> | undefined;
+  readonly #extras: RunExtras;
+  /** The most recently changed one last. */
+  readonly #names = new Map<string, NameRecord>();
+  readonly #sizes = new WeakMap<object, number>();
+  /** For a repeated run that has not ended: the failed attempt that it has replaced in the record. */
+  readonly #replaced = new WeakMap<RecordedRun, RecordedRun>();
+  #bytes = 0;
+  #host: Host;
+
+  /** @param saved undefined without a snapshot. */
+  constructor(parts: RecordParts, saved: RecordStorage | undefined) {
+    const { clock, logger, node } = parts;
+    this.#parts = parts;
+    this.#extras = new RunExtras(parts.extras);
+    const all = () => [this.#host, ...this.all.map(withoutExtras)];
+    this.#file = saved && new LineFile(FORMAT, saved.storage, clock, logger, all);
+    const lines = this.#file?.saved.splice(0) ?? [];
+    const host = lines.findLast((line) => "node" in line);
+    const isNewHost = saved?.isNewHost ?? false;
+    // Beside a new snapshot, the file of another node is from the image of that host.
+    const isForeign = isNewHost && host !== undefined && host.node !== node && !saved?.isFromImage;
+    this.isFirstStart = host === undefined;
+    this.#host = host?.node === node
+      ? host
+      : { node, isNew: isNewHost || host !== undefined, served: [], leading: "" };
+    for (const line of isForeign ? [] : lines) if ("name" in line) this.#merge(line);
+    for (const record of this.#extras.restore(this.all)) this.#set(record);
+    if (this.#host === host) return;
+    this.#file?.outdate();
+    void this.save();
+  }
+
+  get isSaved(): boolean {
+    return this.#file !== undefined;
+  }
+
+  get all(): NameRecord[] {
+    return [...this.#names.values()];
+  }
+
+  of(name: string): NameRecord {
+    return this.#names.get(name) ?? { name, marks: [], runs: [] };
+  }
+
+  /** Takes the marks of `record`, and adds or replaces one run. */
+  put(record: NameRecord, run?: RecordedRun): void {
+    const line = { ...record, runs: run === undefined ? [] : [run] };
+    const old = this.of(record.name).runs.find(({ id }) => id === run?.id);
+    const ended = old && this.#endedAs(old);
+    if (run !== undefined && ended !== undefined && !isOver(run)) this.#replaced.set(run, ended);
+    this.#merge(line);
+    this.#file?.append([withoutExtras(line)]);
+    if (run !== undefined) this.#extras.put(record.name, run);
+    this.#parts.onChanged(this.of(record.name));
+  }
+
+  /** The last run that has ended, also while its repetition has taken its place in the record. */
+  lastEnded(name: string): RecordedRun | undefined {
+    return this.of(name).runs.flatMap((run) => this.#endedAs(run) ?? []).at(-1);
+  }
+
+  /** True if one of these services has ever been in DNS on this host, or may have been. */
+  hasServed(services: readonly string[]): boolean {
+    return !this.#host.isNew || services.some((service) => this.#host.served.includes(service));
+  }
+
+  onServed(services: readonly string[]): void {
+    const more = services.filter((service) => !this.hasServed([service]));
+    if (more.length > 0) void this.#change({ served: [...this.#host.served, ...more].slice(-SERVICES_MAX) });
+  }
+
+  get leading(): string {
+    return this.#host.leading;
+  }
+
+  /** @returns like {@linkcode save}. */
+  saveLeading(leading: string): Promise<string> {
+    return this.#change({ leading });
+  }
+
+  /** @returns why the records may not survive a power failure; "" if they do. */
+  save(): Promise<string> {
+    return this.#file?.save() ?? Promise.resolve("the agent has no snapshot");
+  }
+
+  close(): void {
+    this.#file?.close();
+  }
+
+  #endedAs(run: RecordedRun): RecordedRun | undefined {
+    return isOver(run) ? run : this.#replaced.get(run);
+  }
+
+  #change(change: Partial<Host>): Promise<string> {
+    this.#host = { ...this.#host, ...change };
+    this.#file?.append([this.#host]);
+    return this.save();
+  }
+
+  /** Applies a line of the file to the record of its name. */
+  #merge(line: NameRecord): void {
+    const others = this.of(line.name).runs.filter(({ id }) => !line.runs.some((run) => run.id === id));
+    const record = { ...line, runs: others.concat(line.runs).sort((a, b) => a.id - b.id).slice(-RUNS_MAX) };
+    this.#set(record);
+    this.#names.delete(record.name);
+    this.#names.set(record.name, record);
+    this.#trim();
+  }
+
+  /**
+   * Above a limit, the names that have been unchanged for the longest time lose their earlier runs and their output.
+   * If that is not enough, they lose their whole record.
+   */
+  #trim(): void {
+    for (const record of this.#names.values()) {
+      if (this.#bytes <= BYTES_MAX) break;
+      const last = record.runs.at(-1);
+      if (record.runs.length > 1 || last?.output) this.#set({ ...record, runs: [{ ...last!, output: "" }] });
+    }
+    for (const name of this.#names.keys()) {
+      if (this.#bytes <= BYTES_MAX && this.#names.size <= NAMES_MAX) break;
+      if (!this.#parts.isKept(name)) this.#remove(name);
+    }
+  }
+
+  #set(record: NameRecord): void {
+    this.#extras.forget(this.of(record.name), record.runs);
+    this.#bytes += this.#bytesOf(record) - this.#bytesOf(this.#names.get(record.name));
+    this.#names.set(record.name, record);
+  }
+
+  #remove(name: string): void {
+    this.#extras.forget(this.of(name), []);
+    this.#bytes -= this.#bytesOf(this.#names.get(name));
+    this.#names.delete(name);
+  }
+
+  #bytesOf(record: NameRecord | undefined): number {
+    if (record === undefined) return 0;
+    return record.runs.reduce(
+      (sum, run) => sum + this.#sizeOf(run, run),
+      this.#sizeOf(record.marks, { ...record, runs: [] }),
+    );
+  }
+
+  #sizeOf(key: object, part: object): number {
+    const bytes = this.#sizes.get(key) ?? Buffer.byteLength(JSON.stringify(part)) + 1;
+    this.#sizes.set(key, bytes);
+    return bytes;
+  }
+}
+
+function withoutExtras(record: NameRecord): NameRecord {
+  return readStored(NAME_RECORD, record)!;
+}

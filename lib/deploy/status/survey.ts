@@ -1,0 +1,260 @@
+/** Asks the members what they run and which roll-outs they lead, for a client of this agent. */
+import { compareBytewise } from "../../base/go_text.ts";
+import type { Clock } from "../../base/ports.ts";
+import { hasExtension } from "../../serf/extension.ts";
+import { MemberStatus } from "../../serf/members/member.ts";
+import { type HostRuns, type Lease, RUNS, type RunsReply, STOP, WATCH } from "../peers/calls.ts";
+import { Capability, capabilityOf } from "../model/capability.ts";
+import { isCallable, type Roster } from "../peers/cluster.ts";
+import { completing, identified, identityOf, labelOf } from "../model/identity.ts";
+import type { Deployed, Deployment, RunGroup, RunLog, RunSummary } from "../model/inventory.ts";
+import type { GrantedLeases } from "../leases/granted_leases.ts";
+import { userOf } from "../model/labels.ts";
+import type { PeerCall, PeerCalls } from "../peers/peer_calls.ts";
+import { versionIn } from "../model/entry.ts";
+import type { RetainedTable } from "../retained/retained_table.ts";
+import type { RolloutStopped, RolloutView, Version } from "../model/progress.ts";
+import { checkName } from "../retained/retained_values.ts";
+import { VersionOrder } from "../records/way_back.ts";
+
+/** The time for one member, and for all. A diagnosis includes a survey, and must end within 10 s. */
+const ANSWER_MS = 2_000;
+const SURVEY_MS = 5_000;
+/** The maximum number of different surveys at a time. Each calls all members. */
+const RUNNING_MAX = 16;
+
+export interface SurveyParts {
+  readonly roster: Roster;
+  readonly calls: Pick<PeerCalls, "ask" | "askEach">;
+  readonly clock: Pick<Clock, "nowMs">;
+  readonly table: Pick<RetainedTable, "valueOf">;
+  readonly leases: Pick<GrantedLeases, "running">;
+}
+
+type Answers<Reply> = Pick<Deployed, "down" | "silent" | "older"> & { readonly replies: [string, Reply][] };
+type Answer = Pick<RunsReply, "capability" | "isKnown">;
+type OfMember<T> = T & { readonly member: string };
+
+export class Survey {
+  readonly #parts: SurveyParts;
+  readonly #running = new Map<string, Promise<Deployed>>();
+
+  constructor(parts: SurveyParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Asks all members for their runs. Equal requests at the same time share one survey.
+   * @param name "" for all.
+   * @param withHistory true for the earlier runs too.
+   */
+  async deployed(name: string, withHistory: boolean): Promise<Deployed> {
+    checkName(name);
+    const key = `${withHistory} ${name}`;
+    // The survey of all names is never refused, because the doctor needs it.
+    if (!this.#running.has(key) && name !== "" && this.#running.size >= RUNNING_MAX) {
+      throw new Error("Too many clients ask for deployments at the moment. Try again");
+    }
+    const running = this.#running.get(key) ??
+      this.#survey(name, withHistory).finally(() => this.#running.delete(key));
+    this.#running.set(key, running);
+    return await running;
+  }
+
+  /** The last run of a name on a member, with its output. @throws {Error} if the member has none, or cannot tell. */
+  async log(member: string, name: string): Promise<RunLog> {
+    checkName(name);
+    const { roster, calls } = this.#parts;
+    const record = roster.member(member);
+    if (record === undefined) {
+      throw new Error(`The cluster has no member '${member}'. 'serf members' lists them`);
+    }
+    const reply = await calls.ask(member, RUNS, { name, detail: "output" });
+    if (reply === undefined && hasExtension(record)) {
+      throw new Error(`${member} does not answer. Run 'serf doctor'`);
+    }
+    if (reply === undefined || !hasRecords(reply)) {
+      throw new Error(`${member} is older than 1.4.0, and keeps no output. Read the log of its agent`);
+    }
+    const run = reply.names[0]?.runs[0];
+    if (run === undefined) {
+      throw new Error(`${member} has no run of '${name}'. 'serf deployed' lists the names`);
+    }
+    return { run, output: reply.output };
+  }
+
+  /** @throws {Error} if the leader no longer knows the roll-out, or is gone. */
+  async watch(leader: string, id: number, known: number): Promise<RolloutView> {
+    const { calls, leases } = this.#parts;
+    const ask = () => calls.ask(leader, WATCH, { id, known });
+    const reply = await ask() ?? await ask();
+    const lease = reply === undefined ? leases.running.find((each) => each.id === id) : undefined;
+    const view = reply?.view ?? (lease && viewWithoutLeader(lease));
+    if (view !== undefined) return view;
+    throw new Error(
+      `Its leader ${leader} ${reply ? "has restarted" : "does not answer"}. 'serf deployed' shows the hosts`,
+    );
+  }
+
+  /**
+   * Stops the roll-outs of a name on all members. With `kill`, it also ends the runs of that name. A roll-out that has
+   * waited for such a run then goes on.
+   */
+  async stop(name: string, kill: boolean, user: string, sparesWaiting = kill): Promise<RolloutStopped> {
+    checkName(name);
+    const request = { name, by: userOf(user), from: this.#parts.roster.localMember().name, sparesWaiting };
+    // The leaders stop before any run is ended. Otherwise a leader could give the free place to the next host.
+    const stopped = await this.#askAll(STOP, { ...request, kill: false, spared: [] }, Infinity);
+    const spared = stopped.replies.flatMap(([, reply]) => reply.spared);
+    const { replies, silent, older } = kill
+      ? await this.#askAll(STOP, { ...request, kill, spared }, Infinity)
+      : stopped;
+    const killed = replies.filter(([, { hasKilled }]) => hasKilled).map(([member]) => member);
+    if (spared.length > 0 && killed.length === 0) return await this.stop(name, kill, user, false);
+    const leaders = stopped.replies.flatMap((
+      [member, { hasStopped, away }],
+    ) => [...hasStopped ? [member] : [], ...away]);
+    return {
+      leaders: [...new Set(leaders)],
+      killed,
+      spared: stopped.replies.filter(([, reply]) => reply.spared.length > 0).map(([member]) => member),
+      silent,
+      older,
+    };
+  }
+
+  async #survey(name: string, withHistory: boolean): Promise<Deployed> {
+    const { replies, ...absent } = await this.#askAll(
+      RUNS,
+      { name, detail: withHistory ? "history" : "" },
+      SURVEY_MS,
+    );
+    const hosts = replies.flatMap(([member, { names }]) => names.map((runs) => ({ member, ...runs })));
+    const deployments = Array.from(Map.groupBy(hosts, (host) => host.name), ([name, same]) => {
+      const value = this.#parts.table.valueOf(name);
+      const deployment = deploymentOf(name, same, value && versionIn(value));
+      return withHistory ? withTakenBack(deployment, same) : deployment;
+    });
+    return {
+      deployments: deployments.sort((a, b) => compareBytewise(a.name, b.name)),
+      rollouts: this.#rolloutsOf(replies).filter((view) => name === "" || view.name === name),
+      cut: replies.filter(([, { isCut }]) => isCut).map(([member]) => member),
+      ...absent,
+    };
+  }
+
+  /** The running roll-outs, those with a lease first. Then the last ended one of each other name. */
+  #rolloutsOf(replies: readonly [string, RunsReply][]): RolloutView[] {
+    const answered = new Set(replies.map(([member]) => member));
+    const away = this.#parts.leases.running.filter(({ from }) => !answered.has(from)).map(viewWithoutLeader);
+    const all = [...replies.flatMap(([, { rollouts }]) => rollouts), ...away].sort((a, b) =>
+      b.ageMs - a.ageMs
+    );
+    const running = all.filter(({ end }) => end === undefined).sort((a, b) =>
+      Number(b.hasLease) - Number(a.hasLease)
+    );
+    const ended = new Map(all.map((view) => [view.name, view]));
+    for (const { name } of running) ended.delete(name);
+    return [...running, ...ended.values()];
+  }
+
+  /** Asks all members that can be called. @param limitMs after this time, the remaining ones count as silent. */
+  async #askAll<Request, Reply extends Answer>(
+    call: PeerCall<Request, Reply>,
+    request: NoInfer<Request>,
+    limitMs: number,
+  ): Promise<Answers<Reply>> {
+    const { roster, calls, clock } = this.#parts;
+    const members = roster.members().toSorted((a, b) => compareBytewise(a.name, b.name));
+    const asked = members.filter(isCallable).map(({ name }) => name);
+    const endMs = clock.nowMs() + limitMs;
+    const answers = await calls.askEach(
+      asked,
+      async (member) => clock.nowMs() < endMs ? await calls.ask(member, call, request, ANSWER_MS) : undefined,
+    );
+    const inStatus = (wanted: MemberStatus) => members.filter(({ status }) => status === wanted);
+    return {
+      replies: asked.filter((member) => answers.has(member) && hasRecords(answers.get(member)!)).map((
+        member,
+      ) => [member, answers.get(member)!]),
+      down: inStatus(MemberStatus.failed).map(({ name }) => name),
+      silent: asked.filter((member) => !answers.has(member)),
+      older: inStatus(MemberStatus.alive)
+        .filter((member) =>
+          !hasExtension(member) || answers.has(member.name) && !hasRecords(answers.get(member.name)!)
+        ).map((
+          { name },
+        ) => name),
+    };
+  }
+}
+
+function deploymentOf(
+  name: string,
+  hosts: readonly OfMember<HostRuns>[],
+  retained: Version | undefined,
+): Deployment {
+  const told = hosts.flatMap(({ member, runs }) => runs.map((run) => ({ member, ...run })));
+  const runs = told.map(completing(told));
+  const groups = Map.groupBy(runs, ({ version, files, state }) => JSON.stringify([version, files, state]));
+  const kept = hosts.find((host) => retained && host.retained?.version === retained.version)?.retained ??
+    retained;
+  const identities = [...new Set([...runs, ...kept ? [kept] : []].map(identityIn))];
+  const catchingUp = hosts.filter(({ hasRetained }) => hasRetained);
+  return {
+    name,
+    runs: Array.from(groups.values(), (same) => groupOf(same, kept, identities)).sort((a, b) =>
+      a.ageMs - b.ageMs
+    ),
+    ...retained && { retained },
+    catchingUp: catchingUp.map(({ member }) => member),
+    withoutRun: catchingUp.filter(({ runs }) => runs.length === 0).map(({ member }) => member),
+  };
+}
+
+function withTakenBack(deployment: Deployment, hosts: readonly OfMember<HostRuns>[]): Deployment {
+  const order = new VersionOrder(identified(new Map(hosts.map(({ member, runs }) => [member, runs]))));
+  const runs = deployment.runs.map((group) =>
+    group.version !== undefined && order.isTakenBack(identityIn(group))
+      ? { ...group, isTakenBack: true }
+      : group
+  );
+  return { ...deployment, runs };
+}
+
+function identityIn({ version = "", files }: Pick<RunSummary, "version" | "files">): string {
+  return identityOf({ version, files });
+}
+
+function hasRecords(answer: Answer): boolean {
+  return capabilityOf(answer) >= Capability.records;
+}
+
+/**
+ * Describes runs with one version and state by the newest of them. It avoids catch-ups, because they know neither the
+ * user nor the time of the release.
+ */
+function groupOf(
+  runs: readonly OfMember<RunSummary>[],
+  retained: Pick<RunSummary, "version" | "files"> | undefined,
+  identities: readonly string[],
+): RunGroup {
+  const rank = ({ way }: RunSummary) => Number(way === "catch-up");
+  const { member: _, ...newest } = runs.toSorted((a, b) => rank(a) - rank(b) || a.ageMs - b.ageMs)[0]!;
+  const isRetained = retained !== undefined && newest.version === retained.version &&
+    (retained.files === undefined || newest.files === retained.files);
+  const label = labelOf(identityIn(newest), identities);
+  return {
+    ...newest,
+    ...newest.files && label !== newest.version && { label },
+    members: [...new Set(runs.map(({ member }) => member))],
+    isRetained,
+  };
+}
+
+/** The view of a roll-out whose leader is away, as far as its lease tells it. */
+function viewWithoutLeader({ id, name, version, by, from, awayMs }: Lease): RolloutView {
+  const waiting = `Waiting for the leader ${from}, which ${awayMs > 0 ? "restarts" : "does not answer"}`;
+  const hosts = { total: 0, done: 0, results: [], running: [], pending: [] };
+  return { id, name, version, by, from, waiting, ageMs: 0, hasLease: true, ...hosts };
+}
