@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { concatBytes, NO_BYTES } from "../../lib/base/bytes.ts";
 import type { Random } from "../../lib/base/ports.ts";
-import type { FileCrypto, FileDisk, FilePorts } from "../../lib/platform/platform.ts";
+import type { DiskEntry, FileCrypto, FileDisk, FilePorts } from "../../lib/platform/platform.ts";
 import {
   CIPHER_NONCE_BYTES,
   CIPHER_OVERHEAD_BYTES,
@@ -77,7 +77,9 @@ export class MemoryDisk {
     const act = <T>(work: () => T) =>
       new Promise<T>((resolve) => process === this.#process && resolve(work()));
     return {
-      list: () => act(() => [...new Set(this.files.keys().map((name) => name.split("/")[0]!))]),
+      path: this.path,
+      list: () => act(() => this.#entries),
+      restrict: () => act(() => {}),
       read: (name, bytesMax) => act(() => this.#read(name)?.slice(0, bytesMax)),
       write: (name, bytes) =>
         act(() => {
@@ -101,6 +103,14 @@ export class MemoryDisk {
       freeBytes: () => act(() => this.#freeBytes),
       close: () => void act(() => isTemporary && this.files.clear()),
     };
+  }
+
+  get #entries(): DiskEntry[] {
+    const names = new Set(this.files.keys().map((path) => path.split("/")[0]!));
+    return Array.from(names, (name) => {
+      const bytes = this.files.get(name)?.length;
+      return { name, type: bytes === undefined ? "directory" : "file", bytes: bytes ?? 0 };
+    });
   }
 
   get #freeBytes(): number {

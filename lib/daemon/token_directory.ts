@@ -18,6 +18,8 @@ import { waitAtMost } from "../support/timing.ts";
 /** A stalled disk must not hold up the end of the agent. Tokens that stay are worthless. */
 const REMOVAL_MS_MAX = 2_000;
 const TOKEN_BYTES = 32;
+const TOKEN_TEXT = new RegExp(`^${TOKEN_PREFIX}\\S*$`);
+const ADDRESS_TEXT = /^(?:unix:.+|\S*:\d+)$/;
 const FAILURE = "Error using 'token_dir'";
 
 export class TokenDirectory {
@@ -37,6 +39,7 @@ export class TokenDirectory {
       await platform.files.ownDirectory(path, 0o755);
       // Nobody has chosen a group if this is missing. That of the agent's user can have all users, as on macOS.
       await platform.files.ownDirectory(`${path}/${GROUP_DIRECTORY}`, 0o700);
+      directory.#requireNoForeignFile();
       await directory.#requireNoOtherAgent();
     });
     access.issue(directory.#tokens);
@@ -79,6 +82,21 @@ export class TokenDirectory {
   /** Call this before the agent gives up its RPC address. Afterwards, the files can be those of the next agent. */
   async withdraw(): Promise<void> {
     if (this.#isPublished) await waitAtMost(this.#platform.clock, this.#removeFiles(), REMOVAL_MS_MAX);
+  }
+
+  /** The agent replaces these files. One with other content is the user's, such as a token for `tokens`. */
+  #requireNoForeignFile(): void {
+    const contents = [
+      { name: ADDRESS_FILE, pattern: ADDRESS_TEXT },
+      ...TOKEN_FILES.map(({ name }) => ({ name, pattern: TOKEN_TEXT })),
+    ];
+    for (const { name, pattern } of contents) {
+      const path = `${this.#path}/${name}`;
+      // A crash can leave an empty file.
+      const text = attempt(() => this.#platform.files.readText(path).trim()) ?? "";
+      if (text === "" || pattern.test(text)) continue;
+      throw new Error(`${path} was not written by an agent. Move it away, or name another directory`);
+    }
   }
 
   /** Without its files, nobody could control the other agent any more. */

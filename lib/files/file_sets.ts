@@ -8,7 +8,7 @@ import type { MetricsSink } from "../base/metrics.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import type { FileDisk } from "../platform/platform.ts";
 import { Download } from "./download.ts";
-import { faultOfFiles, type FileSet, newSetId, PIECE_BYTES, totalBytes } from "./file_set.ts";
+import { faultOfFiles, type FileSet, PIECE_BYTES, totalBytes } from "./file_set.ts";
 import { FileFrames, type FrameParts } from "./frames.ts";
 import { HeldSet } from "./held_set.ts";
 import type { FileCounters, TransferParts } from "./parts.ts";
@@ -16,6 +16,7 @@ import { PieceServer } from "./piece_server.ts";
 import { PieceStore } from "./piece_store.ts";
 import { makeCopy, type PrivateCopy } from "./private_copy.ts";
 import type { SharedPort } from "./shared_port.ts";
+import { newCopyName } from "./store_layout.ts";
 import { Upload } from "./upload.ts";
 
 /** A disk that damages a set this often while one copy is made will not keep it. */
@@ -226,7 +227,7 @@ export class FileSets {
         : RELEASED_TEXT;
       if (failure !== "") throw new Error(failure);
       // An earlier handler can have left a directory that this user cannot delete.
-      const directory = `copy-${newSetId(this.#parts.random)}`;
+      const directory = newCopyName(this.#parts.random);
       const [copy] = await Promise.all([
         makeCopy({ store: this.#store, disk: this.#parts.disk, directory, isWanted }, entry.held.list!),
         this.#store.sync(entry.held.hashes),

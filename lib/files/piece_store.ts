@@ -7,7 +7,8 @@ import type { Clock } from "../base/ports.ts";
 import type { FileCrypto, FileDisk } from "../platform/platform.ts";
 import { PARALLEL } from "./choice.ts";
 import { hexOf } from "./file_list.ts";
-import { isHash, sizeText } from "./file_set.ts";
+import { sizeText } from "./file_set.ts";
+import { roleOf } from "./store_layout.ts";
 
 /** This much of the disk stays free for the snapshot, the records and the service itself. */
 export const RESERVE_BYTES = 32_000_000;
@@ -31,6 +32,8 @@ export class PieceStore {
   readonly #changes = new Map<string, Promise<void>>();
   /** The pieces that this process has not synced. An earlier one can have ended before its syncs. */
   readonly #unsynced = new Set<string>();
+  /** The pieces that must not be deleted, because they may be the files of another program. */
+  #protected: ReadonlySet<string> = new Set();
   #syncing: Promise<void> = Promise.resolve();
   #sweep: Promise<void> = Promise.resolve();
 
@@ -38,13 +41,28 @@ export class PieceStore {
     this.#parts = parts;
   }
 
-  /** Finds the pieces, and deletes what an earlier process has left besides: halves of pieces, and private copies. */
+  /**
+   * Finds the pieces, and deletes what an earlier process has left besides. In a directory with foreign entries, it
+   * deletes nothing that it finds, now or later: any of it can belong to somebody else.
+   */
   async load(): Promise<void> {
-    for (const name of await this.#parts.disk.list()) {
-      if (isHash(name)) this.#present.set(name, -Infinity);
-      else await this.removeEntry(name);
+    const { disk, warn } = this.#parts;
+    const entries = Object.groupBy(await disk.list(), roleOf);
+    const { piece: pieces = [], leftover: leftovers = [], foreign: [foreign] = [] } = entries;
+    for (const { name } of pieces) {
+      this.#present.set(name, -Infinity);
+      this.#unsynced.add(name);
     }
-    for (const hash of this.#present.keys()) this.#unsynced.add(hash);
+    if (foreign === undefined) {
+      await disk.restrict();
+      for (const { name } of leftovers) await this.removeEntry(name);
+      return;
+    }
+    this.#protected = new Set(this.#present.keys());
+    warn(
+      `${disk.path} has entries that are not the agent's, such as '${foreign.name}', so old files there are not ` +
+        "deleted. Move those entries away, or link to an empty directory, and restart the agent",
+    );
   }
 
   has(hash: string): boolean {
@@ -130,7 +148,7 @@ export class PieceStore {
     this.#sweep = this.#sweep.then(async () => {
       await Promise.all(this.#changes.values());
       for (const hash of this.#present.keys()) {
-        if (this.#pins.has(hash)) continue;
+        if (this.#pins.has(hash) || this.#protected.has(hash)) continue;
         if (!await mayDelete()) return;
         if (!this.#pins.has(hash)) await this.#remove(hash);
       }
@@ -160,10 +178,10 @@ export class PieceStore {
 
   #remove(hash: string): Promise<void> {
     this.#present.delete(hash);
-    return this.#change(hash, () => {
+    return this.#change(hash, async () => {
       this.#present.delete(hash);
       this.#unsynced.delete(hash);
-      return this.removeEntry(hash);
+      if (!this.#protected.has(hash)) await this.removeEntry(hash);
     });
   }
 

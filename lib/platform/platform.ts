@@ -11,7 +11,7 @@ import type { Files, StorageOptions } from "./files/files.ts";
 import type { ClientStream, TlsOptions } from "./net/client_stream.ts";
 import type { Ui } from "./terminal/ui.ts";
 
-export type { FileCrypto, FileDisk, FileInput, FilePorts } from "./files/file_ports.ts";
+export type { DiskEntry, FileCrypto, FileDisk, FileInput, FilePorts } from "./files/file_ports.ts";
 export type { FileFacts, Files, NewFile, StorageOptions } from "./files/files.ts";
 export type { ClientStream } from "./net/client_stream.ts";
 export type { TerminalSize, Ui } from "./terminal/ui.ts";

@@ -1,38 +1,53 @@
 /** The directory of lib/files on a real disk. */
-import { statfs } from "node:fs";
+import { statfs, type StatsFs } from "node:fs";
 import { attempt } from "../../base/attempt.ts";
 import { systemErrorText } from "../go_errors.ts";
-import type { FileDisk, NewFile } from "./file_ports.ts";
-import { writeAll } from "./file_writing.ts";
+import type { DiskEntry, FileDisk, NewFile } from "./file_ports.ts";
+import { lstatOrUndefined, writeAll } from "./file_writing.ts";
 import { ownDirectory } from "./new_files.ts";
+import {
+  findOwnDirectory,
+  isOwn,
+  PRIVATE_DIRECTORY_MODE,
+  removeTree,
+  restrictDirectory,
+} from "./private_directory.ts";
 import { absolutePath } from "./working_directory.ts";
 
-const DIRECTORY_MODE = 0o700;
 const FILE_MODE = 0o600;
 /** Matches the reserved device names of Windows, and names that end with a dot. Windows removes that dot. */
 const SPECIAL_ON_WINDOWS = /^(?:con|prn|aux|nul|com\d|lpt\d)(?:\.|$)|\.$/i;
 
 export class DenoFileDisk implements FileDisk {
-  readonly #isTemporary: boolean;
-  /** Undefined until a temporary directory is created. */
-  #path: string | undefined;
+  /** As the user has written it. It can have links. */
+  readonly #givenPath: string | undefined;
+  /** Without links. Undefined until the directory is found or created. */
+  #path: string | undefined = undefined;
   #creation: Promise<string> | undefined = undefined;
   #isClosed = false;
 
   /** @param path from the root directory; undefined for a temporary directory. */
   constructor(path: string | undefined) {
-    this.#path = path;
-    this.#isTemporary = path === undefined;
+    this.#givenPath = path;
   }
 
-  async list(): Promise<string[]> {
-    if (this.#path === undefined) return [];
+  get path(): string {
+    return this.#givenPath ?? this.#path ?? "";
+  }
+
+  async list(): Promise<DiskEntry[]> {
+    if (this.#givenPath === undefined) return [];
     try {
-      return await Array.fromAsync(Deno.readDir(this.#path), ({ name }) => name);
+      this.#path = await findOwnDirectory(this.#givenPath);
+      return this.#path === undefined ? [] : await readEntries(this.#path);
     } catch (error) {
-      if (error instanceof Deno.errors.NotFound) return [];
-      throw pathError("open", this.#path, error);
+      throw pathError("open", this.#givenPath, error);
     }
+  }
+
+  async restrict(): Promise<void> {
+    // Some file systems have no modes. If others can still write in the directory, the first write says so.
+    if (this.#path !== undefined) await restrictDirectory(this.#path).catch(() => {});
   }
 
   async read(name: string, bytesMax: number): Promise<Uint8Array | undefined> {
@@ -89,7 +104,7 @@ export class DenoFileDisk implements FileDisk {
     // Handlers get this path, and the commands of Windows take a slash for the start of an option.
     const path = absolutePath(`${await this.#ensureDirectory()}/${directory}`);
     const explain = (error: unknown) => Promise.reject(pathError("write", `${path}/${name}`, error));
-    await Deno.mkdir(path, { recursive: true, mode: DIRECTORY_MODE }).catch(explain);
+    await Deno.mkdir(path, { recursive: true, mode: PRIVATE_DIRECTORY_MODE }).catch(explain);
     const options = { write: true, create: true, truncate: true, mode: FILE_MODE };
     const file = await Deno.open(`${path}/${name}`, options).catch(explain);
     return {
@@ -102,9 +117,7 @@ export class DenoFileDisk implements FileDisk {
   async remove(name: string): Promise<void> {
     if (this.#path === undefined) return;
     const path = `${this.#path}/${name}`;
-    await Deno.remove(path, { recursive: true }).catch((error) => {
-      if (!(error instanceof Deno.errors.NotFound)) throw pathError("remove", path, error);
-    });
+    await removeTree(path).catch((error) => Promise.reject(pathError("remove", path, error)));
   }
 
   async freeBytes(): Promise<number> {
@@ -115,14 +128,19 @@ export class DenoFileDisk implements FileDisk {
   close(): void {
     this.#isClosed = true;
     const path = this.#path;
-    if (this.#isTemporary && path !== undefined) attempt(() => Deno.removeSync(path, { recursive: true }));
+    if (this.#givenPath === undefined && path !== undefined) {
+      attempt(() => Deno.removeSync(path, { recursive: true }));
+    }
   }
 
   /** An operator can delete the directory at any time. Calls for single pieces look for it only after a failure. */
   async #ensureDirectory(): Promise<string> {
     const known = this.#creation;
     const path = await known?.catch(() => undefined);
-    if (path !== undefined && await Deno.stat(path).then(() => true, () => false)) return path;
+    if (
+      path !== undefined &&
+      await Deno.lstat(path).then((info) => info.isDirectory && isOwn(info), () => false)
+    ) return path;
     if (this.#isClosed) throw new Error("the agent has stopped");
     if (this.#creation === known) this.#creation = this.#makeDirectory();
     return await this.#creation!;
@@ -130,11 +148,12 @@ export class DenoFileDisk implements FileDisk {
 
   async #makeDirectory(): Promise<string> {
     try {
-      if (this.#isTemporary) this.#path = await Deno.makeTempDir({ prefix: "serf-files-" });
-      else await ownDirectory(this.#path!, DIRECTORY_MODE);
-      return this.#path!;
+      this.#path = this.#givenPath === undefined
+        ? await Deno.makeTempDir({ prefix: "serf-files-" })
+        : await ownDirectory(this.#givenPath, PRIVATE_DIRECTORY_MODE);
+      return this.#path;
     } catch (error) {
-      throw pathError("mkdir", this.#path ?? "in the temporary directory", error);
+      throw pathError("mkdir", this.#givenPath ?? "in the temporary directory", error);
     }
   }
 }
@@ -152,8 +171,24 @@ export async function fill(file: Pick<Deno.FsFile, "read">, buffer: Uint8Array):
 
 function freeBytesOf(directory: string): Promise<number | undefined> {
   return new Promise((resolve) =>
-    statfs(directory, (error, facts) => resolve(error ? undefined : facts.bavail * facts.bsize))
+    statfs(directory, (error, facts) => resolve(error ? undefined : freeBytesIn(facts)))
   );
+}
+
+/** Some file systems, such as ramfs, report no blocks at all. Their room is unknown. */
+function freeBytesIn({ blocks, bavail, bsize }: StatsFs): number {
+  return blocks === 0 ? Infinity : bavail * bsize;
+}
+
+async function readEntries(directory: string): Promise<DiskEntry[]> {
+  const entries: DiskEntry[] = [];
+  for await (const { name } of Deno.readDir(directory)) {
+    // This fails for a name that is not UTF-8.
+    const info = await lstatOrUndefined(Deno, `${directory}/${name}`);
+    const type = info?.isFile ? "file" : info?.isDirectory ? "directory" : "other";
+    entries.push({ name, type, bytes: info?.size ?? 0 });
+  }
+  return entries;
 }
 
 async function replacePiece(path: string, bytes: Uint8Array): Promise<void> {

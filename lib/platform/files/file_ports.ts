@@ -30,7 +30,12 @@ export interface FileCrypto {
  * `write PATH: no space left on device`.
  */
 export interface FileDisk {
-  list(): Promise<string[]>;
+  /** For messages. */
+  readonly path: string;
+  /** Call it first. @throws {Error} if the directory, or a link to it, belongs to a user that is not trusted. */
+  list(): Promise<DiskEntry[]>;
+  /** Takes the permissions on the directory from other users, as far as possible. Never rejects. */
+  restrict(): Promise<void>;
   /** @returns undefined if the file is missing, or the device cannot read it. Reads at most `bytesMax` bytes. */
   read(name: string, bytesMax: number): Promise<Uint8Array | undefined>;
   /** Replaces a file atomically. Until {@linkcode sync}, a power failure can leave it empty or damaged. */
@@ -47,6 +52,13 @@ export interface FileDisk {
   freeBytes(): Promise<number>;
   /** Waits for the disk, because the process is about to end. */
   close(): void;
+}
+
+export interface DiskEntry {
+  readonly name: string;
+  /** A symbolic link is `other`. */
+  readonly type: "file" | "directory" | "other";
+  readonly bytes: number;
 }
 
 /** A file that is written once, from its beginning. */

@@ -25,18 +25,19 @@ export async function createNewFile({ path, text, mode, user }: NewFile): Promis
   });
 }
 
-/** See `Files.ownDirectory`. @param path is absolute. */
-export async function ownDirectory(path: string, mode: number): Promise<void> {
+/** See `Files.ownDirectory`. @param path is absolute. @returns the path without links. */
+export async function ownDirectory(path: string, mode: number): Promise<string> {
   const directory = await followLinks(Deno, path);
   await withUsualUmask(() => Deno.mkdir(directory, { recursive: true, mode }));
   // Windows has neither user ids nor modes. A directory inherits the access rules of its parent.
-  if (Deno.build.os === "windows") return;
+  if (Deno.build.os === "windows") return directory;
   const found = await Deno.lstat(directory);
   if (found.uid !== Deno.uid() || (found.mode! & WRITABLE_BY_OTHERS) !== 0) {
     throw new Error(
       "another user can write in this directory. Name one that belongs to the agent's user alone",
     );
   }
+  return directory;
 }
 
 /** With a strict umask, the users for whom a file is meant could not read it. Windows has no umask. */

@@ -23,11 +23,12 @@ export async function listenUnix(path: string, mode: number): Promise<StreamList
 function acceptUntilClosed(path: string, listener: Deno.UnixListener): StreamListener {
   const open = (conn: Deno.UnixConn, pool: BlockPool) => new QueuedConnection(conn, `unix:${path}`, pool);
   const streams = acceptStreams(listener, 0, open);
+  const created = identityOf(path);
   let isClosed = false;
   const close = () => {
     // Remove the file before closing the listener. Once the listener is closed, another agent can create its own file
-    // at this path, and this agent would remove that file.
-    if (!isClosed) removeNow(path);
+    // at this path, and this agent would remove that file. Somebody can also have replaced the file earlier.
+    if (!isClosed && identityOf(path) === created) removeNow(path);
     isClosed = true;
     streams.close();
   };
@@ -54,6 +55,12 @@ function bindWithMode(path: string, mode: number): Deno.UnixListener {
   } finally {
     removeNow(directory);
   }
+}
+
+/** Tells a socket file from a later file with the same name. Undefined if there is none. */
+function identityOf(path: string): string | undefined {
+  const info = attempt(() => Deno.lstatSync(path));
+  return info?.isSocket ? `${info.dev}:${info.ino}` : undefined;
 }
 
 /** Removes a file or an empty directory, if it can. Unlike the files of the agent, a socket must be gone at once. */

@@ -5,7 +5,7 @@ import { checkLosses } from "../../../lib/daemon/reload.ts";
 import { TokenDirectory } from "../../../lib/daemon/token_directory.ts";
 import { connectWithFoundToken } from "../../../lib/rpc/local_login.ts";
 import { RpcServer } from "../../../lib/rpc/rpc_server.ts";
-import { equal, throws } from "../../support/assert.ts";
+import { equal, rejects, throws } from "../../support/assert.ts";
 import { FakePlatform } from "../agent/fake_platform.ts";
 import { settle } from "../rpc/conversation.ts";
 import { FakeBackend } from "../rpc/fake_backend.ts";
@@ -73,6 +73,22 @@ Deno.test("a client does not send a file that is no token", async () => {
   agent.platform.files.delete("/run/serf/write/token");
   equal(await agent.logsInWithToken(), false);
   equal(agent.server.counters.commands, 1, "only the handshake");
+});
+
+Deno.test("an agent replaces the files of an earlier one, but not a user's file with the same name", async () => {
+  const open = (name: string, text: string) => {
+    const platform = new FakePlatform();
+    platform.files.set(`/etc/serf/${name}`, text);
+    return TokenDirectory.open({ tokenDir: "/etc/serf", access: new AccessTokens([]) }, platform);
+  };
+  for (const name of ["admin.token", "write/token", "address"]) {
+    await rejects(open(name, "mine\n"), new RegExp(`/etc/serf/${name} was not written by an agent`));
+    await open(name, "");
+  }
+  await open("admin.token", "serf-token-0123\n");
+  for (const address of [ADDRESS, "[::1]:7373", "unix:/run/my serf/rpc"]) {
+    await open("address", `${address}\n`);
+  }
 });
 
 Deno.test("a reload can neither remove token_dir, nor put it in the place of the last token", () => {

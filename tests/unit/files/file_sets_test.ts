@@ -51,7 +51,7 @@ Deno.test("files: a transfer resumes after a restart, and a new version fetches 
   const { swarm, hosts: [first, host], files, set, receive } = await begin(2);
   const claim = host.sets.claim(set);
   await swarm.time.until(() => claim.progress.presentBytes > 20 * PIECE, MINUTE);
-  await host.disk.open().create("copy-1", "left");
+  await host.disk.open().create("copy-0123abcd", "left");
   await swarm.start(host, [set]);
   deepEqual([...host.disk.files.keys()], host.disk.pieces);
   await receive(host);

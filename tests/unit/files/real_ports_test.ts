@@ -84,8 +84,10 @@ Deno.test("files: WebCrypto agrees with the cipher of gossip, and an error of th
   const directory = await Deno.makeTempDir();
   const hash = "a".repeat(64);
   await Deno.mkdir(`${directory}/${hash}`);
+  const disk = ports.openDisk(directory);
+  await disk.list();
   await rejects(
-    ports.openDisk(directory).read(hash, 1),
+    disk.read(hash, 1),
     ({ message }) => (ok(!message.includes(hash), message), true),
   );
   await Deno.remove(directory, { recursive: true });

@@ -45,6 +45,23 @@ Deno.test(
 );
 
 Deno.test(
+  "closing a listener leaves a file that has replaced its socket",
+  UNIX_TEST,
+  () =>
+    withPath(async (path) => {
+      const first = await listenUnix(path, 0o660);
+      await Deno.remove(path);
+      const second = await listenUnix(path, 0o660);
+      first.close();
+      (await dialUnix(path)).close();
+      await Deno.remove(path);
+      await Deno.writeTextFile(path, "text");
+      second.close();
+      equal(await Deno.readTextFile(path), "text");
+    }),
+);
+
+Deno.test(
   "listenUnix() replaces a stale socket, and no other file",
   UNIX_TEST,
   () =>

@@ -1,0 +1,35 @@
+/**
+ * The entries that the store makes in its directory. It deletes no others.
+ *
+ * ```
+ * HASH           a piece or a list, named by its SHA-256 in hexadecimal
+ * HASH.part      the same while it is written
+ * copy-ID/       the files of one handler
+ * ```
+ */
+import type { Random } from "../base/ports.ts";
+import type { DiskEntry } from "../platform/platform.ts";
+import { LIST_BYTES_MAX } from "./file_list.ts";
+import { isHash, isSetId, newSetId } from "./file_set.ts";
+
+const COPY_PREFIX = "copy-";
+/** The root of a file system can have this directory. */
+const LOST_AND_FOUND = "lost+found";
+
+/** A `leftover` is of no use after its process has ended. */
+export type EntryRole = "piece" | "leftover" | "system" | "foreign";
+
+export function newCopyName(random: Random): string {
+  return COPY_PREFIX + newSetId(random);
+}
+
+export function roleOf({ name, type, bytes }: DiskEntry): EntryRole {
+  if (type === "directory") {
+    if (name === LOST_AND_FOUND) return "system";
+    return name.startsWith(COPY_PREFIX) && isSetId(name.slice(COPY_PREFIX.length)) ? "leftover" : "foreign";
+  }
+  // Other programs name files by their hashes too, such as container images. No piece is longer than the longest list.
+  if (type !== "file" || bytes > LIST_BYTES_MAX) return "foreign";
+  if (isHash(name)) return "piece";
+  return isHash(name.replace(/\.part$/, "")) ? "leftover" : "foreign";
+}

@@ -1,0 +1,67 @@
+/** Checks, restricts and removes directories that belong to this user alone. */
+import fs from "node:fs";
+import { promisify } from "node:util";
+import { followLinks } from "./file_writing.ts";
+
+export const PRIVATE_DIRECTORY_MODE = 0o700;
+const GROUP_AND_OTHERS = 0o077;
+/** The mode bit of a directory that several users share on purpose, such as /tmp. */
+const STICKY = 0o1000;
+
+/**
+ * Resolves the links in `path` by the rules of file_writing.ts.
+ * @returns undefined if there is no such directory.
+ * @throws {Error} for a forbidden link, and for a directory of another user.
+ */
+export async function findOwnDirectory(path: string): Promise<string | undefined> {
+  const directory = await followLinks(Deno, path);
+  try {
+    if (isOwn(await Deno.stat(directory))) return directory;
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) return undefined;
+    throw error;
+  }
+  throw new Error("the directory belongs to another user. Give it to the agent's user");
+}
+
+/** Takes all permissions from the group and from others, unless the directory is shared on purpose. */
+export async function restrictDirectory(path: string): Promise<void> {
+  // Windows has no modes. A directory inherits the access rules of its parent.
+  if (Deno.build.os === "windows") return;
+  // `Deno.chmod` would follow a link that another user has just put there.
+  const { O_RDONLY, O_NOFOLLOW, O_DIRECTORY } = fs.constants;
+  const directory = await promisify(fs.open)(path, O_RDONLY | O_NOFOLLOW | O_DIRECTORY);
+  try {
+    const { mode, uid } = await promisify(fs.fstat)(directory);
+    const isOpen = (mode & GROUP_AND_OTHERS) !== 0 && (mode & STICKY) === 0;
+    if (isOpen && isOwn({ uid })) await promisify(fs.fchmod)(directory, PRIVATE_DIRECTORY_MODE);
+  } finally {
+    fs.closeSync(directory);
+  }
+}
+
+/** Removes a file, or a directory with its content, also with read-only directories. It follows no link. */
+export async function removeTree(path: string): Promise<void> {
+  try {
+    await Deno.remove(path, { recursive: true });
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) return;
+    if (!(error instanceof Deno.errors.PermissionDenied)) throw error;
+    await makeWritable(path);
+    await Deno.remove(path, { recursive: true });
+  }
+}
+
+async function makeWritable(path: string): Promise<void> {
+  const info = await Deno.lstat(path);
+  if (!info.isDirectory || !isOwn(info)) return;
+  await Deno.chmod(path, PRIVATE_DIRECTORY_MODE);
+  for await (const { name, isDirectory } of Deno.readDir(path)) {
+    if (isDirectory) await makeWritable(`${path}/${name}`);
+  }
+}
+
+/** Windows has no user ids. */
+export function isOwn({ uid }: { readonly uid: number | null }): boolean {
+  return Deno.build.os === "windows" || uid === Deno.uid();
+}
