@@ -2,7 +2,7 @@
 import { equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { example } from "../support/discovery_examples.ts";
-import { codeBlocks, readDocument } from "../support/documents.ts";
+import { type CodeBlock, codeBlocks, readDocument } from "../support/documents.ts";
 import { checkAccess, checkCron } from "./host_access.ts";
 import { checkRollouts } from "./rollouts.ts";
 import { testServices } from "./service.ts";
@@ -49,7 +49,7 @@ testServices(
     const pages = await underLoad(lb, "v2", () => reader.follow(NEXT_VERSION));
     match(pages, /^(?:v1 on web\d\n)+v2 on web1\nv2 on web2\n$/);
 
-    equal(await underLoad(lb, "v2", () => reader.follow(BREAK)), "v2 on web1\nv2 on web2\n");
+    equal(await underLoad(lb, "v2", () => reader.follow(failing(BREAK))), "v2 on web1\nv2 on web2\n");
 
     // The sender has left when the new host joins.
     await rebuild(web2);
@@ -71,6 +71,11 @@ testServices(
     await followRecipes(reader, hosts);
   },
 );
+
+/** The same block, whose last command must end with the exit code 1. */
+function failing(block: CodeBlock): CodeBlock {
+  return { ...block, text: `${block.text.trimEnd()} && exit 1 || test $? = 1` };
+}
 
 /** The strict agent may not choose the group of a file. An agent of root owns other directories. */
 async function checkOtherUnits(host: BootedDebian): Promise<void> {
