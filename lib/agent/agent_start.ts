@@ -9,7 +9,7 @@ import { resolveSerfOptions, type SerfOptions } from "../serf/options.ts";
 import type { SerfPorts } from "../serf/serf_ports.ts";
 import { setVerification } from "./agent_keys.ts";
 import { AgentTags, readChecks } from "./agent_tags.ts";
-import { chooseAdvertised } from "./config/address_choice.ts";
+import { bridgeFault, chooseAdvertised } from "./config/address_choice.ts";
 import type { AgentConfig } from "./config/agent_config.ts";
 import type { AgentOption } from "./config/agent_option.ts";
 import { AGENT_OPTIONS } from "./config/agent_options.ts";
@@ -243,6 +243,8 @@ function launchSteps(
         "Failed to create memberlist",
         () => chooseAdvertised(config, bound, platform, warn),
       );
+      const fault = await bridgeFault(config, address, platform);
+      if (fault !== undefined) warn(`The advertised address ${fault}`);
       const { allowedNetworks } = config.live;
       if (allowedNetworks.length > 0 && !isInNetworks(allowedNetworks, address.ip)) {
         const advice = "Members with the same list refuse this agent";

@@ -22,8 +22,9 @@ export const INVITATION = objectOf({
   addresses: listOf(TEXT),
   /** True if the new host gets `token_dir`, as with `serf init -access=group`. */
   isRestricted: FLAG,
-  /** The name of the cluster, and its gossip port. The default cluster has neither. */
+  /** The name of the cluster. The default cluster has none. */
   cluster: TEXT,
+  /** The gossip port for the new host. The default cluster has none if it is the default port. */
   port: NUMBER,
 }, ["isRestricted", "cluster", "port"]);
 export type Invitation = Of<typeof INVITATION>;
@@ -69,6 +70,8 @@ export function invitationTo(
     addresses: [...first(withPort(names, port)), ...first(members.map(String))],
     ...tokenDir !== "" && { isRestricted: true },
     ...cluster !== "" && { cluster, port },
+    // With the port 0, the system chooses one.
+    ...port !== DEFAULT_PORT && port !== 0 && { port },
   };
 }
 

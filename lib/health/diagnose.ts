@@ -39,7 +39,13 @@ import { ExpectedRestarts } from "./rules/expected_restarts.ts";
 import { excludedMembers, loopbackMembers, refusedStrangers, wrongLabels } from "./rules/refused_members.ts";
 import { longRuns, misspeltHandlers, removedHandlers } from "./rules/deployments.ts";
 import { endedMeanwhile, failingReports } from "./rules/failed_requests.ts";
-import { configWarnings, unboundCopies, unknownNames, vanishedServices } from "./rules/setup_slips.ts";
+import {
+  advertisedBridge,
+  configWarnings,
+  unboundCopies,
+  unknownNames,
+  vanishedServices,
+} from "./rules/setup_slips.ts";
 import { rejections } from "./rules/rejections.ts";
 import { missingFiles } from "./rules/missing_files.ts";
 
@@ -107,6 +113,7 @@ const REMARK_RULES: readonly ((facts: ReportIndex) => Remark[])[] = [
   unknownNames,
   refusedStrangers,
   pendingEdits,
+  advertisedBridge,
   configWarnings,
   readableKeys,
 ];

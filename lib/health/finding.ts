@@ -99,6 +99,7 @@ export type Finding = Of<typeof FINDING>;
 
 /** docs/troubleshooting.md describes them. */
 export const REMARK_CODES = [
+  "bridge-advertised",
   "config-warning",
   "edit-pending",
   "handler-removed",

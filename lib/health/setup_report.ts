@@ -25,8 +25,12 @@ const UNKNOWN_NAME = objectOf({
 });
 export type UnknownName = Of<typeof UNKNOWN_NAME>;
 
-/** All fields are missing if their list is empty, and before version 1.5.0. */
+/** All fields are missing if they are empty, and in the reports of older versions. */
 export const SETUP_FIELDS = {
+  advertisedBridge: described(
+    TEXT,
+    "The bridge for containers whose address an agent advertises while it is alone.",
+  ),
   vanishedServices: described(
     listOf(VANISHED_SERVICE),
     "The services that have lost their checks at a restart of the agent in the last hour.",

@@ -3,6 +3,7 @@ import { Address, ipText, isV4Mapped, joinHostPort, parseIp, toV4Mapped } from "
 import { lacksPort, parsePort, splitHostPort } from "../../base/host_port.ts";
 import type { InterfaceAddress, Platform } from "../../platform/platform.ts";
 import type { AgentConfig, AgentSettings, HostPort } from "./agent_config.ts";
+import { bridgeWith, isContainerBridge } from "./container_bridges.ts";
 import { ConfigError, orExplain, orExplainAsync } from "../../support/config_error.ts";
 import { isForwardable, isLinkLocal, isLoopback, isPrivate } from "../../base/special_addresses.ts";
 import { errorText } from "../../base/error_text.ts";
@@ -126,7 +127,7 @@ export async function chooseAdvertised(
   const { interfaceName, fault } = await platform.defaultRoute();
   const host = choosePrivate(interfaces, interfaceName);
   if (host === undefined) {
-    const advice = adviceWithoutPrivate(interfaces, interfaceName, optionFor);
+    const advice = adviceOnAddress(interfaces, interfaceName, optionFor);
     throw finalAddressError(`No private IP address found, and explicit IP not provided. ${advice}`);
   }
   const chosen = interfaces.find((entry) => entry.host === host)?.interfaceName;
@@ -139,17 +140,40 @@ export async function chooseAdvertised(
   return Address.fromBytes(toV4Mapped(parseIp(host)!), bound.port)!;
 }
 
-/** Names the best address of a host that has no private one. It may be public, so only the user can choose it. */
-function adviceWithoutPrivate(
+/**
+ * Like HashiCorp's agent, {@linkcode chooseAdvertised} can take the address of a bridge for containers.
+ * @param address its result.
+ * @returns what is wrong with that choice, and what to do. Undefined if it is no bridge, or the configuration names it.
+ */
+export async function bridgeFault(
+  { bind, advertise }: Pick<AgentConfig, "bind" | "advertise">,
+  address: Address,
+  platform: Pick<Platform, "interfaces" | "defaultRoute">,
+): Promise<string | undefined> {
+  if (advertise !== undefined || !isWildcard(bind.host)) return undefined;
+  const interfaces = platform.interfaces();
+  const bridge = bridgeWith(address.ip, interfaces);
+  if (bridge === undefined) return undefined;
+  const { interfaceName } = await platform.defaultRoute();
+  const advice = adviceOnAddress(interfaces, interfaceName, advertiseFlag);
+  return `${address.host} is on ${bridge}, a bridge for containers, which other hosts usually cannot reach. ${advice}`;
+}
+
+/** Names the best address that is not on a bridge for containers. It may be public, so only the user can choose it. */
+function adviceOnAddress(
   interfaces: readonly InterfaceAddress[],
   defaultInterface: string | undefined,
   optionFor: (host: string) => string,
 ): string {
-  const best = inOrder(interfaces, defaultInterface).find(({ ip }) => !isLoopback(ip) && !isLinkLocal(ip));
+  const usable = inOrder(interfaces.filter((entry) => !isContainerBridge(entry)), defaultInterface)
+    .filter(({ ip }) => !isLoopback(ip) && !isLinkLocal(ip));
+  const privateHost = choosePrivate(usable, defaultInterface);
+  const best = usable.find(({ host }) => host === privateHost) ?? usable[0];
   if (best === undefined) return "Set 'advertise' to the address at which other members reach this host";
   const { host, interfaceName } = best;
-  return `This host has ${host} on ${interfaceName}. If other members reach it there, use ` +
-    `${optionFor(host.includes(":") ? `[${host}]` : host)}, and an encryption key if the address is public`;
+  const option = optionFor(host.includes(":") ? `[${host}]` : host);
+  const key = privateHost === undefined ? ", and an encryption key if the address is public" : "";
+  return `This host has ${host} on ${interfaceName}. If other members reach it there, use ${option}${key}`;
 }
 
 /** Shells take brackets for a pattern. */

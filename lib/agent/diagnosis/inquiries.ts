@@ -23,6 +23,8 @@ import type { AgentParts } from "./agent_diagnosis.ts";
 import type { HistoryPeriod } from "../history/history_exchange.ts";
 import { PacedTrial } from "./paced_trial.ts";
 import { type HostReport, Reporter } from "./reporter.ts";
+import { bridgeWith } from "../config/container_bridges.ts";
+import { attempt } from "../../base/attempt.ts";
 import { unixPath } from "../../base/host_port.ts";
 import type { Logger } from "../../base/ports.ts";
 import type { ClosedCopy } from "../../health/service_checks.ts";
@@ -185,7 +187,15 @@ export class Inquiries {
     );
   }
 
+  #advertisedBridge(): string | undefined {
+    const { aliveCount, local } = this.#agent.serf.memberlist;
+    return aliveCount > 1
+      ? undefined
+      : attempt(() => bridgeWith(local.address.ip, this.#platform.interfaces()));
+  }
+
   #hostReport(): HostReport {
+    const advertisedBridge = this.#advertisedBridge();
     const failedWrites = this.#agent.disk.failedWrites();
     const nextStart = this.nextStart.recent;
     const closedCopies = this.#closedCopies.recent ?? [];
@@ -195,6 +205,7 @@ export class Inquiries {
       ...failedWrites.length > 0 && { failedWrites },
       ...nextStart !== undefined && { nextStart },
       ...closedCopies.length > 0 && { closedCopies },
+      ...advertisedBridge !== undefined && { advertisedBridge },
       ...this.#setupReport(),
       ...isKeyReadable(this.#agent) && { isKeyReadable: true },
     };

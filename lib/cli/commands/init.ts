@@ -6,7 +6,7 @@ import { CommandFailure, defineCommand, orFail } from "../command.ts";
 import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";
 import { hasKey, HIDDEN } from "../hidden_key.ts";
 import { decodeSecret, hasSecret, hasWholeSecret } from "../init/secret.ts";
-import { RPC_FLAGS } from "../rpc_options.ts";
+import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
 import { parseTags } from "../tag_flags.ts";
 
 const HOW_TO_JOIN = "Use -join=- and paste the secret, or -join=FILE";
@@ -37,7 +37,7 @@ const SET_UP_FLAGS: readonly FlagSpec[] = [
     "port",
     "int",
     "=7946",
-    "The port for other agents. That of a named cluster follows from its name, or comes from the secret.",
+    "The port for other agents. With -join, the default comes from the secret. That of a new named cluster follows from its name.",
   ),
   flag("profile", "text", "=lan", "The timings of a new cluster, as for 'serf agent'.", [
     "lan",
@@ -80,6 +80,7 @@ export default defineCommand<Platform>({
       "",
       "Only print the secret, with the present key and members of the running agent. If the agent is stopped, they come from its files.",
     ),
+    FORMAT_FLAG,
     ...RPC_FLAGS,
   ],
 }, async (context) => {

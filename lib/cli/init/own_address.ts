@@ -1,9 +1,10 @@
 /** Tells which address the agent will advertise, because the choice can be wrong on a host with several. */
-import { chooseAdvertised, isWildcard } from "../../agent/config/address_choice.ts";
+import { bridgeFault, chooseAdvertised, isWildcard } from "../../agent/config/address_choice.ts";
 import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import { Address, parseIp } from "../../base/address.ts";
 import { isLinkLocal, isLoopback } from "../../base/special_addresses.ts";
 import type { Platform } from "../../platform/platform.ts";
+import { CommandFailure } from "../command.ts";
 
 /** A host with containers can have hundreds of addresses. */
 const NAMED_MAX = 5;
@@ -34,6 +35,16 @@ export async function findOwnAddress(
     address,
     others: others.slice(0, NAMED_MAX).join(", ") + (others.length > NAMED_MAX ? " and more" : ""),
   };
+}
+
+/** @throws {CommandFailure} if the agent would choose the address of a bridge for containers by itself. */
+export async function requireNoBridge(
+  config: AgentConfig,
+  { address }: OwnAddress,
+  platform: Platform,
+): Promise<void> {
+  const fault = await bridgeFault(config, address, platform);
+  if (fault !== undefined) throw new CommandFailure(`This host needs -advertise, because ${fault}`);
 }
 
 function isReachable(ip: Uint8Array | undefined): boolean {

@@ -1,9 +1,10 @@
-/** Chooses the ports of a further cluster on a host, and finds out whether they are free. */
+/** Chooses the ports of a cluster on a host, and finds out whether they are free. */
 import { configDirectory, DEFAULT_CLUSTER, namedClusters } from "../../access/clusters.ts";
 import { DEFAULT_PORT } from "../../agent/config/address_choice.ts";
 import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import { readConfigPaths } from "../../agent/config/config_file.ts";
-import type { ConfigLayer } from "../../agent/config/config_layer.ts";
+import type { ConfigLayer, ConfigValues } from "../../agent/config/config_layer.ts";
+import { withPort } from "../../agent/invitation.ts";
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
 import { splitJoinAddress } from "../../base/host_port.ts";
@@ -27,6 +28,22 @@ export function portOf(address: string): number {
   return attempt(() => splitJoinAddress(address, DEFAULT_PORT).port) ?? DEFAULT_PORT;
 }
 
+/** Without a port, an address behind address translation would be advertised with the default port. */
+export function withAdvertisedPort(layer: ConfigLayer, port: number): ConfigLayer {
+  return layer.advertise ? { ...layer, advertise: withPort([layer.advertise], port)[0]! } : layer;
+}
+
+/**
+ * The port at which a running agent listens. It tells only the advertised one, and `advertise` can name another.
+ * @param advertised undefined if no agent runs.
+ */
+export function gossipPortOfAgent(
+  advertised: number | undefined,
+  { advertise, bind }: ConfigValues,
+): number | undefined {
+  return advertise !== "" && portOf(advertise) === advertised ? portOf(bind) : advertised;
+}
+
 /** Every host and every version must compute the same. */
 export function gossipPortOf(cluster: string): number {
   return GOSSIP_PORT_MIN + crc32(new TextEncoder().encode(cluster)) % RANGE;
@@ -48,7 +65,8 @@ export function choosePorts(
     throw new CommandFailure("-port must be between 1 and 65535");
   }
   const isNamed = cluster !== DEFAULT_CLUSTER;
-  const port = flagged ?? (isNamed ? invited ?? gossipPortOf(cluster) : undefined);
+  const usual = isNamed ? invited ?? gossipPortOf(cluster) : layer.bind === undefined ? invited : undefined;
+  const port = flagged ?? usual;
   const isOwnChoice = layer.bind !== undefined && /^(?:[^:]*|.*\]):\d+$/.test(layer.bind) &&
     flagged === undefined;
   if (layer.bind !== undefined && port !== undefined && !isOwnChoice && portOf(layer.bind) !== port) {
@@ -87,13 +105,14 @@ function reservedPorts(own: string, platform: Platform): Map<number, string> {
 }
 
 /**
- * The plain service is not checked, because its own agent has the ports after the installation.
+ * @param agentPort the gossip port of the cluster's own agent, if that runs, as it does after the installation.
  * @returns warnings for an agent with `-dir`, whose ports can also come from flags.
- * @throws {CommandFailure} if the gossip port of a named service is taken.
+ * @throws {CommandFailure} if the gossip port of a service is taken.
  */
 export async function checkPorts(
   { bind, rpcAddr }: AgentConfig,
   { cluster, config, user }: Places,
+  agentPort: number | undefined,
   platform: Platform,
 ): Promise<string[]> {
   const isTaken = await isBound(bind.host || "0.0.0.0", bind.port, platform);
@@ -108,7 +127,7 @@ export async function checkPorts(
         : [],
     ];
   }
-  if (cluster === DEFAULT_CLUSTER) return [];
+  if (bind.port === agentPort) return [];
   const owner = reservedPorts(cluster, platform).get(bind.port);
   if (!isTaken && owner === undefined) return [];
   const by = owner === undefined ? "another program" : `the cluster '${owner}'`;

@@ -39,22 +39,29 @@ export function keysInFiles(
   return { source: encryptKeyFile || "'encrypt_key'", fingerprints: [keyFingerprint(decodeGoBase64(key))] };
 }
 
+export interface RunningAgent {
+  /** Undefined if it has no key, and is alone. */
+  readonly keys: PresentKeys | undefined;
+  /** The gossip port that it advertises. */
+  readonly port: number | undefined;
+}
+
 /**
  * Asks the agent, which can have a key from a flag or a credential.
- * @returns undefined if no agent runs, or if it is alone and has no key.
+ * @returns undefined if no agent runs.
  * @throws {CommandFailure} if it has members and no key, or does not answer.
  */
-export async function keysOfAgent(
+export async function askAgent(
   context: CommandContext,
   agent: LocalAgent,
-): Promise<PresentKeys | undefined> {
+): Promise<RunningAgent | undefined> {
   const { address } = agent;
   const flag = address === DEFAULT_RPC_ADDRESS ? "" : ` -rpc-addr=${shellWord(address) ?? "ADDRESS"}`;
   let client: RpcClient | undefined;
   try {
     client = await connectToAgent(context, agent);
     await client.accepted;
-    return await askForKeys(client, `the agent at ${address}`, `run 'serf leave${flag}'`);
+    return await readAgent(client, `the agent at ${address}`, `run 'serf leave${flag}'`);
   } catch (error) {
     if (isAbsence(error)) return undefined;
     adviseOnToken(context, error);
@@ -67,16 +74,14 @@ export async function keysOfAgent(
   }
 }
 
-async function askForKeys(
-  client: RpcClient,
-  source: string,
-  leave: string,
-): Promise<PresentKeys | undefined> {
+async function readAgent(client: RpcClient, source: string, leave: string): Promise<RunningAgent> {
   const [stats, members] = await Promise.all([client.stats(), client.members()]);
+  const port = members.find(({ name }) => name === stats.get("agent")?.get("name"))?.port;
   if (stats.get("serf")?.get("encrypted") === "true") {
-    return { source, areInUse: true, fingerprints: await client.report().then(({ keys }) => keys, () => []) };
+    const fingerprints = await client.report().then(({ keys }) => keys, () => []);
+    return { keys: { source, areInUse: true, fingerprints }, port };
   }
-  if (members.filter(({ status }) => status !== "left").length <= 1) return undefined;
+  if (members.filter(({ status }) => status !== "left").length <= 1) return { keys: undefined, port };
   throw inOpenCluster(`${source} has other members`, leave);
 }
 

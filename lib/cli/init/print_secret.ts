@@ -9,6 +9,7 @@ import type { Platform } from "../../platform/platform.ts";
 import { chosenCluster } from "../chosen_agent.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
 import { orFailIfOlder } from "../newer_command.ts";
+import { readFormat } from "../output.ts";
 import { connectToStartingAgent, isAbsence, withClient } from "../rpc_options.ts";
 import { findOwnAddress } from "./own_address.ts";
 import { choosePlaces } from "./places.ts";
@@ -19,8 +20,11 @@ const FAILURE = "Error getting the secret";
 
 export async function printSecret(context: CommandContext<Platform>): Promise<number> {
   const { flags, platform } = context;
-  const print = (invitation: Invitation) =>
-    platform.ui.out(`${encodeSecret(withAddresses(invitation, flags.list("retry-join") ?? []))}\n`);
+  const isJson = readFormat(flags) === "json";
+  const print = (invitation: Invitation) => {
+    const secret = encodeSecret(withAddresses(invitation, flags.list("retry-join") ?? []));
+    platform.ui.out(`${isJson ? JSON.stringify({ secret, messages: [secret] }, null, 2) : secret}\n`);
+  };
   const directory = await directoryToRead(context);
   if (directory === undefined) {
     return await withClient(

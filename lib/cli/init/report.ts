@@ -1,26 +1,57 @@
 /** What `serf init` prints about the files that it has written. */
-import { DEFAULT_CLUSTER, DEFAULT_RPC_ADDRESS } from "../../access/clusters.ts";
+import { DEFAULT_CLUSTER, DEFAULT_RPC_ADDRESS, unitOf } from "../../access/clusters.ts";
+import { DEFAULT_PORT } from "../../agent/config/address_choice.ts";
 import type { Invitation } from "../../agent/invitation.ts";
 import { printableLine } from "../../base/printable.ts";
 import { shellWord } from "../../base/shell_command.ts";
-import type { Platform, Ui } from "../../platform/platform.ts";
+import type { Ui } from "../../platform/platform.ts";
+import type { CommandContext } from "../command.ts";
+import { readFormat } from "../output.ts";
 import type { OwnAddress } from "./own_address.ts";
 import type { Places } from "./places.ts";
 import { encodeSecret } from "./secret.ts";
 
+/** What `-format=json` tells about the agent, besides its unit. */
+interface Outcome {
+  /** True if a file was written. */
+  readonly changed: boolean;
+  /** True unless the running agent is known to use the files. */
+  readonly restart: boolean;
+}
+
 export class Report {
+  readonly isJson: boolean;
   readonly #ui: Ui;
   readonly #isWindows: boolean;
   readonly #places: Places;
+  /** The lines that {@linkcode end} prints as JSON. */
+  readonly #messages: string[] = [];
+  #secret: string | undefined = undefined;
 
-  constructor({ ui, runtime }: Platform, places: Places) {
+  constructor({ flags, platform: { ui, runtime } }: CommandContext, places: Places) {
+    this.isJson = readFormat(flags) === "json";
     this.#ui = ui;
     this.#isWindows = runtime.os === "windows";
     this.#places = places;
   }
 
   say(line: string): void {
-    this.#ui.out(`${printableLine(line)}\n`);
+    if (this.isJson) this.#messages.push(printableLine(line));
+    else this.#ui.out(`${printableLine(line)}\n`);
+  }
+
+  /** Prints the JSON, if the flag asks for it. install.sh reads it by lines, so each field and each message has its own. */
+  end(outcome: Outcome): void {
+    if (!this.isJson) return;
+    const { cluster, user } = this.#places;
+    const unit = user === undefined ? undefined : unitOf(cluster);
+    const result = { unit, ...outcome, secret: this.#secret, messages: this.#messages };
+    this.#ui.out(`${JSON.stringify(result, null, 2)}\n`);
+  }
+
+  /** Names the command that restarts the agent. A program that reads the JSON has the unit instead. */
+  restart(reason: string, command = this.#places.restartCommand): void {
+    if (!this.isJson || this.#places.user === undefined) this.say(`${reason}: ${command}`);
   }
 
   warn(text: string): void {
@@ -44,7 +75,7 @@ export class Report {
     this.say(`Commands need: ${this.#isWindows ? "set" : "export"} ${assignments}`);
   }
 
-  files({ address, others }: OwnAddress, isFirstHost: boolean): void {
+  files({ address, others }: OwnAddress, boundPort: number, isFirstHost: boolean): void {
     const { cluster, config, keyring, printCommand, startCommand, user } = this.#places;
     this.say(`Wrote ${config} and ${keyring}. This host is ${address.host}.`);
     if (others !== "") {
@@ -56,12 +87,15 @@ export class Report {
         `The cluster '${cluster}' uses the port ${address.port}. Open it for UDP and TCP between its members.`,
       );
       if (user !== undefined) this.say(`Commands need -cluster=${cluster}, or SERF_CLUSTER=${cluster}.`);
+    } else if (boundPort !== DEFAULT_PORT) {
+      this.say(`This host uses the port ${address.port}. Open it for UDP and TCP between the members.`);
     }
-    this.say(`Start the agent: ${startCommand}`);
+    this.restart("Start the agent", startCommand);
   }
 
   secret(invitation: Invitation): void {
     this.say(`On each further host, run \`${this.#places.joinCommand}\` and paste this secret:`);
-    this.say(encodeSecret(invitation));
+    this.#secret = encodeSecret(invitation);
+    this.say(this.#secret);
   }
 }

@@ -5,9 +5,9 @@
  * `serf2:` is the same for a cluster with `-access=group`. Version 1.3.0 refuses it, and so cannot set up an open host.
  *
  * `serf3:` is for a named cluster. Its list begins with `NAME, PORT, ACCESS`. Version 1.4.0 refuses it, and so cannot put the
- * plain service into that cluster.
+ * plain service into that cluster. With the name `default`, it carries a port other than 7946, which version 1.5.0 ignores.
  */
-import { isClusterName } from "../../access/clusters.ts";
+import { DEFAULT_CLUSTER, isClusterName } from "../../access/clusters.ts";
 import type { Invitation } from "../../agent/invitation.ts";
 import { attempt } from "../../base/attempt.ts";
 import { decodeGoBase64, encodeBase64 } from "../../base/go_base64.ts";
@@ -28,11 +28,13 @@ const WRAPPING = /\\+[nrt]?|[\s>]/g;
 export function encodeSecret(
   { key, profile, label, addresses, isRestricted, cluster, port }: Invitation,
 ): string {
-  const head = cluster === undefined ? [] : [cluster, `${port}`, isRestricted ? "group" : "open"];
+  const head = port === undefined
+    ? []
+    : [cluster ?? DEFAULT_CLUSTER, `${port}`, isRestricted ? "group" : "open"];
   const body = encodeBase64(
     new TextEncoder().encode(JSON.stringify([...head, key, profile, label, ...addresses])),
   );
-  const version = cluster !== undefined ? NAMED : isRestricted ? RESTRICTED : OPEN;
+  const version = port !== undefined ? NAMED : isRestricted ? RESTRICTED : OPEN;
   return `serf${version}:${body}:${checksumOf(version, body)}`;
 }
 
@@ -84,7 +86,11 @@ function decodeBody(version: string, body: string): Invitation | undefined {
 function decodeHead([cluster = "", portText, access]: readonly string[]): Partial<Invitation> | undefined {
   const port = Number(portText);
   if (!isClusterName(cluster) || !isPort(port)) return undefined;
-  return { cluster, port, ...access !== "open" && { isRestricted: true } };
+  return {
+    ...cluster !== DEFAULT_CLUSTER && { cluster },
+    port,
+    ...access !== "open" && { isRestricted: true },
+  };
 }
 
 /** Covers the digit of the later versions too, so that no slip opens a host. */

@@ -1,5 +1,6 @@
 /** Prepares a host for a new cluster, or for the cluster of a secret. Writes nothing until all checks have passed. */
 import { DEFAULT_CLUSTER, isClusterName, NAME_RULE, publishedAddress } from "../../access/clusters.ts";
+import { TOKEN_FILES } from "../../access/token_files.ts";
 import { DEFAULT_PORT } from "../../agent/config/address_choice.ts";
 import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import { readConfigPaths } from "../../agent/config/config_file.ts";
@@ -22,19 +23,20 @@ import type { Platform } from "../../platform/platform.ts";
 import { flaggedCluster } from "../chosen_agent.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
 import { newKey } from "../commands/keygen.ts";
+import { tryJoin } from "./join_trial.ts";
 import { accessFile, NewFiles } from "./new_files.ts";
-import { findOwnAddress } from "./own_address.ts";
+import { findOwnAddress, requireNoBridge } from "./own_address.ts";
 import { choosePlaces, type Places } from "./places.ts";
-import { checkPorts, choosePorts, portOf } from "./ports.ts";
+import { checkPorts, choosePorts, gossipPortOfAgent, portOf, withAdvertisedPort } from "./ports.ts";
 import {
+  askAgent,
   isPlainAgentOpen,
   keysInFiles,
-  keysOfAgent,
   type PresentKeys,
   requireNoCluster,
+  type RunningAgent,
 } from "./present_cluster.ts";
 import { Report } from "./report.ts";
-import { FAULTS, tryAddresses } from "./try_addresses.ts";
 
 /**
  * @param flagged the options that flags have set.
@@ -93,7 +95,7 @@ class SetUp {
     this.#files = context.platform.files;
     this.#places = places;
     this.#flagged = { ...flagged, ...places.cluster !== DEFAULT_CLUSTER && { cluster: places.cluster } };
-    this.#report = new Report(context.platform, places);
+    this.#report = new Report(context, places);
     this.#invitation = invitation;
   }
 
@@ -105,34 +107,51 @@ class SetUp {
     }
     const layer = facts === undefined ? {} : readConfigPaths([directory], this.#files, () => {});
     const present = mergeLayers(DEFAULTS, layer);
-    const keys = await this.#findKeys(present, layer);
-    if (keys !== undefined) return await this.#keep(keys, present);
-    requireNoCluster(present, this.#files);
-    this.#requireNoFile(this.#places.config, "gives the agent no key");
-    this.#requireNoFile(this.#places.keyring, "the configuration does not use it");
-    await this.#create(present, layer);
+    const inFiles = this.#keysInFiles(present);
+    const agent = inFiles === undefined ? await this.#askAgent(layer) : undefined;
+    const keys = inFiles ?? agent?.keys;
+    if (keys === undefined) {
+      await this.#create(present, layer, agent);
+      return this.#report.end({ changed: true, restart: true });
+    }
+    const changed = await this.#keep(keys, present);
+    if (!this.#report.isJson) return;
+    this.#report.end({ changed, restart: changed || !await this.#agentUses(keys, layer) });
   }
 
-  async #findKeys(present: ConfigValues, layer: ConfigLayer): Promise<PresentKeys | undefined> {
-    const { cluster, config, keyring, tokens, user } = this.#places;
-    const { flags, platform } = this.#context;
+  #keysInFiles(present: ConfigValues): PresentKeys | undefined {
+    const { config, keyring } = this.#places;
     // A purge of the package removes the keyring, and leaves the configuration.
     if (present.keyringFile === keyring && this.#files.stat(keyring) === undefined) {
       this.#requireNoFile(config, `${keyring} does not`);
     }
-    const keys = keysInFiles(present, this.#files);
-    if (keys !== undefined) return keys;
+    return keysInFiles(present, this.#files);
+  }
+
+  /** True if the running agent has these keys, and the tokens that the files ask for. In doubt, it is false. */
+  async #agentUses({ fingerprints, areInUse }: PresentKeys, layer: ConfigLayer): Promise<boolean> {
+    if (layer.tokenDir && this.#files.stat(`${layer.tokenDir}/${TOKEN_FILES[0].name}`) === undefined) {
+      return false;
+    }
+    if (areInUse) return true;
+    const agent = await this.#askAgent(layer).catch(() => undefined);
+    return agent?.keys?.fingerprints.includes(fingerprints[0]!) === true;
+  }
+
+  async #askAgent(layer: ConfigLayer): Promise<RunningAgent | undefined> {
+    const { cluster, tokens, user } = this.#places;
+    const { flags, platform } = this.#context;
     // No agent can have started with a directory that has no configuration.
     if (user === undefined && Object.keys(layer).length === 0) return undefined;
     // The default address is that of another cluster.
     const own = cluster === DEFAULT_CLUSTER
-      ? present.rpcAddr
+      ? mergeLayers(DEFAULTS, layer).rpcAddr
       : user
       ? publishedAddress(cluster, platform)
       : layer.rpcAddr;
     const address = flags.text("rpc-addr") ?? own;
     const host = user === undefined ? platform : withTokenDirectory(platform, tokens!);
-    return address === undefined ? undefined : await keysOfAgent(this.#context, { address, host });
+    return address === undefined ? undefined : await askAgent(this.#context, { address, host });
   }
 
   #requireNoFile(path: string, fault: string): void {
@@ -164,9 +183,9 @@ class SetUp {
     return [accessFile(access, tokens)];
   }
 
-  /** Changes nothing on a host that has a key, except who may use its agent. */
-  async #keep({ source, areInUse, fingerprints }: PresentKeys, present: ConfigValues): Promise<void> {
-    const { config, keyring, snapshot, restartCommand, printCommand } = this.#places;
+  /** Changes nothing on a host that has a key, except who may use its agent. @returns true if it has changed that. */
+  async #keep({ source, areInUse, fingerprints }: PresentKeys, present: ConfigValues): Promise<boolean> {
+    const { config, keyring, snapshot, printCommand } = this.#places;
     const invitation = this.#invitation;
     const wanted = invitation && attempt(() => keyFingerprint(decodeGoBase64(invitation.key)));
     if (invitation !== undefined && !fingerprints.includes(wanted ?? "")) {
@@ -179,7 +198,7 @@ class SetUp {
           `${present.snapshotPath || snapshot}*, and repeat this command`,
       );
     }
-    const differing = firstDifference(this.#flagged, present) ?? this.#otherAddresses(present);
+    const differing = this.#firstUnchanged(present);
     if (differing !== undefined) {
       this.#report.warn(`'${differing}' was not changed. Edit it in ${this.#places.directory}`);
     }
@@ -188,50 +207,56 @@ class SetUp {
       await this.#files.create(added);
       this.#report.access();
       this.#report.variables(present.rpcAddr, true);
-      this.#report.say(`This takes effect when the agent starts again: ${restartCommand}`);
+      this.#report.restart("This takes effect when the agent starts again");
       if (!invitation?.isRestricted) {
         this.#report.say(
           `Do the same on the other hosts. For new hosts, get a new secret with '${printCommand}' after the restart.`,
         );
       }
-      return;
+      return true;
     }
     this.#report.say(
       `This host has ${invitation === undefined ? "a" : "this"} key in ${source}. Nothing was changed.`,
     );
-    if (!areInUse) this.#report.say(`If the agent does not use it yet: ${restartCommand}`);
+    if (!areInUse) this.#report.restart("If the agent does not use it yet");
     if (invitation === undefined) this.#report.say(`'${printCommand}' prints the secret for further hosts.`);
+    return false;
   }
 
-  /** The key of the option that `-port` or `-retry-join` would change. */
-  #otherAddresses({ bind, retryJoin }: ConfigValues): string | undefined {
+  /** The key of the first option that the flags would change. */
+  #firstUnchanged(present: ConfigValues): string | undefined {
     const { flags } = this.#context;
+    const { bind, retryJoin } = present;
     const port = portOf(bind);
+    const differing = firstDifference(
+      withAdvertisedPort(this.#flagged, port),
+      withAdvertisedPort(present, port),
+    );
+    if (differing !== undefined) return differing;
     if ((flags.int("port") ?? port) !== port) return "bind";
     const isPresent = (address: string) => withPort(retryJoin, port, 0).includes(address);
     return withPort(flags.list("retry-join") ?? [], port, 0).every(isPresent) ? undefined : "retry_join";
   }
 
-  async #create(present: ConfigValues, layer: ConfigLayer): Promise<void> {
+  async #create(present: ConfigValues, layer: ConfigLayer, agent: RunningAgent | undefined): Promise<void> {
     const { platform } = this.#context;
     const places = this.#places;
     const invitation = this.#invitation;
+    requireNoCluster(present, this.#files);
+    this.#requireNoFile(places.config, "gives the agent no key");
+    this.#requireNoFile(places.keyring, "the configuration does not use it");
     const key = invitation?.key ?? newKey(platform.random);
-    const chosen = {
-      ...this.#flagged,
-      ...invitation && { profile: invitation.profile, label: invitation.label },
-      ...choosePorts(places, this.#context.flags.int("port"), invitation?.port, layer, platform),
-    };
-    this.#requireAgreement(chosen, layer);
+    const chosen = this.#chooseOptions(present, layer);
     const added = this.#accessFiles(present);
     const isRestricted = added.length > 0 || present.tokenDir !== "";
     const retryJoin = this.#addressesToJoin(portOf(chosen.bind ?? present.bind));
     const files = new NewFiles(key, { ...chosen, retryJoin }, present, places, platform);
     const { config, warnings } = await files.check();
     const own = await findOwnAddress(config, platform);
+    await requireNoBridge(config, own, platform);
     const faults = [
-      ...await checkPorts(config, places, platform),
-      ...invitation ? await this.#tryKey({ ...invitation, addresses: retryJoin }, config.bind.port) : [],
+      ...await checkPorts(config, places, gossipPortOfAgent(agent?.port, present), platform),
+      ...invitation ? await this.#tryKey({ ...invitation, addresses: retryJoin }, config) : [],
       ...await this.#otherClusters(present),
       ...isRestricted ? [] : this.#openAccess(config),
     ];
@@ -240,10 +265,25 @@ class SetUp {
     for (const text of faults) this.#report.warn(text);
     if (added.length > 0) this.#report.access();
     this.#report.variables(config.rpcAddr, added.length > 0);
-    this.#report.files(own, invitation === undefined);
+    this.#report.files(own, config.bind.port, invitation === undefined);
     if (invitation !== undefined) return;
     const made = { ...invitationTo(decodeGoBase64(key), [own.address], config), isRestricted };
     this.#report.secret(withAddresses(made, retryJoin));
+  }
+
+  /** The options that follow from the flags and the secret. */
+  #chooseOptions(present: ConfigValues, layer: ConfigLayer): ConfigLayer {
+    const { flags, platform } = this.#context;
+    const invitation = this.#invitation;
+    const chosen = {
+      ...this.#flagged,
+      ...invitation && { profile: invitation.profile, label: invitation.label },
+      ...choosePorts(this.#places, flags.int("port"), invitation?.port, layer, platform),
+    };
+    this.#requireAgreement(chosen, layer);
+    return layer.advertise === undefined
+      ? withAdvertisedPort(chosen, portOf(chosen.bind ?? present.bind))
+      : chosen;
   }
 
   /** Those of the flag and of the secret. @param ownPort the port of this host, which counts for an address without one. */
@@ -283,23 +323,11 @@ class SetUp {
     );
   }
 
-  /** @returns the warnings. @throws {CommandFailure} if no agent accepts the key, and one has another. */
-  async #tryKey(invitation: Invitation, port: number): Promise<string[]> {
-    const trials = await tryAddresses(invitation, this.#context.platform, port);
-    const warnings = trials.flatMap(({ address, fault }) => fault === undefined ? [] : `${address} ${fault}`);
-    const accepting = trials.find(({ fault }) => fault === undefined);
-    if (accepting !== undefined) {
-      this.#report.say(`The member at ${accepting.address} accepts the key.`);
-      return warnings;
-    }
-    const refusing = trials.find(({ fault }) => fault === FAULTS.otherKey);
-    if (refusing === undefined) {
-      return [...warnings, "No member has accepted the key. The agent will keep trying to join"];
-    }
-    throw new CommandFailure(
-      `The agent at ${refusing.address} has another key, so the key of the secret was probably replaced. ` +
-        `Get the present secret with '${this.#places.printCommand}' on a member`,
-    );
+  /** @returns the warnings. @throws {CommandFailure} */
+  async #tryKey(invitation: Invitation, config: AgentConfig): Promise<readonly string[]> {
+    const { accepting, warnings } = await tryJoin(invitation, config, this.#places, this.#context.platform);
+    if (accepting !== undefined) this.#report.say(`The member at ${accepting} accepts the key.`);
+    return warnings;
   }
 
   #openAccess({ access, rpcAddr }: AgentConfig): string[] {

@@ -18,6 +18,15 @@ export function vanishedServices({ reports }: ReportIndex): Remark[] {
   return sharedRemarks("service-vanished", remarks);
 }
 
+/** The host's own containers can be the intended members. */
+export function advertisedBridge({ self: { name, address, advertisedBridge } }: ReportIndex): Remark[] {
+  if (advertisedBridge === undefined) return [];
+  const text =
+    `${name} is alone, and advertises ${address} on ${advertisedBridge}, a bridge for containers. ` +
+    "If other hosts are to join, set 'advertise' to an address that they reach, restart the agent, and give them that address.";
+  return [{ code: "bridge-advertised", text, members: [name] }];
+}
+
 export function configWarnings({ reports }: ReportIndex): Remark[] {
   const remarks = reports.flatMap(({ name: member, configWarnings = [] }) =>
     configWarnings.map(({ place, text }) => ({

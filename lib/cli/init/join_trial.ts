@@ -1,0 +1,70 @@
+/** Judges whether a host can join with a secret. */
+import { isWildcard } from "../../agent/config/address_choice.ts";
+import type { AgentConfig } from "../../agent/config/agent_config.ts";
+import type { Invitation } from "../../agent/invitation.ts";
+import { literalJoinAddress } from "../../agent/resolver.ts";
+import { type Address, parseIp, sameIp } from "../../base/address.ts";
+import { isLoopback } from "../../base/special_addresses.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { CommandFailure } from "../command.ts";
+import type { Places } from "./places.ts";
+import { FAULTS, tryAddresses } from "./try_addresses.ts";
+
+export interface JoinTrial {
+  /** The address of a member that has the key. */
+  readonly accepting: string | undefined;
+  readonly warnings: readonly string[];
+}
+
+/**
+ * @param config the configuration that the agent would have.
+ * @throws {CommandFailure} if no agent accepts the key, and one has another, or all addresses lead to this host.
+ */
+export async function tryJoin(
+  invitation: Invitation,
+  config: AgentConfig,
+  places: Places,
+  platform: Platform,
+): Promise<JoinTrial> {
+  const trials = await tryAddresses(invitation, platform, config.bind.port);
+  const warnings = trials.flatMap(({ address, fault }) => fault === undefined ? [] : `${address} ${fault}`);
+  const accepting = trials.find(({ fault }) => fault === undefined)?.address;
+  if (accepting !== undefined) return { accepting, warnings };
+  if (wouldJoinItself(config, places, platform)) {
+    throw new CommandFailure(
+      `The secret has only addresses of this host (${
+        invitation.addresses.join(", ")
+      }), so the agent would join ` +
+        `itself. On a member, set 'advertise' to an address that this host reaches, restart the agent, and get a new ` +
+        `secret with '${places.printCommand}'`,
+    );
+  }
+  const refusing = trials.find(({ fault }) => fault === FAULTS.otherKey);
+  if (refusing !== undefined) {
+    throw new CommandFailure(
+      `The agent at ${refusing.address} has another key, so the key of the secret was probably replaced. ` +
+        `Get the present secret with '${places.printCommand}' on a member`,
+    );
+  }
+  return {
+    accepting,
+    warnings: [...warnings, "No member has accepted the key. The agent will keep trying to join"],
+  };
+}
+
+/** A DNS name never counts as this host's, because it can lead to other members later. */
+function wouldJoinItself(config: AgentConfig, { user }: Places, platform: Platform): boolean {
+  const { bind, retryJoin, startJoin, joinCommand, discover } = config;
+  if (joinCommand.length > 0 || discover.length > 0) return false;
+  // With -dir, another port can be that of a further agent on this host, which has not started yet.
+  const isOwnPort = ({ port }: Address) => user !== undefined || port === bind.port;
+  return [...retryJoin, ...startJoin].every((text) => {
+    const address = literalJoinAddress(text, bind.port);
+    return address !== undefined && isOwnPort(address) && listensAt(address.ip, bind.host, platform);
+  });
+}
+
+function listensAt(ip: Uint8Array, boundHost: string, platform: Platform): boolean {
+  if (!isWildcard(boundHost)) return sameIp(ip, parseIp(boundHost)!);
+  return isLoopback(ip) || platform.interfaces().some(({ host }) => sameIp(ip, parseIp(host)!));
+}

@@ -1,0 +1,183 @@
+/** `serf init` on hosts with Docker, with a taken port, and when it is repeated. */
+import { runCli } from "../../../../lib/cli/all_commands.ts";
+import { decodeSecret, encodeSecret } from "../../../../lib/cli/init/secret.ts";
+import { ListenError, TransportError } from "../../../../lib/base/errors.ts";
+import { keyFingerprint } from "../../../../lib/agent/diagnosis/key_fingerprint.ts";
+import { decodeGoBase64 } from "../../../../lib/base/go_base64.ts";
+import { deepEqual, equal, match } from "../../../support/assert.ts";
+import { FakePlatform } from "../../agent/fake_platform.ts";
+import { FakeAgent } from "../fake_agent.ts";
+
+const KEY = btoa("sixteen bytes ok");
+const CONFIG = "/etc/serf/cluster.json";
+const PRIVATE = { eth0: "10.0.0.2/24" };
+const RENTED = { eth0: "203.0.113.5/24", docker0: "172.17.0.1/16" };
+
+/** A host with the package, whose default route is on eth0. */
+class Host extends FakePlatform {
+  /** The agent of the service, if it runs. */
+  agent;
+  takenPorts = [];
+
+  constructor(addresses, files = {}) {
+    const interfaces = Object.entries(addresses).map(([interfaceName, cidr]) => {
+      const [host, length] = cidr.split("/");
+      return { interfaceName, host, prefixLength: Number(length) };
+    });
+    super({ interfaces, defaultInterface: "eth0", files: { "/etc/passwd": "_serf:x:99:99:::\n", ...files } });
+  }
+
+  dialStream = (host, port) =>
+    port === 7373 && this.agent ? this.agent.fake.dialStream(host, port) : Promise.reject(
+      new TransportError("refused", `dial tcp ${host}:${port}: connect: connection refused`),
+    );
+
+  bindService = (_host, port) =>
+    Promise.reject(
+      this.takenPorts.includes(port)
+        ? new ListenError("tcp", true, "bind: address already in use")
+        : new Error("this world has no sockets"),
+    );
+
+  /** Starts the agent on the default port. */
+  runAgent(key) {
+    const member = { Name: "host", Addr: Uint8Array.of(10, 0, 0, 2), Port: 7946, Status: "alive", Tags: {} };
+    const bodies = {
+      stats: { agent: { name: "host" }, serf: { encrypted: String(key !== undefined) } },
+      members: { Members: [member] },
+      report: { Report: JSON.stringify({ keys: key && [keyFingerprint(decodeGoBase64(key))] }) },
+    };
+    this.agent = new FakeAgent(({ command }) => ({ body: bodies[command] }));
+    this.takenPorts.push(7946);
+  }
+
+  async init(...flags) {
+    this.output = this.errors = "";
+    equal(await runCli(["init", ...flags], this), 0, this.output + this.errors);
+    return this.output;
+  }
+
+  async refuses(flags, text) {
+    this.output = this.errors = "";
+    equal(await runCli(["init", ...flags], this), 1, this.output);
+    match(this.output + this.errors, text);
+    deepEqual(this.files.writes, []);
+  }
+
+  /** @returns the flag that joins with this secret. */
+  join(secret) {
+    this.files.set("/secret", secret);
+    return "-join=/secret";
+  }
+
+  get config() {
+    return JSON.parse(this.files.readText(CONFIG));
+  }
+}
+
+function secretOf(...addresses) {
+  return encodeSecret({ key: KEY, profile: "lan", label: "", addresses });
+}
+
+Deno.test("init takes no address of a bridge for containers, and names the one to advertise", async () => {
+  for (const bridge of ["docker0", "docker_gwbridge", "br-0123456789ab", "podman0", "lxdbr0", "cni0"]) {
+    const host = new Host({ eth0: RENTED.eth0, [bridge]: RENTED.docker0 });
+    const text = new RegExp(
+      `^This host needs -advertise, .* ${bridge}, .* use -advertise=203.0.113.5, .*\n$`,
+    );
+    await host.refuses([], text);
+    await host.refuses([host.join(secretOf("203.0.113.4:7946"))], text);
+    deepEqual(decodeSecret(await host.init("-advertise=203.0.113.5")).addresses, ["203.0.113.5:7946"]);
+  }
+  // The agent prefers the larger network.
+  await new Host({ ...RENTED, eth1: "10.0.0.2/32" }).refuses([], /use -advertise=10\.0\.0\.2\n$/);
+});
+
+Deno.test("init takes the host's own bridge, and one for containers if it is told to", async () => {
+  match(await new Host({ eth0: RENTED.eth0, br0: "10.0.0.2/24" }).init(), /This host is 10\.0\.0\.2/);
+  match(await new Host({ ...RENTED, ...PRIVATE }).init(), /This host is 10\.0\.0\.2/);
+  match(await new Host(RENTED).init("-advertise=172.17.0.1"), /This host is 172\.17\.0\.1/);
+  match(
+    await new Host(RENTED, { "/etc/serf/a.json": '{"interface": "docker0"}' }).init(),
+    /is 172\.17\.0\.1/,
+  );
+});
+
+Deno.test("init -join fails if the secret has only addresses of this host", async () => {
+  for (const addresses of [["172.17.0.1:7946"], ["127.0.0.1:7946"], ["172.17.0.1:7946", "10.0.0.2:7946"]]) {
+    for (const flags of [[], ["-dir=/d"], ["-port=8000"]]) {
+      const host = new Host({ ...RENTED, ...PRIVATE });
+      await host.refuses(
+        [host.join(secretOf(...addresses)), ...flags],
+        /^The secret has only addresses of this/,
+      );
+    }
+  }
+});
+
+Deno.test("init -join takes an address of this host from its own secret, or beside another way to join", async () => {
+  const first = new Host(PRIVATE);
+  const secret = await first.init();
+  match(await first.init(first.join(secret)), /^This host has this key/);
+  match(await first.init(first.join(secret), "-dir=/d", "-port=8000"), /^Wrote/);
+  const others = [[secretOf("10.0.0.2:7946", "10.0.0.3:7946")], [secret, "-retry-join=seeds.example"]];
+  for (const [text, ...flags] of others) {
+    const host = new Host(PRIVATE);
+    match(await host.init(host.join(text), ...flags), /^Wrote/);
+  }
+});
+
+Deno.test("init fails if a program other than the service's agent has the gossip port", async () => {
+  const host = new Host(PRIVATE);
+  host.takenPorts = [7946, 8000];
+  await host.refuses([], /^The port 7946 is taken by another program\. Choose another one with -port\n$/);
+  await host.refuses([host.join(secretOf("10.0.0.1:7946"))], /^The port 7946 is taken/);
+  host.runAgent();
+  await host.refuses(["-port=8000"], /^The port 8000 is taken/);
+  match(await host.init(), /^Wrote/);
+});
+
+Deno.test("the secret carries a port other than 7946 to the next host", async () => {
+  const first = new Host(PRIVATE);
+  const secret = await first.init("-port=8000", "-access=group");
+  match(secret, /^This host uses the port 8000\./m);
+  deepEqual(decodeSecret(await first.init("-dir=/etc/serf", "-print")), decodeSecret(secret));
+
+  const next = new Host({ eth0: "10.0.0.3/24" });
+  next.takenPorts = [7946];
+  const flags = [next.join(secret), "-advertise=203.0.113.7"];
+  await next.init(...flags);
+  const { bind, advertise, retry_join, cluster } = next.config;
+  deepEqual(
+    [bind, advertise, retry_join, cluster],
+    ["0.0.0.0:8000", "203.0.113.7:8000", ["10.0.0.2:8000"], undefined],
+  );
+  match(next.output, /^Wrote \/etc\/serf\/access\.json/);
+  await next.init(...flags);
+  equal(next.errors, "", "a repeat has nothing to warn of");
+
+  const own = new Host({ eth0: "10.0.0.4/24" }, { "/etc/serf/a.json": '{"bind": "10.0.0.4"}' });
+  await own.init(own.join(secret));
+  equal(own.config.bind, undefined);
+});
+
+Deno.test("init -format=json names the unit, and asks for a restart until the agent uses the files", async () => {
+  const host = new Host(PRIVATE);
+  const outcome = async (...flags) => {
+    const { unit, changed, restart } = JSON.parse(await host.init("-format=json", ...flags));
+    return [unit, changed, restart];
+  };
+  host.runAgent();
+  deepEqual(await outcome(), ["serf", true, true]);
+  const { secret, messages } = JSON.parse(host.output);
+  equal(messages.at(-1), secret);
+  deepEqual(await outcome(), ["serf", false, true]);
+  host.runAgent(KEY);
+  deepEqual(await outcome(), ["serf", false, true]);
+  host.runAgent(decodeSecret(secret).key);
+  deepEqual(await outcome(), ["serf", false, false]);
+  deepEqual(await outcome("-access=group"), ["serf", true, true]);
+  deepEqual(await outcome("-access=group"), ["serf", false, true]);
+  deepEqual(await outcome("-cluster=cache"), ["serf@cache", true, true]);
+  deepEqual(await outcome("-dir=/d"), [undefined, true, true]);
+});
