@@ -1,4 +1,10 @@
-/** Builds the parts of deployments for an agent, and connects them. architecture.md has the way of a deployment. */
+/**
+ * Builds the deployments of an agent, and connects their parts. architecture.md follows a deployment through them.
+ *
+ * Each folder imports only those before it. The named file says what its folder does: model/revision.ts,
+ * peers/cluster.ts, retained/retained_values.ts, records/record.ts, leases/lease.ts, files/host_files.ts, host/host.ts,
+ * leader/leader.ts, status/survey.ts.
+ */
 import { errorText } from "../base/error_text.ts";
 import { SizeLimitError } from "../base/errors.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
@@ -14,35 +20,35 @@ import type { UserEvent } from "../serf/events.ts";
 import type { Serf } from "../serf/serf.ts";
 import type { HostServices } from "../services/host_services.ts";
 import type { ExtraFile } from "../support/extra_file.ts";
-import { EventOrder, newId } from "./peers/cluster.ts";
 import { HostFiles } from "./files/host_files.ts";
-import type { FileSupport } from "./files/opening.ts";
+import type { FileSupport } from "./files/open_store.ts";
 import { Deployer } from "./host/deployer.ts";
-import { Explanations } from "./host/explanations.ts";
-import { HeardRollouts } from "./records/heard_rollouts.ts";
+import type { Host } from "./host/host.ts";
 import { HostState } from "./host/host_state.ts";
-import { PostRunMonitor } from "./host/post_run_monitor.ts";
+import { RolloutTarget } from "./host/target.ts";
+import { Leader, type RolloutHistory } from "./leader/leader.ts";
+import type { LeaderContext } from "./leader/leader_context.ts";
+import type { Rollout } from "./leader/rollout.ts";
 import { GrantedLeases } from "./leases/granted_leases.ts";
+import type { RetainedEntry } from "./model/entry.ts";
+import type { RollbackRequest, RolloutRequest } from "./model/request.ts";
+import { type Cluster, EventOrder } from "./peers/cluster.ts";
+import { PeerCalls } from "./peers/peer_calls.ts";
 import { newestRevision } from "./records/handler_cursors.ts";
+import { HeardRollouts } from "./records/heard_rollouts.ts";
 import { mergeOlderState, noteOf } from "./records/older_agents.ts";
 import { awayTimes, type NameRecord } from "./records/record.ts";
 import { Records, type RecordStorage } from "./records/records.ts";
-import { whenSpare } from "./leases/catch_up_turn.ts";
-import { RolloutTarget } from "./host/target.ts";
-import { Leader, type RolloutHistory } from "./leader/leader.ts";
-import { PeerCalls } from "./peers/peer_calls.ts";
-import type { Entry } from "./model/entry.ts";
 import { checkDeployable, RetainedValues } from "./retained/retained_values.ts";
-import type { RollbackRequest, RolloutRequest } from "./model/request.ts";
-import type { Rollout } from "./leader/rollout.ts";
 import type { Survey } from "./status/survey.ts";
-import { answerSurveys } from "./status/survey_answers.ts";
+import { SurveyAnswers } from "./status/survey_answers.ts";
 
 /** The maximum burst and rate of log lines. Other members cause them. */
 const LINES_BURST = 600;
 const LINES_PER_SECOND = 1;
 
-export interface DeploymentParts {
+/** What an agent gives its deployments. */
+export interface DeploymentsOptions {
   readonly serf: Serf;
   readonly handlers: EventHandlers;
   readonly services: HostServices;
@@ -52,7 +58,7 @@ export interface DeploymentParts {
   /** Both are undefined without a snapshot. */
   readonly retainedStorage: Storage | undefined;
   readonly recordStorage: RecordStorage | undefined;
-  /** Deployments close it. */
+  /** `Deployments.stop` closes it. */
   readonly extras: ExtraFile;
   readonly fileSupport: FileSupport;
   /** Why the agent would not start again; "" if it would. */
@@ -63,10 +69,10 @@ export class Deployments implements RunGate {
   readonly retained: RetainedValues;
   readonly files: HostFiles;
   /** Asks the other members. It is loaded on demand. */
-  readonly survey: () => Promise<Pick<Survey, keyof Survey>>;
-  readonly #parts: DeploymentParts;
+  readonly survey: () => Promise<Survey>;
+  readonly #options: DeploymentsOptions;
   readonly #logger: Logger;
-  readonly #order: EventOrder;
+  readonly #cluster: Cluster;
   readonly #records: Records;
   readonly #state: HostState;
   readonly #deployer: Deployer;
@@ -74,72 +80,46 @@ export class Deployments implements RunGate {
   readonly #leader: Leader;
 
   /** Create it before the handlers restore their events, and before the first result of a check. */
-  constructor(parts: DeploymentParts) {
-    const { serf, handlers, services, platform, extras, startFault } = parts;
-    const { clock, random } = platform;
+  constructor(options: DeploymentsOptions) {
+    const { serf, platform: { clock, random }, extras } = options;
     const calls = new PeerCalls(serf, clock);
-    const order = new EventOrder(serf);
-    const logger = new LogLimiter(clock, parts.logger, LINES_BURST, LINES_PER_SECOND);
-    const onValues = (entries: readonly Entry[]) => this.#onValues(entries);
-    const retained = new RetainedValues(serf, calls, platform, parts.logger, parts.retainedStorage, onValues);
-    this.#parts = parts;
-    this.#logger = logger;
-    this.#order = order;
-    this.retained = retained;
+    const cluster: Cluster = { roster: serf, calls, order: new EventOrder(serf), clock, random };
+
+    this.#options = options;
+    this.#cluster = cluster;
+    this.#logger = new LogLimiter(clock, options.logger, LINES_BURST, LINES_PER_SECOND);
+    this.retained = this.#openRetained();
     this.#records = this.#openRecords();
-    this.#leases = new GrantedLeases({ clock, calls, roster: serf });
-    const files = new HostFiles({
-      ...parts.fileSupport,
-      serf,
-      calls,
-      extras,
-      retained,
-      logger,
-      records: this.#records,
-      handlersOf: (name) => this.#state.handlersOf(name),
-      onChanged: () => this.#deployer.review(),
-    });
-    this.files = files;
-    // Each part declares which of these it uses.
-    const cluster = { roster: serf, calls, order, clock, random, retained, files, leases: this.#leases };
-    const host = { ...cluster, handlers, services, records: this.#records };
-    const state = new HostState(host);
-    this.#state = state;
+    this.#leases = new GrantedLeases(cluster);
+    this.files = this.#openFiles();
+
+    const host = this.#createHost();
+    this.#state = new HostState(cluster, host);
     this.#mergeOlderState();
+    // The deployer changes the records of the runs that it continues, so their times are read before it is created.
     const awayMs = awayTimes(this.#records.all, clock.wallMs());
     const heard = new HeardRollouts(clock, extras);
-    const explanations = new Explanations(clock, services);
-    const runs = {
-      ...host,
-      state,
-      heard,
-      explanations,
-      monitor: new PostRunMonitor({ ...host, state, explanations }),
+    this.#deployer = new Deployer(cluster, host, this.#state);
+
+    const context: LeaderContext = {
+      cluster,
+      retained: this.retained,
+      files: this.files,
+      leases: this.#leases,
+      records: this.#records,
+      extras,
+      awayMs,
     };
-    this.#deployer = new Deployer({
-      ...runs,
-      platform,
-      logger,
-      startFault,
-      senderOf: (event) => sourceOf(serf, event) ?? "",
-      whenSpare: (...request) => whenSpare(cluster, ...request),
-    });
-    const save = (text: string) => this.#records.saveLeading(text);
-    this.#leader = new Leader(
-      { ...cluster, save, extras, awayMs },
-      parts.logger,
-      parts.history,
-      this.#records.leading,
-    );
-    new RolloutTarget({ ...runs, deployer: this.#deployer, process: newId(random) }).serve();
-    answerSurveys(calls, { ...runs, leader: this.#leader });
+    this.#leader = new Leader(context, options.logger, options.history);
+    new RolloutTarget(cluster, host, this.#state, this.#deployer, this.#leases, heard).serve();
+    new SurveyAnswers(cluster, host, this.#state, this.#leader, this.#leases, heard).serve();
     this.survey = once(async () =>
-      new (await import("./status/survey.ts")).Survey({ ...cluster, table: retained.table })
+      new (await import("./status/survey.ts")).Survey(cluster, this.retained.table, this.#leases)
     );
     this.#warnOfHandlers();
   }
 
-  /** For the report of the agent. */
+  /** The part of the agent's report that is about deployments. */
   report(): DeploymentReport {
     const { failures, versions, unhandled, undeployed } = this.#state;
     const restarting = this.#leases.running.flatMap(({ name, restarting }) =>
@@ -159,16 +139,19 @@ export class Deployments implements RunGate {
   /** Asks the members, and starts nothing. @throws {Error} for an invalid request. */
   async plan(request: RolloutRequest): Promise<Rollout> {
     const { name, payload, retain } = request;
-    checkDeployable(this.#parts.serf, name);
+    checkDeployable(this.#options.serf, name);
     this.#checkSize(name, payload);
     if (retain) this.retained.checkRoom(name);
     return await this.#leader.plan(request);
   }
 
-  /** Stops the roll-outs of the name, unless it is a dry run, and then plans the way back. @throws like {@linkcode plan}. */
+  /**
+   * Stops the roll-outs of the name, unless it is a dry run, and then plans the rollback.
+   * @throws like {@linkcode plan}.
+   */
   async planRollback(request: RollbackRequest): Promise<Rollout> {
     const { name, dryRun, user = "" } = request;
-    checkDeployable(this.#parts.serf, name);
+    checkDeployable(this.#options.serf, name);
     const { leaders = [] } = dryRun ? {} : await (await this.survey()).stop(name, false, user);
     return await this.#leader.planRollback(request).catch((cause) => {
       throw leaders.length === 0
@@ -201,7 +184,7 @@ export class Deployments implements RunGate {
 
   /** An operator ends the drains of these services. */
   onUndrain(targets: readonly string[]): void {
-    this.#deployer.release(targets);
+    this.#deployer.endHolds(targets);
   }
 
   stop(): void {
@@ -209,12 +192,12 @@ export class Deployments implements RunGate {
     this.#deployer.close();
     this.#records.close();
     this.retained.close();
-    this.#parts.extras.close();
+    this.#options.extras.close();
   }
 
   #checkSize(name: string, payload: Uint8Array | null): void {
     try {
-      this.#parts.serf.checkEventSize(name, payload);
+      this.#options.serf.checkEventSize(name, payload);
     } catch (error) {
       if (!(error instanceof SizeLimitError)) throw error;
       throw new SizeLimitError(
@@ -223,8 +206,14 @@ export class Deployments implements RunGate {
     }
   }
 
+  #openRetained(): RetainedValues {
+    const { serf, platform, logger, retainedStorage } = this.#options;
+    const onValues = (entries: readonly RetainedEntry[]) => this.#onValues(entries);
+    return new RetainedValues(serf, this.#cluster.calls, platform, logger, retainedStorage, onValues);
+  }
+
   #openRecords(): Records {
-    const { serf, platform: { clock }, logger, extras, recordStorage } = this.#parts;
+    const { serf, platform: { clock }, logger, extras, recordStorage } = this.#options;
     const isKept = (name: string) => this.retained.table.valueOf(name) !== undefined;
     const onChanged = (record: NameRecord) => this.#onRecord(record);
     return new Records(
@@ -233,9 +222,40 @@ export class Deployments implements RunGate {
     );
   }
 
+  #openFiles(): HostFiles {
+    const { serf, extras, fileSupport } = this.#options;
+    return new HostFiles({
+      cluster: this.#cluster,
+      support: fileSupport,
+      serf,
+      extras,
+      records: this.#records,
+      retained: this.retained,
+      logger: this.#logger,
+      handlersOf: (name) => this.#state.handlersOf(name),
+      onChanged: () => this.#deployer.review(),
+    });
+  }
+
+  #createHost(): Host {
+    const { serf, handlers, services, platform, startFault } = this.#options;
+    return {
+      handlers,
+      services,
+      records: this.#records,
+      retained: this.retained,
+      files: this.files,
+      clock: platform.clock,
+      platform,
+      logger: this.#logger,
+      senderOf: (event) => sourceOf(serf, event) ?? "",
+      startFault,
+    };
+  }
+
   /** Reads what older agents have run on this host, and keeps their notes up to date. See older_agents.ts. */
   #mergeOlderState(): void {
-    const { serf, handlers: { notes }, platform: { clock } } = this.#parts;
+    const { serf, handlers: { notes }, platform: { clock } } = this.#options;
     mergeOlderState(this.#records, {
       notes: notes?.restored ?? [],
       delivered: serf.events.newestDelivered,
@@ -247,18 +267,20 @@ export class Deployments implements RunGate {
     for (const record of this.#records.all) this.#onRecord(record);
   }
 
-  /** After each change of a record: writes its note for older agents, and lets later events come after its marks. */
+  /** After each change of a record: writes its note for older agents, and lets later events come after its cursors. */
   #onRecord(record: NameRecord): void {
     const note = noteOf(record);
-    if (note !== undefined) this.#parts.handlers.notes?.append(note);
-    this.#order.hear(record.name, newestRevision(record)?.stamp);
+    if (note !== undefined) this.#options.handlers.notes?.append(note);
+    this.#cluster.order.observeStamp(record.name, newestRevision(record)?.stamp);
   }
 
   /** Warns of new values that are older than what this host has run, and starts the catch-ups that are due. */
-  #onValues(entries: readonly Entry[]): void {
-    for (const { name, place, from, isDeleted } of entries) {
+  #onValues(entries: readonly RetainedEntry[]): void {
+    for (const { name, place: revision, from, isDeleted } of entries) {
       const last = newestRevision(this.#records.of(name));
-      if (isDeleted || !last || !isNewer(last, place) || this.#state.retainedHandlersOf(name).length === 0) {
+      if (
+        isDeleted || !last || !isNewer(last, revision) || this.#state.retainedHandlersOf(name).length === 0
+      ) {
         continue;
       }
       const advice = "If it is the newer one, check the clocks, and use 'serf rollout'";
@@ -270,8 +292,8 @@ export class Deployments implements RunGate {
   }
 
   #warnOfHandlers(): void {
-    this.files.warnIfOpen(this.#parts.handlers.configured);
-    if (this.#records.isSaved || !this.#parts.handlers.configured.some(({ retained }) => retained)) return;
+    this.files.warnIfOpen(this.#options.handlers.configured);
+    if (this.#records.isSaved || !this.#options.handlers.configured.some(({ retained }) => retained)) return;
     this.#warn(
       "No handler catches up with retained events, because their runs cannot be saved. Restart with a snapshot",
     );

@@ -4,7 +4,7 @@
  *
  * - A layer imports only the layers below it, and no imports are circular.
  * - The folders import each other in one direction: `tests`, `scripts`, `lab`, `lib`.
- * - So do the folders of `lib/memberlist`.
+ * - So do the folders of `lib/memberlist` and of `lib/deploy`.
  * - The core is synchronous. It gets the time and random numbers only from `Clock` and `Random`. It calls no functions
  *   of Deno.
  * - Files are short.
@@ -47,14 +47,17 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 const FOLDERS = ["lib", "lab", "scripts", "tests"];
 
 /**
- * The folders and the other files of `lib/memberlist`. Each may import those before it, but none after it. So the files
- * that all folders share cannot hide a circle.
+ * The layers whose folders have an order, with these folders and their other files. Each may import those before it, but
+ * none after it, not even types. The files are listed too, so that one that all folders share cannot hide a circle.
  */
 // deno-fmt-ignore
-const MEMBERLIST = [
-  "formulas.ts", "counters.ts", "state", "options.ts", "messages", "delegate.ts", "engine.ts", "network", "ping",
-  "membership", "gossip", "detector", "push_pull", "repair", "diagnosis", "inbound", "memberlist.ts",
-];
+const ORDER_IN_LAYER: Readonly<Record<string, readonly string[]>> = {
+  memberlist: [
+    "formulas.ts", "counters.ts", "state", "options.ts", "messages", "delegate.ts", "engine.ts", "network", "ping",
+    "membership", "gossip", "detector", "push_pull", "repair", "diagnosis", "inbound", "memberlist.ts",
+  ],
+  deploy: ["model", "peers", "retained", "records", "leases", "files", "host", "leader", "status", "deployments.ts"],
+};
 
 /** The only file of `lib/platform` that the layers above the core may import. */
 const PLATFORM_TYPES = "lib/platform/platform.ts";
@@ -163,13 +166,15 @@ function checkDirection(file: string, targets: readonly string[]): string[] {
     .map((target) => `${file}:1: ${FOLDERS[rank(file)]} must not import ${target}`);
 }
 
-/** Finds the imports that go against the order of {@linkcode MEMBERLIST}. */
-function checkMemberlist(file: string, targets: readonly string[]): string[] {
-  const rank = (path: string) => MEMBERLIST.indexOf(path.split("/")[2]!);
-  if (layerOf(file) !== "memberlist") return [];
-  if (rank(file) < 0) return [`${file}:1: give it a place in MEMBERLIST of scripts/check/layers.ts`];
-  return targets.filter((target) => layerOf(target) === "memberlist" && rank(target) > rank(file))
-    .map((target) => `${file}:1: ${MEMBERLIST[rank(file)]} must not import ${target}`);
+/** Finds the imports that go against {@linkcode ORDER_IN_LAYER}. */
+function checkOrderInLayer(file: string, targets: readonly string[]): string[] {
+  const layer = layerOf(file);
+  const order = layer === undefined ? undefined : ORDER_IN_LAYER[layer];
+  if (order === undefined) return [];
+  const rank = (path: string) => order.indexOf(path.split("/")[2]!);
+  if (rank(file) < 0) return [`${file}:1: add it to ORDER_IN_LAYER of scripts/check/layers.ts`];
+  return targets.filter((target) => layerOf(target) === layer && rank(target) > rank(file))
+    .map((target) => `${file}:1: ${order[rank(file)]} must not import ${target}`);
 }
 
 /** All files that `file` imports, statically or dynamically, or starts as a worker. */
@@ -228,7 +233,7 @@ for (const folder of FOLDERS.slice(0, -1)) {
     const targets = importsOf(file, source);
     imports.set(file, targets);
     violations.push(...checkFile(file, source), ...checkDirection(file, targets));
-    violations.push(...checkMemberlist(file, targets));
+    violations.push(...checkOrderInLayer(file, targets));
   }
 }
 violations.push(...findCircularImports(imports));

@@ -1,8 +1,8 @@
 /** The flags of `serf rollout` and `serf rollback`, from the table of options. */
 import { formatGoDuration } from "../../base/go_duration.ts";
-import { releaseOf } from "../../deploy/model/capability.ts";
+import { firstAgentVersionWith } from "../../deploy/model/capability.ts";
 import { flagOf, type Option, OPTIONS, type SentOptions } from "../../deploy/model/options.ts";
-import type { PacedRequest } from "../../deploy/model/request.ts";
+import type { CommonRequest } from "../../deploy/model/request.ts";
 import { type CommandContext, CommandFailure } from "../command.ts";
 import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";
 import { parseTags } from "../tag_flags.ts";
@@ -10,7 +10,7 @@ import { requesterOf } from "./requester.ts";
 import { checkFilters } from "./slips.ts";
 
 /** The part of a request that both commands send. */
-export type SentRequest = Omit<Required<PacedRequest>, "name"> & { readonly dryRun: boolean };
+export type SentRequest = Omit<Required<CommonRequest>, "name"> & { readonly dryRun: boolean };
 
 export function optionFlags(direction: "forward" | "back"): FlagSpec[] {
   const options = OPTIONS.filter(([, { isForwardOnly }]) => direction === "forward" || !isForwardOnly);
@@ -46,7 +46,7 @@ export function checkOptions(request: SentOptions, capability: number): void {
   const [key, option] = OPTIONS.find(([key, { since }]) => since > capability && isOn(request[key])) ?? [];
   if (key === undefined) return;
   throw new CommandFailure(
-    `This agent is older than ${releaseOf(option!.since)}, and lacks -${
+    `This agent is older than ${firstAgentVersionWith(option!.since)}, and lacks -${
       flagOf(key)
     }. Ask another one with -rpc-addr`,
   );

@@ -1,19 +1,20 @@
-/** Gets the files of a retained value before its catch-up opens, so that nothing waits behind a run that cannot start. */
+/**
+ * Gets the files of a retained value before its catch-up begins, so that nothing waits behind a run that cannot start.
+ */
 import type { Clock } from "../../base/ports.ts";
 import { sleep } from "../../support/timing.ts";
 import type { RunFiles } from "./run_files.ts";
 
 /** The pause after a failed attempt doubles within these limits. */
-const AGAIN_MS_MIN = 1_000;
-const AGAIN_MS_MAX = 10_000;
-/** After this time without its files, a host that has served before serves what it has. */
+const RETRY_MS_MIN = 1_000;
+const RETRY_MS_MAX = 10_000;
+/** After this time without its files, a host that has served before returns to DNS with the version that it has. */
 const OVERDUE_MS = 60_000;
 
-export interface AwaitedParts {
-  readonly clock: Clock;
+export interface AwaitedFilesListener {
   /** Called when the files have become ready, or overdue. */
   onChanged(): void;
-  /** Called for each new reason. */
+  /** Called when an attempt fails for a new reason. */
   onFailure(failure: string): void;
 }
 
@@ -25,13 +26,13 @@ export class AwaitedFiles {
   #isClosed = false;
 
   /** @param count the number of handlers with `files`. */
-  constructor(parts: AwaitedParts, files: RunFiles, count: number) {
+  constructor(clock: Clock, files: RunFiles, count: number, listener: AwaitedFilesListener) {
     this.files = files;
-    this.sinceWallMs = parts.clock.wallMs();
-    void this.#keepTrying(parts, count);
+    this.sinceWallMs = clock.wallMs();
+    void this.#keepTrying(clock, count, listener);
   }
 
-  /** Leaves the pieces on the disk for the next start of the agent. */
+  /** Ends the attempts, but leaves the pieces on the disk for the next start of the agent. */
   stop(): void {
     this.#isClosed = true;
   }
@@ -41,10 +42,14 @@ export class AwaitedFiles {
     this.files.close();
   }
 
-  async #keepTrying({ clock, onChanged, onFailure }: AwaitedParts, count: number): Promise<void> {
+  async #keepTrying(
+    clock: Clock,
+    count: number,
+    { onChanged, onFailure }: AwaitedFilesListener,
+  ): Promise<void> {
     const overdueAtMs = clock.nowMs() + OVERDUE_MS;
     let last = "";
-    for (let pauseMs = AGAIN_MS_MIN; !this.#isClosed; pauseMs = Math.min(AGAIN_MS_MAX, 2 * pauseMs)) {
+    for (let pauseMs = RETRY_MS_MIN; !this.#isClosed; pauseMs = Math.min(RETRY_MS_MAX, 2 * pauseMs)) {
       const failure = await this.files.prepare(count);
       if (this.#isClosed) return;
       this.isReady = failure === "";

@@ -1,7 +1,7 @@
 /** The requests between members about the files of deployments. Members before 1.5.0 reply with the defaults. */
 import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
 import { FILE_SET } from "../../files/file_set.ts";
-import { REVISION } from "../model/entry.ts";
+import { REVISION } from "../model/revision.ts";
 
 /** A set with which a member has run a version. */
 const KNOWN_SET = objectOf({
@@ -14,13 +14,13 @@ const KNOWN_SET = objectOf({
 export type KnownSet = Of<typeof KNOWN_SET>;
 
 /**
- * Asks which sets a member knows for a version. Hosts also learn the set of a retained value in this way: the value
- * has no field for it, because version 1.4.0 would remove that field.
+ * Asks which sets a member knows for a version. Hosts also learn the set of a retained value with this request: the
+ * value has no field for it, because version 1.4.0 would remove that field.
  */
 export const FIND = {
   kind: "files-find",
   request: objectOf({ name: TEXT, version: TEXT, id: TEXT, place: REVISION }, ["id", "place"]),
-  /** `placed` is the set with this id, or else that of the deployment at this place. */
+  /** `placed` is the set with this id, or else that of the deployment with this revision. */
   reply: objectOf({ placed: FILE_SET, sets: listOf(KNOWN_SET) }, ["placed"]),
 };
 export type FindRequest = Of<typeof FIND.request>;

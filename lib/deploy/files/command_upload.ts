@@ -3,17 +3,17 @@ import type { NamedSize } from "../../files/file_set.ts";
 import type { Claim } from "../../files/file_sets.ts";
 import type { Upload } from "../../files/upload.ts";
 import type { FileClaims } from "./file_claims.ts";
-import type { Search } from "./search.ts";
+import type { SetSearch } from "./set_search.ts";
 
 export class CommandUpload {
   readonly #claims: FileClaims;
-  readonly #search: Pick<Search, "known">;
+  readonly #search: SetSearch;
   readonly #upload: Promise<Upload>;
   #claim: Claim | undefined = undefined;
   #isOver = false;
   #isClosed = false;
 
-  constructor(claims: FileClaims, search: Pick<Search, "known">) {
+  constructor(claims: FileClaims, search: SetSearch) {
     this.#claims = claims;
     this.#search = search;
     this.#upload = claims.open().then((sets) => sets.upload());
@@ -41,7 +41,7 @@ export class CommandUpload {
    */
   async finish(name: string, version: string): Promise<string> {
     const uploaded = await (await this.#upload).finish();
-    const known = await this.#search.known(name, version);
+    const known = await this.#search.knownSets(name, version);
     const set = known.find(({ set }) => set.digest === uploaded.digest)?.set ?? uploaded;
     if (this.#isClosed) throw new Error("the upload has ended");
     this.#claim = this.#claims.claim(set, "");

@@ -10,23 +10,25 @@ import { FILE_SET, type FileSet, isValidSet } from "../../files/file_set.ts";
 import type { Claim, FileSets, Progress } from "../../files/file_sets.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { OFFER_MS } from "./calls.ts";
-import { firstOfEachSet } from "./rules.ts";
+import { firstOfEachSet } from "./set_policy.ts";
 
 const KEY = "files claimed";
 const NOT_BEGUN: Progress = { presentBytes: 0, isWhole: false, idleMs: 0, failure: "" };
 
-export interface FileClaimsParts {
-  readonly clock: Clock;
-  readonly extras: Pick<ExtraFile, "get" | "set">;
+/** The owner of the claims. */
+export interface SetOwner {
+  /** Opens the store. @param kept the sets that it must not delete. */
   open(kept: readonly FileSet[]): Promise<FileSets>;
   /** The sets that the records and the retained values need. */
   needed(): readonly FileSet[];
 }
 
 export class FileClaims {
-  /** Undefined until it is open. */
+  /** The store. It is undefined until {@linkcode open} has succeeded. */
   sets: FileSets | undefined = undefined;
-  readonly #parts: FileClaimsParts;
+  readonly #clock: Clock;
+  readonly #extras: ExtraFile;
+  readonly #owner: SetOwner;
   /** Each claim, with the member that probably has its set. The limits of runs and offers bound their number. */
   readonly #claims = new Map<Claim, string>();
   readonly #timer = new Timer(() => this.#forgetEarlier());
@@ -37,15 +39,17 @@ export class FileClaims {
   #keptText: string | undefined = undefined;
   #isClosed = false;
 
-  constructor(parts: FileClaimsParts) {
-    this.#parts = parts;
-    this.#earlier = parts.extras.get(KEY, listOf(FILE_SET))?.filter(isValidSet) ?? [];
-    if (this.#earlier.length > 0) parts.clock.arm(this.#timer, OFFER_MS);
+  constructor(clock: Clock, extras: ExtraFile, owner: SetOwner) {
+    this.#clock = clock;
+    this.#extras = extras;
+    this.#owner = owner;
+    this.#earlier = extras.get(KEY, listOf(FILE_SET))?.filter(isValidSet) ?? [];
+    if (this.#earlier.length > 0) clock.arm(this.#timer, OFFER_MS);
   }
 
   /** Loads lib/files and opens the store, once. After a failure, the next call tries again. */
   open(): Promise<FileSets> {
-    this.#opening ??= this.#parts.open(this.#kept).then((sets) => {
+    this.#opening ??= this.#owner.open(this.#kept).then((sets) => {
       this.sets = sets;
       if (this.#isClosed) sets.close();
       this.review();
@@ -91,7 +95,8 @@ export class FileClaims {
       copy: async () => await (await opened()).copy(),
       release: () => {
         this.#claims.delete(claim);
-        // The review comes first, because a record may need the set by now. The release would delete it otherwise.
+        // The review comes first, because a record may need the set by now. The end of the claim would delete it
+        // otherwise.
         this.review();
         inner?.release();
       },
@@ -101,11 +106,11 @@ export class FileClaims {
     return claim;
   }
 
-  /** Call it after a change of what is needed. */
+  /** Saves the claims, and tells the store which sets to keep. Call it whenever the needed sets may have changed. */
   review(): void {
     if (this.#isClosed) return;
     const claimed = firstOfEachSet([...this.#claims.keys(), ...this.#earlier.map((set) => ({ set }))]);
-    this.#parts.extras.set(KEY, claimed.length === 0 ? undefined : claimed.map(({ set }) => set));
+    this.#extras.set(KEY, claimed.length === 0 ? undefined : claimed.map(({ set }) => set));
     if (this.sets === undefined) return;
     const kept = this.#kept;
     const text = kept.map(({ digest }) => digest).join();
@@ -115,12 +120,12 @@ export class FileClaims {
 
   close(): void {
     this.#isClosed = true;
-    this.#parts.clock.disarm(this.#timer);
+    this.#clock.disarm(this.#timer);
     this.sets?.close();
   }
 
   get #kept(): FileSet[] {
-    return [...this.#parts.needed(), ...this.#earlier];
+    return [...this.#owner.needed(), ...this.#earlier];
   }
 
   #forgetEarlier(): void {

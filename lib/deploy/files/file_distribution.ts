@@ -1,41 +1,40 @@
-/** Lets the targets of a roll-out fetch its files, and follows them. The roll-out starts no host before that has ended. */
-import type { Clock } from "../../base/ports.ts";
+/**
+ * Lets the targets of a roll-out fetch its files, and follows their progress. The roll-out starts no host before the
+ * transfer has ended.
+ */
 import type { Of } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { type FileSet, summaryOfSet, totalBytes } from "../../files/file_set.ts";
 import type { Claim, Progress } from "../../files/file_sets.ts";
 import { sleep } from "../../support/timing.ts";
-import type { PeerCalls } from "../peers/peer_calls.ts";
-import { OFFER, OFFER_MS, STALL_MS } from "./calls.ts";
 import type { TransferView } from "../model/transfer_view.ts";
+import type { Cluster } from "../peers/cluster.ts";
+import { OFFER, OFFER_MS, STALL_MS } from "./calls.ts";
 
-/** The time between two looks is a tenth of the time so far, within these limits. */
-const LOOK_MS_MIN = 20;
-const LOOK_MS_MAX = 250;
+/** The time between two polls is a tenth of the time so far, within these limits. */
+const POLL_MS_MIN = 20;
+const POLL_MS_MAX = 250;
 /** In a large fleet, the leader asks no more hosts than this in a second. */
 const HOSTS_PER_SECOND = 200;
-/** Nobody waits for a host that has not answered for this time. Its run fetches the files, if it comes to that. */
+/** Nobody waits for a host that has not answered for this time. If its run starts later, that run fetches the files. */
 const SILENT_MS = 10_000;
-/** The view names so many hosts. */
+/** The view names at most this many hosts. */
 const NAMED_MAX = 16;
 
-export interface DistributionParts {
-  readonly clock: Clock;
-  readonly calls: Pick<PeerCalls, "ask" | "askEach">;
-  /** Finds the set. `claim` is the leader's own, if it has the files. */
-  prepare(): Promise<{ readonly set: FileSet; readonly claim: Claim | undefined } | undefined>;
-}
+/** Finds the set of the roll-out. `claim` is the leader's own, if it has the files. */
+export type FindSet = () => Promise<{ readonly set: FileSet; readonly claim: Claim | undefined } | undefined>;
 
 /** The id and the name of a roll-out, and its leader. */
-type Offer = Omit<Of<typeof OFFER.request>, "set">;
+type OfferHeader = Omit<Of<typeof OFFER.request>, "set">;
 
 interface Receiver extends Progress {
   readonly heardAtMs: number;
 }
 
 export class FileDistribution {
-  readonly #parts: DistributionParts;
-  readonly #offer: Offer;
+  readonly #cluster: Cluster;
+  readonly #findSet: FindSet;
+  readonly #offer: OfferHeader;
   readonly #hosts = new Map<string, Receiver>();
   readonly #renewal = new Timer(() => void this.#renew());
   /** The hosts that lacked a part at their first answer. */
@@ -46,8 +45,9 @@ export class FileDistribution {
   #endedMs: number | undefined = undefined;
   #isOver = false;
 
-  constructor(parts: DistributionParts, offer: Offer) {
-    this.#parts = parts;
+  constructor(cluster: Cluster, offer: OfferHeader, findSet: FindSet) {
+    this.#cluster = cluster;
+    this.#findSet = findSet;
     this.#offer = offer;
   }
 
@@ -64,7 +64,7 @@ export class FileDistribution {
       ...summaryOfSet(set),
       hosts: hosts.length,
       share: hosts.reduce((sum, [, host]) => sum + shareOf(host), 0) / hosts.length,
-      durationMs: Math.round((this.#endedMs ?? this.#parts.clock.nowMs()) - this.#beganMs),
+      durationMs: Math.round((this.#endedMs ?? this.#cluster.clock.nowMs()) - this.#beganMs),
       isOver: this.#endedMs !== undefined,
       lacking: lacking.slice(0, NAMED_MAX).map(([member, host]) => ({
         member,
@@ -76,12 +76,12 @@ export class FileDistribution {
 
   /** Call it once. Resolves when each host has the files, or cannot get them. */
   async deliver(members: readonly string[], isEnding: () => boolean): Promise<void> {
-    const { clock, prepare } = this.#parts;
+    const { clock } = this.#cluster;
     this.#beganMs = clock.nowMs();
-    const prepared = members.length === 0 ? undefined : await prepare();
-    if (prepared === undefined) return;
-    this.#set = prepared.set;
-    this.#claim = prepared.claim;
+    const found = members.length === 0 ? undefined : await this.#findSet();
+    if (found === undefined) return;
+    this.#set = found.set;
+    this.#claim = found.claim;
     const fresh = { presentBytes: 0, isWhole: false, idleMs: 0, failure: "", heardAtMs: clock.nowMs() };
     for (const member of members) this.#hosts.set(member, fresh);
     clock.arm(this.#renewal, OFFER_MS / 3);
@@ -90,7 +90,7 @@ export class FileDistribution {
     for (let waiting = this.#receivers; !isEnding(); await this.#ask(waiting)) {
       waiting = waiting.filter((member) => this.#isFetching(this.#hosts.get(member)!));
       if (waiting.length === 0) break;
-      const pauseMs = Math.min(LOOK_MS_MAX, Math.max(LOOK_MS_MIN, (clock.nowMs() - this.#beganMs) / 10));
+      const pauseMs = Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, (clock.nowMs() - this.#beganMs) / 10));
       await sleep(clock, Math.max(pauseMs, 1_000 * waiting.length / HOSTS_PER_SECOND));
     }
     this.#endedMs = clock.nowMs();
@@ -98,7 +98,7 @@ export class FileDistribution {
 
   /** Lets the hosts delete the files, unless they have run them. */
   end(): void {
-    const { clock, calls } = this.#parts;
+    const { clock, calls } = this.#cluster;
     this.#isOver = true;
     clock.disarm(this.#renewal);
     this.#claim?.release();
@@ -110,14 +110,14 @@ export class FileDistribution {
   }
 
   #failureOf({ failure, idleMs, heardAtMs }: Receiver): string {
-    const nowMs = this.#endedMs ?? this.#parts.clock.nowMs();
+    const nowMs = this.#endedMs ?? this.#cluster.clock.nowMs();
     if (failure !== "") return failure.slice(0, 512);
     if (idleMs >= STALL_MS) return "no piece has arrived for a minute";
     return nowMs - heardAtMs >= SILENT_MS ? "it does not answer" : "";
   }
 
   async #ask(members: readonly string[]): Promise<void> {
-    const { clock, calls } = this.#parts;
+    const { clock, calls } = this.#cluster;
     await calls.askEach(members, async (member) => {
       const progress = this.#isOver
         ? undefined
@@ -132,7 +132,7 @@ export class FileDistribution {
 
   /** Renews the offers, so that the hosts keep the files until the roll-out ends. */
   async #renew(): Promise<void> {
-    this.#parts.clock.arm(this.#renewal, OFFER_MS / 3);
+    this.#cluster.clock.arm(this.#renewal, OFFER_MS / 3);
     await this.#ask([...this.#hosts.keys()]);
   }
 }

@@ -1,34 +1,31 @@
 /** Gives each handler of a run its copy of the files. A run whose handlers take no files costs nothing here. */
 import type { FileSet } from "../../files/file_set.ts";
-import type { RunRequest } from "../host/verdict.ts";
+import type { RunRequest } from "../model/run_request.ts";
 import type { RunFiles } from "./run_files.ts";
 
 export interface FileSource {
   /** Nothing is fetched before the run asks for copies. */
-  forRun(runRequest: RunRequest): RunFiles;
-  release(files: RunFiles): void;
-}
-
-export interface HandlerFileParts {
-  readonly files: FileSource;
-  /** Lets the queues of the handlers ask again. */
-  wake(): void;
+  forRun(request: RunRequest): RunFiles;
+  onRunEnded(files: RunFiles): void;
 }
 
 export class HandlerFiles {
   /** Why a handler has not got its files when it was next in its queue; "" if that has not happened. */
   failure = "";
-  readonly #parts: HandlerFileParts;
-  readonly #runRequest: RunRequest;
+  readonly #source: FileSource;
+  readonly #wakeQueues: () => void;
+  readonly #request: RunRequest;
   #files: RunFiles | undefined = undefined;
   #isPreparing = false;
 
-  constructor(parts: HandlerFileParts, runRequest: RunRequest) {
-    this.#parts = parts;
-    this.#runRequest = runRequest;
+  /** @param wakeQueues lets the queues of the handlers ask again whether they may start. */
+  constructor(source: FileSource, request: RunRequest, wakeQueues: () => void) {
+    this.#source = source;
+    this.#wakeQueues = wakeQueues;
+    this.#request = request;
   }
 
-  /** Undefined until it is found. */
+  /** The set of the run; undefined until it is found. */
   get set(): FileSet | undefined {
     return this.#files?.set;
   }
@@ -38,9 +35,9 @@ export class HandlerFiles {
     return this.#files?.fault ?? "";
   }
 
-  /** Makes so many copies in advance. @returns the failure, or "". */
+  /** Makes this number of copies in advance. @returns the failure, or "". */
   prepare(count: number): Promise<string> {
-    this.#files ??= this.#parts.files.forRun(this.#runRequest);
+    this.#files ??= this.#source.forRun(this.#request);
     return this.#files.prepare(count);
   }
 
@@ -56,14 +53,14 @@ export class HandlerFiles {
   }
 
   /** Call it when the run has its result. */
-  release(): void {
-    if (this.#files !== undefined) this.#parts.files.release(this.#files);
+  close(): void {
+    if (this.#files !== undefined) this.#source.onRunEnded(this.#files);
   }
 
   async #prepareOne(): Promise<void> {
     this.#isPreparing = true;
     this.failure = await this.prepare(1);
     this.#isPreparing = false;
-    this.#parts.wake();
+    this.#wakeQueues();
   }
 }

@@ -1,4 +1,8 @@
-/** The files of deployments on one agent, as a target and as a leader. See files.md. */
+/**
+ * The folder `files` connects deployments with lib/files, which stores and transfers sets of files. It decides which
+ * set belongs to a run, when a host fetches it, and how long the host keeps it. This file is its entry, for an agent as
+ * a target and as a leader. set_policy.ts has the decisions. See files.md.
+ */
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
@@ -9,35 +13,38 @@ import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { AwaitedReport } from "../../health/deployments.ts";
 import type { Serf } from "../../serf/serf.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
-import type { Records } from "../records/records.ts";
-import { catchUpWith, type RunRequest } from "../host/verdict.ts";
+import { type RetainedEntry, versionIn } from "../model/entry.ts";
 import { deploymentText } from "../model/labels.ts";
-import type { PeerCalls } from "../peers/peer_calls.ts";
-import { type Entry, isSameRevision, type Revision, versionIn } from "../model/entry.ts";
-import type { RetainedValues } from "../retained/retained_values.ts";
 import type { Settings } from "../model/request.ts";
+import { isOrdered, isSameRevision, originOf, type Revision } from "../model/revision.ts";
+import { catchUpWith, type RunRequest } from "../model/run_request.ts";
+import type { VersionIdentity } from "../model/version_identity.ts";
+import type { Cluster } from "../peers/cluster.ts";
+import type { Records } from "../records/records.ts";
+import type { RetainedValues } from "../retained/retained_values.ts";
 import { AwaitedFiles } from "./awaited_files.ts";
 import { FIND, type FindReply, type FindRequest, HOLDS, OFFER } from "./calls.ts";
 import { CommandUpload } from "./command_upload.ts";
 import { FileClaims } from "./file_claims.ts";
-import type { partsOf } from "../model/identity.ts";
-import { Offers } from "./offers.ts";
-import { type FileSupport, openSets } from "./opening.ts";
-import { firstOfEachSet, keptSets, usesOf } from "./rules.ts";
-import { RunFiles } from "./run_files.ts";
-import { Search } from "./search.ts";
 import { FileDistribution } from "./file_distribution.ts";
+import { Offers } from "./offers.ts";
+import { type FileSupport, openSets } from "./open_store.ts";
+import { RunFiles } from "./run_files.ts";
+import { firstOfEachSet, keptSets, usesOf } from "./set_policy.ts";
+import { SetSearch } from "./set_search.ts";
 import { ValueSets } from "./value_sets.ts";
 
-/** A reply about one version has at most so many sets. */
+/** A reply about one version has at most this many sets. */
 const KNOWN_MAX = 8;
 
-export interface HostFileParts extends FileSupport {
+export interface HostFilesOptions {
+  readonly cluster: Cluster;
+  readonly support: FileSupport;
   readonly serf: Serf;
-  readonly calls: PeerCalls;
+
   readonly extras: ExtraFile;
-  readonly records: Pick<Records, "of" | "all">;
-  readonly retained: Pick<RetainedValues, "table">;
+  readonly records: Records;
+  readonly retained: RetainedValues;
   readonly logger: Logger;
   /** The handlers of a roll-out with this name. */
   handlersOf(name: string): readonly EventHandler[];
@@ -46,24 +53,26 @@ export interface HostFileParts extends FileSupport {
 }
 
 export class HostFiles {
-  readonly search: Search;
-  readonly #parts: HostFileParts;
+  readonly search: SetSearch;
+  readonly #options: HostFilesOptions;
   readonly #claims: FileClaims;
   readonly #offers: Offers;
   readonly #valueSets: ValueSets;
-  /** For the retained values with which a catch-up is due. */
-  readonly #awaited = new Map<Entry, AwaitedFiles>();
+  /** The files of each retained value with which a catch-up is due. */
+  readonly #awaited = new Map<RetainedEntry, AwaitedFiles>();
 
-  constructor(parts: HostFileParts) {
-    const { platform: { clock, random, files }, serf, calls, extras, directory } = parts;
+  constructor(options: HostFilesOptions) {
+    const { cluster, support, serf, extras, logger } = options;
+    const { clock, calls } = cluster;
+    const { platform: { files }, directory } = support;
     const findHolders = (set: FileSet) => this.search.holders(set, this.#claims.likelyHolders(set));
-    const open = (kept: readonly FileSet[]) => openSets({ ...parts, findHolders }, kept);
-    const takesFiles = (name: string) => parts.handlersOf(name).some(({ files }) => files);
-    this.#parts = parts;
-    this.search = new Search({ roster: serf, calls, random });
-    this.#valueSets = new ValueSets(extras, (name) => parts.retained.table.valueOf(name)?.place);
-    this.#claims = new FileClaims({ clock, extras, open, needed: () => this.#needed() });
-    this.#offers = new Offers({ clock, claims: this.#claims, takesFiles });
+    const open = (kept: readonly FileSet[]) => openSets(support, serf, logger, findHolders, kept);
+    const takesFiles = (name: string) => options.handlersOf(name).some(({ files }) => files);
+    this.#options = options;
+    this.search = new SetSearch(cluster);
+    this.#valueSets = new ValueSets(extras, (name) => options.retained.table.valueOf(name)?.place);
+    this.#claims = new FileClaims(clock, extras, { open, needed: () => this.#needed() });
+    this.#offers = new Offers(clock, this.#claims, takesFiles);
     calls.serve(FIND, (request) => this.#find(request));
     calls.serve(
       HOLDS,
@@ -89,8 +98,8 @@ export class HostFiles {
   }
 
   /** The version and the id of the files of a retained value, if this host knows them. */
-  retainedOf(name: string): ReturnType<typeof partsOf> | undefined {
-    const value = this.#parts.retained.table.valueOf(name);
+  retainedOf(name: string): VersionIdentity | undefined {
+    const value = this.#options.retained.table.valueOf(name);
     const set = value && this.#setAt(name, value.place);
     return set && { version: versionIn(value!).version, files: set.id };
   }
@@ -101,20 +110,24 @@ export class HostFiles {
   }
 
   /**
-   * Creates the transfer for the roll-out `id`, which this agent leads. If it has the set, it keeps it until the end.
+   * Creates the transfer for the roll-out `id`, which this agent leads. If this agent has the set, it keeps it until
+   * the roll-out ends.
    */
-  send(id: number, { name, version, files }: Pick<Settings, "name" | "version" | "files">): FileDistribution {
-    const { platform: { clock }, serf, calls } = this.#parts;
-    const prepare = async () => {
-      const set = files === "" ? undefined : await this.search.named({ name, version, id: files }, "");
+  createDistribution(id: number, { name, version, files }: Settings): FileDistribution {
+    const { cluster, serf } = this.#options;
+    const findSet = async () => {
+      const set = files === "" ? undefined : await this.search.byId({ name, version, id: files }, "");
       return set && { set, claim: this.#hasWhole(set) ? this.#claims.claim(set, "", true) : undefined };
     };
-    return new FileDistribution({ clock, calls, prepare }, { id, name, from: serf.localMember().name });
+    return new FileDistribution(cluster, { id, name, from: serf.localMember().name }, findSet);
   }
 
-  /** Whoever may roll out can run code through a handler with `files`. Without a key, that is every host in the network. */
+  /**
+   * Warns if gossip has no key. Whoever may roll out can run code through a handler with `files`. Without a key, that
+   * is every host in the network.
+   */
   warnIfOpen(handlers: readonly EventHandler[]): void {
-    const { serf, transport } = this.#parts;
+    const { serf, support: { transport } } = this.#options;
     if (serf.memberlist.keyring?.verifyIncoming || isLoopback(transport.bound.ip)) return;
     if (!handlers.some(({ files }) => files)) return;
     const effect = "every host that reaches this agent can read its files, and send it files to run";
@@ -122,16 +135,14 @@ export class HostFiles {
   }
 
   /** The files for a run. A catch-up gets the copies that {@linkcode prepare} has made for it. */
-  forRun(runRequest: RunRequest): RunFiles {
-    const [, awaited] = [...this.#awaited].find(([{ place }]) => isSameRevision(place, runRequest.place)) ??
+  forRun(request: RunRequest): RunFiles {
+    const [, awaited] = [...this.#awaited].find(([{ place }]) => isSameRevision(place, request.revision)) ??
       [];
-    return runRequest.trigger === "catch-up" && awaited !== undefined
-      ? awaited.files
-      : this.#newFiles(runRequest);
+    return request.trigger === "catch-up" && awaited !== undefined ? awaited.files : this.#newFiles(request);
   }
 
   /** Call it at the end of a run. The files of a catch-up stay for its next attempt, if no handler has got them. */
-  release(files: RunFiles): void {
+  onRunEnded(files: RunFiles): void {
     const [value] = [...this.#awaited].find(([, awaited]) => awaited.files === files) ?? [];
     if (value !== undefined && !files.isUsed && files.fault === "") return;
     this.#awaited.delete(value!);
@@ -139,53 +150,61 @@ export class HostFiles {
   }
 
   /** Begins to get the files for a catch-up, unless it has begun. @returns undefined if these handlers take none. */
-  prepare(value: Entry, handlers: readonly EventHandler[]): AwaitedFiles | undefined {
-    const { platform: { clock }, onChanged } = this.#parts;
+  prepare(value: RetainedEntry, handlers: readonly EventHandler[]): AwaitedFiles | undefined {
+    const { cluster: { clock }, onChanged } = this.#options;
     const count = handlers.filter(({ files }) => files).length;
     if (count === 0 || this.#awaited.has(value)) return count === 0 ? undefined : this.#awaited.get(value);
     const subject = deploymentText(value.name, versionIn(value).version);
     const onFailure = (failure: string) =>
       this.#warn(`Catching up with ${subject} waits for its files: ${failure}`);
     const awaited = new AwaitedFiles(
-      { clock, onChanged, onFailure },
+      clock,
       this.#newFiles(catchUpWith(value)),
       count,
+      { onChanged, onFailure },
     );
     this.#awaited.set(value, awaited);
     return awaited;
   }
 
   /** True if a catch-up has waited for its files for a minute, and they do not come. */
-  isOverdue(value: Entry): boolean {
+  isOverdue(value: RetainedEntry): boolean {
     return this.#awaited.get(value)?.isOverdue ?? false;
   }
 
-  /** Stores which set belongs to the deployment at this place. A retained value with that place then has this set. */
-  linkSet(name: string, place: Revision, set: FileSet): void {
-    this.#valueSets.add(name, place, set);
-    void this.#parts.extras.save();
+  /**
+   * Stores which set belongs to the deployment with this revision. A retained value with that revision then has this
+   * set.
+   */
+  linkSet(name: string, revision: Revision, set: FileSet): void {
+    this.#valueSets.add(name, revision, set);
+    void this.#options.extras.save();
   }
 
   /**
    * Keeps the set of a roll-out that has succeeded here without its files, as after `only_if`. If the roll-out is
    * retained, later hosts may have to fetch the set from this one.
    */
-  keepSetOfSkippedRun({ name, place, files = "" }: RunRequest): void {
+  keepSetOfSkippedRun({ name, revision, files = "" }: RunRequest): void {
     const set = this.#claims.claimed(files);
-    if (set === undefined || !this.#parts.handlersOf(name).some(({ files }) => files)) return;
-    this.linkSet(name, place!, set);
+    if (set === undefined || !this.#options.handlersOf(name).some(({ files }) => files)) return;
+    this.linkSet(name, revision!, set);
     this.#offers.keepUntilExpiry(set);
   }
 
-  /** Call it after a change of the records, the values or the handlers. @param isDue true while a catch-up is due, or runs. */
-  review(isDue: (value: Entry) => boolean): void {
+  /**
+   * Drops the files that no catch-up awaits any more, and updates which sets the store keeps. Call it after a change of
+   * the records, the values or the handlers.
+   * @param isDue true while a catch-up is due, or runs.
+   */
+  review(isDue: (value: RetainedEntry) => boolean): void {
     for (const [value, awaited] of this.#awaited) {
       if (isDue(value)) continue;
       this.#awaited.delete(value);
       awaited.close();
     }
     if (this.sets === undefined) return;
-    for (const { name, place } of this.#parts.retained.table.values) {
+    for (const { name, place } of this.#options.retained.table.values) {
       const set = this.#setAt(name, place);
       if (set !== undefined) this.#valueSets.add(name, place, set);
     }
@@ -198,14 +217,14 @@ export class HostFiles {
     for (const awaited of this.#awaited.values()) awaited.stop();
   }
 
-  #newFiles(runRequest: RunRequest): RunFiles {
+  #newFiles(request: RunRequest): RunFiles {
     const claim = async () => {
-      const set = await this.#resolve(runRequest);
-      return set && this.#claims.claim(set, runRequest.from);
+      const set = await this.#resolve(request);
+      return set && this.#claims.claim(set, request.from);
     };
-    const flags = runRequest.trigger === "catch-up" ? "-retain -file" : "-file";
+    const flags = request.trigger === "catch-up" ? "-retain -file" : "-file";
     const advice = `Start a host that has them, or roll out with ${flags}`;
-    return new RunFiles({ clock: this.#parts.platform.clock, claim, advice });
+    return new RunFiles(this.#options.cluster.clock, claim, advice);
   }
 
   /**
@@ -214,28 +233,32 @@ export class HostFiles {
    * its payload.
    */
   async #resolve(
-    { trigger: way, name, payload, place, files, from }: RunRequest,
+    { trigger, name, payload, revision, files, from }: RunRequest,
   ): Promise<FileSet | undefined> {
-    const request = { name, version: versionIn({ payload }).version, ...place?.stamp ? { place } : {} };
+    const request = {
+      name,
+      version: versionIn({ payload }).version,
+      ...isOrdered(revision) && { place: revision! },
+    };
     if (this.#needed().length > 0) await this.#claims.open();
-    if (files) return await this.search.named({ ...request, id: files }, from);
-    const isOfRollout = way === "catch-up" && place?.number === 0;
-    const set = await (isOfRollout ? this.search.placed(request) : this.search.forEvent(request));
-    if (set !== undefined && way === "catch-up") this.linkSet(name, place!, set);
+    if (files) return await this.search.byId({ ...request, id: files }, from);
+    const isOfRollout = trigger === "catch-up" && originOf(revision!) === "rollout";
+    const set = await (isOfRollout ? this.search.byRevision(request) : this.search.forEvent(request));
+    if (set !== undefined && trigger === "catch-up") this.linkSet(name, revision!, set);
     return set;
   }
 
-  /** The set of the deployment at this place, if this host knows it. */
-  #setAt(name: string, place: Revision | undefined): FileSet | undefined {
-    const run = this.#parts.records.of(name).runs.findLast((run) =>
-      run.files && isSameRevision(run.place, place)
+  /** The set of the deployment with this revision, if this host knows it. */
+  #setAt(name: string, revision: Revision | undefined): FileSet | undefined {
+    const run = this.#options.records.of(name).runs.findLast((run) =>
+      run.files && isSameRevision(run.place, revision)
     );
-    return this.#valueSets.at(name, place) ?? run?.files;
+    return this.#valueSets.at(name, revision) ?? run?.files;
   }
 
-  /** Answers the request FIND. */
+  /** Tells another member which sets this one knows. See {@linkcode FIND}. */
   #find({ name, version, id, place }: FindRequest): FindReply {
-    const uses = usesOf(this.#parts.records.of(name).runs).filter((use) => use.version === version);
+    const uses = usesOf(this.#options.records.of(name).runs).filter((use) => use.version === version);
     const placed = id === undefined
       ? this.#setAt(name, place)
       : this.#claims.claimed(id) ?? uses.find(({ set }) => set.id === id)?.set;
@@ -246,7 +269,7 @@ export class HostFiles {
 
   /** The sets that must stay without a claim: those of the retained values, and those that a rollback may need. */
   #needed(): FileSet[] {
-    const { records, retained } = this.#parts;
+    const { records, retained } = this.#options;
     return [
       ...retained.table.values.flatMap(({ name, place }) => this.#setAt(name, place) ?? []),
       ...records.all.flatMap(({ runs }) => keptSets(usesOf(runs))),
@@ -258,6 +281,6 @@ export class HostFiles {
   }
 
   #warn(text: string): void {
-    this.#parts.logger.log(LogLevel.warn, `agent: ${text}`);
+    this.#options.logger.log(LogLevel.warn, `agent: ${text}`);
   }
 }

@@ -9,12 +9,6 @@ import type { FileClaims } from "./file_claims.ts";
 
 const OFFERS_MAX = 16;
 
-export interface OfferParts {
-  readonly clock: Clock;
-  readonly claims: Pick<FileClaims, "claim">;
-  takesFiles(name: string): boolean;
-}
-
 interface Offer {
   readonly claim: Claim;
   readonly timer: Timer;
@@ -23,18 +17,22 @@ interface Offer {
 }
 
 export class Offers {
-  readonly #parts: OfferParts;
+  readonly #clock: Clock;
+  readonly #claims: FileClaims;
+  readonly #takesFiles: (name: string) => boolean;
   /** By the id of the roll-out. */
   readonly #open = new Map<number, Offer>();
 
-  constructor(parts: OfferParts) {
-    this.#parts = parts;
+  /** @param takesFiles tells whether a handler for this name has `files`. */
+  constructor(clock: Clock, claims: FileClaims, takesFiles: (name: string) => boolean) {
+    this.#clock = clock;
+    this.#claims = claims;
+    this.#takesFiles = takesFiles;
   }
 
   /** Begins, renews or ends the offer of a roll-out. @returns how far the transfer has come. */
   answer({ id, name, from, set }: Of<typeof OFFER.request>): Progress {
-    const { clock, claims, takesFiles } = this.#parts;
-    if (set === undefined || !isValidSet(set) || !takesFiles(name)) {
+    if (set === undefined || !isValidSet(set) || !this.#takesFiles(name)) {
       if (!this.#open.get(id)?.isLasting) this.#end(id);
       return refusal("it takes no files");
     }
@@ -43,26 +41,29 @@ export class Offers {
       return refusal(`it fetches ${OFFERS_MAX} other sets`);
     }
     const offer = this.#open.get(id) ??
-      { claim: claims.claim(set, from), timer: new Timer(() => this.#end(id)) };
+      { claim: this.#claims.claim(set, from), timer: new Timer(() => this.#end(id)) };
     this.#open.set(id, offer);
-    clock.arm(offer.timer, OFFER_MS);
+    this.#clock.arm(offer.timer, OFFER_MS);
     return offer.claim.progress;
   }
 
-  /** Keeps a set for the rest of its minute after the end of its roll-out. The retained value arrives within that time. */
+  /**
+   * Lets the offers of this set outlast their roll-outs, until {@linkcode OFFER_MS} after their last renewal. If the
+   * roll-out is retained, its value arrives within that time, and then keeps the set.
+   */
   keepUntilExpiry({ id }: FileSet): void {
     for (const offer of this.#open.values()) if (offer.claim.set.id === id) offer.isLasting = true;
   }
 
   close(): void {
-    for (const { timer } of this.#open.values()) this.#parts.clock.disarm(timer);
+    for (const { timer } of this.#open.values()) this.#clock.disarm(timer);
   }
 
   #end(id: number): void {
     const offer = this.#open.get(id);
     if (offer === undefined) return;
     this.#open.delete(id);
-    this.#parts.clock.disarm(offer.timer);
+    this.#clock.disarm(offer.timer);
     offer.claim.release();
   }
 }

@@ -7,22 +7,16 @@ import type { PrivateCopy } from "../../files/private_copy.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { STALL_MS } from "./calls.ts";
 
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 /** Without a piece for this time, people are told that the files do not come. */
 const QUIET_MS = 10_000;
-
-export interface RunFileParts {
-  readonly clock: Clock;
-  /** What to do if the files do not come. */
-  readonly advice: string;
-  /** Finds the set, and claims it. @returns undefined if there is none now. */
-  claim(): Promise<Claim | undefined>;
-}
 
 export class RunFiles {
   /** True after a handler has got a copy. */
   isUsed = false;
-  readonly #parts: RunFileParts;
+  readonly #clock: Clock;
+  readonly #claimSet: () => Promise<Claim | undefined>;
+  readonly #advice: string;
   readonly #unused: PrivateCopy[] = [];
   readonly #used: PrivateCopy[] = [];
   readonly #closed = Promise.withResolvers<void>();
@@ -32,8 +26,14 @@ export class RunFiles {
   #failure = "";
   #isClosed = false;
 
-  constructor(parts: RunFileParts) {
-    this.#parts = parts;
+  /**
+   * @param claimSet finds the set, and claims it. It returns undefined if no member has the set now.
+   * @param advice tells the user what to do if the files do not come.
+   */
+  constructor(clock: Clock, claimSet: () => Promise<Claim | undefined>, advice: string) {
+    this.#clock = clock;
+    this.#claimSet = claimSet;
+    this.#advice = advice;
   }
 
   /** Why the files do not come; "" while they do. */
@@ -42,11 +42,11 @@ export class RunFiles {
     if (claim === undefined || this.#copying === undefined) return this.#failure;
     const { idleMs, presentBytes } = claim.progress;
     if (idleMs >= QUIET_MS) return this.#lostText(claim.set);
-    // If pieces have arrived, the new attempt is getting somewhere, so the earlier failure is no longer shown.
+    // If pieces have arrived, the new attempt makes progress, so the earlier failure is no longer shown.
     return presentBytes > 0 ? "" : this.#failure;
   }
 
-  /** Undefined until it is found. */
+  /** The set of the run; undefined until it is found. */
   get set(): FileSet | undefined {
     return this.#claim?.set;
   }
@@ -55,14 +55,17 @@ export class RunFiles {
     return this.#unused.length > 0;
   }
 
-  /** Waits until there are so many unused copies. After a failure, a further call continues. @returns the failure, or "". */
+  /**
+   * Waits until there is this number of unused copies. After a failure, a further call continues.
+   * @returns the failure, or "".
+   */
   async prepare(count: number): Promise<string> {
     while (this.#unused.length < count) {
       if (this.#isClosed) return "the run has ended";
       this.#copying ??= this.#copy().finally(() => this.#copying = undefined);
       let failure: string | undefined;
       const ended = this.#copying.then((result) => failure = result);
-      await waitAtMost(this.#parts.clock, Promise.race([ended, this.#closed.promise]), LOOK_MS);
+      await waitAtMost(this.#clock, Promise.race([ended, this.#closed.promise]), POLL_MS);
       if (failure) return this.#failure = failure;
       if (this.#claim !== undefined && this.#claim.progress.idleMs >= STALL_MS) {
         return this.#lostText(this.#claim.set);
@@ -89,9 +92,9 @@ export class RunFiles {
 
   async #copy(): Promise<string> {
     try {
-      this.#claim ??= await this.#parts.claim();
+      this.#claim ??= await this.#claimSet();
       if (this.#claim === undefined) {
-        return `no live member has the files of this version. ${this.#parts.advice}`;
+        return `no live member has the files of this version. ${this.#advice}`;
       }
       if (!this.#isClosed) this.#unused.push(await this.#claim.copy());
       return "";
@@ -103,6 +106,6 @@ export class RunFiles {
   }
 
   #lostText(set: FileSet): string {
-    return `no live member has sent the missing pieces of ${filesText(set)}. ${this.#parts.advice}`;
+    return `no live member has sent the missing pieces of ${filesText(set)}. ${this.#advice}`;
   }
 }

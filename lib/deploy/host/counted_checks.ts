@@ -1,22 +1,23 @@
-/** The checks that count for the rules of a roll-out: all except those with `may_fail`, and those that an operator has drained. */
+/**
+ * The checks that count for the rules of a roll-out: all except those with `may_fail`, and those that an operator has
+ * drained.
+ */
 import { portsOf } from "../../base/service_copy.ts";
 import type { ServiceCheck } from "../../health/service_checks.ts";
 import type { CheckSpec } from "../../services/check_spec.ts";
 import type { HostServices } from "../../services/host_services.ts";
 import { covers } from "../../services/targets.ts";
 
-export type Services = Pick<HostServices, "checks" | "deploymentTags">;
-
 /**
  * The services that have a counting check among these targets. Here, a target is a service, one of its copies, or all.
  */
-export function countedServices(services: Services, targets: readonly string[]): string[] {
+export function countedServices(services: HostServices, targets: readonly string[]): string[] {
   return [...new Set(services.checks?.specs.flatMap(servicesOf(services, targets)))];
 }
 
 /** The present state of the checks that count for these targets. A hold does not change it. */
 export function countedChecks(
-  services: Services,
+  services: HostServices,
   targets: readonly string[],
 ): (ServiceCheck & { readonly canExplain: boolean })[] {
   const counted = servicesOf(services, targets);
@@ -27,7 +28,10 @@ export function countedChecks(
 }
 
 /** @returns a function that lists the services for which a check counts. */
-function servicesOf({ deploymentTags }: Services, targets: readonly string[]): (spec: CheckSpec) => string[] {
+function servicesOf(
+  { deploymentTags }: HostServices,
+  targets: readonly string[],
+): (spec: CheckSpec) => string[] {
   const isUndrained = (service: string, value: string) => {
     const values = deploymentTags.get(service);
     return values === value || portsOf(values ?? "").includes(Number(value));

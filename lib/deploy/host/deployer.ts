@@ -1,42 +1,29 @@
 /** The owner of all runs on this host. After each change, it starts what the verdict wants, and publishes the holds. */
 import { isTextWithin } from "../../base/byte_text.ts";
-import { type Logger, LogLevel } from "../../base/ports.ts";
+import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
-import type { AdmittedRun, EventHandlers } from "../../handlers/event_handlers.ts";
+import type { AdmittedRun } from "../../handlers/event_handlers.ts";
 import type { UserEvent } from "../../serf/events.ts";
 import type { Tags } from "../../services/check_spec.ts";
-import type { HostServices } from "../../services/host_services.ts";
 import { ALL, type Hold } from "../../services/targets.ts";
-import { isAlone, peersOf, type Roster } from "../peers/cluster.ts";
+import { whenSpare } from "../leases/catch_up_lease.ts";
+import { encodePayload, NAME_BYTES_MAX, type RetainedEntry, versionIn } from "../model/entry.ts";
 import { AGENT_ENDED, type Failure, failureOf } from "../model/failure.ts";
-import type { HostFiles } from "../files/host_files.ts";
 import { deploymentText, requesterText } from "../model/labels.ts";
 import { DEFAULT_LIMITS, type RunLimits } from "../model/limits.ts";
-import {
-  encodePayload,
-  type Entry,
-  isSameRevision,
-  NAME_BYTES_MAX,
-  revisionOf,
-  versionIn,
-} from "../model/entry.ts";
-import type { RetainedValues } from "../retained/retained_values.ts";
-import type { HostState } from "./host_state.ts";
-import type { PostRunMonitor } from "./post_run_monitor.ts";
-import { checkMsOf, deploys, drainedBy } from "./own_handlers.ts";
+import { isOrdered, isSameRevision, revisionOf } from "../model/revision.ts";
+import { catchUpWith, type RunRequest } from "../model/run_request.ts";
+import { type Cluster, isAlone, peersOf } from "../peers/cluster.ts";
 import { isOver, type NameRecord, type RecordedRun } from "../records/record.ts";
-import type { Records } from "../records/records.ts";
-import { Run, type RunParts } from "./run.ts";
-import { RunSteps, type StepParts } from "./run_steps.ts";
-import {
-  catchUpWith,
-  type DeploymentState,
-  failedAttempt,
-  holdOf,
-  type RunRequest,
-  runVerdict,
-} from "./verdict.ts";
+import { Explanations } from "./explanations.ts";
+import { checkMsOf, deploys, drainedBy } from "./handler_scope.ts";
+import type { Host } from "./host.ts";
+import type { HostState } from "./host_state.ts";
+import { PostRunMonitor } from "./post_run_monitor.ts";
+import { Run, type RunOwner } from "./run.ts";
+import { RunSteps } from "./run_steps.ts";
+import { type DeploymentState, failedAttempt, holdOf, runVerdict } from "./verdict.ts";
 
 /**
  * The catch-up with a new value waits this long for the event of that value, which is coalesced for up to 3 s.
@@ -44,41 +31,30 @@ import {
  */
 const EVENT_MS = 5_000;
 /** The pause after a catch-up that has not begun. */
-const AGAIN_MS = 1_000;
+const RETRY_MS = 1_000;
 /**
- * How often a host looks whether the checks pass that had not passed in time for its run. It must look, because the
- * tags of held services do not change.
+ * After a run whose checks were too late, the host polls them at this interval. No change of tags would tell it that
+ * they pass, because its services are held.
  */
 const LATE_CHECKS_MS = 1_000;
 
-export interface DeployerParts extends Omit<StepParts, "publishHolds"> {
-  readonly roster: Roster;
-  readonly state: HostState;
-  readonly records: Records;
-  readonly retained: Pick<RetainedValues, "table" | "isKnown" | "isSynced" | "hurry">;
-  readonly handlers: Pick<EventHandlers, "add" | "testCondition" | "startAll" | "configured">;
-  readonly services: StepParts["services"] & Pick<HostServices, "hold" | "serving">;
-  readonly monitor: PostRunMonitor;
-  readonly files: Pick<
-    HostFiles,
-    "forRun" | "release" | "prepare" | "isOverdue" | "keepSetOfSkippedRun" | "review"
-  >;
-  readonly logger: Logger;
-  /** The member that has sent an event; "" if it is unknown. */
-  senderOf(event: UserEvent): string;
-  /** Calls `work` if these services can spare this host now. */
-  whenSpare(runRequest: RunRequest, services: readonly string[], work: () => Promise<void>): Promise<void>;
-}
-
 export class Deployer {
-  /** The holds that follow from the record, beside the drains of runs. */
+  /**
+   * The holds that follow from the records. A hold keeps services out of DNS. Drains are not included.
+   */
   holds: readonly Hold[] = [];
-  readonly #parts: DeployerParts;
-  readonly #runParts: RunParts;
-  readonly #stepParts: StepParts;
+  readonly explanations: Explanations;
+  readonly monitor: PostRunMonitor;
+  readonly #cluster: Cluster;
+  readonly #host: Host;
+  readonly #state: HostState;
+  readonly #runOwner: RunOwner = {
+    deploymentStateOf: (run) => this.#deploymentStateOf(run),
+    installs: (handler, request) => this.#state.installs(handler, request),
+  };
   readonly #timer = new Timer(() => this.review());
   /** The earliest time for a catch-up with a value. */
-  readonly #notBeforeMs = new WeakMap<Entry, number>();
+  readonly #notBeforeMs = new WeakMap<RetainedEntry, number>();
   /**
    * True from the start of the agent until no hold waits for a deployment. It is false from the beginning if a service
    * that the handlers drain is in DNS by its saved results.
@@ -87,18 +63,13 @@ export class Deployer {
   #isClosed = false;
 
   /** Create it before the handlers restore their events, and before the first result of a check. */
-  constructor(parts: DeployerParts) {
-    const { platform: { clock }, records, handlers, services } = parts;
-    this.#parts = parts;
-    this.#runParts = {
-      clock,
-      records,
-      files: parts.files,
-      deploymentStateOf: (run) => this.#deploymentStateOf(run),
-      installs: (handler, runRequest) => parts.state.installs(handler, runRequest),
-      wake: () => handlers.startAll(),
-    };
-    this.#stepParts = { ...parts, publishHolds: () => this.#publishHolds() };
+  constructor(cluster: Cluster, host: Host, state: HostState) {
+    const { clock, records, services } = host;
+    this.#cluster = cluster;
+    this.#host = host;
+    this.#state = state;
+    this.explanations = new Explanations(clock, services);
+    this.monitor = new PostRunMonitor(host, state, this.explanations);
     const drained = services.namesOf(drainedBy(this.#catchingUp));
     this.#isStarting = drained.length > 0 && !drained.some((service) => services.serving.includes(service));
     for (const record of records.all) {
@@ -112,15 +83,16 @@ export class Deployer {
    * the tags or the checks.
    */
   review(): void {
-    const { platform: { clock }, roster, retained, records, handlers, monitor } = this.#parts;
+    const { clock, retained, records, handlers } = this.#host;
+    const { roster } = this.#cluster;
     if (this.#isClosed || roster.state !== "alive") return;
     this.#noteServing();
-    this.#parts.files.review((value) => this.#needsFiles(value));
-    if (this.holds.length === 0) monitor.noteRelapses();
-    const waiting = retained.table.values.filter(({ name }) => monitor.notePass(records.of(name)));
+    this.#host.files.review((value) => this.#needsFiles(value));
+    if (this.holds.length === 0) this.monitor.noteRelapses();
+    const waiting = retained.table.values.filter(({ name }) => this.monitor.notePass(records.of(name)));
     void this.#publishHolds();
     if (this.#catchingUp.length === 0) return;
-    retained.hurry();
+    retained.requestSync();
     handlers.startAll();
     if (!records.isSaved) return;
     const values = retained.table.values.sort((a, b) => a.place.stamp - b.place.stamp);
@@ -131,7 +103,7 @@ export class Deployer {
     if (waitMs < Infinity) clock.arm(this.#timer, waitMs);
   }
 
-  /** Makes a run of a plain event, if it is a deployment. */
+  /** Opens a run for a plain event, if that event is a deployment. @returns what the queues of its handlers need. */
   admit(event: UserEvent, handlers: readonly EventHandler[], isRestored: boolean): AdmittedRun[] {
     if (this.#isClosed || !this.#isDeployment(event, handlers)) {
       return handlers.map((handler) => ({ handler }));
@@ -142,9 +114,9 @@ export class Deployer {
       name,
       payload: encodePayload(payload),
       lTime: `${lTime}`,
-      place: id && revisionOf(id),
+      revision: id && revisionOf(id),
       by: "",
-      from: this.#parts.senderOf(event),
+      from: this.#host.senderOf(event),
       isRestored,
     });
     const admitted = handlers.map((handler) =>
@@ -155,21 +127,20 @@ export class Deployer {
   }
 
   /** Starts this host's part of a roll-out. It replaces the earlier runs of the name that only wait, drain or check. */
-  rollOut(runRequest: RunRequest, limits: RunLimits, onEnded: () => void): Run {
-    const find = (tags: Tags) =>
-      this.#parts.state.handlersOf(runRequest.name, tags).filter(({ once }) => !once);
-    const earlier = this.#parts.state.runs.nonEventRuns.filter((other) =>
-      other.runRequest.name === runRequest.name && !other.hasRunningHandler && other.phase !== "restarting"
+  rollOut(request: RunRequest, limits: RunLimits, onEnded: () => void): Run {
+    const find = (tags: Tags) => this.#state.handlersOf(request.name, tags).filter(({ once }) => !once);
+    const earlier = this.#state.runs.nonEventRuns.filter((other) =>
+      other.request.name === request.name && !other.hasRunningHandler && other.phase !== "restarting"
     );
-    const run = this.#open(runRequest);
+    const run = this.#open(request);
     void this.#deploy(run, limits, find).then(onEnded);
     for (const other of earlier) other.kill(failureOf("a newer roll-out has replaced it", "replaced"));
     return run;
   }
 
   /** Lets these services serve although their first deployment has failed. An operator has asked for that. */
-  release(targets: readonly string[]): void {
-    const { records, services } = this.#parts;
+  endHolds(targets: readonly string[]): void {
+    const { records, services } = this.#host;
     const keptOut = services.namesOf(
       this.holds.filter(({ failure }) => failure !== "").flatMap((hold) => hold.targets),
     );
@@ -179,40 +150,41 @@ export class Deployer {
 
   close(): void {
     this.#isClosed = true;
-    this.#parts.platform.clock.disarm(this.#timer);
-    for (const run of this.#parts.state.runs.all) run.close();
+    this.#host.clock.disarm(this.#timer);
+    for (const run of this.#state.runs.all) run.close();
   }
 
   /** The handlers with `retained`. */
   get #catchingUp(): EventHandler[] {
-    return this.#parts.handlers.configured.filter(({ retained }) => retained);
+    return this.#host.handlers.configured.filter(({ retained }) => retained);
   }
 
   /** Events that do not coalesce can come in floods, so they count only for names that are known to be deployed. */
   #isDeployment({ name, coalesce, id }: UserEvent, handlers: readonly EventHandler[]): boolean {
-    const { records, retained } = this.#parts;
+    const { records, retained } = this.#host;
     if (!handlers.some((handler) => deploys(handler, name)) || !isTextWithin(name, NAME_BYTES_MAX)) {
       return false;
     }
-    return coalesce || Boolean(id?.stamp) || retained.table.valueOf(name) !== undefined ||
+    return coalesce || isOrdered(id) || retained.table.valueOf(name) !== undefined ||
       handlers.some(({ files }) => files) ||
       handlers.some((handler) => handler.retained && (id === undefined || namesEvent(handler, name))) ||
       records.of(name).runs.some(({ way }) => way === "rollout");
   }
 
-  #deploymentStateOf({ runRequest: { name, trigger: way } }: Run): DeploymentState {
-    const deployment = this.#parts.state.deploymentStateOf(name);
+  #deploymentStateOf({ request: { name, trigger } }: Run): DeploymentState {
+    const deployment = this.#state.deploymentStateOf(name);
     // Once a run is open, the queue of its handler orders it among the others.
-    if (way !== "event") return { ...deployment, openRevisions: [], hasEvents: false };
-    return { ...deployment, knowsValues: deployment.knowsValues || isAlone(this.#parts.roster) };
+    if (trigger !== "event") return { ...deployment, openRevisions: [], hasEvents: false };
+    return { ...deployment, knowsValues: deployment.knowsValues || isAlone(this.#cluster.roster) };
   }
 
   /**
-   * Records the services that are in DNS as served. That waits for the cluster: a host that has not found it yet
-   * serves nobody, even if it has its tags.
+   * Records the services that are in DNS as served. A host that has not found its cluster yet serves nobody, even if it
+   * has its tags, so nothing is recorded until then.
    */
   #noteServing(): void {
-    const { roster, records, retained, services } = this.#parts;
+    const { roster } = this.#cluster;
+    const { records, retained, services } = this.#host;
     const counts = this.#catchingUp.length === 0 || retained.isSynced ||
       retained.table.values.length > 0 && peersOf(roster).length === 0;
     if (counts) records.onServed(services.serving);
@@ -223,10 +195,10 @@ export class Deployer {
    * sent.
    */
   #publishHolds(): Promise<void> {
-    const { state, services } = this.#parts;
+    const { services } = this.#host;
     this.holds = this.#recordHolds();
     this.#isStarting &&= this.holds.some(({ failure }) => failure === "");
-    const draining = state.runs.nonEventRuns.filter(({ phase }) =>
+    const draining = this.#state.runs.nonEventRuns.filter(({ phase }) =>
       phase !== "starting" && phase !== "fetching"
     );
     return services.hold([
@@ -234,7 +206,7 @@ export class Deployer {
       ...draining.map(({ scope }) => ({ targets: scope.drains, failure: "" })),
     ], {
       atWork: draining.flatMap(({ scope }) => scope.checks),
-      failed: state.failures.map(({ name }) => name),
+      failed: this.#state.failures.map(({ name }) => name),
     });
   }
 
@@ -242,29 +214,29 @@ export class Deployer {
    * The holds that follow from the record. A host that starts holds its services until it knows the retained values.
    */
   #recordHolds(): Hold[] {
-    const { state, retained, records, files } = this.#parts;
+    const { retained, records, files } = this.#host;
     const all = drainedBy(this.#catchingUp);
     if (all.length === 0 || !records.isSaved) return [];
     if (this.#isStarting && !retained.isKnown) return [{ targets: all, failure: "" }];
     return retained.table.values.flatMap((value) => {
       const { name } = value;
-      const handlers = state.retainedHandlersOf(name);
+      const handlers = this.#state.retainedHandlersOf(name);
       const targets = drainedBy(handlers);
       const hold = targets.length === 0
         ? "none"
-        : holdOf(handlers, state.deploymentStateOf(name), this.#isStarting && !files.isOverdue(value));
+        : holdOf(handlers, this.#state.deploymentStateOf(name), this.#isStarting && !files.isOverdue(value));
       return hold === "none"
         ? []
         : { targets, failure: hold === "held" ? "" : `its first run of '${name}' has failed` };
     });
   }
 
-  /** Starts a catch-up if one is due. @returns when to look again, in milliseconds. */
-  #catchUp(value: Entry): number {
-    const { platform: { clock }, state } = this.#parts;
-    const handlers = state.retainedHandlersOf(value.name);
+  /** Starts a catch-up if one is due. @returns the time until the next review, in milliseconds. */
+  #catchUp(value: RetainedEntry): number {
+    const { clock } = this.#host;
+    const handlers = this.#state.retainedHandlersOf(value.name);
     if (handlers.length === 0) return Infinity;
-    const deployment = state.deploymentStateOf(value.name);
+    const deployment = this.#state.deploymentStateOf(value.name);
     const verdicts = handlers.map((handler) => runVerdict(catchUpWith(value), handler, deployment));
     if (!verdicts.some(({ action }) => action === "run")) {
       return Math.min(...verdicts.map((verdict) => verdict.action === "wait" && verdict.forMs || Infinity));
@@ -274,12 +246,12 @@ export class Deployer {
       clock.nowMs() + (this.#isStarting || isRetry ? 0 : EVENT_MS);
     this.#notBeforeMs.set(value, dueMs);
     if (dueMs > clock.nowMs()) return dueMs - clock.nowMs();
-    const awaited = this.#parts.files.prepare(
+    const awaited = this.#host.files.prepare(
       value,
       handlers.filter((_, index) => verdicts[index]!.action === "run"),
     );
     if (awaited?.isReady === false) return Infinity;
-    this.#notBeforeMs.set(value, clock.nowMs() + AGAIN_MS);
+    this.#notBeforeMs.set(value, clock.nowMs() + RETRY_MS);
     // Hosts that repeat a catch-up, or have long waited for the same files, are likely to start at the same moment. So
     // they take turns.
     void this.#runCatchUp(value, isRetry || awaited?.isOverdue ? drainedBy(handlers) : []);
@@ -287,44 +259,50 @@ export class Deployer {
   }
 
   /** True while a handler with `files` has yet to catch up with this value, or does so. */
-  #needsFiles(value: Entry): boolean {
-    const { state } = this.#parts;
-    const deployment = state.deploymentStateOf(value.name);
+  #needsFiles(value: RetainedEntry): boolean {
+    const deployment = this.#state.deploymentStateOf(value.name);
     const isDue = (handler: EventHandler) =>
       runVerdict(catchUpWith(value), handler, deployment).action !== "skip";
-    return deployment.openRevisions.some((place) => isSameRevision(place, value.place)) ||
+    return deployment.openRevisions.some((revision) => isSameRevision(revision, value.place)) ||
       deployment.value === value &&
-        state.retainedHandlersOf(value.name).some((handler) => handler.files && isDue(handler));
+        this.#state.retainedHandlersOf(value.name).some((handler) => handler.files && isDue(handler));
   }
 
   /** @param guarded the services that must be able to spare this host before it drains; none to start at once. */
-  async #runCatchUp(value: Entry, guarded: readonly string[]): Promise<void> {
-    const { state, services, whenSpare } = this.#parts;
+  async #runCatchUp(value: RetainedEntry, guarded: readonly string[]): Promise<void> {
+    const { services } = this.#host;
     const run = this.#open(catchUpWith(value));
     const find = (tags: Tags) =>
-      state.retainedHandlersOf(value.name, tags)
-        .filter((handler) =>
-          runVerdict(run.runRequest, handler, this.#deploymentStateOf(run)).action === "run"
-        );
+      this.#state.retainedHandlersOf(value.name, tags)
+        .filter((handler) => runVerdict(run.request, handler, this.#deploymentStateOf(run)).action === "run");
     const serving = services.namesOf(guarded).filter((service) => services.serving.includes(service));
-    const checkMs = checkMsOf(state.retainedHandlersOf(value.name)) || DEFAULT_LIMITS.checkMs;
-    await whenSpare(run.runRequest, serving, () => this.#deploy(run, { ...DEFAULT_LIMITS, checkMs }, find));
-    state.runs.delete(run);
+    const checkMs = checkMsOf(this.#state.retainedHandlersOf(value.name)) || DEFAULT_LIMITS.checkMs;
+    await whenSpare(
+      this.#cluster,
+      run.request,
+      serving,
+      () => this.#deploy(run, { ...DEFAULT_LIMITS, checkMs }, find),
+    );
+    this.#state.runs.delete(run);
     this.review();
   }
 
-  #open(runRequest: RunRequest, recorded?: RecordedRun): Run {
-    const run = new Run(this.#runParts, runRequest, recorded);
-    this.#parts.state.runs.add(run);
+  #open(request: RunRequest, recorded?: RecordedRun): Run {
+    const run = new Run(this.#host, this.#runOwner, request, recorded);
+    this.#state.runs.add(run);
     return run;
+  }
+
+  #stepsOf(run: Run): RunSteps {
+    return new RunSteps(this.#host, this.explanations, run, () => this.#publishHolds());
   }
 
   async #deploy(run: Run, limits: RunLimits, find: (tags: Tags) => readonly EventHandler[]): Promise<void> {
     const held = this.holds.flatMap(({ targets }) => targets);
     const isUnused = held.includes(ALL) ||
-      drainedBy(find(this.#parts.services.deploymentTags)).every((target) => held.includes(target));
-    this.#log(LogLevel.info, `${subjectOf(run.runRequest)} ${requesterText(run.runRequest)} begins here`);
-    const failure = await new RunSteps(this.#stepParts, run).deploy({ ...limits, find, isUnused });
+      drainedBy(find(this.#host.services.deploymentTags)).every((target) => held.includes(target));
+    this.#log(LogLevel.info, `${subjectOf(run.request)} ${requesterText(run.request)} begins here`);
+    const failure = await this.#stepsOf(run).deploy({ ...limits, find, isUnused });
     await this.#end(run, failure, limits.observeMs);
   }
 
@@ -333,7 +311,7 @@ export class Deployer {
    * failed otherwise.
    */
   #recover(record: NameRecord, recorded: RecordedRun): void {
-    const { platform: { clock }, records } = this.#parts;
+    const { clock, records } = this.#host;
     const { restart, state, payload = "", place, by, from, changedAtMs } = recorded;
     if (restart === undefined || place === undefined || state === "running") {
       return records.put(record, {
@@ -343,12 +321,12 @@ export class Deployer {
         cause: AGENT_ENDED.cause,
       });
     }
-    const way = recorded.way === "rollout" ? "rollout" : "catch-up";
+    const trigger = recorded.way === "rollout" ? "rollout" : "catch-up";
     const run = this.#open(
-      { trigger: way, name: record.name, payload, lTime: "0", place, by, from },
+      { trigger, name: record.name, payload, lTime: "0", revision: place, by, from },
       recorded,
     );
-    void new RunSteps(this.#stepParts, run).resume(restart, clock.wallMs() - changedAtMs)
+    void this.#stepsOf(run).resume(restart, clock.wallMs() - changedAtMs)
       .then((failure) => this.#end(run, failure, restart.observeMs));
   }
 
@@ -357,47 +335,47 @@ export class Deployer {
    * saved.
    */
   async #end(run: Run, failure: Failure | undefined, observeMs: number): Promise<void> {
-    const { state, records, monitor, explanations } = this.#parts;
+    const { records } = this.#host;
     if (this.#isClosed) return;
     if (failure === undefined && run.files.set === undefined) {
-      this.#parts.files.keepSetOfSkippedRun(run.runRequest);
+      this.#host.files.keepSetOfSkippedRun(run.request);
     }
     const settle = () => {
-      state.runs.delete(run);
+      this.#state.runs.delete(run);
       this.review();
       return Promise.all([this.#publishHolds(), records.save()]);
     };
-    const subject = subjectOf(run.runRequest);
+    const subject = subjectOf(run.request);
     if (run.phase === "skipped") {
       await settle();
       return this.#log(LogLevel.info, `${subject} is not needed here, as only_if says`);
     }
-    if (failure === undefined) monitor.observe(run, observeMs);
-    else if (run.id !== undefined) void explanations.fetch(run);
+    if (failure === undefined) this.monitor.observe(run, observeMs);
+    else if (run.id !== undefined) void this.explanations.fetch(run);
     await run.end(failure, settle);
     if (failure === undefined) this.#log(LogLevel.info, `${subject} has succeeded here`);
-    else if (run.id === undefined && run.runRequest.trigger === "catch-up") {
+    else if (run.id === undefined && run.request.trigger === "catch-up") {
       this.#log(LogLevel.info, `${subject} has ended before a handler started`);
     } else this.#log(LogLevel.error, `${subject} has failed here: ${failure.text}`);
   }
 
   /** Waits for the handlers of a plain event, and records their result. */
   async #followEvent(run: Run): Promise<void> {
-    const { state, records, services } = this.#parts;
+    const { records, services } = this.#host;
     const failure = await run.handled();
     void run.end(failure);
     if (run.files.failure !== "") {
-      this.#log(LogLevel.error, `The event '${run.runRequest.name}' has failed here: ${run.files.failure}`);
+      this.#log(LogLevel.error, `The event '${run.request.name}' has failed here: ${run.files.failure}`);
     }
     if (run.isOlder) {
-      const advice = run.runRequest.place === undefined ? "send it again" : "check the clocks";
+      const advice = run.request.revision === undefined ? "send it again" : "check the clocks";
       const text =
-        `Skipped the event '${run.runRequest.name}', because a newer roll-out or retained value exists`;
+        `Skipped the event '${run.request.name}', because a newer roll-out or retained value exists`;
       this.#log(LogLevel.warn, `${text}. If the event is the newer one, ${advice}`);
     }
     // The checks run anew, because their results from before the run must not bring held services into DNS.
     if (run.hasRetained) await services.runAnew(this.holds.flatMap(({ targets }) => targets));
-    state.runs.delete(run);
+    this.#state.runs.delete(run);
     if (this.#isClosed) return;
     // The other members must hear if the last run of a retained name has failed.
     if (!run.hasRetained) return void this.#publishHolds();
@@ -406,11 +384,11 @@ export class Deployer {
   }
 
   #log(level: LogLevel, text: string): void {
-    if (!this.#isClosed) this.#parts.logger.log(level, `agent: ${text}`);
+    if (!this.#isClosed) this.#host.logger.log(level, `agent: ${text}`);
   }
 }
 
-function subjectOf(runRequest: RunRequest): string {
-  const what = deploymentText(runRequest.name, versionIn(runRequest).version);
-  return runRequest.trigger === "rollout" ? `The roll-out of ${what}` : `Catching up with ${what}`;
+function subjectOf(request: RunRequest): string {
+  const what = deploymentText(request.name, versionIn(request).version);
+  return request.trigger === "rollout" ? `The roll-out of ${what}` : `Catching up with ${what}`;
 }

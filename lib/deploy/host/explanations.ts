@@ -2,19 +2,19 @@
 import type { Clock } from "../../base/ports.ts";
 import type { HostServices } from "../../services/host_services.ts";
 import { sleep } from "../../support/timing.ts";
-import { countedChecks, type Services } from "./counted_checks.ts";
+import { countedChecks } from "./counted_checks.ts";
 import type { Run } from "./run.ts";
 
 /** The command begins within 3 s, and ends within 5 s more. */
 const EXPLAIN_MS = 8_500;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
 export class Explanations {
   readonly #clock: Clock;
-  readonly #services: Services & Pick<HostServices, "explain">;
+  readonly #services: HostServices;
   readonly #waiting = new WeakSet<Run>();
 
-  constructor(clock: Clock, services: Services & Pick<HostServices, "explain">) {
+  constructor(clock: Clock, services: HostServices) {
     this.#clock = clock;
     this.#services = services;
   }
@@ -39,7 +39,7 @@ export class Explanations {
     while (
       newest() === undefined && failing().length > 0 && this.#clock.nowMs() < endMs && !run.interruption
     ) {
-      await sleep(this.#clock, LOOK_MS);
+      await sleep(this.#clock, POLL_MS);
     }
     const lines = newest()?.explanation?.lines;
     if (lines !== undefined) run.explain(lines);

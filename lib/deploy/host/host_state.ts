@@ -1,56 +1,41 @@
-/** Reads the record, the handlers, the services and the retained values together. It changes nothing. */
-import type { Clock } from "../../base/ports.ts";
+/**
+ * Answers questions about this host from its records, open runs, handlers, services and retained values. It changes
+ * nothing.
+ */
 import { shellWord } from "../../base/shell_command.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
-import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import type { DeployedVersion, FailedRun } from "../../health/deployments.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Tags } from "../../services/check_spec.ts";
-import type { HostServices } from "../../services/host_services.ts";
 import { rolloutCommand } from "../model/advised_command.ts";
-import type { HostRuns } from "../peers/calls.ts";
-import type { EventOrder, Roster } from "../peers/cluster.ts";
 import { versionIn } from "../model/entry.ts";
-import type { RetainedValues } from "../retained/retained_values.ts";
 import type { Version } from "../model/progress.ts";
+import { catchUpWith, type RunRequest } from "../model/run_request.ts";
+import type { HostRuns } from "../peers/calls.ts";
+import type { Cluster } from "../peers/cluster.ts";
 import { newestOf, positionOf } from "../records/handler_cursors.ts";
-import { OpenRuns } from "./open_runs.ts";
-import { deploys, drainedBy, namesOf } from "./own_handlers.ts";
 import { isSameVersion, nextRun, type RecordedRun, summaryOf } from "../records/record.ts";
-import type { Records } from "../records/records.ts";
-import {
-  catchUpWith,
-  type DeploymentState,
-  failedAttempt,
-  holdOf,
-  type RunRequest,
-  runVerdict,
-} from "./verdict.ts";
+import { deploys, drainedBy, namesOf } from "./handler_scope.ts";
+import type { Host } from "./host.ts";
+import { OpenRuns } from "./open_runs.ts";
+import { type DeploymentState, failedAttempt, holdOf, runVerdict } from "./verdict.ts";
 
-/** A report has room for so many names. */
+/** A report has room for this many names. */
 const REPORTED_MAX = 16;
-
-export interface StateParts {
-  readonly clock: Clock;
-  readonly roster: Pick<Roster, "localMember">;
-  readonly order: Pick<EventOrder, "time">;
-  readonly records: Pick<Records, "of" | "all" | "hasServed" | "lastEnded">;
-  readonly retained: Pick<RetainedValues, "table" | "isKnown">;
-  readonly handlers: Pick<EventHandlers, "configured" | "accepting" | "matching">;
-  readonly services: Pick<HostServices, "checks" | "deploymentTags" | "namesOf">;
-}
 
 export class HostState {
   readonly runs = new OpenRuns();
-  readonly #parts: StateParts;
+  readonly #cluster: Cluster;
+  readonly #host: Host;
 
-  constructor(parts: StateParts) {
-    this.#parts = parts;
+  constructor(cluster: Cluster, host: Host) {
+    this.#cluster = cluster;
+    this.#host = host;
   }
 
   /** The handlers of a roll-out. @param tags those of the checks that count. */
-  handlersOf(name: string, tags: Tags = this.#parts.services.deploymentTags): EventHandler[] {
-    return this.#parts.handlers.matching(name, tags);
+  handlersOf(name: string, tags: Tags = this.#host.services.deploymentTags): EventHandler[] {
+    return this.#host.handlers.matching(name, tags);
   }
 
   /** The handlers of a catch-up. */
@@ -62,14 +47,15 @@ export class HostState {
    * True if a run of this handler sets the version of the host. A handler with `retained` can skip an event that the
    * others run. So if the name has such a handler, the others do not count, unless they restart in a roll-out.
    */
-  installs(handler: EventHandler, { name, trigger: way }: RunRequest): boolean {
-    if (handler.retained || handler.restarts !== undefined && way !== "event") return true;
+  installs(handler: EventHandler, { name, trigger }: RunRequest): boolean {
+    if (handler.retained || handler.restarts !== undefined && trigger !== "event") return true;
     return deploys(handler, name) && this.retainedHandlersOf(name).length === 0;
   }
 
   /** The input of the verdict for a name. */
   deploymentStateOf(name: string): DeploymentState {
-    const { clock, order, records, retained, handlers, services } = this.#parts;
+    const { clock, records, retained, handlers, services } = this.#host;
+    const { order } = this.#cluster;
     const configured = handlers.accepting(name);
     const catchingUp = configured.filter((handler) => handler.retained);
     const drained = services.namesOf(drainedBy(catchingUp));
@@ -91,9 +77,9 @@ export class HostState {
    * @param files the id of a set. If this host takes files, the run must have had these.
    */
   currentVersion(name: string, files = ""): string | undefined {
-    const { record, configured, openRevisions: underWay, hasEvents } = this.deploymentStateOf(name);
+    const { record, configured, openRevisions, hasEvents } = this.deploymentStateOf(name);
     const last = record.runs.at(-1);
-    if (last?.state !== "ok" || last.payload === undefined || underWay.length > 0 || hasEvents) {
+    if (last?.state !== "ok" || last.payload === undefined || openRevisions.length > 0 || hasEvents) {
       return undefined;
     }
     if (files !== "" && last.files?.id !== files && this.handlersOf(name).some((handler) => handler.files)) {
@@ -109,7 +95,7 @@ export class HostState {
 
   /** The whole payload of a recorded run with this version. */
   payloadOf(name: string, version: string): string | undefined {
-    const payloads = this.#parts.records.of(name).runs.flatMap(({ payload }) => payload ?? []);
+    const payloads = this.#host.records.of(name).runs.flatMap(({ payload }) => payload ?? []);
     return payloads.findLast((payload) => versionIn({ payload }).version === version);
   }
 
@@ -120,7 +106,7 @@ export class HostState {
   versionBefore(name: string, version: string, files = ""): Version | undefined {
     const hasOtherFiles = (run: RecordedRun) =>
       files !== "" && run.files !== undefined && run.files.id !== files;
-    const payload = this.#parts.records.of(name).runs.findLast((run) =>
+    const payload = this.#host.records.of(name).runs.findLast((run) =>
       run.state === "ok" && run.payload !== undefined &&
       (versionIn({ payload: run.payload }).version !== version || hasOtherFiles(run))
     )?.payload;
@@ -129,19 +115,19 @@ export class HostState {
 
   /** The names with a handler that catches up or with a run, the most recent ones first. */
   get names(): string[] {
-    const { records, handlers } = this.#parts;
+    const { records, handlers } = this.#host;
     const catchingUp = namesOf(handlers.configured.filter(({ retained }) => retained));
     const recorded = records.all.filter(({ runs }) => runs.length > 0).map(({ name }) => name);
     return [...new Set([...catchingUp, ...recorded.reverse()])];
   }
 
   /**
-   * The newest run comes first.
-   * @param which `present`: the runs whose versions the host has. `all`: also the earlier ones, and those that have begun
-   *   without a record so far.
+   * The runs of a name, the newest first.
+   * @param which `present`: the runs whose versions the host has. `all`: also the earlier ones, and those that have
+   *   begun without a record so far.
    */
   runsOf(name: string, which: "present" | "all"): HostRuns {
-    const { clock, records } = this.#parts;
+    const { clock, records } = this.#host;
     const recorded = records.of(name).runs;
     const ahead = this.#runAhead(name);
     const runs = which === "present"
@@ -153,13 +139,13 @@ export class HostState {
 
   /** What the last run has printed so far. */
   outputOf(name: string): string {
-    const last = this.#parts.records.of(name).runs.at(-1);
+    const last = this.#host.records.of(name).runs.at(-1);
     const open = last &&
-      this.runs.all.find(({ id, runRequest }) => runRequest.name === name && id === last.id);
+      this.runs.all.find(({ id, request }) => request.name === name && id === last.id);
     return open?.output.log ?? last?.output ?? "";
   }
 
-  /** For the report of the agent. */
+  /** The present versions of each name, for the report of the agent. */
   get versions(): DeployedVersion[] {
     return this.names.slice(0, REPORTED_MAX).flatMap((name) =>
       this.runsOf(name, "present").runs.map(({ version, state }) => ({
@@ -172,7 +158,7 @@ export class HostState {
 
   /** The retained names that this host has run, but whose roll-outs skip it now, because it has no handler for them. */
   get unhandled(): string[] {
-    const { records, retained, services } = this.#parts;
+    const { records, retained, services } = this.#host;
     // A drain and a check with `may_fail` take a tag away on purpose, so the tags of all checks count.
     const tags = new Map(Object.entries(services.checks?.configuredTags ?? {}));
     const isHandled = (name: string) => this.handlersOf(name, tags).some((handler) => deploys(handler, name));
@@ -182,7 +168,7 @@ export class HostState {
 
   /** The names that this host's handlers would deploy, but that are not retained and have never run here. */
   get undeployed(): string[] {
-    const { records, retained, handlers } = this.#parts;
+    const { records, retained, handlers } = this.#host;
     const deploying = handlers.configured.filter(({ retained, drainMs, restarts }) =>
       retained || drainMs !== undefined || restarts !== undefined
     );
@@ -194,13 +180,15 @@ export class HostState {
 
   /** The retained names whose last run has failed. A further run changes that only when it ends. */
   get failures(): FailedRun[] {
-    const { records, retained, roster } = this.#parts;
+    const { records, retained } = this.#host;
+    const { roster } = this.#cluster;
     const node = shellWord(roster.localMember().name);
     return retained.table.values.flatMap((value) => {
       const { name } = value;
       const ahead = this.#runAhead(name);
       const last = ahead?.state === "failed" ? ahead : records.lastEnded(name);
-      // No run could end the failure of a name that has lost its handler. A note tells of that name.
+      // No run could end the failure of a name that has lost its handler. The doctor has a note for such a name
+      // instead.
       if (last?.state !== "failed" || this.unhandled.includes(name)) return [];
       const deployment = this.deploymentStateOf(name);
       const handlers = this.retainedHandlersOf(name);
@@ -230,7 +218,7 @@ export class HostState {
    * one has run something newer. This returns that newer run, if it has another version or has failed.
    */
   #runAhead(name: string): RecordedRun | undefined {
-    const { records, handlers } = this.#parts;
+    const { records, handlers } = this.#host;
     const record = records.of(name);
     const last = record.runs.at(-1);
     const newest = newestOf(record.runs.flatMap((run) => run.place ? [{ run, place: run.place }] : []));
@@ -244,14 +232,14 @@ export class HostState {
 
   /** The roll-outs and catch-ups that have begun, but have no record yet, in the form of recorded runs. */
   #unrecorded(name: string): RecordedRun[] {
-    const { clock, records } = this.#parts;
-    return this.runs.nonEventRuns.filter(({ id, runRequest, interruption }) =>
-      runRequest.name === name && id === undefined && !interruption
+    const { clock, records } = this.#host;
+    return this.runs.nonEventRuns.filter(({ id, request, interruption }) =>
+      request.name === name && id === undefined && !interruption
     )
-      .map(({ runRequest: { trigger: way, payload, by, from }, files: { set } }) => ({
+      .map(({ request: { trigger, payload, by, from }, files: { set } }) => ({
         ...nextRun(records.of(name), clock.wallMs()),
         ...set && { files: set },
-        way,
+        way: trigger,
         payload,
         by,
         from,

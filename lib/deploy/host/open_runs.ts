@@ -1,9 +1,9 @@
 /** The runs on this host that have not ended. */
-import { isSameRevision, type Revision } from "../model/entry.ts";
+import { isSameRevision, type Revision } from "../model/revision.ts";
 import type { Run } from "./run.ts";
 
 /** The number of ended roll-outs whose leaders can still ask for the result. */
-const ENDED_MAX = 64;
+const ENDED_RUNS_MAX = 64;
 
 export class OpenRuns {
   /** Roll-outs and catch-ups. Their callers bound their number. */
@@ -26,32 +26,32 @@ export class OpenRuns {
   }
 
   add(run: Run): void {
-    const { trigger: way, name } = run.runRequest;
-    if (way === "event") this.#events.set(name, (this.#events.get(name) ?? new Set<Run>()).add(run));
+    const { trigger, name } = run.request;
+    if (trigger === "event") this.#events.set(name, (this.#events.get(name) ?? new Set<Run>()).add(run));
     else this.#nonEventRuns.add(run);
   }
 
   delete(run: Run): void {
-    const { trigger: way, name } = run.runRequest;
+    const { trigger, name } = run.request;
     const events = this.#events.get(name);
     this.#nonEventRuns.delete(run);
     events?.delete(run);
     if (events?.size === 0) this.#events.delete(name);
-    if (way === "rollout") this.#ended = [...this.#ended, run].slice(-ENDED_MAX);
+    if (trigger === "rollout") this.#ended = [...this.#ended, run].slice(-ENDED_RUNS_MAX);
   }
 
-  /** The places of the open roll-outs and catch-ups with this name. */
+  /** The revisions of the open roll-outs and catch-ups with this name. */
   revisionsOf(name: string): Revision[] {
-    return this.nonEventRuns.flatMap(({ runRequest }) => runRequest.name === name ? runRequest.place! : []);
+    return this.nonEventRuns.flatMap(({ request }) => request.name === name ? request.revision! : []);
   }
 
   hasRetainedEvents(name: string): boolean {
     return this.#events.get(name)?.values().some(({ hasRetained }) => hasRetained) ?? false;
   }
 
-  /** Also finds one that has ended lately, even if it has no record. */
-  rolloutAt(place: Revision): Run | undefined {
+  /** The run of the roll-out with this revision. It also finds one that has ended lately, even if it has no record. */
+  rolloutAt(revision: Revision): Run | undefined {
     return [...this.#nonEventRuns, ...this.#ended]
-      .find(({ runRequest }) => runRequest.trigger === "rollout" && isSameRevision(runRequest.place, place));
+      .find(({ request }) => request.trigger === "rollout" && isSameRevision(request.revision, revision));
   }
 }

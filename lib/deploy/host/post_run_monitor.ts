@@ -1,36 +1,30 @@
 /** Corrects the result of a run by what its checks show afterwards. */
-import type { Clock } from "../../base/ports.ts";
-import type { HostServices } from "../../services/host_services.ts";
 import { causeOf, type Failure, relapseOf } from "../model/failure.ts";
-import { countedChecks, countedServices, type Services } from "./counted_checks.ts";
-import type { Explanations } from "./explanations.ts";
-import type { HostState } from "./host_state.ts";
-import { checkedBy, drainedBy } from "./own_handlers.ts";
 import type { NameRecord } from "../records/record.ts";
-import type { Records } from "../records/records.ts";
+import { countedChecks, countedServices } from "./counted_checks.ts";
+import type { Explanations } from "./explanations.ts";
+import { checkedBy, drainedBy } from "./handler_scope.ts";
+import type { Host } from "./host.ts";
+import type { HostState } from "./host_state.ts";
 import type { Run } from "./run.ts";
 
-export interface MonitorParts {
-  readonly clock: Clock;
-  readonly state: HostState;
-  readonly records: Pick<Records, "of" | "put" | "save" | "onServed" | "hasServed">;
-  readonly services: Services & Pick<HostServices, "namesOf" | "failureOf" | "observe">;
-  readonly explanations: Pick<Explanations, "fetch">;
-}
-
 export class PostRunMonitor {
-  readonly #parts: MonitorParts;
-  /** Until then, a failing check takes the success of a run back. */
+  readonly #host: Host;
+  readonly #state: HostState;
+  readonly #explanations: Explanations;
+  /** For each successful run, the time until which a failing check turns it into a failure. */
   readonly #observedUntilMs = new WeakMap<Run, number>();
 
-  constructor(parts: MonitorParts) {
-    this.#parts = parts;
+  constructor(host: Host, state: HostState, explanations: Explanations) {
+    this.#host = host;
+    this.#state = state;
+    this.#explanations = explanations;
   }
 
   /** Runs the checks of a successful run often for this time, so that a failure shows within it. */
   observe(run: Run, forMs: number): void {
-    this.#observedUntilMs.set(run, this.#parts.clock.nowMs() + forMs);
-    this.#parts.services.observe(run.scope.checks, forMs);
+    this.#observedUntilMs.set(run, this.#host.clock.nowMs() + forMs);
+    this.#host.services.observe(run.scope.checks, forMs);
   }
 
   /**
@@ -38,28 +32,29 @@ export class PostRunMonitor {
    * and no rollback goes to it.
    */
   noteRelapses(): void {
-    const { clock, state: { runs }, records, services } = this.#parts;
+    const { clock, records, services } = this.#host;
+    const { runs } = this.#state;
     const busy = services.namesOf(runs.nonEventRuns.flatMap(({ scope }) => scope.checks));
     const isObserved = (run: Run) =>
       run.phase === "ok" && clock.nowMs() < (this.#observedUntilMs.get(run) ?? -Infinity);
     for (const run of runs.ended.filter(isObserved)) {
       const failure = services.failureOf(run.scope.checks);
       const isHidden = services.namesOf(run.scope.checks).some((service) => busy.includes(service));
-      const isLast = records.of(run.runRequest.name).runs.at(-1)?.id === run.id;
-      if (failure !== "" && !isHidden && isLast) this.fail(run.runRequest.name, relapseOf(failure));
+      const isLast = records.of(run.request.name).runs.at(-1)?.id === run.id;
+      if (failure !== "" && !isHidden && isLast) this.fail(run.request.name, relapseOf(failure));
     }
   }
 
   /** Takes back the success of the last run of a name. */
   fail(name: string, failure: Failure): void {
-    const { clock, state, records, explanations } = this.#parts;
+    const { clock, records } = this.#host;
     const record = records.of(name);
     const last = record.runs.at(-1);
     if (last?.state !== "ok") return;
-    const run = last.place && state.runs.rolloutAt(last.place);
+    const run = last.place && this.#state.runs.rolloutAt(last.place);
     if (run?.phase === "ok") {
       void run.end(failure);
-      void explanations.fetch(run);
+      void this.#explanations.fetch(run);
     } else {
       const changedAtMs = Math.round(clock.wallMs());
       records.put(record, {
@@ -79,16 +74,16 @@ export class PostRunMonitor {
    * @returns true while the host still waits for such checks.
    */
   notePass(record: NameRecord): boolean {
-    const { state, records, services } = this.#parts;
+    const { records, services } = this.#host;
     const last = record.runs.at(-1);
     if (last?.state !== "failed" || causeOf(last) !== "checks") return false;
-    const handlers = state.retainedHandlersOf(record.name);
+    const handlers = this.#state.retainedHandlersOf(record.name);
     const drained = countedServices(services, drainedBy(handlers));
     if (last.way !== "catch-up" && (drained.length === 0 || records.hasServed(drained))) return false;
     const isPassing = countedChecks(services, checkedBy(handlers)).every(({ status }) =>
       status === "passing"
     );
-    if (handlers.length === 0 || !isPassing || state.runs.revisionsOf(record.name).length > 0) {
+    if (handlers.length === 0 || !isPassing || this.#state.runs.revisionsOf(record.name).length > 0) {
       return handlers.length > 0;
     }
     const { cause: _, ...run } = last;

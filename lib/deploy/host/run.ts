@@ -3,26 +3,27 @@ import { assert } from "../../base/assert.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { Admission, RunEnd, RunWatcher } from "../../handlers/script_queue.ts";
 import { waitAtMost } from "../../support/timing.ts";
+import { HandlerFiles } from "../files/handler_files.ts";
 import { AGENT_ENDED, type Failure, failureOf } from "../model/failure.ts";
-import { type FileSource, HandlerFiles } from "../files/handler_files.ts";
 import { PHASES, type Result, type RunPhase } from "../model/phases.ts";
+import type { RunRequest } from "../model/run_request.ts";
 import type { RecordedRun, Restart } from "../records/record.ts";
+import type { Host } from "./host.ts";
 import { RunOutput } from "./run_output.ts";
-import { type RecordWriter, RunRecord } from "./run_record.ts";
-import { type DeploymentState, type RunRequest, runVerdict } from "./verdict.ts";
+import { type Installs, RunRecord } from "./run_record.ts";
+import { type DeploymentState, runVerdict } from "./verdict.ts";
 
-export interface RunParts extends RecordWriter {
-  readonly files: FileSource;
+/** What a run asks of the deployer. */
+export interface RunOwner {
   deploymentStateOf(run: Run): DeploymentState;
-  /** Lets the queues of the handlers ask again. */
-  wake(): void;
+  readonly installs: Installs;
 }
 
 /** The targets that a run drains, and those that it checks. */
 export type Scope = Pick<Restart, "drains" | "checks">;
 
 /** One handler of a run. */
-interface Part {
+interface HandlerTask {
   readonly handler: EventHandler;
   /** `saving` while the record of its start goes to the disk, and `ready` afterwards. An event skips both. */
   state: "queued" | "saving" | "ready" | "started" | "ended";
@@ -32,12 +33,13 @@ interface Part {
 }
 
 export class Run {
-  readonly runRequest: RunRequest;
+  readonly request: RunRequest;
   readonly output = new RunOutput();
   readonly files: HandlerFiles;
-  readonly #host: RunParts;
+  readonly #host: Host;
+  readonly #owner: RunOwner;
   readonly #record: RunRecord;
-  readonly #parts: Part[] = [];
+  readonly #tasks: HandlerTask[] = [];
   readonly #interrupted = Promise.withResolvers<void>();
   readonly #scripts = new AbortController();
   #phase: RunPhase;
@@ -50,11 +52,12 @@ export class Run {
   #isClosed = false;
 
   /** @param recorded for a run that continues after a restart. */
-  constructor(host: RunParts, runRequest: RunRequest, recorded?: RecordedRun) {
+  constructor(host: Host, owner: RunOwner, request: RunRequest, recorded?: RecordedRun) {
     this.#host = host;
-    this.runRequest = runRequest;
-    this.files = new HandlerFiles(host, runRequest);
-    this.#record = new RunRecord(host, runRequest, recorded);
+    this.#owner = owner;
+    this.request = request;
+    this.files = new HandlerFiles(host.files, request, () => host.handlers.startAll());
+    this.#record = new RunRecord(host.records, owner.installs, request, recorded);
     this.#phase = recorded === undefined ? "starting" : "restarting";
     this.#restart = recorded?.restart;
     this.#scope = recorded?.restart ?? { drains: [], checks: [] };
@@ -100,26 +103,29 @@ export class Run {
   }
 
   get hasRetained(): boolean {
-    return this.#parts.some(({ handler }) => handler.retained);
+    return this.#tasks.some(({ handler }) => handler.retained);
   }
 
   /** True while a handler runs, or is about to. */
   get hasRunningHandler(): boolean {
-    return this.#parts.some(({ state }) => state !== "queued" && state !== "ended");
+    return this.#tasks.some(({ state }) => state !== "queued" && state !== "ended");
   }
 
-  /** Begins the next phase, and records it if the record has a word for it. */
+  /** Begins the next phase, and records it if the table of phases gives it a result. */
   enter(phase: RunPhase): void {
     const { result } = PHASES[phase];
     if (result !== undefined) this.#write(result);
     this.#move(phase);
   }
 
-  /** Records the result at once, but tells the leader only after `settle`. @param failure undefined for a success. */
+  /**
+   * Records the result at once, but enters the last phase, which the leader sees, only after `settle`.
+   * @param failure undefined for a success.
+   */
   async end(failure: Failure | undefined, settle?: () => Promise<unknown>): Promise<void> {
     const phase = failure === undefined ? "ok" : "failed";
     this.#write(phase, failure);
-    this.files.release();
+    this.files.close();
     if (settle !== undefined) await settle();
     this.#failure = failure;
     this.#move(phase);
@@ -146,26 +152,29 @@ export class Run {
     if (!this.#isClosed) this.#record.change((run) => ({ ...run, output: this.output.log }));
   }
 
-  /** Makes a handler a part of the run. @returns what its queue needs. */
+  /** Adds a handler to the run. @returns what its queue needs. */
   watch(handler: EventHandler): RunWatcher {
-    const part: Part = { handler, state: "queued", end: Promise.withResolvers() };
-    this.#parts.push(part);
+    const task: HandlerTask = { handler, state: "queued", end: Promise.withResolvers() };
+    this.#tasks.push(task);
     return {
       signal: this.#scripts.signal,
-      admit: () => this.#onNext(part),
-      env: () => part.env ?? {},
+      admit: () => this.#onNext(task),
+      env: () => task.env ?? {},
       onOutput: (chunk) => this.output.write(chunk, handler.script),
-      onEnd: (end) => this.#onEnd(part, end),
+      onEnd: (end) => this.#onEnd(task, end),
     };
   }
 
-  /** Waits for all handlers. Afterwards, {@linkcode restart} is what they have asked for. @returns the failure of one. */
+  /**
+   * Waits for all handlers. Afterwards, {@linkcode restart} is what they have asked for.
+   * @returns the failure of one.
+   */
   async handled(): Promise<Failure | undefined> {
-    const ends = await Promise.all(this.#parts.map(({ end }) => end.promise));
+    const ends = await Promise.all(this.#tasks.map(({ end }) => end.promise));
     // The lines of a failure come last, where the user sees them.
     const sorted = ends.toSorted((a, b) => Number(a.failure !== "") - Number(b.failure !== ""));
-    if (this.runRequest.trigger !== "event") this.output.lastLines = sorted.flatMap(({ lines }) => lines());
-    const asked = this.#parts.flatMap(({ handler, result }) => result!.isRestarting ? handler.restarts! : []);
+    if (this.request.trigger !== "event") this.output.lastLines = sorted.flatMap(({ lines }) => lines());
+    const asked = this.#tasks.flatMap(({ handler, result }) => result!.isRestarting ? handler.restarts! : []);
     const of = asked.includes("host") ? "host" : asked[0];
     this.#restart = of && this.#restart && { ...this.#restart, of };
     const { failure } = sorted.at(-1)!;
@@ -175,13 +184,13 @@ export class Run {
   /** Records the start of these handlers. */
   begin(handlers: readonly EventHandler[]): void {
     this.#hasBegun = true;
-    this.#record.begin(handlers, this.#host.deploymentStateOf(this), this.#restart, this.files.set);
+    this.#record.begin(handlers, this.#owner.deploymentStateOf(this), this.#restart, this.files.set);
   }
 
   /** Records that these handlers need not run for this deployment. */
   markSkipped(handlers: readonly EventHandler[]): void {
     this.#hasBegun = true;
-    this.#record.markSkipped(handlers, this.#host.deploymentStateOf(this));
+    this.#record.markSkipped(handlers, this.#owner.deploymentStateOf(this));
   }
 
   /** Waits for this time, or until an interruption. */
@@ -203,7 +212,7 @@ export class Run {
   kill(why: Failure): void {
     this.#interrupt(why);
     this.#scripts.abort(new Error(why.text));
-    for (const part of this.#parts) if (part.state !== "started") this.#skip(part, why.text);
+    for (const task of this.#tasks) if (task.state !== "started") this.#skip(task, why.text);
   }
 
   /**
@@ -211,7 +220,7 @@ export class Run {
    * next process would take the run for failed.
    */
   close(): void {
-    const results = this.#parts.map(({ result }) => result);
+    const results = this.#tasks.map(({ result }) => result);
     const isRestarting = results.every((end) => end?.failure === "") &&
       results.some((end) => end?.isRestarting);
     if (this.#record.run?.state === "running") {
@@ -246,45 +255,46 @@ export class Run {
     this.#interrupted.resolve();
   }
 
-  /** Answers the queue of a handler, in which this run is the next one. */
-  #onNext(part: Part): Admission {
-    if (this.#interruption !== undefined) return this.#skip(part, this.#interruption.text);
-    const admission = part.state === "queued"
-      ? this.#admit(part)
-      : part.state === "saving"
+  /** Tells the queue of a handler, in which this run is now the first, whether to start it, skip it, or wait. */
+  #onNext(task: HandlerTask): Admission {
+    if (this.#interruption !== undefined) return this.#skip(task, this.#interruption.text);
+    const admission = task.state === "queued"
+      ? this.#admit(task)
+      : task.state === "saving"
       ? "wait"
       : "start";
-    if (admission === "start") part.state = "started";
+    if (admission === "start") task.state = "started";
     const isFirst = this.#phase === "starting" || this.#phase === "waiting";
-    if (isFirst && this.hasRunningHandler && this.#parts.every(({ state }) => state !== "queued")) {
+    if (isFirst && this.hasRunningHandler && this.#tasks.every(({ state }) => state !== "queued")) {
       this.#move("running");
     }
     return admission;
   }
 
   /** Asks for the verdict, and records the start. */
-  #admit(part: Part): Admission {
-    const runRequest = { ...this.runRequest, hasBegun: this.#hasBegun };
-    const deployment = this.#host.deploymentStateOf(this);
-    const verdict = runVerdict(runRequest, part.handler, deployment);
+  #admit(task: HandlerTask): Admission {
+    const request = { ...this.request, hasBegun: this.#hasBegun };
+    const deployment = this.#owner.deploymentStateOf(this);
+    const verdict = runVerdict(request, task.handler, deployment);
     if (verdict.action === "wait") return "wait";
     if (verdict.action === "skip") {
       this.#isOlder ||= verdict.isOlder;
       return this.#skip(
-        part,
-        runRequest.trigger === "event" ? "" : "a newer event with this name has arrived",
+        task,
+        request.trigger === "event" ? "" : "a newer event with this name has arrived",
       );
     }
-    const copy = part.handler.files ? this.files.take() : undefined;
+    const copy = task.handler.files ? this.files.take() : undefined;
     if (copy === "wait") return "wait";
-    this.begin([part.handler]);
-    if (copy !== undefined && "failure" in copy) return this.#skip(part, copy.failure);
-    if (copy !== undefined) part.env = { SERF_FILES: copy.path };
-    if (runRequest.trigger !== "event") {
-      void this.#saveStart(part);
+    this.begin([task.handler]);
+    if (copy !== undefined && "failure" in copy) return this.#skip(task, copy.failure);
+    if (copy !== undefined) task.env = { SERF_FILES: copy.path };
+    if (request.trigger !== "event") {
+      void this.#saveStart(task);
       return "wait";
     }
-    // An event waits for its note in the file of positions, so it does not wait for the record as well.
+    // The handler of an event already waits until the note of this start (see older_agents.ts) is on the disk. So the
+    // record is saved in the background.
     if (deployment.configured.some(({ retained }) => retained)) void this.#host.records.save();
     return "start";
   }
@@ -293,24 +303,24 @@ export class Run {
    * Saves the record, and then lets the handler start. If the disk is full, only a run that restarts fails, because it
    * could not continue. Any other handler may be the one that cleans the disk up.
    */
-  async #saveStart(part: Part): Promise<void> {
-    part.state = "saving";
+  async #saveStart(task: HandlerTask): Promise<void> {
+    task.state = "saving";
     const fault = await this.#host.records.save();
     if (fault !== "" && this.#restart !== undefined) {
       this.#interrupt(failureOf(`its record would not survive the restart: ${fault}`));
     }
-    if (part.state === "saving") part.state = "ready";
-    this.#host.wake();
+    if (task.state === "saving") task.state = "ready";
+    this.#host.handlers.startAll();
   }
 
-  #skip(part: Part, failure: string): Admission {
-    this.#onEnd(part, { failure, lines: () => [] });
+  #skip(task: HandlerTask, failure: string): Admission {
+    this.#onEnd(task, { failure, lines: () => [] });
     return "skip";
   }
 
-  #onEnd(part: Part, end: RunEnd): void {
-    part.state = "ended";
-    part.result ??= end;
-    part.end.resolve(end);
+  #onEnd(task: HandlerTask, end: RunEnd): void {
+    task.state = "ended";
+    task.result ??= end;
+    task.end.resolve(end);
   }
 }

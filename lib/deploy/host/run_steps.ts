@@ -1,39 +1,25 @@
 /** The steps of a roll-out or a catch-up on this host: drain, run the handlers, restart, and wait for the checks. */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
-import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import type { UserEvent } from "../../serf/events.ts";
 import type { Tags } from "../../services/check_spec.ts";
-import type { HostServices } from "../../services/host_services.ts";
 import { ALL } from "../../services/targets.ts";
+import { eventOf } from "../model/entry.ts";
 import { type Failure, failureOf } from "../model/failure.ts";
 import type { RunLimits } from "../model/limits.ts";
-import { eventOf } from "../model/entry.ts";
-import { type BootPlatform, hasBooted, readBoot } from "./boot.ts";
-import type { Explanations } from "./explanations.ts";
-import { checkedBy, deploys, drainedBy } from "./own_handlers.ts";
 import { isSameVersion, type Restart } from "../records/record.ts";
-import type { Records } from "../records/records.ts";
+import { hasBooted, readBoot } from "./boot.ts";
+import type { Explanations } from "./explanations.ts";
+import { checkedBy, deploys, drainedBy } from "./handler_scope.ts";
+import type { Host } from "./host.ts";
 import type { Run } from "./run.ts";
 
 /** The time from one run of the checks to the next. */
 const CHECK_PAUSE_MS = 1_000;
-/** A failing check explains itself after this time, and then again at this interval. */
+/** The command `explain` of a failing check runs after this time, and then again at this interval. */
 const EXPLAIN_MS = 5_000;
-/** The time for the trial of the next start. */
+/** The time limit for the test of whether the agent would start again. */
 const TRIAL_MS = 60_000;
-
-export interface StepParts {
-  readonly platform: BootPlatform;
-  readonly handlers: Pick<EventHandlers, "add" | "testCondition">;
-  readonly services: Pick<HostServices, "namesOf" | "deploymentTags" | "runAnew">;
-  readonly records: Pick<Records, "of" | "save">;
-  readonly explanations: Pick<Explanations, "fetch">;
-  /** Takes the services of the runs out of DNS. Resolves when that is sent. */
-  publishHolds(): Promise<void>;
-  /** Why the agent would not start again; "" if it would. */
-  startFault(): Promise<string>;
-}
 
 export interface StepPlan extends RunLimits {
   /** Finds the handlers. @param tags those of the checks that count. */
@@ -44,20 +30,25 @@ export interface StepPlan extends RunLimits {
 
 /** Each step returns its failure, or undefined. */
 export class RunSteps {
-  readonly #parts: StepParts;
+  readonly #host: Host;
+  readonly #explanations: Explanations;
+  readonly #publishHolds: () => Promise<void>;
   readonly #run: Run;
   /** The handlers whose `only_if` has said that they need not run, by their commands. */
   readonly #unneeded = new Set<string>();
 
-  constructor(parts: StepParts, run: Run) {
-    this.#parts = parts;
+  /** @param publishHolds takes the services of the open runs out of DNS, and resolves when that is sent. */
+  constructor(host: Host, explanations: Explanations, run: Run, publishHolds: () => Promise<void>) {
+    this.#host = host;
+    this.#explanations = explanations;
+    this.#publishHolds = publishHolds;
     this.#run = run;
   }
 
   /** If no handler needs to run, the run is in the phase `skipped` afterwards. */
   async deploy(plan: StepPlan): Promise<Failure | undefined> {
     const run = this.#run;
-    const tags = this.#parts.services.deploymentTags;
+    const tags = this.#host.services.deploymentTags;
     const find = () => plan.find(tags).filter(({ script }) => !this.#unneeded.has(script));
     const refusal = await this.#testConditions(find(), tags) ?? await this.#refusal(find()) ??
       run.interruption;
@@ -70,13 +61,13 @@ export class RunSteps {
       run.markSkipped(plan.find(tags));
       return void run.enter("skipped");
     }
-    const lack = await this.#fetch(handlers);
-    if (lack?.cause === "killed") this.#recordAttempt(handlers);
-    if (lack !== undefined) return lack;
+    const fetchFailure = await this.#fetch(handlers);
+    if (fetchFailure?.cause === "killed") this.#recordAttempt(handlers);
+    if (fetchFailure !== undefined) return fetchFailure;
     await this.#drain(handlers, plan.isUnused);
     const unneeded = plan.find(tags).filter(({ script }) => this.#unneeded.has(script));
     const handled = await this.#handle(handlers, find, plan, tags);
-    // Their marks come last, because a handler without a mark would inherit them, and would not run.
+    // Their cursors advance last, because a handler without a cursor would inherit them, and would not run.
     if (run.id !== undefined && unneeded.length > 0) run.markSkipped(unneeded);
     const failure = handled ?? await this.#awaitRestart(plan.restartMs);
     if (failure?.cause === "killed") this.#recordAttempt(handlers);
@@ -85,14 +76,14 @@ export class RunSteps {
 
   /** Continues a run in the process after the restart. @param waitedMs the time since its handlers have ended. */
   async resume(restart: Restart, waitedMs: number): Promise<Failure | undefined> {
-    const isDone = restart.of === "agent" || hasBooted(restart.boot, await readBoot(this.#parts.platform));
+    const isDone = restart.of === "agent" || hasBooted(restart.boot, await readBoot(this.#host.platform));
     const leftMs = Math.max(0, restart.restartMs - Math.max(0, waitedMs));
     return await this.#check(isDone ? undefined : await this.#awaitRestart(leftMs), restart.checkMs);
   }
 
   get #event(): UserEvent {
-    const { runRequest } = this.#run;
-    return eventOf({ ...runRequest, place: runRequest.place! });
+    const { request } = this.#run;
+    return eventOf({ ...request, place: request.revision! });
   }
 
   /**
@@ -100,12 +91,12 @@ export class RunSteps {
    * once.
    */
   #recordAttempt(handlers: readonly EventHandler[]): void {
-    if (this.#run.runRequest.trigger === "catch-up" && this.#run.id === undefined) this.#run.begin(handlers);
+    if (this.#run.request.trigger === "catch-up" && this.#run.id === undefined) this.#run.begin(handlers);
   }
 
   /** How many of these handlers make a deployment. */
   #count(handlers: readonly EventHandler[]): number {
-    return handlers.filter((handler) => deploys(handler, this.#run.runRequest.name)).length;
+    return handlers.filter((handler) => deploys(handler, this.#run.request.name)).length;
   }
 
   /** Runs the `only_if` of each handler, and notes the handlers that need not run. */
@@ -116,7 +107,7 @@ export class RunSteps {
         signal: run.signal,
         onOutput: (chunk: Uint8Array) => run.output.write(chunk, handler.onlyIf!),
       };
-      const { failure, isNeeded } = await this.#parts.handlers.testCondition({
+      const { failure, isNeeded } = await this.#host.handlers.testCondition({
         handler,
         event: this.#event,
         tags,
@@ -129,7 +120,7 @@ export class RunSteps {
 
   /** Sets the scope of the run, and tests what can be known before the drain. @returns why the host must not begin. */
   async #refusal(handlers: readonly EventHandler[]): Promise<Failure | undefined> {
-    const { services, startFault } = this.#parts;
+    const { services, startFault } = this.#host;
     const run = this.#run;
     run.setScope({ drains: drainedBy(handlers), checks: checkedBy(handlers) });
     const unknown = run.scope.checks.find((service) =>
@@ -147,7 +138,10 @@ export class RunSteps {
     return fault === "" ? undefined : failureOf(`its agent would not start again: ${fault}`);
   }
 
-  /** Waits until each handler with `files` has a verified copy. A catch-up that lacks them has no record, and waits again. */
+  /**
+   * Waits until each handler with `files` has a verified copy. A catch-up that lacks them has no record, and waits
+   * again.
+   */
   async #fetch(handlers: readonly EventHandler[]): Promise<Failure | undefined> {
     const run = this.#run;
     const count = handlers.filter(({ files }) => files).length;
@@ -168,8 +162,8 @@ export class RunSteps {
   async #drain(handlers: readonly EventHandler[], isUnused: boolean): Promise<void> {
     const run = this.#run;
     run.enter("draining");
-    const sent = this.#parts.publishHolds();
-    if (isUnused || this.#parts.services.namesOf(run.scope.drains).length === 0) return;
+    const sent = this.#publishHolds();
+    if (isUnused || this.#host.services.namesOf(run.scope.drains).length === 0) return;
     await sent;
     await run.wait(Math.max(...handlers.map(({ drainMs = 0 }) => drainMs)));
   }
@@ -186,7 +180,7 @@ export class RunSteps {
   ): Promise<Failure | undefined> {
     const run = this.#run;
     const mayRestart = find().some(({ restarts }) => restarts !== undefined);
-    const boot = mayRestart ? await readBoot(this.#parts.platform) : undefined;
+    const boot = mayRestart ? await readBoot(this.#host.platform) : undefined;
     const handlers = find();
     if (run.interruption !== undefined) return run.interruption;
     if (this.#count(handlers) < Math.max(1, this.#count(planned))) {
@@ -203,7 +197,7 @@ export class RunSteps {
       tags,
       isDeployment: true,
     }));
-    for (const each of runs) this.#parts.handlers.add(each);
+    for (const each of runs) this.#host.handlers.add(each);
     return await run.handled();
   }
 
@@ -212,7 +206,7 @@ export class RunSteps {
     const run = this.#run;
     if (run.restart === undefined) return undefined;
     if (run.phase !== "restarting") run.enter("restarting");
-    void this.#parts.records.save();
+    void this.#host.records.save();
     await run.wait(leftMs);
     return run.interruption ??
       failureOf(`the ${run.restart.of} has not restarted within ${formatGoDuration(run.restart.restartMs)}`);
@@ -221,19 +215,19 @@ export class RunSteps {
   /**
    * Waits for the checks. After a failure, it runs them only once, so that the end of the drain brings no broken
    * service into DNS.
-   * @param failure that of an earlier step.
+   * @param failure the failure of an earlier step, if any.
    */
   async #check(failure: Failure | undefined, checkMs: number): Promise<Failure | undefined> {
     const run = this.#run;
     run.enter(failure === undefined ? "checking" : "rechecking");
     if (failure === undefined) return await this.#verify(checkMs);
-    await this.#parts.services.runAnew(run.scope.drains);
+    await this.#host.services.runAnew(run.scope.drains);
     return failure;
   }
 
   /** Waits until each check has passed in new runs, as often in a row as its threshold says. */
   async #verify(limitMs: number): Promise<Failure | undefined> {
-    const { platform: { clock }, services, explanations } = this.#parts;
+    const { clock, services } = this.#host;
     const run = this.#run;
     const endMs = clock.nowMs() + limitMs;
     let explainMs = clock.nowMs() + EXPLAIN_MS;
@@ -257,7 +251,7 @@ export class RunSteps {
       run.waitForCheck(failed && failureOf(fault));
       if (clock.nowMs() >= explainMs) {
         explainMs = clock.nowMs() + EXPLAIN_MS;
-        void explanations.fetch(run);
+        void this.#explanations.fetch(run);
       }
       await run.wait(Math.max(0, beganMs + CHECK_PAUSE_MS - clock.nowMs()));
     } while (passes > 0 || clock.nowMs() < endMs);
@@ -266,7 +260,7 @@ export class RunSteps {
 
   /** True if a later run has installed another version, which the checks would judge instead. */
   #isReplaced(): boolean {
-    const { runs } = this.#parts.records.of(this.#run.runRequest.name);
+    const { runs } = this.#host.records.of(this.#run.request.name);
     const own = runs.find(({ id }) => id === this.#run.id);
     return own !== undefined && runs.some((other) => other.id > own.id && !isSameVersion(other, own));
   }

@@ -2,7 +2,16 @@
 import type { Of } from "../../base/schema.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
-import type { HostServices } from "../../services/host_services.ts";
+import type { GrantedLeases } from "../leases/granted_leases.ts";
+import { decodeLease, decodeLeaseId } from "../leases/lease.ts";
+import { OWN_CAPABILITY } from "../model/capability.ts";
+import { isValidEvent, SENDER_LENGTH_MAX, versionIn } from "../model/entry.ts";
+import { causeOf, type Failure, failureOf } from "../model/failure.ts";
+import { userOf } from "../model/labels.ts";
+import { boundedLimits, LIMITS_MAX } from "../model/limits.ts";
+import { PHASES } from "../model/phases.ts";
+import { isSameRevision, type Revision } from "../model/revision.ts";
+import type { RunRequest } from "../model/run_request.ts";
 import {
   type HostFacts,
   MARK_CURRENT,
@@ -15,59 +24,52 @@ import {
   START,
   STATUS,
 } from "../peers/calls.ts";
-import { OWN_CAPABILITY } from "../model/capability.ts";
-import type { EventOrder, Roster } from "../peers/cluster.ts";
-import { causeOf, type Failure, failureOf } from "../model/failure.ts";
-import type { HostFiles } from "../files/host_files.ts";
-import { userOf } from "../model/labels.ts";
-import { boundedLimits, LIMITS_MAX } from "../model/limits.ts";
-import type { PeerCalls } from "../peers/peer_calls.ts";
-import { PHASES } from "../model/phases.ts";
-import { isSameRevision, isValidEvent, type Revision, SENDER_LENGTH_MAX, versionIn } from "../model/entry.ts";
-import { countedServices, type Services } from "./counted_checks.ts";
-import type { Deployer } from "./deployer.ts";
-import type { Explanations } from "./explanations.ts";
-import type { HeardRollouts } from "../records/heard_rollouts.ts";
-import type { HostState } from "./host_state.ts";
-import type { PostRunMonitor } from "./post_run_monitor.ts";
-import type { GrantedLeases } from "../leases/granted_leases.ts";
+import { type Cluster, newId } from "../peers/cluster.ts";
 import { newestOf, newestRevision, withCursors } from "../records/handler_cursors.ts";
-import { checkedBy, checkMsOf, drainedBy } from "./own_handlers.ts";
-import type { Records } from "../records/records.ts";
+import type { HeardRollouts } from "../records/heard_rollouts.ts";
+import { countedServices } from "./counted_checks.ts";
+import type { Deployer } from "./deployer.ts";
+import { checkedBy, checkMsOf, drainedBy } from "./handler_scope.ts";
+import type { Host } from "./host.ts";
+import type { HostState } from "./host_state.ts";
 import type { Run } from "./run.ts";
-import { type RunRequest, runVerdict } from "./verdict.ts";
+import { runVerdict } from "./verdict.ts";
 
 /** The maximum number of roll-outs that run on this host. */
 const RUNNING_MAX = 16;
 
 const UNKNOWN: RunState = { step: "unknown", failure: "", output: [] };
 
-export interface TargetParts {
-  readonly roster: Pick<Roster, "state" | "localMember">;
-  readonly calls: Pick<PeerCalls, "ask" | "serve">;
-  readonly order: Pick<EventOrder, "hear">;
-  readonly state: HostState;
-  readonly deployer: Pick<Deployer, "rollOut" | "holds" | "review">;
-  readonly files: Pick<HostFiles, "linkSet" | "retainedOf">;
-  readonly monitor: Pick<PostRunMonitor, "fail">;
-  readonly explanations: Pick<Explanations, "isDue">;
-  readonly heard: Pick<HeardRollouts, "onLease">;
-  readonly records: Pick<Records, "of" | "put" | "save">;
-  readonly leases: Pick<GrantedLeases, "request" | "release">;
-  readonly services: Services & Pick<HostServices, "namesOf" | "failureOf" | "tagsLostBy" | "observe">;
-  /** A random number above 0. */
-  readonly process: number;
-}
-
 export class RolloutTarget {
-  readonly #parts: TargetParts;
+  readonly #cluster: Cluster;
+  readonly #host: Host;
+  readonly #state: HostState;
+  readonly #deployer: Deployer;
+  readonly #leases: GrantedLeases;
+  readonly #heard: HeardRollouts;
+  /** A random number by which leaders notice a restart of this agent. */
+  readonly #process: number;
 
-  constructor(parts: TargetParts) {
-    this.#parts = parts;
+  constructor(
+    cluster: Cluster,
+    host: Host,
+    state: HostState,
+    deployer: Deployer,
+    leases: GrantedLeases,
+    heard: HeardRollouts,
+  ) {
+    this.#cluster = cluster;
+    this.#host = host;
+    this.#state = state;
+    this.#deployer = deployer;
+    this.#leases = leases;
+    this.#heard = heard;
+    this.#process = newId(cluster.random);
   }
 
   serve(): void {
-    const { calls, leases, services } = this.#parts;
+    const { calls } = this.#cluster;
+    const { services } = this.#host;
     calls.serve(PLAN, (request) => this.#plan(request));
     calls.serve(START, (request) => this.#start(request));
     calls.serve(STATUS, (request) => this.#find(request.name, request) ?? UNKNOWN);
@@ -78,43 +80,46 @@ export class RolloutTarget {
     });
     calls.serve(MARK_CURRENT, (event) => ({ isAdopted: this.#markCurrent(event) }));
     calls.serve(RELEASE_LEASE, ({ id }) => {
-      leases.release(id);
+      this.#leases.onReleased(decodeLeaseId(id));
       return {};
     });
   }
 
-  /** None unless the host is a target. A handler with `once` would need the other hosts to agree. */
+  /**
+   * The handlers that a roll-out runs; none if this host is no target. Those with `once` are left out, because they
+   * would need the other hosts to agree.
+   */
   #handlersOf(name: string): EventHandler[] {
-    const handlers = this.#parts.state.handlersOf(name).filter(({ once }) => !once);
-    return this.#parts.roster.state === "alive" && handlers.some((handler) => namesEvent(handler, name))
+    const handlers = this.#state.handlersOf(name).filter(({ once }) => !once);
+    return this.#cluster.roster.state === "alive" && handlers.some((handler) => namesEvent(handler, name))
       ? handlers
       : [];
   }
 
   /** Answers PLAN with the facts of this host. If the request has a lease, it also gives or renews that. */
   #plan({ name, version, files, stamp, lease }: Of<typeof PLAN.request>): HostFacts {
-    const { roster, order, state, leases, heard, process } = this.#parts;
+    const { roster, order } = this.#cluster;
     // A stamp counts only with a lease, because a leader of version 1.3.0 sends one even for a dry run.
     if (lease !== undefined) {
-      order.hear(name, stamp);
-      heard.onLease(lease, stamp);
+      order.observeStamp(name, stamp);
+      this.#heard.onLease(lease, stamp);
     }
     const handlers = this.#handlersOf(name);
-    const { record, value, openRevisions: underWay } = state.deploymentStateOf(name);
+    const { record, value, openRevisions } = this.#state.deploymentStateOf(name);
     const last = newestOf(
-      [newestRevision(record), value?.place, ...underWay].flatMap((place) => place ? [{ place }] : []),
+      [newestRevision(record), value?.place, ...openRevisions].flatMap((place) => place ? [{ place }] : []),
     );
-    const current = state.currentVersion(name, files);
-    const retained = this.#parts.files.retainedOf(name);
-    const previous = state.versionBefore(name, version, files);
+    const current = this.#state.currentVersion(name, files);
+    const retained = this.#host.files.retainedOf(name);
+    const previous = this.#state.versionBefore(name, version, files);
     return {
       ...this.#serviceFacts(handlers),
-      ...lease === undefined ? { isWanted: false, isLost: false } : leases.request(lease),
+      ...lease === undefined ? { isWanted: false, isLost: false } : this.#leases.request(decodeLease(lease)),
       capability: OWN_CAPABILITY,
-      process,
+      process: this.#process,
       isTarget: handlers.length > 0,
       isLeaving: roster.state !== "alive",
-      hasOnce: state.handlersOf(name).some(({ once }) => once),
+      hasOnce: this.#state.handlersOf(name).some(({ once }) => once),
       restarts: handlers.some(({ restarts }) => restarts !== undefined),
       reboots: handlers.some(({ restarts }) => restarts === "host"),
       checkMs: checkMsOf(handlers),
@@ -129,7 +134,9 @@ export class RolloutTarget {
   #serviceFacts(
     handlers: readonly EventHandler[],
   ): Pick<HostFacts, "isFailing" | "failure" | "drained" | "drains" | "checks" | "held" | "busy" | "tags"> {
-    const { services, deployer: { holds }, state: { runs } } = this.#parts;
+    const { services } = this.#host;
+    const { holds } = this.#deployer;
+    const { runs } = this.#state;
     const failure = services.failureOf(checkedBy(handlers));
     const waiting = holds.filter((hold) => hold.failure === "").flatMap(({ targets }) => targets);
     const drains = countedServices(services, drainedBy(handlers));
@@ -150,38 +157,46 @@ export class RolloutTarget {
     const { name, payload, lTime, place, files = "" } = request;
     if (!isValidEvent(request)) return UNKNOWN;
     const known = this.#find(name, place);
-    if (known !== undefined || request.process !== this.#parts.process) return known ?? UNKNOWN;
+    if (known !== undefined || request.process !== this.#process) return known ?? UNKNOWN;
     const requester = { by: userOf(request.by), from: request.from.slice(0, SENDER_LENGTH_MAX) };
-    const runRequest: RunRequest = { trigger: "rollout", name, payload, lTime, place, files, ...requester };
-    const failure = this.#refusal(runRequest);
+    const rollout: RunRequest = {
+      trigger: "rollout",
+      name,
+      payload,
+      lTime,
+      revision: place,
+      files,
+      ...requester,
+    };
+    const failure = this.#refusal(rollout);
     if (failure !== undefined) {
       return { step: "failed", failure: failure.text, cause: failure.cause, output: [] };
     }
-    const { calls, deployer, roster } = this.#parts;
+    const { calls, roster } = this.#cluster;
     const onEnded = () =>
       void calls.ask(request.from, RUN_ENDED, { name, member: roster.localMember().name });
-    return this.#stateOf(deployer.rollOut(runRequest, boundedLimits(request), onEnded));
+    return this.#stateOf(this.#deployer.rollOut(rollout, boundedLimits(request), onEnded));
   }
 
-  #refusal(runRequest: RunRequest): Failure | undefined {
-    const { state } = this.#parts;
-    const [handler] = this.#handlersOf(runRequest.name);
+  #refusal(request: RunRequest): Failure | undefined {
+    const [handler] = this.#handlersOf(request.name);
     if (handler === undefined) return failureOf("it no longer has a handler for this event");
-    const { action } = runVerdict(runRequest, handler, state.deploymentStateOf(runRequest.name));
+    const { action } = runVerdict(request, handler, this.#state.deploymentStateOf(request.name));
     if (action !== "run") return failureOf("it has had a newer event with this name", "replaced");
-    const running = state.runs.nonEventRuns.filter((run) => run.runRequest.trigger === "rollout");
+    const running = this.#state.runs.nonEventRuns.filter((run) => run.request.trigger === "rollout");
     return running.length < RUNNING_MAX ? undefined : failureOf(`${RUNNING_MAX} other roll-outs run on it`);
   }
 
   /**
-   * The state of the roll-out at this place, from memory or else from the record; undefined if it has not begun here.
+   * The state of the roll-out with this revision, from memory or else from the record; undefined if it has not begun
+   * here.
    */
-  #find(name: string, place: Revision): RunState | undefined {
-    const { state, records } = this.#parts;
-    const run = state.runs.rolloutAt(place);
+  #find(name: string, revision: Revision): RunState | undefined {
+    const { records } = this.#host;
+    const run = this.#state.runs.rolloutAt(revision);
     if (run !== undefined) return this.#stateOf(run);
     const recorded = records.of(name).runs.find((each) =>
-      each.way === "rollout" && isSameRevision(each.place, place)
+      each.way === "rollout" && isSameRevision(each.place, revision)
     );
     if (recorded === undefined) return undefined;
     const { state: result, failure } = recorded;
@@ -192,7 +207,7 @@ export class RolloutTarget {
   }
 
   #stateOf(run: Run): RunState {
-    const { phase, failure, output: { lines: output, explanation }, runRequest: { name } } = run;
+    const { phase, failure, output: { lines: output, explanation }, request: { name } } = run;
     const held = phase === "ok" ? this.#heldState(run) : undefined;
     if (held !== undefined) return { ...held, output };
     const { step } = PHASES[phase];
@@ -207,16 +222,19 @@ export class RolloutTarget {
       phase,
       failure: phase === "waiting" && run.id === undefined ? queued : failure?.text ?? "",
       output,
-      ...phase === "failed" && { cause: failure!.cause, isExplaining: this.#parts.explanations.isDue(run) },
+      ...phase === "failed" &&
+        { cause: failure!.cause, isExplaining: this.#deployer.explanations.isDue(run) },
       ...failure && explanation.length > 0 && { explanation },
     };
   }
 
-  /** The state of a successful run whose services another deployment keeps out of DNS. `ok` would say that they serve. */
+  /**
+   * The state of a successful run whose services another deployment keeps out of DNS. `ok` would say that they serve.
+   */
   #heldState({ scope }: Run): Omit<RunState, "output"> | undefined {
-    const { services, deployer } = this.#parts;
+    const { services } = this.#host;
     const checked = services.namesOf(scope.checks);
-    const hold = deployer.holds.find(({ targets }) =>
+    const hold = this.#deployer.holds.find(({ targets }) =>
       services.namesOf(targets).some((service) => checked.includes(service))
     );
     if (hold === undefined) return undefined;
@@ -230,19 +248,24 @@ export class RolloutTarget {
   }
 
   #relapse({ name, version, files, failure }: Of<typeof RELAPSE.request>): RunState {
-    const { state, records, monitor, deployer } = this.#parts;
-    if (state.currentVersion(name, files) === version) monitor.fail(name, failureOf(failure, "relapse"));
-    deployer.review();
+    const { records } = this.#host;
+    if (this.#state.currentVersion(name, files) === version) {
+      this.#deployer.monitor.fail(name, failureOf(failure, "relapse"));
+    }
+    this.#deployer.review();
     const { place } = records.of(name).runs.at(-1) ?? {};
     return (place && this.#find(name, place)) ?? UNKNOWN;
   }
 
   /**
-   * Raises the marks to the place of a roll-out, without a run. @returns false if the host does not have its version.
+   * Advances the cursors to the revision of a roll-out, without a run.
+   * @returns false if the host does not have its version.
    */
   #markCurrent(event: Of<typeof MARK_CURRENT.request>): boolean {
-    const { state, records, files } = this.#parts;
-    if (!isValidEvent(event) || state.currentVersion(event.name, event.files) !== versionIn(event).version) {
+    const { records, files } = this.#host;
+    if (
+      !isValidEvent(event) || this.#state.currentVersion(event.name, event.files) !== versionIn(event).version
+    ) {
       return false;
     }
     const set = records.of(event.name).runs.at(-1)!.files;

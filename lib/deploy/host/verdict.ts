@@ -1,9 +1,14 @@
-/** Decides from the record whether a handler runs, and whether a host is in DNS. architecture.md has the rules as a table. */
+/**
+ * Decides from the record whether a handler runs, and whether a host is in DNS. architecture.md has the rules as a
+ * table.
+ */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { LamportTime } from "../../serf/lamport/lamport_clock.ts";
+import type { RetainedEntry } from "../model/entry.ts";
 import { causeOf } from "../model/failure.ts";
-import { type Entry, isSameRevision, type Revision } from "../model/entry.ts";
+import { isOrdered, isSameRevision, type Revision } from "../model/revision.ts";
+import { catchUpWith, type RunRequest } from "../model/run_request.ts";
 import { newestRevision, type Position, positionOf } from "../records/handler_cursors.ts";
 import { failedRetainedRun, isOver, type NameRecord, type RecordedRun } from "../records/record.ts";
 
@@ -11,34 +16,15 @@ import { failedRetainedRun, isOver, type NameRecord, type RecordedRun } from "..
 const RETRY_MS_MIN = 1_000;
 const RETRY_MS_MAX = 300_000;
 
-/** A request to run the handlers of a name. */
-export interface RunRequest {
-  readonly trigger: "rollout" | "catch-up" | "event";
-  readonly name: string;
-  /** In base64. */
-  readonly payload: string;
-  readonly lTime: string;
-  /** Undefined for the event of an older member. The stamp is 0 for an event that does not coalesce. */
-  readonly place: Revision | undefined;
-  readonly by: string;
-  readonly from: string;
-  /** The id of the set of files that a leader has named. */
-  readonly files?: string;
-  /** True for an event that waited for its handler when the agent stopped. */
-  readonly isRestored?: boolean;
-  /** True if another handler has started for it. */
-  readonly hasBegun?: boolean;
-}
-
-/** All that the host knows about the name. */
+/** All that the host knows about one name at this moment. It is the input of the verdict. */
 export interface DeploymentState {
   readonly record: NameRecord;
   /** The handlers for the name, whatever their tags are. */
   readonly configured: readonly EventHandler[];
-  readonly value: Entry | undefined;
+  readonly value: RetainedEntry | undefined;
   /** False while the cluster may have a value that this host lacks. */
   readonly knowsValues: boolean;
-  /** The places of the other roll-outs and catch-ups that have not ended. */
+  /** The revisions of the other roll-outs and catch-ups that have not ended. */
   readonly openRevisions: readonly Revision[];
   /** True if an event waits for a handler with `retained`, or is running. */
   readonly hasEvents: boolean;
@@ -51,9 +37,9 @@ export interface DeploymentState {
 
 export type Verdict =
   | { readonly action: "run" }
-  /** `isOlder` if the user may have expected a run. */
+  /** `isOlder` is true if something newer is the reason. The user may then have expected a run. */
   | { readonly action: "skip"; readonly isOlder: boolean }
-  /** Without `forMs`, until the situation changes. */
+  /** Without `forMs`, until the state of the deployment changes. */
   | { readonly action: "wait"; readonly forMs?: number };
 
 const RUN: Verdict = { action: "run" };
@@ -61,46 +47,46 @@ const WAIT: Verdict = { action: "wait" };
 const NEEDLESS: Verdict = { action: "skip", isOlder: false };
 const OLDER: Verdict = { action: "skip", isOlder: true };
 
-/** Decides whether one handler runs for an occasion, skips it, or waits. */
+/** Decides whether one handler runs for a request, skips it, or waits. */
 export function runVerdict(
-  runRequest: RunRequest,
+  request: RunRequest,
   handler: EventHandler,
   deployment: DeploymentState,
 ): Verdict {
-  const { trigger: way, place } = runRequest;
-  const { record, configured, knowsValues, openRevisions: underWay } = deployment;
-  if (way === "rollout") {
-    return underWay.some((other) => isNewer(other, place!))
+  const { trigger, revision } = request;
+  const { record, configured, knowsValues, openRevisions } = deployment;
+  if (trigger === "rollout") {
+    return openRevisions.some((other) => isNewer(other, revision!))
       ? OLDER
-      : byOrder(runRequest, newestRevision(record));
+      : byOrder(request, newestRevision(record));
   }
-  if (way === "event" && place?.stamp === 0) return RUN;
+  if (trigger === "event" && revision !== undefined && !isOrdered(revision)) return RUN;
   if (handler.retained && !knowsValues) return WAIT;
   const position = positionOf(record, handler, configured);
-  if (way === "catch-up") return forCatchUp(runRequest, position, deployment);
-  if (place !== undefined) return forEvent(runRequest, handler, position, deployment);
-  return handler.retained ? forUnplacedEvent(runRequest, position, deployment) : RUN;
+  if (trigger === "catch-up") return forCatchUp(request, position, deployment);
+  if (revision !== undefined) return forEvent(request, handler, position, deployment);
+  return handler.retained ? forEventWithoutRevision(request, position, deployment) : RUN;
 }
 
-/** Compares the run with the last place of a handler, so that nothing runs twice, or after something newer. */
-function byOrder({ place, hasBegun }: RunRequest, last: Revision | undefined): Verdict {
-  if (last === undefined || isNewer(place!, last)) return RUN;
-  if (isNewer(last, place!)) return OLDER;
+/** Compares the run with the last revision of a handler, so that nothing runs twice, or after something newer. */
+function byOrder({ revision, hasBegun }: RunRequest, last: Revision | undefined): Verdict {
+  if (last === undefined || isNewer(revision!, last)) return RUN;
+  if (isNewer(last, revision!)) return OLDER;
   return hasBegun ? RUN : NEEDLESS;
 }
 
 function forCatchUp(
-  runRequest: RunRequest,
+  request: RunRequest,
   position: Position | undefined,
   deployment: DeploymentState,
 ): Verdict {
-  const { value, openRevisions: underWay, hasEvents, wallMs } = deployment;
-  if (!isSameRevision(value?.place, runRequest.place)) return NEEDLESS;
-  const failed = runRequest.hasBegun ? undefined : failedAttempt(deployment);
-  const ordered = byOrder({ ...runRequest, ...failed && { hasBegun: true } }, position?.place);
+  const { value, openRevisions, hasEvents, wallMs } = deployment;
+  if (!isSameRevision(value?.place, request.revision)) return NEEDLESS;
+  const failed = request.hasBegun ? undefined : failedAttempt(deployment);
+  const ordered = byOrder({ ...request, ...failed && { hasBegun: true } }, position?.place);
   if (ordered !== RUN) return ordered;
   if (failed !== undefined && !isRepeated(failed, deployment)) return NEEDLESS;
-  if (underWay.length > 0 || hasEvents) return WAIT;
+  if (openRevisions.length > 0 || hasEvents) return WAIT;
   if (failed === undefined) return RUN;
   const ageMs = wallMs - failed.changedAtMs;
   const forMs = pauseAfter(failed) - ageMs;
@@ -133,64 +119,60 @@ function isRepeated(failed: RecordedRun, { hasServed, configured }: DeploymentSt
 }
 
 function forEvent(
-  runRequest: RunRequest,
+  request: RunRequest,
   { retained }: EventHandler,
   position: Position | undefined,
-  { record, value, openRevisions: underWay }: DeploymentState,
+  { record, value, openRevisions }: DeploymentState,
 ): Verdict {
-  const place = runRequest.place!;
-  const isCaughtUp = value !== undefined && isNewer(value.place, place) ||
-    underWay.some((other) => isSameRevision(other, place));
+  const revision = request.revision!;
+  const isCaughtUp = value !== undefined && isNewer(value.place, revision) ||
+    openRevisions.some((other) => isSameRevision(other, revision));
   if (retained && isCaughtUp) return NEEDLESS;
-  // An event that still waited at the end of the agent is owed, even if its start was recorded. Only a run that has
-  // reached its own end, or a catch-up, has settled it.
+  // An event that still waited at the end of the agent must still run, even if its start was recorded. It is done only
+  // after a run that has reached its own end, or after a catch-up.
   const hasRun = (run: RecordedRun) => run.way === "catch-up" || isOver(run) && causeOf(run) !== "ended";
-  const isOwed = runRequest.isRestored &&
-    !record.runs.some((run) => isSameRevision(run.place, place) && hasRun(run));
+  const isOwed = request.isRestored &&
+    !record.runs.some((run) => isSameRevision(run.place, revision) && hasRun(run));
   if (isOwed && !retained) return RUN;
-  return byOrder(isOwed ? { ...runRequest, hasBegun: true } : runRequest, position?.place);
+  return byOrder(isOwed ? { ...request, hasBegun: true } : request, position?.place);
 }
 
 /** Only the Lamport time can order the event of an older member, or a copy that one has passed on. */
-function forUnplacedEvent(
-  runRequest: RunRequest,
+function forEventWithoutRevision(
+  request: RunRequest,
   position: Position | undefined,
   deployment: DeploymentState,
 ): Verdict {
-  const { value, time, openRevisions: underWay } = deployment;
+  const { value, time, openRevisions } = deployment;
   // A time ahead of the cluster's clock is from before that clock was lost.
-  const isLater = ({ lTime }: Position) => BigInt(lTime) > BigInt(runRequest.lTime) && BigInt(lTime) <= time;
+  const isLater = ({ lTime }: Position) => BigInt(lTime) > BigInt(request.lTime) && BigInt(lTime) <= time;
   if (value && isLater(value) || position && isLater(position)) return OLDER;
-  if (!isCopyOf(runRequest, value)) return RUN;
-  if (underWay.some((other) => isSameRevision(other, value!.place))) return NEEDLESS;
-  return byOrder({ ...runRequest, place: value!.place }, position?.place);
+  if (!isCopyOf(request, value)) return RUN;
+  if (openRevisions.some((other) => isSameRevision(other, value!.place))) return NEEDLESS;
+  return byOrder({ ...request, revision: value!.place }, position?.place);
 }
 
-/** True if an event without a place is the one that has set the retained value. */
-export function isCopyOf({ lTime, payload }: RunRequest, value: Entry | undefined): boolean {
+/** True if an event without a revision is the one that has set the retained value. */
+export function isCopyOf({ lTime, payload }: RunRequest, value: RetainedEntry | undefined): boolean {
   return value?.lTime === lTime && value.payload === payload;
 }
 
 /**
- * The mark that a handler gets when it starts; undefined for none. An event without a place gives it the mark of the
- * retained value, so that no catch-up takes the host back to that value.
+ * The cursor that a handler gets when it starts; undefined for none. An event without a revision gives it the cursor of
+ * the retained value, so that no catch-up takes the host back to that value.
  */
 export function cursorFor(
-  { place, lTime }: RunRequest,
+  { revision, lTime }: RunRequest,
   handler: EventHandler,
   { value }: DeploymentState,
 ): Position | undefined {
-  if (place === undefined) return handler.retained ? value : undefined;
-  return place.stamp === 0 ? undefined : { place, lTime };
-}
-
-export function catchUpWith({ name, payload, lTime, place, from }: Entry): RunRequest {
-  return { trigger: "catch-up", name, payload, lTime, place, by: "", from };
+  if (revision === undefined) return handler.retained ? value : undefined;
+  return isOrdered(revision) ? { place: revision, lTime } : undefined;
 }
 
 /**
- * Whether the services of these handlers stay out of DNS: `held` until a deployment has ended, `failing` after it has failed.
- * Only a host that has never served stays out after a failure. Otherwise a power cut could empty DNS for good.
+ * Whether the services of these handlers stay out of DNS: `held` until a deployment has ended, `failing` after it has
+ * failed. Only a host that has never served stays out after a failure. Otherwise a power cut could empty DNS for good.
  * @param handlers the matching ones with `retained`.
  * @param isStarting true if the services have not been in DNS since the start of the agent.
  */
@@ -199,10 +181,10 @@ export function holdOf(
   deployment: DeploymentState,
   isStarting: boolean,
 ): "none" | "held" | "failing" {
-  const { record, value, hasServed, hasEvents, openRevisions: underWay } = deployment;
+  const { record, value, hasServed, hasEvents, openRevisions } = deployment;
   if (value === undefined || hasServed && !isStarting) return "none";
   if (failedRetainedRun(record) !== undefined && !hasServed) return "failing";
   const isDue = failedAttempt(deployment) === undefined &&
     handlers.some((handler) => runVerdict(catchUpWith(value), handler, deployment).action !== "skip");
-  return isDue || hasEvents || underWay.length > 0 ? "held" : "none";
+  return isDue || hasEvents || openRevisions.length > 0 ? "held" : "none";
 }

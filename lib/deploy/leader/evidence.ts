@@ -1,5 +1,5 @@
 /** What a leader has seen. fleet.ts collects it, and next_step.ts decides from it. */
-import type { BatchState } from "../leases/batch_lease.ts";
+import type { BatchLeaseState } from "../leases/batch_lease.ts";
 import type { TargetPhase } from "../model/phases.ts";
 import type { Settings } from "../model/request.ts";
 
@@ -30,14 +30,16 @@ export interface HostEvidence {
   readonly lastStamp: number;
 }
 
-/** A target's part in this roll-out. */
+/** How far a target has come in this roll-out. */
 export interface TargetProgress {
   readonly phase: TargetPhase;
   /** The stamp of the roll-out when it started the host, or found the payload there. */
   readonly stamp?: number;
   /** The services that it was seen serving for `-observe`. */
   readonly proves: readonly string[];
-  /** In a rollback: true if it has nothing to take back, if it was failing before, and if a handler still runs on it. */
+  /**
+   * In a rollback: true if it has nothing to take back, if it was failing before, and if a handler still runs on it.
+   */
   readonly isUnaffected?: boolean;
   readonly wasFailing?: boolean;
   readonly wasRunning?: boolean;
@@ -69,10 +71,10 @@ export interface RolloutEvidence extends FleetEvidence {
   readonly isStopped: boolean;
   /** True if another roll-out waits for the targets, and could start a host. */
   readonly isWanted: boolean;
-  readonly batchLease: BatchState;
+  readonly batchLease: BatchLeaseState;
 }
 
-/** How long the leader has watched a host after its run. */
+/** How long the leader has observed a host after its run. */
 export interface Observation {
   /** The time in which it was seen serving, and the time in which something hid its health. */
   readonly seenMs: number;

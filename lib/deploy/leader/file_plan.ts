@@ -1,11 +1,11 @@
 /** What files add to the plan of a roll-out. */
 import { listNames } from "../../health/text.ts";
-import type { HostFacts } from "../peers/calls.ts";
+import { newestSet } from "../files/set_policy.ts";
+import type { SetSearch } from "../files/set_search.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import { isRollback, type Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
-import type { Search } from "../files/search.ts";
-import { newestSet } from "../files/rules.ts";
+import type { HostFacts } from "../peers/calls.ts";
 
 type Facts = ReadonlyMap<string, HostFacts>;
 
@@ -16,11 +16,12 @@ export function receiversOf({ targets, current }: RolloutPlan, facts: Facts): st
 }
 
 /**
- * The id of the set for a roll-out that names none: the newest one for its payload. "" if there is none, or no target takes
- * files. @throws {Error} for a rollback to a set that nobody has any more.
+ * The id of the set for a roll-out that names none: the newest one for its payload. "" if there is none, or no target
+ * takes files.
+ * @throws {Error} for a rollback to a set that nobody has any more.
  */
 export async function chooseFiles(
-  search: Pick<Search, "known">,
+  search: SetSearch,
   settings: Settings,
   plan: RolloutPlan,
   facts: Facts,
@@ -28,10 +29,10 @@ export async function chooseFiles(
   const { name, version, files } = settings;
   if (!isRollback(settings)) {
     const isNeeded = files === "" && plan.targets.some((member) => facts.get(member)?.takesFiles);
-    return isNeeded ? newestSet(await search.known(name, version))?.id ?? "" : files;
+    return isNeeded ? newestSet(await search.knownSets(name, version))?.id ?? "" : files;
   }
   if (files === "" || receiversOf(plan, facts).length === 0) return files;
-  if ((await search.known(name, version)).some(({ set, isWhole }) => set.id === files && isWhole)) {
+  if ((await search.knownSets(name, version)).some(({ set, isWhole }) => set.id === files && isWhole)) {
     return files;
   }
   throw new Error(

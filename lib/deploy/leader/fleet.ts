@@ -1,36 +1,33 @@
 /** Collects what a leader knows about the members: their last answers, and what gossip says. It decides nothing. */
-import type { Clock } from "../../base/ports.ts";
 import { tagsOf } from "../../base/service_copy.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
 import type { Tags } from "../../services/check_spec.ts";
-import { type HostFacts, type Lease, NO_STAMP, PLAN } from "../peers/calls.ts";
-import { hasLeft, type Roster } from "../peers/cluster.ts";
-import type { PeerCalls } from "../peers/peer_calls.ts";
+import { encodeLease, type Lease } from "../leases/lease.ts";
+import type { LeaseChannel } from "../leases/rollout_lease.ts";
 import { isAtWork } from "../model/phases.ts";
+import { type HostFacts, NO_STAMP, PLAN } from "../peers/calls.ts";
+import { type Cluster, hasLeft } from "../peers/cluster.ts";
 import type { HostEvidence, ServiceEvidence, Target } from "./evidence.ts";
 
-/** An answer that gossip contradicts is renewed at most this often, and only so many at a time. */
+/**
+ * The leader repeats a request whose answer gossip contradicts at most this often, and for only this many members at a
+ * time.
+ */
 const REFRESH_MS = 1_000;
 const REFRESHED_MAX = 16;
 
-export interface FleetParts {
-  readonly roster: Roster;
-  readonly calls: Pick<PeerCalls, "ask" | "askEach">;
-  readonly clock: Clock;
-}
-
-type Subject = { readonly name: string; readonly version: string; readonly files?: string };
+type RolloutSubject = { readonly name: string; readonly version: string; readonly files?: string };
 
 /** The decoded metadata of a live member. */
 type Gossip = Pick<MemberRecord, "tags" | "copies">;
 const GONE: Gossip = { tags: new Map(), copies: [] };
 
-export class Fleet {
+export class Fleet implements LeaseChannel {
   /** The last answer of each member. */
   readonly facts = new Map<string, HostFacts>();
-  readonly #parts: FleetParts;
-  readonly #request: Subject;
+  readonly #cluster: Cluster;
+  readonly #request: RolloutSubject;
   /**
    * When each member was last asked, and when the request for its stored answer was sent. A late answer to an earlier
    * request must not replace that.
@@ -46,30 +43,36 @@ export class Fleet {
    */
   readonly #drained = new Map<string, readonly string[]>();
 
-  constructor(parts: FleetParts, { name, version, files }: Subject) {
-    this.#parts = parts;
+  constructor(cluster: Cluster, { name, version, files }: RolloutSubject) {
+    this.#cluster = cluster;
     this.#request = { name, version, ...files && { files } };
   }
 
   /**
-   * Asks a member for its facts, and stores them. With a lease, the request also asks for that. @returns undefined
-   * without an answer.
+   * Asks a member for its facts, and stores them. With a lease, the request also asks for that.
+   * @returns undefined without an answer.
    */
   async ask(member: string, lease?: Lease, stamp: number = NO_STAMP): Promise<HostFacts | undefined> {
-    const { calls, clock } = this.#parts;
+    const { calls, clock } = this.#cluster;
     const askedMs = clock.nowMs();
     this.#askedMs.set(member, askedMs);
-    const facts = await calls.ask(member, PLAN, { ...this.#request, stamp, ...lease && { lease } });
+    const facts = await calls.ask(member, PLAN, {
+      ...this.#request,
+      stamp,
+      ...lease && { lease: encodeLease(lease) },
+    });
     if (askedMs < (this.#answeredMs.get(member) ?? -Infinity)) return facts;
     if (facts === undefined) return void this.#silent.add(member);
     this.#silent.delete(member);
     this.#answeredMs.set(member, askedMs);
-    this.#keep(member, facts);
+    this.#store(member, facts);
     return facts;
   }
 
-  /** An agent that leaves for its reboot names no handlers and no services any more, but its run still interrupts them. */
-  #keep(member: string, facts: HostFacts): void {
+  /**
+   * An agent that leaves for its reboot names no handlers and no services any more, but its run still interrupts them.
+   */
+  #store(member: string, facts: HostFacts): void {
     const known = facts.isLeaving ? this.facts.get(member) : undefined;
     if (known !== undefined) return void this.facts.set(member, { ...known, isLeaving: true });
     this.facts.set(member, facts);
@@ -79,7 +82,7 @@ export class Fleet {
   /** Asks those of these members again that are silent, or whose last answer gossip contradicts. */
   refresh(members: readonly string[]): void {
     const askedMs = (member: string) => this.#askedMs.get(member) ?? -Infinity;
-    const dueMs = this.#parts.clock.nowMs() - REFRESH_MS;
+    const dueMs = this.#cluster.clock.nowMs() - REFRESH_MS;
     const doubtful = members.filter((member) => askedMs(member) <= dueMs && this.#isDoubtful(member));
     for (const member of doubtful.sort((a, b) => askedMs(a) - askedMs(b)).slice(0, REFRESHED_MAX)) {
       void this.ask(member);
@@ -101,7 +104,7 @@ export class Fleet {
 
   /** Combines the last answer of a member with what gossip says of it. */
   host(name: string): HostEvidence {
-    const { roster } = this.#parts;
+    const { roster } = this.#cluster;
     const member = roster.member(name);
     const facts = this.facts.get(name);
     const { tags } = this.#gossipOf(name);
@@ -132,7 +135,7 @@ export class Fleet {
   /** The services that these targets check or drain. Each call also raises their highest numbers of hosts. */
   services(targets: readonly Target[]): Map<string, ServiceEvidence> {
     const phases = new Map(targets.map(({ name, phase }) => [name, phase]));
-    const members = this.#parts.roster.members().map(({ name }) => name).filter((name) =>
+    const members = this.#cluster.roster.members().map(({ name }) => name).filter((name) =>
       this.#gossipOf(name) !== GONE
     );
     const services = new Set(targets.flatMap(({ checks, drains }) => [...checks, ...drains]));
@@ -175,7 +178,7 @@ export class Fleet {
   #checksOf(member: string): readonly string[] {
     const { checks, tags = {}, drained = [], isFailing } = this.facts.get(member) ?? {};
     if (checks !== undefined) return checks.filter((service) => Object.hasOwn(tags, service));
-    const copies = this.#parts.roster.member(member)?.copies ?? [];
+    const copies = this.#cluster.roster.member(member)?.copies ?? [];
     const counted = copies.filter(({ state }) => state === "passing" || state === "failing" && isFailing);
     return [...new Set([...drained, ...counted.map(({ service }) => service)])];
   }
@@ -199,7 +202,7 @@ export class Fleet {
   }
 
   #gossipOf(name: string): Gossip {
-    const member = this.#parts.roster.member(name);
+    const member = this.#cluster.roster.member(name);
     if (member?.status !== MemberStatus.alive) return GONE;
     const gossip = this.#decoded.get(member) ?? { tags: member.tags, copies: member.copies };
     this.#decoded.set(member, gossip);

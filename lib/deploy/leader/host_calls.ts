@@ -1,34 +1,35 @@
 /** The leader's requests to one target, which it repeats while an answer can still be expected. */
 import { MemberStatus } from "../../serf/members/member.ts";
 import { sleep } from "../../support/timing.ts";
-import type { FleetParts } from "./fleet.ts";
+import type { Cluster } from "../peers/cluster.ts";
 
 const REPEAT_MS = 500;
 
 type Ask<T> = () => Promise<T | undefined>;
 
 export class HostCalls {
-  readonly #parts: Pick<FleetParts, "clock" | "roster">;
+  readonly #cluster: Cluster;
   readonly #member: string;
 
-  constructor(parts: Pick<FleetParts, "clock" | "roster">, member: string) {
-    this.#parts = parts;
+  constructor(cluster: Cluster, member: string) {
+    this.#cluster = cluster;
     this.#member = member;
   }
 
   get isAlive(): boolean {
-    const { roster } = this.#parts;
+    const { roster } = this.#cluster;
     return roster.state !== "shutdown" && roster.member(this.#member)?.status === MemberStatus.alive;
   }
 
   /** True after `force-leave -prune`, which says that it will not return. */
   get isRemoved(): boolean {
-    return this.#parts.roster.member(this.#member) === undefined;
+    return this.#cluster.roster.member(this.#member) === undefined;
   }
 
   /**
    * Asks until the member answers, is gone, or has been silent for too long.
-   * @param limitMs is read again after each attempt. @param onSilent is called then too.
+   * @param limitMs is read again after each attempt.
+   * @param onSilent is called after each attempt without an answer.
    */
   retryWhileAlive<T>(
     ask: Ask<T>,
@@ -38,14 +39,17 @@ export class HostCalls {
     return this.#repeat(ask, limitMs, onSilent, () => !this.isAlive);
   }
 
-  /** Like {@linkcode retryWhileAlive}, for a member that is expected to be away. It has returned when it is in the cluster. */
+  /**
+   * Like {@linkcode retryWhileAlive}, for a member that is expected to be away. It has returned when it is in the
+   * cluster.
+   */
   awaitReturn<T>(ask: Ask<T>, limitMs: () => number, onSilent: () => void): Promise<T | undefined> {
     const askIfAlive = () => this.isAlive ? ask() : Promise.resolve(undefined);
     return this.#repeat(
       askIfAlive,
       limitMs,
       onSilent,
-      () => this.#parts.roster.state === "shutdown" || this.isRemoved,
+      () => this.#cluster.roster.state === "shutdown" || this.isRemoved,
     );
   }
 
@@ -55,7 +59,7 @@ export class HostCalls {
     onSilent: () => void,
     isGone: () => boolean,
   ): Promise<T | undefined> {
-    const { clock } = this.#parts;
+    const { clock } = this.#cluster;
     const beganMs = clock.nowMs();
     for (;;) {
       const reply = await ask();

@@ -1,14 +1,22 @@
-/** The roll-outs that this agent leads. Their code is loaded on demand, because few agents lead one. */
+/**
+ * The folder `leader` leads roll-outs and rollbacks. planner.ts finds the targets, fleet.ts collects what is known
+ * about them, next_step.ts decides what to do, and rollout_controller.ts does it. target_tracker.ts follows one target.
+ *
+ * This file has the list of the roll-outs that this agent leads. It loads the rest of the folder on demand, because few
+ * agents ever lead one.
+ */
 import { type Logger, LogLevel } from "../../base/ports.ts";
+import { listNames } from "../../health/text.ts";
+import { decodeLeaseId } from "../leases/lease.ts";
 import { deploymentText, requesterText } from "../model/labels.ts";
 import type { RolloutView } from "../model/progress.ts";
 import type { RollbackRequest, RolloutRequest } from "../model/request.ts";
-import type { LeaderParts, Rollout } from "./rollout.ts";
-import { listNames } from "../../health/text.ts";
+import type { LeaderContext } from "./leader_context.ts";
+import type { Rollout, RolloutListener } from "./rollout.ts";
 
 const RUNNING_MAX = 64;
 /** The number of ended roll-outs that the agent can still tell about. */
-const ENDED_MAX = 16;
+const ENDED_ROLLOUTS_MAX = 16;
 
 /** The part of the agent's history that is about roll-outs. */
 export interface RolloutHistory {
@@ -20,42 +28,38 @@ export interface RolloutHistory {
 export class Leader {
   /** Resolves when a roll-out from before the restart runs again. */
   readonly resumed: Promise<void>;
-  readonly #parts: LeaderParts;
+  readonly #context: LeaderContext;
+  readonly #listener: RolloutListener;
   readonly #logger: Logger;
   readonly #history: RolloutHistory;
   /** The oldest first. */
   #rollouts: readonly Rollout[] = [];
 
-  /** @param saved what `parts.save` has got before the restart. */
-  constructor(
-    parts: Omit<LeaderParts, "onStarted" | "onRestart" | "onEnded">,
-    logger: Logger,
-    history: RolloutHistory,
-    saved: string,
-  ) {
+  constructor(context: LeaderContext, logger: Logger, history: RolloutHistory) {
+    const saved = context.records.leading;
+    this.#context = context;
     this.#logger = logger;
     this.#history = history;
-    this.#parts = {
-      ...parts,
+    this.#listener = {
       onStarted: (rollout) => this.#onStarted(rollout),
       onRestart: ({ name }, member) => history.onRestart(member, name),
       onEnded: (rollout) => this.#onEnded(rollout),
     };
     this.resumed = saved === ""
       ? Promise.resolve()
-      : load().then(({ Rollout }) => Rollout.resume(this.#parts, saved));
+      : load().then(({ Rollout }) => Rollout.resume(this.#context, this.#listener, saved));
   }
 
   /** See {@linkcode Rollout.plan}. */
   async plan(request: RolloutRequest): Promise<Rollout> {
     this.#checkRoom();
-    return await (await load()).Rollout.plan(this.#parts, request);
+    return await (await load()).Rollout.plan(this.#context, this.#listener, request);
   }
 
   /** See {@linkcode Rollout.planRollback}. */
   async planRollback(request: RollbackRequest): Promise<Rollout> {
     this.#checkRoom();
-    return await (await load()).Rollout.planRollback(this.#parts, request);
+    return await (await load()).Rollout.planRollback(this.#context, this.#listener, request);
   }
 
   find(id: number): Rollout | undefined {
@@ -64,15 +68,16 @@ export class Leader {
 
   /**
    * Answers a member that follows a roll-out, or that asks whether a lease is still needed.
-   * @param id the id of the roll-out or of the lease.
+   * @param id the id of a roll-out, or the encoded id of a lease.
    */
   watch(id: number, known: number): RolloutView | undefined {
-    const rollout = this.find(id) ?? this.#rollouts.find(({ leaseId }) => leaseId === Math.abs(id));
-    const isLease = rollout?.leaseId === Math.abs(id);
+    const lease = decodeLeaseId(id);
+    const usesLease = ({ leaseOwnerId }: Rollout) => leaseOwnerId === lease.ownerId;
+    const rollout = this.find(id) ?? this.#rollouts.find(usesLease);
     return rollout &&
       {
         ...rollout.view(known),
-        ...isLease && { hasLease: this.#running.some((each) => each.ownsLease(id)) },
+        ...usesLease(rollout) && { hasLease: this.#running.some((each) => each.holdsLease(lease)) },
       };
   }
 
@@ -121,8 +126,8 @@ export class Leader {
     const { name, version, by, end, done } = rollout.view();
     const { counts, remarks, results } = rollout.outcome;
     const ended = this.#rollouts.filter((other) => other.isOver && other !== rollout);
-    this.#rollouts = [...ended.slice(1 - ENDED_MAX), rollout, ...this.#running];
-    if (this.#parts.roster.state === "shutdown") return;
+    this.#rollouts = [...ended.slice(1 - ENDED_ROLLOUTS_MAX), rollout, ...this.#running];
+    if (this.#context.cluster.roster.state === "shutdown") return;
     this.#log(
       [`The roll-out of ${deploymentText(name, version)} has ended`, end!.summary, end!.fault].filter(Boolean)
         .join(". "),

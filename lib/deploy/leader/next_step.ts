@@ -1,13 +1,13 @@
 /**
- * The four rules of a roll-out: spare, proof, evidence and turns. Each decision is a function of what the leader has seen.
- * deploy.md states the rules for users.
+ * The four rules of a roll-out: spare, proof, evidence and turns. Each decision is a function of what the leader has
+ * seen. deploy.md states the rules for users.
  */
 import { listNames } from "../../health/text.ts";
-import { drainClaim, REBOOT_CLAIM } from "../leases/batch_lease.ts";
+import { drainClaim, REBOOT_CLAIM } from "../leases/lease.ts";
 import { isAtWork, isOpen } from "../model/phases.ts";
-import type { FleetEvidence, HostEvidence, Observation, RolloutEvidence, Target } from "./evidence.ts";
 import type { SkippedHost } from "../model/progress.ts";
 import { amountOf, isRollback, type Settings } from "../model/request.ts";
+import type { FleetEvidence, HostEvidence, Observation, RolloutEvidence, Target } from "./evidence.ts";
 
 /**
  * The leader waits at least this long to see a host's health, even with a shorter `-wait`. Gossip and answers can
@@ -22,15 +22,16 @@ export interface Shortage {
   readonly needed: number;
 }
 
-export type Step =
+/** What the leader does next. */
+export type LeaderStep =
   | { readonly action: "start"; readonly hosts: readonly string[] }
   | { readonly action: "skip"; readonly hosts: readonly SkippedHost[] }
-  /** For a spare host, or else for the hosts that have started. */
+  /** With `shortage`, wait until a service can spare a host. Otherwise wait for the hosts that have started. */
   | { readonly action: "wait"; readonly shortage?: Shortage }
-  /** Take the lease of a batch, and give it back. */
-  | { readonly action: "claim"; readonly claims: readonly string[]; readonly canStart: boolean }
-  | { readonly action: "pass" }
-  /** Give the targets to another roll-out, and plan again afterwards. */
+  /** `canStart` is false if no host is spare, so that the lease would be of no use yet. */
+  | { readonly action: "acquire-batch-lease"; readonly claims: readonly string[]; readonly canStart: boolean }
+  | { readonly action: "release-batch-lease" }
+  /** Release both leases for another roll-out, then wait for the targets, and plan again. */
   | { readonly action: "yield" }
   /** Stop, because a newer deployment has replaced the version on this host. */
   | { readonly action: "resign"; readonly host: string }
@@ -44,7 +45,7 @@ export type Health =
   | { readonly is: "failing" | "hidden"; readonly why: string };
 
 /** Decides what the leader does now. The reasons to end come first, then skips, leases and starts. */
-export function nextStep(rollout: RolloutEvidence): Step {
+export function nextStep(rollout: RolloutEvidence): LeaderStep {
   const { targets, batch, settings, isStopped } = rollout;
   const replaced = targets.find((target) => isReplaced(target, settings.version));
   if (replaced !== undefined && !isStopped) return { action: "resign", host: replaced.name };
@@ -57,7 +58,7 @@ export function nextStep(rollout: RolloutEvidence): Step {
   if (skipped.length > 0) return { action: "skip", hosts: skipped };
   const choice = choose(rollout);
   const { hosts, shortage } = choice;
-  const turn = turnStep(rollout, choice);
+  const turn = leaseStep(rollout, choice);
   if (turn !== undefined) return turn;
   if (hosts.length > 0) return { action: "start", hosts: hosts.map(({ name }) => name) };
   if (isBusy) return { action: "wait" };
@@ -107,16 +108,16 @@ function isCountedFailure({ phase, wasFailing }: Target): boolean {
   return (phase === "failed" || phase === "unknown") && !wasFailing;
 }
 
-interface Choice {
+interface HostChoice {
   readonly hosts: readonly Target[];
   /** The first host that a service cannot spare. */
   readonly shortage?: Shortage | undefined;
 }
 
 /** The hosts that may start now, by the rules 1 and 2. */
-function choose(fleet: FleetEvidence): Choice {
-  // A host with an unknown result may still be at work, so it keeps its place in the batch.
-  const placed = fleet.targets.filter((target) =>
+function choose(fleet: FleetEvidence): HostChoice {
+  // A host with an unknown result may still be at work, so it still counts towards the batch.
+  const inBatch = fleet.targets.filter((target) =>
     isAtWork(target.phase) || target.phase === "unknown" && !target.wasFailing
   );
   const proven = provenServices(fleet);
@@ -126,8 +127,8 @@ function choose(fleet: FleetEvidence): Choice {
   let shortage: Shortage | undefined;
   for (const target of candidatesOf(fleet)) {
     const { name, serves, checks } = target;
-    if (placed.length + hosts.length >= fleet.batch) break;
-    // While a whole batch is on trial, only a repair can overtake it.
+    if (inBatch.length + hosts.length >= fleet.batch) break;
+    // While a whole batch of a service waits for its proof, only a failing host that does not serve it may start.
     const full = [...tried.keys()].filter((service) => tried.get(service)! >= fleet.batch);
     if (full.some((service) => !isFailing(target) || serves.includes(service))) break;
     const lost = interrupted(target, fleet).filter((service) => serves.includes(service));
@@ -145,15 +146,18 @@ function choose(fleet: FleetEvidence): Choice {
   return { hosts, shortage };
 }
 
-/** Failing hosts come first. A handler that still runs, and then the leader's own restart, wait for all other hosts. */
+/**
+ * Failing hosts come first. Hosts on which a handler still runs wait for all others, and a leader that restarts itself
+ * goes last of all.
+ */
 function candidatesOf({ targets, settings }: FleetEvidence): Target[] {
   const pending = targets.filter((target) =>
     target.phase === "pending" && skipOf(target, settings) === undefined
   );
-  const stageOf = ({ endsLeader, wasRunning }: Target) => endsLeader ? 2 : wasRunning ? 1 : 0;
-  const stage = pending.reduce((lowest, target) => Math.min(lowest, stageOf(target)), 2);
-  if (stage === 2 && targets.some(({ phase }) => isOpen(phase))) return [];
-  return pending.filter((target) => stageOf(target) === stage).sort((a, b) =>
+  const priorityOf = ({ endsLeader, wasRunning }: Target) => endsLeader ? 2 : wasRunning ? 1 : 0;
+  const priority = pending.reduce((lowest, target) => Math.min(lowest, priorityOf(target)), 2);
+  if (priority === 2 && targets.some(({ phase }) => isOpen(phase))) return [];
+  return pending.filter((target) => priorityOf(target) === priority).sort((a, b) =>
     Number(isFailing(b)) - Number(isFailing(a))
   );
 }
@@ -261,12 +265,12 @@ export function isReplaced(
 // Rule 4, turns: roll-outs take turns batch by batch if they interrupt a common service, or both reboot hosts.
 
 /** What to do about the leases before the chosen hosts can start; undefined for nothing. */
-function turnStep(rollout: RolloutEvidence, { hosts, shortage }: Choice): Step | undefined {
+function leaseStep(rollout: RolloutEvidence, { hosts, shortage }: HostChoice): LeaderStep | undefined {
   const { targets, batchLease: { claims, isUsed, isWanted, isOver } } = rollout;
   const isBusy = targets.some(({ phase }) => isOpen(phase));
   const isShort = hosts.length === 0 && shortage !== undefined && !isBusy;
   if (isShort && rollout.isWanted) return { action: "yield" };
-  // Another roll-out's batch may be the cause of a shortage, so this one queues for the turn then too.
+  // Another roll-out's batch may be the cause of a shortage, so this one also queues for the lease during a shortage.
   const next = isShort ? targets.filter(({ name }) => name === shortage.host) : hosts;
   const needed = next.flatMap((target) => claimsOf(target, rollout, target.serves));
   if (claims.length === 0) {
@@ -274,7 +278,7 @@ function turnStep(rollout: RolloutEvidence, { hosts, shortage }: Choice): Step |
     const all = targets.flatMap((target) =>
       target.phase === "pending" ? claimsOf(target, rollout, target.checks) : []
     );
-    return { action: "claim", claims: [...new Set([...needed, ...all])], canStart: !isShort };
+    return { action: "acquire-batch-lease", claims: [...new Set([...needed, ...all])], canStart: !isShort };
   }
   const isEnding = isOver || isUsed && isWanted || needed.some((claim) => !claims.includes(claim));
   const proven = provenServices(rollout);
@@ -283,7 +287,7 @@ function turnStep(rollout: RolloutEvidence, { hosts, shortage }: Choice): Step |
     (isAtWork(target.phase) ||
       target.phase === "observing" && target.checks.some((service) => !proven.has(service)));
   if (targets.some(isInBatch)) return isEnding && needed.length > 0 ? { action: "wait" } : undefined;
-  return isEnding || needed.length === 0 ? { action: "pass" } : undefined;
+  return isEnding || needed.length === 0 ? { action: "release-batch-lease" } : undefined;
 }
 
 /** What the lease of a batch must claim for this host. @param services only these of its services are considered. */

@@ -2,25 +2,25 @@
 import type { Clock } from "../../base/ports.ts";
 import type { Observation } from "./evidence.ts";
 
-/** After a longer gap between two looks, the leader has paused or waited, and has seen nothing. */
+/** After a longer gap between two samples, the leader has paused or waited, and has seen nothing. */
 const GAP_MS = 1_000;
 
 export class Observer implements Observation {
   seenMs = 0;
   hiddenMs = 0;
-  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #clock: Clock;
   #last: { readonly atMs: number; readonly isWell: boolean; readonly subject: unknown } | undefined;
 
-  constructor(clock: Pick<Clock, "nowMs">) {
+  constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   /**
-   * Adds the time since the last look.
+   * Adds the time since the last sample.
    * @param subject what is observed. If it changes, the earlier time says nothing about it, and the count begins anew.
-   * @returns true if the host is well, and was not seen so until now.
+   * @returns true if the host is well now, but the time since the last sample does not count as seen.
    */
-  look(isWell: boolean, subject: unknown): boolean {
+  sample(isWell: boolean, subject: unknown): boolean {
     const atMs = this.#clock.nowMs();
     const last = this.#last ?? { atMs, isWell: false, subject };
     const isSeen = isWell && last.isWell && subject === last.subject && atMs - last.atMs < GAP_MS;

@@ -1,27 +1,35 @@
 /** Makes the plan of a roll-out or a rollback from the answers of the members. Planning changes no state. */
 import { listNames } from "../../health/text.ts";
 import { OWN_CAPABILITY } from "../model/capability.ts";
-import type { Target } from "./evidence.ts";
-import type { Fleet } from "./fleet.ts";
-import type { Role } from "./target_tracker.ts";
-import { absentOf, behindOutside, findMembers, isMinority, type Members } from "./members.ts";
-import { skipOf, unguarded } from "./next_step.ts";
 import type { RolloutPlan, Version } from "../model/progress.ts";
 import { amountOf, isRollback, type Settings } from "../model/request.ts";
-import { chooseFallback, planWayBack, type RecordParts } from "./rollback_plan.ts";
+import type { Cluster } from "../peers/cluster.ts";
+import type { Target } from "./evidence.ts";
+import type { Fleet } from "./fleet.ts";
+import type { LeaderContext } from "./leader_context.ts";
+import {
+  absentOf,
+  behindOutside,
+  findMembers,
+  isMinority,
+  type SelectedMembers,
+} from "./member_selection.ts";
+import { skipOf, unguarded } from "./next_step.ts";
+import { chooseFallback, planWayBack } from "./rollback_plan.ts";
+import type { RollbackRole } from "./target_tracker.ts";
 
 /**
  * @param leadingMs the time since the roll-out first had its lease; 0 before that.
  * @throws {Error} for a selection that is invalid, or probably not what the user means.
  */
 export async function planRollout(
-  parts: RecordParts,
+  leader: LeaderContext,
   fleet: Fleet,
   settings: Settings,
   id: number,
   leadingMs = 0,
 ): Promise<RolloutPlan> {
-  const members = await findMembers(parts, fleet, settings, settings.retain || isRollback(settings));
+  const members = await findMembers(leader.cluster, fleet, settings, settings.retain || isRollback(settings));
   const { targets, selected, warnings } = members;
   const plan: RolloutPlan = {
     id,
@@ -39,11 +47,11 @@ export async function planRollout(
     warnings,
   };
   const specific = isRollback(settings)
-    ? await planWayBack(parts, fleet, settings, members, plan, leadingMs)
-    : await planForward(parts, fleet, settings, members, plan);
+    ? await planWayBack(leader, fleet, settings, members, plan, leadingMs)
+    : await planForward(leader, fleet, settings, members, plan);
   const retains = retainsWith(settings, specific) && targets.length > 0;
   return {
-    ...withOrder(parts, fleet, settings, specific),
+    ...withOrder(leader.cluster, fleet, settings, specific),
     isMinority: retains && !settings.retainMinority && isMinority(fleet, members),
   };
 }
@@ -53,8 +61,8 @@ export function retainsWith(settings: Pick<Settings, "retain">, { wayBack }: Rol
   return settings.retain || wayBack?.retains === true;
 }
 
-/** @returns what the plan of a rollback says of each host. */
-export function rolesOf({ wayBack, current, failing }: RolloutPlan): (member: string) => Role {
+/** @returns a function that tells what the plan of a rollback says of a host. */
+export function rolesOf({ wayBack, current, failing }: RolloutPlan): (member: string) => RollbackRole {
   const [unaffected, wereFailing, running] = [current, failing, wayBack?.running].map((names) =>
     new Set(names)
   );
@@ -67,13 +75,14 @@ export function rolesOf({ wayBack, current, failing }: RolloutPlan): (member: st
 }
 
 /**
- * Adds what only a roll-out has, and a rollback lacks. @throws {Error} if `-retain` would make other members deploy.
+ * Adds what only a roll-out has, and a rollback lacks.
+ * @throws {Error} if `-retain` would make other members deploy.
  */
 async function planForward(
-  parts: RecordParts,
+  leader: LeaderContext,
   fleet: Fleet,
   settings: Settings,
-  members: Members,
+  members: SelectedMembers,
   plan: RolloutPlan,
 ): Promise<RolloutPlan> {
   if (plan.targets.length === 0) return plan;
@@ -91,7 +100,7 @@ async function planForward(
   );
   const previous = mostCommon(changing.flatMap((facts) => facts.previous ?? []));
   const { fallback, warning } = settings.autoRollback
-    ? await chooseFallback(parts, settings, plan.targets)
+    ? await chooseFallback(leader, settings, plan.targets)
     : {};
   return {
     ...plan,
@@ -104,7 +113,7 @@ async function planForward(
 
 /** Sorts the targets, and adds what the rules say before the first host starts. */
 function withOrder(
-  { roster }: RecordParts,
+  { roster }: Cluster,
   fleet: Fleet,
   settings: Settings,
   plan: RolloutPlan,

@@ -1,15 +1,14 @@
 /** Follows the run on one target by asking it, until the host reports a result or the leader can see none. */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
-import { RELAPSE, type RunState, STATUS } from "../peers/calls.ts";
-import { hasLeft } from "../peers/cluster.ts";
-import { type Cause, causeOf, type Failure, failureOf, RELEASED_TEXTS } from "../model/failure.ts";
-import { isAtWork, type TargetPhase } from "../model/phases.ts";
 import type { OrderedEvent } from "../model/entry.ts";
-import type { FleetParts } from "./fleet.ts";
+import { type Cause, causeOf, type Failure, failureOf, LEGACY_TEXTS } from "../model/failure.ts";
+import { isAtWork, type TargetPhase } from "../model/phases.ts";
+import { isRollback, type Settings } from "../model/request.ts";
+import { RELAPSE, type RunState, STATUS } from "../peers/calls.ts";
+import { type Cluster, hasLeft } from "../peers/cluster.ts";
 import { HostCalls } from "./host_calls.ts";
 import { HIDDEN_MS_MIN } from "./next_step.ts";
-import { isRollback, type Settings } from "../model/request.ts";
 
 /** The pause between two requests to a host is a tenth of its time so far, within these limits. */
 const PAUSE_MS_MIN = 100;
@@ -17,25 +16,28 @@ const PAUSE_MS_MAX = 1_000;
 /** The longest wait for the explanation of a failure. */
 const EXPLAIN_MS = 9_000;
 
-export interface Ending {
+/** How the run on a target has ended, as far as the leader can tell. */
+export interface RunOutcome {
   readonly status: "ok" | "skipped" | "failed" | "unknown";
   readonly failure?: Failure;
 }
 
-export const OK: Ending = { status: "ok" };
-export const failed = (text: string, cause?: Cause): Ending => ({
+export const OK: RunOutcome = { status: "ok" };
+export const failed = (text: string, cause?: Cause): RunOutcome => ({
   status: "failed",
   failure: failureOf(text, cause),
 });
-export const unknown = (text: string, cause?: Cause): Ending => ({
+export const unknown = (text: string, cause?: Cause): RunOutcome => ({
   status: "unknown",
   failure: failureOf(text, cause),
 });
 
-export interface RemoteParts extends FleetParts {
+/** What the leader's side of a run needs to know about its roll-out. */
+export interface RolloutStatus {
   readonly settings: Settings;
+  /** True if no further host may start. */
   isStopped(): boolean;
-  /** True after `serf rollout -stop`. */
+  /** True after `serf rollout -stop`. The leader then no longer waits long for hosts that restart. */
   isDismissed(): boolean;
 }
 
@@ -43,31 +45,34 @@ export class RemoteRun {
   /** The last lines of the handlers, and of the command `explain`. */
   output: readonly string[] = [];
   explanation: readonly string[] = [];
-  readonly #parts: RemoteParts;
+  readonly #cluster: Cluster;
+  readonly #rollout: RolloutStatus;
   readonly #member: string;
   readonly #event: OrderedEvent;
   readonly #calls: HostCalls;
   readonly #show: (phase: TargetPhase, waitingFor: string) => void;
-  #news = Promise.withResolvers<void>();
+  #wakeUp = Promise.withResolvers<void>();
   #isExplaining = false;
 
   /** @param show is called with each phase of the run, and with what it waits for. */
   constructor(
-    parts: RemoteParts,
+    cluster: Cluster,
+    rollout: RolloutStatus,
     member: string,
     event: OrderedEvent,
     show: (phase: TargetPhase, waitingFor: string) => void,
   ) {
-    this.#parts = parts;
+    this.#cluster = cluster;
+    this.#rollout = rollout;
     this.#member = member;
     this.#event = event;
-    this.#calls = new HostCalls(parts, member);
+    this.#calls = new HostCalls(cluster, member);
     this.#show = show;
   }
 
   /** The host says that its run has ended, so the next request need not wait. */
   onEnded(): void {
-    this.#news.resolve();
+    this.#wakeUp.resolve();
   }
 
   /**
@@ -75,37 +80,39 @@ export class RemoteRun {
    * @param restarts true if the host is expected to be away for a while.
    * @param askFirst the first request, which can start the run.
    */
-  async follow(restarts: boolean, askFirst = () => this.#askStatus()): Promise<Ending> {
-    const { clock, roster, settings } = this.#parts;
+  async follow(restarts: boolean, askFirst = () => this.#askStatus()): Promise<RunOutcome> {
+    const { clock, roster } = this.#cluster;
+    const { settings } = this.#rollout;
     const beganMs = clock.nowMs();
     let queuedMs = Infinity;
     for (let ask = askFirst;; ask = () => this.#askStatus()) {
-      this.#news = Promise.withResolvers();
+      this.#wakeUp = Promise.withResolvers();
       const state = await (restarts ? this.#awaitReturn(ask) : this.#retryWhileAlive(ask));
-      const ending = state === undefined ? this.#silence(restarts) : this.#take(state, restarts);
-      if (ending !== undefined && state !== undefined) return ending;
+      const outcome = state === undefined ? this.#outcomeOfSilence(restarts) : this.#onState(state, restarts);
+      if (outcome !== undefined && state !== undefined) return outcome;
       if (!restarts && hasLeft(roster.member(this.#member))) {
         return unknown("it has left the cluster during its run");
       }
-      if (ending !== undefined) return ending;
+      if (outcome !== undefined) return outcome;
       queuedMs = state!.phase === "waiting" ? Math.min(queuedMs, clock.nowMs()) : Infinity;
       if (isRollback(settings) && clock.nowMs() - queuedMs >= Math.max(PAUSE_MS_MAX, settings.waitMs)) {
         return failed(`after -wait=${formatGoDuration(settings.waitMs)}, ${state!.failure}`);
       }
       const pauseMs = Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, (clock.nowMs() - beganMs) / 10));
-      await waitAtMost(clock, this.#news.promise, pauseMs);
+      await waitAtMost(clock, this.#wakeUp.promise, pauseMs);
     }
   }
 
   /** Asks whether the host has noted a failure since its success, which gossip can miss if it was short. */
-  async askRelapse(): Promise<Ending | undefined> {
+  async askRelapse(): Promise<RunOutcome | undefined> {
     const state = await this.#askStatus();
-    return state?.step === "failed" ? this.#take(state, false) : undefined;
+    return state?.step === "failed" ? this.#onState(state, false) : undefined;
   }
 
   /** Writes a failure that only the leader has seen into the host's record, and waits for what its check explains. */
-  async settle({ cause, text }: Failure): Promise<void> {
-    const { clock, calls, settings: { name, version, files } } = this.#parts;
+  async recordFailure({ cause, text }: Failure): Promise<void> {
+    const { clock, calls } = this.#cluster;
+    const { settings: { name, version, files } } = this.#rollout;
     const tell = () => calls.ask(this.#member, RELAPSE, { name, version, files, failure: text });
     const ask = cause === "relapse" ? tell : () => this.#askStatus();
     // The failure of an agent can be that of the network, and says nothing about the version on its host.
@@ -119,8 +126,8 @@ export class RemoteRun {
     }
   }
 
-  /** @returns undefined while the run goes on. */
-  #take(state: RunState, restarts: boolean): Ending | undefined {
+  /** Takes an answer of the host. @returns undefined while the run goes on. */
+  #onState(state: RunState, restarts: boolean): RunOutcome | undefined {
     const { step, phase = step, failure } = state;
     this.#takeOutput(state);
     if (step === "failed") return failed(failure, causeOf(state));
@@ -143,17 +150,17 @@ export class RemoteRun {
   }
 
   /** The result of a host that has stopped answering. */
-  #silence(restarts: boolean): Ending {
-    const { settings, isDismissed } = this.#parts;
+  #outcomeOfSilence(restarts: boolean): RunOutcome {
+    const { settings, isDismissed } = this.#rollout;
     if (restarts && this.#calls.isRemoved) {
       return unknown("it was removed from the cluster during its restart");
     }
     if (!restarts || isDismissed()) return unknown("its agent no longer answers");
-    return unknown(`${RELEASED_TEXTS.away} within ${formatGoDuration(settings.restartMs)}`, "away");
+    return unknown(`${LEGACY_TEXTS.away} within ${formatGoDuration(settings.restartMs)}`, "away");
   }
 
   #retryWhileAlive(ask: () => Promise<RunState | undefined>): Promise<RunState | undefined> {
-    const { settings, isStopped } = this.#parts;
+    const { settings, isStopped } = this.#rollout;
     const limitMs = () => Math.max(HIDDEN_MS_MIN, isStopped() ? 0 : settings.waitMs);
     return this.#calls.retryWhileAlive(
       ask,
@@ -163,17 +170,17 @@ export class RemoteRun {
   }
 
   #awaitReturn(ask: () => Promise<RunState | undefined>): Promise<RunState | undefined> {
-    const { settings: { restartMs }, isDismissed } = this.#parts;
+    const { settings: { restartMs }, isDismissed } = this.#rollout;
     const limitMs = () => isDismissed() ? Math.min(HIDDEN_MS_MIN, restartMs) : restartMs;
     return this.#calls.awaitReturn(ask, limitMs, () => this.#show("restarting", this.#restartText));
   }
 
   get #restartText(): string {
-    return `for at most ${formatGoDuration(this.#parts.settings.restartMs)}; -restart-timeout sets this`;
+    return `for at most ${formatGoDuration(this.#rollout.settings.restartMs)}; -restart-timeout sets this`;
   }
 
   #askStatus(): Promise<RunState | undefined> {
     const { name, place } = this.#event;
-    return this.#parts.calls.ask(this.#member, STATUS, { ...place, name });
+    return this.#cluster.calls.ask(this.#member, STATUS, { ...place, name });
   }
 }

@@ -1,20 +1,19 @@
 /** Prepares the hosts for the retention of a roll-out's payload. */
 import { listNames } from "../../health/text.ts";
-import { MARK_CURRENT } from "../peers/calls.ts";
-import { hasLeft } from "../peers/cluster.ts";
 import type { OrderedEvent } from "../model/entry.ts";
-import type { RolloutState } from "./rollout_state.ts";
-import type { FleetParts } from "./fleet.ts";
 import { MINORITY_TEXT } from "../model/outcome.ts";
+import { MARK_CURRENT } from "../peers/calls.ts";
+import { type Cluster, hasLeft } from "../peers/cluster.ts";
+import type { RolloutState } from "./rollout_state.ts";
 
 /**
- * Lets the hosts that have the payload from an earlier run count it as this event's. They would otherwise catch up with
- * the new value, all at once.
+ * Tells the hosts that have the payload from an earlier run to advance their cursors to this roll-out. They would
+ * otherwise catch up with the new value, all at once.
  * @throws {Error} if the payload must not be retained.
  */
 export async function prepareRetention(
-  { calls, roster }: FleetParts,
-  { plan, trackers: trackers, settings: { files } }: RolloutState,
+  { calls, roster }: Cluster,
+  { plan, trackers, settings: { files } }: RolloutState,
   event: OrderedEvent,
 ): Promise<void> {
   if (plan.isMinority) throw new Error(`It is not retained, because ${MINORITY_TEXT}`);
@@ -23,8 +22,12 @@ export async function prepareRetention(
   );
   const members = [...new Set([...earlier.map(({ member }) => member), ...plan.outside])]
     .filter((member) => !hasLeft(roster.member(member)));
-  const adopt = (member: string) => calls.ask(member, MARK_CURRENT, { ...event, ...files && { files } });
-  const answers = await calls.askEach(members, async (member) => await adopt(member) ?? await adopt(member));
+  const markCurrent = (member: string) =>
+    calls.ask(member, MARK_CURRENT, { ...event, ...files && { files } });
+  const answers = await calls.askEach(
+    members,
+    async (member) => await markCurrent(member) ?? await markCurrent(member),
+  );
   const doubtful = members.filter((member) => !answers.get(member)?.isAdopted);
   if (doubtful.length === 0) return;
   const advice = plan.wayBack === undefined ? "Repeat it with -skip-current" : "Repeat the rollback";

@@ -1,23 +1,26 @@
 /** Plans a rollback from the records of its targets: what it takes back, where it goes, and whether it retains. */
 import { shellWord } from "../../base/shell_command.ts";
 import { listNames } from "../../health/text.ts";
-import { type HeardRollout, PAYLOAD, RUNS, type RunsReply } from "../peers/calls.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";
-import { identified, identityOf, labelOf, meantBy, partsOf } from "../model/identity.ts";
 import { versionIn } from "../model/entry.ts";
-import type { RetainedTable } from "../retained/retained_table.ts";
-import { versionText } from "../model/run_text.ts";
-import { VersionOrder } from "../records/way_back.ts";
-import { Fleet, type FleetParts } from "./fleet.ts";
-import { behindOutside, findMembers, type Members } from "./members.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import type { Settings } from "../model/request.ts";
+import { versionText } from "../model/run_text.ts";
+import {
+  decodeIdentityKey,
+  identified,
+  identityKey,
+  identityOf,
+  labelOf,
+  meantBy,
+} from "../model/version_identity.ts";
+import { type HeardRollout, PAYLOAD, RUNS, type RunsReply } from "../peers/calls.ts";
+import { VersionOrder } from "../records/way_back.ts";
+import { Fleet } from "./fleet.ts";
+import type { LeaderContext } from "./leader_context.ts";
+import { behindOutside, findMembers, type SelectedMembers } from "./member_selection.ts";
 
-export interface RecordParts extends FleetParts {
-  readonly retained: { readonly table: Pick<RetainedTable, "valueOf"> };
-}
-
-/** What the targets remember of one name. Its versions are identities: see identity.ts. */
+/** What the targets remember of one name. Its versions are the keys of identities. */
 interface Past {
   readonly order: VersionOrder;
   readonly replies: ReadonlyMap<string, RunsReply>;
@@ -31,18 +34,23 @@ interface Past {
  * @throws {Error} if the records have no single answer.
  */
 export async function chooseWayBack(
-  parts: RecordParts,
+  leader: LeaderContext,
   settings: Settings,
   word: string | undefined,
 ): Promise<Settings> {
-  const { targets, warnings } = await findMembers(parts, new Fleet(parts, settings), settings, false);
+  const { targets, warnings } = await findMembers(
+    leader.cluster,
+    new Fleet(leader.cluster, settings),
+    settings,
+    false,
+  );
   if (targets.length === 0) {
     throw new Error(
       warnings[0] ??
         `No selected member that answers has a handler for 'user:${settings.name}'. Check the name, and 'serf members'`,
     );
   }
-  const past = await askPast(parts, settings, targets);
+  const past = await askPast(leader, settings, targets);
   const { order } = past;
   const newest = order.versions.at(-1);
   if (newest === undefined) {
@@ -58,14 +66,14 @@ export async function chooseWayBack(
   }
   return {
     ...settings,
-    ...partsOf(version),
-    payload: await payloadOf(parts, settings.name, past, version),
+    ...decodeIdentityKey(version),
+    payload: await payloadOf(leader, settings.name, past, version),
     takesBack,
   };
 }
 
 function versionMeantBy(word: string, { versions }: VersionOrder): string {
-  const meant = meantBy(word, versions);
+  const meant = meantBy(word, versions.map(decodeIdentityKey)).map(identityKey);
   if (meant.length === 1) return meant[0]!;
   const list = (some: readonly string[]) => listNames(some.toReversed().map(quoted));
   throw new Error(
@@ -77,18 +85,18 @@ function versionMeantBy(word: string, { versions }: VersionOrder): string {
 
 /** Chooses where `-auto-rollback` would go, or says why it cannot. */
 export async function chooseFallback(
-  parts: RecordParts,
+  leader: LeaderContext,
   settings: Settings,
   targets: readonly string[],
 ): Promise<{ readonly fallback?: RolloutPlan["fallback"]; readonly warning?: string }> {
-  const past = await askPast(parts, settings, targets);
-  const answers = past.order.presentVersions(identityOf(settings));
+  const past = await askPast(leader, settings, targets);
+  const answers = past.order.presentVersions(identityKey(settings));
   const [version] = answers.keys();
   const cannot = (why: string) => ({ warning: `-auto-rollback will do nothing, because ${why}` });
   if (version === undefined) return cannot("no target has had an earlier version");
   if (answers.size > 1) return cannot(`the targets have different versions: ${answersText(answers)}`);
-  const good = partsOf(version);
-  return await payloadOf(parts, settings.name, past, version)
+  const good = decodeIdentityKey(version);
+  return await payloadOf(leader, settings.name, past, version)
     .then(
       (payload) => ({ fallback: { version: good.version, payload, ...good.files && { files: good.files } } }),
       () => cannot(`no host has the payload of ${quoted(version)}`),
@@ -97,18 +105,18 @@ export async function chooseFallback(
 
 /** Adds to a plan which targets have something to take back, and whether the rollback retains. */
 export async function planWayBack(
-  parts: RecordParts,
+  leader: LeaderContext,
   fleet: Fleet,
   settings: Settings,
-  members: Members,
+  members: SelectedMembers,
   plan: RolloutPlan,
   leadingMs: number,
 ): Promise<RolloutPlan> {
-  const past = await askPast(parts, settings, plan.targets);
+  const past = await askPast(leader, settings, plan.targets);
   const { order, replies } = past;
   // Versions that are newer than those in the request are taken back too, if they began before this rollback had its
   // lease: they come from a roll-out that it has stopped. A later one is a repair to which it has yielded, and stays.
-  const stopped = order.after([...settings.takesBack, identityOf(settings)])
+  const stopped = order.after([...settings.takesBack, identityKey(settings)])
     .filter((version) => order.originOf(version)!.ageMs >= leadingMs);
   const bad = [...settings.takesBack, ...stopped];
   const affected = new Set(order.hostsWith(bad));
@@ -121,20 +129,20 @@ export async function planWayBack(
     !hasGood(name) && !failing.includes(name) && replies.get(name)!.names[0]!.hasRetained
   );
   const behind = [...wouldDeploy, ...behindOutside(fleet, members, settings.version)];
-  const isDue = isRetentionDue(parts, fleet, settings, bad, past, affected.size > 0);
+  const isDue = isRetentionDue(leader, fleet, settings, bad, past, affected.size > 0);
   const isOlder = (name: string) => capabilityOf(fleet.facts.get(name)!) < Capability.records;
   const unanswered = plan.targets.filter((name) => !replies.has(name));
   const present = bad.filter((version) => order.hostsWith([version]).length > 0);
-  const named = [...order.versions, ...bad];
+  const named = [...order.versions, ...bad].map(decodeIdentityKey);
   const from = (present.length > 0 ? present : settings.takesBack.slice(-1)).reverse()
     .map((version) => ({
       by: "",
       from: "",
       ageMs: 0,
       ...order.originOf(version),
-      version: labelOf(version, named),
+      version: labelOf(decodeIdentityKey(version), named),
     }));
-  const to = { ...versionIn(settings), version: labelOf(identityOf(settings), named) };
+  const to = { ...versionIn(settings), version: labelOf(settings, named) };
   const running = targets.filter((name) => affected.has(name) && lastState(name) === "running");
   return {
     ...plan,
@@ -155,11 +163,11 @@ export async function planWayBack(
 /**
  * True if the good version must be retained anew. There are two cases:
  * - The retained version is a bad one.
- * - It is the good one, but its place lies before the bad one. A host that returns with the bad version would then not
- * catch up.
+ * - It is the good one, but its revision lies before the bad one. A host that returns with the bad version would then
+ *   not catch up.
  */
 function isRetentionDue(
-  { retained }: RecordParts,
+  { retained }: LeaderContext,
   { facts }: Fleet,
   settings: Settings,
   bad: readonly string[],
@@ -168,7 +176,7 @@ function isRetentionDue(
 ): boolean {
   const value = retained.table.valueOf(settings.name);
   if (value === undefined || kept === undefined) return false;
-  if (kept !== identityOf(settings)) return bad.includes(kept);
+  if (kept !== identityKey(settings)) return bad.includes(kept);
   const stamps = [
     ...Array.from(facts.values(), ({ lastStamp = 0 }) => lastStamp),
     ...heard.map(({ stamp }) => stamp),
@@ -178,7 +186,7 @@ function isRetentionDue(
 
 /** Asks for all runs. Without a selection, a roll-out or a retained value counts even if no target has run it. */
 async function askPast(
-  { calls, roster, retained, clock }: RecordParts,
+  { cluster: { calls, roster, clock }, retained }: LeaderContext,
   settings: Settings,
   targets: readonly string[],
 ): Promise<Past> {
@@ -198,7 +206,7 @@ async function askPast(
     .filter(({ isTarget }) => isTarget || !isSelection);
   const heard = [
     ...new Map(told.sort((a, b) => a.ageMs - b.ageMs).map((each) => [each.stamp, each])).values(),
-  ].map((each) => ({ ...each, version: identityOf(each) }));
+  ].map((each) => ({ ...each, version: identityKey(identityOf(each)) }));
   const histories = identified(
     new Map(Array.from(replies, ([member, { names }]) => [member, names[0]?.runs ?? []])),
   );
@@ -207,7 +215,7 @@ async function askPast(
   const withFiles = [...answers.values()].map(({ names }) => names[0]?.retained).find((each) =>
     each && each.version === plain?.version
   );
-  const identity = plain && identityOf(withFiles ?? plain);
+  const identity = plain && identityKey(identityOf(withFiles ?? plain));
   const kept = isSelection ? undefined : value &&
     {
       version: identity!,
@@ -243,12 +251,12 @@ function onlyWayBack(order: VersionOrder, newest: string): string {
 
 /** The payload of a version in base64. @throws {Error} if no host has it. */
 async function payloadOf(
-  { calls, retained }: RecordParts,
+  { cluster: { calls }, retained }: LeaderContext,
   name: string,
   { order, replies }: Past,
   identity: string,
 ): Promise<string> {
-  const { version } = partsOf(identity);
+  const { version } = decodeIdentityKey(identity);
   const value = retained.table.valueOf(name);
   const isRight = (payload: string | undefined) =>
     payload !== undefined && versionIn({ payload }).version === version;
@@ -278,7 +286,7 @@ function unretainedText(version: string, behind: readonly string[]): string {
 }
 
 function quoted(identity: string): string {
-  const { version: plain, files } = partsOf(identity);
+  const { version: plain, files } = decodeIdentityKey(identity);
   const version = files === "" ? plain : `${plain}@${files}`;
   return version === "" ? versionText({ version }) : shellWord(version) ?? version;
 }

@@ -1,28 +1,29 @@
-/** One roll-out or rollback that this agent leads, as its clients see it. conductor.ts drives it. See deploy.md. */
+/**
+ * One roll-out or rollback that this agent leads, as its clients see it. It owns the leases, and ends them at its end.
+ * rollout_controller.ts drives it. See deploy.md.
+ */
 import { errorText } from "../../base/error_text.ts";
-import { BatchLease } from "../leases/batch_lease.ts";
-import { newId } from "../peers/cluster.ts";
-import type { HostFiles } from "../files/host_files.ts";
-import { identityOf } from "../model/identity.ts";
-import { checkFiles, chooseFiles } from "./file_plan.ts";
 import type { FileDistribution } from "../files/file_distribution.ts";
-import { versionIn } from "../model/entry.ts";
-import { RolloutState } from "./rollout_state.ts";
-import { type ControllerParts, RolloutController } from "./rollout_controller.ts";
-import { Fleet } from "./fleet.ts";
-import { TargetTracker, type TrackerParts } from "./target_tracker.ts";
+import { BatchLease } from "../leases/batch_lease.ts";
+import type { LeaseId } from "../leases/lease.ts";
 import { RolloutLease } from "../leases/rollout_lease.ts";
+import { versionIn } from "../model/entry.ts";
 import type { Outcome } from "../model/outcome.ts";
-import { planRollout } from "./planner.ts";
 import type { RolloutPlan, RolloutProgress, RolloutView } from "../model/progress.ts";
 import { type RollbackRequest, type RolloutRequest, type Settings, settingsOf } from "../model/request.ts";
+import { identityKey } from "../model/version_identity.ts";
+import { type Cluster, newId } from "../peers/cluster.ts";
+import { checkFiles, chooseFiles } from "./file_plan.ts";
+import { Fleet } from "./fleet.ts";
+import type { LeaderContext } from "./leader_context.ts";
+import { planRollout } from "./planner.ts";
 import { chooseWayBack } from "./rollback_plan.ts";
-import { readRollout, type SavedRollout, type SaveParts, saveRollout } from "./saved_rollout.ts";
+import { RolloutController } from "./rollout_controller.ts";
+import { RolloutState } from "./rollout_state.ts";
+import { readRollout, type SavedRollout, saveRollout } from "./saved_rollout.ts";
+import { TargetTracker, type TrackedRollout } from "./target_tracker.ts";
 
-export interface LeaderParts extends ControllerParts, SaveParts {
-  readonly files: Pick<HostFiles, "send" | "search">;
-  /** How long before the start of this agent its own run of this name has asked for the restart. */
-  awayMs(name: string): number;
+export interface RolloutListener {
   onStarted(rollout: Rollout): void;
   /** Called before the run of a target that restarts. */
   onRestart(rollout: Rollout, member: string): void;
@@ -32,20 +33,21 @@ export interface LeaderParts extends ControllerParts, SaveParts {
 /** A rollback has none of these options. */
 const FORWARD_OFF = { retain: false, skipCurrent: false, autoRollback: false };
 
-interface Leases {
+interface HeldLeases {
   readonly lease: RolloutLease;
   readonly batchLease: BatchLease;
 }
 
 export class Rollout {
-  readonly #parts: LeaderParts;
+  readonly #leader: LeaderContext;
+  readonly #listener: RolloutListener;
   readonly #state: RolloutState;
-  readonly #leases: Leases;
+  readonly #leases: HeldLeases;
   readonly #controller: RolloutController;
-  readonly #sending: FileDistribution;
-  /** Defined from the moment at which the leader itself may restart. */
+  readonly #distribution: FileDistribution;
+  /** What is saved for the next process. It is undefined until the leader starts a run that may restart itself. */
   #saved: SavedRollout | undefined = undefined;
-  /** The start, and later the end. */
+  /** When the roll-out was planned or, once it is over, when it ended. The age in its view counts from then. */
   #sinceMs: number;
   #isStarted = false;
   #isStopped = false;
@@ -53,55 +55,67 @@ export class Rollout {
   #fault = "";
 
   /** Asks the members, and starts nothing. @throws {Error} for an invalid request. */
-  static plan(parts: LeaderParts, request: RolloutRequest): Promise<Rollout> {
-    return Rollout.#plan(parts, settingsOf(request));
+  static plan(leader: LeaderContext, listener: RolloutListener, request: RolloutRequest): Promise<Rollout> {
+    return Rollout.#plan(leader, listener, settingsOf(request));
   }
 
-  /** Like {@linkcode plan}. @throws {Error} also if the records have no single way back. */
-  static async planRollback(parts: LeaderParts, request: RollbackRequest): Promise<Rollout> {
+  /** Like {@linkcode plan}. @throws {Error} also if the records have no single version to go back to. */
+  static async planRollback(
+    leader: LeaderContext,
+    listener: RolloutListener,
+    request: RollbackRequest,
+  ): Promise<Rollout> {
     const settings = settingsOf({ ...request, payload: null, ...FORWARD_OFF });
-    return await Rollout.#plan(parts, await chooseWayBack(parts, settings, request.version));
+    return await Rollout.#plan(leader, listener, await chooseWayBack(leader, settings, request.version));
   }
 
-  /** Continues the roll-out that has restarted this agent. @param text what {@linkcode LeaderParts.save} has got. */
-  static resume(parts: LeaderParts, text: string): void {
-    const saved = readRollout(parts, text);
-    if (saved === undefined) return void saveRollout(parts, undefined);
+  /** Continues the roll-out that has restarted this agent. @param text what the records have kept of it. */
+  static resume(leader: LeaderContext, listener: RolloutListener, text: string): void {
+    const saved = readRollout(leader, text);
+    if (saved === undefined) return void saveRollout(leader, undefined);
     const { settings, plan, leaseId } = saved;
-    const fleet = new Fleet(parts, settings);
+    const fleet = new Fleet(leader.cluster, settings);
     const rollout = new Rollout(
-      parts,
+      leader,
+      listener,
       settings,
       plan,
       fleet,
-      leasesOf(parts, settings, fleet, leaseId || plan.id),
+      leasesOf(leader, settings, fleet, leaseId || plan.id),
     );
     rollout.#saved = saved;
     rollout.#isStopped = saved.isStopped;
     rollout.#fault = saved.fault;
-    rollout.#conduct(() => rollout.#controller.resume(saved, parts.awayMs(settings.name)));
+    rollout.#drive(() => rollout.#controller.resume(saved, leader.awayMs(settings.name)));
   }
 
-  static async #plan(parts: LeaderParts, settings: Settings): Promise<Rollout> {
-    const fleet = new Fleet(parts, settings);
-    const plan = await planRollout(parts, fleet, settings, newId(parts.random));
-    const files = await chooseFiles(parts.files.search, settings, plan, fleet.facts);
+  static async #plan(leader: LeaderContext, listener: RolloutListener, settings: Settings): Promise<Rollout> {
+    const fleet = new Fleet(leader.cluster, settings);
+    const plan = await planRollout(leader, fleet, settings, newId(leader.cluster.random));
+    const files = await chooseFiles(leader.files.search, settings, plan, fleet.facts);
     // The set is a part of the version, so it changes which hosts are current. That needs a new plan.
-    if (files !== settings.files) return await Rollout.#plan(parts, { ...settings, files });
+    if (files !== settings.files) return await Rollout.#plan(leader, listener, { ...settings, files });
     const checked = checkFiles(settings, plan, fleet.facts);
-    return new Rollout(parts, settings, checked, fleet, leasesOf(parts, settings, fleet, plan.id));
+    return new Rollout(
+      leader,
+      listener,
+      settings,
+      checked,
+      fleet,
+      leasesOf(leader, settings, fleet, plan.id),
+    );
   }
 
   private constructor(
-    parts: LeaderParts,
+    leader: LeaderContext,
+    listener: RolloutListener,
     settings: Settings,
     plan: RolloutPlan,
     fleet: Fleet,
-    leases: Leases,
+    leases: HeldLeases,
   ) {
     const isStopped = () => this.#isEnding;
-    const targetParts: TrackerParts = {
-      ...parts,
+    const tracked: TrackedRollout = {
       fleet,
       settings,
       lease: leases.lease,
@@ -117,22 +131,24 @@ export class Rollout {
       settings,
       plan,
       fleet,
-      (member, role) => new TargetTracker(targetParts, member, role),
+      (member, role) => new TargetTracker(leader.cluster, tracked, member, role),
     );
     state.applyPlan(plan);
-    this.#parts = parts;
+    this.#leader = leader;
+    this.#listener = listener;
     this.#state = state;
     this.#leases = leases;
-    this.#sending = parts.files.send(plan.id, settings);
-    this.#controller = new RolloutController(parts, {
-      ...leases,
-      sending: this.#sending,
+    this.#distribution = leader.files.createDistribution(plan.id, settings);
+    this.#controller = new RolloutController(leader, {
+      lease: leases.lease,
+      batchLease: leases.batchLease,
+      distribution: this.#distribution,
       state,
       fleet,
       isStopped,
       stop: (why) => this.stop(why),
     });
-    this.#sinceMs = parts.clock.nowMs();
+    this.#sinceMs = leader.cluster.clock.nowMs();
   }
 
   get name(): string {
@@ -151,8 +167,9 @@ export class Rollout {
     return this.#state.end !== undefined;
   }
 
-  get leaseId(): number {
-    return this.#leases.lease.id;
+  /** The id in its leases. An automatic rollback has that of the roll-out whose leases it has taken over. */
+  get leaseOwnerId(): number {
+    return this.#leases.lease.ownerId;
   }
 
   /** Its stamp if it is not stopped, and one of its hosts waits for an earlier run; otherwise undefined. */
@@ -161,18 +178,21 @@ export class Rollout {
     return isWaiting ? this.#controller.event?.place.stamp : undefined;
   }
 
-  /** True if it has the lease with this id. That of a batch is negative. */
-  ownsLease(id: number): boolean {
+  holdsLease({ kind, ownerId }: LeaseId): boolean {
     const { lease, batchLease } = this.#leases;
-    return id === lease.id ? lease.isAcquired : id === -lease.id && batchLease.state.claims.length > 0;
+    if (ownerId !== this.leaseOwnerId) return false;
+    return kind === "rollout" ? lease.isAcquired : batchLease.state.claims.length > 0;
   }
 
-  /** Idempotent. */
+  /** Starts the planned roll-out. Further calls do nothing. */
   start(): void {
-    this.#conduct(() => this.#controller.begin());
+    this.#drive(() => this.#controller.begin());
   }
 
-  /** Starts no further host, and retains nothing. @param why for the client, if it has not asked for that itself. */
+  /**
+   * Starts no further host, and retains nothing.
+   * @param why the reason that the client shows; "" if that client has asked for the stop.
+   */
   stop(why = ""): void {
     if (this.#isStopped || this.isOver) return;
     this.#isStopped = true;
@@ -181,7 +201,10 @@ export class Rollout {
     if (this.#saved !== undefined) void this.#save(this.#saved);
   }
 
-  /** Like {@linkcode stop}, but no longer waits for hosts that restart, or keeps other roll-outs waiting for them. */
+  /**
+   * Like {@linkcode stop}, but the roll-out also stops waiting for hosts that restart, and no longer keeps its leases
+   * for them.
+   */
   dismiss(why: string): void {
     this.#isDismissed = true;
     this.stop(why);
@@ -198,46 +221,51 @@ export class Rollout {
 
   /** @param known the number of results that the caller has. */
   progress(known: number): RolloutProgress {
-    const sending = this.#sending.view;
-    return { ...this.#state.progress(known, this.#controller.deadline.text), ...sending && { sending } };
+    const transfer = this.#distribution.view;
+    return {
+      ...this.#state.progress(known, this.#controller.deadline.text),
+      ...transfer && { sending: transfer },
+    };
   }
 
   /** See {@linkcode RolloutState.view}. */
   view(known?: number): RolloutView {
-    const ageMs = Math.round(this.#parts.clock.nowMs() - this.#sinceMs);
+    const ageMs = Math.round(this.#leader.cluster.clock.nowMs() - this.#sinceMs);
     const hasLease = !this.isOver && this.#leases.lease.isAcquired;
-    const sending = this.#sending.view;
+    const transfer = this.#distribution.view;
     return {
       ...this.#state.view(known, this.#controller.deadline.text),
-      ...sending && { sending },
-      from: selfOf(this.#parts),
+      ...transfer && { sending: transfer },
+      from: selfOf(this.#leader.cluster),
       ageMs,
       hasLease,
     };
   }
 
-  /** True if no further host may start. A leader that reboots leaves the cluster first, which does not end its roll-out. */
+  /**
+   * True if no further host may start. A leader that reboots leaves the cluster first, which does not end its roll-out.
+   */
   get #isEnding(): boolean {
-    const { state } = this.#parts.roster;
+    const { state } = this.#leader.cluster.roster;
     return this.#isStopped || state === "shutdown" || state !== "alive" && this.#saved === undefined;
   }
 
-  /** Runs the conductor, at most once, and ends the roll-out afterwards. */
-  #conduct(lead: () => Promise<void>): void {
+  /** Runs the controller, at most once, and ends the roll-out afterwards. */
+  #drive(lead: () => Promise<void>): void {
     if (this.#isStarted) return;
     this.#isStarted = true;
-    this.#parts.onStarted(this);
+    this.#listener.onStarted(this);
     void lead().catch((error) => {
       this.#fault = errorText(error);
     }).then(() => this.#end());
   }
 
   /**
-   * Collects the last results, gives the leases back, and publishes the end. With `-auto-rollback`, it passes the
+   * Collects the last results, releases the leases, and publishes the end. With `-auto-rollback`, it transfers the
    * leases to the rollback instead.
    */
   async #end(): Promise<void> {
-    const { roster, retained, clock, onEnded } = this.#parts;
+    const { cluster: { roster, clock }, retained } = this.#leader;
     const { lease, batchLease } = this.#leases;
     const { event, deadline, mustRollBack } = this.#controller;
     const state = this.#state;
@@ -245,11 +273,11 @@ export class Rollout {
     await Promise.all(state.trackers.map(({ reported }) => reported));
     const rollsBack = mustRollBack && !this.#isDismissed && roster.state === "alive";
     if (!rollsBack) await Promise.all([lease.release(), batchLease.release()]);
-    if (this.#saved !== undefined && roster.state !== "shutdown") await saveRollout(this.#parts, undefined);
+    if (this.#saved !== undefined && roster.state !== "shutdown") await saveRollout(this.#leader, undefined);
     const rollback = rollsBack ? this.#createRollback() : undefined;
     const isRetained = event !== undefined && retained.table.valueOf(event.name)?.place === event.place;
     deadline.reset();
-    this.#sending.end();
+    this.#distribution.end();
     state.end = {
       isRetained,
       retainFault: this.#fault,
@@ -257,43 +285,47 @@ export class Rollout {
       ...rollback && { rollbackId: rollback.plan.id },
     };
     this.#sinceMs = clock.nowMs();
-    onEnded(this);
+    this.#listener.onEnded(this);
     rollback?.start();
   }
 
   /** The rollback of `-auto-rollback`. It takes over the leases, and makes its real plan when it starts. */
   #createRollback(): Rollout {
     const { settings: before, plan: { fallback, ...plan } } = this.#state;
-    const settings = { ...before, files: "", ...fallback!, ...FORWARD_OFF, takesBack: [identityOf(before)] };
-    const fleet = new Fleet(this.#parts, settings);
+    const settings = { ...before, files: "", ...fallback!, ...FORWARD_OFF, takesBack: [identityKey(before)] };
+    const fleet = new Fleet(this.#leader.cluster, settings);
     const from = [{
       version: before.version,
       by: before.by,
-      from: selfOf(this.#parts),
+      from: selfOf(this.#leader.cluster),
       ageMs: this.view().ageMs,
     }];
     const wayBack = { from, to: versionIn(settings), retains: false, running: [] };
-    this.#leases.lease.passOn(fleet, settings.version);
+    this.#leases.lease.transferToRollback(fleet, settings.version);
     return new Rollout(
-      this.#parts,
+      this.#leader,
+      this.#listener,
       settings,
-      { ...plan, id: newId(this.#parts.random), wayBack },
+      { ...plan, id: newId(this.#leader.cluster.random), wayBack },
       fleet,
       this.#leases,
     );
   }
 
-  /** Announces the run of a host. Before its own restart, the leader saves the roll-out. @returns why it must not start. */
+  /**
+   * Announces the run of a host. Before its own restart, the leader saves the roll-out.
+   * @returns why it must not start.
+   */
   async #prepare(member: string, restarts: boolean): Promise<string> {
     const { lease, batchLease } = this.#leases;
     const { settings } = this.#state;
     batchLease.onStarted();
-    if (restarts && member === selfOf(this.#parts)) {
+    if (restarts && member === selfOf(this.#leader.cluster)) {
       const fault = await this.#save(this.#snapshot());
       if (fault !== "") return `it leads the roll-out, which would not survive its restart: ${fault}`;
       await Promise.all([lease.extend(settings.restartMs), batchLease.extend(settings.restartMs)]);
     }
-    if (restarts) this.#parts.onRestart(this, member);
+    if (restarts) this.#listener.onRestart(this, member);
     return "";
   }
 
@@ -306,9 +338,9 @@ export class Rollout {
       skipped,
       event: this.#controller.event!,
       results: results.map(({ explanation: _, ...result }) => ({ ...result, output: [] })),
-      leaseId: this.leaseId,
+      leaseId: this.leaseOwnerId,
       batchClaims: this.#leases.batchLease.state.claims,
-      atMs: this.#parts.clock.wallMs(),
+      atMs: this.#leader.cluster.clock.wallMs(),
       isStopped: false,
       fault: "",
     };
@@ -316,15 +348,24 @@ export class Rollout {
 
   #save(saved: SavedRollout): Promise<string> {
     this.#saved = { ...saved, isStopped: this.#isStopped, fault: this.#fault };
-    return saveRollout(this.#parts, this.#saved);
+    return saveRollout(this.#leader, this.#saved);
   }
 }
 
-function leasesOf(parts: LeaderParts, settings: Settings, fleet: Fleet, id: number): Leases {
-  const rollout = { ...settings, id, from: selfOf(parts) };
-  return { lease: new RolloutLease(parts, fleet, rollout), batchLease: new BatchLease(parts, rollout) };
+function leasesOf(
+  { cluster, leases }: LeaderContext,
+  settings: Settings,
+  fleet: Fleet,
+  ownerId: number,
+): HeldLeases {
+  const { name, version, files, by } = settings;
+  const owner = { ownerId, name, version, files, by, from: selfOf(cluster) };
+  return {
+    lease: new RolloutLease(cluster, leases, fleet, owner),
+    batchLease: new BatchLease(cluster, owner),
+  };
 }
 
-function selfOf({ roster }: LeaderParts): string {
+function selfOf({ roster }: Cluster): string {
   return roster.localMember().name;
 }

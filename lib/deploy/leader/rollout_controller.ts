@@ -1,43 +1,36 @@
 /** Does what next_step.ts says, from the wait for the lease to the retention. */
 import { formatGoDuration } from "../../base/go_duration.ts";
-import type { Random } from "../../base/ports.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
-import type { BatchLease } from "../leases/batch_lease.ts";
-import { type EventOrder, isAlone } from "../peers/cluster.ts";
-import { receiversOf } from "./file_plan.ts";
 import type { FileDistribution } from "../files/file_distribution.ts";
+import type { BatchLease } from "../leases/batch_lease.ts";
+import type { RolloutLease } from "../leases/rollout_lease.ts";
 import type { OrderedEvent } from "../model/entry.ts";
-import type { RetainedValues } from "../retained/retained_values.ts";
-import type { RolloutState } from "./rollout_state.ts";
-import type { Fleet } from "./fleet.ts";
-import type { RolloutLease, RolloutLeaseParts } from "../leases/rollout_lease.ts";
-import { canStart, nextStep, type Step } from "./next_step.ts";
-import { WaitDeadline } from "./wait_deadline.ts";
-import { planRollout } from "./planner.ts";
 import { isRollback } from "../model/request.ts";
+import { type Cluster, isAlone } from "../peers/cluster.ts";
+import { receiversOf } from "./file_plan.ts";
+import type { Fleet } from "./fleet.ts";
+import type { LeaderContext } from "./leader_context.ts";
+import { canStart, type LeaderStep, nextStep } from "./next_step.ts";
+import { planRollout } from "./planner.ts";
 import { prepareRetention } from "./retention.ts";
+import type { RolloutState } from "./rollout_state.ts";
 import type { SavedRollout } from "./saved_rollout.ts";
+import { WaitDeadline } from "./wait_deadline.ts";
 
-/** How often the leader looks at the fleet, if no host has news. */
-const LOOK_MS = 250;
+/** How often the leader decides anew, unless a change of a host wakes it earlier. */
+const POLL_MS = 250;
 /** If the transfer of its files has taken longer than this, a roll-out makes its plan anew. */
 const PLAN_MS = 5_000;
 /** After its own restart, the leader waits this long for the cluster. */
 const REJOIN_MS = 60_000;
 
-export interface ControllerParts extends RolloutLeaseParts {
-  readonly random: Random;
-  readonly order: Pick<EventOrder, "take" | "time">;
-  readonly retained: Pick<RetainedValues, "keep" | "table">;
-}
-
-/** The parts of one roll-out. */
+/** The state and the resources of the one roll-out that a controller drives. */
 export interface RolloutContext {
   readonly state: RolloutState;
   readonly fleet: Fleet;
   readonly lease: RolloutLease;
   readonly batchLease: BatchLease;
-  readonly sending: FileDistribution;
+  readonly distribution: FileDistribution;
   isStopped(): boolean;
   /** Starts no further host. */
   stop(why: string): void;
@@ -45,21 +38,23 @@ export interface RolloutContext {
 
 export class RolloutController {
   readonly deadline: WaitDeadline;
-  readonly #parts: ControllerParts;
+  readonly #leader: LeaderContext;
+  readonly #cluster: Cluster;
   readonly #context: RolloutContext;
   #event: OrderedEvent | undefined = undefined;
-  #news = Promise.withResolvers<void>();
+  #wakeUp = Promise.withResolvers<void>();
   /** When it first had its lease. */
   #firstTurnMs: number | undefined = undefined;
   #isFailure = false;
 
-  constructor(parts: ControllerParts, context: RolloutContext) {
-    this.#parts = parts;
+  constructor(leader: LeaderContext, context: RolloutContext) {
+    this.#leader = leader;
+    this.#cluster = leader.cluster;
     this.#context = context;
-    this.deadline = new WaitDeadline(parts.clock, context.state.settings.waitMs);
+    this.deadline = new WaitDeadline(leader.cluster.clock, context.state.settings.waitMs);
   }
 
-  /** The roll-out in the order of its name; undefined until it has its lease. */
+  /** The name, the payload and the revision of the roll-out; undefined until it has its lease. */
   get event(): OrderedEvent | undefined {
     return this.#event;
   }
@@ -71,7 +66,7 @@ export class RolloutController {
 
   /** Makes the next decision at once. */
   wake(): void {
-    this.#news.resolve();
+    this.#wakeUp.resolve();
   }
 
   /**
@@ -79,51 +74,54 @@ export class RolloutController {
    * @throws {Error} that tells the user why the roll-out has ended.
    */
   async begin(): Promise<void> {
-    const { clock } = this.#parts;
-    const { state, fleet, sending, isStopped } = this.#context;
+    const { clock } = this.#cluster;
+    const { state, fleet, distribution, isStopped } = this.#context;
     const beganMs = clock.nowMs();
     // The files travel before the lease, so that other roll-outs do not wait for them.
-    await sending.deliver(receiversOf(state.plan, fleet.facts), isStopped);
+    await distribution.deliver(receiversOf(state.plan, fleet.facts), isStopped);
     // A rollback has stopped other roll-outs, whose last hosts can have started since its plan.
     const isOutdated = isRollback(state.settings) || clock.nowMs() - beganMs > PLAN_MS;
-    if (await this.#takeTurn(isOutdated)) await this.#lead();
+    if (await this.#waitForTurn(isOutdated)) await this.#lead();
   }
 
   /** Continues after the leader's own restart. @param awayMs how long that has taken. */
   async resume({ event, results, skipped, batchClaims, atMs }: SavedRollout, awayMs: number): Promise<void> {
-    const { clock, roster } = this.#parts;
+    const { clock, roster } = this.#cluster;
     const { state, fleet, lease, batchLease, isStopped, stop } = this.#context;
     const trackers = new Map(state.trackers.map((target) => [target.member, target]));
     this.#event = event;
-    lease.assume(state.plan.targets);
-    batchLease.reclaim(batchClaims);
+    lease.restore(state.plan.targets);
+    batchLease.restore(batchClaims);
     state.skip(event, skipped);
     for (const result of results) state.add(result);
     for (const result of results) trackers.get(result.member)?.restore(event, result);
     const endMs = clock.nowMs() +
       (trackers.size + state.plan.outside.length > 1 || batchClaims.length > 0 ? REJOIN_MS : 0);
     this.deadline.text = "Waiting for this agent to join its cluster again";
-    while (isAlone(roster) && clock.nowMs() < endMs && !isStopped()) await sleep(clock, LOOK_MS);
+    while (isAlone(roster) && clock.nowMs() < endMs && !isStopped()) await sleep(clock, POLL_MS);
     await lease.confirm();
     if (fleet.facts.values().some(({ lastStamp = 0 }) => lastStamp > event.place.stamp)) {
       stop("Another deployment has begun while the leader was away");
     } else if (awayMs > state.settings.restartMs) {
       stop(`The leader has not returned within ${formatGoDuration(state.settings.restartMs)}`);
-    } else if (lease.loss === "") lease.keep(event.place.stamp);
+    } else if (lease.lossReason === "") lease.startRenewing(event.place.stamp);
     void trackers.get(roster.localMember().name)?.resume(event, Math.max(0, clock.wallMs() - atMs));
     await this.#lead();
   }
 
   /**
-   * Waits for the lease of all targets. Only then the roll-out takes its place, so that it comes after those that it has
-   * waited for. @param isOutdated true if the plan must be made anew. @returns false if it was stopped before.
+   * Waits for the lease of all targets. Only then does the roll-out get its revision, so that it comes after those that
+   * it has waited for.
+   * @param isOutdated true if the plan must be made anew.
+   * @returns false if it was stopped before.
    */
-  async #takeTurn(isOutdated: boolean): Promise<boolean> {
-    const { order, retained } = this.#parts;
+  async #waitForTurn(isOutdated: boolean): Promise<boolean> {
+    const { order } = this.#cluster;
+    const { retained } = this.#leader;
     const { state, fleet, lease, isStopped } = this.#context;
     while (!isStopped()) {
       const { targets } = state.plan;
-      const hasWaited = await this.#acquire();
+      const hasWaited = await this.#acquireLease();
       if (isStopped()) break;
       if (hasWaited || isOutdated) await this.#planAgain();
       isOutdated = false;
@@ -131,34 +129,34 @@ export class RolloutController {
       if (hasWaited || !state.plan.targets.every((member) => leased.has(member))) continue;
       const { name, payload } = state.settings;
       const stamps = Array.from(fleet.facts.values(), ({ lastStamp }) => lastStamp);
-      const place = order.take(name, [...stamps, retained.table.get(name)?.place.stamp]);
-      this.#event = { name, payload, lTime: `${order.time}`, place };
-      this.#firstTurnMs ??= this.#parts.clock.nowMs();
-      lease.keep(place.stamp);
+      const revision = order.nextRevision(name, [...stamps, retained.table.get(name)?.place.stamp]);
+      this.#event = { name, payload, lTime: `${order.time}`, place: revision };
+      this.#firstTurnMs ??= this.#cluster.clock.nowMs();
+      lease.startRenewing(revision.stamp);
       this.deadline.reset();
       return true;
     }
     return false;
   }
 
-  /** Gets the lease, or else waits until the roll-out in its way has ended. @returns true in the second case. */
-  async #acquire(): Promise<boolean> {
+  /** Gets the lease, or else waits until the roll-out that holds it has ended. @returns true in the second case. */
+  async #acquireLease(): Promise<boolean> {
     const { state, lease, isStopped } = this.#context;
-    let obstacle = await lease.acquire(state.plan.targets, canStart(state.look()));
-    if (obstacle === undefined) return false;
-    while (obstacle !== undefined && !isStopped()) {
-      const fault = this.deadline.forTurn(obstacle.holder);
+    let conflict = await lease.acquire(state.plan.targets, canStart(state.collectEvidence()));
+    if (conflict === undefined) return false;
+    while (conflict !== undefined && !isStopped()) {
+      const fault = this.deadline.forTurn(conflict.holder);
       if (fault !== "") throw new Error(fault);
       await this.#pause();
-      obstacle = await lease.retry(obstacle, canStart(state.look()));
+      conflict = await lease.retry(conflict, canStart(state.collectEvidence()));
     }
     return true;
   }
 
   async #planAgain(): Promise<void> {
     const { state, fleet } = this.#context;
-    const leadingMs = this.#firstTurnMs === undefined ? 0 : this.#parts.clock.nowMs() - this.#firstTurnMs;
-    state.applyPlan(await planRollout(this.#parts, fleet, state.settings, state.plan.id, leadingMs));
+    const leadingMs = this.#firstTurnMs === undefined ? 0 : this.#cluster.clock.nowMs() - this.#firstTurnMs;
+    state.applyPlan(await planRollout(this.#leader, fleet, state.settings, state.plan.id, leadingMs));
     if (state.plan.targets.length === 0) {
       throw new Error("No target is left after the wait. Check the members");
     }
@@ -168,33 +166,35 @@ export class RolloutController {
   async #lead(): Promise<void> {
     for (;;) {
       await this.#context.lease.confirmAfterPause();
-      this.#news = Promise.withResolvers();
+      this.#wakeUp = Promise.withResolvers();
       const step = this.#decide();
-      if (step.action !== "claim" && (step.action !== "wait" || step.shortage === undefined)) {
+      if (step.action !== "acquire-batch-lease" && (step.action !== "wait" || step.shortage === undefined)) {
         this.deadline.reset();
       }
-      if (await this.#take(step) === "over") return;
+      if (await this.#execute(step) === "over") return;
     }
   }
 
   /** Asks the rules for the next step. After the loss of the lease, it stops the roll-out first. */
-  #decide(): Step {
+  #decide(): LeaderStep {
     const { state, lease, batchLease, isStopped, stop } = this.#context;
     // Without the lease, another roll-out may be at work on the finished hosts.
-    if (lease.isAcquired && lease.loss === "") { for (const target of state.trackers) target.watch(); }
-    batchLease.keep();
+    if (lease.isAcquired && lease.lossReason === "") { for (const target of state.trackers) target.watch(); }
+    batchLease.renewIfDue();
     const step = nextStep({
-      ...state.look(),
+      ...state.collectEvidence(),
       isStopped: isStopped(),
       isWanted: lease.isWanted,
       batchLease: batchLease.state,
     });
-    if (lease.loss === "" || isStopped() || step.action === "resign" || step.action === "end") return step;
-    stop(`It has lost its turn, because ${lease.loss}`);
+    if (lease.lossReason === "" || isStopped() || step.action === "resign" || step.action === "end") {
+      return step;
+    }
+    stop(`It has lost its turn, because ${lease.lossReason}`);
     return this.#decide();
   }
 
-  async #take(step: Step): Promise<"over" | void> {
+  async #execute(step: LeaderStep): Promise<"over" | void> {
     const { state, lease, batchLease, stop } = this.#context;
     switch (step.action) {
       case "skip":
@@ -210,18 +210,18 @@ export class RolloutController {
       case "wait":
         this.#giveUpIf(step.shortage && this.deadline.forSpare(step.shortage));
         return await this.#idle();
-      case "claim": {
-        const holder = await batchLease.take(step.claims, step.canStart);
+      case "acquire-batch-lease": {
+        const holder = await batchLease.acquire(step.claims, step.canStart);
         if (batchLease.state.claims.length > 0) return;
         this.#giveUpIf(holder && this.deadline.forTurn(holder));
         return await this.#pause();
       }
-      case "pass":
+      case "release-batch-lease":
         return await batchLease.release();
       case "yield":
-        await Promise.all([batchLease.release(), lease.release()]);
+        await this.#releaseLeases();
         await this.#pause();
-        return await this.#takeTurn(true) ? undefined : "over";
+        return await this.#waitForTurn(true) ? undefined : "over";
       case "resign":
         return stop(
           `It has lost its turn, because a newer deployment has replaced its version on ${step.host}`,
@@ -244,14 +244,23 @@ export class RolloutController {
     this.#context.stop(fault);
   }
 
-  /** Waits for the hosts that have started. The leases end earlier, so that a repair need not wait for a handler that hangs. */
-  async #end({ isFailure, isBusy }: Extract<Step, { action: "end" }>): Promise<"over" | void> {
-    const { state, lease, batchLease } = this.#context;
-    this.#isFailure ||= isFailure && lease.loss === "";
+  /**
+   * Waits for the hosts that have started. It releases the leases as soon as no host needs them, so that a repair need
+   * not wait for a handler that hangs.
+   */
+  async #end({ isFailure, isBusy }: Extract<LeaderStep, { action: "end" }>): Promise<"over" | void> {
+    const { state, lease } = this.#context;
+    this.#isFailure ||= isFailure && lease.lossReason === "";
     const needsLease = state.trackers.some((target) => target.needsLease);
     if (!isBusy || this.mustRollBack && !needsLease) return "over";
-    if (!needsLease) await Promise.all([batchLease.release(), lease.release()]);
+    if (!needsLease) await this.#releaseLeases();
     await this.#idle();
+  }
+
+  /** Lets other roll-outs go on before this one is over. Otherwise `Rollout` releases the leases at the end. */
+  #releaseLeases(): Promise<unknown> {
+    const { lease, batchLease } = this.#context;
+    return Promise.all([batchLease.release(), lease.release()]);
   }
 
   /** Retains the payload if the last answers of all targets still allow it. */
@@ -264,7 +273,7 @@ export class RolloutController {
         throw new Error(state.plan.warnings.at(-1) ?? "The retained value has changed meanwhile");
       }
       if (await lease.acquire(state.plan.targets, true) !== undefined) {
-        return await this.#takeTurn(true) ? undefined : "over";
+        return await this.#waitForTurn(true) ? undefined : "over";
       }
     }
     await lease.confirm();
@@ -274,20 +283,20 @@ export class RolloutController {
       step = this.#decide();
     }
     if (step.action !== "retain") return;
-    await prepareRetention(this.#parts, state, this.#event!);
+    await prepareRetention(this.#cluster, state, this.#event!);
     await lease.confirmAfterPause();
     if (this.#decide().action !== "retain") return;
-    await this.#parts.retained.keep(this.#event!);
+    await this.#leader.retained.keep(this.#event!);
     return "over";
   }
 
-  /** Waits for news of a host, or for the next look. */
+  /** Waits until {@linkcode wake} is called, or the next decision is due. */
   #idle(): Promise<void> {
-    return waitAtMost(this.#parts.clock, this.#news.promise, LOOK_MS);
+    return waitAtMost(this.#cluster.clock, this.#wakeUp.promise, POLL_MS);
   }
 
   /** The pause is random, because two leaders that have refused each other must not try again in step. */
   #pause(): Promise<void> {
-    return sleep(this.#parts.clock, LOOK_MS + this.#parts.random.below(2 * LOOK_MS));
+    return sleep(this.#cluster.clock, POLL_MS + this.#cluster.random.below(2 * POLL_MS));
   }
 }

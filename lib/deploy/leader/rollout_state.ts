@@ -1,12 +1,7 @@
 /** The state of a roll-out: its plan, its targets, and their results. Clients see it as progress, or as a view. */
-import { isAtWork, isOpen } from "../model/phases.ts";
-import { fitting } from "../peers/peer_calls.ts";
 import type { OrderedEvent } from "../model/entry.ts";
-import type { FleetEvidence } from "./evidence.ts";
-import type { Fleet } from "./fleet.ts";
-import type { Role, TargetTracker } from "./target_tracker.ts";
 import { type Outcome, outcomeOf } from "../model/outcome.ts";
-import { retainsWith, rolesOf } from "./planner.ts";
+import { isAtWork, isOpen } from "../model/phases.ts";
 import type {
   HostResult,
   RolloutEnd,
@@ -16,6 +11,11 @@ import type {
   SkippedHost,
 } from "../model/progress.ts";
 import type { Settings } from "../model/request.ts";
+import { fitting } from "../peers/peer_calls.ts";
+import type { FleetEvidence } from "./evidence.ts";
+import type { Fleet } from "./fleet.ts";
+import { retainsWith, rolesOf } from "./planner.ts";
+import type { RollbackRole, TargetTracker } from "./target_tracker.ts";
 
 /** The limits of each list in a view. */
 const VIEWED_MAX = 24;
@@ -26,7 +26,7 @@ export class RolloutState {
   readonly settings: Settings;
   end: RolloutEnd | undefined = undefined;
   readonly #fleet: Fleet;
-  readonly #createTarget: (member: string, role: Role) => TargetTracker;
+  readonly #createTracker: (member: string, role: RollbackRole) => TargetTracker;
   readonly #results: HostResult[] = [];
   #plan: RolloutPlan;
   #trackers: readonly TargetTracker[] = [];
@@ -36,12 +36,12 @@ export class RolloutState {
     settings: Settings,
     plan: RolloutPlan,
     fleet: Fleet,
-    createTarget: (member: string, role: Role) => TargetTracker,
+    createTracker: (member: string, role: RollbackRole) => TargetTracker,
   ) {
     this.settings = settings;
     this.#plan = plan;
     this.#fleet = fleet;
-    this.#createTarget = createTarget;
+    this.#createTracker = createTracker;
   }
 
   get plan(): RolloutPlan {
@@ -77,7 +77,7 @@ export class RolloutState {
     const others = (names: readonly string[]) => names.filter((member) => !done.has(member));
     this.#trackers = [
       ...kept,
-      ...others(plan.targets).map((member) => this.#createTarget(member, roleOf(member))),
+      ...others(plan.targets).map((member) => this.#createTracker(member, roleOf(member))),
     ];
     this.#skipped = this.#skipped.filter(({ member }) => done.has(member));
     const current = [...this.#skipped.map(({ member }) => member), ...others(plan.current)];
@@ -110,7 +110,7 @@ export class RolloutState {
    * Returns what the leader sees now. If the last answer of a member is in doubt, this also sends it a new request.
    * Hosts at work get no such request, because the leader asks them anyway.
    */
-  look(): FleetEvidence {
+  collectEvidence(): FleetEvidence {
     const followed = this.#trackers.filter(({ phase }) => isAtWork(phase) && phase !== "returning");
     const members = new Set([...this.#plan.targets, ...this.#fleet.facts.keys()]);
     for (const { member } of followed) members.delete(member);
@@ -133,7 +133,7 @@ export class RolloutState {
   }
 
   /**
-   * The state for everybody but the roll-out's own client, cut to a bounded size.
+   * The state for all callers except the roll-out's own client, cut to a bounded size.
    * @param known the number of results that the caller has. If it is undefined, the view has the failures and the last
    *   other results, with one line of output each.
    */
@@ -170,10 +170,10 @@ export class RolloutState {
 }
 
 /** A survey has little room, and hosts mostly fail alike. So only the first explanation stays, and only its end. */
-function withOneExplanation<Host extends Pick<HostResult, "explanation">>(hosts: readonly Host[]): Host[] {
+function withOneExplanation<T extends Pick<HostResult, "explanation">>(hosts: readonly T[]): T[] {
   const first = hosts.find(({ explanation }) => explanation !== undefined);
   return hosts.map((host) => {
     const { explanation, ...rest } = host;
-    return (host === first ? { ...host, explanation: explanation!.slice(-SURVEYED_LINES) } : rest) as Host;
+    return (host === first ? { ...host, explanation: explanation!.slice(-SURVEYED_LINES) } : rest) as T;
   });
 }

@@ -5,15 +5,15 @@
  */
 import { attempt } from "../../base/attempt.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, readStored, type Schema, TEXT } from "../../base/schema.ts";
-import type { ExtraFile } from "../../support/extra_file.ts";
 import { EVENT_FIELDS } from "../model/entry.ts";
-import { retainsWith } from "./planner.ts";
 import { HOST_RESULT, ROLLOUT_PLAN, SKIPPED_HOST } from "../model/progress.ts";
 import { SETTINGS } from "../model/request.ts";
+import type { LeaderContext } from "./leader_context.ts";
+import { retainsWith } from "./planner.ts";
 
 const KEY = "leading";
 
-const RELEASED_FIELDS = {
+const LEGACY_FIELDS = {
   event: objectOf(EVENT_FIELDS),
   skipped: listOf(SKIPPED_HOST),
   /** When the leader's own run began, by the wall clock. */
@@ -23,18 +23,21 @@ const RELEASED_FIELDS = {
 };
 
 const SAVED_ROLLOUT = objectOf({
-  ...RELEASED_FIELDS,
+  ...LEGACY_FIELDS,
   settings: SETTINGS,
   plan: ROLLOUT_PLAN,
   results: listOf(HOST_RESULT),
-  /** The id of its leases, which an automatic rollback has from its roll-out; 0 if it is that of the plan. */
+  /**
+   * The owner's id in its leases. It differs from the id of the plan after an automatic rollback. 0 stands for the id
+   * of the plan.
+   */
   leaseId: NUMBER,
   batchClaims: listOf(TEXT),
 });
 export type SavedRollout = Of<typeof SAVED_ROLLOUT>;
 
-const RELEASED_ROLLOUT = objectOf({
-  ...RELEASED_FIELDS,
+const LEGACY_ROLLOUT = objectOf({
+  ...LEGACY_FIELDS,
   settings: only(
     SETTINGS,
     "name payload version by batch maxFailures minHealthy waitMs checkMs observeMs restartMs retain skipCurrent retainMinority",
@@ -46,36 +49,28 @@ const RELEASED_ROLLOUT = objectOf({
   results: listOf(only(HOST_RESULT, "member status durationMs failure output")),
 });
 
-export interface SaveParts {
-  readonly extras: Pick<ExtraFile, "get" | "set" | "save">;
-  /** Keeps a text in the records. @returns why it has not, or "". */
-  save(text: string): Promise<string>;
-}
-
 /** @param saved undefined if the roll-out has ended. @returns why it is not saved, or "". */
 export async function saveRollout(
-  { extras, save }: SaveParts,
+  { extras, records }: LeaderContext,
   saved: SavedRollout | undefined,
 ): Promise<string> {
   const settings = saved && { ...saved.settings, retain: retainsWith(saved.settings, saved.plan) };
   extras.set(KEY, saved);
-  const text = saved === undefined
-    ? ""
-    : JSON.stringify(readStored(RELEASED_ROLLOUT, { ...saved, settings }));
-  const faults = await Promise.all([save(text), extras.save()]);
+  const text = saved === undefined ? "" : JSON.stringify(readStored(LEGACY_ROLLOUT, { ...saved, settings }));
+  const faults = await Promise.all([records.saveLeading(text), extras.save()]);
   return faults[0] || faults[1];
 }
 
 /** @param text what the records have kept. @returns undefined if it is damaged. */
-export function readRollout({ extras }: SaveParts, text: string): SavedRollout | undefined {
-  const released = readStored(SAVED_ROLLOUT, attempt(() => JSON.parse(text)));
+export function readRollout({ extras }: LeaderContext, text: string): SavedRollout | undefined {
+  const legacy = readStored(SAVED_ROLLOUT, attempt(() => JSON.parse(text)));
   const whole = extras.get(KEY, SAVED_ROLLOUT);
   // The whole form counts only if it is about the same run. Version 1.4.0 can have saved another one since, and does
   // not change `SNAPSHOT.extra`.
-  if (released === undefined || whole?.plan.id !== released.plan.id || whole.atMs !== released.atMs) {
-    return released;
+  if (legacy === undefined || whole?.plan.id !== legacy.plan.id || whole.atMs !== legacy.atMs) {
+    return legacy;
   }
-  return { ...whole, isStopped: released.isStopped, fault: released.fault };
+  return { ...whole, isStopped: legacy.isStopped, fault: legacy.fault };
 }
 
 /** The schema with only these fields. */

@@ -1,29 +1,31 @@
 /** The leader's side of one target: start its run, follow it, and then observe the host. */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { sleep } from "../../support/timing.ts";
-import { type HostFacts, OBSERVE, START } from "../peers/calls.ts";
+import type { RolloutLease } from "../leases/rollout_lease.ts";
+import type { OrderedEvent } from "../model/entry.ts";
 import { relapseOf } from "../model/failure.ts";
 import { DEFAULT_LIMITS } from "../model/limits.ts";
 import { isAtWork, isOpen, type TargetPhase } from "../model/phases.ts";
-import type { OrderedEvent } from "../model/entry.ts";
+import type { HostResult, RunningHost, SkippedHost } from "../model/progress.ts";
+import { type HostFacts, OBSERVE, START } from "../peers/calls.ts";
+import type { Cluster } from "../peers/cluster.ts";
 import type { Target, TargetProgress } from "./evidence.ts";
 import type { Fleet } from "./fleet.ts";
 import { HostCalls } from "./host_calls.ts";
-import type { RolloutLease } from "../leases/rollout_lease.ts";
 import { healthOf, HIDDEN_MS_MIN, isReplaced, observationResult } from "./next_step.ts";
 import { Observer } from "./observer.ts";
-import type { HostResult, RunningHost, SkippedHost } from "../model/progress.ts";
-import { type Ending, failed, OK, type RemoteParts, RemoteRun, unknown } from "./remote_run.ts";
+import { failed, OK, RemoteRun, type RolloutStatus, type RunOutcome, unknown } from "./remote_run.ts";
 
-/** How often the leader looks at its own member list. The first looks come sooner, because gossip is mostly fast. */
-const LOOK_MS_MIN = 5;
-const LOOK_MS_MAX = 100;
+/** How often the leader polls its own member list. The first polls come sooner, because gossip is mostly fast. */
+const POLL_MS_MIN = 5;
+const POLL_MS_MAX = 100;
 /** A host starts only if its last answer is younger than this. */
 const FRESH_MS = 1_000;
 
-export interface TrackerParts extends RemoteParts {
+/** The roll-out, as the tracker of one of its targets uses it. */
+export interface TrackedRollout extends RolloutStatus {
   readonly fleet: Fleet;
-  readonly lease: Pick<RolloutLease, "renewAt" | "expectRestart">;
+  readonly lease: RolloutLease;
   /** Called when a run starts. @returns why it must not, or "". */
   prepare(member: string, restarts: boolean): Promise<string>;
   /** Called when the phase has changed, and later with the result. */
@@ -31,25 +33,27 @@ export interface TrackerParts extends RemoteParts {
 }
 
 /** What the plan of a rollback says of a host. */
-export type Role = Pick<TargetProgress, "isUnaffected" | "wasFailing" | "wasRunning">;
+export type RollbackRole = Pick<TargetProgress, "isUnaffected" | "wasFailing" | "wasRunning">;
 
 export class TargetTracker {
   readonly member: string;
-  readonly #parts: TrackerParts;
-  readonly #role: Role;
+  readonly #cluster: Cluster;
+  readonly #rollout: TrackedRollout;
+  readonly #role: RollbackRole;
   #phase: TargetPhase = "pending";
   #waitingFor = "";
   #run: RemoteRun | undefined = undefined;
   #stamp: number | undefined = undefined;
   #proves: readonly string[] = [];
-  /** The answer on which a start can rely, and its time. */
+  /** The host's last answer before its start, and when it arrived. */
   #ready: { readonly facts: HostFacts; readonly atMs: number } | undefined = undefined;
   #beganMs = 0;
   #durationMs = 0;
   #reported = Promise.resolve();
 
-  constructor(parts: TrackerParts, member: string, role: Role = {}) {
-    this.#parts = parts;
+  constructor(cluster: Cluster, rollout: TrackedRollout, member: string, role: RollbackRole = {}) {
+    this.#cluster = cluster;
+    this.#rollout = rollout;
     this.member = member;
     this.#role = role;
   }
@@ -71,13 +75,13 @@ export class TargetTracker {
   get evidence(): Target {
     const stamp = this.#stamp;
     const progress = { phase: this.#phase, proves: this.#proves, ...stamp !== undefined && { stamp } };
-    return { ...this.#parts.fleet.host(this.member), ...this.#role, ...progress };
+    return { ...this.#rollout.fleet.host(this.member), ...this.#role, ...progress };
   }
 
   /** True while another leader could not see that the host is at work: before its drain, and during a restart. */
   get needsLease(): boolean {
-    const restarts = this.#parts.fleet.facts.get(this.member)?.restarts || this.#phase === "restarting";
-    return this.#phase === "starting" || isAtWork(this.#phase) && restarts && !this.#parts.isDismissed();
+    const restarts = this.#rollout.fleet.facts.get(this.member)?.restarts || this.#phase === "restarting";
+    return this.#phase === "starting" || isAtWork(this.#phase) && restarts && !this.#rollout.isDismissed();
   }
 
   get progress(): RunningHost {
@@ -98,7 +102,8 @@ export class TargetTracker {
    * pending again, so that the rules decide once more with that answer.
    */
   async start(event: OrderedEvent): Promise<void> {
-    const { clock, lease, onChanged } = this.#parts;
+    const { clock } = this.#cluster;
+    const { lease, onChanged } = this.#rollout;
     const ready = this.#ready;
     this.#ready = undefined;
     this.#phase = "starting";
@@ -106,12 +111,12 @@ export class TargetTracker {
     if (ready !== undefined && clock.nowMs() - ready.atMs < FRESH_MS) {
       return await this.#deploy(event, ready.facts);
     }
-    const facts = await new HostCalls(this.#parts, this.member).retryWhileAlive(
+    const facts = await new HostCalls(this.#cluster, this.member).retryWhileAlive(
       () => lease.renewAt(this.member),
       () => HIDDEN_MS_MIN,
     );
     if (this.#phase !== "starting") return;
-    if (facts === undefined && this.evidence.presence !== "left" && !this.#parts.isStopped()) {
+    if (facts === undefined && this.evidence.presence !== "left" && !this.#rollout.isStopped()) {
       this.#durationMs = this.#elapsedMs;
       return this.#end(failed("it does not answer, and was not started"));
     }
@@ -123,18 +128,18 @@ export class TargetTracker {
   /** Follows the leader's own run after its restart. @param agoMs the time since it began. */
   async resume(event: OrderedEvent, agoMs: number): Promise<void> {
     this.#phase = "restarting";
-    this.#beganMs = this.#parts.clock.nowMs() - agoMs;
+    this.#beganMs = this.#cluster.clock.nowMs() - agoMs;
     await this.#finish(await this.#open(event).follow(true));
   }
 
-  /** For a host that had its result before the leader restarted. */
+  /** Restores the result that the host had before the leader restarted. */
   restore(event: OrderedEvent, { status, durationMs }: HostResult): void {
     this.#open(event);
     this.#phase = status;
     this.#durationMs = durationMs;
   }
 
-  /** A host that has the payload already, such as a canary, is watched like a finished one. */
+  /** Starts no run on the host. One that has the payload already, such as a canary, is watched like a finished one. */
   skip(event: OrderedEvent, reason: SkippedHost["reason"]): void {
     this.#phase = "skipped";
     if (reason === "current") this.#open(event);
@@ -149,7 +154,7 @@ export class TargetTracker {
     if (this.#phase !== "ok" && (this.#phase !== "skipped" || this.#stamp === undefined)) return;
     const target = this.evidence;
     const health = healthOf(target);
-    if (health.is === "failing" && !isReplaced(target, this.#parts.settings.version)) {
+    if (health.is === "failing" && !isReplaced(target, this.#rollout.settings.version)) {
       this.#end(this.#relapse(health.why));
     }
   }
@@ -162,13 +167,14 @@ export class TargetTracker {
   }
 
   get #elapsedMs(): number {
-    return Math.round(this.#parts.clock.nowMs() - this.#beganMs);
+    return Math.round(this.#cluster.clock.nowMs() - this.#beganMs);
   }
 
   #open(event: OrderedEvent): RemoteRun {
     this.#stamp = event.place.stamp;
     this.#run = new RemoteRun(
-      this.#parts,
+      this.#cluster,
+      this.#rollout,
       this.member,
       event,
       (phase, waitingFor) => this.#show(phase, waitingFor),
@@ -178,8 +184,8 @@ export class TargetTracker {
 
   /** Starts the run on the host, and follows it to its result. */
   async #deploy(event: OrderedEvent, { restarts, process, ...facts }: HostFacts): Promise<void> {
-    const { calls, roster, lease, prepare, settings: { by, observeMs, restartMs, ...settings } } =
-      this.#parts;
+    const { calls, roster } = this.#cluster;
+    const { lease, prepare, settings: { by, observeMs, restartMs, ...settings } } = this.#rollout;
     const checkMs = settings.checkMs || facts.checkMs || DEFAULT_LIMITS.checkMs;
     const start = {
       ...event,
@@ -194,36 +200,37 @@ export class TargetTracker {
     const run = this.#open(event);
     if (restarts) lease.expectRestart(this.member, true);
     const fault = await prepare(this.member, restarts);
-    const ending = fault === ""
+    const outcome = fault === ""
       ? await run.follow(restarts, () => calls.ask(this.member, START, start))
       : failed(fault);
     if (restarts) lease.expectRestart(this.member, false);
-    await this.#finish(ending);
+    await this.#finish(outcome);
   }
 
   /** Reports how the run has ended. After a success, a host with checks is observed first. */
-  async #finish(ran: Ending): Promise<void> {
+  async #finish(ran: RunOutcome): Promise<void> {
     if (!isOpen(this.#phase)) return;
     const isObserved = ran.status === "ok" && this.evidence.checks.length > 0;
     if (isObserved) this.#show("returning", "");
-    const ending = isObserved ? await this.#observe() : ran;
+    const outcome = isObserved ? await this.#observe() : ran;
     if (!isOpen(this.#phase)) return;
     if (this.#phase !== "observing") this.#durationMs = this.#elapsedMs;
-    if (ending.status === "ok") this.#proves = this.evidence.checks;
-    this.#end(ending);
+    if (outcome.status === "ok") this.#proves = this.evidence.checks;
+    this.#end(outcome);
   }
 
   /** Watches the host until there is a verdict. A success needs an answer of the host from after the observation. */
-  async #observe(): Promise<Ending> {
-    const { clock, fleet, settings: { observeMs } } = this.#parts;
+  async #observe(): Promise<RunOutcome> {
+    const { clock } = this.#cluster;
+    const { fleet, settings: { observeMs } } = this.#rollout;
     const observer = new Observer(clock);
-    let pauseMs = LOOK_MS_MIN;
+    let pauseMs = POLL_MS_MIN;
     await fleet.ask(this.member);
     for (let isConfirmed = observeMs === 0; isOpen(this.#phase);) {
-      const ending = this.#judge(observer);
-      if (ending !== undefined && (ending !== OK || isConfirmed)) return ending;
-      isConfirmed = ending === OK || observeMs === 0;
-      if (ending === undefined) await sleep(clock, pauseMs = Math.min(LOOK_MS_MAX, 2 * pauseMs));
+      const outcome = this.#judge(observer);
+      if (outcome !== undefined && (outcome !== OK || isConfirmed)) return outcome;
+      isConfirmed = outcome === OK || observeMs === 0;
+      if (outcome === undefined) await sleep(clock, pauseMs = Math.min(POLL_MS_MAX, 2 * pauseMs));
       else {
         const [relapse] = await Promise.all([this.#run!.askRelapse(), fleet.ask(this.member)]);
         if (relapse !== undefined) return relapse;
@@ -232,14 +239,15 @@ export class TargetTracker {
     return OK;
   }
 
-  /** Looks at the host once. @returns undefined while the verdict is open. */
-  #judge(observer: Observer): Ending | undefined {
-    const { fleet, settings, isStopped } = this.#parts;
+  /** Judges the host by the present evidence. @returns undefined while the verdict is open. */
+  #judge(observer: Observer): RunOutcome | undefined {
+    const { fleet, settings, isStopped } = this.#rollout;
     const target = this.evidence;
     const health = healthOf(target);
-    // The subject changes if the agent restarts or the drain of a service ends, because earlier results do not cover that.
+    // The subject changes if the agent restarts or the drain of a service ends, because earlier results do not cover
+    // that.
     const subject = `${fleet.facts.get(this.member)?.process} ${target.checks.toSorted()}`;
-    if (observer.look(health.is === "well", subject)) this.#onVisible(observer);
+    if (observer.sample(health.is === "well", subject)) this.#onVisible(observer);
     if (health.is === "hidden") this.#waitingFor = `${health.why}; -wait limits this`;
     if (isReplaced(target, settings.version)) {
       return unknown("a newer deployment has replaced its version", "replaced");
@@ -256,7 +264,8 @@ export class TargetTracker {
 
   /** The host is seen serving, for the first time or again. */
   #onVisible({ seenMs, hiddenMs }: Observer): void {
-    const { calls, settings: { name, observeMs }, onChanged } = this.#parts;
+    const { calls } = this.#cluster;
+    const { settings: { name, observeMs }, onChanged } = this.#rollout;
     if (seenMs >= observeMs) return;
     // The host runs its checks often only for -observe after its run, and forgets that at a restart.
     if (hiddenMs >= FRESH_MS || this.#phase === "observing") {
@@ -270,7 +279,7 @@ export class TargetTracker {
     onChanged();
   }
 
-  #relapse(why: string): Ending {
+  #relapse(why: string): RunOutcome {
     return { status: "failed", failure: relapseOf(why) };
   }
 
@@ -281,9 +290,9 @@ export class TargetTracker {
   }
 
   /** The rules see the new phase at once. The result follows when the host has recorded and explained a failure. */
-  #end({ status, failure }: Ending): void {
+  #end({ status, failure }: RunOutcome): void {
     const { member } = this;
-    const { onChanged } = this.#parts;
+    const { onChanged } = this.#rollout;
     this.#phase = status;
     if (status === "skipped") {
       this.#stamp = undefined;
@@ -303,6 +312,6 @@ export class TargetTracker {
     };
     if (status !== "failed" || this.#run === undefined) return report();
     onChanged();
-    this.#reported = this.#run.settle(failure!).then(report);
+    this.#reported = this.#run.recordFailure(failure!).then(report);
   }
 }

@@ -2,34 +2,37 @@
 import { formatGoDuration } from "../../base/go_duration.ts";
 import type { Clock } from "../../base/ports.ts";
 import { shellCommand } from "../../base/shell_command.ts";
-import type { Lease } from "../peers/calls.ts";
+import { encodeLeaseId, type Lease } from "../leases/lease.ts";
 import { rolloutText } from "../model/labels.ts";
 import type { Shortage } from "./next_step.ts";
 
-/** The time begins anew whenever the roll-out waits for something else, as when a turn changes hands. */
+/** The cause of a wait for a spare host. No lease has this id. */
+const SPARE_HOST = 0;
+
+/** The time begins anew whenever the roll-out waits for something else, such as the lease of another holder. */
 export class WaitDeadline {
-  /** For the user; "" while the roll-out does not wait. */
+  /** What the roll-out waits for, as the user reads it; "" while the roll-out does not wait. */
   text = "";
-  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #clock: Clock;
   readonly #waitMs: number;
-  /** The id of the lease that it waits for; 0 for a spare host. */
+  /** The encoded id of the lease that it waits for, or {@linkcode SPARE_HOST}. */
   #cause: number | undefined = undefined;
   #endMs = 0;
-  /** How long it has waited for a spare host since the last start, and when it last looked. */
+  /** How long it has waited for a spare host since the last start, and when that was last counted. */
   readonly #spare = { waitedMs: 0, atMs: 0 };
 
-  constructor(clock: Pick<Clock, "nowMs">, waitMs: number) {
+  constructor(clock: Clock, waitMs: number) {
     this.#clock = clock;
     this.#waitMs = waitMs;
   }
 
   /**
-   * Call it again and again while another roll-out has the turn. @returns why this one gives up; "" if it goes on
-   * waiting.
+   * Call it again and again while another roll-out has the turn.
+   * @returns why this one gives up; "" if it goes on waiting.
    */
   forTurn(holder: Lease): string {
     return this.#wait(
-      holder.id,
+      encodeLeaseId(holder),
       rolloutText(holder),
       `\`${shellCommand("serf rollout -stop", holder)}\` stops it`,
     );
@@ -40,12 +43,12 @@ export class WaitDeadline {
     const others = needed === 1 ? "another host" : `${needed} other hosts`;
     const atMs = this.#clock.nowMs();
     // These waits add up, because two roll-outs without a spare host can pass the turn to each other for ever.
-    if (this.#cause !== 0) this.#endMs = atMs + this.#waitMs - this.#spare.waitedMs;
+    if (this.#cause !== SPARE_HOST) this.#endMs = atMs + this.#waitMs - this.#spare.waitedMs;
     else this.#spare.waitedMs += atMs - this.#spare.atMs;
     this.#spare.atMs = atMs;
-    this.#cause = 0;
+    this.#cause = SPARE_HOST;
     return this.#wait(
-      0,
+      SPARE_HOST,
       `${others} to serve ${service} before ${host} goes`,
       "-min-healthy=0 lets it go anyway",
     );

@@ -1,14 +1,13 @@
 /**
- * The right to take hosts of a service out of DNS, or to reboot hosts, for one batch. Roll-outs without a common target
- * meet at no host, so the first members of the cluster by name give this lease. See protocol.md D.15.
+ * The right to take hosts of a service out of DNS, or to reboot hosts, for one batch. Two roll-outs need not have a
+ * common target that could grant this lease. So the _arbiters_ grant it: the first members of the cluster by name. See
+ * protocol.md D.15.
  */
 import { compareBytewise } from "../../base/go_text.ts";
-import type { Clock } from "../../base/ports.ts";
-import { type HostFacts, type Lease, NO_STAMP, PLAN, RELEASE_LEASE } from "../peers/calls.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";
-import { isCallable, type Roster } from "../peers/cluster.ts";
-import { LEASE_MS } from "./granted_leases.ts";
-import type { PeerCalls } from "../peers/peer_calls.ts";
+import { type HostFacts, NO_STAMP, PLAN, RELEASE_LEASE } from "../peers/calls.ts";
+import { type Cluster, isCallable } from "../peers/cluster.ts";
+import { decodeLease, encodeLease, encodeLeaseId, type Lease, LEASE_MS, type LeaseOwner } from "./lease.ts";
 
 /**
  * The number of members that give the lease. With several, it outlasts the reboot of one of them, and two leaders with
@@ -21,18 +20,9 @@ const ANSWER_MS = 2_000;
 /** A renewal also tells whether another roll-out waits. */
 const RENEW_MS = 2_000;
 
-export const REBOOT_CLAIM = "batch-reboot";
-export const drainClaim = (service: string): string => `batch-service:${service}`;
-
-export interface BatchParts {
-  readonly roster: Roster;
-  readonly calls: Pick<PeerCalls, "ask">;
-  readonly clock: Pick<Clock, "nowMs">;
-}
-
 /** What the holder knows about its lease. */
-export interface BatchState {
-  /** None if it has no lease. */
+export interface BatchLeaseState {
+  /** Empty while it has no lease. */
   readonly claims: readonly string[];
   /** True if a host has started with it. */
   readonly isUsed: boolean;
@@ -44,69 +34,77 @@ export interface BatchState {
   readonly isOver: boolean;
 }
 
-export const NO_BATCH: BatchState = { claims: [], isUsed: false, isWanted: false, isOver: false };
+export const NO_BATCH_LEASE: BatchLeaseState = { claims: [], isUsed: false, isWanted: false, isOver: false };
 
-/** The leader's side of the lease. host/leases.ts has the side of the arbiters. */
+/** The leader's side of the lease. granted_leases.ts has the side of the arbiters. */
 export class BatchLease {
-  readonly #parts: BatchParts;
-  /** The members that may have the lease, or a place for it in their queue. */
+  readonly #cluster: Cluster;
+  /** The members that may have the lease, or may have it in their queue. */
   readonly #asked = new Set<string>();
   #lease: Lease;
-  #state = NO_BATCH;
+  #state = NO_BATCH_LEASE;
   #renewedMs = -Infinity;
   /** The requests run one after the other, so that a release never overtakes one. */
   #requests: Promise<unknown> = Promise.resolve();
 
-  /** Takes the fields of the roll-out. The id of this lease is the negative of the roll-out's id. */
-  constructor(
-    parts: BatchParts,
-    { id, name, version, by, from }: Pick<Lease, "id" | "name" | "version" | "by" | "from">,
-  ) {
-    this.#parts = parts;
-    this.#lease = { id: -id, name, version, by, from, claims: [], reserves: [], restarting: [], awayMs: 0 };
+  constructor(cluster: Cluster, { ownerId, name, version, by, from }: LeaseOwner) {
+    this.#cluster = cluster;
+    this.#lease = {
+      kind: "batch",
+      ownerId,
+      name,
+      version,
+      by,
+      from,
+      claims: [],
+      reserves: [],
+      restarting: [],
+      awayMs: 0,
+    };
   }
 
   /** After half of its time without a renewal, the lease counts as over. */
-  get state(): BatchState {
-    const isOld = this.#state.claims.length > 0 && this.#parts.clock.nowMs() - this.#renewedMs > LEASE_MS / 2;
+  get state(): BatchLeaseState {
+    const isOld = this.#state.claims.length > 0 &&
+      this.#cluster.clock.nowMs() - this.#renewedMs > LEASE_MS / 2;
     return isOld ? { ...this.#state, isOver: true } : this.#state;
   }
 
   /**
    * Gets the lease from all arbiters, or from none.
    * @param canStart false if no host is spare, so that the lease would be of no use yet.
-   * @returns the lease that stands in the way. This one then waits in the queue behind it.
+   * @returns the conflicting lease, if there is one. This one then waits in the queue behind it.
    */
-  take(claims: readonly string[], canStart: boolean): Promise<Lease | undefined> {
+  acquire(claims: readonly string[], canStart: boolean): Promise<Lease | undefined> {
     return this.#serially(async () => {
       this.#lease = { ...this.#lease, claims, canStart };
       const answers = await this.#askArbiters(true);
       const [member, refusal] = [...answers].find(([, facts]) => isRefusal(facts)) ?? [];
       if (refusal === undefined) {
-        this.#state = { ...NO_BATCH, claims };
-        this.#renewedMs = this.#parts.clock.nowMs();
+        this.#state = { ...NO_BATCH_LEASE, claims };
+        this.#renewedMs = this.#cluster.clock.nowMs();
         return undefined;
       }
-      await this.#release(refusal.isLost ? undefined : member);
-      return refusal.holder;
+      await this.#releaseAtArbiters(refusal.isLost ? undefined : member);
+      return refusal.holder && decodeLease(refusal.holder);
     });
   }
 
   /** Continues with the lease that this agent had before its restart. */
-  reclaim(claims: readonly string[]): void {
+  restore(claims: readonly string[]): void {
     this.#lease = { ...this.#lease, claims };
-    this.#state = { ...NO_BATCH, claims, isOver: claims.length > 0 };
+    this.#state = { ...NO_BATCH_LEASE, claims, isOver: claims.length > 0 };
   }
 
-  /** Call it when a host starts. See {@linkcode BatchState.isUsed}. */
+  /** Call it when a host starts. See {@linkcode BatchLeaseState.isUsed}. */
   onStarted(): void {
     if (this.#state.claims.length > 0) this.#state = { ...this.#state, isUsed: true };
   }
 
-  /** Renews the lease if that is due. Call it often. */
-  keep(): void {
+  /** Call it often while the lease is held. */
+  renewIfDue(): void {
     const { isOver } = this.state;
-    if (this.#state.claims.length === 0 || this.#parts.clock.nowMs() - this.#renewedMs < RENEW_MS) return;
+    if (this.#state.claims.length === 0 || this.#cluster.clock.nowMs() - this.#renewedMs < RENEW_MS) return;
     this.#state = { ...this.#state, isOver };
     void this.#renew();
   }
@@ -119,12 +117,12 @@ export class BatchLease {
 
   /** Gives the lease back, or leaves its queue. */
   release(): Promise<void> {
-    this.#state = NO_BATCH;
-    return this.#serially(() => this.#release());
+    this.#state = NO_BATCH_LEASE;
+    return this.#serially(() => this.#releaseAtArbiters());
   }
 
   #renew(): Promise<void> {
-    this.#renewedMs = this.#parts.clock.nowMs();
+    this.#renewedMs = this.#cluster.clock.nowMs();
     return this.#serially(async () => {
       if (this.#state.claims.length === 0) return;
       const answers = [...(await this.#askArbiters(false)).values()];
@@ -136,9 +134,12 @@ export class BatchLease {
     });
   }
 
-  /** Asks them in their order, so that two leaders meet at the first one. @returns the answers by their names. */
+  /**
+   * Asks the arbiters in the order of their names, so that the first arbiter decides between two leaders.
+   * @returns the answers by their names.
+   */
   async #askArbiters(stopsAtRefusal: boolean): Promise<Map<string, HostFacts>> {
-    const { roster, calls } = this.#parts;
+    const { roster, calls } = this.#cluster;
     const { name, version } = this.#lease;
     const candidates = roster.members().filter(isCallable).map(({ name }) => name).sort(compareBytewise);
     const answers = new Map<string, HostFacts>();
@@ -147,7 +148,7 @@ export class BatchLease {
       const facts = await calls.ask(
         member,
         PLAN,
-        { name, version, stamp: NO_STAMP, lease: this.#lease },
+        { name, version, stamp: NO_STAMP, lease: encodeLease(this.#lease) },
         ANSWER_MS,
       );
       if (facts === undefined || capabilityOf(facts) < Capability.records) continue;
@@ -158,12 +159,12 @@ export class BatchLease {
   }
 
   /** @param waitingAt a member in whose queue the lease stays. */
-  async #release(waitingAt?: string): Promise<void> {
+  async #releaseAtArbiters(waitingAt?: string): Promise<void> {
     const members = [...this.#asked].filter((member) => member !== waitingAt);
     for (const member of members) this.#asked.delete(member);
     await Promise.all(
       members.map((member) =>
-        this.#parts.calls.ask(member, RELEASE_LEASE, { id: this.#lease.id }, ANSWER_MS)
+        this.#cluster.calls.ask(member, RELEASE_LEASE, { id: encodeLeaseId(this.#lease) }, ANSWER_MS)
       ),
     );
   }

@@ -1,122 +1,124 @@
-/** The leases that this member has given to leaders. See protocol.md D.15. */
-import type { Clock } from "../../base/ports.ts";
-import { type HostFacts, type Lease, WATCH } from "../peers/calls.ts";
-import type { Roster } from "../peers/cluster.ts";
+/** The leases that this member has granted to leaders. lease.ts lists the ways in which they end. */
 import { LIMITS_MAX } from "../model/limits.ts";
-import type { PeerCalls } from "../peers/peer_calls.ts";
+import { type HostFacts, WATCH } from "../peers/calls.ts";
+import type { Cluster } from "../peers/cluster.ts";
+import { encodeLease, encodeLeaseId, isSameLease, type Lease, LEASE_MS, type LeaseId } from "./lease.ts";
 
-/** A lease can be taken away if it was not renewed for this time. */
-export const LEASE_MS = 15_000;
-/** A leader that waits keeps its place in the queue if it asks again within this time. */
+/** A leader that waits keeps its position in the queue if it asks again within this time. */
 const QUEUED_MS = 3_000;
-/** The limit for each of the given, the queued and the lost leases. */
+/** The limit for each of the granted, the queued and the lost leases. */
 const LEASES_MAX = 128;
 
-export interface LeaseParts {
-  readonly clock: Pick<Clock, "nowMs">;
-  readonly calls: Pick<PeerCalls, "ask">;
-  readonly roster: Pick<Roster, "member">;
-}
+export type LeaseReply = Pick<HostFacts, "holder" | "isLost" | "isWanted" | "isWantedToStart">;
 
-export type LeaseAnswer = Pick<HostFacts, "holder" | "isLost" | "isWanted" | "isWantedToStart">;
-
-interface Given {
+/** A granted or a queued lease. */
+interface LeaseRequest {
   readonly lease: Lease;
+  /** When its leader last asked for it, or said that it still needs it. */
   atMs: number;
   /** True while this member asks the leader whether it still needs the lease. */
   isAsking?: boolean;
 }
 
-export const nameClaim = (name: string): string => `name:${name}`;
-export const serviceClaim = (service: string): string => `service:${service}`;
-
+/** The keys of its collections come from {@linkcode encodeLeaseId}. */
 export class GrantedLeases {
-  readonly #parts: LeaseParts;
-  /** By their ids. */
-  readonly #given = new Map<number, Given>();
+  readonly #cluster: Cluster;
+  readonly #granted = new Map<number, LeaseRequest>();
   /** The refused ones, in the order of their first requests. */
-  readonly #queue = new Map<number, Given>();
-  /** The ids of those that were taken from their leaders. */
+  readonly #queue = new Map<number, LeaseRequest>();
+  /** Those that this member has taken away. It refuses them until their leaders release them. */
   readonly #lost = new Set<number>();
 
-  constructor(parts: LeaseParts) {
-    this.#parts = parts;
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
   }
 
-  /** The roll-outs that this member knows to be running. The lease of a batch has a negative id, and is left out. */
+  /** The leases of the roll-outs that this member knows to be running. */
   get running(): Lease[] {
-    return [...this.#given.values()].filter((given) => given.lease.id > 0 && !this.#isExpired(given))
+    return [...this.#granted.values()].filter((grant) =>
+      grant.lease.kind === "rollout" && !this.#isExpired(grant)
+    )
       .map(({ lease }) => lease);
   }
 
-  /** Gives or renews a lease, or queues it behind the one that stands in its way. */
-  request(lease: Lease): LeaseAnswer {
-    if (this.#lost.has(lease.id)) return { isLost: true, isWanted: false };
-    const atMs = this.#parts.clock.nowMs();
-    for (const [id, queued] of this.#queue) if (atMs - queued.atMs > QUEUED_MS) this.#queue.delete(id);
-    const obstacle = this.#obstacleOf(lease);
-    if (obstacle === undefined) this.release(lease.id);
-    const list = obstacle === undefined ? this.#given : this.#queue;
-    list.set(lease.id, { lease, atMs });
+  /** Grants or renews a lease, or queues it behind the one with which it conflicts. */
+  request(lease: Lease): LeaseReply {
+    const key = encodeLeaseId(lease);
+    if (this.#lost.has(key)) return { isLost: true, isWanted: false };
+    const atMs = this.#cluster.clock.nowMs();
+    for (const [other, queued] of this.#queue) if (atMs - queued.atMs > QUEUED_MS) this.#queue.delete(other);
+    const conflict = this.#conflictOf(lease);
+    if (conflict === undefined) this.#forget(lease);
+    const list = conflict === undefined ? this.#granted : this.#queue;
+    list.set(key, { lease, atMs });
     trim(list);
     const waiting = [...this.#queue.values()].filter((queued) => excludes(lease, queued.lease));
     return {
       isLost: false,
       isWanted: waiting.length > 0,
       isWantedToStart: waiting.some(({ lease: { canStart = true } }) => canStart),
-      ...obstacle && { holder: obstacle.lease },
+      ...conflict && { holder: encodeLease(conflict.lease) },
     };
   }
 
-  /** The leader gives a lease back. It may then ask for it again. */
-  release(id: number): void {
-    this.#given.delete(id);
-    this.#queue.delete(id);
-    this.#lost.delete(id);
+  /** Ends a lease that its leader gives back. The leader may then ask for it again. */
+  onReleased(id: LeaseId): void {
+    this.#forget(id);
   }
 
-  /** Takes the leases of a roll-out away. Its leader learns of that with its next request. */
-  revoke(id: number): void {
-    this.#take(id);
-    this.#take(-id);
+  /** Takes both leases of a roll-out away. Its leader learns of that with its next request. */
+  revoke(ownerId: number): void {
+    this.#takeAway({ kind: "rollout", ownerId });
+    this.#takeAway({ kind: "batch", ownerId });
   }
 
-  /** Takes a lease from its leader, and remembers that for the leader's next request. */
-  #take(id: number): void {
-    if (!this.#given.delete(id)) return;
-    this.#lost.add(id);
+  #forget(id: LeaseId): void {
+    const key = encodeLeaseId(id);
+    this.#granted.delete(key);
+    this.#queue.delete(key);
+    this.#lost.delete(key);
+  }
+
+  /** Ends a lease without the consent of its leader, and remembers that for the leader's next request. */
+  #takeAway(id: LeaseId): void {
+    const key = encodeLeaseId(id);
+    if (!this.#granted.delete(key)) return;
+    this.#lost.add(key);
     trim(this.#lost);
   }
 
-  /** A given lease that excludes this one, or else one that has waited longer. */
-  #obstacleOf(lease: Lease): Given | undefined {
-    const conflicts = (other: Given) => excludes(lease, other.lease);
-    const holder = this.#given.values().find(conflicts);
-    if (holder !== undefined) void this.#confirm(holder);
-    const first = this.#queue.values().find((other) => other.lease.id === lease.id || conflicts(other));
-    return holder ?? (first && conflicts(first) && !this.#given.has(lease.id) ? first : undefined);
+  /** A granted lease that excludes this one, or else a queued one that excludes it and has waited longer. */
+  #conflictOf(lease: Lease): LeaseRequest | undefined {
+    const conflicts = (other: LeaseRequest) => excludes(lease, other.lease);
+    const holder = this.#granted.values().find(conflicts);
+    if (holder !== undefined) void this.#endIfAbandoned(holder);
+    const first = this.#queue.values().find((other) => isSameLease(other.lease, lease) || conflicts(other));
+    return holder ??
+      (first && conflicts(first) && !this.#granted.has(encodeLeaseId(lease)) ? first : undefined);
   }
 
   /**
-   * Asks the leader of an old lease whether it still needs it, and ends the lease otherwise. The leader of a large fleet
-   * renews only some leases in time, because its traffic would otherwise grow with the square of the fleet.
+   * Ends a lease that was not renewed in time, unless its leader answers that it still needs it. The question is
+   * necessary, because the leader of a large fleet renews its lease at only some members in time. Its traffic would
+   * otherwise grow with the square of the fleet.
    */
-  async #confirm(given: Given): Promise<void> {
-    const { clock, calls } = this.#parts;
-    const { id, from } = given.lease;
-    if (given.isAsking || clock.nowMs() - given.atMs < LEASE_MS) return;
-    given.isAsking = true;
-    const reply = await calls.ask(from, WATCH, { id, known: Number.MAX_SAFE_INTEGER });
-    given.isAsking = false;
-    if (this.#given.get(id) !== given) return;
-    if (reply?.view?.hasLease) given.atMs = clock.nowMs();
-    else if (reply !== undefined) this.release(id);
-    else if (this.#isExpired(given)) this.#take(id);
+  async #endIfAbandoned(grant: LeaseRequest): Promise<void> {
+    const { clock, calls } = this.#cluster;
+    const { lease } = grant;
+    const id = encodeLeaseId(lease);
+    if (grant.isAsking || clock.nowMs() - grant.atMs < LEASE_MS) return;
+    grant.isAsking = true;
+    const reply = await calls.ask(lease.from, WATCH, { id, known: Number.MAX_SAFE_INTEGER });
+    grant.isAsking = false;
+    if (this.#granted.get(id) !== grant) return;
+    if (reply?.view?.hasLease) grant.atMs = clock.nowMs();
+    else if (reply !== undefined) this.#forget(lease);
+    else if (this.#isExpired(grant)) this.#takeAway(lease);
   }
 
   /** A leader that restarts has more time, unless it was removed from the cluster meanwhile. */
-  #isExpired({ lease, atMs }: Given): boolean {
-    const { clock, roster } = this.#parts;
+  #isExpired({ lease, atMs }: LeaseRequest): boolean {
+    const { clock, roster } = this.#cluster;
     const awayMs = roster.member(lease.from) === undefined ? 0 : Math.min(LIMITS_MAX.restartMs, lease.awayMs);
     return clock.nowMs() - atMs >= LEASE_MS + awayMs;
   }
@@ -124,12 +126,13 @@ export class GrantedLeases {
 
 /** True if two different leases claim the same, or one claims what the other reserves. */
 function excludes(a: Lease, b: Lease): boolean {
-  const meet = (some: readonly string[], others: readonly string[]) =>
+  const overlap = (some: readonly string[], others: readonly string[]) =>
     !new Set(some).isDisjointFrom(new Set(others));
-  return a.id !== b.id && (meet(a.claims, [...b.claims, ...b.reserves]) || meet(a.reserves, b.claims));
+  return !isSameLease(a, b) &&
+    (overlap(a.claims, [...b.claims, ...b.reserves]) || overlap(a.reserves, b.claims));
 }
 
 /** Forgets the oldest entry above the limit. */
-function trim(list: Map<number, Given> | Set<number>): void {
+function trim(list: Map<number, LeaseRequest> | Set<number>): void {
   if (list.size > LEASES_MAX) list.delete(list.keys().next().value!);
 }

@@ -1,6 +1,6 @@
-/** Writes the command that advice suggests for a roll-out. lib/health/deployments.ts has the one for going back. */
-import { decodeGoBase64 } from "../../base/go_base64.ts";
+/** Writes the command that advice suggests for a roll-out. lib/health/deployments.ts writes the one for a rollback. */
 import { attempt } from "../../base/attempt.ts";
+import { decodeGoBase64 } from "../../base/go_base64.ts";
 import { looksLikeFlag, shellWord } from "../../base/shell_command.ts";
 import { decodeText } from "../../wire/text.ts";
 import type { Version } from "./progress.ts";

@@ -8,11 +8,14 @@
 export const Capability = { rollouts: 1, records: 2, rollbacks: 3 } as const;
 export const OWN_CAPABILITY: number = Capability.rollbacks;
 
-/** The release that has introduced each capability, in their order. */
-const RELEASES = ["1.3.0", "1.4.0", "1.5.0"];
+/** The version of the agent that has introduced each capability, in their order. */
+const AGENT_VERSIONS = ["1.3.0", "1.4.0", "1.5.0"];
 
-/** A plan, the facts of a host, an answer to a survey, or a report. A missing field can also be 0 or false. */
-interface Answer {
+/**
+ * The fields that tell the capability in a plan, the facts of a host, an answer to a survey, or a report. A missing
+ * field can also be 0 or false.
+ */
+interface CapabilityFields {
   readonly capability?: number;
   readonly id?: number;
   readonly tags?: unknown;
@@ -24,11 +27,10 @@ interface Answer {
  * Versions before 1.5.0 send no number. For them, the result follows from one field that 1.4.0 sends and 1.3.0 does
  * not. Each kind of answer has its own such field.
  */
-export function capabilityOf({ capability, id, tags, isKnown, deployed }: Answer): number {
+export function capabilityOf({ capability, id, tags, isKnown, deployed }: CapabilityFields): number {
   return capability || (id || tags || isKnown || deployed ? Capability.records : Capability.rollouts);
 }
 
-/** The first release with this capability. */
-export function releaseOf(capability: number): string {
-  return RELEASES[capability - 1]!;
+export function firstAgentVersionWith(capability: number): string {
+  return AGENT_VERSIONS[capability - 1]!;
 }

@@ -17,13 +17,13 @@ export interface Failure {
 const TEXT_LENGTH_MAX = 512;
 
 /** Version 1.4.0 compares these texts in the records and results that it reads, so their wording must stay. */
-export const RELEASED_TEXTS = {
+export const LEGACY_TEXTS = {
   ended: "the agent has ended during the run",
   away: "it has not returned from its restart",
 } as const;
 
 /** How the texts of versions 1.3.0 and 1.4.0 begin. These versions store and send no cause. */
-const RELEASED_BEGINNINGS: readonly (readonly [Cause, RegExp])[] = [
+const LEGACY_PREFIXES: readonly (readonly [Cause, RegExp])[] = [
   ["ended", /^the agent has ended during the run$/],
   ["away", /^it has not returned from its restart/],
   ["killed", /^killed (by|from) /],
@@ -32,7 +32,7 @@ const RELEASED_BEGINNINGS: readonly (readonly [Cause, RegExp])[] = [
   ["relapse", /^it has passed at first/],
 ];
 
-export const AGENT_ENDED: Failure = { cause: "ended", text: RELEASED_TEXTS.ended };
+export const AGENT_ENDED: Failure = { cause: "ended", text: LEGACY_TEXTS.ended };
 
 export function failureOf(text: string, cause: Cause = "other"): Failure {
   return { cause, text: text.slice(0, TEXT_LENGTH_MAX) };
@@ -45,5 +45,5 @@ export function relapseOf(text: string): Failure {
 
 /** The cause of a stored or received failure, also if it comes from a version without causes. */
 export function causeOf({ cause, failure }: { readonly cause?: Cause; readonly failure: string }): Cause {
-  return cause ?? RELEASED_BEGINNINGS.find(([, beginning]) => beginning.test(failure))?.[0] ?? "other";
+  return cause ?? LEGACY_PREFIXES.find(([, prefix]) => prefix.test(failure))?.[0] ?? "other";
 }

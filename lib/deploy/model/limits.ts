@@ -12,7 +12,7 @@ export interface RunLimits {
 
 const { checkTimeout, observe, restartTimeout } = ROLLOUT_OPTIONS;
 
-/** For a catch-up, and for a leader that names none. */
+/** The limits of a catch-up, and of a roll-out whose leader sends none. */
 export const DEFAULT_LIMITS: RunLimits = {
   checkMs: checkTimeout.defaultMs,
   observeMs: 0,

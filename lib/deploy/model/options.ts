@@ -1,4 +1,6 @@
-/** The options of a roll-out. Their flags, their help, their fields in RPC and their defaults all come from this table. */
+/**
+ * The options of a roll-out. Their flags, their help, their fields in RPC and their defaults all come from this table.
+ */
 import { type Codec, flag, int, text } from "../../wire/record.ts";
 import { Capability } from "./capability.ts";
 
@@ -25,7 +27,10 @@ export type Option =
     readonly isZeroDefault?: true;
   };
 
-/** The default of `-min-healthy`, which has exceptions that no number has. RPC and the settings have "" for it. */
+/**
+ * The default of `-min-healthy`. It is no number, because it depends on the service. RPC and the settings have "" for
+ * it.
+ */
 export const AUTO = "auto";
 
 const MINUTE_MS = 60_000;

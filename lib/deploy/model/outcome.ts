@@ -1,4 +1,4 @@
-/** Sums a roll-out up. */
+/** Sums up the results of a roll-out as counts, remarks and an exit code. */
 import { listNames } from "../../health/text.ts";
 import type { HostResult, RolloutEnd, RolloutPlan, SkippedHost } from "./progress.ts";
 
@@ -58,7 +58,7 @@ export function outcomeOf(
   };
 }
 
-/** 2 if selected members cannot take part. */
+/** The exit code of a roll-out without a failure: 2 if selected members cannot take part, and otherwise 0. */
 export function planExitCode(
   { down, silent, older }: Pick<RolloutPlan, "down" | "silent" | "older">,
 ): number {

@@ -11,7 +11,7 @@
  *
  * Only a run with files is `fetching`, and fails there without them. Most runs need no restart,
  * and go from `running` to `checking`. A plain event has no drain and no checks. A run that
- * the host refuses fails from `starting`. The table has these ways too.
+ * the host refuses fails from `starting`. The table has these transitions too.
  *
  * The leader has four more phases for a target: `pending` before its run, `returning` and `observing` after the host has
  * reported `ok`, and `unknown` if no result was seen.
@@ -32,7 +32,10 @@ export type RunPhase =
   | "failed";
 export type TargetPhase = RunPhase | "pending" | "returning" | "observing" | "unknown";
 
-/** What a host tells its leader. Version 1.3.0 takes any further step for the end. `unknown`: the host has no such run. */
+/**
+ * What a host tells its leader. No step may be added, because version 1.3.0 takes one that it does not know for the end
+ * of the run. `unknown`: the host has no such run.
+ */
 export const REPORTED_STEP = oneOf("draining", "running", "checking", "ok", "failed", "unknown");
 export type ReportedStep = Of<typeof REPORTED_STEP>;
 
@@ -40,14 +43,14 @@ export type ReportedStep = Of<typeof REPORTED_STEP>;
 export const RESULT = oneOf("running", "restarting", "checking", "ok", "failed");
 export type Result = Of<typeof RESULT>;
 
-interface Row {
+interface PhaseRules {
   readonly next: readonly RunPhase[];
   readonly step: ReportedStep;
   /** Written into the record when the phase begins. The record itself begins when a handler starts. */
   readonly result?: Result;
 }
 
-export const PHASES: Readonly<Record<RunPhase, Row>> = {
+export const PHASES: Readonly<Record<RunPhase, PhaseRules>> = {
   /** The host decides whether it takes the run. */
   starting: { step: "draining", next: ["fetching", "draining", "running", "ok", "skipped", "failed"] },
   /** It waits for the rest of its files, and verifies a copy for each handler. */

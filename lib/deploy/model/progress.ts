@@ -56,7 +56,7 @@ export const ROLLOUT_PLAN = objectOf({
   /** What most targets ran before. */
   previous: VERSION,
   warnings: listOf(TEXT),
-  /** That of the leader. See capability.ts. */
+  /** The capability of the leader. See capability.ts. */
   capability: NUMBER,
   /** Only for a rollback. */
   wayBack: WAY_BACK,
@@ -124,7 +124,10 @@ export const ROLLOUT_PROGRESS = objectOf({
 }, ["sending", "plan", "end"]);
 export type RolloutProgress = Of<typeof ROLLOUT_PROGRESS>;
 
-/** For everybody else. Its size does not depend on the number of hosts, so its lists can be cut. */
+/**
+ * For all other clients, and for other members. Its size does not depend on the number of hosts, so its lists can be
+ * cut.
+ */
 export const ROLLOUT_VIEW = objectOf({
   id: NUMBER,
   name: TEXT,

@@ -1,25 +1,25 @@
 /** What a client asks of a roll-out, and its checked form. */
 import { formatGoDuration, parseGoDuration } from "../../base/go_duration.ts";
 import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, type Schema, TEXT } from "../../base/schema.ts";
-import { userOf, versionOf } from "./labels.ts";
 import { encodePayload } from "./entry.ts";
+import { userOf, versionOf } from "./labels.ts";
 import { AUTO, type CheckedOptions, type Option, OPTIONS, type SentOptions } from "./options.ts";
 
 /** What a roll-out and a rollback have in common. */
-export interface PacedRequest extends Partial<SentOptions> {
+export interface CommonRequest extends Partial<SentOptions> {
   readonly name: string;
   readonly filterNodes: readonly string[];
   readonly filterTags: ReadonlyMap<string, string>;
   readonly user?: string;
 }
 
-export interface RolloutRequest extends PacedRequest {
+export interface RolloutRequest extends CommonRequest {
   readonly payload: Uint8Array | null;
   /** The id of the set that the client has uploaded. */
   readonly files?: string | undefined;
 }
 
-export interface RollbackRequest extends PacedRequest {
+export interface RollbackRequest extends CommonRequest {
   /** The version to go to. Without it, the records decide. */
   readonly version?: string | undefined;
   readonly dryRun?: boolean;
@@ -32,7 +32,7 @@ const OPTION_SCHEMAS = Object.fromEntries(
   readonly [Key in keyof CheckedOptions]: Schema<CheckedOptions[Key]>;
 };
 
-/** A valid request. `checkMs` is 0 if each host decides. */
+/** A request after its validation, with all defaults filled in. `checkMs` is 0 if each host decides. */
 export const SETTINGS = objectOf({
   name: TEXT,
   /** In base64. */
@@ -43,7 +43,7 @@ export const SETTINGS = objectOf({
   by: TEXT,
   filterNodes: listOf(TEXT),
   filterTags: mapOf(TEXT),
-  /** The identities (identity.ts) of the versions that a rollback takes back. Any other roll-out has none. */
+  /** The keys (see `identityKey`) of the versions that a rollback takes back. Any other roll-out has none. */
   takesBack: listOf(TEXT),
   ...OPTION_SCHEMAS,
 });
@@ -73,7 +73,7 @@ export function isRollback({ takesBack }: Pick<Settings, "takesBack">): boolean 
   return takesBack.length > 0;
 }
 
-/** Reads a valid amount, such as `2` or `25%`. @param round is for a share. */
+/** Reads a valid amount, such as `2` or `25%`. @param round rounds the result of a share. */
 export function amountOf(text: string, total: number, round: (share: number) => number = Math.floor): number {
   return text.endsWith("%") ? round(total * parseInt(text) / 100) : parseInt(text);
 }

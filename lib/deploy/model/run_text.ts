@@ -16,11 +16,11 @@ export function versionText({ version, label }: Pick<RunGroup, "version" | "labe
 export function runText(run: RunSummary): string {
   const { state, ageMs, failedAgeMs = ageMs, failure } = run;
   const stateText = state === "ok" ? "" : state === "failed" ? "FAILED " : `${state.toUpperCase()}, began `;
-  const way = wayText(run);
-  return `${stateText}${ageText(failedAgeMs)}${way && `, ${way}`}${failure && `: ${failure}`}`;
+  const trigger = triggerText(run);
+  return `${stateText}${ageText(failedAgeMs)}${trigger && `, ${trigger}`}${failure && `: ${failure}`}`;
 }
 
-function wayText(run: RunSummary): string {
+function triggerText(run: RunSummary): string {
   if (run.way === "catch-up") return run.state === "ok" ? "caught up" : "in a catch-up";
   return `${run.way === "event" ? "an event " : ""}${requesterText(run)}`.trim();
 }

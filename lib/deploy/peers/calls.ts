@@ -1,10 +1,10 @@
 /** The requests between members about deployments. See protocol.md D.15. */
 import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { OWN_CAPABILITY } from "../model/capability.ts";
+import { EVENT_FIELDS } from "../model/entry.ts";
 import { CAUSE } from "../model/failure.ts";
 import { RUN_SUMMARY } from "../model/inventory.ts";
 import { REPORTED_STEP } from "../model/phases.ts";
-import { EVENT_FIELDS } from "../model/entry.ts";
 import { ROLLOUT_VIEW, VERSION } from "../model/progress.ts";
 import type { PeerCalls } from "./peer_calls.ts";
 
@@ -15,11 +15,12 @@ const FILES = TEXT;
 const RETAINED_FILES = objectOf({ version: TEXT, files: FILES });
 /** Larger replies would not fit into a message. */
 export const REPLY_BYTES_MAX = 48_000;
-/** The stamp of a roll-out that has no place yet. It does not change the order of the name. */
+/** The stamp of a roll-out that has no revision yet. It does not change the order of the name. */
 export const NO_STAMP = -1;
 
-/** The promise of a member to a leader. Two leases with a common claim exclude each other. */
+/** A lease on the wire. leases/lease.ts explains leases, and decodes this form. */
 const LEASE = objectOf({
+  /** Encodes the kind of the lease and its owner. */
   id: NUMBER,
   name: TEXT,
   version: TEXT,
@@ -27,7 +28,9 @@ const LEASE = objectOf({
   /** The leader. */
   from: TEXT,
   claims: NAMES,
-  /** Only from a leader of version 1.4.0: claims that no other lease may have. Several leases can reserve the same one. */
+  /**
+   * Only from a leader of version 1.4.0: claims that no other lease may have. Several leases can reserve the same one.
+   */
   reserves: NAMES,
   /** The hosts that are expected to restart now. */
   restarting: NAMES,
@@ -39,7 +42,7 @@ const LEASE = objectOf({
   hasBegun: FLAG,
   files: FILES,
 }, ["canStart", "hasBegun", "files"]);
-export type Lease = Of<typeof LEASE>;
+export type LeaseMessage = Of<typeof LEASE>;
 
 /** What a member tells a leader about itself, for one name. */
 const HOST_FACTS = objectOf({
@@ -54,7 +57,7 @@ const HOST_FACTS = objectOf({
   lastStamp: NUMBER,
   /** A random number that changes at each restart of its agent. */
   process: NUMBER,
-  /** Why it fails. */
+  /** Why one of its checks fails; "" if none does. */
   failure: TEXT,
   /** The services that the run would drain, and those that it would check. Only those that count for the rules. */
   drains: NAMES,
@@ -80,7 +83,7 @@ const HOST_FACTS = objectOf({
   isWantedToStart: FLAG,
   /** True if the requested lease had expired, and was taken away. It is refused until the leader gives it back. */
   isLost: FLAG,
-  /** The lease that stands in the way of the requested one. */
+  /** The lease that conflicts with the requested one. */
   holder: LEASE,
   /** True if a handler for the name has `files`. */
   takesFiles: FLAG,
@@ -139,7 +142,7 @@ export const START = {
   reply: RUN_STATE,
 };
 
-/** Asks for the state of a run. The place of the roll-out identifies it. */
+/** Asks for the state of a run. The revision of the roll-out identifies it. */
 export const STATUS = {
   kind: "rollout-status",
   request: objectOf({ stamp: NUMBER, log: NUMBER, number: NUMBER, name: TEXT }),
@@ -181,7 +184,10 @@ export const RELEASE_LEASE = {
   reply: objectOf({}),
 };
 
-/** Asks a leader. `known` is the number of results that the caller has. */
+/**
+ * Asks a leader for the view of a roll-out. `id` can also be that of a lease. `known` is the number of results that the
+ * caller has.
+ */
 export const WATCH = {
   kind: "rollout-watch",
   request: objectOf({ id: NUMBER, known: NUMBER }),
@@ -238,8 +244,8 @@ const HOST_RUNS = objectOf({
 export type HostRuns = Of<typeof HOST_RUNS>;
 
 /**
- * Asks for the last run of each name, or of one. `detail` asks for all runs of that name, or for the output of the last.
- * With all runs comes `heard`. `isKnown` is for version 1.4.0, which reads no capability.
+ * Asks for the last run of each name, or of one. `detail` asks for all runs of that name, or for the output of the
+ * last. A reply with all runs also has `heard`. `isKnown` is for version 1.4.0, which reads no capability.
  */
 export const RUNS = {
   kind: "deployed",
@@ -263,11 +269,11 @@ export const PAYLOAD = {
   reply: objectOf({ payload: TEXT }, ["payload"]),
 };
 
-/** What each answer to a survey has. */
+/** The fields by which each answer to a survey says that this member keeps records. */
 export const KNOWN = { capability: OWN_CAPABILITY, isKnown: true };
 
 /** For a member of the library, which deploys nothing. Without these answers, it would count as too old. */
-export function answerWithoutHandlers(calls: Pick<PeerCalls, "serve">): void {
+export function answerWithoutHandlers(calls: PeerCalls): void {
   calls.serve(RUNS, () => ({ ...KNOWN, isCut: false, names: [], rollouts: [], output: "", heard: [] }));
   calls.serve(STOP, () => ({ ...KNOWN, hasStopped: false, hasKilled: false, spared: [], away: [] }));
 }

@@ -1,11 +1,24 @@
-/** What deployments use of Serf. */
-import type { Random } from "../../base/ports.ts";
+/**
+ * The folder `peers` lets deployments talk to other members. This file has the view of the cluster that the folders
+ * above share, peer_calls.ts sends and answers requests, and calls.ts has their schemas.
+ */
+import type { Clock, Random } from "../../base/ports.ts";
 import { hasExtension } from "../../serf/extension.ts";
 import type { LamportTime } from "../../serf/lamport/lamport_clock.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
 import type { Serf } from "../../serf/serf.ts";
-import { isValidRevision, type Revision } from "../model/entry.ts";
+import { isValidRevision, type Revision } from "../model/revision.ts";
+import type { PeerCalls } from "./peer_calls.ts";
+
+/** How a part of deployments reaches the other members. It includes the clock and the randomness for its waits. */
+export interface Cluster {
+  readonly roster: Roster;
+  readonly calls: PeerCalls;
+  readonly order: EventOrder;
+  readonly clock: Clock;
+  readonly random: Random;
+}
 
 /** The member list. */
 export type Roster = Pick<Serf, "state" | "member" | "members" | "localMember">;
@@ -35,11 +48,13 @@ export function hasLeft(member: MemberRecord | undefined): boolean {
     member.status === MemberStatus.leaving;
 }
 
-/** The one order of the roll-outs, retained values and coalescing events with a name. */
-export class EventOrder {
-  readonly #serf: Pick<Serf, "events" | "lamportTimes">;
+type OrderingSerf = Pick<Serf, "events" | "lamportTimes">;
 
-  constructor(serf: Pick<Serf, "events" | "lamportTimes">) {
+/** Hands out revisions, in the one order of the roll-outs, retained values and coalescing events with a name. */
+export class EventOrder {
+  readonly #serf: OrderingSerf;
+
+  constructor(serf: OrderingSerf) {
     this.#serf = serf;
   }
 
@@ -49,15 +64,15 @@ export class EventOrder {
   }
 
   /** Notes a stamp. Whatever this member sends with this name afterwards is newer, even if its clock is behind. */
-  hear(name: string, stamp: number | undefined): void {
+  observeStamp(name: string, stamp: number | undefined): void {
     if (stamp !== undefined && isValidRevision({ stamp, log: 0, number: 0 })) {
       this.#serf.events.onStamp(name, stamp);
     }
   }
 
-  /** Takes a place after all that this member has heard of, and after these stamps. */
-  take(name: string, after: readonly (number | undefined)[]): Revision {
-    for (const stamp of after) this.hear(name, stamp);
+  /** Creates a revision that is newer than all that this member has heard of, and than these stamps. */
+  nextRevision(name: string, after: readonly (number | undefined)[]): Revision {
+    for (const stamp of after) this.observeStamp(name, stamp);
     return this.#serf.events.nextPlace(name);
   }
 }

@@ -1,13 +1,13 @@
 /** Requests between members, as JSON over TCP. See protocol.md D.15. */
+import { attempt } from "../../base/attempt.ts";
+import { fittingCount } from "../../base/fitting_count.ts";
 import type { Clock } from "../../base/ports.ts";
 import { repair, type Schema } from "../../base/schema.ts";
 import { TimeShare } from "../../base/time_share.ts";
 import { hasExtension } from "../../serf/extension.ts";
 import type { Serf } from "../../serf/serf.ts";
-import { decodeText, encodeText } from "../../wire/text.ts";
-import { attempt } from "../../base/attempt.ts";
-import { fittingCount } from "../../base/fitting_count.ts";
 import { waitAtMost } from "../../support/timing.ts";
+import { decodeText, encodeText } from "../../wire/text.ts";
 
 /** A member without an answer after this time counts as silent. */
 const ANSWER_MS = 5_000;
@@ -48,7 +48,7 @@ export class PeerCalls {
     this.#servers.set(call.kind, (request) => answer(repair(call.request, request, LIMITS)));
   }
 
-  /** @param name can be that of this member. @returns undefined without an answer. */
+  /** Sends one request. @param name can be that of this member. @returns undefined without an answer. */
   async ask<Request, Reply>(
     name: string,
     call: PeerCall<Request, Reply>,
@@ -96,7 +96,7 @@ export class PeerCalls {
   }
 }
 
-/** The first items that fit into so many bytes of a reply, but at least one. */
+/** The first items that fit into this number of bytes of a reply, but at least one. */
 export function fitting<T>(items: readonly T[], bytes: number): T[] {
   return items.slice(
     0,

@@ -1,51 +1,54 @@
 /**
- * Tells how far each handler has come in the order of a name. Handlers have no names, so a mark has hashes of the command
- * and of the tags. An edit must run nothing again, so a handler also inherits the marks of its likely predecessors.
+ * Tells how far each handler has come in the order of a name. Handlers have no names, so a cursor has hashes of the
+ * command and of the tags. An edit must run nothing again, so a handler also inherits the cursors of its likely
+ * predecessors.
  */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { hashScript } from "../../handlers/saved_records.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import type { Revision } from "../model/entry.ts";
+import type { Revision } from "../model/revision.ts";
 import type { HandlerCursor, NameRecord } from "./record.ts";
 
-/** The maximum number of marks of one name. The one that has been unchanged for the longest time is forgotten. */
+/** The maximum number of cursors of one name. The one that has been unchanged for the longest time is forgotten. */
 const CURSORS_MAX = 32;
 
-/** A point in the order of a name. */
+/** How far a handler has come: a revision, and the Lamport time of its event. */
 export type Position = Pick<HandlerCursor, "place" | "lTime">;
-/** The part of a mark that says to which handler it belongs. */
+/** The part of a cursor that says to which handler it belongs. */
 type HandlerKey = Omit<HandlerCursor, keyof Position>;
 
 const handlerKeys = new WeakMap<EventHandler, HandlerKey>();
 
 function handlerKeyOf(handler: EventHandler): HandlerKey {
-  const identity = handlerKeys.get(handler) ?? {
+  const key = handlerKeys.get(handler) ?? {
     script: hashScript(handler.script),
     tags: hashScript(JSON.stringify([...handler.tags].sort())).slice(0, 16),
     isRetained: handler.retained,
   };
-  handlerKeys.set(handler, identity);
-  return identity;
+  handlerKeys.set(handler, key);
+  return key;
 }
 
 /** The newest deployment that counts as started for a handler. @param configured all handlers for the name. */
 export function positionOf(
-  { marks, older }: NameRecord,
+  { marks: cursors, older }: NameRecord,
   handler: EventHandler,
   configured: readonly EventHandler[],
 ): Position | undefined {
   const own = handlerKeyOf(handler);
   const present = configured.map(handlerKeyOf);
-  // If no handler has the command of a mark, that handler was edited. The handlers with the same tags inherit the mark.
-  // If the mark has `retained`, and no retained handler has its tags any more, every handler inherits it.
-  const isOrphan = (mark: HandlerCursor) =>
-    mark.isRetained && !present.some((each) => each.isRetained && each.tags === mark.tags);
-  const isPredecessor = (mark: HandlerCursor) =>
-    !present.some(({ script }) => script === mark.script) && (mark.tags === own.tags || isOrphan(mark));
-  const inherited = marks.filter((mark) => mark.script === own.script || isPredecessor(mark));
+  // If no handler has the command of a cursor, that handler was edited. The handlers with the same tags inherit the
+  // cursor. If the cursor has `retained`, and no retained handler has its tags any more, every handler inherits it.
+  const isOrphan = (cursor: HandlerCursor) =>
+    cursor.isRetained && !present.some((each) => each.isRetained && each.tags === cursor.tags);
+  const isPredecessor = (cursor: HandlerCursor) =>
+    !present.some(({ script }) => script === cursor.script) && (cursor.tags === own.tags || isOrphan(cursor));
+  const inherited = cursors.filter((cursor) => cursor.script === own.script || isPredecessor(cursor));
   // A new handler with the same tags as another one is often a part that was split off. So it begins at that one's
-  // mark.
-  const siblings = marks.filter((mark) => own.isRetained && mark.isRetained && mark.tags === own.tags);
+  // cursor.
+  const siblings = cursors.filter((cursor) =>
+    own.isRetained && cursor.isRetained && cursor.tags === own.tags
+  );
   const place = handler.retained ? older?.any : older?.all;
   return newestOf([...inherited.length > 0 ? inherited : siblings, ...place ? [{ place, lTime: "0" }] : []]);
 }
@@ -55,17 +58,17 @@ export function newestRevision({ marks, older }: NameRecord): Revision | undefin
   return newestOf([...marks, ...older ? [{ place: older.any }] : []])?.place;
 }
 
-/** Raises the marks of these handlers. No mark goes back. */
+/** Advances the cursors of these handlers. No cursor goes back. */
 export function withCursors(
   record: NameRecord,
   handlers: readonly EventHandler[],
   { place, lTime }: Position,
 ): NameRecord {
   let { marks } = record;
-  for (const identity of handlers.map(handlerKeyOf)) {
-    const known = marks.find(({ script }) => script === identity.script);
+  for (const key of handlers.map(handlerKeyOf)) {
+    const known = marks.find(({ script }) => script === key.script);
     if (known !== undefined && !isNewer(place, known.place)) continue;
-    marks = [...marks.filter((mark) => mark !== known), { ...identity, place, lTime }];
+    marks = [...marks.filter((cursor) => cursor !== known), { ...key, place, lTime }];
   }
   return { ...record, marks: marks.slice(-CURSORS_MAX) };
 }

@@ -6,8 +6,8 @@
 import type { Clock } from "../../base/ports.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
-import type { HeardRollout, Lease } from "../peers/calls.ts";
 import { NAME_BYTES_MAX, SENDER_LENGTH_MAX } from "../model/entry.ts";
+import type { HeardRollout, LeaseMessage } from "../peers/calls.ts";
 
 const HEARD = objectOf({
   name: TEXT,
@@ -35,7 +35,7 @@ export class HeardRollouts {
   }
 
   /** Notes the roll-out of a lease, once it has started a host. */
-  onLease({ name, version, files = "", by, from, claims, hasBegun }: Lease, stamp: number): void {
+  onLease({ name, version, files = "", by, from, claims, hasBegun }: LeaseMessage, stamp: number): void {
     const isBounded = name.length <= NAME_BYTES_MAX &&
       [version, files, by, from].every(({ length }) => length <= SENDER_LENGTH_MAX);
     if (

@@ -1,12 +1,13 @@
 /**
- * Lets older agents run on this host before and after this one. Version 1.3.0 has its records as notes in `SNAPSHOT.events`.
- * Version 1.2.0 only knows the newest delivered event of each name.
+ * Keeps the records right over an upgrade from an older agent, and over a downgrade to one. Version 1.3.0 has its
+ * records as notes in `SNAPSHOT.events`. Version 1.2.0 only knows the newest delivered event of each name.
  */
 import { FLAG, NUMBER, objectOf, type Of, repair, TEXT } from "../../base/schema.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
+import type { RetainedEntry } from "../model/entry.ts";
 import { AGENT_ENDED } from "../model/failure.ts";
-import { type Entry, isSameRevision, isValidRevision, REVISION, type Revision } from "../model/entry.ts";
+import { isSameRevision, isValidRevision, REVISION, type Revision } from "../model/revision.ts";
 import { newestOf, newestRevision, withCursors } from "./handler_cursors.ts";
 import { isOver, type NameRecord, nextRun } from "./record.ts";
 import type { Records } from "./records.ts";
@@ -28,11 +29,11 @@ export interface OlderState {
   /** The newest coalescing event of each name that the agent has delivered, with or without a handler. */
   readonly delivered: ReadonlyMap<string, Revision>;
   readonly wallMs: number;
-  valueOf(name: string): Entry | undefined;
+  valueOf(name: string): RetainedEntry | undefined;
   handlersOf(name: string): readonly EventHandler[];
 }
 
-/** The record as version 1.3.0 reads it; undefined if it has no mark. */
+/** The record as version 1.3.0 reads it; undefined if it has no cursor. */
 export function noteOf(record: NameRecord): Note | undefined {
   const { name, runs, older } = record;
   const any = newestRevision(record);
@@ -56,21 +57,23 @@ export function mergeOlderState(records: Records, older: OlderState): void {
     .filter(({ any, all }) => isValidRevision(any) && isValidRevision(all ?? any));
   const notes = new Map(valid.map((note) => [note.name, note]));
   for (const note of notes.values()) mergeNote(records, note, older.valueOf(note.name));
-  for (const [name, place] of older.delivered) {
+  for (const [name, revision] of older.delivered) {
     // Version 1.2.0 drops the notes.
     const hasLostNote = noteOf(records.of(name)) !== undefined;
-    if (!notes.has(name) && (records.isFirstStart || hasLostNote)) mergeDelivery(records, name, place, older);
+    if (!notes.has(name) && (records.isFirstStart || hasLostNote)) {
+      mergeDelivery(records, name, revision, older);
+    }
   }
 }
 
-/** Records the run that a note of version 1.3.0 tells of, if it is newer than all marks. */
+/** Records the run that a note of version 1.3.0 tells of, if it is newer than all cursors. */
 function mergeNote(
   records: Records,
   { name, any, all, atMs, isRunning, ...note }: Note,
-  value: Entry | undefined,
+  value: RetainedEntry | undefined,
 ): void {
   const record = records.of(name);
-  if (!isNews(record, any)) return;
+  if (!isNewerThanRecord(record, any)) return;
   const failure = note.failure || (isRunning ? AGENT_ENDED.text : "");
   records.put({ ...record, older: { any, ...all && { all } } }, {
     ...nextRun(record, atMs),
@@ -83,14 +86,14 @@ function mergeNote(
 }
 
 /**
- * Sets the marks for an event that version 1.2.0 has delivered. The handler may have been added after that delivery.
- * So the marks lie just before the event, and only older events count as done.
+ * Sets the cursors for an event that version 1.2.0 has delivered. The handler may have been added after that delivery.
+ * So the cursors lie just before the event, and only older events count as done.
  */
-function mergeDelivery(records: Records, name: string, place: Revision, older: OlderState): void {
+function mergeDelivery(records: Records, name: string, revision: Revision, older: OlderState): void {
   const record = records.of(name);
   const handlers = older.handlersOf(name);
-  const before = { stamp: place.stamp, log: place.log, number: Math.max(0, place.number - 1) };
-  if (handlers.length === 0 || !isNews(record, place)) return;
+  const before = { stamp: revision.stamp, log: revision.log, number: Math.max(0, revision.number - 1) };
+  if (handlers.length === 0 || !isNewerThanRecord(record, revision)) return;
   // The last recorded run no longer tells what the host has.
   const run = record.runs.length === 0
     ? undefined
@@ -98,7 +101,7 @@ function mergeDelivery(records: Records, name: string, place: Revision, older: O
   records.put(withCursors(record, handlers, { place: before, lTime: "0" }), run);
 }
 
-function isNews(record: NameRecord, place: Revision): boolean {
+function isNewerThanRecord(record: NameRecord, revision: Revision): boolean {
   const newest = newestRevision(record);
-  return newest === undefined || isNewer(place, newest);
+  return newest === undefined || isNewer(revision, newest);
 }

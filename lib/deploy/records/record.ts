@@ -1,13 +1,20 @@
-/** What a host remembers about one name. */
+/**
+ * The folder `records` keeps what a host remembers about its deployments, also over a restart. The record of a name has
+ * its last runs, and a cursor for each handler. This file has the schema of a record, records.ts stores all of them,
+ * and handler_cursors.ts reads and advances the cursors.
+ *
+ * The stored fields have older names: `marks` are the cursors, `place` is a revision, and `way` is the trigger.
+ */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { FILE_SET } from "../../files/file_set.ts";
-import { LIMIT_FIELDS } from "../peers/calls.ts";
+import { versionIn } from "../model/entry.ts";
 import { CAUSE } from "../model/failure.ts";
 import { type RunSummary, TRIGGER } from "../model/inventory.ts";
 import { RESULT } from "../model/phases.ts";
-import { REVISION, versionIn } from "../model/entry.ts";
+import { REVISION } from "../model/revision.ts";
+import { LIMIT_FIELDS } from "../peers/calls.ts";
 
-/** The newest deployment for which one handler has started. See marks.ts. */
+/** The newest deployment for which one handler has started. See handler_cursors.ts. */
 const HANDLER_CURSOR = objectOf({ script: TEXT, tags: TEXT, isRetained: FLAG, place: REVISION, lTime: TEXT });
 export type HandlerCursor = Of<typeof HANDLER_CURSOR>;
 
@@ -25,7 +32,10 @@ const RESTART = objectOf({
 });
 export type Restart = Of<typeof RESTART>;
 
-/** A run in `SNAPSHOT.deployed`. Version 1.4.0 must still read that file, so new fields belong in {@linkcode RUN_EXTRAS}. */
+/**
+ * A run in `SNAPSHOT.deployed`. Version 1.4.0 must still read that file, so new fields belong in {@linkcode
+ * RUN_EXTRAS}.
+ */
 const RUN = objectOf({
   /** Counts the runs of the name. */
   id: NUMBER,
@@ -57,7 +67,7 @@ export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;
 export const NAME_RECORD = objectOf({
   name: TEXT,
   marks: listOf(HANDLER_CURSOR),
-  /** The marks of version 1.3.0: `any` stands for the handlers with `retained`, and `all` for the others. */
+  /** The cursors of version 1.3.0: `any` stands for the handlers with `retained`, and `all` for the others. */
   older: objectOf({ any: REVISION, all: REVISION }, ["all"]),
   /** The oldest first. */
   runs: listOf(RUN),
@@ -73,7 +83,7 @@ export function isSameVersion(a: RecordedRun, b: RecordedRun): boolean {
   return a.payload === b.payload && a.files?.digest === b.files?.digest;
 }
 
-/** A run of which only the start is known. */
+/** A new run for this record, with only its id and its start filled in. */
 export function nextRun({ runs }: NameRecord, wallMs: number): RecordedRun {
   return {
     id: (runs.at(-1)?.id ?? 0) + 1,

@@ -2,18 +2,20 @@
 import { Buffer } from "node:buffer";
 import type { Clock, Logger, Storage } from "../../base/ports.ts";
 import { FLAG, listOf, objectOf, type Of, readStored, TEXT } from "../../base/schema.ts";
+import type { ExtraFile } from "../../support/extra_file.ts";
 import { LineFile, type LineFormat } from "../../support/line_file.ts";
-import { isLamportTime, isValidRevision } from "../model/entry.ts";
+import { isLamportTime } from "../model/entry.ts";
+import { isValidRevision } from "../model/revision.ts";
 import { isOver, NAME_RECORD, type NameRecord, type RecordedRun } from "./record.ts";
-import { type Extras, RunExtras } from "./run_extras.ts";
+import { RunExtras } from "./run_extras.ts";
 
 const RUNS_MAX = 20;
 const NAMES_MAX = 4_096;
-/** For all records together, as JSON. The file can have twice this size. */
+/** The limit for all records together, as JSON. The file can have twice this size. */
 const BYTES_MAX = 8 * 1024 * 1024;
 const SERVICES_MAX = 256;
 
-const HOST = objectOf({
+const HOST_LINE = objectOf({
   node: TEXT,
   /** False if the host had run before this file existed. It then counts as having served every service. */
   isNew: FLAG,
@@ -22,15 +24,15 @@ const HOST = objectOf({
   /** The JSON of the roll-out that this agent leads over its own restart; "" for none. */
   leading: TEXT,
 });
-type Host = Of<typeof HOST>;
+type HostLine = Of<typeof HOST_LINE>;
 
-/** A line of a name has only the runs that have changed. */
-type Line = Host | NameRecord;
+/** A line of the file is about the host, or about one name. The latter has only the runs that have changed. */
+type Line = HostLine | NameRecord;
 
 const FORMAT: LineFormat<Line> = {
   header: "serf-deployed 1",
   read(line) {
-    if ("node" in Object(line)) return readStored(HOST, line);
+    if ("node" in Object(line)) return readStored(HOST_LINE, line);
     const record = "name" in Object(line) ? readStored(NAME_RECORD, line) : undefined;
     return record?.marks.every(({ place, lTime }) => isValidRevision(place) && isLamportTime(lTime))
       ? record
@@ -38,7 +40,8 @@ const FORMAT: LineFormat<Line> = {
   },
   subject: "The records of deployments",
   damageText: "The runs in its damaged lines are forgotten",
-  // Only ordinary events leave their lines unsaved. After a kill, their notes still tell that they have run.
+  // Only the lines of plain events wait for this flush. If the agent is killed before it, the notes of older_agents.ts
+  // still tell that these events have run.
   flushMs: 500,
 };
 
@@ -50,11 +53,11 @@ export interface RecordStorage {
   readonly isFromImage?: boolean;
 }
 
-export interface RecordParts {
+export interface RecordsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly node: string;
-  readonly extras: Extras;
+  readonly extras: ExtraFile;
   /** True for a name that must not be forgotten. */
   isKept(name: string): boolean;
   onChanged(record: NameRecord): void;
@@ -63,7 +66,7 @@ export interface RecordParts {
 export class Records {
   /** True if this host had no file at the start. */
   readonly isFirstStart: boolean;
-  readonly #parts: RecordParts;
+  readonly #options: RecordsOptions;
   readonly #file: LineFile<Line> | undefined;
   readonly #extras: RunExtras;
   /** The most recently changed one last. */
@@ -72,13 +75,13 @@ export class Records {
   /** For a repeated run that has not ended: the failed attempt that it has replaced in the record. */
   readonly #replaced = new WeakMap<RecordedRun, RecordedRun>();
   #bytes = 0;
-  #host: Host;
+  #host: HostLine;
 
   /** @param saved undefined without a snapshot. */
-  constructor(parts: RecordParts, saved: RecordStorage | undefined) {
-    const { clock, logger, node } = parts;
-    this.#parts = parts;
-    this.#extras = new RunExtras(parts.extras);
+  constructor(options: RecordsOptions, saved: RecordStorage | undefined) {
+    const { clock, logger, node } = options;
+    this.#options = options;
+    this.#extras = new RunExtras(options.extras);
     const all = () => [this.#host, ...this.all.map(withoutExtras)];
     this.#file = saved && new LineFile(FORMAT, saved.storage, clock, logger, all);
     const lines = this.#file?.saved.splice(0) ?? [];
@@ -109,7 +112,7 @@ export class Records {
     return this.#names.get(name) ?? { name, marks: [], runs: [] };
   }
 
-  /** Takes the marks of `record`, and adds or replaces one run. */
+  /** Takes the cursors of `record`, and adds or replaces one run. */
   put(record: NameRecord, run?: RecordedRun): void {
     const line = { ...record, runs: run === undefined ? [] : [run] };
     const old = this.of(record.name).runs.find(({ id }) => id === run?.id);
@@ -118,10 +121,10 @@ export class Records {
     this.#merge(line);
     this.#file?.append([withoutExtras(line)]);
     if (run !== undefined) this.#extras.put(record.name, run);
-    this.#parts.onChanged(this.of(record.name));
+    this.#options.onChanged(this.of(record.name));
   }
 
-  /** The last run that has ended, also while its repetition has taken its place in the record. */
+  /** The last run that has ended, also while a repetition has replaced it in the record. */
   lastEnded(name: string): RecordedRun | undefined {
     return this.of(name).runs.flatMap((run) => this.#endedAs(run) ?? []).at(-1);
   }
@@ -158,7 +161,7 @@ export class Records {
     return isOver(run) ? run : this.#replaced.get(run);
   }
 
-  #change(change: Partial<Host>): Promise<string> {
+  #change(change: Partial<HostLine>): Promise<string> {
     this.#host = { ...this.#host, ...change };
     this.#file?.append([this.#host]);
     return this.save();
@@ -186,7 +189,7 @@ export class Records {
     }
     for (const name of this.#names.keys()) {
       if (this.#bytes <= BYTES_MAX && this.#names.size <= NAMES_MAX) break;
-      if (!this.#parts.isKept(name)) this.#remove(name);
+      if (!this.#options.isKept(name)) this.#remove(name);
     }
   }
 

@@ -3,8 +3,6 @@ import { NUMBER, objectOf, readStored } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { type NameRecord, type RecordedRun, RUN_EXTRAS } from "./record.ts";
 
-export type Extras = Pick<ExtraFile, "get" | "set" | "keys">;
-
 const PREFIX = "run ";
 /**
  * `atMs` is the start of the run. An older agent can have recorded another run with the same number since, and the
@@ -13,9 +11,9 @@ const PREFIX = "run ";
 const VALUE = objectOf({ atMs: NUMBER, fields: RUN_EXTRAS });
 
 export class RunExtras {
-  readonly #file: Extras;
+  readonly #file: ExtraFile;
 
-  constructor(file: Extras) {
+  constructor(file: ExtraFile) {
     this.#file = file;
   }
 

@@ -1,7 +1,7 @@
 /** Reads from the runs of the hosts which version is the newest, which were taken back, and where a rollback goes. */
-import type { HeardRollout } from "../peers/calls.ts";
 import type { RunSummary } from "../model/inventory.ts";
 import type { Origin, Version } from "../model/progress.ts";
+import type { HeardRollout } from "../peers/calls.ts";
 
 /** The runs of one name for each host, the newest first. */
 export type Histories = ReadonlyMap<string, readonly RunSummary[]>;

@@ -1,6 +1,7 @@
 /** The newest entry of each name. Members that have merged the same entries have the same table. */
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import { type Entry, keyOf } from "../model/entry.ts";
+import type { RetainedEntry } from "../model/entry.ts";
+import { hashRevision } from "../model/revision.ts";
 
 export const VALUES_MAX = 256;
 const DELETIONS_MAX = 1_024;
@@ -8,28 +9,28 @@ const DELETIONS_MAX = 1_024;
 export class RetainedTable {
   /** A hash of all entries, with 32 bits. */
   digest = 0;
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, RetainedEntry>();
 
-  /** With the deletions. */
-  get entries(): Entry[] {
+  /** The values, and the tombstones of deleted ones. */
+  get entries(): RetainedEntry[] {
     return [...this.#entries.values()];
   }
 
-  get values(): Entry[] {
+  get values(): RetainedEntry[] {
     return this.entries.filter(({ isDeleted }) => !isDeleted);
   }
 
-  get(name: string): Entry | undefined {
+  get(name: string): RetainedEntry | undefined {
     return this.#entries.get(name);
   }
 
-  valueOf(name: string): Entry | undefined {
+  valueOf(name: string): RetainedEntry | undefined {
     const entry = this.#entries.get(name);
     return entry?.isDeleted ? undefined : entry;
   }
 
   /** Takes the entries that are newer. Above a limit, the oldest ones are dropped. @param entries valid ones. */
-  merge(entries: readonly Entry[]): { taken: Entry[]; dropped: Entry[] } {
+  merge(entries: readonly RetainedEntry[]): { taken: RetainedEntry[]; dropped: RetainedEntry[] } {
     const newer = entries.filter((entry) => {
       const known = this.#entries.get(entry.name);
       if (known !== undefined && !isNewer(entry.place, known.place)) return false;
@@ -44,7 +45,7 @@ export class RetainedTable {
     return { taken: newer.filter((entry) => this.#entries.get(entry.name) === entry), dropped };
   }
 
-  #trim(isDeleted: boolean, countMax: number): Entry[] {
+  #trim(isDeleted: boolean, countMax: number): RetainedEntry[] {
     const same = this.entries.filter((entry) => entry.isDeleted === isDeleted);
     if (same.length <= countMax) return [];
     const oldest = same.sort((a, b) => b.place.stamp - a.place.stamp || (a.name < b.name ? -1 : 1)).slice(
@@ -54,13 +55,13 @@ export class RetainedTable {
     return oldest;
   }
 
-  #remove(entry: Entry): void {
+  #remove(entry: RetainedEntry): void {
     this.#entries.delete(entry.name);
     this.#toggle(entry);
   }
 
   /** Adds an entry to the digest, or removes it. With XOR, both are the same, and the order does not matter. */
-  #toggle({ place }: Entry): void {
-    this.digest = (this.digest ^ keyOf(place) % 2 ** 32) >>> 0;
+  #toggle({ place }: RetainedEntry): void {
+    this.digest = (this.digest ^ hashRevision(place) % 2 ** 32) >>> 0;
   }
 }

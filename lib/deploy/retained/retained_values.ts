@@ -1,29 +1,33 @@
-/** The retained values of the cluster, as one member has them. See deploy.md. */
+/**
+ * The folder `retained` keeps the retained values: for each name, the payload with which new and absent hosts catch up.
+ * Every member has all of them, also a member of the library. This file changes and saves them, retained_table.ts
+ * merges them, and retained_sync.ts exchanges them with the other members. See deploy.md.
+ */
 import { isTextWithin } from "../../base/byte_text.ts";
 import { SizeLimitError, StateError } from "../../base/errors.ts";
 import { compareBytewise } from "../../base/go_text.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { type Logger, LogLevel, type Storage } from "../../base/ports.ts";
-import type { RetainedValue } from "../model/inventory.ts";
+import { readStored } from "../../base/schema.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { hasExtension } from "../../serf/extension.ts";
 import type { Serf } from "../../serf/serf.ts";
-import type { PeerCalls } from "../peers/peer_calls.ts";
+import { LineFile, type LineFormat } from "../../support/line_file.ts";
 import {
   createEntry,
   encodePayload,
   ENTRY,
-  type Entry,
   isValidEntry,
   NAME_BYTES_MAX,
   type OrderedEvent,
+  type RetainedEntry,
   versionIn,
 } from "../model/entry.ts";
+import type { RetainedValue } from "../model/inventory.ts";
+import { EventOrder, type Roster } from "../peers/cluster.ts";
+import type { PeerCalls } from "../peers/peer_calls.ts";
 import { RetainedSync } from "./retained_sync.ts";
 import { RetainedTable, VALUES_MAX } from "./retained_table.ts";
-import { readStored } from "../../base/schema.ts";
-import { EventOrder, type Roster } from "../peers/cluster.ts";
-import { LineFile, type LineFormat } from "../../support/line_file.ts";
 
 /** The maximum burst and rate of log lines about dropped and replaced values. */
 const LINES_BURST = VALUES_MAX;
@@ -31,7 +35,7 @@ const LINES_PER_SECOND = 0.1;
 /** Clocks that are set correctly differ by less than this. */
 const CLOCKS_DIFFER_MS = 1_000;
 
-const FORMAT: LineFormat<Entry> = {
+const FORMAT: LineFormat<RetainedEntry> = {
   header: "serf-retained 1",
   read(line) {
     const entry = readStored(ENTRY, line);
@@ -41,7 +45,7 @@ const FORMAT: LineFormat<Entry> = {
   damageText: "Its lost values come back if another member has them",
 };
 
-type Cluster = Roster & Pick<Serf, "extension" | "userEvent" | "events" | "lamportTimes">;
+type RetainingSerf = Roster & Pick<Serf, "extension" | "userEvent" | "events" | "lamportTimes">;
 
 export function checkName(name: string): void {
   if (!isTextWithin(name, NAME_BYTES_MAX)) {
@@ -50,7 +54,7 @@ export function checkName(name: string): void {
 }
 
 /** @throws {Error} if this member cannot send a retained event or a roll-out with this name. */
-export function checkDeployable(serf: Cluster, name: string): void {
+export function checkDeployable(serf: RetainingSerf, name: string): void {
   if (serf.state !== "alive") throw new StateError("This member has left the cluster");
   checkName(name);
   if (!hasExtension(serf.localMember())) {
@@ -60,22 +64,22 @@ export function checkDeployable(serf: Cluster, name: string): void {
 
 export class RetainedValues {
   readonly table = new RetainedTable();
-  readonly #serf: Cluster;
+  readonly #serf: RetainingSerf;
   readonly #platform: Pick<Platform, "clock" | "random">;
   readonly #logger: Logger;
-  readonly #file: LineFile<Entry> | undefined;
+  readonly #file: LineFile<RetainedEntry> | undefined;
   readonly #order: EventOrder;
-  readonly #onChanged: (entries: readonly Entry[]) => void;
+  readonly #onChanged: (entries: readonly RetainedEntry[]) => void;
   readonly #sync: RetainedSync;
 
   /** @param onChanged called after a change of the table, of `isSynced` or of `isKnown`. */
   constructor(
-    serf: Cluster,
+    serf: RetainingSerf,
     calls: PeerCalls,
     platform: Pick<Platform, "clock" | "random">,
     logger: Logger,
     storage: Storage | undefined,
-    onChanged: (entries: readonly Entry[]) => void = () => {},
+    onChanged: (entries: readonly RetainedEntry[]) => void = () => {},
   ) {
     this.#serf = serf;
     this.#platform = platform;
@@ -84,13 +88,14 @@ export class RetainedValues {
     this.#onChanged = onChanged;
     this.#file = storage && new LineFile(FORMAT, storage, platform.clock, logger, () => this.table.entries);
     this.#merge(this.#file?.saved.splice(0) ?? []);
-    this.#sync = new RetainedSync({
+    const cluster = {
       roster: serf,
-      extension: serf.extension,
       calls,
+      order: this.#order,
       clock: platform.clock,
       random: platform.random,
-      table: this.table,
+    };
+    this.#sync = new RetainedSync(cluster, serf.extension, this.table, {
       merge: (entries) => {
         const taken = this.#take(entries);
         // The file logs its failures.
@@ -110,8 +115,8 @@ export class RetainedValues {
     return this.#sync.isKnown;
   }
 
-  hurry(): void {
-    this.#sync.hurry();
+  requestSync(): void {
+    this.#sync.requestSync();
   }
 
   list(): RetainedValue[] {
@@ -131,7 +136,7 @@ export class RetainedValues {
   /** Sends a coalescing event, and retains it. @throws like {@linkcode keep}, and like `Serf.userEvent`. */
   async send(name: string, payload: Uint8Array | null): Promise<void> {
     this.checkRoom(name);
-    this.#order.hear(name, this.table.get(name)?.place.stamp);
+    this.#order.observeStamp(name, this.table.get(name)?.place.stamp);
     const { lTime, id } = this.#serf.userEvent(name, payload, true);
     await this.keep({ name, payload: encodePayload(payload), lTime: `${lTime}`, place: id! });
   }
@@ -153,7 +158,7 @@ export class RetainedValues {
       name,
       payload: "",
       lTime: "0",
-      place: this.#order.take(name, [this.table.get(name)?.place.stamp]),
+      place: this.#order.nextRevision(name, [this.table.get(name)?.place.stamp]),
     };
     await this.#set({
       ...createEntry(event, this.#serf.localMember().name, this.#platform.clock.wallMs()),
@@ -168,7 +173,7 @@ export class RetainedValues {
   }
 
   /** Makes a change of this member's own, and waits until it is saved and another member has it. */
-  async #set(entry: Entry): Promise<void> {
+  async #set(entry: RetainedEntry): Promise<void> {
     if (this.#take([entry]).length === 0) throw new Error("The cluster has a newer value, and keeps it");
     const [isPushed, fault] = await Promise.all([this.#sync.push(entry), this.#file?.save() ?? ""]);
     if (!isPushed) {
@@ -180,7 +185,7 @@ export class RetainedValues {
   }
 
   /** Merges entries, appends the new ones to the file, and reports them. @returns the new ones. */
-  #take(entries: readonly Entry[]): Entry[] {
+  #take(entries: readonly RetainedEntry[]): RetainedEntry[] {
     const before = new Map(entries.map(({ name }) => [name, this.table.valueOf(name)]));
     const taken = this.#merge(entries);
     if (taken.length === 0) return taken;
@@ -190,21 +195,21 @@ export class RetainedValues {
     return taken;
   }
 
-  #merge(entries: readonly Entry[]): Entry[] {
+  #merge(entries: readonly RetainedEntry[]): RetainedEntry[] {
     const { taken, dropped } = this.table.merge(entries);
     for (const { name } of dropped.filter(({ isDeleted }) => !isDeleted)) {
       const text = `Dropped the retained value '${name}', because ${VALUES_MAX} others are newer`;
       this.#logger.log(LogLevel.warn, `agent: ${text}`);
     }
-    for (const { name, place } of taken) this.#order.hear(name, place.stamp);
+    for (const { name, place } of taken) this.#order.observeStamp(name, place.stamp);
     this.#serf.extension.digest = this.table.digest;
     return taken;
   }
 
   /** Warns if an entry replaces one that was made later by the clocks. A wrong clock may then have chosen the value. */
-  #warnIfEarlier(entry: Entry, replaced: Entry | undefined): void {
+  #warnIfEarlier(entry: RetainedEntry, replaced: RetainedEntry | undefined): void {
     if (replaced === undefined || replaced.atMs <= entry.atMs + CLOCKS_DIFFER_MS) return;
-    const textOf = (each: Entry) =>
+    const textOf = (each: RetainedEntry) =>
       `${each.isDeleted ? "a deletion" : `'${versionIn(each).version}'`} from ${each.from}`;
     const text = `In the retained value '${entry.name}', ${textOf(entry)} replaces ${
       textOf(replaced)

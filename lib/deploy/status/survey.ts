@@ -1,46 +1,58 @@
-/** Asks the members what they run and which roll-outs they lead, for a client of this agent. */
+/**
+ * The folder `status` tells users what the cluster has deployed. A _survey_ asks all members what they run and which
+ * roll-outs they lead, or tells them to stop one. This file asks for a client of this agent, and survey_answers.ts
+ * answers. versions_differ.ts is a rule of the doctor that reads a survey.
+ */
 import { compareBytewise } from "../../base/go_text.ts";
-import type { Clock } from "../../base/ports.ts";
 import { hasExtension } from "../../serf/extension.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
-import { type HostRuns, type Lease, RUNS, type RunsReply, STOP, WATCH } from "../peers/calls.ts";
-import { Capability, capabilityOf } from "../model/capability.ts";
-import { isCallable, type Roster } from "../peers/cluster.ts";
-import { completing, identified, identityOf, labelOf } from "../model/identity.ts";
-import type { Deployed, Deployment, RunGroup, RunLog, RunSummary } from "../model/inventory.ts";
 import type { GrantedLeases } from "../leases/granted_leases.ts";
-import { userOf } from "../model/labels.ts";
-import type { PeerCall, PeerCalls } from "../peers/peer_calls.ts";
+import type { Lease } from "../leases/lease.ts";
+import { Capability, capabilityOf } from "../model/capability.ts";
 import { versionIn } from "../model/entry.ts";
-import type { RetainedTable } from "../retained/retained_table.ts";
+import type { Deployed, Deployment, RunGroup, RunLog, RunSummary } from "../model/inventory.ts";
+import { userOf } from "../model/labels.ts";
 import type { RolloutStopped, RolloutView, Version } from "../model/progress.ts";
-import { checkName } from "../retained/retained_values.ts";
+import {
+  completing,
+  identified,
+  identityKey,
+  identityOf,
+  labelOf,
+  type VersionIdentity,
+} from "../model/version_identity.ts";
+import { type HostRuns, RUNS, type RunsReply, STOP, WATCH } from "../peers/calls.ts";
+import { type Cluster, isCallable } from "../peers/cluster.ts";
+import type { PeerCall } from "../peers/peer_calls.ts";
 import { VersionOrder } from "../records/way_back.ts";
+import type { RetainedTable } from "../retained/retained_table.ts";
+import { checkName } from "../retained/retained_values.ts";
 
-/** The time for one member, and for all. A diagnosis includes a survey, and must end within 10 s. */
+/**
+ * The time limits for the answer of one member, and for the whole survey. A diagnosis includes a survey, and must end
+ * within 10 s.
+ */
 const ANSWER_MS = 2_000;
 const SURVEY_MS = 5_000;
 /** The maximum number of different surveys at a time. Each calls all members. */
 const RUNNING_MAX = 16;
 
-export interface SurveyParts {
-  readonly roster: Roster;
-  readonly calls: Pick<PeerCalls, "ask" | "askEach">;
-  readonly clock: Pick<Clock, "nowMs">;
-  readonly table: Pick<RetainedTable, "valueOf">;
-  readonly leases: Pick<GrantedLeases, "running">;
-}
-
-type Answers<Reply> = Pick<Deployed, "down" | "silent" | "older"> & { readonly replies: [string, Reply][] };
-type Answer = Pick<RunsReply, "capability" | "isKnown">;
+type SurveyResult<Reply> = Pick<Deployed, "down" | "silent" | "older"> & {
+  readonly replies: [string, Reply][];
+};
+type SurveyReply = Pick<RunsReply, "capability" | "isKnown">;
 type OfMember<T> = T & { readonly member: string };
 
 export class Survey {
-  readonly #parts: SurveyParts;
+  readonly #cluster: Cluster;
+  readonly #table: RetainedTable;
+  readonly #leases: GrantedLeases;
   readonly #running = new Map<string, Promise<Deployed>>();
 
-  constructor(parts: SurveyParts) {
-    this.#parts = parts;
+  constructor(cluster: Cluster, table: RetainedTable, leases: GrantedLeases) {
+    this.#cluster = cluster;
+    this.#table = table;
+    this.#leases = leases;
   }
 
   /**
@@ -64,7 +76,7 @@ export class Survey {
   /** The last run of a name on a member, with its output. @throws {Error} if the member has none, or cannot tell. */
   async log(member: string, name: string): Promise<RunLog> {
     checkName(name);
-    const { roster, calls } = this.#parts;
+    const { roster, calls } = this.#cluster;
     const record = roster.member(member);
     if (record === undefined) {
       throw new Error(`The cluster has no member '${member}'. 'serf members' lists them`);
@@ -85,10 +97,12 @@ export class Survey {
 
   /** @throws {Error} if the leader no longer knows the roll-out, or is gone. */
   async watch(leader: string, id: number, known: number): Promise<RolloutView> {
-    const { calls, leases } = this.#parts;
+    const { calls } = this.#cluster;
     const ask = () => calls.ask(leader, WATCH, { id, known });
     const reply = await ask() ?? await ask();
-    const lease = reply === undefined ? leases.running.find((each) => each.id === id) : undefined;
+    const lease = reply === undefined
+      ? this.#leases.running.find(({ ownerId }) => ownerId === id)
+      : undefined;
     const view = reply?.view ?? (lease && viewWithoutLeader(lease));
     if (view !== undefined) return view;
     throw new Error(
@@ -102,8 +116,8 @@ export class Survey {
    */
   async stop(name: string, kill: boolean, user: string, sparesWaiting = kill): Promise<RolloutStopped> {
     checkName(name);
-    const request = { name, by: userOf(user), from: this.#parts.roster.localMember().name, sparesWaiting };
-    // The leaders stop before any run is ended. Otherwise a leader could give the free place to the next host.
+    const request = { name, by: userOf(user), from: this.#cluster.roster.localMember().name, sparesWaiting };
+    // The leaders stop before any run is ended. Otherwise a leader could start the next host when a run ends.
     const stopped = await this.#askAll(STOP, { ...request, kill: false, spared: [] }, Infinity);
     const spared = stopped.replies.flatMap(([, reply]) => reply.spared);
     const { replies, silent, older } = kill
@@ -131,7 +145,7 @@ export class Survey {
     );
     const hosts = replies.flatMap(([member, { names }]) => names.map((runs) => ({ member, ...runs })));
     const deployments = Array.from(Map.groupBy(hosts, (host) => host.name), ([name, same]) => {
-      const value = this.#parts.table.valueOf(name);
+      const value = this.#table.valueOf(name);
       const deployment = deploymentOf(name, same, value && versionIn(value));
       return withHistory ? withTakenBack(deployment, same) : deployment;
     });
@@ -146,7 +160,7 @@ export class Survey {
   /** The running roll-outs, those with a lease first. Then the last ended one of each other name. */
   #rolloutsOf(replies: readonly [string, RunsReply][]): RolloutView[] {
     const answered = new Set(replies.map(([member]) => member));
-    const away = this.#parts.leases.running.filter(({ from }) => !answered.has(from)).map(viewWithoutLeader);
+    const away = this.#leases.running.filter(({ from }) => !answered.has(from)).map(viewWithoutLeader);
     const all = [...replies.flatMap(([, { rollouts }]) => rollouts), ...away].sort((a, b) =>
       b.ageMs - a.ageMs
     );
@@ -159,12 +173,12 @@ export class Survey {
   }
 
   /** Asks all members that can be called. @param limitMs after this time, the remaining ones count as silent. */
-  async #askAll<Request, Reply extends Answer>(
+  async #askAll<Request, Reply extends SurveyReply>(
     call: PeerCall<Request, Reply>,
     request: NoInfer<Request>,
     limitMs: number,
-  ): Promise<Answers<Reply>> {
-    const { roster, calls, clock } = this.#parts;
+  ): Promise<SurveyResult<Reply>> {
+    const { roster, calls, clock } = this.#cluster;
     const members = roster.members().toSorted((a, b) => compareBytewise(a.name, b.name));
     const asked = members.filter(isCallable).map(({ name }) => name);
     const endMs = clock.nowMs() + limitMs;
@@ -199,7 +213,9 @@ function deploymentOf(
   const groups = Map.groupBy(runs, ({ version, files, state }) => JSON.stringify([version, files, state]));
   const kept = hosts.find((host) => retained && host.retained?.version === retained.version)?.retained ??
     retained;
-  const identities = [...new Set([...runs, ...kept ? [kept] : []].map(identityIn))];
+  const identities = [...Array.from(groups.values(), ([first]) => first!), ...kept ? [kept] : []].map(
+    identityOf,
+  );
   const catchingUp = hosts.filter(({ hasRetained }) => hasRetained);
   return {
     name,
@@ -215,35 +231,31 @@ function deploymentOf(
 function withTakenBack(deployment: Deployment, hosts: readonly OfMember<HostRuns>[]): Deployment {
   const order = new VersionOrder(identified(new Map(hosts.map(({ member, runs }) => [member, runs]))));
   const runs = deployment.runs.map((group) =>
-    group.version !== undefined && order.isTakenBack(identityIn(group))
+    group.version !== undefined && order.isTakenBack(identityKey(identityOf(group)))
       ? { ...group, isTakenBack: true }
       : group
   );
   return { ...deployment, runs };
 }
 
-function identityIn({ version = "", files }: Pick<RunSummary, "version" | "files">): string {
-  return identityOf({ version, files });
-}
-
-function hasRecords(answer: Answer): boolean {
+function hasRecords(answer: SurveyReply): boolean {
   return capabilityOf(answer) >= Capability.records;
 }
 
 /**
  * Describes runs with one version and state by the newest of them. It avoids catch-ups, because they know neither the
- * user nor the time of the release.
+ * user nor the time of the roll-out.
  */
 function groupOf(
   runs: readonly OfMember<RunSummary>[],
   retained: Pick<RunSummary, "version" | "files"> | undefined,
-  identities: readonly string[],
+  identities: readonly VersionIdentity[],
 ): RunGroup {
   const rank = ({ way }: RunSummary) => Number(way === "catch-up");
   const { member: _, ...newest } = runs.toSorted((a, b) => rank(a) - rank(b) || a.ageMs - b.ageMs)[0]!;
   const isRetained = retained !== undefined && newest.version === retained.version &&
     (retained.files === undefined || newest.files === retained.files);
-  const label = labelOf(identityIn(newest), identities);
+  const label = labelOf(identityOf(newest), identities);
   return {
     ...newest,
     ...newest.files && label !== newest.version && { label },
@@ -253,7 +265,7 @@ function groupOf(
 }
 
 /** The view of a roll-out whose leader is away, as far as its lease tells it. */
-function viewWithoutLeader({ id, name, version, by, from, awayMs }: Lease): RolloutView {
+function viewWithoutLeader({ ownerId: id, name, version, by, from, awayMs }: Lease): RolloutView {
   const waiting = `Waiting for the leader ${from}, which ${awayMs > 0 ? "restarts" : "does not answer"}`;
   const hosts = { total: 0, done: 0, results: [], running: [], pending: [] };
   return { id, name, version, by, from, waiting, ageMs: 0, hasLease: true, ...hosts };

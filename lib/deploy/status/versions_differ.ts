@@ -7,7 +7,7 @@ import { rolloutCommand } from "../model/advised_command.ts";
 import type { Deployed, Deployment } from "../model/inventory.ts";
 
 /** A canary may run this long without a warning. */
-const PATIENCE_MS = 600_000;
+const CANARY_MS = 600_000;
 const FINDINGS_MAX = 16;
 const EVIDENCE_MAX = 8;
 
@@ -19,7 +19,7 @@ export function versionsDiffer(
   { deployments, rollouts }: Pick<Deployed, "deployments" | "rollouts">,
 ): Finding[] {
   const isRolledOut = (name: string) =>
-    rollouts.some((view) => view.name === name && (view.end === undefined || view.ageMs < PATIENCE_MS));
+    rollouts.some((view) => view.name === name && (view.end === undefined || view.ageMs < CANARY_MS));
   return deployments.filter(({ name }) => !isRolledOut(name)).flatMap(findingOf).slice(0, FINDINGS_MAX);
 }
 
@@ -35,7 +35,7 @@ function findingOf({ name, runs, catchingUp, retained }: Deployment): Finding[] 
   // A new host catches up with the retained version late, although that can be the earlier one.
   const newest = groups.find(({ way }) => way !== "catch-up") ?? groups[0];
   const others = groups.filter(({ version }) => version !== newest?.version);
-  if (newest === undefined || others.length === 0 || newest.ageMs < PATIENCE_MS) return [];
+  if (newest === undefined || others.length === 0 || newest.ageMs < CANARY_MS) return [];
   const earlier = others.find(({ isRetained }) => isRetained) ?? others.find(({ state }) => state === "ok") ??
     others[0]!;
   const flags = ["-skip-current", ...retained ? ["-retain"] : []];

@@ -1,8 +1,8 @@
-import { NO_BATCH } from "../../../lib/deploy/leases/batch_lease.ts";
+import { NO_BATCH_LEASE } from "../../../lib/deploy/leases/batch_lease.ts";
 import { nextStep, observationResult } from "../../../lib/deploy/leader/next_step.ts";
 import { equal } from "../../support/assert.ts";
 
-const HELD = { ...NO_BATCH, claims: ["batch-service:web", "batch-service:api"] };
+const HELD = { ...NO_BATCH_LEASE, claims: ["batch-service:web", "batch-service:api"] };
 
 /** @param word a phase, and marks after slashes. Without marks, the host drains and serves `web`. */
 function hostOf(word, name = "a") {
@@ -69,7 +69,7 @@ function stepFor(text, { batch = 1, batchLease = HELD, isStopped = false, isWant
     .filter(Boolean).join(" ");
 }
 
-const FREE = { batchLease: NO_BATCH };
+const FREE = { batchLease: NO_BATCH_LEASE };
 const BACK = { takesBack: ["v3"], retain: true, ...FREE };
 
 const STEPS = {
@@ -112,14 +112,14 @@ const STEPS = {
     ["running pending", { isStopped: true }, "end busy"],
   ],
   turns: [
-    ["pending pending/api pending", FREE, "claim batch-service:web batch-service:api"],
-    ["pending/none/reboots", FREE, "claim batch-reboot"],
+    ["pending pending/api pending", FREE, "acquire-batch-lease batch-service:web batch-service:api"],
+    ["pending/none/reboots", FREE, "acquire-batch-lease batch-reboot"],
     ["pending/failing/out pending", FREE, "start a"],
-    ["ok/out pending", FREE, "claim batch-service:web"],
-    ["ok pending pending", { batchLease: { ...HELD, isUsed: true, isWanted: true } }, "pass"],
+    ["ok/out pending", FREE, "acquire-batch-lease batch-service:web"],
+    ["ok pending pending", { batchLease: { ...HELD, isUsed: true, isWanted: true } }, "release-batch-lease"],
     ["ok running pending pending", { batch: 2, batchLease: { ...HELD, isOver: true } }, "wait"],
     ["observing pending pending", { batchLease: { ...HELD, isOver: true } }, "wait"],
-    ["ok observing", {}, "pass"],
+    ["ok observing", {}, "release-batch-lease"],
     ["ok/out pending", { batchLease: { ...HELD, isWanted: true } }, "wait short b"],
     ["ok/out pending", { isWanted: true }, "yield"],
     ["ok pending", { isWanted: true }, "start b"],

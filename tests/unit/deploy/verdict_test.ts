@@ -2,12 +2,8 @@
 import { withCursors } from "../../../lib/deploy/records/handler_cursors.ts";
 import { noteOf } from "../../../lib/deploy/records/older_agents.ts";
 import { type NameRecord, nextRun, type RecordedRun } from "../../../lib/deploy/records/record.ts";
-import {
-  type DeploymentState,
-  holdOf,
-  type RunRequest,
-  runVerdict,
-} from "../../../lib/deploy/host/verdict.ts";
+import { type DeploymentState, holdOf, runVerdict } from "../../../lib/deploy/host/verdict.ts";
+import type { RunRequest } from "../../../lib/deploy/model/run_request.ts";
 import type { EventHandler } from "../../../lib/handlers/event_handler.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
@@ -34,6 +30,7 @@ const version = (n: number) => ({
 });
 const runRequest = (trigger: RunRequest["trigger"], n: number, more: Partial<RunRequest> = {}) => ({
   ...version(n),
+  revision: place(n),
   trigger,
   by: "",
   ...more,
@@ -91,11 +88,11 @@ const VERDICTS: readonly (readonly [string, RunRequest, Partial<DeploymentState>
       { openRevisions: [place(2)] },
       "skip",
     ],
-    ["a late event without a place", runRequest("event", 1, { place: undefined }), ran(2), "skip"],
-    ["a new event without a place", runRequest("event", 3, { place: undefined }), ran(2), "run"],
+    ["a late event without a revision", runRequest("event", 1, { revision: undefined }), ran(2), "skip"],
+    ["a new event without a revision", runRequest("event", 3, { revision: undefined }), ran(2), "run"],
     [
       "an event after a lost Lamport clock",
-      runRequest("event", 0, { place: undefined }),
+      runRequest("event", 0, { revision: undefined }),
       { time: 1n },
       "run",
     ],

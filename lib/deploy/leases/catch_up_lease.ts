@@ -1,25 +1,22 @@
 /** Lets hosts that repeat a catch-up take turns, so that their drains do not empty DNS again and again. */
-import type { Random } from "../../base/ports.ts";
-import { BatchLease, type BatchParts, drainClaim } from "./batch_lease.ts";
-import { isCallable, newId } from "../peers/cluster.ts";
 import { versionIn } from "../model/entry.ts";
-import type { RunRequest } from "../host/verdict.ts";
-
-export interface SpareParts extends BatchParts {
-  readonly random: Random;
-}
+import type { RunRequest } from "../model/run_request.ts";
+import { type Cluster, isCallable, newId } from "../peers/cluster.ts";
+import { BatchLease } from "./batch_lease.ts";
+import { drainClaim } from "./lease.ts";
 
 /**
- * Calls `work` if this host gets the turn of these services, and another host serves each of them. The lease is not
- * renewed, so that a run that hangs blocks no roll-out. When it runs out, gossip has long told everybody of the drain.
+ * Calls `work` if this host gets the batch lease for these services, and another host serves each of them. The lease is
+ * not renewed, so that a run that hangs blocks no roll-out. By the time that it expires, gossip has told all members of
+ * the drain.
  */
 export async function whenSpare(
-  parts: SpareParts,
-  runRequest: RunRequest,
+  cluster: Cluster,
+  request: RunRequest,
   services: readonly string[],
   work: () => Promise<void>,
 ): Promise<void> {
-  const { roster, random } = parts;
+  const { roster, random } = cluster;
   const from = roster.localMember().name;
   const othersOf = (service: string) =>
     roster.members().filter((member) =>
@@ -29,9 +26,15 @@ export async function whenSpare(
   const isSpare = () => shared.every((service) => othersOf(service).some(({ tags }) => tags.has(service)));
   if (shared.length === 0) return await work();
   if (!isSpare()) return;
-  const { version } = versionIn(runRequest);
-  const lease = new BatchLease(parts, { id: newId(random), name: runRequest.name, version, by: "", from });
-  await lease.take(shared.map(drainClaim), true);
+  const { version } = versionIn(request);
+  const lease = new BatchLease(cluster, {
+    ownerId: newId(random),
+    name: request.name,
+    version,
+    by: "",
+    from,
+  });
+  await lease.acquire(shared.map(drainClaim), true);
   if (lease.state.claims.length > 0 && isSpare()) await work();
   await lease.release();
 }

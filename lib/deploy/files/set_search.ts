@@ -1,47 +1,43 @@
 /** Asks members for sets of files. In a large cluster, a host asks only as many as it needs. */
-import type { Random } from "../../base/ports.ts";
 import { shuffle } from "../../base/sampling.ts";
 import { type FileSet, isValidSet } from "../../files/file_set.ts";
-import { peersOf, type Roster } from "../peers/cluster.ts";
-import type { PeerCall, PeerCalls } from "../peers/peer_calls.ts";
+import { type Cluster, peersOf } from "../peers/cluster.ts";
+import type { PeerCall } from "../peers/peer_calls.ts";
 import { FIND, type FindReply, type FindRequest, HOLDS, type KnownSet } from "./calls.ts";
-import { newestSet } from "./rules.ts";
+import { newestSet } from "./set_policy.ts";
 
 /** The number of members that are asked at first. It doubles each time. */
 const FIRST_WAVE = 8;
-/** A search that its caller repeats asks at most so many random members. */
+/** A search that its caller repeats asks at most this many random members. */
 const REPEATED_MAX = 120;
 /**
  * The search for the set of an event ends when this many members with a set have answered. The newest of their sets
  * wins.
  */
-const WITNESSES = 32;
+const REPLIES_ENOUGH = 32;
 const HOLDERS_MAX = 8;
 
-export interface SearchParts {
-  readonly roster: Roster;
-  readonly calls: Pick<PeerCalls, "ask" | "askEach">;
-  readonly random: Random;
-}
+export class SetSearch {
+  readonly #cluster: Cluster;
 
-export class Search {
-  readonly #parts: SearchParts;
-
-  constructor(parts: SearchParts) {
-    this.#parts = parts;
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
   }
 
-  /** The set of the deployment at a place, if one of some random members knows it. */
-  async placed(request: FindRequest): Promise<FileSet | undefined> {
-    const isEnough = (replies: readonly FindReply[]) => placedIn(replies) !== undefined;
-    return placedIn([
+  /** The set of the deployment with the revision in the request, if one of some random members knows it. */
+  async byRevision(request: FindRequest): Promise<FileSet | undefined> {
+    const isEnough = (replies: readonly FindReply[]) => exactMatchIn(replies) !== undefined;
+    return exactMatchIn([
       ...(await this.#ask(FIND, request, this.#members().slice(0, REPEATED_MAX), isEnough)).values(),
     ]);
   }
 
-  /** The set with the id in the request. @param likely is asked first, after this member. */
-  async named(request: FindRequest, likely: string): Promise<FileSet | undefined> {
-    const { roster, calls } = this.#parts;
+  /**
+   * The set with the id in the request.
+   * @param likely a member that probably has it. Only this member itself is asked before it.
+   */
+  async byId(request: FindRequest, likely: string): Promise<FileSet | undefined> {
+    const { roster, calls } = this.#cluster;
     const isNamed = ({ placed }: FindReply) =>
       placed !== undefined && placed.id === request.id && isValidSet(placed);
     for (const member of [roster.localMember().name, likely]) {
@@ -55,16 +51,16 @@ export class Search {
   /** The set that other hosts have taken for this deployment, or else the newest one for its version. */
   async forEvent(request: FindRequest): Promise<FileSet | undefined> {
     const isEnough = (replies: readonly FindReply[]) =>
-      placedIn(replies) !== undefined ||
-      replies.filter(({ sets }) => sets.length > 0).length >= WITNESSES &&
+      exactMatchIn(replies) !== undefined ||
+      replies.filter(({ sets }) => sets.length > 0).length >= REPLIES_ENOUGH &&
         newestSet(knownIn(replies)) !== undefined;
     const replies = [...(await this.#ask(FIND, request, this.#members(), isEnough)).values()];
-    return placedIn(replies) ?? newestSet(knownIn(replies));
+    return exactMatchIn(replies) ?? newestSet(knownIn(replies));
   }
 
   /** What all members know about a version. */
-  async known(name: string, version: string): Promise<KnownSet[]> {
-    const { calls } = this.#parts;
+  async knownSets(name: string, version: string): Promise<KnownSet[]> {
+    const { calls } = this.#cluster;
     const replies = await calls.askEach(
       this.#members(),
       (member) => calls.ask(member, FIND, { name, version }),
@@ -72,9 +68,12 @@ export class Search {
     return knownIn([...replies.values()]);
   }
 
-  /** Members with the whole set, or else with parts of it. @param likely are asked first, and alone. */
+  /**
+   * Members with the whole set, or else with parts of it.
+   * @param likely members that are asked first, one at a time.
+   */
   async holders({ digest }: FileSet, likely: readonly string[]): Promise<string[]> {
-    const { roster, calls } = this.#parts;
+    const { roster, calls } = this.#cluster;
     const peers = this.#members().slice(1, REPEATED_MAX);
     for (const member of likely.filter((name) => name !== roster.localMember().name)) {
       if ((await calls.ask(member, HOLDS, { digest }))?.isWhole) return [member];
@@ -89,7 +88,7 @@ export class Search {
 
   /** This member, and then the others in a random order. */
   #members(): string[] {
-    const { roster, random } = this.#parts;
+    const { roster, random } = this.#cluster;
     const peers = peersOf(roster);
     shuffle(peers, random);
     return [roster.localMember().name, ...peers];
@@ -102,7 +101,7 @@ export class Search {
     members: readonly string[],
     isEnough: (replies: readonly Reply[]) => boolean,
   ): Promise<Map<string, Reply>> {
-    const { calls } = this.#parts;
+    const { calls } = this.#cluster;
     const replies = new Map<string, Reply>();
     for (let at = 0; at < members.length; at += at + FIRST_WAVE) {
       const wave = await calls.askEach(
@@ -116,7 +115,7 @@ export class Search {
   }
 }
 
-function placedIn(replies: readonly FindReply[]): FileSet | undefined {
+function exactMatchIn(replies: readonly FindReply[]): FileSet | undefined {
   return replies.find(({ placed }) => placed !== undefined && isValidSet(placed))?.placed;
 }
 

@@ -4,20 +4,23 @@ import { hasExtension } from "../../serf/extension.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
 import { FilterCheck } from "../../support/regex/filter_check.ts";
-import { hasLeft, isCallable } from "../peers/cluster.ts";
-import type { Fleet, FleetParts } from "./fleet.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import type { Settings } from "../model/request.ts";
-import { checkPlainWords, selectByTags, whyNobody } from "./selection.ts";
+import { type Cluster, hasLeft, isCallable } from "../peers/cluster.ts";
+import type { Fleet } from "./fleet.ts";
+import { checkPlainWords, selectByTags, whyNobody } from "./tag_filters.ts";
 
 /** Members that have failed within this time of each other can be the other side of a partition. */
 const TOGETHER_MS = 120_000;
 
-export interface Members {
+/** The members of the cluster, as a roll-out selects them. */
+export interface SelectedMembers {
   /** Sorted by their names. */
   readonly all: readonly MemberRecord[];
   readonly selected: readonly MemberRecord[];
-  /** The names of the selected members with a handler, and of those outside the selection, as far as they were asked. */
+  /**
+   * The names of the selected members with a handler, and of those outside the selection, as far as they were asked.
+   */
   readonly targets: readonly string[];
   readonly outside: readonly string[];
   readonly warnings: readonly string[];
@@ -30,11 +33,11 @@ export type Absent = Pick<RolloutPlan, "down" | "silent" | "older" | "left">;
  * @throws {Error} for a selection that is invalid, or probably not what the user means.
  */
 export async function findMembers(
-  { roster, clock, calls }: FleetParts,
+  { roster, clock, calls }: Cluster,
   fleet: Fleet,
-  { filterNodes, ...settings }: Pick<Settings, "filterNodes" | "filterTags">,
+  { filterNodes, ...settings }: Settings,
   asksAll: boolean,
-): Promise<Members> {
+): Promise<SelectedMembers> {
   const filterTags = new Map(Object.entries(settings.filterTags));
   const unknown = filterNodes.find((name) => roster.member(name) === undefined);
   if (unknown !== undefined) throw new Error(`The cluster has no member '${unknown}'`);
@@ -70,7 +73,7 @@ export async function findMembers(
   };
 }
 
-/** Sorts out the members that cannot take part, by the reason. */
+/** Groups the members that cannot take part by their reasons. */
 export function absentOf({ facts }: Fleet, members: readonly MemberRecord[]): Absent {
   return {
     down: namesOf(members.filter(({ status }) => status === MemberStatus.failed)),
@@ -84,17 +87,21 @@ export function absentOf({ facts }: Fleet, members: readonly MemberRecord[]): Ab
  * The members outside the selection that lack this version or have not answered. They could deploy it at once if it
  * were retained.
  */
-export function behindOutside(fleet: Fleet, { all, selected, outside }: Members, version: string): string[] {
+export function behindOutside(
+  fleet: Fleet,
+  { all, selected, outside }: SelectedMembers,
+  version: string,
+): string[] {
   const inside = new Set(selected);
   const { silent } = absentOf(fleet, all.filter((member) => !inside.has(member)));
   return [...outside.filter((name) => fleet.facts.get(name)!.current !== version), ...silent];
 }
 
 /**
- * True if this agent may be on the smaller side of a partition. Members outside the selection count only if it is cut off
- * from most of the cluster.
+ * True if this agent may be on the smaller side of a partition. Members outside the selection count only if it is cut
+ * off from most of the cluster.
  */
-export function isMinority(fleet: Fleet, { all, selected, targets, outside }: Members): boolean {
+export function isMinority(fleet: Fleet, { all, selected, targets, outside }: SelectedMembers): boolean {
   const lostOf = (members: readonly MemberRecord[]) => {
     const possible = members.filter(hasExtension);
     const failed = possible.filter(({ status }) => status === MemberStatus.failed);

@@ -1,4 +1,4 @@
-/** Finds the handlers of this host for a deployment. */
+/** Reads from the settings of handlers what they deploy, drain and check. */
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
 import { ALL } from "../../services/targets.ts";
 

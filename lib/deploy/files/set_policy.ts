@@ -1,15 +1,15 @@
-/** Decides which sets a host keeps, and which set a deployment gets that names none. */
+/** Decides which sets a host keeps, and which set a deployment gets if it names none. */
 import type { FileSet } from "../../files/file_set.ts";
+import { identified, identityKey } from "../model/version_identity.ts";
 import { type RecordedRun, summaryOf } from "../records/record.ts";
 import { VersionOrder } from "../records/way_back.ts";
 import type { KnownSet } from "./calls.ts";
-import { identified, identityOf } from "../model/identity.ts";
 
-/** So many good sets stay besides the present one, so that a rollback needs no upload. */
+/** This many good sets stay besides the present one, so that a rollback needs no upload. */
 const EARLIER_KEPT = 2;
 
 /** A recorded run with files. */
-export interface Use {
+export interface SetUse {
   readonly set: FileSet;
   readonly version: string;
   readonly isOk: boolean;
@@ -22,19 +22,19 @@ export interface Use {
  * A cache, because each review needs the uses of all names. A record is replaced, never changed, so its runs can be
  * the key.
  */
-const knownUses = new WeakMap<readonly RecordedRun[], readonly Use[]>();
+const knownUses = new WeakMap<readonly RecordedRun[], readonly SetUse[]>();
 
-/** @param runs of one name, the oldest first, like the result. */
-export function usesOf(runs: readonly RecordedRun[]): readonly Use[] {
+/** The runs of one name that have had files. Both lists have the oldest run first. */
+export function usesOf(runs: readonly RecordedRun[]): readonly SetUse[] {
   const uses = knownUses.get(runs) ?? (runs.some(({ files }) => files) ? findUses(runs) : []);
   knownUses.set(runs, uses);
   return uses;
 }
 
-function findUses(runs: readonly RecordedRun[]): Use[] {
+function findUses(runs: readonly RecordedRun[]): SetUse[] {
   const summaries = runs.map((run) => summaryOf(run, runs.at(-1)!.atMs));
   const order = new VersionOrder(identified(new Map([["", summaries.toReversed()]])));
-  // A run without a place is as new as those before it.
+  // A run without a revision is as new as those before it.
   let highest = 0;
   const stamps = runs.map(({ place }) => {
     highest = Math.max(highest, place?.stamp ?? 0);
@@ -43,7 +43,7 @@ function findUses(runs: readonly RecordedRun[]): Use[] {
   return runs.flatMap(({ files: set, state }, index) => {
     const { version } = summaries[index]!;
     if (set === undefined || version === undefined) return [];
-    const isTakenBack = order.isTakenBack(identityOf({ version, files: set.id }));
+    const isTakenBack = order.isTakenBack(identityKey({ version, files: set.id }));
     const stamp = isTakenBack && stamps[index + 1] || stamps[index]!;
     return { set, version, isOk: state === "ok", stamp, isTakenBack };
   });
@@ -54,7 +54,7 @@ function findUses(runs: readonly RecordedRun[]): Use[] {
  * taken back.
  * @param uses of one name, the oldest first.
  */
-export function keptSets(uses: readonly Use[]): FileSet[] {
+export function keptSets(uses: readonly SetUse[]): FileSet[] {
   const present = uses.at(-1);
   if (present === undefined) return [];
   const good = uses.filter(({ isOk, isTakenBack }) => isOk && !isTakenBack).reverse();

@@ -1,0 +1,54 @@
+/** Opens the store of lib/files with the ports and the member list of an agent. */
+import type { MetricsSink } from "../../base/metrics.ts";
+import type { Logger } from "../../base/ports.ts";
+import type { FileSet } from "../../files/file_set.ts";
+import type { FileSets } from "../../files/file_sets.ts";
+import type { SharedPort } from "../../files/shared_port.ts";
+import type { GossipTransport, Platform } from "../../platform/platform.ts";
+import type { Serf } from "../../serf/serf.ts";
+import { isCallable } from "../peers/cluster.ts";
+
+/** What an agent gives its deployments for files. */
+export interface FileSupport {
+  readonly platform: Pick<Platform, "clock" | "random" | "filePorts" | "files">;
+  readonly transport: GossipTransport;
+  readonly port: SharedPort;
+  readonly metrics: MetricsSink;
+  readonly label: string;
+  /** Undefined without a snapshot. */
+  readonly directory: string | undefined;
+  readonly setBytesMax: number;
+}
+
+/** Loads lib/files, and opens the store. @param kept the sets that it must not delete. */
+export async function openSets(
+  support: FileSupport,
+  serf: Serf,
+  logger: Logger,
+  findHolders: (set: FileSet) => Promise<readonly string[]>,
+  kept: readonly FileSet[],
+): Promise<FileSets> {
+  const { platform, transport, port, metrics, label, directory, setBytesMax } = support;
+  const [{ FileSets }, ports] = await Promise.all([import("../../files/file_sets.ts"), platform.filePorts()]);
+  const self = serf.localMember().name;
+  const addressOf = (name: string) => {
+    const member = name === self ? undefined : serf.member(name);
+    return member !== undefined && isCallable(member) ? member.address : undefined;
+  };
+  return await FileSets.open({
+    transport,
+    port,
+    metrics,
+    label,
+    setBytesMax,
+    logger,
+    findHolders,
+    clock: platform.clock,
+    random: platform.random,
+    crypto: ports.crypto,
+    disk: ports.openDisk(directory),
+    keyring: serf.memberlist.keyring,
+    self,
+    addressOf,
+  }, kept);
+}

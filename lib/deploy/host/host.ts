@@ -1,0 +1,29 @@
+/**
+ * The folder `host` runs deployments on this host, whether a leader, a retained value or an event asks for them.
+ * verdict.ts decides whether a handler runs, run_steps.ts takes one run from its drain to its checks, and deployer.ts
+ * owns all runs. target.ts answers the leaders of roll-outs.
+ */
+import type { Clock, Logger } from "../../base/ports.ts";
+import type { EventHandlers } from "../../handlers/event_handlers.ts";
+import type { UserEvent } from "../../serf/events.ts";
+import type { HostServices } from "../../services/host_services.ts";
+import type { HostFiles } from "../files/host_files.ts";
+import type { Records } from "../records/records.ts";
+import type { RetainedValues } from "../retained/retained_values.ts";
+import type { BootPlatform } from "./boot.ts";
+
+/** What the runs on this host read and act on. */
+export interface Host {
+  readonly handlers: EventHandlers;
+  readonly services: HostServices;
+  readonly records: Records;
+  readonly retained: RetainedValues;
+  readonly files: HostFiles;
+  readonly clock: Clock;
+  readonly platform: BootPlatform;
+  readonly logger: Logger;
+  /** The member that has sent an event; "" if it is unknown. */
+  senderOf(event: UserEvent): string;
+  /** Why the agent would not start again; "" if it would. */
+  startFault(): Promise<string>;
+}

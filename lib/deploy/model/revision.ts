@@ -1,0 +1,52 @@
+/**
+ * The folder `model` has the types, schemas and texts that all other folders share, and that clients import. It has
+ * no state, and asks no other member. Begin with this file, run_request.ts and phases.ts.
+ *
+ * All deployments with one name have one order, whether they are roll-outs, retained values or coalescing events. A
+ * revision is a position in that order. On the wire and in files, the field with a revision is named `place`.
+ */
+import { NUMBER, objectOf } from "../../base/schema.ts";
+import { hashText } from "../../base/seeded_random.ts";
+import { type EventNumber, NUMBER_MAX } from "../../serf/events/event_messages.ts";
+
+/** `isNewer` compares two revisions. `stamp` is a time that only grows for a name, and counts first. */
+export type Revision = EventNumber;
+export const REVISION = objectOf({ stamp: NUMBER, log: NUMBER, number: NUMBER });
+
+/**
+ * What has created a revision.
+ * - `rollout`: a leader, without an event. The deletion of a retained value has such a revision too.
+ * - `coalescing-event`: a user event that takes part in the order of its name.
+ * - `unordered-event`: a user event that does not coalesce. It is neither older nor newer than other deployments.
+ */
+export type RevisionOrigin = "rollout" | "coalescing-event" | "unordered-event";
+
+/** The wire has no field for the origin. Only coalescing gives an event a stamp, and only events have a number. */
+export function originOf({ stamp, number }: Revision): RevisionOrigin {
+  if (stamp === 0) return "unordered-event";
+  return number === 0 ? "rollout" : "coalescing-event";
+}
+
+/** True if there is a revision, and it takes part in the order of its name. */
+export function isOrdered(revision: Revision | undefined): boolean {
+  return revision !== undefined && originOf(revision) !== "unordered-event";
+}
+
+export function isValidRevision({ stamp, log, number }: Revision): boolean {
+  return [stamp, log, number].every((each) => Number.isSafeInteger(each) && each >= 0) && stamp <= NUMBER_MAX;
+}
+
+/** Copies the revision from the id of an event, which can have further fields. */
+export function revisionOf({ stamp, log, number }: EventNumber): Revision {
+  return { stamp, log, number };
+}
+
+/** False if either of them is undefined. */
+export function isSameRevision(a: Revision | undefined, b: Revision | undefined): boolean {
+  return a !== undefined && a.stamp === b?.stamp && a.log === b.log && a.number === b.number;
+}
+
+/** A hash with 52 bits. Members exchange these hashes, so the formula must not change. */
+export function hashRevision({ stamp, log, number }: Revision): number {
+  return hashText(`${stamp} ${log} ${number}`) % 2 ** 20 * 2 ** 32 + hashText(`${number} ${log} ${stamp}`);
+}

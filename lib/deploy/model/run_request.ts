@@ -1,0 +1,28 @@
+/** What a host is asked to deploy, whether by a leader, by a retained value that it has missed, or by an event. */
+import type { RetainedEntry } from "./entry.ts";
+import type { Revision } from "./revision.ts";
+
+/** A request to run the handlers of a name. */
+export interface RunRequest {
+  readonly trigger: "rollout" | "catch-up" | "event";
+  readonly name: string;
+  /** In base64. */
+  readonly payload: string;
+  readonly lTime: string;
+  /** Undefined for the event of an older member. */
+  readonly revision: Revision | undefined;
+  /** The user, and the member that has sent the request; "" if unknown. */
+  readonly by: string;
+  readonly from: string;
+  /** The id of the set of files that a leader has named. */
+  readonly files?: string;
+  /** True for an event that waited for its handler when the agent stopped. */
+  readonly isRestored?: boolean;
+  /** True if another handler has already started for this request. */
+  readonly hasBegun?: boolean;
+}
+
+/** The request to catch up with a retained value. */
+export function catchUpWith({ name, payload, lTime, place, from }: RetainedEntry): RunRequest {
+  return { trigger: "catch-up", name, payload, lTime, revision: place, by: "", from };
+}
