@@ -18,6 +18,7 @@ import { CatchUp } from "./repair/catch_up.ts";
 import type { Doubt } from "./repair/doubt.ts";
 import { NodeDoubts } from "./repair/node_doubts.ts";
 import { RepairScheduler } from "./repair/scheduler.ts";
+import { TcpAnnouncer } from "./repair/tcp_announcer.ts";
 import type { MemberlistCounters } from "./counters.ts";
 import { AddressClaims } from "./membership/address_claims.ts";
 import { DeathWatch } from "./detector/death_watch.ts";
@@ -125,7 +126,8 @@ export class Memberlist implements TransportSink {
     this.#waits = new BroadcastWaits(clock);
     this.#addressClaims = new AddressClaims(parts, () => doubts.onBehind("moved"));
     this.linkTests = new LinkTests(parts);
-    this.#prober = new Prober(parts, [this.#deathWatch.streams, catchUp, new SlowLinks(engine)]);
+    const announcer = new TcpAnnouncer(engine, this.#repairs);
+    this.#prober = new Prober(parts, [this.#deathWatch.streams, catchUp, new SlowLinks(engine), announcer]);
     this.#gossiper = new Gossiper(engine, sender);
     this.#longGossiper = new LongGossiper(engine, frames);
     this.#server = new StreamServer(engine, frames, this.#pushPull, this.#deathWatch.streams);

@@ -1,7 +1,7 @@
 import { ok } from "../support/assert.ts";
 import { runSeed } from "./run.ts";
 import { effectsOf } from "./faults/schedule.ts";
-import { FAULTS } from "./plan.ts";
+import { FAULTS, planOf } from "./plan.ts";
 import { CORPUS } from "./corpus.ts";
 
 const SEEDS = 200;
@@ -33,4 +33,13 @@ Deno.test("campaign: 200 fixed seeds pass, and together they show an effect of e
   for (const name of [...FAULTS, ...FAULTS.map(effectsOf), ...effects]) {
     ok((counts.get(name) ?? 0) >= 10, `${name} happened ${counts.get(name) ?? 0} times`);
   }
+});
+
+Deno.test("campaign: no running member is reported while only TCP passes, and members restart", () => {
+  // With most other faults, a report can be right, and is not judged.
+  const without = FAULTS.filter((fault) => !["tcp-only", "restart", "crash", "middlebox"].includes(fault));
+  const seeds = Array.from({ length: SEEDS }, (_, index) => index + 1)
+    .filter((seed) => planOf(seed).faults.includes("tcp-only"));
+  ok(seeds.length >= 20);
+  for (const seed of seeds) runSeed(seed, { without });
 });

@@ -74,9 +74,13 @@ Deno.test("FalsePositiveChecker finds a report that a running, reachable member 
   b.crash();
   doesNotThrow(report);
   world.start(b);
+  doesNotThrow(report, "the report may be about the life before");
   world.join(b, 1);
   agreement.agree();
-  doesNotThrow(report, "the report may be about the life before");
+  world.cluster.runFor(3_000);
+  throws(report, found);
+  falsePositives.beginFaults(["tcp-only", "firewall"]);
+  doesNotThrow(report);
   falsePositives.beginAgreement();
   throws(report, found);
   equal(falsePositives.confirmed, 2);

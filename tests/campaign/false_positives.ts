@@ -22,20 +22,27 @@ const HARMLESS: readonly FaultName[] = [
   "move",
 ];
 
-/** The running members that are checked. "first lives" are the members that have never restarted. */
-type Watched = "none" | "first lives" | "all";
+/** Faults that are harmless only while datagrams pass. Without datagrams, a moved member cannot be found in time. */
+const HARMFUL_WITHOUT_UDP: readonly FaultName[] = ["break", "firewall", "move"];
+
+/** A report that comes this soon after a restart can be about the end before it, which the death watch checks for 2.6 s. */
+const RESTART_MS = 3_000;
+
+/** The running members that are checked. "settled" leaves out those that have just restarted. */
+type Watched = "none" | "settled" | "all";
 
 /**
  * Checks that no running member is reported as failed:
  *
- * - During the faults, if all of them are harmless. Members that have restarted are not checked, because the report can
- *   be about their end before the restart.
+ * - During the faults, if all of them are harmless. The loss of all datagrams is harmless if members ping over TCP.
  * - After the faults, when all members agree.
  *
  * Leaving members are not checked, because they can end before all others have received their leave message.
  */
 export class FalsePositiveChecker {
   readonly #cluster: SimCluster<SerfLife>;
+  /** The time of the latest restart of each member. */
+  readonly #restartsMs = new Map<SimNode<SerfLife>, number>();
   #watched: Watched = "none";
   /** Number of reports that were not false positives. */
   confirmed = 0;
@@ -45,8 +52,14 @@ export class FalsePositiveChecker {
   }
 
   /** Starts the checks for the time of these faults. */
-  beginFaults(faults: readonly FaultName[]): void {
-    this.#watched = faults.every((fault) => HARMLESS.includes(fault)) ? "first lives" : "none";
+  beginFaults(faults: readonly FaultName[], tcpPings = true): void {
+    const hasTcp = tcpPings && !faults.some((fault) => HARMFUL_WITHOUT_UDP.includes(fault));
+    const isHarmless = (fault: FaultName) => fault === "tcp-only" ? hasTcp : HARMLESS.includes(fault);
+    this.#watched = faults.every(isHarmless) ? "settled" : "none";
+  }
+
+  onRestart(member: SimNode<SerfLife>): void {
+    this.#restartsMs.set(member, this.#cluster.world.clock.nowMs());
   }
 
   /** Starts the checks for the time after the faults, when all members agree. */
@@ -60,12 +73,16 @@ export class FalsePositiveChecker {
     for (const { name } of event.members) {
       const subject = this.#cluster.nodes.find((node) => node.name === name);
       const isStaying = subject?.running === true && subject.life.serf.state === "alive";
-      if (!isStaying || this.#watched === "first lives" && subject.lives > 1) {
+      if (!isStaying || this.#watched === "settled" && this.#hasJustRestarted(subject)) {
         this.confirmed++;
         continue;
       }
       const log = observer.logger.lines.slice(-8).join("\n");
       throw new AssertionError(`${observer.name} reports that ${name} has failed, although it runs\n${log}`);
     }
+  }
+
+  #hasJustRestarted(member: SimNode<SerfLife>): boolean {
+    return this.#cluster.world.clock.nowMs() - (this.#restartsMs.get(member) ?? -Infinity) < RESTART_MS;
   }
 }

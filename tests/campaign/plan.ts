@@ -33,6 +33,7 @@ export const FAULTS = [
   "twin",
   "move",
   "hostile-packets",
+  "tcp-only",
 ] as const;
 export type FaultName = typeof FAULTS[number];
 

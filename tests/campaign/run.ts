@@ -120,7 +120,7 @@ class Run {
 
   #runFaults(): void {
     const { plan, cluster, falsePositives } = this.#world;
-    falsePositives.beginFaults(plan.faults);
+    falsePositives.beginFaults(plan.faults, plan.memberlist.tcpPings);
     this.#faults.begin(plan.chaosMs);
     this.#workload.begin(plan.chaosMs / WORK_ACTIONS);
     this.#keepOneRunning();

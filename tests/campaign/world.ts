@@ -140,6 +140,7 @@ export class CampaignWorld {
   /** Starts a member. It rejoins through its snapshot, or joins random members. */
   start(member: Member): void {
     member.start();
+    this.falsePositives.onRestart(member);
     const needsJoin = !this.plan.snapshots || this.#random.below(3) === 0;
     if (needsJoin) this.join(member, 1 + this.#random.below(3), this.#random.below(4) === 0);
   }

@@ -34,6 +34,8 @@ interface ProbeListener {
   onTick?(): void;
   /** Called after each probe that the member `name` has answered itself. */
   onRoundTrip?(name: string, tookMs: number): void;
+  /** Called after each probe that was answered only over TCP. */
+  onAckedOverTcp?(node: NodeState): void;
 }
 
 /** Probes the other members, one after the other. */
@@ -115,6 +117,7 @@ export class Prober {
     }
     awareness.apply(outcome === ProbeOutcome.late ? 1 : -1);
     if (outcome !== ProbeOutcome.ackedOverTcp) return;
+    for (const listener of this.#listeners) listener.onAckedOverTcp?.(target);
     // Members send their acks to the address that this node advertises. If this address is wrong, no ack arrives over
     // UDP, as if UDP were blocked.
     this.#tcpOnlyLines.log(

@@ -83,6 +83,11 @@ export class Membership {
     this.#suspicions.onRefutationMissing = listener;
   }
 
+  /** @param listener called after each UDP ping to a suspect that has not answered yet. */
+  set onSuspectPinged(listener: (node: NodeState) => void) {
+    this.#suspicions.onPinged = listener;
+  }
+
   /** Ends every suspicion. */
   stop(): void {
     for (const node of this.#engine.table.nodes) this.#suspicions.end(node);

@@ -14,6 +14,9 @@
  *         --deadline---------------------> ended: the node is dead
  *         --refutation-------------------> ended
  * ```
+ * Each ping also goes over TCP (node_doubts.ts), in case UDP is blocked. The suspect then learns of the suspicion in one
+ * push/pull, and its refutation arrives with the next.
+ *
  * A dead node acknowledges no ping, so its deadline moves only if the timer fires late. A node that acknowledges pings
  * but never refutes is declared dead one minimum timeout after its first deadline.
  *
@@ -35,6 +38,8 @@ export class Suspicions {
   readonly #onTimedOut: (node: NodeState) => void;
   /** Called with a suspect that acknowledges pings, but does not refute the suspicion. */
   onRefutationMissing: ((node: NodeState) => void) | undefined = undefined;
+  /** Called after each UDP ping to a suspect that has not answered yet. */
+  onPinged: ((node: NodeState) => void) | undefined = undefined;
 
   /** @param onTimedOut called with a node that has not refuted in time. The callback must call {@linkcode end}. */
   constructor(engine: MemberlistEngine, sender: PacketSender, onTimedOut: (node: NodeState) => void) {
@@ -117,6 +122,7 @@ export class Suspicions {
     if (suspicion.isAnswered) return this.onRefutationMissing?.(node);
     suspicion.pingSeqNo ??= this.#engine.acks.register(suspicion);
     sendPing(this.#engine, this.#sender, node, suspicion.pingSeqNo);
+    this.onPinged?.(node);
   }
 
   #onDeadline(node: NodeState, { confirmations, isConfirmed }: Suspicion): void {

@@ -165,7 +165,7 @@ export class PushPull {
     try {
       const isBrief = cause === "periodic" && delegate.states.mayBeBrief === true;
       const isSure = !this.review.isOutdated;
-      request = this.#frames.encode(this.#localState({ join, isBrief, isSure }), "request");
+      request = this.#frames.encode(this.#localState({ join, isBrief, isSure, to: address }), "request");
     } catch (error) {
       if (!(error instanceof SizeLimitError)) throw error;
       done(error);

@@ -1,7 +1,8 @@
 /** Encodes the local node table and Serf's data for a push/pull. See protocol.md B. */
+import type { Address } from "../../base/address.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { MemberlistEngine } from "../engine.ts";
-import { isGone } from "../state/node_state.ts";
+import { isGone, type NodeState, NodeStatus } from "../state/node_state.ts";
 import { encodePushPullHeader, encodePushPullNode } from "../messages/push_pull_messages.ts";
 import { versionBytes } from "../messages/state_messages.ts";
 
@@ -14,6 +15,8 @@ export interface StateKind {
   readonly isBrief: boolean;
   /** False if this node does not know which of the other nodes are alive. Then these are missing. */
   readonly isSure: boolean;
+  /** The address of the receiver. If it is suspect, its node is not missing, so that it can refute that. */
+  readonly to?: Address;
 }
 
 /**
@@ -22,10 +25,11 @@ export interface StateKind {
  */
 export function encodeState(
   { table, local, delegate }: MemberlistEngine,
-  { join, isBrief, isSure }: StateKind,
+  { join, isBrief, isSure, to }: StateKind,
 ): Uint8Array {
   const userState = delegate.states.encode(isBrief);
-  const nodes = table.nodes.filter((node) => isSure || node === local || isGone(node));
+  const mustRefute = (node: NodeState) => node.status === NodeStatus.suspect && to?.equals(node.address);
+  const nodes = table.nodes.filter((node) => isSure || node === local || isGone(node) || mustRefute(node));
   encodePushPullHeader(writer.reset(), {
     join,
     isBrief,

@@ -53,7 +53,7 @@ export class CatchUp implements TableReview {
   #tickMs = Infinity;
   #resumedMs = -Infinity;
   /** The counters at the previous tick. */
-  #before = { packetsReceived: 0, probes: 0, probesFailed: 0, returns: 0 };
+  #before = { received: 0, probes: 0, probesFailed: 0, returns: 0 };
 
   constructor(engine: MemberlistEngine, membership: Membership, ask: Ask) {
     this.#engine = engine;
@@ -78,9 +78,12 @@ export class CatchUp implements TableReview {
 
   /** Called once per probe interval. */
   onTick(): void {
-    const { counters: { packetsReceived, probes, probesFailed, returns }, clock, table } = this.#engine;
+    const { counters, clock, table } = this.#engine;
+    const { probes, probesFailed, returns } = counters;
+    // Where UDP is blocked, only requests over TCP show that the network works again.
+    const received = counters.packetsReceived + counters.streamsServed;
     const before = this.#before;
-    this.#before = { packetsReceived, probes, probesFailed, returns };
+    this.#before = { received, probes, probesFailed, returns };
     const failed = probesFailed - before.probesFailed;
     const succeeded = probes - before.probes - failed;
     this.#lead = Math.min(LEAD_MAX, Math.max(0, this.#lead + failed - succeeded));
@@ -93,7 +96,7 @@ export class CatchUp implements TableReview {
       this.#repliesLeft = REPLIES;
       this.#asked.clear();
     }
-    if (this.#exchangesLeft === 0 || packetsReceived === before.packetsReceived) return;
+    if (this.#exchangesLeft === 0 || received === before.received) return;
     this.#exchangesLeft--;
     const name = this.#ask(this.#asked);
     if (name !== undefined) this.#asked.add(name);

@@ -9,8 +9,8 @@ export interface Remedy {
 }
 
 /**
- * The remedy for each reason, the most urgent one first. Timers of this member pace the first five reasons. Any host
- * can cause the last four with forged messages, so these get what the others leave of the budget.
+ * The remedy for each reason, the most urgent one first. Timers of this member pace the first six reasons. Any host
+ * can cause the last five with forged messages, so these get what the others leave of the budget.
  */
 // deno-fmt-ignore
 const TABLE = {
@@ -24,8 +24,12 @@ const TABLE = {
   reconnect:   { ping: { effort: "stream" },   pushPull: "join" },
   /** A member stays in the status leaving. This member has missed its refutation, or its end. */
   leaving:     { ping: { effort: "stream" },   pushPull: "plain" },
+  /** A member answers probes only over TCP, so gossip has not brought it the latest incarnation of this member. */
+  unannounced: {                               pushPull: "plain" },
   /** A suspect answers pings, but its refutation does not arrive. */
   unrefuted:   {                               pushPull: "plain" },
+  /** A suspect has not answered over UDP. If only TCP passes, a push/pull is its only way to learn of the suspicion. */
+  unanswered:  { ping: { effort: "stream" },   pushPull: "plain" },
   /** Another member suspects a node that has left. It has missed the leave, or this member has missed a return. */
   missedLeave: { ping: { effort: "brief" } },
   /** A node lists this member, which has not heard of it. A ping with a name would make this member a stranger there. */

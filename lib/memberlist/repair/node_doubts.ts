@@ -21,6 +21,7 @@ export class NodeDoubts {
     this.#repairs = repairs;
     this.#pushPull = pushPull;
     parts.membership.onRefutationMissing = (node) => this.#onRefutationMissing(node);
+    parts.membership.onSuspectPinged = (node) => this.#onSuspectPinged(node);
     parts.membership.onLeaveMissed = (node) => this.#onLeaveMissed(node);
   }
 
@@ -59,6 +60,19 @@ export class NodeDoubts {
   #onRefutationMissing(about: NodeState): void {
     const persists = () => this.#statusOf(about.name) !== NodeStatus.alive;
     this.#repairs.report({ reason: "unrefuted", about, persists });
+  }
+
+  /** A probe that is answered over TCP begins no suspicion. So an answer over TCP must be able to end one, too. */
+  #onSuspectPinged(about: NodeState): void {
+    const { options, table } = this.#parts.engine;
+    const suspicion = about.suspicion!;
+    if (!options.tcpPings) return;
+    this.#repairs.report({
+      reason: "unanswered",
+      about,
+      persists: () => table.get(about.name)?.suspicion === suspicion,
+      onPinged: (error) => suspicion.isAnswered ||= error === undefined,
+    });
   }
 
   /** Without the repeated leave, the other member would report a failure. A node that answers has returned instead. */

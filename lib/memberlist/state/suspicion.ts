@@ -38,7 +38,7 @@ export class Suspicion implements AckSink {
   #pingedMs = -Infinity;
   /** The sequence number of all pings of this suspicion. Undefined while no ack is expected. */
   pingSeqNo: number | undefined = undefined;
-  /** True if the suspect has acknowledged a ping of this suspicion. */
+  /** True if the suspect has acknowledged a ping of this suspicion, over UDP or TCP. */
   isAnswered = false;
 
   /**

@@ -1,5 +1,6 @@
 /** Faults of machines and processes. */
 import type { SeededRandom } from "../../../lib/base/seeded_random.ts";
+import { ANY_HOST, CutKind } from "../../../lib/sim/faults.ts";
 import type { SimProcess } from "../../../lib/sim/sim_process.ts";
 import type { MakeFault } from "./fault.ts";
 import { drawMs } from "../../../lab/stories/draw.ts";
@@ -118,6 +119,26 @@ const makeRestart: MakeFault = (world, random) => ({
   },
 });
 
+/** A firewall drops the datagrams of all members for some time, and one member restarts meanwhile. */
+const makeTcpOnly: MakeFault = (world, random) => ({
+  meanGapMs: 30_000,
+  inject() {
+    const { nodes, running, world: { faults } } = world.cluster;
+    const member = world.pick(random, running);
+    const end = random.below(2) === 0 ? (stopped: Member) => world.shutdown(stopped) : undefined;
+    const downMs = drawMs(random, 100, RESTART_MAX_MS);
+    const beforeMs = drawMs(random, 100, 5_000);
+    const lastsMs = drawMs(random, 20_000, 90_000);
+    if (member === undefined) return false;
+    for (const { host } of nodes) {
+      faults.cut(host, ANY_HOST, CutKind.datagrams);
+      world.later(lastsMs, () => faults.repair(host, ANY_HOST, CutKind.datagrams));
+    }
+    world.later(beforeMs, () => crash(world, member, downMs, end));
+    return true;
+  },
+});
+
 const makeContainer: MakeFault = (world, random) => ({
   meanGapMs: 10_000,
   inject() {
@@ -188,6 +209,7 @@ export const PROCESS_FAULTS = {
   busy: makeBusy,
   crash: makeCrash,
   restart: makeRestart,
+  "tcp-only": makeTcpOnly,
   container: makeContainer,
   outage: makeOutage,
   power: makePower,

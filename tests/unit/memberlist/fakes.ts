@@ -258,7 +258,7 @@ export class World {
   readonly transport = new FakeTransport();
   readonly delegate = new RecordingDelegate();
   readonly metrics = new RecordingMetrics();
-  /** Nodes that never answer. */
+  /** Nodes that answer only the TCP ping of a probe. So this member adds no suspicion to those that a test sends. */
   readonly silent = new Set<string>();
   readonly memberlist: Memberlist;
 
@@ -340,7 +340,10 @@ export class World {
   answerStream({ request, sink }: OpenedExchange): boolean {
     if (request[0] !== MessageType.ping) return false;
     const [message] = messagesOf(request);
-    this.clock.arm(new Timer(() => sink.onReply(ack(message!.ping!.seqNo))), 1);
+    const { node, seqNo } = message!.ping!;
+    const isProbe = seqNo !== 0;
+    const reply = this.silent.has(node) && !isProbe ? null : ack(seqNo);
+    this.clock.arm(new Timer(() => sink.onReply(reply)), 1);
     return true;
   }
 

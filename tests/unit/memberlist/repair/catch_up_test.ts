@@ -33,6 +33,16 @@ Deno.test("catch-up: a member that nobody has answered tells others only about i
   deepEqual(namesIn(world.transport.exchanges[0]!.request), ["me"]);
 });
 
+Deno.test("catch-up: a request over TCP shows that the cut has ended, as a packet does", () => {
+  const world = new World({ options: { pushPullIntervalMs: 0, suspicionMult: 100, tcpPings: false } });
+  for (let host = 1; host <= 5; host++) world.addNode(`n${host}`, host + 10);
+  world.runFor(30_000);
+  world.transport.exchanges.length = 0;
+  world.exchange(FROM, pushPull([{ name: "n1", addr: Uint8Array.of(127, 0, 0, 11), incarnation: 2 }]));
+  world.runFor(1_000);
+  equal(world.transport.exchanges.length, 1);
+});
+
 Deno.test("catch-up: after a reply, this member suspects the nodes that the other one does not know; two replies end it", () => {
   const world = createWorld();
   const known = ["me", "n1", "n2", "n3", "n4"].map((name, i) => ({
