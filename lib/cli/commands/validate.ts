@@ -33,7 +33,8 @@ export default defineCommand<Platform>(
     const paths = [...ofCluster, ...named];
     if (paths.length === 0) throw new UsageFailure("Name the files or directories, such as /etc/serf");
     const { checkFiles, findingText } = await import("../../daemon/validate/config_faults.ts");
-    const { files, findings } = await checkFiles(paths, platform, flags.get("rollback") === true);
+    const migration = flags.get("rollback") === true ? "rollback" : "upgrade";
+    const { files, findings } = await checkFiles(paths, platform, migration);
     for (const finding of findings) platform.ui.out(`${findingText(finding)}\n`);
     const faults = findings.filter(({ isWarning }) => isWarning !== true).length;
     platform.ui.err(`${files.length} ${files.length === 1 ? "file" : "files"} read\n`);

@@ -14,6 +14,7 @@ import { readTagsFile } from "../../agent/tags_file.ts";
 import { adviceOn } from "./advice.ts";
 import { findCheckWarnings } from "./check_warnings.ts";
 import { findCommandFaults } from "./command_faults.ts";
+import { findDifferences } from "./differences.ts";
 import { type FileFinding, readSettingsOf, type Setting } from "./file_faults.ts";
 import { findJoinFaults } from "./join_faults.ts";
 import { findNoEffect } from "./no_effect.ts";
@@ -27,19 +28,22 @@ import { checkStart } from "./start_check.ts";
 /**
  * Finds all errors and warnings in configuration files.
  * @param paths files, and directories with such files.
- * @param isRollback true to also warn of what HashiCorp's agent cannot use.
+ * @param migration adds warnings. `upgrade`: of what this agent does otherwise than HashiCorp's. `rollback`: of what
+ *   HashiCorp's agent cannot use.
  * @returns the findings, sorted by file and line, and the files that were read.
  */
 export async function checkFiles(
   paths: readonly string[],
   host: Platform,
-  isRollback = false,
+  migration?: "upgrade" | "rollback",
 ): Promise<{ readonly findings: FileFinding[]; readonly files: readonly string[] }> {
   const platform = withMemory(host);
   const found = paths.flatMap((path) => readConfigFiles(path, platform.files));
   const { findings, settings, files } = readAll(found);
   findings.push(...findServiceFaults(files, settings, platform.files));
+  const isRollback = migration === "rollback";
   for (const setting of settings) findings.push(...warningsAbout(setting, settings, platform, isRollback));
+  if (migration === "upgrade") findings.push(...findDifferences(settings, paths));
   findings.push(
     ...await findInvalidSettings(settings, platform),
     ...await findJoinFaults(settings, platform),

@@ -41,6 +41,12 @@ export function findRollbackFault(setting: Setting, settings: readonly Setting[]
   return `HashiCorp's agent${versions} does not start with this. ${cure}`;
 }
 
+/** True if no version of HashiCorp's agent has this option, or this form of its value. */
+export function isOwnSetting({ field, value }: Setting): boolean {
+  const { since }: AgentOption = AGENT_OPTIONS[field];
+  return since === false || hasOwnForm(field, value);
+}
+
 /** Says how HashiCorp's agent gets the protection of a setting. Undefined if it has it, or if there is none. */
 function protectionCure({ field, value }: Setting, settings: readonly Setting[]): string | undefined {
   const protection = PROTECTION[field];

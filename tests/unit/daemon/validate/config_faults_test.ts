@@ -7,7 +7,7 @@ import { FakePlatform } from "../../agent/fake_platform.ts";
 const KEY = btoa("0123456789abcdef");
 
 const findFaults = async (paths: string[], platform: FakePlatform, isRollback = false) =>
-  (await checkFiles(paths, platform, isRollback)).findings;
+  (await checkFiles(paths, platform, isRollback ? "rollback" : undefined)).findings;
 
 /** The findings in one file `/c.json`, or in the given files, as `F LINE KEY: TEXT`; with `W` for a warning. */
 async function findings(
