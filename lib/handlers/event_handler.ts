@@ -10,6 +10,8 @@ export interface EventHandler {
   readonly script: string;
   /** The script runs once for each filter that matches an event. */
   readonly filters: readonly EventFilter[];
+  /** True if it is written as text, which is HashiCorp's form, and not as an object. */
+  readonly isText?: boolean;
   /** The script runs only while the local node has all these tags. */
   readonly tags: ReadonlyMap<string, string>;
   /** The time limit of the script, in milliseconds; 0 for no limit. */

@@ -172,7 +172,7 @@ function parseString(spec: string): EventHandler {
   const filterText = spec.slice(0, Math.max(0, split));
   const script = spec.slice(split + 1);
   const filters = parseEventFilters(filterText);
-  if (filters !== undefined) return { ...DEFAULTS, script, filters };
+  if (filters !== undefined) return { ...DEFAULTS, script, filters, isText: true };
   const bad = filterText.split(",").find((entry) => parseEventFilter(entry) === undefined);
   throw new UnknownEventError(`Invalid event script: Event '${bad}' invoking '${script}'`);
 }

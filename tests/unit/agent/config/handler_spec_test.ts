@@ -40,8 +40,9 @@ Deno.test("parseEventHandler() reports the first unknown filter", () => {
 });
 
 Deno.test("parseEventHandler() reads every key of an object, and has defaults for all but the command", () => {
-  deepEqual(parseEventHandler({ command: "x=y" }), parseEventHandler("*=x=y"));
-  deepEqual(parseEventHandler({ Command: "x", TAGS: null, events: ["user"] }), parseEventHandler("user=x"));
+  const asText = (spec) => ({ ...parseEventHandler(spec), isText: true });
+  deepEqual(asText({ command: "x=y" }), parseEventHandler("*=x=y"));
+  deepEqual(asText({ Command: "x", TAGS: null, events: ["user"] }), parseEventHandler("user=x"));
   deepEqual(
     parseEventHandler({
       command: "x",
