@@ -40,7 +40,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   library: [...ENGINE, ...AGENT, "rpc"],
   testing: [...CORE, ...AGENT, "library"],
   daemon: ["base", "wire", "serf", "dns", "access", ...AGENT, "rpc", "http"],
-  cli: [...ENGINE, "access", ...AGENT, "rpc", "http", "daemon"],
+  app: ["base", "access"],
+  cli: [...ENGINE, "access", ...AGENT, "rpc", "http", "daemon", "app"],
 };
 
 /** The folders of the project. Each may import those before it, but none after it. */
@@ -93,6 +94,7 @@ const BANNED_EVERYWHERE: readonly (readonly [RegExp, string])[] = [
 const PACKAGES: Readonly<Record<string, RegExp>> = {
   "@noble/ciphers": /^lib\/wire\/aes192\.ts$/,
   "dns-packet": /^lib\/daemon\//,
+  "dotenv": /^lib\/app\/env_file\.ts$/,
   "re2js": /^lib\/support\/regex\//,
 };
 const { imports: VERSIONS } = JSON.parse(await Deno.readTextFile(`${ROOT}/deno.json`)) as {
