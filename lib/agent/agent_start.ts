@@ -23,7 +23,7 @@ import { type LaunchedSerf, launchSerf, type SerfLaunch } from "./serf_launch.ts
 import { readTagsFile } from "./tags_file.ts";
 import { ExtraFile } from "../support/extra_file.ts";
 import type { RecordStorage } from "../deploy/records/records.ts";
-import type { FileSupport } from "../deploy/files/opening.ts";
+import type { FileSupport } from "../deploy/files/open_store.ts";
 import { SharedPort } from "../files/shared_port.ts";
 
 /** Receives notifications from Serf. */
