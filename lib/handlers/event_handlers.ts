@@ -10,7 +10,7 @@ import { type DroppedRun, DroppedRuns } from "./dropped_runs.ts";
 import { SavedEvents, type SavedNotes } from "./saved_events.ts";
 import { hashScript, type SavedEvent } from "./saved_records.ts";
 import { commandOf, nameScripts } from "./script_names.ts";
-import { ScriptQueue, type ScriptRun } from "./script_queue.ts";
+import { isSerial, nextSerialQueue, ScriptQueue, type ScriptRun } from "./script_queue.ts";
 import { type EventHandler, handlersFor, hasTags } from "./event_handler.ts";
 import { runHandler, type RunHost, testCondition } from "./handler_run.ts";
 import type { ScriptPlatform, ScriptWatcher } from "./script_runner.ts";
@@ -57,8 +57,9 @@ const OPEN_GATE: RunGate = {
 const NO_EVENT_LOG: HandledLog = { journal: undefined, senderOf: () => "" };
 
 /**
- * Runs the scripts in the background. Different scripts can run at the same time. One script handles one event after
- * another, oldest first. With the option `parallel`, it can handle several events at the same time.
+ * Runs the scripts in the background. One script handles one event after another, oldest first. With the option
+ * `parallel`, it can handle several events at the same time. Different scripts can run at the same time, except for
+ * their serial runs: see {@linkcode isSerial}.
  */
 export class EventHandlers {
   readonly dropped: DroppedRuns;
@@ -84,6 +85,8 @@ export class EventHandlers {
   readonly #histories = new Map<string, ScriptHistory>();
   // The runs that have not ended. At most `parallel` runs for each script.
   readonly #runs = new Set<Promise<void>>();
+  #nextSequence = 0;
+  #isSerialRunning = false;
   #isClosed = false;
   #isStopped = false;
 
@@ -210,11 +213,13 @@ export class EventHandlers {
       const { once, tags, script } = run.handler;
       const share = once ? localShare(event, tags, this.#cluster) : event;
       if (share === undefined) continue;
-      if (share.type === "query") share.claim();
-      const saved = share.type === "user"
-        ? this.#saved?.add(share, this.#senderOf(share), script, this.#nameOf(script))
-        : undefined;
-      this.#enqueue({ ...run, event: share, saved });
+      if (share.type === "user") {
+        const saved = this.#saved?.add(share, this.#senderOf(share), script, this.#nameOf(script));
+        this.#enqueue({ ...run, event: share, saved });
+      } else if (share.type === "query") {
+        share.claim();
+        this.#enqueue({ ...run, event: share });
+      } else this.#enqueue({ ...run, event: share, sequence: this.#nextSequence++ });
     }
   }
 
@@ -340,8 +345,10 @@ export class EventHandlers {
     this.#startWaiting(queue);
     const queues = [...this.#queues.values()];
     while (queues.reduce((sum, { bytes }) => sum + bytes, 0) > WAITING_BYTES_MAX) {
-      this.#drop(queues.reduce((a, b) => b.bytes > a.bytes ? b : a).take(), "full");
+      const longest = queues.reduce((a, b) => b.bytes > a.bytes ? b : a);
+      this.#drop(longest.take(), "full");
       this.dropped.tellSoon();
+      this.#startWaiting(longest);
     }
   }
 
@@ -366,6 +373,7 @@ export class EventHandlers {
   /** Starts the script for waiting events, oldest first, until `parallel` processes of the script are running. */
   #startWaiting(queue: ScriptQueue): void {
     while (!this.#isClosed && queue.canStart) {
+      if (isSerial(queue.waiting[0]!)) return this.#startNextSerial();
       const admission = queue.waiting[0]!.watcher?.admit() ?? "start";
       if (admission === "wait") return;
       const run = queue.take();
@@ -386,6 +394,14 @@ export class EventHandlers {
     }
   }
 
+  #startNextSerial(): void {
+    if (this.#isClosed || this.#isSerialRunning) return;
+    const queue = nextSerialQueue(this.#queues.values());
+    if (queue === undefined) return;
+    this.#launch(queue.take(), queue);
+    this.#startWaiting(queue);
+  }
+
   #launch(run: ScriptRun, queue: ScriptQueue): void {
     const ended = this.#run(run, queue).finally(() => this.#runs.delete(ended));
     this.#runs.add(ended);
@@ -397,13 +413,16 @@ export class EventHandlers {
     this.#histories.set(script, history);
     const start = history.onStart(isDeployment);
     queue.running++;
+    if (isSerial(run)) this.#isSerialRunning = true;
     const { failure, lastLine, answered, end } = await runHandler(this.#host, run);
     void answered.then(() => releaseQuery(event));
     queue.running--;
+    if (isSerial(run)) this.#isSerialRunning = false;
     this.#metrics.sample(`agent.invoke.${script}`, history.onEnd(start, failure, lastLine));
     if (failure !== "") this.onFailure(queue.name, failure);
     watcher?.onEnd(end);
     this.#startWaiting(queue);
+    this.#startNextSerial();
     if (queue.isIdle) this.#queues.delete(script);
   }
 

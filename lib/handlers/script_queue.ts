@@ -42,6 +42,8 @@ export interface ScriptRun {
   /** Not readonly, because a reload can replace the handler. */
   handler: EventHandler;
   readonly event: SerfEvent;
+  /** Counts the runs for member events, of all scripts: by delivery, and then by configuration. Missing for other runs. */
+  readonly sequence?: number;
   /** Only user events are saved, and only with a snapshot. */
   readonly saved?: SavedEvent | undefined;
   readonly watcher?: RunWatcher | undefined;
@@ -111,6 +113,20 @@ export class ScriptQueue {
       this.#bytes += bytesOf(run.event);
     }
   }
+}
+
+/**
+ * True for the run of a text handler for a member event. Only one such run is active at a time, as in HashiCorp's agent,
+ * because set-ups rely on that: their scripts for joins and for leaves edit the same file without a lock.
+ */
+export function isSerial({ handler, sequence }: ScriptRun): boolean {
+  return handler.isText === true && sequence !== undefined;
+}
+
+/** Finds the queue with the oldest serial run that can start. So a script that is busy with other events delays no other. */
+export function nextSerialQueue(queues: Iterable<ScriptQueue>): ScriptQueue | undefined {
+  const ready = [...queues].filter((queue) => queue.canStart && isSerial(queue.waiting[0]!));
+  return ready.sort((a, b) => a.waiting[0]!.sequence! - b.waiting[0]!.sequence!)[0];
 }
 
 function bytesOf(event: SerfEvent): number {

@@ -1,48 +1,10 @@
 /** Most log lines and error messages are those of HashiCorp's agent 0.9.4. */
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
-import { type HandlerSpec, parseEventHandler } from "../../../lib/agent/config/handler_spec.ts";
-import { EventHandlers } from "../../../lib/handlers/event_handlers.ts";
+import { parseEventHandler } from "../../../lib/agent/config/handler_spec.ts";
 import { StateError } from "../../../lib/base/errors.ts";
-import { LogLevel } from "../../../lib/base/ports.ts";
-import { FakePlatform, type FakeScript, pass, settle } from "../agent/fake_platform.ts";
-import { FakeCluster } from "./fake_cluster.ts";
+import { pass, settle } from "../agent/fake_platform.ts";
+import { Fixture } from "./fixture.ts";
 import { member, memberEvent, queryEvent, userEvent } from "./handler_events.ts";
-
-const LEVELS = ["TRACE", "DEBUG", "INFO", "WARN", "ERR"];
-
-class Fixture {
-  readonly platform = new FakePlatform();
-  readonly lines: string[] = [];
-  readonly cluster = new FakeCluster("me");
-  readonly handlers: EventHandlers;
-
-  constructor(...specs: HandlerSpec[]) {
-    const log = (level: LogLevel, text: string, more = "") =>
-      void this.lines.push(`[${LEVELS[level]}] ${text}${more}`);
-    this.handlers = new EventHandlers(
-      specs.map(parseEventHandler),
-      this.cluster,
-      this.platform,
-      { enabled: () => true, log },
-    );
-  }
-
-  /** The texts of the scripts that run now. */
-  get running(): string[] {
-    return this.platform.scripts.map(({ text }) => text);
-  }
-
-  /** The running script. Fails if there is not exactly one. */
-  get script(): FakeScript {
-    equal(this.platform.scripts.length, 1);
-    return this.platform.scripts[0]!;
-  }
-
-  async end(script: FakeScript, failure?: string, inputFailure?: string): Promise<void> {
-    script.end(failure, inputFailure);
-    await settle();
-  }
-}
 
 const JOIN = memberEvent("member-join", member("a"));
 const LEAVE = memberEvent("member-leave", member("a"));
@@ -79,7 +41,7 @@ Deno.test("EventHandlers runs a script once for each filter that matches, one ru
 });
 
 Deno.test("EventHandlers keeps the order of events for each script, and runs different scripts concurrently", async () => {
-  const fixture = new Fixture("slow", "member-join=quick", "member-leave=quick");
+  const fixture = new Fixture({ command: "slow" }, "member-join=quick", "member-leave=quick");
   fixture.handlers.onEvent(JOIN);
   fixture.handlers.onEvent(LEAVE);
   deepEqual(fixture.running, ["slow", "quick"]);
@@ -243,7 +205,7 @@ Deno.test("EventHandlers logs why a response could not be sent", async () => {
 });
 
 Deno.test("EventHandlers.replace() uses the new list at once; current runs continue, and removed scripts receive no more events", async () => {
-  const fixture = new Fixture("old", "both");
+  const fixture = new Fixture({ command: "old" }, "both");
   fixture.handlers.onEvent(JOIN);
   fixture.handlers.onEvent(JOIN);
   fixture.handlers.replace(["both", "user=new"].map(parseEventHandler));
@@ -344,8 +306,8 @@ Deno.test("EventHandlers.reports() shows no arguments, and a different name for 
     "'SECRET' x",
     "a$(SECRET)",
   ];
-  const fixture = new Fixture(...scripts.map((script) => `member-join=${script}`));
-  fixture.handlers.onEvent(JOIN);
+  const fixture = new Fixture(...scripts.map((script) => `user=${script}`));
+  fixture.handlers.onEvent(userEvent("e"));
   await settle();
   deepEqual(fixture.handlers.reports().map(({ command }) => command), [
     "/opt/deploy.sh",
