@@ -350,10 +350,11 @@ Deno.test("Agent runs its event handlers for its own join, lists them in stats()
   });
   deepEqual(agent.stats()["event_handlers"], { "member-join:": "x", "*:": "y" });
   await pass(platform, 1_500);
-  deepEqual(platform.scripts.map(({ text, input }) => [text, input]), [
-    ["x", "a\t10.1.0.1\tweb\trole=web\n"],
-    ["y", "a\t10.1.0.1\tweb\trole=web\n"],
-  ]);
+  const running = () => platform.scripts.map(({ text, input }) => [text, input]);
+  deepEqual(running(), [["x", "a\t10.1.0.1\tweb\trole=web\n"]]);
+  platform.scripts[0]!.end();
+  await pass(platform, 1);
+  deepEqual(running(), [["y", "a\t10.1.0.1\tweb\trole=web\n"]]);
   agent.shutdown();
   platform.scripts[0]!.end("exit status 1");
   await pass(platform, 2_000);

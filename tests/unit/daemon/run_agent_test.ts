@@ -469,10 +469,16 @@ Deno.test("runAgent(): a reload applies the new event handlers, or changes nothi
     flags,
   );
   await pass(good.platform, 1_500);
-  deepEqual(good.platform.scripts.map(({ text, env }) => [text, env["SERF_EVENT"]]), [
+  const runs = [];
+  for (let script; (script = good.platform.scripts[0]); await pass(good.platform, 1)) {
+    runs.push([script.text, script.env["SERF_EVENT"]]);
+    script.end();
+  }
+  deepEqual(runs, [
     ["old", "member-join"],
     ["flag", "member-join"],
     ["new", "member-update"],
+    ["flag", "member-update"],
   ]);
   const bad = await reload(
     '{"event_handlers":["old"]}',
