@@ -1,6 +1,7 @@
 /** Starts Serf for a member in the user's program. */
 import { createKeyring } from "../agent/gossip_keys.ts";
 import {
+  bridgeFault,
   chooseAdvertised,
   DEFAULT_PORT,
   resolveAdvertised,
@@ -93,6 +94,7 @@ async function advertised(
   // A program that uses the library should not need the permission to read the routing table.
   const defaultRoute = () =>
     Promise.resolve({ interfaceName: firstPrivate(interfaces()), fault: "not read" });
+  const optionFor = (host: string) => `advertise: "${host}"`;
   let isGuess = false;
   const address = await chooseAdvertised(
     { bind, advertise },
@@ -101,9 +103,12 @@ async function advertised(
     () => {
       isGuess = true;
     },
-    (host) => `advertise: "${host}"`,
+    optionFor,
   );
-  if (isGuess) {
+  const fault = await bridgeFault({ bind, advertise }, address, { interfaces, defaultRoute }, optionFor);
+  if (fault !== undefined) {
+    logger.log(LogLevel.warn, `library: The advertised address ${fault}`);
+  } else if (isGuess) {
     const advice = `If other members cannot reach ${address.host}, set "advertise"`;
     logger.log(LogLevel.warn, `library: This host has several private addresses. ${advice}`);
   }

@@ -263,9 +263,13 @@ testInit("a host with several addresses says which one it has chosen", async (on
   match(chosen, /This host is 172\.17\.0\.1\.\nStart the agent/);
   deepEqual(decodeSecret(chosen).addresses, ["172.17.0.1:8000"]);
 
-  await one.asRoot(
-    "ip link delete docker0; ip address flush dev eth0; ip address add 203.0.113.5/24 dev eth0",
+  await one.asRoot("ip address flush dev eth0; ip address add 203.0.113.5/24 dev eth0");
+  await one.refuses("serf init -dir=public", /^This host needs -advertise, .* docker0, .*=203\.0\.113\.5/);
+  await one.refuses(
+    `echo ${secretIn(chosen)} | serf init -dir=public -join=- -advertise=203.0.113.5 -port=8000`,
+    /^The secret has only addresses of this host/,
   );
+  await one.asRoot("ip link delete docker0");
   await one.refuses("serf init -dir=public", /use -advertise=203\.0\.113\.5/);
 });
 

@@ -149,13 +149,14 @@ export async function bridgeFault(
   { bind, advertise }: Pick<AgentConfig, "bind" | "advertise">,
   address: Address,
   platform: Pick<Platform, "interfaces" | "defaultRoute">,
+  optionFor: (host: string) => string = advertiseFlag,
 ): Promise<string | undefined> {
   if (advertise !== undefined || !isWildcard(bind.host)) return undefined;
   const interfaces = platform.interfaces();
   const bridge = bridgeWith(address.ip, interfaces);
   if (bridge === undefined) return undefined;
   const { interfaceName } = await platform.defaultRoute();
-  const advice = adviceOnAddress(interfaces, interfaceName, advertiseFlag);
+  const advice = adviceOnAddress(interfaces, interfaceName, optionFor);
   return `${address.host} is on ${bridge}, a bridge for containers, which other hosts usually cannot reach. ${advice}`;
 }
 

@@ -1,6 +1,7 @@
 /** An agent on a rented server with Docker. */
 import { deepEqual, equal, match } from "../../../support/assert.ts";
 import { ended, Host } from "../../services/host.ts";
+import { World } from "../../library/world.ts";
 
 const PUBLIC = { interfaceName: "eth0", host: "203.0.113.5", prefixLength: 24 };
 const BRIDGE = { interfaceName: "docker0", host: "172.17.0.1", prefixLength: 16 };
@@ -36,4 +37,11 @@ Deno.test("the doctor notes an agent that advertises a bridge for containers, as
   await ended(host, container.agent.join([BRIDGE.host], false));
   deepEqual(await remarksOf(host), []);
   deepEqual(await remarksOf(await start({ bind: PUBLIC.host })), []);
+});
+
+Deno.test("a member of the library warns of such a bridge too", async () => {
+  const world = new World("Member");
+  world.platform.interfaces = () => [PUBLIC, BRIDGE];
+  await world.start("a", { bind: "0.0.0.0" });
+  match(world.lines.join(), /172\.17\.0\.1 is on docker0, .* advertise: "203\.0\.113\.5"/);
 });
