@@ -2,11 +2,29 @@
 serf=/usr/bin/serf
 invoke=systemctl
 
+# Programs such as npm need a home to write to. systemd gives handlers the one in passwd, so root keeps its own.
+home=/var/lib/serf
+
 add_accounts() {
   getent passwd _serf >/dev/null ||
-    useradd --system --user-group --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin _serf
+    useradd --system --user-group --no-create-home --home-dir "$home" --shell /usr/sbin/nologin _serf
   # Its members may deploy after `serf init -access=group`.
   getent group serf >/dev/null || groupadd --system serf
+  [ -e "$home" ] || [ -L "$home" ] || install -d -m 755 -o _serf -g "$(id -g _serf)" "$home"
+  if lacks_home; then set_home; fi
+}
+
+# Earlier versions made the user without a home. One that the administrator has provided stays.
+lacks_home() {
+  present_home=$(getent passwd _serf | cut -d : -f 6)
+  [ "$present_home" = /nonexistent ] || [ ! -d "$present_home" ]
+}
+
+# usermod refuses while the user has a process, such as the agent. vipw takes the same locks.
+set_home() {
+  editor="sed -i '/^_serf:/s|:[^:]*\(:[^:]*\)\$|:$home\1|'"
+  usermod --home "$home" _serf 2>/dev/null || VISUAL=$editor vipw --quiet </dev/null || true
+  if lacks_home; then echo "serf: The user _serf has no home. Stop its agents, and run: usermod --home $home _serf" >&2; fi
 }
 
 # The units whose agents run or are starting. serf@NAME.service is that of the cluster NAME.
@@ -14,8 +32,13 @@ running_units() {
   systemctl list-units --plain --no-legend --state=active,activating,reloading "$@" | cut -d ' ' -f 1
 }
 
+# UNIT NAME
+property_of() {
+  systemctl show --property="$2" --value "$1"
+}
+
 agent_of() {
-  systemctl show --property=MainPID --value "$1"
+  property_of "$1" MainPID
 }
 
 # An agent does not end before its event handlers. If one of them runs the package manager, and that waited for the agent, systemd would
@@ -57,11 +80,24 @@ start_agent() {
   journalctl --unit=serf --identifier=serf --boot --priority=err --output=cat 2>/dev/null | awk '!seen[$0]++' >&2
 }
 
+# UNIT. Prints the start of a command line that runs with the unit's user and groups. Root can read files that they cannot.
+as_user_of() {
+  user=$(property_of "$1" User)
+  if [ "$(id -u "${user:-root}" 2>/dev/null || echo 0)" = 0 ] || ! command -v runuser >/dev/null; then return; fi
+  group=$(property_of "$1" Group)
+  printf 'runuser -u %s -g %s' "$(id -un "$user")" "$(getent group "${group:-$(id -g "$user")}" | cut -d : -f 1)"
+  for group in $(id -G "$user") $(property_of "$1" SupplementaryGroups); do
+    getent group "$group" | sed 's/^\([^:]*\).*/ -G \1/' | tr -d '\n'
+  done
+  printf ' --'
+}
+
 # UNIT. The agent does not leave the cluster at a restart (RestartKillSignal).
 restart_agent() {
-  validate="$serf validate -config-dir=/etc/${1%.service}/"
-  if ! faults=$($validate); then
-    echo "${1%.service}: The agent was not restarted, because it could not start with its configuration:" >&2
+  validate="$(as_user_of "$1") $serf validate -config-dir=/etc/${1%.service}/"
+  if ! faults=$(cd / && $validate); then
+    user=$(property_of "$1" User)
+    echo "${1%.service}: The agent was not restarted, because it could not start as ${user:-root} with its configuration:" >&2
     echo "$faults" >&2
   elif find_handler && [ "$(agent_of "$1")" != 0 ]; then
     # The handler can still change the configuration.

@@ -11,6 +11,8 @@
 set -eu
 version='@VERSION@'
 url=${SERF_RELEASE_URL:-'@URL@'}
+# The address of a mirror can have a password.
+shown_url=$(echo "$url" | sed 's|//[^/]*@|//|')
 PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin:/opt/bin
 
 #AGENTS#
@@ -37,9 +39,10 @@ are_equal() {
   [ -e "$1" ] && [ -e "$2" ] && [ "$(cat "$1")" = "$(cat "$2")" ]
 }
 
-# A B: succeeds if the version A is lower than B. A tilde sorts after a hyphen, so 2.0.0-rc1 is lower than 2.0.0.
+# A B: succeeds if the version A is lower than B. It sorts 2.0.0-rc2 as 2.0.0.rc.2, and 2.0.0 as 2.0.0.~, which is higher.
 is_lower() {
-  [ "$1" != "$2" ] && [ "$(printf '%s~\n' "$1" "$2" | LC_ALL=C sort -t . -k 1,1n -k 2,2n -k 3,3n | head -n 1)" = "$1~" ]
+  [ "$1" != "$2" ] && printf '%s\n' "$1" "$2" | sed -e '/-/!s/$/.~/' -e 's/-\([a-z]*\)\.\{0,1\}/.\1./' |
+    LC_ALL=C sort -c -t . -k 1,1n -k 2,2n -k 3,3n -k 4,4 -k 5,5n 2>/dev/null
 }
 
 # Sets $system and $processor to the words in the names of archives, and $rpm_processor.
@@ -66,6 +69,8 @@ find_present() {
   present_version=
   [ -n "$present" ] || return 0
   present=$(realpath "$present" 2>/dev/null || echo "$present")
+  # Version managers link the names of all their programs to themselves.
+  case ${present##*/} in serf*) ;; *) fail "$(command -v serf) is a link to $present, which is not Serf. Remove the link" ;; esac
   present_version=$("$present" version 2>/dev/null | sed -n '1s/^[^0-9]*//p')
 }
 
@@ -92,12 +97,26 @@ choose_format() {
   fi
 }
 
+# NAME. Each of two attempts waits 10 s for the connection.
 download() {
+  echo "serf: Downloading $shown_url/$1" >&2
   if has curl; then
-    curl --fail --silent --show-error --location --retry 3 --output "$work/$1" "$url/$1" 2>"$work/error"
+    curl --fail --silent --show-error --location --connect-timeout 10 --speed-limit 1 --speed-time 30 --retry 1 \
+      --output "$work/$1" "$url/$1" 2>"$work/error"
   else
-    wget --quiet -O "$work/$1" "$url/$1" 2>"$work/error"
-  fi || fail "$url/$1 could not be downloaded. $(tail -n 1 "$work/error")"
+    # BusyBox has only -T, which also limits a pause in the transfer.
+    LC_ALL=C wget -T 10 -t 2 -O "$work/$1" "$url/$1" 2>"$work/error"
+  fi || fail "$shown_url/$1 could not be downloaded. $(download_fault)"
+}
+
+# Prints the reason from the output of curl or wget. If no server has answered, a proxy may be missing.
+download_fault() {
+  reason=$(grep -iE '^(curl|wget):|error|failed|unable' "$work/error" | tail -n 1)
+  reason=${reason:-$(grep . "$work/error" | tail -n 1)}
+  printf %s "${reason%.}"
+  case $reason in *"error: "[45]* | *"ERROR "[45]* | *"error: HTTP/"*) return ;; esac
+  [ -n "${https_proxy-}${HTTPS_PROXY-}${all_proxy-}${ALL_PROXY-}" ] ||
+    printf %s ". If this host needs a proxy, set https_proxy, and keep it with 'sudo -E sh'"
 }
 
 # NAME: downloads a file of the release into $work, and verifies it.
@@ -124,7 +143,18 @@ install_deb() {
 install_rpm() {
   package=serf-$version-1.$rpm_processor.rpm
   fetch "$package"
-  rpm --upgrade --replacepkgs "$work/$package"
+  # The package has no signature, and fetch has verified its checksum. rpm waits for its lock only at a terminal.
+  attempts=0
+  until LC_ALL=C rpm --upgrade --replacepkgs --nosignature "$work/$package" 2>"$work/error"; do
+    if [ "$attempts" = 150 ] || ! grep -q "transaction lock.*temporarily unavailable" "$work/error"; then
+      cat "$work/error" >&2
+      fail "rpm could not install $package"
+    fi
+    [ "$attempts" != 0 ] || echo "serf: Waiting up to 5 minutes for another program to release the lock of rpm." >&2
+    attempts=$((attempts + 1))
+    sleep 2
+  done
+  cat "$work/error" >&2
 }
 
 install_archive() {
@@ -132,6 +162,8 @@ install_archive() {
   fetch "$folder.tar.gz"
   tar -xzf "$work/$folder.tar.gz" -C "$work"
   if [ -n "$present" ]; then
+    [ "$(head -c 2 "$present")" != '#!' ] ||
+      fail "$present is a script, for example of npm, so it was not replaced. Upgrade it as you installed it, or remove it"
     serf=$present
   elif [ "$system" = darwin ]; then
     serf=/usr/local/bin/serf
@@ -139,24 +171,33 @@ install_archive() {
     serf=/opt/bin/serf
   fi
   mkdir -p "${serf%/*}"
+  has_service=$([ "$system" = linux ] && has systemctl && echo yes) || true
+  # The executable comes last, because its version tells a repeated run that all files are there.
+  if [ -n "$has_service" ]; then install_service "$work/$folder"; fi
   # A running agent keeps the old file.
-  install -m 755 "$work/$folder/serf" "$serf.new"
-  mv -f "$serf.new" "$serf"
-  if [ "$system" = linux ] && has systemctl; then install_service "$work/$folder"; fi
+  staged=$(mktemp "$serf.XXXXXX")
+  install -m 755 "$work/$folder/serf" "$staged"
+  mv -f "$staged" "$serf"
+  if [ -n "$has_service" ]; then start_service; fi
 }
 
-# FOLDER: does what the packages do.
+# FOLDER: installs what the packages do.
 install_service() {
   add_accounts
   mkdir -p /etc/serf
-  had_unit=$(has_unit serf.service && echo yes) || true
-  for unit in serf.service serf@.service; do install_unit "$1/$unit" "/etc/systemd/system/$unit"; done
-  if [ -d /etc/needrestart/conf.d ]; then install -m 644 "$1/needrestart.conf" /etc/needrestart/conf.d/serf.conf; fi
   # Without a unit, an agent that was there before is started in another way, and has the ports.
-  if [ -z "$had_unit$present" ]; then systemctl --quiet enable serf.service; fi
+  is_first=$([ -z "$present" ] && ! has_unit serf.service && echo yes) || true
+  for unit in serf.service serf@.service; do install_unit "$1/$unit" "/etc/systemd/system/$unit"; done
+  if [ -d /etc/needrestart/conf.d ] && [ ! -e /etc/needrestart/conf.d/serf.conf ]; then
+    install -m 644 "$1/needrestart.conf" /etc/needrestart/conf.d/serf.conf
+  fi
+}
+
+start_service() {
+  if [ -n "$is_first" ]; then systemctl --quiet enable serf.service; fi
   [ -d /run/systemd/system ] || return 0
   systemctl daemon-reload
-  if [ -z "$had_unit$present" ]; then start_agent; fi
+  if [ -n "$is_first" ]; then start_agent; fi
   [ -n "$present" ] || return 0
   running=$(running_units serf.service 'serf@*.service')
   for unit in $running; do restart_agent "$unit"; done
@@ -187,10 +228,28 @@ warn_of_old_systemd() {
     echo "serf: With systemd $systemd, the agent leaves its cluster at each restart. The service needs systemd 244." >&2
 }
 
+# An earlier run can have been interrupted after it had replaced the executable.
+finish_installation() {
+  case $(dpkg-query --show --showformat='${db:Status-Status}' serf 2>/dev/null) in
+  unpacked | half-configured) DEBIAN_FRONTEND=noninteractive dpkg --force-confold --configure serf ;;
+  esac
+  [ -d /run/systemd/system ] || return 0
+  for unit in $(running_units serf.service 'serf@*.service'); do
+    case $(readlink "/proc/$(agent_of "$unit")/exe") in
+    "$serf"*" (deleted)")
+      echo "serf: $unit still runs an earlier executable, so it needs a restart."
+      systemctl daemon-reload
+      restart_agent "$unit"
+      ;;
+    esac
+  done
+}
+
 install_serf() {
   if is_lower "$version" "${present_version:-0}" || { [ "$present_version" = "$version" ] && ! lacks_service; }; then
     serf=$present
     echo "serf: Version $present_version is installed already."
+    finish_installation
     return
   fi
   case $(choose_format) in
@@ -215,23 +274,31 @@ fail_set_up() {
   fail "The setup was not completed${has_systemd:+, so no service was enabled}. Correct the cause, and repeat this command"
 }
 
+# NAME: prints a field of the JSON that `serf init` has printed.
+result_field() {
+  sed -n "s/^  \"$1\": //p" "$work/output" | tr -d '",'
+}
+
 # Runs `serf init`, and starts the service that it names.
 set_up() {
   has_systemd=$([ -d /run/systemd/system ] && echo yes) || true
   trap fail_set_up HUP INT TERM
   # The installation has started this agent without a key.
   if [ -n "$has_systemd" ] && [ -z "$present" ]; then systemctl --quiet disable --now serf.service; fi
+  if [ -n "$has_systemd" ]; then set -- -format=json "$@"; fi
   if [ -z "$input" ]; then "$serf" init "$@"; else "$serf" init "$@" <"$input"; fi >"$work/output" ||
     { cat "$work/output" && fail_set_up; }
-  unit=$(sed -n 's/.*: systemctl .* \(serf[@a-z0-9_-]*\)$/\1/p' "$work/output" | head -n 1)
-  if [ -z "$unit" ] || [ -z "$has_systemd" ]; then
+  if ! grep -qx '{' "$work/output"; then
     cat "$work/output"
     return
   fi
-  grep -v ': systemctl .* serf[@a-z0-9_-]*$' "$work/output"
+  # The list `messages` has the only lines with this indent.
+  sed -n 's/^    "\(.*\)",\{0,1\}$/\1/p' "$work/output" | sed 's/\\\(.\)/\1/g'
+  unit=$(result_field unit)
+  [ -n "$unit" ] || return 0
   systemctl cat "$unit" | grep -q /etc/serf ||
     fail "Your unit $unit.service would run without the key. Give its agent -config-dir=/etc/$unit, and restart it"
-  if grep -q '^Wrote ' "$work/output"; then systemctl restart "$unit"; else systemctl start "$unit"; fi
+  if [ "$(result_field restart)" = true ]; then systemctl restart "$unit"; else systemctl start "$unit"; fi
   # If an agent that is started in another way has the ports, the start has failed, and the unit must stay disabled.
   systemctl --quiet enable "$unit"
   echo "serf: The service $unit runs."
@@ -250,7 +317,8 @@ confirm_replacement
 umask 022
 # apt reads the package as another user. The output of `serf init` has the secret.
 work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+staged=
+trap 'rm -rf "$work" ${staged:+"$staged"}' EXIT
 trap 'exit 1' HUP INT TERM
 (umask 077 && : >"$work/output")
 chmod 755 "$work"

@@ -12,6 +12,8 @@ License: MPL-2.0
 AutoReqProv: no
 Requires: glibc >= 2.27
 Requires(post): (shadow-utils or shadow)
+# Fedora's package of HashiCorp's Serf has /usr/bin/serf too.
+Obsoletes: golang-github-hashicorp-serf < 1
 
 %description
 Each machine runs an agent. The agents find each other by gossip, notice
@@ -25,6 +27,8 @@ cp -a %{_topdir}/tree/. %{buildroot}
 %defattr(-,root,root,755)
 %dir /etc/serf
 %doc /usr/share/doc/serf
+%license /usr/share/licenses/serf
+/usr/share/serf
 FILES
 
 # $1 is the number of versions that are installed after this step.
@@ -34,11 +38,9 @@ add_accounts
 if [ "$1" = 1 ]; then systemctl --quiet enable serf.service 2>/dev/null || true; fi
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload || true
-if [ "$1" = 1 ]; then
-  start_agent
-else
-  for unit in $(running_units serf.service 'serf@*.service'); do restart_agent "$unit"; done
-fi
+# At the first installation, a unit of the administrator can run HashiCorp's agent.
+for unit in $(running_units serf.service 'serf@*.service'); do restart_agent "$unit"; done
+if [ "$1" = 1 ]; then start_agent; fi
 
 %preun
 #AGENTS#

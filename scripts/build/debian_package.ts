@@ -37,7 +37,7 @@ export async function packDebian(
   try {
     const tree = `${directory}/tree`;
     const values = await templateValues(root, release, target, files);
-    const installed = [...files, await fromTemplate(root, "changelog", values)].map((file) => placed(file));
+    const installed = placed([...files, await fromTemplate(root, "changelog", values)]);
     for (const file of installed) await write(tree, file);
     for (const name of CONTROL_FILES) await write(`${tree}/DEBIAN`, await fromTemplate(root, name, values));
     await write(`${tree}/DEBIAN`, { path: "md5sums", bytes: md5sums(installed), mode: 0o644 });

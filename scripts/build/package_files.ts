@@ -20,6 +20,9 @@ const PLACES: Readonly<Record<string, string>> = {
   "LICENSE": "usr/share/doc/serf/copyright",
 };
 export const DOCUMENTATION = "usr/share/doc/serf";
+export const DATA = "usr/share/serf";
+/** Small systems leave out the documentation. So these files of it are also in {@linkcode DATA}. */
+const NEEDED = /^(?:serf\.service\.d\/|THIRD_PARTY_LICENSES$)/;
 
 /** 1980-01-01, in seconds since the epoch. All files have this time, so that equal contents give equal packages. */
 export const TIME = "315532800";
@@ -32,13 +35,17 @@ export function packageVersion(release: string): string {
   return release.replace("-", "~");
 }
 
-/** Gives a file of the archive its path in a package. @param ownPlaces override those of Debian. */
+/** Gives the files of the archive their paths in a package. @param ownPlaces override those of Debian. */
 export function placed(
-  { path, bytes, mode }: ReleaseFile,
+  files: readonly ReleaseFile[],
   ownPlaces: Readonly<Record<string, string>> = {},
-): ReleaseFile {
-  const place = ownPlaces[path] ?? PLACES[path] ?? `${DOCUMENTATION}/${path}`;
-  return { path: place, bytes: place.endsWith(".gz") ? gzipSync(bytes, { level: 9 }) : bytes, mode };
+): ReleaseFile[] {
+  return files.flatMap(({ path, bytes, mode }) => {
+    const place = ownPlaces[path] ?? PLACES[path] ?? `${DOCUMENTATION}/${path}`;
+    const file = { path: place, bytes: place.endsWith(".gz") ? gzipSync(bytes, { level: 9 }) : bytes, mode };
+    const isNeeded = place.startsWith(DOCUMENTATION) && NEEDED.test(path);
+    return isNeeded ? [file, { ...file, path: `${DATA}/${path}` }] : [file];
+  });
 }
 
 /** Replaces the keys of `values` in a template. */

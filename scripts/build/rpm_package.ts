@@ -1,6 +1,7 @@
 /** Creates the RPM package of a release. It has the files and the behaviour of the Debian package. */
 import { BuildError, run } from "./executable/run.ts";
 import {
+  DATA,
   DOCUMENTATION,
   fillIn,
   packageVersion,
@@ -11,10 +12,15 @@ import {
 } from "./package_files.ts";
 import type { ReleaseFile } from "./release_archive.ts";
 
+const LICENSES = "usr/share/licenses/serf";
+
 /** Where these systems differ from Debian. */
 const PLACES: Readonly<Record<string, string>> = {
   "completions/_serf": "usr/share/zsh/site-functions/_serf",
-  "LICENSE": `${DOCUMENTATION}/LICENSE`,
+  "LICENSE": `${LICENSES}/LICENSE`,
+  "THIRD_PARTY_LICENSES": `${LICENSES}/THIRD_PARTY_LICENSES`,
+  // Debian's package cannot have it, because its tools enable a new unit by the presets.
+  "serf.preset": "usr/lib/systemd/system-preset/80-serf.preset",
 };
 
 /** Such as `serf-1.6.0-1.x86_64.rpm`; undefined if the target is not Linux. */
@@ -41,7 +47,8 @@ export async function packRpm(
 ): Promise<Uint8Array> {
   const directory = await Deno.makeTempDir();
   try {
-    const installed = files.map((file) => placed(file, PLACES));
+    const preset = await Deno.readFile(`${root}/packaging/rpm/serf.preset`);
+    const installed = placed([...files, { path: "serf.preset", bytes: preset, mode: 0o644 }], PLACES);
     for (const file of installed) await write(`${directory}/tree`, file);
     await Deno.writeTextFile(`${directory}/serf.spec`, await specOf(root, release, installed));
     const macros = [
@@ -69,7 +76,9 @@ export async function packRpm(
 }
 
 async function specOf(root: string, release: string, installed: readonly ReleaseFile[]): Promise<string> {
-  const listed = installed.filter(({ path }) => !path.startsWith(DOCUMENTATION))
+  // The template lists these folders as a whole.
+  const folders = [DOCUMENTATION, LICENSES, DATA];
+  const listed = installed.filter(({ path }) => !folders.some((folder) => path.startsWith(`${folder}/`)))
     .map(({ path }) => `${path.startsWith("etc/") ? "%config(noreplace) " : ""}/${path}`);
   return fillIn(await Deno.readTextFile(`${root}/packaging/rpm/serf.spec`), {
     VERSION: packageVersion(release),

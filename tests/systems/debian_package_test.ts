@@ -83,7 +83,7 @@ async function installFresh(debian: BootedDebian): Promise<void> {
   await debian.run("apt-get remove -y serf");
   await observes(debian, "left");
   await debian.run("dpkg --purge serf");
-  const rest = await debian.run("find /etc /usr /var/lib -name '*serf*'; getent passwd _serf || true");
+  const rest = await debian.run("find /etc /usr /var/lib -name '*serf*'");
   equal(rest, "/etc/serf\n/etc/serf/serf.json\n", "a purge leaves the administrator's file only");
 }
 
@@ -116,13 +116,13 @@ async function stopDuringHandler(debian: BootedDebian): Promise<void> {
   await debian.run("touch /var/lib/serf/go");
   await debian.untilService("inactive");
   equal(await debian.run("cat /var/lib/serf/handled"), "drained\n");
-  await debian.run("rm /etc/serf/handlers.serf");
+  await debian.run("rm /etc/serf/handlers.serf /var/lib/serf/handled /var/lib/serf/go");
 }
 
 /** The agent and a handler that only reads run with all restrictions. */
 async function runHardened(debian: BootedDebian): Promise<void> {
   const directory = "/etc/systemd/system/serf.service.d";
-  await debian.run(`mkdir ${directory} && cp /usr/share/doc/serf/serf.service.d/* ${directory}`);
+  await debian.run(`mkdir ${directory} && cp /usr/share/serf/serf.service.d/* ${directory}`);
   await debian.run(
     `echo '{"event_handlers": ["query:kernel=cat /proc/self/comm"]}' >/etc/serf/handlers.serf`,
   );

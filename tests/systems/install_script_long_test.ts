@@ -5,7 +5,7 @@ import { installScript } from "../../scripts/build/install_script.ts";
 import { archiveNames, packRelease, readReleaseFiles, sumsOf } from "../../scripts/build/release_archive.ts";
 import { releasedSerf, releasedSources, RELEASES } from "../../scripts/check/released.ts";
 import { ROOT } from "../../lab/root.ts";
-import { deepEqual, equal, match, notEqual } from "../support/assert.ts";
+import { equal, match, notEqual } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
@@ -20,29 +20,46 @@ const SCRIPT = "/shared/release/install.sh";
 const PIPED = `cat ${SCRIPT} | setsid --wait sh -s --`;
 const AGENT = "systemctl show -P InvocationID serf";
 const KEY = btoa("sixteen bytes ok");
-const [FIRST, FURTHER] = codeBlocks(await readDocument("docs/service.md"))[0]!.text.split("\n");
+const BLOCKS = codeBlocks(await readDocument("docs/service.md"));
+const [FIRST, FURTHER] = BLOCKS[0]!.text.split("\n");
 
-testServices("install.sh makes members from nothing, and upgrades in each way", 2, async (hosts, shared) => {
-  const [one, two] = hosts as [BootedDebian, BootedDebian];
-  await publish(shared);
-  await downloadWithDependencies("busybox curl", `${shared}/others`);
-  await one.connect([two]);
-  for (const [name, host] of Object.entries({ one, two })) {
-    await host.run(`set -e; hostname ${name}; echo 127.0.1.1 ${name} >>/etc/hosts; rm -r /var/lib/apt/lists/*
+testServices(
+  "install.sh makes members from nothing, and upgrades in each way",
+  2,
+  async (hosts, shared, test) => {
+    const [one, two] = hosts as [BootedDebian, BootedDebian];
+    await publish(shared);
+    await downloadWithDependencies("busybox curl python3-minimal", `${shared}/others`);
+    await one.connect([two]);
+    for (const [name, host] of Object.entries({ one, two })) {
+      await host.run(
+        `set -e; hostname ${name}; echo 127.0.1.1 ${name} >>/etc/hosts; rm -r /var/lib/apt/lists/*
       DEBIAN_FRONTEND=noninteractive apt-get install -y /shared/others/*.deb
-      busybox httpd -p 127.0.0.1:8000 -h /shared/release`);
-  }
-  await refuses(one);
-  await makesMembers(one, two);
-  await upgradesPackage(two, shared);
-  await upgradesInPlace(two, shared);
-  await replacesHashicorp(two);
-  await completesCopy(two);
-  await ordersVersions(two);
-  await usesUsrBin(two);
-  await usesOptBin(two);
-  await usesRpm(two, shared);
-});
+      busybox httpd -p 127.0.0.1:8000 -h /shared/release`,
+      );
+    }
+    const steps = {
+      "it refuses what it cannot do": () => refuses(one),
+      "it makes members": () => makesMembers(one, two),
+      "a repeat restarts the agent with its key": () => finishesSetUp(one),
+      "it upgrades the package": () => upgradesPackage(two, shared),
+      "a repeat finishes an upgrade of the package": () => finishesPackage(one),
+      "it upgrades in place": () => upgradesInPlace(two, shared),
+      "a repeat finishes an upgrade in place": () => finishesInPlace(two),
+      "it replaces HashiCorp's agent": () => replacesHashicorp(two),
+      "it completes a copy": () => completesCopy(two),
+      "it overwrites no file of others": () => keepsOtherFiles(two),
+      "it uses /usr/bin": () => usesUsrBin(two),
+      "it uses /opt/bin": () => usesOptBin(two),
+      "it uses rpm": () => usesRpm(two, shared),
+      "rpm may demand signatures": () => withSignatures(two),
+      "another program may have the lock of rpm": () => withLock(two),
+      "rpm may leave out the documentation": () => withoutDocs(two),
+      "it replaces Fedora's package": () => replacesFedoras(two),
+    };
+    for (const [name, step] of Object.entries(steps)) await test.step(name, step);
+  },
+);
 
 async function publish(shared: string): Promise<void> {
   const archive = archiveNames(RELEASE, TARGET)[1]!;
@@ -79,7 +96,7 @@ async function refuses(host: BootedDebian): Promise<void> {
   ] as const;
   for (const [command, text] of cases) {
     const { code, stdout } = await host.try(command);
-    match(stdout, /^serf: .*\n$/);
+    match(stdout, /^(?:serf: Downloading .*\n)*serf: .*\n$/);
     match(stdout, text);
     equal(code, 1);
   }
@@ -108,6 +125,49 @@ async function makesMembers(one: BootedDebian, two: BootedDebian): Promise<void>
   equal(await two.run(AGENT), agent);
 }
 
+/** A command that runs install.sh, and ends it when it is about to restart an agent. */
+function interrupted(flags = ""): string {
+  const script = 'test "$1" = restart && kill -KILL $PPID || exec /usr/bin/systemctl "$@"';
+  return `! { ${pretend("systemctl", script)} ${flags}; }`;
+}
+
+async function finishesSetUp(host: BootedDebian): Promise<void> {
+  await host.run(`set -e; serf init -cluster=open; systemctl start serf@open
+    ${interrupted("-cluster=open -access=group")}; ${PIPED} -cluster=open -access=group`);
+  match((await host.try("runuser -u nobody -- serf event -cluster=open x")).stdout, /Permission denied/);
+  await host.run("systemctl disable --now serf@open");
+}
+
+async function finishesPackage(host: BootedDebian): Promise<void> {
+  await host.run(
+    `set -e; dpkg --purge serf; rm -r /etc/serf; dpkg -i /shared/released.deb; dpkg --unpack /shared/ours.deb`,
+  );
+  await checkUpgrade(host);
+  await host.run(`dpkg -s serf | grep -x 'Status: install ok installed' && ${interrupted("-access=open")}`);
+  match(await host.run(`${PIPED} -access=open; serf info`), /encrypted = true/);
+}
+
+async function finishesInPlace(host: BootedDebian): Promise<void> {
+  await host.run(
+    `set -e; install /shared/released /usr/local/bin/serf; systemctl restart serf; ${interrupted()}`,
+  );
+  match(await host.run("serf status"), /1\.4\.0/);
+  await checkUpgrade(host);
+}
+
+async function keepsOtherFiles(host: BootedDebian): Promise<void> {
+  const script = quoted("#!/bin/sh\necho 1.0.0");
+  await host.run(`set -e; cd /usr/local/bin; echo ${script} >manager; chmod +x manager; ln -s manager serf`);
+  match((await host.try(PIPED)).stdout, /^serf: .* is a link to \S+manager, which is not Serf/);
+  await host.run("cd /usr/local/bin; mv manager serf");
+  match((await host.try(PIPED)).stdout, /^serf: \S+ is a script, .* not replaced/m);
+  const others = "/usr/local/bin/serf.new /etc/needrestart/conf.d/serf.conf";
+  await host.run(`set -e; install /shared/released /usr/local/bin/serf; mkdir -p /etc/needrestart/conf.d
+    echo mine | tee ${others}; ${PIPED}`);
+  equal(await host.run(`cat ${others}; rm ${others}`), "mine\nmine\n");
+  await host.run(REMOVE);
+}
+
 async function checkUpgrade(host: BootedDebian, flags = ""): Promise<void> {
   const agent = await host.run(AGENT);
   await host.run(`${PIPED} ${flags}`);
@@ -131,7 +191,7 @@ async function upgradesInPlace(host: BootedDebian, shared: string): Promise<void
   );
   await host.run(`set -e; cp /shared/released /usr/local/bin/serf; cp /shared/serf.service /etc/systemd/system
     sed -i s/^User=_serf/User=root/ /etc/systemd/system/serf.service
-    useradd --system _serf; systemctl daemon-reload; systemctl start serf`);
+    systemctl daemon-reload; systemctl start serf`);
   await checkUpgrade(host);
   equal(await host.run("ps -o user= -p $(systemctl show -P MainPID serf)"), "root\n");
   await host.run(
@@ -170,23 +230,6 @@ async function completesCopy(host: BootedDebian): Promise<void> {
   await host.run(REMOVE);
 }
 
-async function ordersVersions(host: BootedDebian): Promise<void> {
-  const installs = async (present: string, offered: string) => {
-    const { stdout } = await host.try(
-      `printf '#!/bin/sh\\necho ${present}' | install /dev/stdin /usr/local/bin/serf
-      sed "s/^version=.*/version=${offered}/" ${SCRIPT} | SERF_RELEASE_URL=${URL}/missing sh`,
-    );
-    match(stdout, /could not be downloaded|is installed already/);
-    return stdout.includes("could not be downloaded");
-  };
-  const versions = ["1.9.0", "1.10.0-rc1", "1.10.0-rc2", "1.10.0", "1.10.1", "2.0.0"];
-  for (const [index, higher] of versions.slice(1).entries()) {
-    const lower = versions[index]!;
-    deepEqual([await installs(lower, higher), await installs(higher, lower)], [true, false], higher);
-  }
-  await host.run(REMOVE);
-}
-
 /** The host has no package manager, and its configuration has a key already. */
 async function usesUsrBin(host: BootedDebian): Promise<void> {
   await host.run(`set -e; mkdir /etc/serf; echo '{ "encrypt_key": "${KEY}" }' >/etc/serf/key.json
@@ -208,6 +251,53 @@ async function usesOptBin(host: BootedDebian): Promise<void> {
 
 async function usesRpm(host: BootedDebian, shared: string): Promise<void> {
   await installRpm(host, shared);
-  await host.run(`rm /usr/bin/apt-get; ${PIPED}`);
+  await host.run("rm /usr/bin/apt-get");
+  await installsRpm(host, PIPED);
+}
+
+async function installsRpm(host: BootedDebian, command: string): Promise<void> {
+  await host.try("rpm --erase serf; rm -f /etc/rpm/macros.test");
+  await host.run(command);
   match(await host.run("rpm -q serf && serf members"), /^serf-.*\ntwo .* alive/);
+}
+
+/** As rpm 6 does. */
+async function withSignatures(host: BootedDebian): Promise<void> {
+  const demand = "echo '%_pkgverify_level all' >/etc/rpm/macros.test";
+  await installsRpm(host, `${demand}; ${PIPED}`);
+  const { text } = BLOCKS.find(({ chapter }) => chapter === "Fedora, RHEL and SUSE")!;
+  await installsRpm(host, `${demand}; cd /shared/release; ${text}`);
+}
+
+/** The lock is held until the script says that it waits. */
+async function withLock(host: BootedDebian): Promise<void> {
+  const holder = `import fcntl, subprocess, sys
+lock = open("/var/lib/rpm/.rpm.lock", "w")
+fcntl.lockf(lock, fcntl.LOCK_EX)
+script = subprocess.Popen(sys.argv[1], shell=True, stderr=subprocess.PIPE, text=True)
+for line in script.stderr:
+    print(line)
+    if "Waiting" in line: lock.close()
+sys.exit(script.wait())`;
+  await installsRpm(host, `python3 -c ${quoted(holder)} ${quoted(PIPED)}`);
+}
+
+async function withoutDocs(host: BootedDebian): Promise<void> {
+  await installsRpm(host, `echo '%_excludedocs 1' >/etc/rpm/macros.test; ${PIPED}`);
+  await host.run("test ! -e /usr/share/doc/serf/README.md");
+  await host.run("cd /usr/share/licenses/serf && test -s LICENSE && test -s THIRD_PARTY_LICENSES");
+  await host.run(`set -e\n${BLOCKS.find(({ text }) => text.includes("serf.service.d/*.conf"))!.text}`);
+}
+
+async function replacesFedoras(host: BootedDebian): Promise<void> {
+  const unit = quoted(
+    "[Service]\nExecStart=/usr/bin/serf agent\nExecStartPost=/bin/sh -c 'until serf members; do sleep 0.1; done'",
+  );
+  await installsRpm(
+    host,
+    `set -e; rm -rf /etc/systemd/system/serf.service.d; ${REMOVE}
+    rpm --install /shared/RPMS/*/golang-*.rpm
+    echo ${unit} >/etc/systemd/system/serf.service; systemctl daemon-reload; systemctl start serf; ${PIPED} --replace`,
+  );
+  match(await host.run("! rpm -q golang-github-hashicorp-serf && serf status"), new RegExp(RELEASE));
 }

@@ -1,6 +1,7 @@
 /** The RPM package, with the program rpm in a booted Debian. */
 import { RELEASE } from "../../lib/version.ts";
 import { equal, match, ok } from "../support/assert.ts";
+import type { BootedDebian } from "../support/booted_debian.ts";
 import { installRpm, ourRpm } from "./rpm_hosts.ts";
 import { testServices } from "./service.ts";
 
@@ -39,9 +40,19 @@ testServices(
     match(await host.run("serf members -cluster=cache"), /alive/);
     equal(await host.run(LEAVES), "0\n");
 
+    await keepsStateAtFirstBoot(host);
+
     await host.run("rpm --erase serf");
     equal(await host.run(LEAVES), "2\n");
     equal(await host.run("find /usr /etc/systemd -name 'serf*'; ps -o args= -C serf || true"), "");
     await host.run("test -s /var/lib/serf@cache/keyring.json");
   },
 );
+
+/** At a first boot, systemd applies the presets. Debian's enable all units, and Fedora's disable them. */
+async function keepsStateAtFirstBoot(host: BootedDebian): Promise<void> {
+  const states = "systemctl preset-all >/dev/null 2>&1; systemctl is-enabled serf serf@cache || true";
+  equal(await host.run(`systemctl --quiet disable serf; ${states}`), "disabled\nenabled\n");
+  await host.run("echo 'disable serf*' >/usr/lib/systemd/system-preset/99-default.preset");
+  equal(await host.run(`systemctl --quiet enable serf; ${states}`), "enabled\nenabled\n");
+}

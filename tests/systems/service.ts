@@ -2,7 +2,7 @@
 import { dirname } from "node:path";
 import { runCommand } from "../../lab/agents.ts";
 import { ok } from "../support/assert.ts";
-import { OURS, THEIRS } from "../../lab/binaries.ts";
+import { existing, OURS, THEIRS } from "../../lab/binaries.ts";
 import { BootedDebian } from "../support/booted_debian.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
 import { packDebian } from "../../scripts/build/debian_package.ts";
@@ -26,12 +26,12 @@ export function testService(name: string, run: (debian: BootedDebian) => Promise
 export function testServices(
   name: string,
   count: number,
-  run: (systems: readonly BootedDebian[], shared: string) => Promise<void>,
+  run: (systems: readonly BootedDebian[], shared: string, test: Deno.TestContext) => Promise<void>,
 ): void {
   Deno.test({
     name,
     ignore: OURS === undefined || THEIRS === undefined || DEBIAN_ROOT === undefined,
-    fn: async () => {
+    fn: async (test) => {
       const shared = await Deno.makeTempDir({ prefix: "serf-service-" });
       const systems: BootedDebian[] = [];
       try {
@@ -40,7 +40,7 @@ export function testServices(
         await Deno.copyFile(THEIRS!, `${shared}/hashicorp-serf`);
         await packOurs(RELEASE, `${shared}/ours.deb`);
         while (systems.length < count) systems.push(await BootedDebian.boot(DEBIAN_ROOT!, shared));
-        await run(systems, shared);
+        await run(systems, shared, test);
       } catch (error) {
         for (const debian of systems) {
           console.error((await debian.try("journalctl --no-pager -o short-precise | tail -n 150")).stdout);
@@ -63,10 +63,12 @@ export async function packOurs(version: string, path: string): Promise<void> {
 /** Makes the package of a release with that release's own scripts. */
 export async function packReleased(version: keyof typeof RELEASES, path: string): Promise<void> {
   const root = releasedSources(RELEASES[version]);
-  const { packDebian } = await import(`file://${root}/scripts/build/debian_package.ts`);
-  const { readReleaseFiles } = await import(`file://${root}/scripts/build/release_archive.ts`);
+  // Up to version 1.5.0, the scripts had no folders.
+  const scripts = existing(`${root}/scripts/build`) ?? `${root}/scripts`;
+  const { packDebian } = await import(`file://${scripts}/debian_package.ts`);
+  const { readReleaseFiles } = await import(`file://${scripts}/release_archive.ts`);
   const files = await readReleaseFiles(root, TARGET, releasedSerf(RELEASES[version]));
-  await Deno.writeFile(path, await packDebian(root, version, TARGET, files));
+  await Deno.writeFile(path, await packDebian(root, version, TARGET, files, "none"));
 }
 
 /** Downloads one of Debian's packages to this path. The booted systems reach no package server. */
