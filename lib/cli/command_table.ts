@@ -9,6 +9,7 @@ import type { Command } from "./command.ts";
 /** Each command's description in the list of commands, sorted by name. */
 const SYNOPSES = {
   agent: "Runs a Serf agent",
+  app: "Sets up an application on this host, and shows its logs",
   deployed: "Shows which version each host runs",
   doctor: "Finds out what is wrong with the cluster",
   drain: "Removes the tags of all checks, for maintenance",
@@ -72,7 +73,7 @@ export function commandTable<P extends ClientPlatform>(set: CommandSet<P>): Comm
 export const COMMAND_GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Set up and run an agent": ["init", "validate", "agent", "reload", "keygen", "keys"],
   "Members": ["members", "join", "tags", "leave", "force-leave"],
-  "Services and deployments": ["services", "drain", "rollout", "rollback", "deployed", "retained"],
+  "Services and deployments": ["app", "services", "drain", "rollout", "rollback", "deployed", "retained"],
   "Events and queries": ["event", "query", "handlers"],
   "Watch and diagnose": ["status", "doctor", "history", "ui", "monitor", "info", "reachability", "rtt"],
   "Other commands": ["sim", "version"],

@@ -4,6 +4,7 @@ import type { CommandSet } from "../command_table.ts";
 
 export const ENGINE_COMMANDS: CommandSet<Platform> = {
   agent: () => import("../commands/agent.ts"),
+  app: () => import("../commands/app.ts"),
   doctor: () => import("../commands/doctor.ts"),
   handlers: () => import("../commands/handlers.ts"),
   init: () => import("../commands/init.ts"),

@@ -1,0 +1,118 @@
+/** An application on one host, and the names of its user, units and files. See apps.md. */
+import { printableLine } from "../base/printable.ts";
+
+/** A fault that the user can correct. Its message is one line. */
+export class AppError extends Error {
+  override readonly name = "AppError";
+}
+
+/** A line of the Procfile that this host runs as a service. */
+export interface Process {
+  readonly name: string;
+  readonly port?: number | undefined;
+  /** The path of its HTTP check. Without it, the check only connects to the port. */
+  readonly path?: string | undefined;
+}
+
+export interface App {
+  readonly name: string;
+  readonly processes: readonly Process[];
+}
+
+/** What the agent asks of systemd. Each step has a socket, which starts it with other rights than the agent's. */
+export const STEPS = ["prepare", "switch", "logs"] as const;
+export type Step = typeof STEPS[number];
+
+/** The lines of a Procfile that run once for a version. */
+export const ONE_OFF_COMMANDS: readonly string[] = ["build", "release"];
+
+export const UNIT_DIRECTORY = "/etc/systemd/system";
+export const SCRIPTS_PARENT = "/etc/serf-apps";
+export const STATE_PARENT = "/var/lib/serf-apps";
+/** Below /run. */
+export const RUNTIME_PARENT = "serf-apps";
+
+/** With its prefix, the name of the user stays within 32 characters. */
+const APP_NAME = /^[a-z](?:[a-z0-9-]{0,26}[a-z0-9])?$/;
+/** It has no hyphen, so that two applications never have a service of the same name. */
+const PROCESS_NAME = /^[a-z][a-z0-9_]{0,31}$/;
+const PROCESS = /^([^=]*)(?:=(\d+)(\/[!-~]*)?)?$/;
+const PORT_MAX = 65_535;
+
+/** @throws {AppError} */
+export function parseAppName(name: string): string {
+  if (APP_NAME.test(name)) return name;
+  throw new AppError(
+    `'${
+      printableLine(name)
+    }' is no name for an application. Use up to 28 small letters, digits and inner hyphens, and begin with a letter`,
+  );
+}
+
+/** @param processes such as `web=8080/health` and `worker`. @throws {AppError} */
+export function parseApp(name: string, processes: readonly string[]): App {
+  const app = { name: parseAppName(name), processes: processes.map(parseProcess) };
+  if (processes.length === 0) {
+    throw new AppError(`Name the processes that this host runs: serf app add ${name} web=8080/health worker`);
+  }
+  app.processes.forEach(({ name, port }, index) => {
+    const earlier = app.processes.slice(0, index);
+    if (earlier.some((other) => other.name === name)) {
+      throw new AppError(`Name the process ${name} only once`);
+    }
+    if (port !== undefined && earlier.some((other) => other.port === port)) {
+      throw new AppError(`Two processes have the port ${port}. Give each its own`);
+    }
+  });
+  return app;
+}
+
+function parseProcess(text: string): Process {
+  const [, name, digits, path] = PROCESS.exec(text) ?? [];
+  const port = digits === undefined ? undefined : Number(digits);
+  if (name === undefined || port !== undefined && (port < 1 || port > PORT_MAX)) {
+    throw new AppError(
+      `'${
+        printableLine(text)
+      }' is no process. Write NAME, NAME=PORT or NAME=PORT/PATH, as in web=8080/health`,
+    );
+  }
+  if (!PROCESS_NAME.test(name)) {
+    throw new AppError(
+      `'${
+        printableLine(name)
+      }' is no name for a process. Use up to 32 small letters, digits and '_', here and in the Procfile`,
+    );
+  }
+  if (ONE_OFF_COMMANDS.includes(name)) {
+    throw new AppError(`Leave out ${name}: each host runs that line of the Procfile by itself`);
+  }
+  return { name, port, path };
+}
+
+export function userOf(app: string): string {
+  return `app-${app}`;
+}
+
+/** The name of the tag, of the check and of the unit. */
+export function serviceOf(app: string, process: string): string {
+  return `${app}-${process}`;
+}
+
+export function logsQueryOf(app: string): string {
+  return `${app}-logs`;
+}
+
+/** It belongs to root. */
+export function scriptDirectory(app: string): string {
+  return `${SCRIPTS_PARENT}/${app}`;
+}
+
+/** It belongs to the application's user, so root must not follow the links in it. */
+export function stateDirectory(app: string): string {
+  return `${STATE_PARENT}/${app}`;
+}
+
+export function socketPath(app: string, step: Step): string {
+  return `/run/${RUNTIME_PARENT}/${app}.${step}`;
+}

@@ -1,0 +1,26 @@
+/** Reads a small text file as editors save it. */
+import { AppError } from "./app.ts";
+
+/** Linux starts no program with a longer argument or variable. */
+export const TEXT_BYTES_MAX = 128 * 1024;
+
+/** @throws {AppError} */
+export function checkTextSize(file: string, bytes: number): void {
+  if (bytes <= TEXT_BYTES_MAX) return;
+  throw new AppError(`${file} is longer than ${TEXT_BYTES_MAX / 1024} KiB. Shorten it`);
+}
+
+/** @returns the text without a byte order mark, and with LF as its line end. @throws {AppError} */
+export function decodeSavedText(file: string, bytes: Uint8Array): string {
+  // Windows PowerShell writes UTF-16.
+  const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8";
+  const text = new TextDecoder(encoding).decode(bytes).replace(/\r\n?/g, "\n");
+  const faultAt = text.search(/[\0\ufffd]/);
+  if (faultAt >= 0) throw lineError(file, text, faultAt, "it is not text. Save the file as UTF-8");
+  return text;
+}
+
+/** The message never quotes the line, which can have a secret. @param index a place in `text`. */
+export function lineError(file: string, text: string, index: number, fault: string): AppError {
+  return new AppError(`${file}, line ${text.slice(0, index).split("\n").length}: ${fault}`);
+}

@@ -1,0 +1,65 @@
+/** Finds the archive and `.env` among the files of a roll-out. This runs in the handler, as the agent's user. */
+import { Buffer } from "node:buffer";
+import { createHash } from "node:crypto";
+import { described, FLAG, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
+import { AppError } from "./app.ts";
+import { ENV_FILE } from "./env_file.ts";
+import { checkTextSize } from "./saved_text.ts";
+
+/** The request of the steps `prepare` and `switch`. */
+export const DEPLOYMENT = objectOf({
+  label: described(TEXT, "The payload, for messages."),
+  trigger: described(TEXT, "The value of SERF_TRIGGER."),
+  digest: described(TEXT, "A hash of the archive and .env."),
+  archiveBytes: NUMBER,
+  hasEnv: FLAG,
+  env: described(TEXT, "The content of .env, in base64."),
+});
+export type Deployment = Of<typeof DEPLOYMENT>;
+
+export interface SentFiles extends Omit<Deployment, "label" | "trigger"> {
+  readonly archivePath: string;
+}
+
+const ARCHIVE_NAME = /\.(?:tar(?:\.\w+)?|tgz)$/;
+
+/** @param directory the value of SERF_FILES. @throws {AppError} */
+export async function readSentFiles(directory: string): Promise<SentFiles> {
+  const names = Array.from(Deno.readDirSync(directory), ({ name }) => name).sort();
+  const archivePath = `${directory}/${archiveAmong(names)}`;
+  const hasEnv = names.includes(ENV_FILE);
+  if (hasEnv) checkTextSize(ENV_FILE, Deno.statSync(`${directory}/${ENV_FILE}`).size);
+  const env = hasEnv ? Buffer.from(Deno.readFileSync(`${directory}/${ENV_FILE}`)).toString("base64") : "";
+  const hash = createHash("sha256").update(`${hasEnv} ${env}\n`);
+  for await (const chunk of chunksOf(archivePath)) hash.update(chunk);
+  return {
+    archivePath,
+    archiveBytes: Deno.statSync(archivePath).size,
+    hasEnv,
+    env,
+    digest: hash.digest("hex"),
+  };
+}
+
+export async function* chunksOf(path: string): AsyncGenerator<Uint8Array> {
+  yield* (await Deno.open(path)).readable;
+}
+
+function archiveAmong(names: readonly string[]): string {
+  const archives = names.filter((name) => ARCHIVE_NAME.test(name));
+  const other = names.find((name) => name !== ENV_FILE && !archives.includes(name));
+  if (other !== undefined) {
+    throw new AppError(
+      `An application takes a tar archive and .env, but not ${other}. To rename a file, write -file=.env=PATH or -file=app.tar.gz=PATH`,
+    );
+  }
+  if (archives.length === 0) {
+    throw new AppError(
+      "This version has no archive. Add -file=app.tar.gz, or -keep-files to keep the present one",
+    );
+  }
+  if (archives.length > 1) {
+    throw new AppError(`This version has several archives: ${archives.join(", ")}. Send only one`);
+  }
+  return archives[0]!;
+}

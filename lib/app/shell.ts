@@ -1,0 +1,19 @@
+/** Writes and runs shell commands. */
+import { concatBytes, NO_BYTES } from "../base/bytes.ts";
+import type { Platform } from "../platform/platform.ts";
+import { AppError } from "./app.ts";
+
+/** The word for any text without a zero byte. Unlike that of `shellWord`, it can have several lines. */
+export function quote(text: string): string {
+  return `'${text.replaceAll("'", "'\\''")}'`;
+}
+
+/** Runs a command whose output is short. @returns that output. @throws {AppError} with the output, if it fails. */
+export async function outputOf(command: string, platform: Pick<Platform, "runScript">): Promise<string> {
+  const chunks: Uint8Array[] = [];
+  const onOutput = (chunk: Uint8Array) => chunks.push(chunk.slice());
+  const { failure } = await platform.runScript(command, { env: {}, input: NO_BYTES, onOutput });
+  const output = new TextDecoder().decode(concatBytes(chunks)).trim();
+  if (failure === undefined) return output;
+  throw new AppError(`'${command}' has failed: ${output === "" ? failure : output}`);
+}

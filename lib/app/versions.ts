@@ -1,0 +1,100 @@
+/**
+ * The unpacked versions of an application. Only its own user runs this code.
+ *
+ * ```
+ * current                  a link to the version that runs
+ * versions/7/app           the content of the archive
+ * versions/7/run/NAME      a script for each line of the Procfile
+ * versions/7/run/.env      enters app, and exports the variables of .env
+ * versions/7/label         the payload of its last deployment
+ * versions/7/record.json   exists once the build has succeeded
+ * ```
+ * A version has a number and not its hash as its name, because paths appear in logs, and the hash depends on the secrets.
+ */
+import { attempt } from "../base/attempt.ts";
+import { described, FLAG, listOf, NUMBER, objectOf, type Of, readStored, TEXT } from "../base/schema.ts";
+import type { Files } from "../platform/platform.ts";
+
+const RECORD = objectOf({
+  digest: TEXT,
+  hasEnv: FLAG,
+  isReleased: described(FLAG, "True if its command 'release' has succeeded on this host."),
+  lastUse: described(NUMBER, "Each switch gives a version the highest number. 0 if it has never run."),
+  notes: described(listOf(TEXT), "What each deployment of it tells the user."),
+});
+
+export interface Version extends Of<typeof RECORD> {
+  readonly path: string;
+}
+
+export class Versions {
+  readonly #root: string;
+  readonly #files: Files;
+
+  constructor(root: string, files: Files) {
+    this.#root = Deno.realPathSync(root);
+    this.#files = files;
+    Deno.mkdirSync(`${root}/versions`, { recursive: true, mode: 0o750 });
+  }
+
+  get running(): Version | undefined {
+    const path = this.#runningPath();
+    return this.#built().find((version) => version.path === path);
+  }
+
+  find(digest: string): Version | undefined {
+    return this.#built().find((version) => version.digest === digest);
+  }
+
+  /** The path for a further version. */
+  nextPath(): string {
+    return `${this.#root}/versions/${Math.max(0, ...this.#names().map(Number)) + 1}`;
+  }
+
+  /** The paths of all but three: the running version, the one that is prepared now, and the last other one that has run. */
+  surplus(prepared: string): string[] {
+    const kept = [this.#runningPath(), prepared];
+    const [last] = this.#built().filter(({ path, lastUse }) => lastUse > 0 && !kept.includes(path))
+      .sort((a, b) => b.lastUse - a.lastUse);
+    return this.#paths().filter((path) => !kept.includes(path) && path !== last?.path);
+  }
+
+  async save({ path, ...record }: Version): Promise<void> {
+    await this.#files.writeText(`${path}/record.json`, `${JSON.stringify(record)}\n`, 0o600);
+  }
+
+  /** Makes it the version that each process runs from its next start. */
+  async switchTo(version: Version, label: string): Promise<void> {
+    await this.#files.writeText(`${version.path}/label`, `${label}\n`, 0o600);
+    await this.save({ ...version, lastUse: Math.max(...this.#built().map(({ lastUse }) => lastUse)) + 1 });
+    const link = `${this.#root}/current`;
+    await this.#files.remove(`${link}.new`);
+    await Deno.symlink(version.path, `${link}.new`);
+    await Deno.rename(`${link}.new`, link);
+    using directory = await Deno.open(this.#root);
+    await directory.sync();
+  }
+
+  #runningPath(): string | undefined {
+    return attempt(() => Deno.readLinkSync(`${this.#root}/current`));
+  }
+
+  #names(): string[] {
+    const entries = this.#files.listDirectory(`${this.#root}/versions`);
+    return entries.map(({ name }) => name).filter((name) => /^\d{1,9}$/.test(name));
+  }
+
+  #paths(): string[] {
+    return this.#names().map((name) => `${this.#root}/versions/${name}`);
+  }
+
+  #built(): Version[] {
+    return this.#paths().flatMap((path) => {
+      const record = readStored(
+        RECORD,
+        attempt(() => JSON.parse(this.#files.readText(`${path}/record.json`))),
+      );
+      return record === undefined ? [] : { ...record, path };
+    });
+  }
+}

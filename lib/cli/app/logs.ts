@@ -1,0 +1,123 @@
+/** `serf app logs`, which asks all members with a query. */
+import { logsQueryOf, parseAppName } from "../../app/app.ts";
+import { LINES_MAX, type LogLine, LOGS_ANSWER, type LogsAnswer } from "../../app/journal.ts";
+import { attempt } from "../../base/attempt.ts";
+import { printableLine } from "../../base/printable.ts";
+import { readStored } from "../../base/schema.ts";
+import { listNames } from "../../health/text.ts";
+import type { QueryRecord } from "../../rpc/messages.ts";
+import type { RpcClient } from "../../rpc/rpc_client.ts";
+import { readableOutput } from "../../support/last_line.ts";
+import { type CommandContext, CommandFailure, orFail } from "../command.ts";
+import { withClient } from "../rpc_options.ts";
+
+export const DEFAULT_LINES = 50;
+const TIMEOUT_NS = 10_000_000_000n;
+
+/** What the members have said to the query. Each list has at most one entry for each member. */
+class Answers {
+  readonly byMember = new Map<string, LogsAnswer>();
+  readonly #asked: Set<string>;
+  /** They do not have the application. */
+  readonly #declined = new Set<string>();
+  readonly #failures = new Map<string, string>();
+
+  /** @param named they count as asked, even if they do not exist. */
+  constructor(named: readonly string[]) {
+    this.#asked = new Set(named);
+  }
+
+  onRecord({ type, from, payload, names = [], lost = new Map() }: QueryRecord): void {
+    for (const name of names) this.#asked.add(name);
+    for (const [name, why] of lost) this.#failures.set(name, why);
+    if (type === "decline") this.#declined.add(from);
+    if (type !== "response") return;
+    const answer = readStored(LOGS_ANSWER, attempt(() => JSON.parse(new TextDecoder().decode(payload))));
+    if (answer === undefined) this.#failures.set(from, "its response is not a log");
+    else this.byMember.set(from, answer);
+  }
+
+  /** One sentence for each kind of gap in the log. */
+  get warnings(): string[] {
+    const silent = [...this.#asked].filter((name) =>
+      !this.byMember.has(name) && !this.#declined.has(name) && !this.#failures.has(name)
+    );
+    return [
+      ...silent.length === 0 ? [] : [`No response from ${listNames(silent)}`],
+      ...Array.from(this.#failures, ([name, why]) => `No log from ${name}: ${why}`),
+      ...[...this.byMember].filter(([, { isCut }]) => isCut).map(([name, { lines }]) =>
+        `Only the last ${lines.length} lines of ${name} fit into its response. Use journalctl there`
+      ),
+    ];
+  }
+}
+
+export async function logs(
+  context: CommandContext,
+  app: string,
+  [process = ""]: readonly string[],
+): Promise<number> {
+  const { flags, platform: { ui } } = context;
+  const name = logsQueryOf(parseAppName(app));
+  const count = flags.int("n") ?? DEFAULT_LINES;
+  if (count < 1 || count > LINES_MAX) throw new CommandFailure(`-n must be from 1 to ${LINES_MAX}`);
+  const nodes = flags.list("node") ?? [];
+  return await withClient(context, async (client) => {
+    const answers = await ask(client, name, JSON.stringify({ process, count }), nodes);
+    ui.out(mergedText(answers.byMember, count));
+    for (const warning of answers.warnings) ui.err(`${printableLine(warning)}\n`);
+    const processes = new Set([...answers.byMember.values()].flatMap(({ processes }) => processes));
+    if (processes.size === 0) throw new CommandFailure(`No host with the application ${app} has answered`);
+    if (process !== "" && !processes.has(process)) {
+      throw new CommandFailure(
+        `No host that has answered runs ${process}. They run ${listNames([...processes])}`,
+      );
+    }
+  });
+}
+
+async function ask(
+  client: RpcClient,
+  name: string,
+  request: string,
+  nodes: readonly string[],
+): Promise<Answers> {
+  const query = {
+    name,
+    payload: new TextEncoder().encode(request),
+    filterNodes: nodes,
+    filterTags: new Map(),
+    requestAck: false,
+    relayFactor: 0,
+    progress: true,
+  };
+  const answers = new Answers(nodes);
+  const { promise: done, resolve } = Promise.withResolvers<void>();
+  const onRecord = (record: QueryRecord) => {
+    answers.onRecord(record);
+    if (record.type === "done") resolve();
+  };
+  await orFail("Error asking for the logs", client.query(query, TIMEOUT_NS, onRecord));
+  await Promise.race([done, client.closed]);
+  return answers;
+}
+
+function mergedText(byMember: ReadonlyMap<string, LogsAnswer>, count: number): string {
+  const lines = [...byMember]
+    .flatMap(([member, { lines }]) => lines.map((line) => ({ ...line, source: `${member} ${line.process}` })))
+    .sort((a, b) => a.atUs - b.atUs).slice(-count);
+  const width = Math.max(0, ...lines.map(({ source }) => source.length));
+  return lines.map((line) =>
+    `${printableLine(`${timeText(line)}  ${line.source.padEnd(width)}  ${plainText(line)}`)}\n`
+  )
+    .join("");
+}
+
+function timeText({ atUs }: LogLine): string {
+  return attempt(() => new Date(atUs / 1_000).toISOString()) ?? "?";
+}
+
+/** Without colours. */
+function plainText({ text }: LogLine): string {
+  return readableOutput(new TextEncoder().encode(text), []).replaceAll("\t", "  ");
+}

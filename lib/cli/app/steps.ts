@@ -1,0 +1,76 @@
+/** The two ends of a step's socket: `serf app call` in a handler, and `serf app serve` in the step's unit. */
+import { parseApp, parseAppName, socketPath, stateDirectory, type Step, STEPS } from "../../app/app.ts";
+import { prepare, switchVersion } from "../../app/deploy_steps.ts";
+import { EXPLAINED_LINES, LOGS_REQUEST, type LogsRequest, serveLogs } from "../../app/journal.ts";
+import { chunksOf, type Deployment, readSentFiles } from "../../app/sent_files.ts";
+import { Caller, callStep, standardChannel } from "../../app/step_protocol.ts";
+import { Versions } from "../../app/versions.ts";
+import { attempt } from "../../base/attempt.ts";
+import { errorText } from "../../base/error_text.ts";
+import { printableLine } from "../../base/printable.ts";
+import { repair } from "../../base/schema.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { type CommandContext, CommandFailure, orFail, UsageFailure } from "../command.ts";
+
+type Context = CommandContext<Platform>;
+
+const LABEL_LENGTH_MAX = 64;
+
+/** @param args the step. For the command `explain` of a check: `logs` and the process. */
+export async function call({ platform }: Context, app: string, args: readonly string[]): Promise<number> {
+  const step = parseStep(args[0]);
+  const path = socketPath(parseAppName(app), step);
+  const [request, archive] = step === "logs"
+    ? [await logsRequest(args[1], platform), []]
+    : await deploymentRequest(platform);
+  const connection = await orFail(`Repeat 'serf app add ${app}' on this host`, platform.dialUnix(path));
+  return await callStep(connection, request, archive, (text) => platform.ui.out(text)) ? 0 : 1;
+}
+
+/** @param args the step, and the processes of this host. */
+export async function serve({ platform }: Context, name: string, args: readonly string[]): Promise<number> {
+  const step = parseStep(args[0]);
+  const app = parseApp(name, args.slice(1));
+  const caller = new Caller(standardChannel());
+  try {
+    if (step === "logs") await serveLogs(app, caller, platform);
+    else {
+      const versions = new Versions(stateDirectory(name), platform.files);
+      await { prepare, switch: switchVersion }[step]({
+        caller,
+        processes: app.processes,
+        versions,
+        platform,
+      });
+    }
+    return 0;
+  } catch (error) {
+    // Errors of the system, such as a full disk, are for the user too.
+    caller.say(errorText(error));
+    return 1;
+  }
+}
+
+function parseStep(name: string | undefined): Step {
+  const step = STEPS.find((each) => each === name);
+  if (step === undefined) throw new UsageFailure("");
+  return step;
+}
+
+async function deploymentRequest(platform: Platform): Promise<[Deployment, AsyncIterable<Uint8Array>]> {
+  const directory = platform.env("SERF_FILES");
+  if (!directory) throw new CommandFailure("Only the agent can run this. Deploy with 'serf rollout -file'");
+  const { archivePath, ...files } = await readSentFiles(directory);
+  const label = printableLine((await readInput(platform)).slice(0, LABEL_LENGTH_MAX)) || "the version";
+  return [{ ...files, label, trigger: platform.env("SERF_TRIGGER") ?? "" }, chunksOf(archivePath)];
+}
+
+async function logsRequest(explained: string | undefined, platform: Platform): Promise<LogsRequest> {
+  if (explained !== undefined) return { process: explained, count: EXPLAINED_LINES, isExplanation: true };
+  const payload = await readInput(platform);
+  return repair(LOGS_REQUEST, attempt(() => JSON.parse(payload)));
+}
+
+async function readInput(platform: Platform): Promise<string> {
+  return new TextDecoder().decode(await platform.readPayload("-")).trim();
+}

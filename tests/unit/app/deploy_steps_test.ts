@@ -1,0 +1,271 @@
+/** The steps of a deployment, with a real socket, disk and shell, but without systemd. */
+import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
+import { parseApp } from "../../../lib/app/app.ts";
+import { prepare, switchVersion } from "../../../lib/app/deploy_steps.ts";
+import { chunksOf, readSentFiles } from "../../../lib/app/sent_files.ts";
+import { outputOf } from "../../../lib/app/shell.ts";
+import { Caller, callStep, SUCCESS } from "../../../lib/app/step_protocol.ts";
+import { Versions } from "../../../lib/app/versions.ts";
+import { createPlatform } from "../../../lib/platform/deno_platform.ts";
+import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
+
+const platform = createPlatform();
+const RECORDED = `build: echo "build $(cat name)" >>../../../log
+release: echo "release $(cat name)" >>../../../log
+web: cat name
+worker: true
+`;
+
+class Host {
+  connection;
+  /** Resolves when the step has ended. */
+  ended;
+
+  constructor(readonly root: string) {}
+
+  sh(command: string) {
+    return outputOf(`cd ${this.root} && ${command}`, platform);
+  }
+
+  /** Makes the files of a roll-out. @param edit a command that changes the content of the archive. */
+  async pack(name: string, { procfile = RECORDED, env = undefined, edit = "true" } = {}) {
+    const directory = await Deno.makeTempDir({ dir: this.root });
+    await Deno.mkdir(`${directory}/source`);
+    await Deno.mkdir(`${directory}/files`);
+    await Deno.writeTextFile(`${directory}/source/Procfile`, procfile);
+    await Deno.writeTextFile(`${directory}/source/name`, name);
+    if (env !== undefined) await Deno.writeTextFile(`${directory}/files/.env`, env);
+    await this.sh(`cd ${directory}/source && ${edit} && tar -czf ../files/app.tar.gz .`);
+    return { label: name, directory: `${directory}/files` };
+  }
+
+  async call(step, { label, directory }, trigger = "rollout") {
+    const { archivePath, ...files } = await readSentFiles(directory);
+    const listener = await platform.listenUnix(`${this.root}/socket`, 0o600);
+    this.ended = listener.accept().then((connection) => this.#serve(step, connection));
+    this.connection = await platform.dialUnix(`${this.root}/socket`);
+    let output = "";
+    const request = { ...files, label, trigger };
+    const isOk = await callStep(this.connection, request, chunksOf(archivePath), (text) => output += text);
+    await this.ended;
+    listener.close();
+    return { isOk, output };
+  }
+
+  /** Does what the step's unit does. */
+  async #serve(step, connection) {
+    const caller = new Caller(connection);
+    const { processes } = parseApp("shop", ["web=8080", "worker"]);
+    await step({ caller, processes, versions: new Versions(this.root, platform.files), platform })
+      .then(() => connection.write(Uint8Array.of(SUCCESS)), (error) => caller.say(error.message));
+    await connection.drained();
+    connection.close();
+  }
+
+  async deploy(version, trigger = "rollout") {
+    const prepared = await this.call(prepare, version, trigger);
+    ok(prepared.isOk, prepared.output);
+    const { isOk, output } = await this.call(switchVersion, version, trigger);
+    ok(isOk, output);
+    return output;
+  }
+
+  async refusal(version, trigger = "rollout") {
+    const { isOk, output } = await this.call(prepare, version, trigger);
+    equal(isOk, false, output);
+    return output;
+  }
+
+  async takeLog() {
+    return (await this.sh("touch log; cat log; rm log")).split("\n").filter(Boolean);
+  }
+
+  async unpacked() {
+    return (await this.sh("for file in versions/*/app/name; do cat $file; echo; done")).split("\n").sort();
+  }
+
+  runWeb() {
+    return this.sh("PORT=8080 sh current/run/web");
+  }
+}
+
+function testHost(name: string, run: (host: Host) => Promise<void>): void {
+  Deno.test({
+    name,
+    ignore: Deno.build.os !== "linux",
+    async fn() {
+      const root = await Deno.makeTempDir();
+      // The real `sync` would wait for all that other tests have written.
+      await Deno.writeTextFile(`${root}/sync`, "#!/bin/sh\n", { mode: 0o755 });
+      const path = Deno.env.get("PATH");
+      const { runScript } = platform;
+      platform.runScript = (script, options) =>
+        runScript(script, { ...options, env: { PATH: `${root}:${path}` } });
+      try {
+        await run(new Host(root));
+      } finally {
+        platform.runScript = runScript;
+        await outputOf(`chmod -R u+w ${root}; rm -r ${root}`, platform);
+      }
+    },
+  });
+}
+
+testHost(
+  "a version is built in its final directory and released, and runs only after the switch",
+  async (host) => {
+    await host.deploy(await host.pack("v1"));
+    const v2 = await host.pack("v2", { procfile: RECORDED.replace("build: ", "build: pwd -P >built; ") });
+    ok((await host.call(prepare, v2)).isOk);
+    deepEqual(await host.takeLog(), ["build v1", "release v1", "build v2", "release v2"]);
+    equal(await host.runWeb(), "v1");
+    deepEqual(await host.call(switchVersion, v2), { isOk: true, output: "installed v2\n" });
+    equal(await host.runWeb(), "v2");
+    equal(await host.sh("cat current/app/built"), await host.sh("realpath current/app"));
+  },
+);
+
+testHost("what has succeeded is not repeated for the same files, but for another .env", async (host) => {
+  const [v1, v2] = [await host.pack("v1", { env: "A=1" }), await host.pack("v2", { env: "A=1" })];
+  for (const version of [v1, v1, v2, v1]) await host.deploy(version);
+  deepEqual(await host.takeLog(), ["build v1", "release v1", "build v2", "release v2"]);
+  await Deno.writeTextFile(`${v1.directory}/.env`, "A=2");
+  const running = await host.sh("realpath current");
+  await host.deploy(v1);
+  deepEqual(await host.takeLog(), ["build v1", "release v1"]);
+  ok(running !== await host.sh("realpath current"));
+});
+
+testHost("release runs only in a roll-out, also for a version that has run without it", async (host) => {
+  for (const trigger of ["catch-up", "rollback", ""]) {
+    await host.deploy(await host.pack(`by ${trigger}.`), trigger);
+  }
+  deepEqual(await host.takeLog(), ["build by catch-up.", "build by rollback.", "build by ."]);
+  const v1 = await host.pack("v1");
+  await host.deploy(v1, "catch-up");
+  await host.deploy(v1);
+  deepEqual(await host.takeLog(), ["build v1", "release v1"]);
+});
+
+testHost("a failed build leaves nothing, and a failed release is repeated without a build", async (host) => {
+  await host.deploy(await host.pack("v1"));
+  const broken = await host.pack("v2", { procfile: "web: x\nbuild: printf 'no compiler\\6'; exit 3" });
+  equal(
+    await host.refusal(broken),
+    "Running build\nno compiler\nThe command build has failed: exit status 3\n",
+  );
+  deepEqual(await host.unpacked(), ["v1"]);
+  match((await host.call(switchVersion, broken)).output, /^Another deployment has replaced this version/);
+  await host.takeLog();
+
+  const v3 = await host.pack("v3", {
+    procfile: RECORDED.replace("release: ", "release: test -e ../../../db && "),
+  });
+  match(await host.refusal(v3), /The command release has failed: exit status 1\n$/);
+  equal(await host.runWeb(), "v1");
+  await host.sh("touch db");
+  await host.deploy(v3);
+  deepEqual(await host.takeLog(), ["build v3", "release v3"]);
+});
+
+testHost(
+  "three versions stay, and those that have never run replace neither of the last two",
+  async (host) => {
+    const edit = "mkdir cache && touch cache/file && chmod 555 cache";
+    for (const name of ["v1", "v2", "v3", "v4"]) await host.deploy(await host.pack(name, { edit }));
+    deepEqual(await host.unpacked(), ["v2", "v3", "v4"]);
+    for (const name of ["x1", "x2"]) {
+      await host.refusal(
+        await host.pack(name, { procfile: "web: x\nrelease: false" }),
+      );
+    }
+    deepEqual(await host.unpacked(), ["v3", "v4", "x2"]);
+  },
+);
+
+testHost("the running version stays even if its record is lost", async (host) => {
+  const v1 = await host.pack("v1");
+  await host.deploy(v1);
+  await host.sh("rm current/record.json");
+  ok((await host.call(prepare, v1)).isOk);
+  deepEqual(await host.unpacked(), ["v1", "v1"]);
+  equal(await host.runWeb(), "v1");
+});
+
+testHost("a build ends when the connection closes, and does not count", async (host) => {
+  const version = await host.pack("v1", { procfile: "web: x\nbuild: touch ../../../begun; exec sleep 1000" });
+  const call = host.call(prepare, version);
+  await eventually("the build runs", PATIENCE_MS, async () => (await host.sh("ls")).includes("begun"));
+  host.connection.close();
+  equal((await call).isOk, false);
+  equal(await host.sh("ls versions"), "");
+});
+
+testHost("the variables of .env reach each command as they are, except PORT", async (host) => {
+  const env = `PORT=1\nUID=5\nOPTIND=x\nA="it's $(touch ../../../run) \`id\` \\\\\n$HOME"\n`;
+  const procfile = `build: printf %s "$A" >built\nweb: printf '%s|%s' "$PORT" "$A" | tail -n 2\nworker: x`;
+  equal(
+    await host.deploy(await host.pack("v1", { env, procfile })),
+    "installed v1. PORT in .env is ignored\n",
+  );
+  const value = "it's $(touch ../../../run) `id` \\\\\n$HOME";
+  equal(await host.sh("cat current/app/built"), value);
+  ok((await host.runWeb()).endsWith(`8080|${value}`));
+  equal(await host.sh("ls | grep -c '^run$' || true"), "0");
+});
+
+testHost("a roll-out must not lose .env, but a rollback and a catch-up may", async (host) => {
+  const [secret, bare] = [await host.pack("v1", { env: "A=1" }), await host.pack("v2")];
+  for (const trigger of ["rollback", "catch-up"]) {
+    await host.deploy(secret);
+    match(await host.refusal(bare), /^This version has no \.env, but the running one has\. Add -keep-files/);
+    await host.deploy(bare, trigger);
+  }
+  await host.deploy(secret);
+  await host.deploy(await host.pack("v3", { env: "" }));
+});
+
+testHost(
+  "a missing worker is a note, and a missing process with a port fails before the build",
+  async (host) => {
+    equal(
+      await host.deploy(await host.pack("v1", { procfile: "web: cat name", edit: "touch .env" })),
+      "installed v1. The Procfile has no worker, so that service does nothing. The .env in the archive is ignored: send it with -file\n",
+    );
+    const version = await host.pack("v2", { procfile: RECORDED.replace("web", "www") });
+    match(await host.refusal(version), /^The Procfile has no web, which this host serves on port 8080/);
+    deepEqual(await host.takeLog(), []);
+  },
+);
+
+testHost("an archive that is cut, or has no usable Procfile, is refused", async (host) => {
+  for (
+    const edit of [
+      "mkdir shop; mv Procfile shop",
+      "rm Procfile; mkfifo Procfile",
+      "ln -sf /dev/zero Procfile",
+    ]
+  ) {
+    match(await host.refusal(await host.pack("v1", { edit })), /^The archive has no Procfile at its top/);
+  }
+  const long = await host.pack("v1", { edit: "truncate -s 1M Procfile" });
+  match(await host.refusal(long), /^Procfile is longer than 128 KiB/);
+  const cut = await host.pack("v1", { edit: "head -c 900000 /dev/urandom >data" });
+  await host.deploy(cut);
+  await host.sh(`truncate -s -10 ${cut.directory}/app.tar.gz`);
+  match(await host.refusal(cut), /Unpacking has failed: exit status 2\n$/);
+  deepEqual(await host.unpacked(), ["v1"]);
+});
+
+testHost("a version is one archive, and perhaps .env", async (host) => {
+  const faults = [
+    ["touch .env", /has no archive\. Add -file=app\.tar\.gz, or -keep-files/],
+    ["touch a.tgz b.tar.xz", /several archives: a\.tgz, b\.tar\.xz/],
+    ["touch a.tar prod.env", /but not prod\.env\. To rename a file, write -file=\.env=PATH/],
+    ["touch a.tar; truncate -s 129K .env", /\.env is longer than 128 KiB/],
+  ];
+  for (const [command, fault] of faults) {
+    await host.sh(`rm -rf files; mkdir files; cd files; ${command}`);
+    await rejects(readSentFiles(`${host.root}/files`), fault);
+  }
+});

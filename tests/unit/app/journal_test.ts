@@ -1,0 +1,57 @@
+import { parseApp } from "../../../lib/app/app.ts";
+import { failedRun, serveLogs } from "../../../lib/app/journal.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+
+const V1 = "serf: starting v1 in /versions/1/app";
+const V2 = "serf: starting v2 in /versions/2/app";
+const EXIT = "serf: exited with code 1";
+
+function explained(texts: string[], ageS = 1): string[] {
+  return failedRun(texts.map((text) => ({ atUs: 0, process: "web", text })), ageS * 1e6).map(({ text }) =>
+    text
+  );
+}
+
+Deno.test("explain shows one run of the present version: the one that has failed", () => {
+  deepEqual(explained([V1, "old", V2, "a", EXIT, V2, "b", EXIT]), [V2, "b", EXIT]);
+  deepEqual(explained([V2, "error", EXIT, V2, "booting"]), [V2, "error", EXIT]);
+  deepEqual(explained(["the end of a long trace", EXIT, V2]), ["the end of a long trace", EXIT]);
+  deepEqual(explained([V2, "error", EXIT, V2, "hangs"], 60), [V2, "hangs"]);
+  deepEqual(explained([V1, "error", EXIT, V2, "hangs"]), [V2, "hangs"]);
+  deepEqual(explained([V2, "stopped", V2, "hangs"]), [V2, "hangs"]);
+  deepEqual(explained(["GET /", "GET /"]), ["GET /", "GET /"]);
+  deepEqual(explained([]), []);
+});
+
+async function serve(request, messages) {
+  const entries = messages.map((MESSAGE, index) =>
+    JSON.stringify({ MESSAGE, _SYSTEMD_UNIT: "shop-web.service", __REALTIME_TIMESTAMP: `${index}` })
+  );
+  const result = { command: "", response: "" };
+  const runScript = (command, { onOutput }) => {
+    result.command = command;
+    onOutput(new TextEncoder().encode(["A journal file is damaged", ...entries].join("\n")));
+    return Promise.resolve({});
+  };
+  const caller = { request: () => Promise.resolve(request), say: (line) => result.response += line };
+  await serveLogs(parseApp("shop", ["web=80", "worker"]), caller, { runScript });
+  return result;
+}
+
+Deno.test("the step logs reads only the units of its application, whatever the request is", async () => {
+  const { command } = await serve({ process: "", count: 1e9 }, []);
+  match(command, /--lines=1000 _SYSTEMD_UNIT=shop-web\.service _SYSTEMD_UNIT=shop-worker\.service$/);
+  deepEqual(await serve({ process: "x + _PID=1", count: 1 }, ["secret"]), {
+    command: "",
+    response: '{"processes":["web","worker"],"lines":[],"isCut":false}',
+  });
+});
+
+Deno.test("the newest lines fit into the response to a query", async () => {
+  const messages = [...Array(500).fill("\u00e9".repeat(100)), "x".repeat(48_000), [0x1b, 0x41]];
+  const { response } = await serve({ process: "web", count: 1_000 }, messages);
+  const { lines, isCut } = JSON.parse(response);
+  ok(isCut && lines.length > 200 && new TextEncoder().encode(response).length < 60 * 1024);
+  equal(lines.at(-2).text, `${"x".repeat(4_000)}...`);
+  deepEqual(lines.at(-1), { atUs: 501, process: "web", text: "\x1bA" });
+});

@@ -1,0 +1,105 @@
+/** `.env` and the Procfile, as people save them. */
+import { parseEnvFile } from "../../../lib/app/env_file.ts";
+import { parseProcfile } from "../../../lib/app/procfile.ts";
+import { deepEqual, equal, ok, throws } from "../../support/assert.ts";
+import { fc } from "../../support/property.ts";
+
+const bytes = (text: string) => new TextEncoder().encode(text);
+const variables = (text: string) => Object.fromEntries(parseEnvFile(bytes(text)));
+const commands = (text: string) => Object.fromEntries(parseProcfile(bytes(text)));
+
+const ENV = `# a comment
+export PLAIN=a b
+  SPACED = x  # a comment
+EMPTY=
+COMMENTED= # nothing
+SINGLE='a#b $HOME \\n "x"'
+DOUBLE="one\\ntwo # 'x'" # a comment
+PATH_OF_WINDOWS='C:\\dir\\'
+URL=postgres://u:p=q@db/x?a=b\\c
+KEY="-----BEGIN KEY-----
+AB=
+
+# CD
+-----END KEY-----"
+TWICE=1
+TWICE=2
+LAST=caf\u00e9`;
+
+const VARIABLES = {
+  PLAIN: "a b",
+  SPACED: "x",
+  EMPTY: "",
+  COMMENTED: "",
+  SINGLE: 'a#b $HOME \\n "x"',
+  DOUBLE: "one\ntwo # 'x'",
+  PATH_OF_WINDOWS: "C:\\dir\\",
+  URL: "postgres://u:p=q@db/x?a=b\\c",
+  KEY: "-----BEGIN KEY-----\nAB=\n\n# CD\n-----END KEY-----",
+  TWICE: "2",
+  LAST: "caf\u00e9",
+};
+
+Deno.test(".env can have export, comments, quotes, backslashes and values of several lines", () => {
+  deepEqual(variables(ENV), VARIABLES);
+  deepEqual(variables(""), {});
+});
+
+Deno.test(".env can have CRLF, a byte order mark, or the UTF-16 of PowerShell", () => {
+  const saved = `\ufeff${ENV.replaceAll("\n", "\r\n")}\r\n`;
+  deepEqual(variables(saved), VARIABLES);
+  const utf16 = new Uint8Array(Uint16Array.from(saved, (char) => char.charCodeAt(0)).buffer);
+  deepEqual(Object.fromEntries(parseEnvFile(utf16)), VARIABLES);
+});
+
+Deno.test("a fault in .env names its line, and nothing that the line contains", () => {
+  const faults = [
+    ["hunter2", /write NAME=VALUE/],
+    ["a.b=hunter2", /write NAME=VALUE/],
+    ["$(hunter2)=x", /write NAME=VALUE/],
+    ["A: hunter2", /write NAME=VALUE/],
+    ['A="hunter2', /close the quote/],
+    ["A='hunter2'x", /close the quote/],
+    ['A="hunter\\"2"', /close the quote/],
+    ["A=hunter2#3", /put a value with '#' in quotes/],
+    ["A=#hunter2", /put a value with '#' in quotes/],
+    ["A=hunter2\0", /it is not text/],
+  ];
+  for (const [line, advice] of faults) {
+    throws(() => variables(`KEY="a\nb"\n\n${line}\nB="c"\n`), ({ message }) => {
+      ok(
+        message.startsWith(".env, line 4: ") && advice.test(message) && !message.includes("hunter"),
+        message,
+      );
+      return true;
+    }, line);
+  }
+  throws(() => parseEnvFile(Uint8Array.of(...bytes("A=1\nB=caf"), 0xe9)), /line 2: it is not text/);
+});
+
+Deno.test("any text in single quotes arrives as it is", () => {
+  const text = fc.string({ unit: fc.constantFrom(...'a #"`\\$=\n\tn\u00e9') });
+  fc.assert(fc.property(text, text, (a, b) => deepEqual(variables(`A='${a}'\nB='${b}'\n`), { A: a, B: b })));
+});
+
+Deno.test("a value of the largest size is read", () => {
+  equal(variables(`A="${"x".repeat(131_000)}"`).A.length, 131_000);
+  throws(() => variables(`A="${'\\"x'.repeat(43_000)}`), /line 1: close the quote/);
+});
+
+Deno.test("a Procfile can have CRLF, a byte order mark and comments, and its commands stay as they are", () => {
+  deepEqual(commands("\ufeffweb: run -b :$PORT '#1' \r\n\r\n # no\r\nwork_2:a: b\r\nbuild : make"), {
+    web: "run -b :$PORT '#1'",
+    work_2: "a: b",
+    build: "make",
+  });
+});
+
+Deno.test("a fault in a Procfile names its line", () => {
+  for (const line of ["run it", "worker:", "../../x: run", ".env: run", "a b: run"]) {
+    throws(() => commands(`web: a\n\n${line}\n`), {
+      message: "Procfile, line 3: write NAME: COMMAND, on one line",
+    });
+  }
+  throws(() => commands("web: a\nweb: b"), /line 2: web has a line already/);
+});

@@ -1,0 +1,108 @@
+/** `serf app`, as far as it needs no systemd. */
+import { runCli } from "../../../lib/cli/all_commands.ts";
+import { deepEqual, equal, match } from "../../support/assert.ts";
+import { FakeAgent } from "./fake_agent.ts";
+
+async function run(agent: FakeAgent, ...args: string[]) {
+  const platform = { ...agent.fake.platform, env: () => undefined, runScript: () => Promise.resolve({}) };
+  const code = await runCli(["app", ...args], Object.setPrototypeOf(platform, agent.fake));
+  return { code, out: agent.fake.stdout, err: agent.fake.stderr };
+}
+
+async function dryRun(...args: string[]): Promise<Record<string, string>> {
+  const { code, out } = await run(new FakeAgent(), "add", "-dry-run", ...args);
+  equal(code, 0, out);
+  return Object.fromEntries(out.split(/^==> /m).slice(1).map((part) => part.split(" <==\n")));
+}
+
+Deno.test("serf app add names the fault of its arguments in one line", async () => {
+  const faults = [
+    [["shop"], /^Name the processes/],
+    [["../shop", "web"], /is no name for an application/],
+    [["Shop", "web"], /is no name for an application/],
+    [["a".repeat(29), "web"], /is no name for an application/],
+    [["shop", "web=http"], /is no process\. Write NAME, NAME=PORT/],
+    [["shop", "web=0"], /is no process/],
+    [["shop", "web=65536"], /is no process/],
+    [["shop", "web=80/a\nb"], /is no process/],
+    [["shop", "api-web"], /is no name for a process/],
+    [["shop", "web", "release"], /^Leave out release/],
+    [["shop", "web", "web=80"], /^Name the process web only once/],
+    [["shop", "a=80", "b=80"], /^Two processes have the port 80/],
+    [["shop", "web", "-n=1"], /^-n does not go with add/],
+    [["shop", "web", "-cluster=../x"], /^The name of a cluster/],
+  ];
+  for (const [args, fault] of faults) {
+    const { code, out } = await run(new FakeAgent(), "add", "-dry-run", ...args);
+    equal(code, 1);
+    match(out, fault);
+    match(out, /^.*\n$/);
+  }
+  for (const args of [[], ["start", "shop"], ["logs"], ["remove", "shop", "web"]]) {
+    match((await run(new FakeAgent(), ...args)).out, /^Usage: serf app/);
+  }
+  match((await run(new FakeAgent(), "remove", "shop", "-dry-run")).out, /^-dry-run does not go with remove/);
+});
+
+Deno.test("the handler of an application has no arguments, and only that application's services", async () => {
+  const files = await dryRun("-cluster=eu", "shop", "web=8080/health?a=%20", "admin=81", "worker");
+  const { checks, event_handlers: [handler] } = JSON.parse(files["/etc/serf@eu/app-shop.json"]);
+  deepEqual(checks.map(({ tags, http, tcp, command }) => [tags, http ?? tcp ?? command]), [
+    [{ "shop-web": "8080" }, "http://127.0.0.1:8080/health?a=%20"],
+    [{ "shop-admin": "81" }, "127.0.0.1:81"],
+    [{ "shop-worker": "up" }, "/etc/serf-apps/shop/check worker"],
+  ]);
+  deepEqual(handler.services, ["shop-web", "shop-admin", "shop-worker"]);
+  for (const command of [handler.prepare, handler.command]) match(files[command], /^#!\/bin\/sh\n/);
+  match(files["/etc/systemd/system/shop-web.service"], /^Before=serf@eu\.service$/m);
+});
+
+const response = (from: string, lines: [number, string, string][], isCut = false) => ({
+  Type: "response",
+  From: from,
+  Payload: new TextEncoder().encode(JSON.stringify({
+    processes: ["web", "worker"],
+    lines: lines.map(([atS, process, text]) => ({ atUs: atS * 1e6, process, text })),
+    isCut,
+  })),
+});
+
+function answering(...records: object[]): FakeAgent {
+  const all = [...records, { Type: "done" }];
+  return new FakeAgent(({ command }) => command === "query" ? { records: all } : undefined);
+}
+
+Deno.test("serf app logs merges the lines of all hosts by time, and names the gaps", async () => {
+  const agent = answering(
+    { Type: "asked", Names: ["lb", "web1", "web2", "web3", "web4"] },
+    { Type: "decline", From: "lb" },
+    response("web1", [[1, "web", "dropped"], [2, "web", "\x1b[31mred\x1b[0m"], [4, "worker", "a\nforged"]]),
+    response("web2", [[3, "web", "third"]], true),
+    { Type: "response", From: "web4", Payload: new TextEncoder().encode("hello") },
+  );
+  const { code, out, err } = await run(agent, "logs", "shop", "-n=3");
+  equal(code, 0);
+  deepEqual(out.split("\n"), [
+    "1970-01-01T00:00:02.000Z  web1 web     red",
+    "1970-01-01T00:00:03.000Z  web2 web     third",
+    "1970-01-01T00:00:04.000Z  web1 worker  a\\nforged",
+    "",
+  ]);
+  deepEqual(err.split("\n"), [
+    "No response from web3",
+    "No log from web4: its response is not a log",
+    "Only the last 1 lines of web2 fit into its response. Use journalctl there",
+    "",
+  ]);
+});
+
+Deno.test("serf app logs passes on -node and the process, and fails if nobody has them", async () => {
+  const agent = answering(response("web1", []));
+  const { code, out } = await run(agent, "logs", "-node=web1", "shop", "wroker");
+  deepEqual([code, out], [1, "No host that has answered runs wroker. They run web and worker\n"]);
+  const { Name, FilterNodes, Payload } = agent.bodyOf("query");
+  deepEqual([Name, FilterNodes], ["shop-logs", ["web1"]]);
+  deepEqual(JSON.parse(new TextDecoder().decode(Payload)), { process: "wroker", count: 50 });
+  equal((await run(answering(), "logs", "shop")).out, "No host with the application shop has answered\n");
+  equal((await run(answering(), "logs", "shop", "-n=1001")).out, "-n must be from 1 to 1000\n");
+});
