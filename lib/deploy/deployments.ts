@@ -121,7 +121,7 @@ export class Deployments implements RunGate {
 
   /** The part of the agent's report that is about deployments. */
   report(): DeploymentReport {
-    const { failures, versions, unhandled, undeployed } = this.#state;
+    const { failures, versions, unhandled, undeployed, undeployedServices } = this.#state;
     const restarting = this.#leases.running.flatMap(({ name, restarting }) =>
       restarting.map((member) => ({ member, name }))
     );
@@ -132,6 +132,7 @@ export class Deployments implements RunGate {
       deployed: versions,
       ...unhandled.length > 0 && { unhandled },
       ...undeployed.length > 0 && { undeployed },
+      ...undeployedServices.length > 0 && { undeployedServices },
       ...restarting.length > 0 && { restarting: restarting.slice(0, 64) },
     };
   }

@@ -27,6 +27,10 @@ export type DeployedVersion = Of<typeof DEPLOYED_VERSION>;
 const AWAITED = objectOf({ name: TEXT, atMs: NUMBER, failure: FAILURE });
 export type AwaitedReport = Of<typeof AWAITED>;
 
+/** A service that the first deployment of `name` is to start. */
+const UNDEPLOYED_SERVICE = objectOf({ service: TEXT, name: TEXT });
+export type UndeployedService = Of<typeof UNDEPLOYED_SERVICE>;
+
 export const DEPLOYMENT_FIELDS = {
   awaitedFiles: described(
     listOf(AWAITED),
@@ -47,6 +51,10 @@ export const DEPLOYMENT_FIELDS = {
   undeployed: described(
     listOf(TEXT),
     "The names that its handlers would deploy, but that are not retained and have never run here. Missing for none.",
+  ),
+  undeployedServices: described(
+    listOf(UNDEPLOYED_SERVICE),
+    "The services of its retained handlers for these names, if they have never passed here. Missing for none.",
   ),
   restarting: described(
     listOf(objectOf({ member: TEXT, name: TEXT })),

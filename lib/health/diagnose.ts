@@ -25,6 +25,7 @@ import {
   flappingChecks,
   reducedServices,
   servicesDown,
+  undeployedServices,
 } from "./rules/services.ts";
 import { slowDisks } from "./rules/slow_disks.ts";
 import { slowNetwork } from "./rules/round_trips.ts";
@@ -106,6 +107,7 @@ const OTHER_RULES: readonly ((facts: ReportIndex) => Finding[])[] = [
 /** The rules for what is worth knowing, but is no fault. */
 const REMARK_RULES: readonly ((facts: ReportIndex) => Remark[])[] = [
   reducedServices,
+  undeployedServices,
   longRuns,
   vanishedServices,
   removedHandlers,

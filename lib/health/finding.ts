@@ -111,6 +111,7 @@ export const REMARK_CODES = [
   "run-long",
   "service-reduced",
   "service-tried",
+  "service-undeployed",
   "service-vanished",
 ] as const;
 

@@ -190,6 +190,43 @@ Deno.test("If all checks of a service fail, one finding says that it is down", a
   deepEqual((await doctor(fleet, lb)).findings.map(({ code }) => code), ["check-failing", "check-failing"]);
 });
 
+Deno.test("A service that has never passed is only a note, until its retained handler has run somewhere", async () => {
+  const start = async (handler: object) => {
+    const fleet = new Fleet(3);
+    for (const host of fleet.hosts) host.configure({ eventHandlers: [{ ...handler }] }).isBroken = true;
+    fleet.hosts[0]!.configure({ checks: [], eventHandlers: [] });
+    await fleet.start();
+    await fleet.pass(6_000);
+    return fleet;
+  };
+  const codes = async (fleet: Fleet) =>
+    (await doctor(fleet, fleet.hosts[0])).findings.map(({ code }) => code);
+
+  const fleet = await start(HANDLER);
+  const [lb] = fleet.hosts;
+  const { findings, remarks } = await doctor(fleet, lb);
+  deepEqual([findings, remarks], [[], [{
+    code: "service-undeployed",
+    text: "The service web on h1 and h2 waits for the first roll-out of 'deploy'.",
+    members: ["h1", "h2"],
+  }]]);
+  await fleet.rollOut(lb, "v1");
+  ok((await codes(fleet)).includes("service-down"));
+
+  for (const handler of [{ ...HANDLER, retained: false }, { ...HANDLER, services: [] }]) {
+    deepEqual(await codes(await start(handler)), ["service-down"]);
+  }
+
+  // One host has served, before its reboot.
+  const served = await start(HANDLER);
+  served.hosts[1].isBroken = false;
+  await served.pass(20_000);
+  served.hosts[1].isBroken = true;
+  await served.until(served.hosts[1].restart("host", 1_000, served.hosts[0]));
+  await served.pass(20_000);
+  deepEqual(await codes(served), ["service-down"]);
+});
+
 Deno.test("A service that vanishes while a roll-out reboots its host is noted", async () => {
   const [fleet, lb, h1] = await startFleet({ ...HANDLER, restarts: "host" });
   const reboot = () =>

@@ -4,7 +4,7 @@
  */
 import { shellWord } from "../../base/shell_command.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
-import type { DeployedVersion, FailedRun } from "../../health/deployments.ts";
+import type { DeployedVersion, FailedRun, UndeployedService } from "../../health/deployments.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Tags } from "../../services/check_spec.ts";
 import { rolloutCommand } from "../model/advised_command.ts";
@@ -15,7 +15,7 @@ import type { HostRuns } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { newestOf, positionOf } from "../records/handler_cursors.ts";
 import { isSameVersion, nextRun, type RecordedRun, summaryOf } from "../records/record.ts";
-import { deploys, drainedBy, namesOf } from "./handler_scope.ts";
+import { checkedBy, deploys, drainedBy, namesOf } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
 import { OpenRuns } from "./open_runs.ts";
 import { type DeploymentState, failedAttempt, holdOf, runVerdict } from "./verdict.ts";
@@ -176,6 +176,16 @@ export class HostState {
       .filter((name) => this.handlersOf(name).length > 0)
       .filter((name) => retained.table.valueOf(name) === undefined && records.of(name).runs.length === 0)
       .slice(0, REPORTED_MAX);
+  }
+
+  /** The services that have never passed, and belong to a retained handler of a name in {@linkcode undeployed}. */
+  get undeployedServices(): UndeployedService[] {
+    const { records, services } = this.#host;
+    return this.undeployed.flatMap((name) =>
+      services.namesOf(checkedBy(this.retainedHandlersOf(name)))
+        .filter((service) => !records.hasServed([service]))
+        .map((service) => ({ service, name }))
+    ).slice(0, REPORTED_MAX);
   }
 
   /** The retained names whose last run has failed. A further run changes that only when it ends. */

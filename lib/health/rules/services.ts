@@ -18,10 +18,13 @@ export interface Failure {
   readonly check: ServiceCheck;
 }
 
-/** Returns one finding for each failing check, unless {@linkcode servicesDown} tells of it. */
+/** Returns one finding for each failing check, unless its service is down. */
 export function failingChecks(facts: ReportIndex): Finding[] {
   const { services } = stateIn(facts.self);
-  const down = downAmong(services);
+  const down = [
+    ...services.filter((service) => awaitedName(facts, service) !== undefined),
+    ...outages(facts),
+  ];
   const told = failuresOf(facts, services).filter((failure) =>
     !down.some(({ name }) => isAbout(failure, name))
   );
@@ -107,7 +110,7 @@ export function unreachableCopyText(service: string, member: string, address: st
 export function servicesDown(facts: ReportIndex): Finding[] {
   const { services } = stateIn(facts.self);
   const failures = failuresOf(facts, services);
-  return downAmong(services).map((service) => {
+  return outages(facts).map((service) => {
     const own = failures.filter((failure) => isAbout(failure, service.name));
     const members = failingMembers(service);
     const [reason, ...others] = new Set(own.map(({ check }) => check.reason.replace(/\.$/, "")));
@@ -129,6 +132,33 @@ export function servicesDown(facts: ReportIndex): Finding[] {
   });
 }
 
+/** A service that was only just set up cannot pass, so that is no fault. */
+export function undeployedServices(facts: ReportIndex): Remark[] {
+  return stateIn(facts.self).services.flatMap((service): Remark[] => {
+    const name = awaitedName(facts, service);
+    const members = failingMembers(service);
+    return name === undefined ? [] : [{
+      code: "service-undeployed",
+      text: `The service ${service.name} on ${listNames(members)} waits for the first roll-out of '${name}'.`,
+      members,
+    }];
+  }).slice(0, SERVICES_MAX);
+}
+
+/**
+ * The retained name whose first deployment a service waits for. Undefined unless all its hosts say so: one that was not
+ * asked can have served.
+ */
+function awaitedName(facts: ReportIndex, service: ServiceState): string | undefined {
+  if (service.level !== "down") return undefined;
+  const hasRun = (name: string) =>
+    facts.reports.some(({ deployed }) => deployed?.some((run) => run.name === name));
+  const names = service.parts.map(({ member }) =>
+    facts.reportOf(member)?.undeployedServices?.find((each) => each.service === service.name)?.name
+  );
+  return names.every((name) => name !== undefined && !hasRun(name)) ? names[0] : undefined;
+}
+
 /** A deployment and a leave are on purpose. Drains and restarts have their own notes. */
 export function reducedServices(facts: ReportIndex): Remark[] {
   return stateIn(facts.self).services.flatMap(({ name, passing, parts }): Remark[] => {
@@ -143,8 +173,10 @@ export function reducedServices(facts: ReportIndex): Remark[] {
   }).slice(0, SERVICES_MAX);
 }
 
-function downAmong(services: readonly ServiceState[]): ServiceState[] {
-  return services.filter(({ level }) => level === "down").slice(0, SERVICES_MAX);
+function outages(facts: ReportIndex): ServiceState[] {
+  return stateIn(facts.self).services
+    .filter((service) => service.level === "down" && awaitedName(facts, service) === undefined)
+    .slice(0, SERVICES_MAX);
 }
 
 function failingMembers({ parts }: ServiceState): string[] {

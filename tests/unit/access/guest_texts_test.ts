@@ -22,7 +22,7 @@ const HARMLESS: Readonly<Record<string, string>> = {
     checks.tcpError pings.to refusals.host refusals.member deployed.name deployed.version deployed.state restarting.member
     restarting.name nextStart.missingServers vanishedServices.service unknownNames.name
     unknownNames.service configWarnings.place unboundCopies.service unhandled undeployed failedRuns.repeat
-    awaitedFiles.name advertisedBridge`,
+    undeployedServices.service undeployedServices.name awaitedFiles.name advertisedBridge`,
   "diagnose": `findings.code findings.text findings.evidence findings.advice findings.members links.to
     links.address links.tcpError unchecked notes drained remarks.text remarks.members
     version`,
