@@ -16,6 +16,8 @@ export interface RunEnd {
   lines(): string[];
   /** True if the handler has `restarts`, has succeeded, and has not said that no restart is needed. */
   readonly isRestarting?: boolean;
+  /** True if the run has ended before the script of the handler. */
+  readonly hasNotBegun?: boolean;
 }
 
 export type Admission = "start" | "wait" | "skip";
@@ -51,6 +53,8 @@ export interface ScriptRun {
   readonly tags?: ReadonlyMap<string, string>;
   /** True for a roll-out or a catch-up, which may take minutes. */
   readonly isDeployment?: boolean;
+  /** True to run only the command `prepare`, as a deployment does before its drain. */
+  readonly isPreparation?: boolean;
 }
 
 export class ScriptQueue {
