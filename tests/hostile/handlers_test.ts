@@ -8,6 +8,14 @@ import { CAN_MOUNT } from "../support/namespaces.ts";
 const NET = "127.0.104";
 const PATH = "/usr/local/bin:/usr/bin:/bin";
 
+/** The flag for a file with this handler. As text, a handler that hangs at a member event would block the others. */
+async function asObject(handler: object): Promise<string> {
+  const file = await Deno.makeTempFile({ suffix: ".json" });
+  addEventListener("unload", () => Deno.removeSync(file));
+  await Deno.writeTextFile(file, JSON.stringify({ event_handlers: [handler] }));
+  return `-config-file=${file}`;
+}
+
 Deno.test({
   name: "handlers: without a usable shell, both agents log an error and continue",
   ignore: OURS === undefined || THEIRS === undefined || !CAN_MOUNT,
@@ -39,7 +47,7 @@ testOurs(
         args: [
           "-profile=local",
           "-log-level=debug",
-          "-event-handler=sleep 1000",
+          await asObject({ command: "sleep 1000" }),
           "-event-handler=member-join=exec yes",
           "-event-handler=user=exec <&-; exit 0",
           "-event-handler=user=kill -SEGV $$",
@@ -95,7 +103,7 @@ testOurs(
         host: `${NET}.45`,
         args: [
           "-log-level=debug",
-          "-event-handler=member-join=exec sleep 1000",
+          await asObject({ command: "exec sleep 1000", events: ["member-join"] }),
           "-event-handler=member-join=exit 7",
           "-event-handler=member-join=echo read $(wc -c) bytes",
           "-event-handler=user=echo still here",
