@@ -36,6 +36,8 @@ export interface EventHandler {
   readonly checkMs?: number;
   /** A command that runs before the script, and before any drain. It says whether the script is needed. */
   readonly onlyIf?: string;
+  /** A command that runs after the condition and before any drain. It gets the same files as the script. */
+  readonly prepare?: string;
 }
 
 /** True if the handler has the filter `user:NAME`. */

@@ -1,4 +1,4 @@
-/** Runs the commands of a handler for one event: its condition `only_if`, and then its script. */
+/** Runs the commands of a handler for one event: `only_if`, `prepare`, and then its script. */
 import type { Logger } from "../base/ports.ts";
 import { explainFailure, lastLinesOf } from "../support/last_line.ts";
 import type { TaggedNode } from "./script_input.ts";
@@ -14,6 +14,8 @@ import {
 /** So many of the last lines are in the result of a run. */
 const LINES_MAX = 10;
 
+type HandlerOutcome = ScriptOutcome & { readonly end: RunEnd };
+
 export interface RunHost {
   readonly platform: ScriptPlatform;
   readonly logger: Logger;
@@ -22,25 +24,38 @@ export interface RunHost {
 }
 
 /** @returns the outcome of the last command that has run, and the same for the watcher of the run. */
-export async function runHandler(
-  host: RunHost,
-  run: ScriptRun,
-): Promise<ScriptOutcome & { readonly end: RunEnd }> {
-  const { handler, watcher, isDeployment } = run;
-  // A roll-out or a catch-up has tested the condition before its drain.
-  const condition = handler.onlyIf === undefined || isDeployment
-    ? undefined
-    : await runCondition(host, run, watcher);
-  const isNeeded = condition === undefined || condition.failure === "" && !condition.hasDeclined;
-  const outcome = isNeeded ? await runCommand(host, run, handler, watcher) : condition;
-  const command = isNeeded ? handler.script : handler.onlyIf!;
-  const { failure, hasDeclined, output } = outcome;
-  const end = {
-    isRestarting: handler.restarts !== undefined && failure === "" && !hasDeclined,
+export async function runHandler(host: RunHost, run: ScriptRun): Promise<HandlerOutcome> {
+  const { handler, watcher, isDeployment, isPreparation } = run;
+  if (isPreparation) return await prepare(host, run);
+  // A roll-out or a catch-up has run both commands before its drain.
+  if (handler.onlyIf !== undefined && !isDeployment) {
+    const condition = await runCondition(host, run, watcher);
+    const end = { ...endOf(condition, handler.onlyIf), hasNotBegun: condition.failure !== "" };
+    if (condition.failure !== "" || condition.hasDeclined) return { ...condition, end };
+  }
+  if (handler.prepare !== undefined && !isDeployment) {
+    const preparation = await prepare(host, run);
+    if (preparation.failure !== "") return preparation;
+  }
+  const outcome = await runCommand(host, run, handler, watcher);
+  const isRestarting = handler.restarts !== undefined && outcome.failure === "" && !outcome.hasDeclined;
+  return { ...outcome, end: { ...endOf(outcome, handler.script), isRestarting } };
+}
+
+async function prepare(host: RunHost, run: ScriptRun): Promise<HandlerOutcome> {
+  // A reload can remove the key while the run waits. An empty command succeeds.
+  const { prepare: script = "", timeoutMs } = run.handler;
+  const outcome = await runCommand(host, run, { script, timeoutMs, isPreparation: true }, run.watcher);
+  const { failure, lines } = endOf(outcome, script);
+  const end = { failure: failure && `its prepare has failed: ${failure}`, lines, hasNotBegun: true };
+  return { ...outcome, end };
+}
+
+function endOf({ failure, output }: ScriptOutcome, command: string): RunEnd {
+  return {
     failure: failure && explainFailure(failure, output.bytes(), command),
     lines: () => lastLinesOf(output.bytes(), command, LINES_MAX),
   };
-  return { ...outcome, end };
 }
 
 /** Runs only the condition. `failure` is "" if it has given an answer. */

@@ -28,6 +28,8 @@ export type ScriptPlatform = Pick<Platform, "clock" | "runScript">;
 export interface Script extends Pick<EventHandler, "script" | "timeoutMs" | "restarts"> {
   /** True for the command `only_if`, whose output is no response to a query. */
   readonly isCondition?: boolean;
+  /** True for the command `prepare`, whose output is no response either. */
+  readonly isPreparation?: boolean;
 }
 
 export type ScriptWatcher = Partial<Pick<RunWatcher, "signal" | "env" | "onOutput">>;
@@ -71,7 +73,7 @@ const QUIET_MS = 1_000;
  */
 export async function runScriptFor(
   event: SerfEvent,
-  { script, timeoutMs, restarts, isCondition = false }: Script,
+  { script, timeoutMs, restarts, isCondition = false, isPreparation = false }: Script,
   self: TaggedNode,
   platform: ScriptPlatform,
   logger: Logger,
@@ -127,6 +129,7 @@ export async function runScriptFor(
   if (hasDeclined) failure = "";
   const finish = () => {
     const bytes = reportOutput(script, event, output, log);
+    if (isPreparation && failure === "") return;
     if (isCondition && failure === "") return hasDeclined ? explainSilence(event, "") : undefined;
     if (failure !== "" || output.total === 0) explainSilence(event, failure);
     if (failure !== "") {

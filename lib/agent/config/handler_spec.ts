@@ -135,6 +135,16 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
       return { onlyIf: value };
     },
   },
+  prepare: {
+    type: "string",
+    about:
+      "A command that runs after 'only_if' and before any drain, such as a build. It has the same input, files and " +
+      "'timeout'. If it fails, the handler does not run, and the host keeps its version.",
+    read(value) {
+      check(typeof value === "string" && value.trim() !== "", "a command");
+      return { prepare: value };
+    },
+  },
   services: {
     type: "array of strings",
     about: "The services that are drained then, and that must pass their checks. The default is all.",

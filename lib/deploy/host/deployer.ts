@@ -134,7 +134,7 @@ export class Deployer {
     );
     const run = this.#open(request);
     void this.#deploy(run, limits, find).then(onEnded);
-    for (const other of earlier) other.kill(failureOf("a newer roll-out has replaced it", "replaced"));
+    for (const other of earlier) other.replace(failureOf("a newer roll-out has replaced it", "replaced"));
     return run;
   }
 
@@ -199,7 +199,7 @@ export class Deployer {
     this.holds = this.#recordHolds();
     this.#isStarting &&= this.holds.some(({ failure }) => failure === "");
     const draining = this.#state.runs.nonEventRuns.filter(({ phase }) =>
-      phase !== "starting" && phase !== "fetching"
+      phase !== "starting" && phase !== "fetching" && phase !== "preparing"
     );
     return services.hold([
       ...this.holds,

@@ -14,7 +14,7 @@ import { catchUpWith, type RunRequest } from "../model/run_request.ts";
 import type { HostRuns } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { newestOf, positionOf } from "../records/handler_cursors.ts";
-import { isSameVersion, nextRun, type RecordedRun, summaryOf } from "../records/record.ts";
+import { begunRuns, isSameVersion, nextRun, type RecordedRun, summaryOf } from "../records/record.ts";
 import { checkedBy, deploys, drainedBy, namesOf } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
 import { OpenRuns } from "./open_runs.ts";
@@ -78,7 +78,7 @@ export class HostState {
    */
   currentVersion(name: string, files = ""): string | undefined {
     const { record, configured, openRevisions, hasEvents } = this.deploymentStateOf(name);
-    const last = record.runs.at(-1);
+    const last = begunRuns(record).at(-1);
     if (last?.state !== "ok" || last.payload === undefined || openRevisions.length > 0 || hasEvents) {
       return undefined;
     }
@@ -124,22 +124,29 @@ export class HostState {
   /**
    * The runs of a name, the newest first.
    * @param which `present`: the runs whose versions the host has. `all`: also the earlier ones, and those that have
-   *   begun without a record so far.
+   *   begun without a record so far. `last`: the one of {@linkcode outputOf}.
+   * @param withNotBegun true to include the runs that have failed before a handler started. `present` then has such a
+   *   catch-up or event, because the host lags behind. It has no such roll-out, whose leader has reported it.
    */
-  runsOf(name: string, which: "present" | "all"): HostRuns {
+  runsOf(name: string, which: "present" | "last" | "all", withNotBegun = false): HostRuns {
     const { clock, records } = this.#host;
-    const recorded = records.of(name).runs;
+    const begun = begunRuns(records.of(name));
+    const recorded = withNotBegun ? records.of(name).runs : begun;
+    const missed = recorded.slice(-1).filter(({ hasNotBegun, way }) => hasNotBegun && way !== "rollout");
     const ahead = this.#runAhead(name);
     const runs = which === "present"
-      ? [...ahead ? [ahead] : [], ...recorded.slice(-1)]
+      ? [...ahead ? [ahead] : [], ...begun.slice(-1), ...missed]
+      : which === "last"
+      ? recorded.slice(-1)
       : [...recorded.filter((run) => run !== ahead), ...ahead ? [ahead] : [], ...this.#unrecorded(name)];
     const summaries = runs.map((run) => summaryOf(run, clock.wallMs())).reverse();
     return { name, hasRetained: this.retainedHandlersOf(name).length > 0, runs: summaries };
   }
 
   /** What the last run has printed so far. */
-  outputOf(name: string): string {
-    const last = this.#host.records.of(name).runs.at(-1);
+  outputOf(name: string, withNotBegun: boolean): string {
+    const record = this.#host.records.of(name);
+    const last = (withNotBegun ? record.runs : begunRuns(record)).at(-1);
     const open = last &&
       this.runs.all.find(({ id, request }) => request.name === name && id === last.id);
     return open?.output.log ?? last?.output ?? "";
@@ -174,7 +181,9 @@ export class HostState {
     );
     return namesOf(deploying)
       .filter((name) => this.handlersOf(name).length > 0)
-      .filter((name) => retained.table.valueOf(name) === undefined && records.of(name).runs.length === 0)
+      .filter((name) =>
+        retained.table.valueOf(name) === undefined && begunRuns(records.of(name)).length === 0
+      )
       .slice(0, REPORTED_MAX);
   }
 
@@ -230,8 +239,9 @@ export class HostState {
   #runAhead(name: string): RecordedRun | undefined {
     const { records, handlers } = this.#host;
     const record = records.of(name);
-    const last = record.runs.at(-1);
-    const newest = newestOf(record.runs.flatMap((run) => run.place ? [{ run, place: run.place }] : []));
+    const runs = begunRuns(record);
+    const last = runs.at(-1);
+    const newest = newestOf(runs.flatMap((run) => run.place ? [{ run, place: run.place }] : []));
     if (!newest || !last?.place || !isNewer(newest.place, last.place)) return undefined;
     if (isSameVersion(newest.run, last) && newest.run.state !== "failed") return undefined;
     const positions = this.handlersOf(name).filter((handler) => deploys(handler, name)).flatMap((handler) =>

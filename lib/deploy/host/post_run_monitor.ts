@@ -1,6 +1,6 @@
 /** Corrects the result of a run by what its checks show afterwards. */
 import { causeOf, type Failure, relapseOf } from "../model/failure.ts";
-import type { NameRecord } from "../records/record.ts";
+import { begunRuns, type NameRecord } from "../records/record.ts";
 import { countedChecks, countedServices } from "./counted_checks.ts";
 import type { Explanations } from "./explanations.ts";
 import { checkedBy, drainedBy } from "./handler_scope.ts";
@@ -40,7 +40,7 @@ export class PostRunMonitor {
     for (const run of runs.ended.filter(isObserved)) {
       const failure = services.failureOf(run.scope.checks);
       const isHidden = services.namesOf(run.scope.checks).some((service) => busy.includes(service));
-      const isLast = records.of(run.request.name).runs.at(-1)?.id === run.id;
+      const isLast = begunRuns(records.of(run.request.name)).at(-1)?.id === run.id;
       if (failure !== "" && !isHidden && isLast) this.fail(run.request.name, relapseOf(failure));
     }
   }
@@ -49,7 +49,7 @@ export class PostRunMonitor {
   fail(name: string, failure: Failure): void {
     const { clock, records } = this.#host;
     const record = records.of(name);
-    const last = record.runs.at(-1);
+    const last = begunRuns(record).at(-1);
     if (last?.state !== "ok") return;
     const run = last.place && this.#state.runs.rolloutAt(last.place);
     if (run?.phase === "ok") {
@@ -75,7 +75,7 @@ export class PostRunMonitor {
    */
   notePass(record: NameRecord): boolean {
     const { records, services } = this.#host;
-    const last = record.runs.at(-1);
+    const last = begunRuns(record).at(-1);
     if (last?.state !== "failed" || causeOf(last) !== "checks") return false;
     const handlers = this.#state.retainedHandlersOf(record.name);
     const drained = countedServices(services, drainedBy(handlers));

@@ -1,7 +1,7 @@
 /** One deployment on this host, from its request to its result. It alone changes its phase: see phases.ts. */
 import { assert } from "../../base/assert.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
-import type { Admission, RunEnd, RunWatcher } from "../../handlers/script_queue.ts";
+import type { Admission, RunEnd, RunWatcher, ScriptRun } from "../../handlers/script_queue.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { HandlerFiles } from "../files/handler_files.ts";
 import { AGENT_ENDED, type Failure, failureOf } from "../model/failure.ts";
@@ -9,6 +9,7 @@ import { PHASES, type Result, type RunPhase } from "../model/phases.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import type { RecordedRun, Restart } from "../records/record.ts";
 import type { Host } from "./host.ts";
+import { Preparation } from "./preparation.ts";
 import { RunOutput } from "./run_output.ts";
 import { type Installs, RunRecord } from "./run_record.ts";
 import { type DeploymentState, runVerdict } from "./verdict.ts";
@@ -40,6 +41,8 @@ export class Run {
   readonly #owner: RunOwner;
   readonly #record: RunRecord;
   readonly #tasks: HandlerTask[] = [];
+  /** The directories that `prepare` has got, until the handlers with these commands get them too. */
+  readonly #prepared: { readonly script: string; readonly path: string }[] = [];
   readonly #interrupted = Promise.withResolvers<void>();
   readonly #scripts = new AbortController();
   #phase: RunPhase;
@@ -47,6 +50,7 @@ export class Run {
   #restart: Restart | undefined;
   #failure: Failure | undefined = undefined;
   #interruption: Failure | undefined = undefined;
+  #preparation: Preparation | undefined = undefined;
   #hasBegun = false;
   #isOlder = false;
   #isClosed = false;
@@ -111,6 +115,17 @@ export class Run {
     return this.#tasks.some(({ state }) => state !== "queued" && state !== "ended");
   }
 
+  /** True while a command `prepare` waits for an earlier run of its handler. */
+  get isPreparationQueued(): boolean {
+    return this.#phase === "preparing" && this.#preparation?.isQueued === true;
+  }
+
+  /** The variables for all commands of the run. A plain event has none. */
+  get env(): Readonly<Record<string, string>> {
+    const { trigger, intent } = this.request;
+    return trigger === "event" ? {} : { SERF_TRIGGER: intent === "rollback" ? intent : trigger };
+  }
+
   /** Begins the next phase, and records it if the table of phases gives it a result. */
   enter(phase: RunPhase): void {
     const { result } = PHASES[phase];
@@ -152,6 +167,23 @@ export class Run {
     if (!this.#isClosed) this.#record.change((run) => ({ ...run, output: this.output.log }));
   }
 
+  /** Runs the command `prepare` of a handler. If that takes files, a copy must be ready. */
+  async prepare(run: ScriptRun): Promise<Failure | undefined> {
+    if (this.#interruption !== undefined) return this.#interruption;
+    const { script, prepare, files } = run.handler;
+    const copy = files ? this.files.take() : undefined;
+    assert(copy === undefined || copy !== "wait" && "path" in copy, "the files are fetched before prepare");
+    if (copy !== undefined) this.#prepared.push({ script, path: copy.path });
+    this.#preparation = new Preparation(this.#host.handlers, run, {
+      signal: this.#scripts.signal,
+      env: () => ({ ...this.env, ...copy && { SERF_FILES: copy.path } }),
+      onOutput: (chunk) => this.output.write(chunk, prepare!),
+    });
+    const { failure, lines } = await this.#preparation.end;
+    if (failure !== "") this.output.lastLines = lines();
+    return this.#interruption ?? (failure === "" ? undefined : failureOf(failure));
+  }
+
   /** Adds a handler to the run. @returns what its queue needs. */
   watch(handler: EventHandler): RunWatcher {
     const task: HandlerTask = { handler, state: "queued", end: Promise.withResolvers() };
@@ -159,7 +191,7 @@ export class Run {
     return {
       signal: this.#scripts.signal,
       admit: () => this.#onNext(task),
-      env: () => task.env ?? {},
+      env: () => ({ ...this.env, ...task.env }),
       onOutput: (chunk) => this.output.write(chunk, handler.script),
       onEnd: (end) => this.#onEnd(task, end),
     };
@@ -178,13 +210,22 @@ export class Run {
     const of = asked.includes("host") ? "host" : asked[0];
     this.#restart = of && this.#restart && { ...this.#restart, of };
     const { failure } = sorted.at(-1)!;
+    const installing = this.#tasks.filter(({ handler }) => this.#owner.installs(handler, this.request));
+    const hasNotBegun = installing.length > 0 && installing.every(({ result }) => result!.hasNotBegun);
+    if (failure !== "" && hasNotBegun) this.#record.markNotBegun();
     return failure === "" ? undefined : failureOf(failure, this.#interruption?.cause);
   }
 
-  /** Records the start of these handlers. */
-  begin(handlers: readonly EventHandler[]): void {
-    this.#hasBegun = true;
-    this.#record.begin(handlers, this.#owner.deploymentStateOf(this), this.#restart, this.files.set);
+  /**
+   * Records a run that fails before these handlers start. A catch-up also advances their cursors, because the host
+   * would otherwise try it again at once.
+   */
+  recordNotBegun(handlers: readonly EventHandler[]): void {
+    if (this.request.trigger === "rollout") {
+      return this.#record.addNotBegun(this.#owner.deploymentStateOf(this), this.files.set);
+    }
+    this.#begin(handlers);
+    this.#record.markNotBegun();
   }
 
   /** Records that these handlers need not run for this deployment. */
@@ -213,6 +254,12 @@ export class Run {
     this.#interrupt(why);
     this.#scripts.abort(new Error(why.text));
     for (const task of this.#tasks) if (task.state !== "started") this.#skip(task, why.text);
+  }
+
+  /** Ends the run for a newer one. A `prepare` that has started runs to its end, because it may be a migration. */
+  replace(why: Failure): void {
+    if (this.#phase === "preparing") this.#interrupt(why);
+    else this.kill(why);
   }
 
   /**
@@ -253,6 +300,19 @@ export class Run {
   #interrupt(why: Failure): void {
     this.#interruption ??= why;
     this.#interrupted.resolve();
+    this.#preparation?.cancel();
+  }
+
+  /** Records the start of these handlers. */
+  #begin(handlers: readonly EventHandler[]): void {
+    this.#hasBegun = true;
+    this.#record.begin(handlers, this.#owner.deploymentStateOf(this), this.#restart, this.files.set);
+  }
+
+  /** The copy of the files that the handler's `prepare` has had, or else a new one. */
+  #takeCopy({ script }: EventHandler): ReturnType<HandlerFiles["take"]> {
+    const index = this.#prepared.findIndex((copy) => copy.script === script);
+    return index < 0 ? this.files.take() : this.#prepared.splice(index, 1)[0]!;
   }
 
   /** Tells the queue of a handler, in which this run is now the first, whether to start it, skip it, or wait. */
@@ -284,9 +344,9 @@ export class Run {
         request.trigger === "event" ? "" : "a newer event with this name has arrived",
       );
     }
-    const copy = task.handler.files ? this.files.take() : undefined;
+    const copy = task.handler.files ? this.#takeCopy(task.handler) : undefined;
     if (copy === "wait") return "wait";
-    this.begin([task.handler]);
+    this.#begin([task.handler]);
     if (copy !== undefined && "failure" in copy) return this.#skip(task, copy.failure);
     if (copy !== undefined) task.env = { SERF_FILES: copy.path };
     if (request.trigger !== "event") {
@@ -314,7 +374,7 @@ export class Run {
   }
 
   #skip(task: HandlerTask, failure: string): Admission {
-    this.#onEnd(task, { failure, lines: () => [] });
+    this.#onEnd(task, { failure, lines: () => [], hasNotBegun: true });
     return "skip";
   }
 

@@ -15,6 +15,8 @@ export class RunRecord {
   readonly #installs: Installs;
   readonly #request: RunRequest;
   #run: RecordedRun | undefined;
+  /** True if the run shares its entry with an earlier attempt whose handler has started. */
+  #hasBegunBefore = false;
 
   /** @param run for a run that continues after a restart. */
   constructor(records: Records, installs: Installs, request: RunRequest, run?: RecordedRun) {
@@ -38,7 +40,7 @@ export class RunRecord {
       ? failedAttempt(deployment)
       : undefined;
     if (failed !== undefined) {
-      const { cause: _, ...run } = failed;
+      const { cause: _, hasNotBegun: __, ...run } = failed;
       this.#run = { ...run, state: "ok", failure: "" };
     }
     this.#advanceCursors(handlers, deployment);
@@ -69,6 +71,27 @@ export class RunRecord {
     this.#advanceCursors(handlers, deployment);
   }
 
+  /**
+   * Records a roll-out that has failed before its handlers, and advances no cursor. It replaces such a roll-out at the
+   * end of the record, so that failed builds do not push out the version that the host has.
+   */
+  addNotBegun(deployment: DeploymentState, files: RecordedRun["files"]): void {
+    const last = deployment.record.runs.at(-1);
+    const isRepeated = last?.hasNotBegun === true && last.way === "rollout";
+    this.#run = {
+      ...this.#newRun(deployment),
+      ...isRepeated && { id: last.id },
+      ...files && { files },
+      hasNotBegun: true,
+    };
+    this.#records.put(deployment.record, this.#run);
+  }
+
+  /** Records that no handler has started after all, although {@linkcode begin} was called. */
+  markNotBegun(): void {
+    if (!this.#hasBegunBefore) this.change((run) => ({ ...run, hasNotBegun: true }));
+  }
+
   /** Changes the recorded run. It does nothing if there is none, or if a later attempt has taken over its entry. */
   change(change: (run: RecordedRun) => RecordedRun): void {
     if (this.#run === undefined) return;
@@ -84,6 +107,7 @@ export class RunRecord {
     const { trigger, payload, by, from } = this.#request;
     const revision = this.#request.revision ?? (isCopyOf(this.#request, value) ? value!.place : undefined);
     const failed = trigger === "catch-up" ? failedAttempt(deployment) : undefined;
+    this.#hasBegunBefore = failed !== undefined && !failed.hasNotBegun;
     return {
       ...nextRun(record, wallMs),
       way: trigger,

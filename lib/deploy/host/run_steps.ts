@@ -1,4 +1,4 @@
-/** The steps of a roll-out or a catch-up on this host: drain, run the handlers, restart, and wait for the checks. */
+/** The steps of a roll-out or a catch-up on this host: prepare, drain, run the handlers, restart, and wait for the checks. */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { UserEvent } from "../../serf/events.ts";
@@ -7,7 +7,7 @@ import { ALL } from "../../services/targets.ts";
 import { eventOf } from "../model/entry.ts";
 import { type Failure, failureOf } from "../model/failure.ts";
 import type { RunLimits } from "../model/limits.ts";
-import { isSameVersion, type Restart } from "../records/record.ts";
+import { begunRuns, isSameVersion, type Restart } from "../records/record.ts";
 import { hasBooted, readBoot } from "./boot.ts";
 import type { Explanations } from "./explanations.ts";
 import { checkedBy, deploys, drainedBy } from "./handler_scope.ts";
@@ -54,16 +54,15 @@ export class RunSteps {
       run.interruption;
     const handlers = find();
     if (refusal !== undefined) {
-      if (refusal.cause !== "replaced" && refusal.cause !== "ended") this.#recordAttempt(handlers);
+      if (!isCutShort(refusal)) this.#recordAttempt(handlers);
       return refusal;
     }
     if (this.#unneeded.size > 0 && this.#count(handlers) === 0) {
       run.markSkipped(plan.find(tags));
       return void run.enter("skipped");
     }
-    const fetchFailure = await this.#fetch(handlers);
-    if (fetchFailure?.cause === "killed") this.#recordAttempt(handlers);
-    if (fetchFailure !== undefined) return fetchFailure;
+    const unready = await this.#getReady(handlers, tags);
+    if (unready !== undefined) return unready;
     await this.#drain(handlers, plan.isUnused);
     const unneeded = plan.find(tags).filter(({ script }) => this.#unneeded.has(script));
     const handled = await this.#handle(handlers, find, plan, tags);
@@ -91,7 +90,9 @@ export class RunSteps {
    * once.
    */
   #recordAttempt(handlers: readonly EventHandler[]): void {
-    if (this.#run.request.trigger === "catch-up" && this.#run.id === undefined) this.#run.begin(handlers);
+    if (this.#run.request.trigger === "catch-up" && this.#run.id === undefined) {
+      this.#run.recordNotBegun(handlers);
+    }
   }
 
   /** How many of these handlers make a deployment. */
@@ -105,6 +106,7 @@ export class RunSteps {
     for (const handler of handlers.filter(({ onlyIf }) => onlyIf !== undefined)) {
       const watcher = {
         signal: run.signal,
+        env: () => run.env,
         onOutput: (chunk: Uint8Array) => run.output.write(chunk, handler.onlyIf!),
       };
       const { failure, isNeeded } = await this.#host.handlers.testCondition({
@@ -138,10 +140,29 @@ export class RunSteps {
     return fault === "" ? undefined : failureOf(`its agent would not start again: ${fault}`);
   }
 
-  /**
-   * Waits until each handler with `files` has a verified copy. A catch-up that lacks them has no record, and waits
-   * again.
-   */
+  /** Fetches the files, and runs the commands `prepare`. After a failure, the host has not begun the version. */
+  async #getReady(handlers: readonly EventHandler[], tags: Tags): Promise<Failure | undefined> {
+    const run = this.#run;
+    const unfetched = await this.#fetch(handlers);
+    // A catch-up that lacks its files has no record, and waits for them again.
+    if (unfetched?.cause === "other" && run.request.trigger === "catch-up") return unfetched;
+    const failure = unfetched ?? await this.#prepare(handlers, tags);
+    if (failure !== undefined && !isCutShort(failure)) run.recordNotBegun(handlers);
+    return failure;
+  }
+
+  /** Runs the commands `prepare`, one after another. */
+  async #prepare(handlers: readonly EventHandler[], tags: Tags): Promise<Failure | undefined> {
+    const preparing = handlers.filter(({ prepare }) => prepare !== undefined);
+    if (preparing.length > 0) this.#run.enter("preparing");
+    for (const handler of preparing) {
+      const failure = await this.#run.prepare({ handler, event: this.#event, tags });
+      if (failure !== undefined) return failure;
+    }
+    return undefined;
+  }
+
+  /** Waits until each handler with `files` has a verified copy. */
   async #fetch(handlers: readonly EventHandler[]): Promise<Failure | undefined> {
     const run = this.#run;
     const count = handlers.filter(({ files }) => files).length;
@@ -185,6 +206,9 @@ export class RunSteps {
     if (run.interruption !== undefined) return run.interruption;
     if (this.#count(handlers) < Math.max(1, this.#count(planned))) {
       return failureOf("a reload or a change of tags has removed the handler");
+    }
+    if (handlers.some(({ prepare }) => prepare && !planned.some((each) => each.prepare === prepare))) {
+      return failureOf("a reload has changed the handler's prepare");
     }
     const of = handlers.some(({ restarts }) => restarts === "host") ? "host" : "agent";
     if (boot !== undefined) run.expectRestart({ of, boot, ...run.scope, checkMs, observeMs, restartMs });
@@ -260,8 +284,13 @@ export class RunSteps {
 
   /** True if a later run has installed another version, which the checks would judge instead. */
   #isReplaced(): boolean {
-    const { runs } = this.#host.records.of(this.#run.request.name);
+    const runs = begunRuns(this.#host.records.of(this.#run.request.name));
     const own = runs.find(({ id }) => id === this.#run.id);
     return own !== undefined && runs.some((other) => other.id > own.id && !isSameVersion(other, own));
   }
+}
+
+/** True if a newer deployment or the end of the agent has ended the run, which says nothing about its version. */
+function isCutShort({ cause }: Failure): boolean {
+  return cause === "replaced" || cause === "ended";
 }

@@ -27,6 +27,7 @@ import {
 import { type Cluster, newId } from "../peers/cluster.ts";
 import { newestOf, newestRevision, withCursors } from "../records/handler_cursors.ts";
 import type { HeardRollouts } from "../records/heard_rollouts.ts";
+import { begunRuns } from "../records/record.ts";
 import { countedServices } from "./counted_checks.ts";
 import type { Deployer } from "./deployer.ts";
 import { checkedBy, checkMsOf, drainedBy } from "./handler_scope.ts";
@@ -217,6 +218,7 @@ export class RolloutTarget {
     const queued = `an earlier run has not ended. \`${
       shellCommand("serf rollout -stop -kill", { name })
     }\` ends it`;
+    if (run.isPreparationQueued) return { step, phase: "waiting", failure: queued, output };
     return {
       step,
       phase,
@@ -253,7 +255,7 @@ export class RolloutTarget {
       this.#deployer.monitor.fail(name, failureOf(failure, "relapse"));
     }
     this.#deployer.review();
-    const { place } = records.of(name).runs.at(-1) ?? {};
+    const { place } = begunRuns(records.of(name)).at(-1) ?? {};
     return (place && this.#find(name, place)) ?? UNKNOWN;
   }
 
@@ -268,7 +270,7 @@ export class RolloutTarget {
     ) {
       return false;
     }
-    const set = records.of(event.name).runs.at(-1)!.files;
+    const set = begunRuns(records.of(event.name)).at(-1)!.files;
     if (set !== undefined) files.linkSet(event.name, event.place, set);
     records.put(withCursors(records.of(event.name), this.#handlersOf(event.name), event));
     void records.save();

@@ -32,8 +32,18 @@ const RUN_FIELDS = {
     NUMBER,
     "The time since it has failed. Only for a failed run, and not from version 1.4.0.",
   ),
+  hasNotBegun: described(
+    FLAG,
+    "True if it has failed before a handler started, so that the host has kept its version. Otherwise missing.",
+  ),
 };
-export const RUN_SUMMARY = objectOf(RUN_FIELDS, ["version", "payload", "files", "failedAgeMs"]);
+export const RUN_SUMMARY = objectOf(RUN_FIELDS, [
+  "version",
+  "payload",
+  "files",
+  "failedAgeMs",
+  "hasNotBegun",
+]);
 export type RunSummary = Of<typeof RUN_SUMMARY>;
 
 /** The hosts with one version and state. The other fields are those of their newest run that is no catch-up. */
@@ -49,7 +59,7 @@ const RUN_GROUP = objectOf({
     TEXT,
     "The version with the id of its files, if another set has the same payload. Otherwise missing.",
   ),
-}, ["version", "payload", "files", "label", "failedAgeMs", "isTakenBack"]);
+}, ["version", "payload", "files", "label", "failedAgeMs", "hasNotBegun", "isTakenBack"]);
 export type RunGroup = Of<typeof RUN_GROUP>;
 
 const DEPLOYMENT = objectOf({

@@ -9,7 +9,8 @@
  * skipped                                    rechecking ----------------------> failed <-----+
  * ```
  *
- * Only a run with files is `fetching`, and fails there without them. Most runs need no restart,
+ * Only a run with files is `fetching`, and fails there without them. A handler's `prepare` adds the phase `preparing`
+ * before the drain, in which a run can fail too. Most runs need no restart,
  * and go from `running` to `checking`. A plain event has no drain and no checks. A run that
  * the host refuses fails from `starting`. The table has these transitions too.
  *
@@ -21,6 +22,7 @@ import { type Of, oneOf } from "../../base/schema.ts";
 export type RunPhase =
   | "starting"
   | "fetching"
+  | "preparing"
   | "draining"
   | "waiting"
   | "running"
@@ -52,9 +54,14 @@ interface PhaseRules {
 
 export const PHASES: Readonly<Record<RunPhase, PhaseRules>> = {
   /** The host decides whether it takes the run. */
-  starting: { step: "draining", next: ["fetching", "draining", "running", "ok", "skipped", "failed"] },
+  starting: {
+    step: "draining",
+    next: ["fetching", "preparing", "draining", "running", "ok", "skipped", "failed"],
+  },
   /** It waits for the rest of its files, and verifies a copy for each handler. */
-  fetching: { step: "draining", next: ["draining", "failed"] },
+  fetching: { step: "draining", next: ["preparing", "draining", "failed"] },
+  /** The commands `prepare` run, while the services still serve. */
+  preparing: { step: "running", next: ["draining", "failed"] },
   /** Its services are out of DNS, and their last requests end. */
   draining: { step: "draining", next: ["waiting", "rechecking"] },
   /** A handler waits for its earlier runs. */
@@ -74,6 +81,7 @@ export const PHASES: Readonly<Record<RunPhase, PhaseRules>> = {
 const AT_WORK: ReadonlySet<string> = new Set<TargetPhase>([
   "starting",
   "fetching",
+  "preparing",
   "draining",
   "waiting",
   "running",

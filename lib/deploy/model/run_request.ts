@@ -5,6 +5,7 @@ import type { Revision } from "./revision.ts";
 /** A request to run the handlers of a name. */
 export interface RunRequest {
   readonly trigger: "rollout" | "catch-up" | "event";
+  readonly intent?: "rollback";
   readonly name: string;
   /** In base64. */
   readonly payload: string;

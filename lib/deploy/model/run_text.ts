@@ -17,7 +17,10 @@ export function runText(run: RunSummary): string {
   const { state, ageMs, failedAgeMs = ageMs, failure } = run;
   const stateText = state === "ok" ? "" : state === "failed" ? "FAILED " : `${state.toUpperCase()}, began `;
   const trigger = triggerText(run);
-  return `${stateText}${ageText(failedAgeMs)}${trigger && `, ${trigger}`}${failure && `: ${failure}`}`;
+  const stage = run.hasNotBegun ? ", not installed" : "";
+  return `${stateText}${ageText(failedAgeMs)}${trigger && `, ${trigger}`}${stage}${
+    failure && `: ${failure}`
+  }`;
 }
 
 function triggerText(run: RunSummary): string {

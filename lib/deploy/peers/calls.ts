@@ -245,11 +245,14 @@ export type HostRuns = Of<typeof HOST_RUNS>;
 
 /**
  * Asks for the last run of each name, or of one. `detail` asks for all runs of that name, or for the output of the
- * last. A reply with all runs also has `heard`. `isKnown` is for version 1.4.0, which reads no capability.
+ * last. A reply with all runs also has `heard`. `isKnown` is for version 1.4.0, which reads no capability. Only a request
+ * with `withNotBegun` gets runs with `hasNotBegun`, because version 1.5.0 would take them for begun.
  */
 export const RUNS = {
   kind: "deployed",
-  request: objectOf({ name: TEXT, detail: oneOf("history", "output", "") }),
+  request: objectOf({ name: TEXT, detail: oneOf("history", "output", ""), withNotBegun: FLAG }, [
+    "withNotBegun",
+  ]),
   reply: objectOf({
     capability: NUMBER,
     isKnown: FLAG,

@@ -61,7 +61,12 @@ const RUN = objectOf({
 }, ["place", "payload", "restart"]);
 
 /** The fields of a run in `SNAPSHOT.extra`. All are optional. */
-export const RUN_EXTRAS = objectOf({ cause: CAUSE, files: FILE_SET }, ["cause", "files"]);
+export const RUN_EXTRAS = objectOf({
+  cause: CAUSE,
+  files: FILE_SET,
+  /** True if the run has failed before a handler started. It says nothing about the version of the host. */
+  hasNotBegun: FLAG,
+}, ["cause", "files", "hasNotBegun"]);
 export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;
 
 export const NAME_RECORD = objectOf({
@@ -76,6 +81,11 @@ export type NameRecord = Omit<Of<typeof NAME_RECORD>, "runs"> & { readonly runs:
 
 export function isOver({ state }: Pick<RecordedRun, "state">): boolean {
   return state === "ok" || state === "failed";
+}
+
+/** The runs that tell which version the host has, the oldest first. */
+export function begunRuns({ runs }: Pick<NameRecord, "runs">): RecordedRun[] {
+  return runs.filter(({ hasNotBegun }) => !hasNotBegun);
 }
 
 /** True if both runs have the same payload and the same files. */
@@ -107,7 +117,7 @@ export function failedRetainedRun({ runs }: NameRecord): RecordedRun | undefined
 }
 
 export function summaryOf(
-  { payload, state, failure, way, by, from, atMs, changedAtMs, files }: RecordedRun,
+  { payload, state, failure, way, by, from, atMs, changedAtMs, files, hasNotBegun }: RecordedRun,
   wallMs: number,
 ): RunSummary {
   const version = payload === undefined ? {} : versionIn({ payload });
@@ -123,6 +133,7 @@ export function summaryOf(
     from,
     ageMs: ageOf(atMs),
     ...failed,
+    ...hasNotBegun && { hasNotBegun },
   };
 }
 

@@ -124,9 +124,13 @@ export class Records {
     this.#options.onChanged(this.of(record.name));
   }
 
-  /** The last run that has ended, also while a repetition has replaced it in the record. */
+  /**
+   * The last run that has ended, also while a repetition has replaced it in the record. A roll-out that has not begun
+   * does not count, because it has left the host as it was.
+   */
   lastEnded(name: string): RecordedRun | undefined {
-    return this.of(name).runs.flatMap((run) => this.#endedAs(run) ?? []).at(-1);
+    const runs = this.of(name).runs.filter(({ hasNotBegun, way }) => !hasNotBegun || way !== "rollout");
+    return runs.flatMap((run) => this.#endedAs(run) ?? []).at(-1);
   }
 
   /** True if one of these services has ever been in DNS on this host, or may have been. */

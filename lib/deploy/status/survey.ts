@@ -81,7 +81,7 @@ export class Survey {
     if (record === undefined) {
       throw new Error(`The cluster has no member '${member}'. 'serf members' lists them`);
     }
-    const reply = await calls.ask(member, RUNS, { name, detail: "output" });
+    const reply = await calls.ask(member, RUNS, { name, detail: "output", withNotBegun: true });
     if (reply === undefined && hasExtension(record)) {
       throw new Error(`${member} does not answer. Run 'serf doctor'`);
     }
@@ -140,7 +140,7 @@ export class Survey {
   async #survey(name: string, withHistory: boolean): Promise<Deployed> {
     const { replies, ...absent } = await this.#askAll(
       RUNS,
-      { name, detail: withHistory ? "history" : "" },
+      { name, detail: withHistory ? "history" : "", withNotBegun: true },
       SURVEY_MS,
     );
     const hosts = replies.flatMap(([member, { names }]) => names.map((runs) => ({ member, ...runs })));
@@ -210,7 +210,10 @@ function deploymentOf(
 ): Deployment {
   const told = hosts.flatMap(({ member, runs }) => runs.map((run) => ({ member, ...run })));
   const runs = told.map(completing(told));
-  const groups = Map.groupBy(runs, ({ version, files, state }) => JSON.stringify([version, files, state]));
+  const groups = Map.groupBy(
+    runs,
+    ({ version, files, state, hasNotBegun }) => JSON.stringify([version, files, state, hasNotBegun]),
+  );
   const kept = hosts.find((host) => retained && host.retained?.version === retained.version)?.retained ??
     retained;
   const identities = [...Array.from(groups.values(), ([first]) => first!), ...kept ? [kept] : []].map(
@@ -229,7 +232,8 @@ function deploymentOf(
 }
 
 function withTakenBack(deployment: Deployment, hosts: readonly OfMember<HostRuns>[]): Deployment {
-  const order = new VersionOrder(identified(new Map(hosts.map(({ member, runs }) => [member, runs]))));
+  const begun = hosts.map(({ member, runs }) => [member, runs.filter((run) => !run.hasNotBegun)] as const);
+  const order = new VersionOrder(identified(new Map(begun)));
   const runs = deployment.runs.map((group) =>
     group.version !== undefined && order.isTakenBack(identityKey(identityOf(group)))
       ? { ...group, isTakenBack: true }

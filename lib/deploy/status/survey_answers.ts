@@ -67,11 +67,10 @@ export class SurveyAnswers {
     });
   }
 
-  #runs({ name, detail }: Of<typeof RUNS.request>): RunsReply {
+  #runs({ name, detail, withNotBegun = false }: Of<typeof RUNS.request>): RunsReply {
     const all = name === "" ? this.#state.names : [name];
-    const hosts = all.slice(0, NAMES_MAX).map((each) =>
-      this.#state.runsOf(each, detail === "history" && name ? "all" : "present")
-    )
+    const which = detail === "history" && name ? "all" : detail === "output" ? "last" : "present";
+    const hosts = all.slice(0, NAMES_MAX).map((each) => this.#state.runsOf(each, which, withNotBegun))
       .filter(({ runs, hasRetained }) => runs.length > 0 || hasRetained)
       .map((host) => {
         const retained = this.#host.files.retainedOf(host.name);
@@ -83,7 +82,7 @@ export class SurveyAnswers {
       isCut: names.length < hosts.length || all.length > NAMES_MAX,
       names,
       rollouts: detail === "" ? fitting(this.#leader.views(name), REPLY_BYTES_MAX / 2) : [],
-      output: detail === "output" ? this.#state.outputOf(name) : "",
+      output: detail === "output" ? this.#state.outputOf(name, withNotBegun) : "",
       heard: detail === "history" ? this.#heard.of(name) : [],
     };
   }

@@ -1,0 +1,45 @@
+/** Runs the command `prepare` of one handler in a roll-out or a catch-up. */
+import type { EventHandlers } from "../../handlers/event_handlers.ts";
+import type { Admission, RunEnd, RunWatcher, ScriptRun } from "../../handlers/script_queue.ts";
+
+const CANCELLED: RunEnd = { failure: "its prepare has not started", lines: () => [] };
+
+/** It uses the queue of its handler, so that it never overlaps with an earlier run of either command. */
+export class Preparation {
+  #state: "queued" | "started" | "cancelled" = "queued";
+  readonly #end = Promise.withResolvers<RunEnd>();
+
+  constructor(
+    handlers: EventHandlers,
+    run: ScriptRun,
+    watcher: Pick<RunWatcher, "signal" | "env" | "onOutput">,
+  ) {
+    handlers.add({
+      ...run,
+      isDeployment: true,
+      isPreparation: true,
+      watcher: { ...watcher, admit: () => this.#admit(), onEnd: this.#end.resolve },
+    });
+  }
+
+  get isQueued(): boolean {
+    return this.#state === "queued";
+  }
+
+  get end(): Promise<RunEnd> {
+    return this.#end.promise;
+  }
+
+  /** Has no effect once the command has started. Only its signal ends it then. */
+  cancel(): void {
+    if (this.#state !== "queued") return;
+    this.#state = "cancelled";
+    this.#end.resolve(CANCELLED);
+  }
+
+  #admit(): Admission {
+    if (this.#state === "cancelled") return "skip";
+    this.#state = "started";
+    return "start";
+  }
+}

@@ -1,0 +1,125 @@
+/** A handler's `prepare`, `SERF_TRIGGER`, and runs that fail before they begin. Whole agents, in virtual time. */
+import { RUNS } from "../../../lib/deploy/peers/calls.ts";
+import { PeerCalls } from "../../../lib/deploy/peers/peer_calls.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { defineCommand } from "./commands.ts";
+import { FILE_HANDLER, LITTLE_ROOM, send, startWithFiles } from "./file_fleet.ts";
+import { HANDLER, startLed } from "./fleet.ts";
+
+const FAST = { observe: "0s" };
+const BUILDS = { bad: { code: 99, output: "compiling\nsyntax error\n" }, slow: { ms: 20_000 } };
+
+function withBuild(handler = HANDLER) {
+  return (hosts) =>
+    hosts.forEach((host) => {
+      host.configure({ eventHandlers: [{ ...handler, prepare: "build" }] });
+      host.builds = defineCommand(host, "build", (payload) => BUILDS[payload] ?? {});
+    });
+}
+
+async function versionsOf(fleet, leader, withHistory = false) {
+  const [{ runs }] = (await fleet.deployed(leader, "deploy", withHistory)).deployments;
+  return runs.map(({ version, state, members, hasNotBegun }) =>
+    `${version} ${state}${hasNotBegun ? " not begun" : ""} ${members}`
+  );
+}
+
+Deno.test("prepare has the handler's files, and the host serves until it has ended", async () => {
+  const [fleet, leader, h1] = await startWithFiles(1, withBuild(FILE_HANDLER));
+  const sent = send(fleet, leader, "slow", "A");
+  h1.after(15_000, () => h1.wasServing = h1.isInDns && h1.builds.length === 1);
+  deepEqual(await sent, ["h1 ok"]);
+  deepEqual([h1.wasServing, h1.builds[0].files, h1.runs[0].wasInDns], [true, ["app"], false]);
+  equal(h1.runs[0].env.SERF_FILES, h1.builds[0].env.SERF_FILES);
+  deepEqual([...h1.largeFiles.disk.files.keys()], h1.largeFiles.disk.pieces);
+});
+
+Deno.test("A host whose prepare fails keeps its version, also after many attempts and a restart", async () => {
+  const [fleet, leader, h1] = await startLed(1, withBuild());
+  await fleet.rollOut(leader, "v1", { ...FAST, retain: true });
+  const dns = fleet.watchDns(leader);
+  const rollout = await fleet.plan(leader, "bad");
+  deepEqual(await fleet.finish(rollout), ["h1 failed its prepare has failed: exit status 99: syntax error"]);
+  deepEqual(rollout.progress(0).results[0].output, ["compiling", "syntax error"]);
+  for (let count = 0; count < 21; count++) await fleet.rollOut(leader, "bad");
+  equal(dns.least, 1);
+  await h1.restart("agent", 100, leader);
+  await fleet.pass(15_000);
+  deepEqual(await versionsOf(fleet, leader), ["v1 ok h1"]);
+  deepEqual(await versionsOf(fleet, leader, true), ["bad failed not begun h1", "v1 ok h1"]);
+  const log = await fleet.until((await leader.agent.deployments.survey()).log("h1", "deploy"));
+  deepEqual([log.run.version, log.output], ["bad", "compiling\nsyntax error\n"]);
+  deepEqual(h1.agent.serf.localMember().failedRuns ?? [], []);
+  deepEqual(await fleet.rollOut(leader, "v1", { skipCurrent: true }), []);
+  deepEqual(h1.payloads, ["v1"]);
+});
+
+Deno.test("A host without room for the files has a failed run, which version 1.5.0 does not hear of", async () => {
+  const [fleet, leader, h1] = await startWithFiles(1);
+  await send(fleet, leader, "v1", "A");
+  h1.largeFiles.disk.capacityBytes = LITTLE_ROOM;
+  match((await send(fleet, leader, "v2", "B"))[0], /^h1 failed/);
+  deepEqual(await versionsOf(fleet, leader), ["v1 ok h1"]);
+  deepEqual(await versionsOf(fleet, leader, true), ["v2 failed not begun h1", "v1 ok h1"]);
+  const { ask } = PeerCalls.prototype;
+  PeerCalls.prototype.ask = function (member, call, request, ...rest) {
+    const older = call === RUNS ? { name: request.name, detail: request.detail } : request;
+    return ask.call(this, member, call, older, ...rest);
+  };
+  try {
+    deepEqual(await versionsOf(fleet, leader, true), ["v1 ok h1"]);
+  } finally {
+    PeerCalls.prototype.ask = ask;
+  }
+});
+
+Deno.test("prepare runs before the handler of a plain event, and a catch-up repeats it only with retries", async () => {
+  const [fleet, leader, h1, h2] = await startLed(2, withBuild({ ...HANDLER, retries: 2 }), 1);
+  await fleet.retain(leader, "v1");
+  await fleet.pass(10_000);
+  await fleet.retain(leader, "bad");
+  await fleet.pass(10_000);
+  await h2.start(leader);
+  await fleet.pass(40_000);
+  deepEqual([h1.builds.map(({ payload }) => payload), h1.payloads], [["v1", "bad"], ["v1"]]);
+  deepEqual([h2.builds.length, h2.payloads, h1.isInDns, h2.isInDns], [3, [], true, false]);
+  deepEqual(await versionsOf(fleet, leader), ["bad failed not begun h1,h2", "v1 ok h1"]);
+});
+
+Deno.test("The timeout of the handler ends prepare", async () => {
+  const [fleet, leader] = await startLed(1, withBuild({ ...HANDLER, timeout: "5s" }));
+  deepEqual(await fleet.rollOut(leader, "slow"), [
+    "h1 failed its prepare has failed: ended after its timeout of 5s",
+  ]);
+});
+
+for (const kill of [true, false]) {
+  Deno.test(`-stop ${kill ? "-kill ends prepare" : "lets prepare end, and the next one waits for it"}`, async () => {
+    const [fleet, leader, h1] = await startLed(1, withBuild());
+    const first = await fleet.plan(leader, "slow");
+    first.start();
+    await fleet.reach(() => h1.builds.length === 1);
+    await fleet.until((await leader.agent.deployments.survey()).stop("deploy", kill, "ann"));
+    deepEqual(await fleet.rollOut(leader, "v2", FAST), ["h1 ok"]);
+    match((await fleet.finish(first))[0], kill ? /^h1 failed killed by ann/ : /^h1 failed a newer roll-out/);
+    deepEqual([h1.builds[0].isAborted, h1.payloads], [kill, ["v2"]]);
+    ok(kill || h1.builds[1].atMs >= h1.builds[0].atMs + 20_000);
+  });
+}
+
+Deno.test("only_if, prepare and the handler get SERF_TRIGGER, except for a plain event", async () => {
+  const [fleet, leader, h1, h2] = await startLed(2, (hosts) => {
+    withBuild({ ...HANDLER, only_if: "due" })(hosts);
+    for (const host of hosts) host.conditions = defineCommand(host, "due");
+  }, 1);
+  await fleet.rollOut(leader, "v1", { ...FAST, retain: true });
+  await h2.start(leader);
+  await fleet.pass(20_000);
+  await fleet.retain(leader, "v2");
+  await fleet.pass(10_000);
+  for (const [host, trigger] of [[h1, "rollout"], [h2, "catch-up"]]) {
+    for (const calls of [host.conditions, host.builds, host.runs]) {
+      deepEqual(calls.map(({ env }) => env.SERF_TRIGGER), [trigger, undefined]);
+    }
+  }
+});
