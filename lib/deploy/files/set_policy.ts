@@ -1,7 +1,7 @@
 /** Decides which sets a host keeps, and which set a deployment gets if it names none. */
 import type { FileSet } from "../../files/file_set.ts";
 import { identified, identityKey } from "../model/version_identity.ts";
-import { type RecordedRun, summaryOf } from "../records/record.ts";
+import { begunRuns, type RecordedRun, summaryOf } from "../records/record.ts";
 import { VersionOrder } from "../records/way_back.ts";
 import type { KnownSet } from "./calls.ts";
 
@@ -26,7 +26,7 @@ const knownUses = new WeakMap<readonly RecordedRun[], readonly SetUse[]>();
 
 /** The runs of one name that have had files. Both lists have the oldest run first. */
 export function usesOf(runs: readonly RecordedRun[]): readonly SetUse[] {
-  const uses = knownUses.get(runs) ?? (runs.some(({ files }) => files) ? findUses(runs) : []);
+  const uses = knownUses.get(runs) ?? (runs.some(({ files }) => files) ? findUses(begunRuns({ runs })) : []);
   knownUses.set(runs, uses);
   return uses;
 }
