@@ -6,6 +6,7 @@ import type { Explanations } from "./explanations.ts";
 import { checkedBy, drainedBy } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
 import type { HostState } from "./host_state.ts";
+import { withoutCheck } from "./lost_services.ts";
 import type { Run } from "./run.ts";
 
 export class PostRunMonitor {
@@ -80,9 +81,8 @@ export class PostRunMonitor {
     const handlers = this.#state.retainedHandlersOf(record.name);
     const drained = countedServices(services, drainedBy(handlers));
     if (last.way !== "catch-up" && (drained.length === 0 || records.hasServed(drained))) return false;
-    const isPassing = countedChecks(services, checkedBy(handlers)).every(({ status }) =>
-      status === "passing"
-    );
+    const isPassing = withoutCheck(services, last.lostServices ?? []).length === 0 &&
+      countedChecks(services, checkedBy(handlers)).every(({ status }) => status === "passing");
     if (handlers.length === 0 || !isPassing || this.#state.runs.revisionsOf(record.name).length > 0) {
       return handlers.length > 0;
     }

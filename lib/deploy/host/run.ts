@@ -9,6 +9,7 @@ import { PHASES, type Result, type RunPhase } from "../model/phases.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import type { RecordedRun, Restart } from "../records/record.ts";
 import type { Host } from "./host.ts";
+import { withoutCheck } from "./lost_services.ts";
 import { Preparation } from "./preparation.ts";
 import { RunOutput } from "./run_output.ts";
 import { type Installs, RunRecord } from "./run_record.ts";
@@ -285,8 +286,10 @@ export class Run {
   /** Changes the state of the run in the record. It does nothing for a run that has no record. */
   #write(state: Result, failure?: Failure): void {
     if (this.#isClosed) return;
+    const lostServices = state === "failed" ? withoutCheck(this.#host.services, this.#scope.checks) : [];
     this.#record.change(({ restart: _, ...run }) => ({
       ...run,
+      ...lostServices.length > 0 && { lostServices },
       ...this.#restart && { restart: this.#restart },
       ...failure && { cause: failure.cause },
       state,

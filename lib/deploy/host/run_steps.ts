@@ -3,23 +3,30 @@ import { formatGoDuration } from "../../base/go_duration.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { UserEvent } from "../../serf/events.ts";
 import type { Tags } from "../../services/check_spec.ts";
+import type { NewResult } from "../../services/service_checks.ts";
 import { ALL } from "../../services/targets.ts";
 import { eventOf } from "../model/entry.ts";
-import { type Failure, failureOf } from "../model/failure.ts";
+import { type Failure, failureOf, lostServiceText } from "../model/failure.ts";
 import type { RunLimits } from "../model/limits.ts";
 import { begunRuns, isSameVersion, type Restart } from "../records/record.ts";
 import { hasBooted, readBoot } from "./boot.ts";
+import { countedChecks } from "./counted_checks.ts";
 import type { Explanations } from "./explanations.ts";
 import { checkedBy, deploys, drainedBy } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
+import { lostServices, serviceFailure, targetsToProve, withoutCheck } from "./lost_services.ts";
 import type { Run } from "./run.ts";
 
 /** The time from one run of the checks to the next. */
 const CHECK_PAUSE_MS = 1_000;
 /** The command `explain` of a failing check runs after this time, and then again at this interval. */
 const EXPLAIN_MS = 5_000;
-/** The time limit for the test of whether the agent would start again. */
+/** The time limit for the test of whether the agent would start again, and for the checks of a skipped host. */
 const TRIAL_MS = 60_000;
+const FOREIGN_CHECK_ADVICE =
+  "It also failed before the run. If it belongs to another application, give the handler the key 'services'";
+/** The advice must fit into the text of a failure, after this much about the check. */
+const FAULT_LENGTH_MAX = 360;
 
 export interface StepPlan extends RunLimits {
   /** Finds the handlers. @param tags those of the checks that count. */
@@ -36,6 +43,8 @@ export class RunSteps {
   readonly #run: Run;
   /** The handlers whose `only_if` has said that they need not run, by their commands. */
   readonly #unneeded = new Set<string>();
+  /** The checks that failed before a roll-out whose handlers do not name their services. */
+  #failedBefore: readonly string[] = [];
 
   /** @param publishHolds takes the services of the open runs out of DNS, and resolves when that is sent. */
   constructor(host: Host, explanations: Explanations, run: Run, publishHolds: () => Promise<void>) {
@@ -57,10 +66,8 @@ export class RunSteps {
       if (!isCutShort(refusal)) this.#recordAttempt(handlers);
       return refusal;
     }
-    if (this.#unneeded.size > 0 && this.#count(handlers) === 0) {
-      run.markSkipped(plan.find(tags));
-      return void run.enter("skipped");
-    }
+    if (this.#unneeded.size > 0 && this.#count(handlers) === 0) return await this.#skip(plan.find(tags));
+    this.#noteFailingChecks();
     const unready = await this.#getReady(handlers, tags);
     if (unready !== undefined) return unready;
     await this.#drain(handlers, plan.isUnused);
@@ -120,14 +127,41 @@ export class RunSteps {
     return undefined;
   }
 
+  /**
+   * Ends a run that no handler needs. A condition such as "not installed yet" also declines a version that is installed
+   * and broken, so a roll-out fails instead if the last run has failed, and the services still do.
+   */
+  async #skip(handlers: readonly EventHandler[]): Promise<Failure | undefined> {
+    const { records, services } = this.#host;
+    const run = this.#run;
+    const { name, trigger } = run.request;
+    if (trigger === "rollout" && begunRuns(records.of(name)).at(-1)?.state === "failed") {
+      await run.resultOf(services.runAnew(checkedBy(handlers)), TRIAL_MS);
+      if (run.interruption !== undefined) return run.interruption;
+      const fault = serviceFailure(this.#host, name, handlers);
+      if (fault !== "") return failureOf(`only_if skips it, but its last run has failed, and ${fault}`);
+    }
+    run.markSkipped(handlers);
+    run.enter("skipped");
+    return undefined;
+  }
+
+  /** Before a rollback or a catch-up, failing checks are normal. */
+  #noteFailingChecks(): void {
+    const { request: { trigger, intent }, scope } = this.#run;
+    if (trigger !== "rollout" || intent === "rollback" || !scope.checks.includes(ALL)) return;
+    const failing = countedChecks(this.#host.services, [ALL]).filter(({ status }) => status === "failing");
+    this.#failedBefore = failing.map(({ name }) => name);
+  }
+
   /** Sets the scope of the run, and tests what can be known before the drain. @returns why the host must not begin. */
   async #refusal(handlers: readonly EventHandler[]): Promise<Failure | undefined> {
     const { services, startFault } = this.#host;
     const run = this.#run;
-    run.setScope({ drains: drainedBy(handlers), checks: checkedBy(handlers) });
-    const unknown = run.scope.checks.find((service) =>
-      service !== ALL && services.namesOf([service]).length === 0
-    );
+    const { name } = run.request;
+    run.setScope({ drains: drainedBy(handlers), checks: targetsToProve(this.#host, name, handlers) });
+    const lost = lostServices(this.#host, name, handlers);
+    const unknown = withoutCheck(services, run.scope.checks).find((service) => !lost.includes(service));
     if (unknown !== undefined) {
       return failureOf(`the handler names the service '${unknown}', but no check has this tag`);
     }
@@ -256,6 +290,7 @@ export class RunSteps {
     const endMs = clock.nowMs() + limitMs;
     let explainMs = clock.nowMs() + EXPLAIN_MS;
     let fault = "a check has no result";
+    let failed: NewResult | undefined;
     let passes = 0;
     do {
       const beganMs = clock.nowMs();
@@ -265,20 +300,25 @@ export class RunSteps {
       );
       if (run.interruption !== undefined) return run.interruption;
       if (results === undefined) break;
-      if (results.length > 0 && this.#isReplaced()) {
+      const [lost] = withoutCheck(services, run.scope.checks);
+      if ((results.length > 0 || lost !== undefined) && this.#isReplaced()) {
         return failureOf("another deployment has begun before its checks passed", "replaced");
       }
-      const failed = results.find(({ failure }) => failure !== "");
-      passes = failed === undefined ? passes + 1 : 0;
-      if (results.every(({ threshold }) => passes >= threshold)) return undefined;
+      failed = results.find(({ failure }) => failure !== "");
+      passes = failed === undefined && lost === undefined ? passes + 1 : 0;
+      if (passes > 0 && results.every(({ threshold }) => passes >= threshold)) return undefined;
+      if (lost !== undefined) fault = lostServiceText(lost);
       if (failed !== undefined) fault = `the check '${failed.name}' fails: ${failed.failure}`;
-      run.waitForCheck(failed && failureOf(fault));
+      run.waitForCheck(passes === 0 ? failureOf(fault) : undefined);
       if (clock.nowMs() >= explainMs) {
         explainMs = clock.nowMs() + EXPLAIN_MS;
         void this.#explanations.fetch(run);
       }
       await run.wait(Math.max(0, beganMs + CHECK_PAUSE_MS - clock.nowMs()));
     } while (passes > 0 || clock.nowMs() < endMs);
+    if (failed !== undefined && this.#failedBefore.includes(failed.name)) {
+      fault = `${fault.slice(0, FAULT_LENGTH_MAX)}. ${FOREIGN_CHECK_ADVICE}`;
+    }
     return failureOf(`after ${formatGoDuration(limitMs)}, ${fault}`, "checks");
   }
 

@@ -33,6 +33,7 @@ import type { Deployer } from "./deployer.ts";
 import { checkedBy, checkMsOf, drainedBy } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
 import type { HostState } from "./host_state.ts";
+import { lostServices, serviceFailure, withoutCheck } from "./lost_services.ts";
 import type { Run } from "./run.ts";
 import { runVerdict } from "./verdict.ts";
 
@@ -114,7 +115,7 @@ export class RolloutTarget {
     const retained = this.#host.files.retainedOf(name);
     const previous = this.#state.versionBefore(name, version, files);
     return {
-      ...this.#serviceFacts(handlers),
+      ...this.#serviceFacts(name, handlers),
       ...lease === undefined ? { isWanted: false, isLost: false } : this.#leases.request(decodeLease(lease)),
       capability: OWN_CAPABILITY,
       process: this.#process,
@@ -133,12 +134,19 @@ export class RolloutTarget {
   }
 
   #serviceFacts(
+    name: string,
     handlers: readonly EventHandler[],
-  ): Pick<HostFacts, "isFailing" | "failure" | "drained" | "drains" | "checks" | "held" | "busy" | "tags"> {
+  ): Pick<
+    HostFacts,
+    "isFailing" | "failure" | "drained" | "drains" | "checks" | "failedServices" | "held" | "busy" | "tags"
+  > {
     const { services } = this.#host;
     const { holds } = this.#deployer;
     const { runs } = this.#state;
-    const failure = services.failureOf(checkedBy(handlers));
+    const failure = serviceFailure(this.#host, name, handlers);
+    const checks = countedServices(services, checkedBy(handlers));
+    const hasFailed = begunRuns(this.#host.records.of(name)).at(-1)?.state === "failed";
+    const proving = runs.nonEventRuns.flatMap(({ scope }) => scope.checks);
     const waiting = holds.filter((hold) => hold.failure === "").flatMap(({ targets }) => targets);
     const drains = countedServices(services, drainedBy(handlers));
     return {
@@ -146,9 +154,10 @@ export class RolloutTarget {
       failure,
       drained: services.tagsLostBy(drainedBy(handlers)).filter((service) => drains.includes(service)),
       drains,
-      checks: countedServices(services, checkedBy(handlers)),
+      checks,
+      ...hasFailed && { failedServices: [...checks, ...lostServices(this.#host, name, handlers)] },
       held: services.namesOf([...waiting, ...runs.nonEventRuns.flatMap(({ scope }) => scope.drains)]),
-      busy: services.namesOf(runs.nonEventRuns.flatMap(({ scope }) => scope.checks)),
+      busy: [...services.namesOf(proving), ...withoutCheck(services, proving)],
       tags: Object.fromEntries(services.deploymentTags),
     };
   }

@@ -13,7 +13,9 @@ export interface HostEvidence {
   /** The services that the run would drain, and those that it would check. */
   readonly drains: readonly string[];
   readonly checks: readonly string[];
-  /** Those of them that this agent has in DNS, unless the host says that it has taken them out. */
+  /** The checked services that have had a check before its run, and have none now. */
+  readonly lost: readonly string[];
+  /** The drained and checked services that this agent has in DNS, unless the host says that it has taken them out. */
   readonly seen: readonly string[];
   /** Those that it may be serving: by gossip, or by its own word. */
   readonly serves: readonly string[];
@@ -37,6 +39,8 @@ export interface TargetProgress {
   readonly stamp?: number;
   /** The services that it was seen serving for `-observe`. */
   readonly proves: readonly string[];
+  /** True if it has failed in this roll-out, and has said since that its services fail. */
+  readonly isLeftFailing?: boolean;
   /**
    * In a rollback: true if it has nothing to take back, if it was failing before, and if a handler still runs on it.
    */
@@ -50,7 +54,12 @@ export type Target = HostEvidence & TargetProgress;
 export interface ServiceEvidence {
   /** The members that are seen serving it. */
   readonly serving: ReadonlySet<string>;
-  /** The highest numbers during the roll-out: of its healthy hosts, and of all its hosts. */
+  /** The live members that serve it or should do so. One that an operator has drained is not among them. */
+  readonly hosts: ReadonlySet<string>;
+  /**
+   * The highest numbers during the roll-out: of its healthy hosts, and of all its hosts. A live host whose last run has
+   * failed counts as healthy here, so that a bad version does not lower the minimum.
+   */
   readonly mostHealthy: number;
   readonly mostOffering: number;
 }

@@ -1,5 +1,5 @@
 /** Collects what a leader knows about the members: their last answers, and what gossip says. It decides nothing. */
-import { tagsOf } from "../../base/service_copy.ts";
+import { type ServiceCopy, tagsOf } from "../../base/service_copy.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
 import type { Tags } from "../../services/check_spec.ts";
@@ -36,7 +36,7 @@ export class Fleet implements LeaseChannel {
   readonly #answeredMs = new Map<string, number>();
   readonly #silent = new Set<string>();
   readonly #decoded = new WeakMap<MemberRecord, Gossip>();
-  readonly #peaks = new Map<string, Omit<ServiceEvidence, "serving">>();
+  readonly #peaks = new Map<string, Omit<ServiceEvidence, "serving" | "hosts">>();
   /**
    * The services that a run on each member would drain. Version 1.3.0 names only those that it serves at the moment,
    * so its answers are added up.
@@ -102,14 +102,20 @@ export class Fleet implements LeaseChannel {
     return this.#drained.get(member) ?? [];
   }
 
-  /** Combines the last answer of a member with what gossip says of it. */
-  host(name: string): HostEvidence {
+  /**
+   * Combines the last answer of a member with what gossip says of it.
+   * @param expected the services that it has had checks for before its run.
+   */
+  host(name: string, expected: readonly string[] = []): HostEvidence {
     const { roster } = this.#cluster;
     const member = roster.member(name);
     const facts = this.facts.get(name);
     const { tags } = this.#gossipOf(name);
     const drains = this.drainsOf(name);
-    const checks = this.#checksOf(name);
+    const present = this.#checksOf(name);
+    // A service that an operator has drained meanwhile no longer counts, but is still in the gossip.
+    const lost = expected.filter((service) => !present.includes(service) && !this.#offers(name, service));
+    const checks = [...present, ...lost];
     const own = [...new Set([...checks, ...drains])];
     return {
       name,
@@ -121,6 +127,7 @@ export class Fleet implements LeaseChannel {
       isSilent: this.#silent.has(name),
       drains,
       checks,
+      lost,
       seen: own.filter((service) => this.#isSeen(name, service)),
       serves: own.filter((service) => tags.has(service) || facts?.drained.includes(service)),
       failure: facts?.isFailing ? facts.failure || "a check fails" : "",
@@ -134,30 +141,59 @@ export class Fleet implements LeaseChannel {
 
   /** The services that these targets check or drain. Each call also raises their highest numbers of hosts. */
   services(targets: readonly Target[]): Map<string, ServiceEvidence> {
-    const phases = new Map(targets.map(({ name, phase }) => [name, phase]));
+    const byName = new Map(targets.map((target) => [target.name, target]));
     const members = this.#cluster.roster.members().map(({ name }) => name).filter((name) =>
       this.#gossipOf(name) !== GONE
     );
     const services = new Set(targets.flatMap(({ checks, drains }) => [...checks, ...drains]));
     return new Map(Array.from(services, (service) => {
       const serving = new Set(members.filter((member) => this.#isSeen(member, service)));
+      const failed = new Set(
+        members.filter((member) => this.#hasFailed(member, byName.get(member), service)),
+      );
       const healthy = members.filter((member) => {
-        const phase = phases.get(member) ?? "pending";
+        const phase = byName.get(member)?.phase ?? "pending";
+        if (failed.has(member)) return true;
         return serving.has(member)
           ? !isAtWork(phase)
           : phase === "pending" && this.#isReturning(member, service);
       });
       const offering = members.filter((member) =>
-        serving.has(member) || this.#gossipOf(member).copies?.some((copy) => copy.service === service)
+        serving.has(member) || failed.has(member) || this.#offers(member, service)
       );
+      const hosts = new Set(offering.filter((member) => !this.#isDrained(member, service)));
       const before = this.#peaks.get(service);
       const peaks = {
         mostHealthy: Math.max(healthy.length, before?.mostHealthy ?? 0),
         mostOffering: Math.max(offering.length, before?.mostOffering ?? 0),
       };
       this.#peaks.set(service, peaks);
-      return [service, { serving, ...peaks }];
+      return [service, { serving, hosts, ...peaks }];
     }));
+  }
+
+  /**
+   * True if the last run of a member with this service has failed. Version 1.5.0 does not tell that, so only its
+   * failure in this roll-out counts.
+   */
+  #hasFailed(member: string, target: Target | undefined, service: string): boolean {
+    if (target?.phase === "failed" && target.checks.includes(service)) return true;
+    return this.facts.get(member)?.failedServices?.includes(service) ?? false;
+  }
+
+  #copiesOf(member: string, service: string): ServiceCopy[] {
+    return this.#gossipOf(member).copies?.filter((copy) => copy.service === service) ?? [];
+  }
+
+  /** True if gossip has a check of the service on this member, in any state. */
+  #offers(member: string, service: string): boolean {
+    return this.#copiesOf(member, service).length > 0;
+  }
+
+  /** True if an operator has drained all copies of the service on this member. */
+  #isDrained(member: string, service: string): boolean {
+    const copies = this.#copiesOf(member, service);
+    return copies.length > 0 && copies.every(({ state, isAtWork }) => state === "drained" && !isAtWork);
   }
 
   /** True if gossip has the service on this member, and the member has not said that it holds it. */

@@ -28,6 +28,8 @@ export type LeaderStep =
   | { readonly action: "skip"; readonly hosts: readonly SkippedHost[] }
   /** With `shortage`, wait until a service can spare a host. Otherwise wait for the hosts that have started. */
   | { readonly action: "wait"; readonly shortage?: Shortage }
+  /** Stop at once, because the hosts that the service would need have all failed in this roll-out. */
+  | { readonly action: "give-up"; readonly shortage: Shortage }
   /** `canStart` is false if no host is spare, so that the lease would be of no use yet. */
   | { readonly action: "acquire-batch-lease"; readonly claims: readonly string[]; readonly canStart: boolean }
   | { readonly action: "release-batch-lease" }
@@ -58,6 +60,9 @@ export function nextStep(rollout: RolloutEvidence): LeaderStep {
   if (skipped.length > 0) return { action: "skip", hosts: skipped };
   const choice = choose(rollout);
   const { hosts, shortage } = choice;
+  if (hosts.length === 0 && !isBusy && shortage !== undefined && isLasting(shortage, rollout)) {
+    return { action: "give-up", shortage };
+  }
   const turn = leaseStep(rollout, choice);
   if (turn !== undefined) return turn;
   if (hosts.length > 0) return { action: "start", hosts: hosts.map(({ name }) => name) };
@@ -173,8 +178,8 @@ function interrupted({ drains, checks }: HostEvidence, { settings }: FleetEviden
 }
 
 /**
- * How many hosts must keep serving a service. The default is 1. It is 0 if the service has not had two healthy hosts
- * during the roll-out, because no host could ever go, and if the user has put all targets into one batch.
+ * How many hosts must keep serving a service. The default is 1. It is 0 if the service has not had two hosts
+ * during the roll-out that were healthy or had a failed run, because no host could ever go, and if the user has put all targets into one batch.
  */
 function minimumOf(
   service: string,
@@ -198,6 +203,15 @@ function spareHosts(fleet: FleetEvidence, proven: ReadonlySet<string>): Map<stri
     }
   }
   return spare;
+}
+
+/** True if all other hosts of the service have failed in this roll-out, so that waiting for one is of no use. */
+function isLasting({ host, service }: Shortage, { services, targets }: FleetEvidence): boolean {
+  const down = new Set(
+    targets.filter((each) => each.isLeftFailing && each.failure !== "").map(({ name }) => name),
+  );
+  const others = [...services.get(service)!.hosts].filter((name) => name !== host);
+  return others.length > 0 && others.every((name) => down.has(name));
 }
 
 // Rule 2, proof: until a host was seen serving a service for `-observe`, at most one batch of its hosts is on trial.

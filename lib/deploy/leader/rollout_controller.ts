@@ -15,7 +15,7 @@ import { planRollout } from "./planner.ts";
 import { prepareRetention } from "./retention.ts";
 import type { RolloutState } from "./rollout_state.ts";
 import type { SavedRollout } from "./saved_rollout.ts";
-import { WaitDeadline } from "./wait_deadline.ts";
+import { lastHostText, WaitDeadline } from "./wait_deadline.ts";
 
 /** How often the leader decides anew, unless a change of a host wakes it earlier. */
 const POLL_MS = 250;
@@ -210,6 +210,8 @@ export class RolloutController {
       case "wait":
         this.#giveUpIf(step.shortage && this.deadline.forSpare(step.shortage));
         return await this.#idle();
+      case "give-up":
+        return this.#giveUpIf(lastHostText(step.shortage));
       case "acquire-batch-lease": {
         const holder = await batchLease.acquire(step.claims, step.canStart);
         if (batchLease.state.claims.length > 0) return;

@@ -3,7 +3,7 @@ import { formatGoDuration } from "../../base/go_duration.ts";
 import { sleep } from "../../support/timing.ts";
 import type { RolloutLease } from "../leases/rollout_lease.ts";
 import type { OrderedEvent } from "../model/entry.ts";
-import { relapseOf } from "../model/failure.ts";
+import { lostServiceText, relapseOf } from "../model/failure.ts";
 import { DEFAULT_LIMITS } from "../model/limits.ts";
 import { isAtWork, isOpen, type TargetPhase } from "../model/phases.ts";
 import type { HostResult, RunningHost, SkippedHost } from "../model/progress.ts";
@@ -45,6 +45,13 @@ export class TargetTracker {
   #run: RemoteRun | undefined = undefined;
   #stamp: number | undefined = undefined;
   #proves: readonly string[] = [];
+  /** The services that it has had checks for before its run. */
+  #expected: readonly string[] = [];
+  /** True if it was not failing when the plan was made. */
+  readonly #wasWell: boolean;
+  /** The stamp of the roll-out when `only_if` skipped the host, if that was well. */
+  #skipStamp: number | undefined = undefined;
+  #isLeftFailing = false;
   /** The host's last answer before its start, and when it arrived. */
   #ready: { readonly facts: HostFacts; readonly atMs: number } | undefined = undefined;
   #beganMs = 0;
@@ -56,6 +63,7 @@ export class TargetTracker {
     this.#rollout = rollout;
     this.member = member;
     this.#role = role;
+    this.#wasWell = rollout.fleet.facts.get(member)?.isFailing === false;
   }
 
   get phase(): TargetPhase {
@@ -75,7 +83,11 @@ export class TargetTracker {
   get evidence(): Target {
     const stamp = this.#stamp;
     const progress = { phase: this.#phase, proves: this.#proves, ...stamp !== undefined && { stamp } };
-    return { ...this.#rollout.fleet.host(this.member), ...this.#role, ...progress };
+    const host = this.#rollout.fleet.host(this.member, this.#expected);
+    // Until the leader has seen the host serve, its application may still be about to register its check.
+    const [lost] = isAtWork(this.#phase) ? [] : host.lost;
+    const failure = host.failure || (lost === undefined ? "" : lostServiceText(lost));
+    return { ...host, failure, ...this.#role, ...progress, isLeftFailing: this.#isLeftFailing };
   }
 
   /** True while another leader could not see that the host is at work: before its drain, and during a restart. */
@@ -149,10 +161,11 @@ export class TargetTracker {
     this.#run?.onEnded();
   }
 
-  /** Takes the success of a finished host back if it fails now. */
+  /** Takes the success of a finished host back if it fails now. The same holds for one that needed no run. */
   watch(): void {
-    if (this.#phase !== "ok" && (this.#phase !== "skipped" || this.#stamp === undefined)) return;
-    const target = this.evidence;
+    const stamp = this.#stamp ?? this.#skipStamp;
+    if (stamp === undefined || this.#phase !== "ok" && this.#phase !== "skipped") return;
+    const target = { ...this.evidence, stamp };
     const health = healthOf(target);
     if (health.is === "failing" && !isReplaced(target, this.#rollout.settings.version)) {
       this.#end(this.#relapse(health.why));
@@ -172,6 +185,7 @@ export class TargetTracker {
 
   #open(event: OrderedEvent): RemoteRun {
     this.#stamp = event.place.stamp;
+    this.#expected = this.evidence.checks;
     this.#run = new RemoteRun(
       this.#cluster,
       this.#rollout,
@@ -295,6 +309,7 @@ export class TargetTracker {
     const { onChanged } = this.#rollout;
     this.#phase = status;
     if (status === "skipped") {
+      if (this.#wasWell) this.#skipStamp = this.#stamp;
       this.#stamp = undefined;
       return onChanged({ member, reason: "unneeded" });
     }
@@ -312,6 +327,13 @@ export class TargetTracker {
     };
     if (status !== "failed" || this.#run === undefined) return report();
     onChanged();
+    void this.#noteLeftFailing();
     this.#reported = this.#run.recordFailure(failure!).then(report);
+  }
+
+  /** The last answer can be from before the run, and a run that has failed can still leave its services working. */
+  async #noteLeftFailing(): Promise<void> {
+    const facts = await this.#rollout.fleet.ask(this.member);
+    this.#isLeftFailing = facts !== undefined && this.evidence.failure !== "";
   }
 }

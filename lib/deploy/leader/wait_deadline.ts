@@ -9,6 +9,13 @@ import type { Shortage } from "./next_step.ts";
 /** The cause of a wait for a spare host. No lease has this id. */
 const SPARE_HOST = 0;
 
+const SPARE_REMEDY = "-min-healthy=0 lets it go anyway";
+
+/** Why a roll-out stops without a wait for a spare host. */
+export function lastHostText({ host, service }: Shortage): string {
+  return `${host} was not started, because all other hosts of ${service} have failed. ${SPARE_REMEDY}`;
+}
+
 /** The time begins anew whenever the roll-out waits for something else, such as the lease of another holder. */
 export class WaitDeadline {
   /** What the roll-out waits for, as the user reads it; "" while the roll-out does not wait. */
@@ -50,7 +57,7 @@ export class WaitDeadline {
     return this.#wait(
       SPARE_HOST,
       `${others} to serve ${service} before ${host} goes`,
-      "-min-healthy=0 lets it go anyway",
+      SPARE_REMEDY,
     );
   }
 

@@ -43,6 +43,11 @@ export function relapseOf(text: string): Failure {
   return failureOf(`it has passed at first, but now ${text}`, "relapse");
 }
 
+/** For a service that had a check before a run. */
+export function lostServiceText(service: string): string {
+  return `the service '${service}' no longer has a check. If that is intended, leave it out of the handler's key 'services'`;
+}
+
 /** The cause of a stored or received failure, also if it comes from a version without causes. */
 export function causeOf({ cause, failure }: { readonly cause?: Cause; readonly failure: string }): Cause {
   return cause ?? LEGACY_PREFIXES.find(([, prefix]) => prefix.test(failure))?.[0] ?? "other";

@@ -62,6 +62,8 @@ const HOST_FACTS = objectOf({
   /** The services that the run would drain, and those that it would check. Only those that count for the rules. */
   drains: NAMES,
   checks: NAMES,
+  /** Only if its last run has failed: the services of that run, also those that have lost their checks. */
+  failedServices: NAMES,
   /** The services that a deployment keeps out of DNS for now. */
   held: NAMES,
   /** The services that a running deployment may interrupt. */
@@ -94,6 +96,7 @@ const HOST_FACTS = objectOf({
   "lastStamp",
   "drains",
   "checks",
+  "failedServices",
   "tags",
   "reboots",
   "current",

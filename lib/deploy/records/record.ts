@@ -66,7 +66,9 @@ export const RUN_EXTRAS = objectOf({
   files: FILE_SET,
   /** True if the run has failed before a handler started. It says nothing about the version of the host. */
   hasNotBegun: FLAG,
-}, ["cause", "files", "hasNotBegun"]);
+  /** The services that a failed run had to prove, and has left without a check. */
+  lostServices: listOf(TEXT),
+}, ["cause", "files", "hasNotBegun", "lostServices"]);
 export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;
 
 export const NAME_RECORD = objectOf({

@@ -20,11 +20,12 @@ function hostOf(word, name = "a") {
     drains: has("undrained") ? [] : checks,
     proves: phase === "ok" ? checks : [],
     presence: has("left") ? "left" : has("dead") ? "failed" : "alive",
-    failure: has("failing") || has("worker") ? "a check fails" : "",
+    failure: has("failing") || has("broken") || has("worker") ? "a check fails" : "",
     current: has("current") ? "v2" : "v1",
     lastStamp: has("replaced") ? 2 : 1,
     stamp: phase === "pending" || has("left") ? undefined : 1,
     isSilent: has("silent"),
+    isLeftFailing: has("broken"),
     isBusy: has("busy"),
     reboots: has("reboots"),
     endsLeader: has("leader"),
@@ -42,8 +43,8 @@ function stepFor(text, { batch = 1, batchLease = HELD, isStopped = false, isWant
       const serving = new Set(
         targets.filter(({ serves }) => serves.includes(service)).map(({ name }) => name),
       );
-      const { length } = targets.filter(({ checks }) => checks.includes(service));
-      return [service, { serving, mostHealthy: length, mostOffering: length }];
+      const hosts = new Set(targets.filter(({ checks }) => checks.includes(service)).map(({ name }) => name));
+      return [service, { serving, hosts, mostHealthy: hosts.size, mostOffering: hosts.size }];
     }),
   );
   const settings = {
@@ -89,6 +90,11 @@ const STEPS = {
     ["ok/out/undrained pending/undrained", FREE, "start b"],
     ["ok/out/undrained pending/undrained", { minHealthy: "1" }, "wait short b"],
     ["running pending", { batch: 2, minHealthy: "1" }, "wait"],
+    ["failed/broken pending", { maxFailures: "1" }, "give-up short b"],
+    ["failed/failing pending", { maxFailures: "1" }, "wait short b"],
+    ["failed/broken ok/out pending", { maxFailures: "1" }, "wait short c"],
+    ["failed/broken pending", { maxFailures: "1", minHealthy: "0" }, "start b"],
+    ["pending", { minHealthy: "1" }, "wait short a"],
   ],
   proof: [
     ["observing pending", {}, "wait"],

@@ -1,0 +1,38 @@
+/**
+ * An application can register its own check, and remove it when it stops. A service that loses its check in a run is
+ * not serving. The failed run records it, so that the next run must bring it back too.
+ */
+import type { EventHandler } from "../../handlers/event_handler.ts";
+import type { HostServices } from "../../services/host_services.ts";
+import { ALL } from "../../services/targets.ts";
+import { lostServiceText } from "../model/failure.ts";
+import { begunRuns } from "../records/record.ts";
+import { countedServices } from "./counted_checks.ts";
+import { checkedBy } from "./handler_scope.ts";
+import type { Host } from "./host.ts";
+
+/** Those of these targets that no check has now. */
+export function withoutCheck(services: HostServices, targets: readonly string[]): string[] {
+  return targets.filter((target) => target !== ALL && services.namesOf([target]).length === 0);
+}
+
+/** The services of these handlers that the last run has lost, and that still have no check. */
+export function lostServices(host: Host, name: string, handlers: readonly EventHandler[]): string[] {
+  const last = begunRuns(host.records.of(name)).at(-1);
+  const checked = checkedBy(handlers);
+  const lost = withoutCheck(host.services, last?.state === "failed" && last.lostServices || []);
+  return lost.filter((target) => checked.includes(ALL) || checked.includes(target));
+}
+
+/** The targets that a run of these handlers must prove. Beside `ALL`, it names the services that this means now. */
+export function targetsToProve(host: Host, name: string, handlers: readonly EventHandler[]): string[] {
+  const checked = checkedBy(handlers);
+  const present = checked.includes(ALL) ? countedServices(host.services, [ALL]) : [];
+  return [...new Set([...checked, ...present, ...lostServices(host, name, handlers)])];
+}
+
+/** Why a service of these handlers fails, or that it is lost; "" if neither is the case. */
+export function serviceFailure(host: Host, name: string, handlers: readonly EventHandler[]): string {
+  const [lost] = lostServices(host, name, handlers);
+  return lost === undefined ? host.services.failureOf(checkedBy(handlers)) : lostServiceText(lost);
+}
