@@ -9,7 +9,7 @@ function hostOf(word, name = "a") {
   const [phase, ...marks] = word.split("/");
   const has = (mark) => marks.includes(mark);
   const checks = has("none") ? [] : has("api") ? ["api"] : has("worker") ? ["web", "worker"] : ["web"];
-  const isUp = ["pending", "observing", "ok", "skipped"].includes(phase) && !has("out");
+  const isUp = ["pending", "observing", "ok", "skipped"].includes(phase) && !has("out") || has("up");
   const serves = isUp ? checks.filter((service) => service !== "worker") : [];
   return {
     name,
@@ -95,6 +95,8 @@ const STEPS = {
     ["failed/broken ok/out pending", { maxFailures: "1" }, "wait short c"],
     ["failed/broken pending", { maxFailures: "1", minHealthy: "0" }, "start b"],
     ["pending", { minHealthy: "1" }, "wait short a"],
+    ["pending pending/api", {}, "start a"],
+    ["unknown/up pending pending", { batch: 2, maxFailures: "1", minHealthy: "2" }, "wait short b"],
   ],
   proof: [
     ["observing pending", {}, "wait"],
@@ -107,6 +109,7 @@ const STEPS = {
     ["observing pending/failing/out", {}, "start b"],
     ["observing pending pending", { batch: 2 }, "start b"],
     ["observing pending pending", { batch: 2, minHealthy: "2" }, "wait"],
+    ["observing pending pending", { batch: 2, minHealthy: "0" }, "start b"],
     ["skipped/current observing pending", {}, "wait"],
   ],
   failures: [
@@ -126,6 +129,7 @@ const STEPS = {
     ["ok running pending pending", { batch: 2, batchLease: { ...HELD, isOver: true } }, "wait"],
     ["observing pending pending", { batchLease: { ...HELD, isOver: true } }, "wait"],
     ["ok observing", {}, "release-batch-lease"],
+    ["pending/reboots pending", {}, "release-batch-lease"],
     ["ok/out pending", { batchLease: { ...HELD, isWanted: true } }, "wait short b"],
     ["ok/out pending", { isWanted: true }, "yield"],
     ["ok pending", { isWanted: true }, "start b"],
