@@ -111,15 +111,18 @@ Deno.test("The next host waits until the leader sees the tags of the last one ag
 });
 
 Deno.test("The last healthy host waits for another one, but no repair does", async () => {
-  const [fleet, leader, h1, h2] = await startLed(2);
+  const [fleet, leader, h1, h2, h3] = await startLed(3, undefined, 2);
   h1.behave = () => ({ ms: 100, outcome: "breaks" });
-  const { fault } = await endOf(fleet, await start(fleet, leader, "v1", { maxFailures: "1", wait: "30s" }));
+  await fleet.rollOut(leader, "v1");
+  // h1 fails again, but an operator may still repair h3, which has no handler.
+  h3.configure({ eventHandlers: [] }).isBroken = true;
+  await h3.start(leader);
+  await fleet.pass(5_000);
+  const { fault } = await endOf(fleet, await start(fleet, leader, "v2", { maxFailures: "1", wait: "30s" }));
   match(fault, /^Gave up after -wait=30s for another host to serve web before h2 goes\. -min-healthy=0/);
-  // The service has not had two healthy hosts during this one.
-  await fleet.rollOut(leader, "v2", { maxFailures: "1" });
   h1.behave = h2.behave;
   await fleet.rollOut(leader, "v3", { minHealthy: "100%", wait: "5s" });
-  deepEqual([h1.payloads, h2.payloads], [["v1", "v2", "v3"], ["v2"]]);
+  deepEqual([h1.payloads, h2.payloads], [["v1", "v2", "v3"], []]);
 });
 
 Deno.test("A minimum that the user has written narrows the batch", async () => {

@@ -86,6 +86,13 @@ Deno.test("prepare runs before the handler of a plain event, and a catch-up repe
   deepEqual(await versionsOf(fleet, leader), ["bad failed not begun h1,h2", "v1 ok h1"]);
 });
 
+Deno.test("A rollback after a failed prepare runs nothing", async () => {
+  const [fleet, leader, h1] = await startLed(1, withBuild());
+  for (const version of ["v1", "v2", "bad"]) await fleet.rollOut(leader, version, FAST);
+  await fleet.finish(await fleet.planRollback(leader));
+  deepEqual(h1.payloads, ["v1", "v2"]);
+});
+
 Deno.test("The timeout of the handler ends prepare", async () => {
   const [fleet, leader] = await startLed(1, withBuild({ ...HANDLER, timeout: "5s" }));
   deepEqual(await fleet.rollOut(leader, "slow"), [
