@@ -3,7 +3,7 @@
  *
  * Each folder imports only those before it. The named file says what its folder does: model/revision.ts,
  * peers/cluster.ts, retained/retained_values.ts, records/record.ts, leases/lease.ts, files/host_files.ts, host/host.ts,
- * leader/leader.ts, status/survey.ts.
+ * rollback/history.ts, leader/leader.ts, status/survey.ts.
  */
 import { errorText } from "../base/error_text.ts";
 import { SizeLimitError } from "../base/errors.ts";
@@ -24,6 +24,7 @@ import { HostFiles } from "./files/host_files.ts";
 import type { FileSupport } from "./files/open_store.ts";
 import { Deployer } from "./host/deployer.ts";
 import type { Host } from "./host/host.ts";
+import { HostHistory } from "./host/host_history.ts";
 import { HostState } from "./host/host_state.ts";
 import { RolloutTarget } from "./host/target.ts";
 import { Leader, type RolloutHistory } from "./leader/leader.ts";
@@ -147,17 +148,18 @@ export class Deployments implements RunGate {
   }
 
   /**
-   * Stops the roll-outs of the name, unless it is a dry run, and then plans the rollback.
+   * Plans a rollback. Unless it is a dry run, it first stops the roll-outs of the name that share a target with it.
    * @throws like {@linkcode plan}.
    */
   async planRollback(request: RollbackRequest): Promise<Rollout> {
     const { name, dryRun, user = "" } = request;
     checkDeployable(this.#options.serf, name);
-    const { leaders = [] } = dryRun ? {} : await (await this.survey()).stop(name, false, user);
-    return await this.#leader.planRollback(request).catch((cause) => {
-      throw leaders.length === 0
-        ? cause
-        : new Error(`${errorText(cause)}. The running roll-out is stopped`, { cause });
+    let hasStopped = false;
+    const stop = async (targets: readonly string[] | undefined) => {
+      if (!dryRun) hasStopped = await (await this.survey()).stopOn(targets, name, user);
+    };
+    return await this.#leader.planRollback(request, stop).catch((cause) => {
+      throw hasStopped ? new Error(`${errorText(cause)}. The running roll-out is stopped`, { cause }) : cause;
     });
   }
 
@@ -240,12 +242,14 @@ export class Deployments implements RunGate {
 
   #createHost(): Host {
     const { serf, handlers, services, platform, startFault } = this.#options;
+    const { retained, files } = this;
     return {
       handlers,
       services,
       records: this.#records,
-      retained: this.retained,
-      files: this.files,
+      history: new HostHistory({ records: this.#records, retained, files, clock: platform.clock }),
+      retained,
+      files,
       clock: platform.clock,
       platform,
       logger: this.#logger,

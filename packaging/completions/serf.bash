@@ -53,6 +53,11 @@ _serf_value() {
     "agent -event-handler") : ;;
     "agent -dns-addr") : ;;
     "agent -log-level") _serf_words "trace debug info warn err" "$3" ;;
+    "app -n") : ;;
+    "app -node") : ;;
+    "app -cluster") _serf_clusters "$3" ;;
+    "app -rpc-addr") : ;;
+    "app -rpc-auth") : ;;
     "deployed -log") : ;;
     "deployed -format") _serf_words "text json" "$3" ;;
     "deployed -cluster") _serf_clusters "$3" ;;
@@ -102,6 +107,7 @@ _serf_value() {
     "init -label") : ;;
     "init -dir") _serf_paths -d "$3" ;;
     "init -retry-join") : ;;
+    "init -format") _serf_words "text json" "$3" ;;
     "init -cluster") _serf_clusters "$3" ;;
     "init -rpc-addr") : ;;
     "init -rpc-auth") : ;;
@@ -235,7 +241,7 @@ _serf() {
     fi
   done
   if [[ -z $command ]]; then
-    _serf_words "agent deployed doctor drain event force-leave handlers history info init join keygen keys leave members monitor query reachability reload retained rollback rollout rtt services sim status tags ui validate version --help --version" "$current"
+    _serf_words "agent app deployed doctor drain event force-leave handlers history info init join keygen keys leave members monitor query reachability reload retained rollback rollout rtt services sim status tags ui validate version --help --version" "$current"
     return
   fi
   if [[ $previous == --* ]]; then previous=${previous#-}; fi
@@ -247,6 +253,7 @@ _serf() {
   if [[ $current == -* ]]; then
     case $command in
       agent) _serf_words "${dash}config-file ${dash}config-dir ${dash}node ${dash}cluster ${dash}tag ${dash}tags-file ${dash}role ${dash}bind ${dash}iface ${dash}advertise ${dash}rpc-addr ${dash}http-addr ${dash}profile ${dash}protocol ${dash}disable-compression ${dash}token-dir ${dash}encrypt ${dash}keyring-file ${dash}join ${dash}replay ${dash}retry-join ${dash}retry-interval ${dash}retry-max ${dash}discover ${dash}mdns-iface ${dash}mdns-disable-ipv4 ${dash}mdns-disable-ipv6 ${dash}broadcast-timeout ${dash}snapshot ${dash}history ${dash}rejoin ${dash}event-handler ${dash}dns-addr ${dash}log-level ${dash}syslog" "$current" ;;
+      app) _serf_words "${dash}dry-run ${dash}n ${dash}node ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       deployed) _serf_words "${dash}history ${dash}log ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       doctor) _serf_words "${dash}all ${dash}service ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       drain) _serf_words "${dash}cluster ${dash}rpc-addr ${dash}rpc-auth ${dash}off" "$current" ;;
@@ -255,7 +262,7 @@ _serf() {
       handlers) _serf_words "${dash}run ${dash}config-file ${dash}config-dir ${dash}node ${dash}cluster ${dash}tag ${dash}tags-file ${dash}role ${dash}event-handler" "$current" ;;
       history) _serf_words "${dash}since ${dash}until ${dash}member ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       info) _serf_words "${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
-      init) _serf_words "${dash}join ${dash}access ${dash}node ${dash}tag ${dash}advertise ${dash}port ${dash}profile ${dash}label ${dash}dir ${dash}retry-join ${dash}print ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
+      init) _serf_words "${dash}join ${dash}access ${dash}node ${dash}tag ${dash}advertise ${dash}port ${dash}profile ${dash}label ${dash}dir ${dash}retry-join ${dash}print ${dash}format ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       join) _serf_words "${dash}replay ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       keys) _serf_words "${dash}install ${dash}use ${dash}remove ${dash}list ${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;
       leave) _serf_words "${dash}cluster ${dash}rpc-addr ${dash}rpc-auth" "$current" ;;

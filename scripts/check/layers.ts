@@ -57,7 +57,7 @@ const ORDER_IN_LAYER: Readonly<Record<string, readonly string[]>> = {
     "formulas.ts", "counters.ts", "state", "options.ts", "messages", "delegate.ts", "engine.ts", "network", "ping",
     "membership", "gossip", "detector", "push_pull", "repair", "diagnosis", "inbound", "memberlist.ts",
   ],
-  deploy: ["model", "peers", "retained", "records", "leases", "files", "host", "leader", "status", "deployments.ts"],
+  deploy: ["model", "peers", "retained", "records", "leases", "files", "host", "rollback", "leader", "status", "deployments.ts"],
 };
 
 /** The only file of `lib/platform` that the layers above the core may import. */

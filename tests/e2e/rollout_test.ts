@@ -91,7 +91,7 @@ Deno.test({
         ]);
         match(
           notes(bad),
-          /^Not started: web3.*\. Nothing is undone\nTo go back, run: serf rollback deploy\n$/,
+          /^Not started: web3.*\. Nothing is undone\nA rollback goes to \S+\nTo go back, run: serf rollback deploy\n$/,
         );
         await commandAt(OURS!, agents[4]!, "drain");
         await installer.prepare("web6");

@@ -7,7 +7,7 @@ export default defineCommand({
   name: "rollback",
   args: "[options] name [version]",
   about: [
-    "Takes back the newest version of a name, on the hosts that have begun it. They go to the last good version that they had before, or to the one that you name by its payload or by the id of its files. It first stops the running roll-outs of the name, and then works like 'serf rollout'. Hosts that were failing before do not count against -max-failures. If the bad or the good version is retained, it retains the good one.",
+    "Takes back the last release of a name, on the hosts that have begun it. Each goes to its last good version, or to the one that you name by its payload or by the id of its files. It first stops the roll-outs of the name on these hosts, and then works like 'serf rollout'. Hosts that were failing before do not count against -max-failures. If the bad or the good version is retained, it retains the good one.",
     "It never toggles: typed again, it finishes the same work, or says that nothing is left to do. The exit codes are those of 'serf rollout'.",
   ],
   flags: [...optionFlags("back"), FORMAT_FLAG, ...RPC_FLAGS],

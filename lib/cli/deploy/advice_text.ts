@@ -22,18 +22,40 @@ interface Typed {
   readonly version?: string | undefined;
 }
 
+/** The plan of a dry run, or why the agent has refused it. Both are missing if the agent has not told. */
+export interface RollbackPreview {
+  readonly plan?: RolloutPlan;
+  readonly refusal?: string;
+}
+
 /** Such as `Taking back v2, which ci rolled out 4 min ago. Going to v1`. */
-export function takingBackText({ from, to }: WayBack): string {
+export function takingBackText(wayBack: WayBack): string {
+  const { from } = wayBack;
   const { by, from: sender, ageMs } = from[0]!;
   const which = from.length > 1 ? "" : `, which ${by || sender || "someone"} rolled out ${ageText(ageMs)}`;
   return printableLine(
-    `Taking back ${listNames(from.map(versionText))}${which}. Going to ${versionText(to)}`,
+    `Taking back ${listNames(from.map(versionText))}${which}. Going to ${destinationsText(wayBack)}`,
   );
+}
+
+/** Such as `v1`, or `v1, and to v0 on web3`. */
+function destinationsText({ to, others = [] }: WayBack): string {
+  const rest = others.map((other) => `to ${versionText(other)} on ${listNames(other.members)}`);
+  return [versionText(to), ...rest].join(", and ");
+}
+
+/** True if a rollback would neither run a host nor retain a value. */
+export function hasNothingToDo({ current, targets, wayBack }: RolloutPlan): boolean {
+  return current.length === targets.length && !wayBack!.retains;
 }
 
 export function nothingLeftText(plan: RolloutPlan): string {
   const absent = absentTexts(plan);
-  const who = absent.length === 0 ? "no host" : "no host that has answered";
+  const who = absent.length === 0
+    ? "no host"
+    : plan.forgotten
+    ? "no host with records"
+    : "no host that has answered";
   const text = `Nothing is left to do: ${who} has ${listNames(plan.wayBack!.from.map(versionText))}`;
   return printableLine(
     [text, ...absent, "To go further back, add a version that 'serf deployed -history' shows"].join(". "),
@@ -42,13 +64,13 @@ export function nothingLeftText(plan: RolloutPlan): string {
 
 /**
  * Says what to do after a roll-out or a rollback in which a host has failed.
- * @param askRefusal tells why the agent would refuse `serf rollback`; "" if it would not.
+ * @param preview asks for a dry run of `serf rollback`.
  */
 export async function failureText(
   { results, notStarted }: Outcome,
   plan: RolloutPlan,
   typed: Typed,
-  askRefusal: () => Promise<string>,
+  preview: () => Promise<RollbackPreview>,
 ): Promise<string> {
   const rest = notStarted.length === 0 ? [] : [`Not started: ${listNames(notStarted)}`];
   const failed = results.filter(({ status }) => status !== "ok");
@@ -66,6 +88,10 @@ export async function failureText(
     );
   }
   const hosts = listNames(failed.map(({ member }) => member));
+  if (plan.wayBack?.stranded !== undefined) {
+    const advice = `Roll out a version to ${listNames(plan.wayBack.stranded)}, or add one to the rollback`;
+    return printableLine([...rest, advice].join(". "));
+  }
   if (plan.wayBack !== undefined) {
     const version = typed.version === undefined ? "" : ` ${shellWord(typed.version) ?? typed.version}`;
     const advice = `Repair ${hosts}. To finish the rollback, run: `;
@@ -74,11 +100,11 @@ export async function failureText(
   const state = [...rest, ...typed.hasPayload ? [] : ["The payload was empty"], "Nothing is undone"].join(
     ". ",
   );
-  const advice = await backAdvice(plan, typed, askRefusal) ??
-    `To go on, repair ${hosts} and repeat the roll-out${
+  const advice = await backAdvice(plan, typed, preview) ??
+    [`To go on, repair ${hosts} and repeat the roll-out${
       typed.hasPayload ? ", or roll out a corrected version" : ""
-    }`;
-  return `${printableLine(state)}\n${printableLine(advice)}`;
+    }`];
+  return [state, ...advice].map((line) => printableLine(line)).join("\n");
 }
 
 /** For a roll-out after which a different payload stays retained. */
@@ -89,19 +115,23 @@ export function stillRetainedText(retained: RetainedValue): string {
   );
 }
 
-/** @returns undefined if there is nothing to go back to, as after a first deployment or a reboot. */
+/** @returns lines, or undefined if there is nothing to go back to, as after a first deployment or a repair. */
 async function backAdvice(
   plan: RolloutPlan,
   { name, flags }: Typed,
-  askRefusal: () => Promise<string>,
-): Promise<string | undefined> {
+  preview: () => Promise<RollbackPreview>,
+): Promise<string[] | undefined> {
   // An older agent cannot roll back, but may know the earlier version.
   if (capabilityOf(plan) < Capability.rollbacks) {
     const command = plan.previous && rolloutCommand(["-skip-current", ...flags], name, plan.previous);
-    return `To go back, ${command === undefined ? "roll out the earlier version" : `run: ${command}`}`;
+    return [`To go back, ${command === undefined ? "roll out the earlier version" : `run: ${command}`}`];
   }
+  if (plan.isRepair) return undefined;
   const command = rollbackCommand(name, flags);
-  const refusal = await askRefusal();
-  if (refusal === "") return `To go back, run: ${command}`;
-  return plan.previous && `'${command}' would refuse: ${refusal}`;
+  const { refusal, plan: back } = await preview();
+  if (refusal !== undefined) return plan.previous && [`'${command}' would refuse: ${refusal}`];
+  if (back === undefined) return [`To go back, run: ${command}`];
+  // No host has begun the version.
+  if (hasNothingToDo(back)) return undefined;
+  return [`A rollback goes to ${destinationsText(back.wayBack!)}`, `To go back, run: ${command}`];
 }

@@ -9,7 +9,7 @@ import { sleep } from "../../support/timing.ts";
 import { type CommandContext, CommandFailure } from "../command.ts";
 import { readFormat } from "../output.ts";
 import { connectToAgent } from "../rpc_options.ts";
-import { takingBackText } from "./advice_text.ts";
+import { type RollbackPreview, takingBackText } from "./advice_text.ts";
 import type { SentRequest } from "./option_flags.ts";
 import { ProgressScreen } from "./progress_screen.ts";
 
@@ -55,15 +55,15 @@ export class RolloutFollower {
     return { ...followed, end };
   }
 
-  /** Asks for a dry run. @returns why the agent would refuse this rollback; "" if it would not, or has not told. */
-  async refusalOf(request: SentRequest & { readonly name: string }): Promise<string> {
+  /** Asks for a dry run of the rollback with the same selection. */
+  async previewRollback(request: SentRequest & { readonly name: string }): Promise<RollbackPreview> {
     // The roll-out still runs after a second Ctrl-C, and its records are not final.
-    if (this.#interrupts > 1) return "";
-    const refusal = this.#client.ask("rollback", { ...request, dryRun: true }).then(
-      () => "",
-      (error) => error instanceof RpcError && error.reply !== undefined ? error.message : "",
+    if (this.#interrupts > 1) return {};
+    const preview = this.#client.ask("rollback", { ...request, dryRun: true }).then(
+      (plan) => ({ plan }),
+      (error) => error instanceof RpcError && error.reply !== undefined ? { refusal: error.message } : {},
     );
-    return await Promise.race([this.#abandoned.promise, refusal]) ?? "";
+    return await Promise.race([this.#abandoned.promise, preview]) ?? {};
   }
 
   close(): void {

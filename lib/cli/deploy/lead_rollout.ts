@@ -10,7 +10,13 @@ import { nameAndPayload } from "../name_and_payload.ts";
 import { orFailIfOlder } from "../newer_command.ts";
 import { goJson, type JsonValue, printable, readFormat } from "../output.ts";
 import { withClient } from "../rpc_options.ts";
-import { failureText, nothingLeftText, stillRetainedText, takingBackText } from "./advice_text.ts";
+import {
+  failureText,
+  hasNothingToDo,
+  nothingLeftText,
+  stillRetainedText,
+  takingBackText,
+} from "./advice_text.ts";
 import { type Followed, RolloutFollower } from "./follow_rollout.ts";
 import { checkOptions, readRequest, selectionFlags, type SentRequest } from "./option_flags.ts";
 import { planLines, planWarnings } from "./rollout_text.ts";
@@ -60,7 +66,7 @@ export async function leadRollback(context: CommandContext): Promise<number> {
   return await withClient(context, async (client) => {
     const plan = await orFailIfOlder("Error planning the rollback", client.ask("rollback", request));
     checkPlan(context, request, plan);
-    const isDone = plan.current.length === plan.targets.length && !plan.wayBack!.retains;
+    const isDone = hasNothingToDo(plan);
     if (!isDone && !request.dryRun) return (await run(context, client, request, plan)).exitCode;
     if (isText) ui.out(`${isDone ? nothingLeftText(plan) : takingBackText(plan.wayBack!)}\n`);
     return isDone && isText ? planExitCode(plan) : printPlan(context, plan);
@@ -125,7 +131,7 @@ async function report(
   if (isText && outcome.hasFailure && end?.rollbackId === undefined) {
     const hasPayload = request.payload?.length !== 0 || flags.get("file") !== undefined;
     const typed = { ...request, flags: selectionFlags(request), hasPayload };
-    ui.err(`${await failureText(outcome, plan, typed, () => follower.refusalOf(request))}\n`);
+    ui.err(`${await failureText(outcome, plan, typed, () => follower.previewRollback(request))}\n`);
   }
   if (end?.retainFault) ui.err(printable`${end.retainFault}\n`);
   return outcome.exitCode;

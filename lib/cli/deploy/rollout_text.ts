@@ -24,7 +24,13 @@ export function planLines(plan: RolloutPlan): string[] {
     [
       `Plan: ${hosts}, ${Math.min(batch, targets.length)} at a time`,
       ...absentTexts(plan),
-      ...plan.fallback ? [`After a failure, it goes back to ${versionText(plan.fallback)}`] : [],
+      ...plan.fallback
+        ? [
+          `After a failure, it goes back to ${
+            [versionText(plan.fallback), ...plan.fallback.others ?? []].join(" or ")
+          }`,
+        ]
+        : [],
     ].join(". "),
   ].map((line) => printableLine(line));
 }

@@ -258,7 +258,7 @@ export class HostFiles {
 
   /** Tells another member which sets this one knows. See {@linkcode FIND}. */
   #find({ name, version, id, place }: FindRequest): FindReply {
-    const uses = usesOf(this.#options.records.of(name).runs).filter((use) => use.version === version);
+    const uses = usesOf(this.#options.records.markedRuns(name)).filter((use) => use.version === version);
     const placed = id === undefined
       ? this.#setAt(name, place)
       : this.#claims.claimed(id) ?? uses.find(({ set }) => set.id === id)?.set;
@@ -272,7 +272,7 @@ export class HostFiles {
     const { records, retained } = this.#options;
     return [
       ...retained.table.values.flatMap(({ name, place }) => this.#setAt(name, place) ?? []),
-      ...records.all.flatMap(({ runs }) => keptSets(usesOf(runs))),
+      ...records.all.flatMap(({ name }) => keptSets(usesOf(records.markedRuns(name)))),
     ];
   }
 

@@ -1,8 +1,6 @@
 /** Decides which sets a host keeps, and which set a deployment gets if it names none. */
 import type { FileSet } from "../../files/file_set.ts";
-import { identified, identityKey } from "../model/version_identity.ts";
-import { begunRuns, type RecordedRun, summaryOf } from "../records/record.ts";
-import { VersionOrder } from "../records/way_back.ts";
+import type { MarkedRun } from "../records/marked_runs.ts";
 import type { KnownSet } from "./calls.ts";
 
 /** This many good sets stay besides the present one, so that a rollback needs no upload. */
@@ -18,32 +16,16 @@ export interface SetUse {
   readonly isTakenBack: boolean;
 }
 
-/**
- * A cache, because each review needs the uses of all names. A record is replaced, never changed, so its runs can be
- * the key.
- */
-const knownUses = new WeakMap<readonly RecordedRun[], readonly SetUse[]>();
-
 /** The runs of one name that have had files. Both lists have the oldest run first. */
-export function usesOf(runs: readonly RecordedRun[]): readonly SetUse[] {
-  const uses = knownUses.get(runs) ?? (runs.some(({ files }) => files) ? findUses(begunRuns({ runs })) : []);
-  knownUses.set(runs, uses);
-  return uses;
-}
-
-function findUses(runs: readonly RecordedRun[]): SetUse[] {
-  const summaries = runs.map((run) => summaryOf(run, runs.at(-1)!.atMs));
-  const order = new VersionOrder(identified(new Map([["", summaries.toReversed()]])));
+export function usesOf(runs: readonly MarkedRun[]): SetUse[] {
   // A run without a revision is as new as those before it.
   let highest = 0;
   const stamps = runs.map(({ place }) => {
     highest = Math.max(highest, place?.stamp ?? 0);
     return place?.stamp ?? highest;
   });
-  return runs.flatMap(({ files: set, state }, index) => {
-    const { version } = summaries[index]!;
+  return runs.flatMap(({ recorded: { files: set }, version, state, isTakenBack }, index) => {
     if (set === undefined || version === undefined) return [];
-    const isTakenBack = order.isTakenBack(identityKey({ version, files: set.id }));
     const stamp = isTakenBack && stamps[index + 1] || stamps[index]!;
     return { set, version, isOk: state === "ok", stamp, isTakenBack };
   });

@@ -11,12 +11,14 @@ import type { HostFiles } from "../files/host_files.ts";
 import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
 import type { BootPlatform } from "./boot.ts";
+import type { HostHistory } from "./host_history.ts";
 
 /** What the runs on this host read and act on. */
 export interface Host {
   readonly handlers: EventHandlers;
   readonly services: HostServices;
   readonly records: Records;
+  readonly history: HostHistory;
   readonly retained: RetainedValues;
   readonly files: HostFiles;
   readonly clock: Clock;

@@ -13,7 +13,9 @@ import type { Version } from "../model/progress.ts";
 import { catchUpWith, type RunRequest } from "../model/run_request.ts";
 import type { HostRuns } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
-import { newestOf, positionOf } from "../records/handler_cursors.ts";
+
+import { newestOf, newestRevision, positionOf } from "../records/handler_cursors.ts";
+import { type MarkedRun, markRuns } from "../records/marked_runs.ts";
 import { begunRuns, isSameVersion, nextRun, type RecordedRun, summaryOf } from "../records/record.ts";
 import { checkedBy, deploys, drainedBy, namesOf } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
@@ -138,9 +140,28 @@ export class HostState {
       ? [...ahead ? [ahead] : [], ...begun.slice(-1), ...missed]
       : which === "last"
       ? recorded.slice(-1)
-      : [...recorded.filter((run) => run !== ahead), ...ahead ? [ahead] : [], ...this.#unrecorded(name)];
-    const summaries = runs.map((run) => summaryOf(run, clock.wallMs())).reverse();
-    return { name, hasRetained: this.retainedHandlersOf(name).length > 0, runs: summaries };
+      : this.#inOrder(name, recorded);
+    const marked = which === "all" ? markRuns(runs, records.releases.of(name).marks) : [];
+    const summaries = runs.map((run) => ({
+      ...summaryOf(run, clock.wallMs()),
+      ...which === "all" && { isTakenBack: marked.some((each) => each.recorded === run && each.isTakenBack) },
+    }));
+    return { name, hasRetained: this.retainedHandlersOf(name).length > 0, runs: summaries.reverse() };
+  }
+
+  /** The recorded runs, and those that have begun without a record so far. The newest version comes last. */
+  allRuns(name: string): MarkedRun[] {
+    const { records } = this.#host;
+    return markRuns(this.#inOrder(name, records.of(name).runs), records.releases.of(name).marks);
+  }
+
+  /** True if a handler has `only_if`, and its cursor has passed the last run. */
+  wasSkipped(name: string): boolean {
+    const record = this.#host.records.of(name);
+    const cursor = newestRevision(record);
+    const last = begunRuns(record).at(-1)?.place;
+    return this.handlersOf(name).some(({ onlyIf }) => onlyIf !== undefined) && cursor !== undefined &&
+      (last === undefined || isNewer(cursor, last));
   }
 
   /** What the last run has printed so far. */
@@ -226,6 +247,12 @@ export class HostState {
     }).slice(-REPORTED_MAX);
   }
 
+  /** Adds the runs that have no record yet, and puts the newest version last. */
+  #inOrder(name: string, recorded: readonly RecordedRun[]): RecordedRun[] {
+    const ahead = this.#runAhead(name);
+    return [...recorded.filter((run) => run !== ahead), ...ahead ? [ahead] : [], ...this.#unrecorded(name)];
+  }
+
   /** The handlers whose runs tell the version of the host. */
   #installers(name: string): EventHandler[] {
     const retained = this.retainedHandlersOf(name);
@@ -256,10 +283,12 @@ export class HostState {
     return this.runs.nonEventRuns.filter(({ id, request, interruption }) =>
       request.name === name && id === undefined && !interruption
     )
-      .map(({ request: { trigger, payload, by, from }, files: { set } }) => ({
+      .map(({ request: { trigger, payload, by, from, revision, intent }, files: { set } }) => ({
         ...nextRun(records.of(name), clock.wallMs()),
         ...set && { files: set },
         way: trigger,
+        place: revision!,
+        ...(intent || trigger === "catch-up") && { intent: intent ?? "catch-up" },
         payload,
         by,
         from,

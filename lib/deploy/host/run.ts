@@ -62,7 +62,7 @@ export class Run {
     this.#owner = owner;
     this.request = request;
     this.files = new HandlerFiles(host.files, request, () => host.handlers.startAll());
-    this.#record = new RunRecord(host.records, owner.installs, request, recorded);
+    this.#record = new RunRecord(host, owner.installs, request, recorded);
     this.#phase = recorded === undefined ? "starting" : "restarting";
     this.#restart = recorded?.restart;
     this.#scope = recorded?.restart ?? { drains: [], checks: [] };

@@ -5,6 +5,8 @@ import type { RunRequest } from "../model/run_request.ts";
 import { withCursors } from "../records/handler_cursors.ts";
 import { nextRun, type RecordedRun } from "../records/record.ts";
 import type { Records } from "../records/records.ts";
+import type { Host } from "./host.ts";
+import type { HostHistory } from "./host_history.ts";
 import { cursorFor, type DeploymentState, failedAttempt, isCopyOf } from "./verdict.ts";
 
 /** Returns false for a handler whose run says nothing about the version of the host, such as a logger. */
@@ -12,6 +14,7 @@ export type Installs = (handler: EventHandler, request: RunRequest) => boolean;
 
 export class RunRecord {
   readonly #records: Records;
+  readonly #history: HostHistory;
   readonly #installs: Installs;
   readonly #request: RunRequest;
   #run: RecordedRun | undefined;
@@ -19,8 +22,9 @@ export class RunRecord {
   #hasBegunBefore = false;
 
   /** @param run for a run that continues after a restart. */
-  constructor(records: Records, installs: Installs, request: RunRequest, run?: RecordedRun) {
+  constructor({ records, history }: Host, installs: Installs, request: RunRequest, run?: RecordedRun) {
     this.#records = records;
+    this.#history = history;
     this.#installs = installs;
     this.#request = request;
     this.#run = run;
@@ -64,7 +68,7 @@ export class RunRecord {
     files: RecordedRun["files"],
   ): void {
     if (handlers.some((handler) => this.#installs(handler, this.#request))) {
-      const run = this.#run ?? { ...this.#newRun(deployment), ...restart && { restart } };
+      const run = this.#run ?? { ...this.#newRun(deployment, files?.id ?? ""), ...restart && { restart } };
       this.#run = { ...run, hasRetained: run.hasRetained || handlers.some(({ retained }) => retained) };
     }
     if (this.#run !== undefined && files !== undefined) this.#run = { ...this.#run, files };
@@ -79,7 +83,7 @@ export class RunRecord {
     const last = deployment.record.runs.at(-1);
     const isRepeated = last?.hasNotBegun === true && last.way === "rollout";
     this.#run = {
-      ...this.#newRun(deployment),
+      ...this.#newRun(deployment, files?.id ?? ""),
       ...isRepeated && { id: last.id },
       ...files && { files },
       hasNotBegun: true,
@@ -102,7 +106,8 @@ export class RunRecord {
     this.#records.put(record, this.#run);
   }
 
-  #newRun(deployment: DeploymentState): RecordedRun {
+  /** @param files the id of the set that the run has got, or "". */
+  #newRun(deployment: DeploymentState, files: string): RecordedRun {
     const { record, value, wallMs } = deployment;
     const { trigger, payload, by, from } = this.#request;
     const revision = this.#request.revision ?? (isCopyOf(this.#request, value) ? value!.place : undefined);
@@ -115,6 +120,7 @@ export class RunRecord {
       by,
       from,
       ...isOrdered(revision) && { place: revision! },
+      ...this.#history.reasonOf(this.#request, isOrdered(revision) ? revision : undefined, files),
       ...failed && { retries: failed.retries + 1 },
       // The attempts of a catch-up share one entry, so that they leave room for the earlier payloads.
       ...failed && failed === record.runs.at(-1) && { id: failed.id },

@@ -12,6 +12,7 @@ import { boundedLimits, LIMITS_MAX } from "../model/limits.ts";
 import { PHASES } from "../model/phases.ts";
 import { isSameRevision, type Revision } from "../model/revision.ts";
 import type { RunRequest } from "../model/run_request.ts";
+import { identityOf } from "../model/version_identity.ts";
 import {
   type HostFacts,
   MARK_CURRENT,
@@ -34,6 +35,7 @@ import { checkedBy, checkMsOf, drainedBy } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
 import type { HostState } from "./host_state.ts";
 import { lostServices, serviceFailure, withoutCheck } from "./lost_services.ts";
+import { ReleaseAnswers } from "./release_answers.ts";
 import type { Run } from "./run.ts";
 import { runVerdict } from "./verdict.ts";
 
@@ -49,6 +51,7 @@ export class RolloutTarget {
   readonly #deployer: Deployer;
   readonly #leases: GrantedLeases;
   readonly #heard: HeardRollouts;
+  readonly #releases: ReleaseAnswers;
   /** A random number by which leaders notice a restart of this agent. */
   readonly #process: number;
 
@@ -66,12 +69,14 @@ export class RolloutTarget {
     this.#deployer = deployer;
     this.#leases = leases;
     this.#heard = heard;
+    this.#releases = new ReleaseAnswers(cluster, host, deployer);
     this.#process = newId(cluster.random);
   }
 
   serve(): void {
     const { calls } = this.#cluster;
     const { services } = this.#host;
+    this.#releases.serve();
     calls.serve(PLAN, (request) => this.#plan(request));
     calls.serve(START, (request) => this.#start(request));
     calls.serve(STATUS, (request) => this.#find(request.name, request) ?? UNKNOWN);
@@ -105,6 +110,7 @@ export class RolloutTarget {
     if (lease !== undefined) {
       order.observeStamp(name, stamp);
       this.#heard.onLease(lease, stamp);
+      this.#releases.onLease(lease);
     }
     const handlers = this.#handlersOf(name);
     const { record, value, openRevisions } = this.#state.deploymentStateOf(name);
@@ -130,6 +136,7 @@ export class RolloutTarget {
       ...last && { lastStamp: last.place.stamp },
       ...current !== undefined && { current },
       ...previous && { previous },
+      ...this.#releases.facts(name, identityOf({ version, files })),
     };
   }
 
@@ -164,7 +171,7 @@ export class RolloutTarget {
 
   /** Answers START. A repeated request gets the state of the run that the first one has started. */
   #start(request: Of<typeof START.request>): RunState {
-    const { name, payload, lTime, place, files = "" } = request;
+    const { name, payload, lTime, place, files = "", intent, release } = request;
     if (!isValidEvent(request)) return UNKNOWN;
     const known = this.#find(name, place);
     if (known !== undefined || request.process !== this.#process) return known ?? UNKNOWN;
@@ -177,7 +184,9 @@ export class RolloutTarget {
       revision: place,
       files,
       ...requester,
+      ...intent && { intent },
     };
+    if (release !== undefined) this.#releases.record(name, release, "target");
     const failure = this.#refusal(rollout);
     if (failure !== undefined) {
       return { step: "failed", failure: failure.text, cause: failure.cause, output: [] };

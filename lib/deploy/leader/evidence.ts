@@ -2,6 +2,7 @@
 import type { BatchLeaseState } from "../leases/batch_lease.ts";
 import type { TargetPhase } from "../model/phases.ts";
 import type { Settings } from "../model/request.ts";
+import type { VersionIdentity } from "../model/version_identity.ts";
 
 /** A host, by its last answer and by gossip. Its lists have only services that count for the rules. */
 export interface HostEvidence {
@@ -47,6 +48,9 @@ export interface TargetProgress {
   readonly isUnaffected?: boolean;
   readonly wasFailing?: boolean;
   readonly wasRunning?: boolean;
+  /** In a rollback: true if it has no version to go to, and its version if that is not the one of the settings. */
+  readonly isStranded?: boolean;
+  readonly destination?: VersionIdentity & { readonly payload: string };
 }
 
 export type Target = HostEvidence & TargetProgress;

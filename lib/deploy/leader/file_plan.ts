@@ -10,8 +10,10 @@ import type { HostFacts } from "../peers/calls.ts";
 type Facts = ReadonlyMap<string, HostFacts>;
 
 /** The targets that need the files of the roll-out. */
-export function receiversOf({ targets, current }: RolloutPlan, facts: Facts): string[] {
-  const skipped = new Set(current);
+export function receiversOf({ targets, current, wayBack }: RolloutPlan, facts: Facts): string[] {
+  // A host that goes to another version fetches its files in its run, if it has not kept them.
+  const others = wayBack?.others?.flatMap(({ members }) => members) ?? [];
+  const skipped = new Set([...current, ...others, ...wayBack?.stranded ?? []]);
   return targets.filter((member) => facts.get(member)?.takesFiles && !skipped.has(member));
 }
 
@@ -31,13 +33,18 @@ export async function chooseFiles(
     const isNeeded = files === "" && plan.targets.some((member) => facts.get(member)?.takesFiles);
     return isNeeded ? newestSet(await search.knownSets(name, version))?.id ?? "" : files;
   }
-  if (files === "" || receiversOf(plan, facts).length === 0) return files;
-  if ((await search.knownSets(name, version)).some(({ set, isWhole }) => set.id === files && isWhole)) {
-    return files;
-  }
-  throw new Error(
-    `No live member has the files of ${versionText(settings)} any more. Roll it out with -file`,
+  const others = plan.wayBack!.others?.filter(({ members }) =>
+    members.some((member) => facts.get(member)?.takesFiles)
   );
+  for (const needed of [...receiversOf(plan, facts).length > 0 ? [settings] : [], ...others ?? []]) {
+    if (needed.files === "") continue;
+    const known = await search.knownSets(name, needed.version);
+    if (known.some(({ set, isWhole }) => set.id === needed.files && isWhole)) continue;
+    throw new Error(
+      `No live member has the files of ${versionText(needed)} any more. Roll it out with -file`,
+    );
+  }
+  return files;
 }
 
 /** Adds the warnings about files. @throws {Error} if the roll-out has files, and no target takes them. */

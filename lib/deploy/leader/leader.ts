@@ -11,8 +11,9 @@ import { decodeLeaseId } from "../leases/lease.ts";
 import { deploymentText, requesterText } from "../model/labels.ts";
 import type { RolloutView } from "../model/progress.ts";
 import type { RollbackRequest, RolloutRequest } from "../model/request.ts";
+import type { Revision } from "../model/revision.ts";
 import type { LeaderContext } from "./leader_context.ts";
-import type { Rollout, RolloutListener } from "./rollout.ts";
+import type { Rollout, RolloutListener, StopOthers } from "./rollout.ts";
 
 const RUNNING_MAX = 64;
 /** The number of ended roll-outs that the agent can still tell about. */
@@ -57,9 +58,9 @@ export class Leader {
   }
 
   /** See {@linkcode Rollout.planRollback}. */
-  async planRollback(request: RollbackRequest): Promise<Rollout> {
+  async planRollback(request: RollbackRequest, stop: StopOthers): Promise<Rollout> {
     this.#checkRoom();
-    return await (await load()).Rollout.planRollback(this.#context, this.#listener, request);
+    return await (await load()).Rollout.planRollback(this.#context, this.#listener, request, stop);
   }
 
   find(id: number): Rollout | undefined {
@@ -90,6 +91,11 @@ export class Leader {
       .map((rollout) => rollout.view());
   }
 
+  /** The releases of this name that it leads, and that nobody has stopped. */
+  runningReleases(name: string): Revision[] {
+    return this.#running.flatMap((rollout) => rollout.name === name && rollout.runningRelease || []);
+  }
+
   onHostEnded(name: string, member: string): void {
     for (const rollout of this.#running) if (rollout.name === name) rollout.onHostEnded(member);
   }
@@ -99,8 +105,17 @@ export class Leader {
    * @param sparesWaiting if true, a roll-out goes on if one of its hosts waits for an earlier run. The result has its
    *   stamp in `spared`.
    */
-  stop(name: string, why: string, sparesWaiting: boolean): { hasStopped: boolean; spared: number[] } {
-    const rollouts = this.#running.filter((rollout) => rollout.name === name);
+  stop(
+    name: string,
+    why: string,
+    sparesWaiting: boolean,
+    targets?: readonly string[],
+  ): { hasStopped: boolean; spared: number[] } {
+    const wanted = targets && new Set(targets);
+    const rollouts = this.#running.filter((rollout) =>
+      rollout.name === name &&
+      (wanted === undefined || rollout.plan.targets.some((member) => wanted.has(member)))
+    );
     const spared = sparesWaiting ? rollouts.flatMap(({ waitingStamp }) => waitingStamp ?? []) : [];
     const stopped = rollouts.filter(({ waitingStamp }) => !spared.includes(waitingStamp!));
     for (const rollout of stopped) rollout.dismiss(why);

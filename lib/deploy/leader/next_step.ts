@@ -49,7 +49,9 @@ export type Health =
 /** Decides what the leader does now. The reasons to end come first, then skips, leases and starts. */
 export function nextStep(rollout: RolloutEvidence): LeaderStep {
   const { targets, batch, settings, isStopped } = rollout;
-  const replaced = targets.find((target) => isReplaced(target, settings.version));
+  const replaced = targets.find((target) =>
+    isReplaced(target, target.destination?.version ?? settings.version)
+  );
   if (replaced !== undefined && !isStopped) return { action: "resign", host: replaced.name };
   const failures = targets.filter(isCountedFailure);
   const isBusy = targets.some(({ phase }) => isOpen(phase));

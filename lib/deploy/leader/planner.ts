@@ -3,7 +3,9 @@ import { listNames } from "../../health/text.ts";
 import { OWN_CAPABILITY } from "../model/capability.ts";
 import type { RolloutPlan, Version } from "../model/progress.ts";
 import { amountOf, isRollback, type Settings } from "../model/request.ts";
+import type { Revision } from "../model/revision.ts";
 import type { Cluster } from "../peers/cluster.ts";
+import { quoted } from "../rollback/history.ts";
 import type { Target } from "./evidence.ts";
 import type { Fleet } from "./fleet.ts";
 import type { LeaderContext } from "./leader_context.ts";
@@ -15,11 +17,12 @@ import {
   type SelectedMembers,
 } from "./member_selection.ts";
 import { skipOf, unguarded } from "./next_step.ts";
+import { isRelease } from "./release_recorder.ts";
 import { chooseFallback, planWayBack } from "./rollback_plan.ts";
 import type { RollbackRole } from "./target_tracker.ts";
 
 /**
- * @param leadingMs the time since the roll-out first had its lease; 0 before that.
+ * @param firstTurn the revision of its first turn; undefined before that.
  * @throws {Error} for a selection that is invalid, or probably not what the user means.
  */
 export async function planRollout(
@@ -27,7 +30,7 @@ export async function planRollout(
   fleet: Fleet,
   settings: Settings,
   id: number,
-  leadingMs = 0,
+  firstTurn?: Revision,
 ): Promise<RolloutPlan> {
   const members = await findMembers(leader.cluster, fleet, settings, settings.retain || isRollback(settings));
   const { targets, selected, warnings } = members;
@@ -47,7 +50,7 @@ export async function planRollout(
     warnings,
   };
   const specific = isRollback(settings)
-    ? await planWayBack(leader, fleet, settings, members, plan, leadingMs)
+    ? await planWayBack(leader, fleet, settings, members, plan, firstTurn)
     : await planForward(leader, fleet, settings, members, plan);
   const retains = retainsWith(settings, specific) && targets.length > 0;
   return {
@@ -63,14 +66,20 @@ export function retainsWith(settings: Pick<Settings, "retain">, { wayBack }: Rol
 
 /** @returns a function that tells what the plan of a rollback says of a host. */
 export function rolesOf({ wayBack, current, failing }: RolloutPlan): (member: string) => RollbackRole {
-  const [unaffected, wereFailing, running] = [current, failing, wayBack?.running].map((names) =>
-    new Set(names)
+  const [unaffected, wereFailing, running, stranded] = [current, failing, wayBack?.running, wayBack?.stranded]
+    .map((names) => new Set(names));
+  const destinations = new Map(
+    wayBack?.others?.flatMap(({ version, files, payload, members }) =>
+      members.map((member) => [member, { version, files, payload }] as const)
+    ),
   );
   return (member) =>
     wayBack === undefined ? {} : {
       isUnaffected: unaffected!.has(member),
       wasFailing: wereFailing!.has(member),
       wasRunning: running!.has(member),
+      isStranded: stranded!.has(member),
+      ...destinations.has(member) && { destination: destinations.get(member)! },
     };
 }
 
@@ -99,13 +108,22 @@ async function planForward(
     current !== settings.version
   );
   const previous = mostCommon(changing.flatMap((facts) => facts.previous ?? []));
-  const { fallback, warning } = settings.autoRollback
-    ? await chooseFallback(leader, settings, plan.targets)
-    : {};
+  const isRepair = !await isRelease(leader, fleet, settings, plan.targets);
+  const { fallback, warning } = !settings.autoRollback ? {} : isRepair
+    ? {
+      warning:
+        "-auto-rollback will do nothing, because the targets have had this version before this roll-out",
+    }
+    : await chooseFallback(leader, fleet, settings, members);
+  const takenBack = isRepair ? [] : plan.targets.filter((name) => fleet.facts.get(name)!.wasTakenBack);
+  const again = `${quoted({ version: settings.version, files: "" })} was taken back on ${
+    listNames(takenBack)
+  }, and is released again`;
   return {
     ...plan,
     outside: settings.retain ? members.outside : [],
-    warnings: [...plan.warnings, ...warning ? [warning] : []],
+    warnings: [...plan.warnings, ...takenBack.length > 0 ? [again] : [], ...warning ? [warning] : []],
+    ...isRepair && { isRepair },
     ...previous && { previous },
     ...fallback && { fallback },
   };

@@ -7,17 +7,19 @@ import type { FileDistribution } from "../files/file_distribution.ts";
 import { BatchLease } from "../leases/batch_lease.ts";
 import type { LeaseId } from "../leases/lease.ts";
 import { RolloutLease } from "../leases/rollout_lease.ts";
-import { versionIn } from "../model/entry.ts";
 import type { Outcome } from "../model/outcome.ts";
 import type { RolloutPlan, RolloutProgress, RolloutView } from "../model/progress.ts";
 import { type RollbackRequest, type RolloutRequest, type Settings, settingsOf } from "../model/request.ts";
-import { identityKey } from "../model/version_identity.ts";
+import type { Revision } from "../model/revision.ts";
+import { identityOf } from "../model/version_identity.ts";
 import { type Cluster, newId } from "../peers/cluster.ts";
+import { takeBackLast, takeBackOwn, takeBackTo } from "../rollback/take_back.ts";
 import { checkFiles, chooseFiles } from "./file_plan.ts";
 import { Fleet } from "./fleet.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { planRollout } from "./planner.ts";
-import { chooseWayBack } from "./rollback_plan.ts";
+import { ReleaseRecorder } from "./release_recorder.ts";
+import { askForRollback, rollbackSettings } from "./rollback_plan.ts";
 import { RolloutController } from "./rollout_controller.ts";
 import { RolloutState } from "./rollout_state.ts";
 import { readRollout, type SavedRollout, saveRollout } from "./saved_rollout.ts";
@@ -29,6 +31,9 @@ export interface RolloutListener {
   onRestart(rollout: Rollout, member: string): void;
   onEnded(rollout: Rollout): void;
 }
+
+/** Stops the roll-outs of the name that have one of these targets; undefined stands for all. */
+export type StopOthers = (targets: readonly string[] | undefined) => Promise<void>;
 
 /** A rollback has none of these options. */
 const FORWARD_OFF = { retain: false, skipCurrent: false, autoRollback: false };
@@ -45,6 +50,7 @@ export class Rollout {
   readonly #leases: HeldLeases;
   readonly #controller: RolloutController;
   readonly #distribution: FileDistribution;
+  readonly #recorder: ReleaseRecorder;
   /** What is saved for the next process. It is undefined until the leader starts a run that may restart itself. */
   #saved: SavedRollout | undefined = undefined;
   /** When the roll-out was planned or, once it is over, when it ended. The age in its view counts from then. */
@@ -59,14 +65,19 @@ export class Rollout {
     return Rollout.#plan(leader, listener, settingsOf(request));
   }
 
-  /** Like {@linkcode plan}. @throws {Error} also if the records have no single version to go back to. */
+  /** Like {@linkcode plan}, but it stops other roll-outs. @throws {Error} also if the records leave a doubt. */
   static async planRollback(
     leader: LeaderContext,
     listener: RolloutListener,
     request: RollbackRequest,
+    stop: StopOthers,
   ): Promise<Rollout> {
     const settings = settingsOf({ ...request, payload: null, ...FORWARD_OFF });
-    return await Rollout.#plan(leader, listener, await chooseWayBack(leader, settings, request.version));
+    // The history comes first, because it tells which releases still run.
+    const history = await askForRollback(leader, settings);
+    await stop(history.selected && [...history.selected]);
+    const mark = request.version === undefined ? takeBackLast(history) : takeBackTo(history, request.version);
+    return await Rollout.#plan(leader, listener, await rollbackSettings(leader, settings, history, mark));
   }
 
   /** Continues the roll-out that has restarted this agent. @param text what the records have kept of it. */
@@ -84,25 +95,33 @@ export class Rollout {
       leasesOf(leader, settings, fleet, leaseId || plan.id),
     );
     rollout.#saved = saved;
+    rollout.#recorder.restore(saved.release);
     rollout.#isStopped = saved.isStopped;
     rollout.#fault = saved.fault;
     rollout.#drive(() => rollout.#controller.resume(saved, leader.awayMs(settings.name)));
   }
 
-  static async #plan(leader: LeaderContext, listener: RolloutListener, settings: Settings): Promise<Rollout> {
+  /** @param held the leases that an automatic rollback takes over. */
+  static async #plan(
+    leader: LeaderContext,
+    listener: RolloutListener,
+    settings: Settings,
+    held?: HeldLeases,
+  ): Promise<Rollout> {
     const fleet = new Fleet(leader.cluster, settings);
     const plan = await planRollout(leader, fleet, settings, newId(leader.cluster.random));
     const files = await chooseFiles(leader.files.search, settings, plan, fleet.facts);
     // The set is a part of the version, so it changes which hosts are current. That needs a new plan.
     if (files !== settings.files) return await Rollout.#plan(leader, listener, { ...settings, files });
     const checked = checkFiles(settings, plan, fleet.facts);
+    held?.lease.transferToRollback(fleet, settings.version);
     return new Rollout(
       leader,
       listener,
       settings,
       checked,
       fleet,
-      leasesOf(leader, settings, fleet, plan.id),
+      held ?? leasesOf(leader, settings, fleet, plan.id),
     );
   }
 
@@ -115,12 +134,14 @@ export class Rollout {
     leases: HeldLeases,
   ) {
     const isStopped = () => this.#isEnding;
+    const recorder = new ReleaseRecorder(leader, fleet, settings);
     const tracked: TrackedRollout = {
       fleet,
       settings,
       lease: leases.lease,
       isStopped,
       isDismissed: () => this.#isDismissed,
+      intent: () => recorder.intentOf(state.plan),
       prepare: (member, restarts) => this.#prepare(member, restarts),
       onChanged: (result) => {
         if (result !== undefined) state.add(result);
@@ -138,11 +159,13 @@ export class Rollout {
     this.#listener = listener;
     this.#state = state;
     this.#leases = leases;
+    this.#recorder = recorder;
     this.#distribution = leader.files.createDistribution(plan.id, settings);
     this.#controller = new RolloutController(leader, {
       lease: leases.lease,
       batchLease: leases.batchLease,
       distribution: this.#distribution,
+      recorder,
       state,
       fleet,
       isStopped,
@@ -176,6 +199,11 @@ export class Rollout {
   get waitingStamp(): number | undefined {
     const isWaiting = !this.#isStopped && this.#state.trackers.some(({ phase }) => phase === "waiting");
     return isWaiting ? this.#controller.event?.place.stamp : undefined;
+  }
+
+  /** The revision of its release, unless it is stopped, a repair or a rollback. */
+  get runningRelease(): Revision | undefined {
+    return this.#isStopped ? undefined : this.#recorder.release?.place;
   }
 
   holdsLease({ kind, ownerId }: LeaseId): boolean {
@@ -272,9 +300,10 @@ export class Rollout {
     for (const target of state.trackers) target.abandon("the roll-out has ended before its result");
     await Promise.all(state.trackers.map(({ reported }) => reported));
     const rollsBack = mustRollBack && !this.#isDismissed && roster.state === "alive";
-    if (!rollsBack) await Promise.all([lease.release(), batchLease.release()]);
+    const rollback = rollsBack ? await this.#planOwnRollback() : undefined;
+    if (rollback === undefined) await Promise.all([lease.release(), batchLease.release()]);
     if (this.#saved !== undefined && roster.state !== "shutdown") await saveRollout(this.#leader, undefined);
-    const rollback = rollsBack ? this.#createRollback() : undefined;
+
     const isRetained = event !== undefined && retained.table.valueOf(event.name)?.place === event.place;
     deadline.reset();
     this.#distribution.end();
@@ -289,27 +318,21 @@ export class Rollout {
     rollback?.start();
   }
 
-  /** The rollback of `-auto-rollback`. It takes over the leases, and makes its real plan when it starts. */
-  #createRollback(): Rollout {
-    const { settings: before, plan: { fallback, ...plan } } = this.#state;
-    const settings = { ...before, files: "", ...fallback!, ...FORWARD_OFF, takesBack: [identityKey(before)] };
-    const fleet = new Fleet(this.#leader.cluster, settings);
-    const from = [{
-      version: before.version,
-      by: before.by,
-      from: selfOf(this.#leader.cluster),
-      ageMs: this.view().ageMs,
-    }];
-    const wayBack = { from, to: versionIn(settings), retains: false, running: [] };
-    this.#leases.lease.transferToRollback(fleet, settings.version);
-    return new Rollout(
-      this.#leader,
-      this.#listener,
-      settings,
-      { ...plan, id: newId(this.#leader.cluster.random), wayBack },
-      fleet,
-      this.#leases,
-    );
+  /** Plans the rollback of `-auto-rollback`. @returns undefined in doubt, or if it was dismissed meanwhile. */
+  async #planOwnRollback(): Promise<Rollout | undefined> {
+    const settings = { ...this.#state.settings, ...FORWARD_OFF };
+    try {
+      const history = await askForRollback(this.#leader, settings);
+      // A roll-out that a leader of version 1.5.0 has saved has no release.
+      const place = this.#recorder.release?.place ?? this.#controller.event!.place;
+      const mark = takeBackOwn(history, identityOf(settings), place);
+      const back = await rollbackSettings(this.#leader, settings, history, mark);
+      const rollback = await Rollout.#plan(this.#leader, this.#listener, back, this.#leases);
+      return this.#isDismissed ? undefined : rollback;
+    } catch (error) {
+      this.#fault = `-auto-rollback has changed nothing. Use 'serf rollback': ${errorText(error)}`;
+      return undefined;
+    }
   }
 
   /**
@@ -338,6 +361,7 @@ export class Rollout {
       skipped,
       event: this.#controller.event!,
       results: results.map(({ explanation: _, ...result }) => ({ ...result, output: [] })),
+      ...this.#recorder.release && { release: this.#recorder.release },
       leaseId: this.leaseOwnerId,
       batchClaims: this.#leases.batchLease.state.claims,
       atMs: this.#leader.cluster.clock.wallMs(),

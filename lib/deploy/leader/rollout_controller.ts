@@ -5,13 +5,16 @@ import type { FileDistribution } from "../files/file_distribution.ts";
 import type { BatchLease } from "../leases/batch_lease.ts";
 import type { RolloutLease } from "../leases/rollout_lease.ts";
 import type { OrderedEvent } from "../model/entry.ts";
+import type { RolloutPlan, SkippedHost } from "../model/progress.ts";
 import { isRollback } from "../model/request.ts";
+import type { Revision } from "../model/revision.ts";
 import { type Cluster, isAlone } from "../peers/cluster.ts";
 import { receiversOf } from "./file_plan.ts";
 import type { Fleet } from "./fleet.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { canStart, type LeaderStep, nextStep } from "./next_step.ts";
 import { planRollout } from "./planner.ts";
+import type { ReleaseRecorder } from "./release_recorder.ts";
 import { prepareRetention } from "./retention.ts";
 import type { RolloutState } from "./rollout_state.ts";
 import type { SavedRollout } from "./saved_rollout.ts";
@@ -31,6 +34,7 @@ export interface RolloutContext {
   readonly lease: RolloutLease;
   readonly batchLease: BatchLease;
   readonly distribution: FileDistribution;
+  readonly recorder: ReleaseRecorder;
   isStopped(): boolean;
   /** Starts no further host. */
   stop(why: string): void;
@@ -43,8 +47,8 @@ export class RolloutController {
   readonly #context: RolloutContext;
   #event: OrderedEvent | undefined = undefined;
   #wakeUp = Promise.withResolvers<void>();
-  /** When it first had its lease. */
-  #firstTurnMs: number | undefined = undefined;
+  /** Its revision when it first had its lease. */
+  #firstTurn: Revision | undefined = undefined;
   #isFailure = false;
 
   constructor(leader: LeaderContext, context: RolloutContext) {
@@ -75,8 +79,9 @@ export class RolloutController {
    */
   async begin(): Promise<void> {
     const { clock } = this.#cluster;
-    const { state, fleet, distribution, isStopped } = this.#context;
+    const { state, fleet, distribution, recorder, isStopped } = this.#context;
     const beganMs = clock.nowMs();
+    recorder.begin(state.plan);
     // The files travel before the lease, so that other roll-outs do not wait for them.
     await distribution.deliver(receiversOf(state.plan, fleet.facts), isStopped);
     // A rollback has stopped other roll-outs, whose last hosts can have started since its plan.
@@ -90,6 +95,7 @@ export class RolloutController {
     const { state, fleet, lease, batchLease, isStopped, stop } = this.#context;
     const trackers = new Map(state.trackers.map((target) => [target.member, target]));
     this.#event = event;
+    this.#firstTurn = event.place;
     lease.restore(state.plan.targets);
     batchLease.restore(batchClaims);
     state.skip(event, skipped);
@@ -116,9 +122,7 @@ export class RolloutController {
    * @returns false if it was stopped before.
    */
   async #waitForTurn(isOutdated: boolean): Promise<boolean> {
-    const { order } = this.#cluster;
-    const { retained } = this.#leader;
-    const { state, fleet, lease, isStopped } = this.#context;
+    const { state, isStopped } = this.#context;
     while (!isStopped()) {
       const { targets } = state.plan;
       const hasWaited = await this.#acquireLease();
@@ -127,16 +131,27 @@ export class RolloutController {
       isOutdated = false;
       const leased = new Set(targets);
       if (hasWaited || !state.plan.targets.every((member) => leased.has(member))) continue;
-      const { name, payload } = state.settings;
-      const stamps = Array.from(fleet.facts.values(), ({ lastStamp }) => lastStamp);
-      const revision = order.nextRevision(name, [...stamps, retained.table.get(name)?.place.stamp]);
-      this.#event = { name, payload, lTime: `${order.time}`, place: revision };
-      this.#firstTurnMs ??= this.#cluster.clock.nowMs();
-      lease.startRenewing(revision.stamp);
-      this.deadline.reset();
+      await this.#beginTurn();
       return true;
     }
     return false;
+  }
+
+  /** Gives the roll-out its revision, and lets the members record its intent. @throws {Error} if it was overtaken. */
+  async #beginTurn(): Promise<void> {
+    const { order } = this.#cluster;
+    const { state, lease, recorder } = this.#context;
+    const { name, payload } = state.settings;
+    const overtaken = recorder.overtakenText(state.plan, this.#firstTurn !== undefined);
+    if (overtaken !== "") throw new Error(overtaken);
+    const revision = order.nextRevision(name, recorder.knownStamps);
+    this.#event = { name, payload, lTime: `${order.time}`, place: revision };
+    this.#firstTurn ??= revision;
+    recorder.record(state.plan);
+    if (recorder.request !== undefined) lease.setRequest(recorder.request);
+    lease.startRenewing(revision.stamp);
+    this.deadline.reset();
+    if (isRollback(state.settings)) await recorder.markRuns(state.plan, this.#firstTurn);
   }
 
   /** Gets the lease, or else waits until the roll-out that holds it has ended. @returns true in the second case. */
@@ -155,8 +170,8 @@ export class RolloutController {
 
   async #planAgain(): Promise<void> {
     const { state, fleet } = this.#context;
-    const leadingMs = this.#firstTurnMs === undefined ? 0 : this.#cluster.clock.nowMs() - this.#firstTurnMs;
-    state.applyPlan(await planRollout(this.#leader, fleet, state.settings, state.plan.id, leadingMs));
+    const plan = await planRollout(this.#leader, fleet, state.settings, state.plan.id, this.#firstTurn);
+    state.applyPlan(this.#firstTurn === undefined ? plan : withIntentOf(state.plan, plan));
     if (state.plan.targets.length === 0) {
       throw new Error("No target is left after the wait. Check the members");
     }
@@ -198,7 +213,7 @@ export class RolloutController {
     const { state, lease, batchLease, stop } = this.#context;
     switch (step.action) {
       case "skip":
-        return state.skip(this.#event!, step.hosts);
+        return await this.#skip(step.hosts);
       case "start": {
         const hosts = new Set(step.hosts);
         // The members hear of the version before any host can fail with it, so that a rollback takes back no other one.
@@ -235,6 +250,14 @@ export class RolloutController {
     }
   }
 
+  #skip(hosts: readonly SkippedHost[]): Promise<void> {
+    const { state, recorder } = this.#context;
+    state.skip(this.#event!, hosts);
+    return recorder.recordCurrent(
+      hosts.filter(({ reason }) => reason === "current").map(({ member }) => member),
+    );
+  }
+
   /**
    * Stops the roll-out because a wait has taken too long. If hosts have failed, they count as the cause, so that
    * `-auto-rollback` applies.
@@ -267,7 +290,7 @@ export class RolloutController {
 
   /** Retains the payload if the last answers of all targets still allow it. */
   async #retain(): Promise<"over" | void> {
-    const { state, lease } = this.#context;
+    const { state, lease, recorder } = this.#context;
     // A rollback also includes the hosts that have caught up with the bad version meanwhile.
     if (isRollback(state.settings)) {
       await this.#planAgain();
@@ -277,11 +300,12 @@ export class RolloutController {
       if (await lease.acquire(state.plan.targets, true) !== undefined) {
         return await this.#waitForTurn(true) ? undefined : "over";
       }
+      await recorder.markRuns(state.plan, this.#firstTurn!);
     }
     await lease.confirm();
     let step = this.#decide();
     if (step.action === "skip") {
-      state.skip(this.#event!, step.hosts);
+      await this.#skip(step.hosts);
       step = this.#decide();
     }
     if (step.action !== "retain") return;
@@ -301,4 +325,10 @@ export class RolloutController {
   #pause(): Promise<void> {
     return sleep(this.#cluster.clock, POLL_MS + this.#cluster.random.below(2 * POLL_MS));
   }
+}
+
+/** The first turn decides whether a roll-out is a release. Later, its own runs have changed the good versions. */
+function withIntentOf({ isRepair, fallback }: RolloutPlan, plan: RolloutPlan): RolloutPlan {
+  const { isRepair: _isRepair, fallback: _fallback, ...rest } = plan;
+  return { ...rest, ...isRepair && { isRepair }, ...fallback && { fallback } };
 }

@@ -164,7 +164,16 @@ export class RolloutState {
       results: shown,
       running: cut(atWork),
       pending: cut(pending),
-      ...end && isWhole && { end: { summary, fault: end.retainFault, exitCode, ...isFirst && { isFirst } } },
+      ...end && isWhole &&
+        {
+          end: {
+            summary,
+            fault: end.retainFault,
+            exitCode,
+            ...isFirst && { isFirst },
+            ...this.#plan.isRepair && { isRepair: true },
+          },
+        },
     };
   }
 }

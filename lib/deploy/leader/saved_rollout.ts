@@ -7,6 +7,7 @@ import { attempt } from "../../base/attempt.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, readStored, type Schema, TEXT } from "../../base/schema.ts";
 import { EVENT_FIELDS } from "../model/entry.ts";
 import { HOST_RESULT, ROLLOUT_PLAN, SKIPPED_HOST } from "../model/progress.ts";
+import { RELEASE } from "../model/release.ts";
 import { SETTINGS } from "../model/request.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { retainsWith } from "./planner.ts";
@@ -33,7 +34,9 @@ const SAVED_ROLLOUT = objectOf({
    */
   leaseId: NUMBER,
   batchClaims: listOf(TEXT),
-});
+  /** Missing for a repair and a rollback. */
+  release: RELEASE,
+}, ["release"]);
 export type SavedRollout = Of<typeof SAVED_ROLLOUT>;
 
 const LEGACY_ROLLOUT = objectOf({

@@ -7,7 +7,7 @@ import { lostServiceText, relapseOf } from "../model/failure.ts";
 import { DEFAULT_LIMITS } from "../model/limits.ts";
 import { isAtWork, isOpen, type TargetPhase } from "../model/phases.ts";
 import type { HostResult, RunningHost, SkippedHost } from "../model/progress.ts";
-import { type HostFacts, OBSERVE, START } from "../peers/calls.ts";
+import { type HostFacts, OBSERVE, START, type StartIntent } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import type { Target, TargetProgress } from "./evidence.ts";
 import type { Fleet } from "./fleet.ts";
@@ -22,10 +22,15 @@ const POLL_MS_MAX = 100;
 /** A host starts only if its last answer is younger than this. */
 const FRESH_MS = 1_000;
 
+const STRANDED_TEXT =
+  "it has had no earlier version, and the other hosts differ. Add the version that you want";
+
 /** The roll-out, as the tracker of one of its targets uses it. */
 export interface TrackedRollout extends RolloutStatus {
   readonly fleet: Fleet;
   readonly lease: RolloutLease;
+  /** What the host records as the reason of its run. */
+  intent(): StartIntent;
   /** Called when a run starts. @returns why it must not, or "". */
   prepare(member: string, restarts: boolean): Promise<string>;
   /** Called when the phase has changed, and later with the result. */
@@ -33,7 +38,10 @@ export interface TrackedRollout extends RolloutStatus {
 }
 
 /** What the plan of a rollback says of a host. */
-export type RollbackRole = Pick<TargetProgress, "isUnaffected" | "wasFailing" | "wasRunning">;
+export type RollbackRole = Pick<
+  TargetProgress,
+  "isUnaffected" | "wasFailing" | "wasRunning" | "isStranded" | "destination"
+>;
 
 export class TargetTracker {
   readonly member: string;
@@ -60,7 +68,7 @@ export class TargetTracker {
 
   constructor(cluster: Cluster, rollout: TrackedRollout, member: string, role: RollbackRole = {}) {
     this.#cluster = cluster;
-    this.#rollout = rollout;
+    this.#rollout = { ...rollout, settings: { ...rollout.settings, ...role.destination } };
     this.member = member;
     this.#role = role;
     this.#wasWell = rollout.fleet.facts.get(member)?.isFailing === false;
@@ -161,8 +169,12 @@ export class TargetTracker {
     this.#run?.onEnded();
   }
 
-  /** Takes the success of a finished host back if it fails now. The same holds for one that needed no run. */
+  /**
+   * Takes the success of a finished host back if it fails now. The same holds for one that needed no run. A host that
+   * has no version to go to fails at once.
+   */
   watch(): void {
+    if (this.#phase === "pending" && this.#role.isStranded) return this.#end(failed(STRANDED_TEXT));
     const stamp = this.#stamp ?? this.#skipStamp;
     if (stamp === undefined || this.#phase !== "ok" && this.#phase !== "skipped") return;
     const target = { ...this.evidence, stamp };
@@ -199,10 +211,12 @@ export class TargetTracker {
   /** Starts the run on the host, and follows it to its result. */
   async #deploy(event: OrderedEvent, { restarts, process, ...facts }: HostFacts): Promise<void> {
     const { calls, roster } = this.#cluster;
-    const { lease, prepare, settings: { by, observeMs, restartMs, ...settings } } = this.#rollout;
+    const { lease, prepare, intent, settings: { by, observeMs, restartMs, ...settings } } = this.#rollout;
     const checkMs = settings.checkMs || facts.checkMs || DEFAULT_LIMITS.checkMs;
     const start = {
       ...event,
+      ...intent(),
+      payload: settings.payload,
       ...settings.files && { files: settings.files },
       process,
       by,

@@ -160,7 +160,13 @@ export class RolloutLease {
   /** Gives the lease to the rollback of this roll-out, so that no other one comes in between. */
   transferToRollback(channel: LeaseChannel, version: string): void {
     this.#channel = channel;
-    this.#lease = { ...this.#lease, version, hasBegun: false };
+    const { request: _, ...lease } = this.#lease;
+    this.#lease = { ...lease, version, hasBegun: false };
+  }
+
+  /** Lets the targets know which request has its turn. Call it before {@linkcode startRenewing}. */
+  setRequest(request: NonNullable<Lease["request"]>): void {
+    this.#lease = { ...this.#lease, request };
   }
 
   /** Asks a member for its state, and renews its lease. A refusal that lasts sets {@linkcode lossReason}. */

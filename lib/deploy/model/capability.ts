@@ -4,12 +4,13 @@
  * 1. Version 1.3.0 leads and runs roll-outs, and retains values.
  * 2. Version 1.4.0 keeps records, gives leases, observes finished hosts, and continues a run after a restart.
  * 3. Version 1.5.0 rolls back, records a failure that the leader has seen, and tells a leader that has lost its lease.
+ * 4. Version 1.6.0 records releases, and what a rollback takes back.
  */
-export const Capability = { rollouts: 1, records: 2, rollbacks: 3 } as const;
-export const OWN_CAPABILITY: number = Capability.rollbacks;
+export const Capability = { rollouts: 1, records: 2, rollbacks: 3, releases: 4 } as const;
+export const OWN_CAPABILITY: number = Capability.releases;
 
 /** The version of the agent that has introduced each capability, in their order. */
-const AGENT_VERSIONS = ["1.3.0", "1.4.0", "1.5.0"];
+const AGENT_VERSIONS = ["1.3.0", "1.4.0", "1.5.0", "1.6.0"];
 
 /**
  * The fields that tell the capability in a plan, the facts of a host, an answer to a survey, or a report. A missing

@@ -19,7 +19,7 @@ export type RetainedValue = Of<typeof RETAINED_VALUE>;
 export const TRIGGER = oneOf("rollout", "catch-up", "event", "unknown");
 
 /** `version` and `payload` are missing for a run of an older agent, which has not recorded them. */
-const RUN_FIELDS = {
+export const RUN_FIELDS = {
   ...VERSION_FIELDS,
   files: described(TEXT, "The id of its set of files. Missing for none."),
   state: RESULT,

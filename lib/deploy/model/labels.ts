@@ -23,6 +23,11 @@ export function versionOf(payload: Uint8Array | null): string {
   return `sha256:${createHash("sha256").update(bytes).digest("hex").slice(0, HASH_DIGITS)}`;
 }
 
+/** True if a version is the hash of its payload. Any other version is the payload itself. */
+export function isHashedVersion(version: string): boolean {
+  return new RegExp(`^sha256:[0-9a-f]{${HASH_DIGITS}}$`).test(version);
+}
+
 /** Bounds the name that a client claims for its user. */
 export function userOf(claim: string): string {
   return claim.slice(0, USER_LENGTH_MAX);

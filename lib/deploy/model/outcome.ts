@@ -58,20 +58,25 @@ export function outcomeOf(
   };
 }
 
-/** The exit code of a roll-out without a failure: 2 if selected members cannot take part, and otherwise 0. */
-export function planExitCode(
-  { down, silent, older }: Pick<RolloutPlan, "down" | "silent" | "older">,
-): number {
-  return down.length + silent.length + older.length === 0 ? 0 : 2;
+/** 1 if a rollback leaves the bad version retained, 2 if selected members cannot take part, and otherwise 0. */
+export function planExitCode({ down, silent, older, forgotten = [], wayBack }: RolloutPlan): number {
+  if (wayBack?.keepsBadValue) return 1;
+  return down.length + silent.length + older.length + forgotten.length === 0 ? 0 : 2;
 }
 
 /** Names the members that take no part. */
 export function absentTexts(
-  { down = [], silent = [], older = [], left = [] }: Partial<
-    Pick<RolloutPlan, "down" | "silent" | "older" | "left">
+  { down = [], silent = [], older = [], left = [], forgotten = [] }: Partial<
+    Pick<RolloutPlan, "down" | "silent" | "older" | "left" | "forgotten">
   >,
 ): string[] {
-  return Object.entries({ "Down": down, "No answer": silent, "Too old": older, "Left the cluster": left })
+  return Object.entries({
+    "Down": down,
+    "No answer": silent,
+    "Too old": older,
+    "Left the cluster": left,
+    "Version unknown, because the records are lost": forgotten,
+  })
     .flatMap(([title, names]) => names.length === 0 ? [] : `${title}: ${listNames(names)}`);
 }
 

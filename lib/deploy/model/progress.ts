@@ -20,12 +20,19 @@ export type Origin = Of<typeof ORIGIN>;
 const WAY_BACK = objectOf({
   /** The versions that the rollback takes back, the newest first. */
   from: listOf(ORIGIN),
+  /** The version that most targets go to. */
   to: VERSION,
   /** True if it replaces the retained value, or renews it for hosts that are down. */
   retains: FLAG,
   /** The targets with a handler that still runs. They go last. */
   running: NAMES,
-});
+  /** The targets that go to other versions than `to`, with the whole payloads. */
+  others: listOf(objectOf({ version: TEXT, files: TEXT, payload: TEXT, label: TEXT, members: NAMES })),
+  /** The targets that have no version to go to, and therefore fail. */
+  stranded: NAMES,
+  /** True if it covers all targets, but cannot replace a retained value that it takes back. */
+  keepsBadValue: FLAG,
+}, ["others", "stranded", "keepsBadValue"]);
 export type WayBack = Of<typeof WAY_BACK>;
 
 export const ROLLOUT_PLAN = objectOf({
@@ -60,9 +67,13 @@ export const ROLLOUT_PLAN = objectOf({
   capability: NUMBER,
   /** Only for a rollback. */
   wayBack: WAY_BACK,
-  /** Where `-auto-rollback` would go, with the whole payload. */
-  fallback: objectOf({ version: TEXT, payload: TEXT, files: TEXT }, ["files"]),
-}, ["previous", "wayBack", "fallback"]);
+  /** Where `-auto-rollback` would take most targets, with the whole payload, and the labels of the other versions. */
+  fallback: objectOf({ version: TEXT, payload: TEXT, files: TEXT, others: NAMES }, ["files", "others"]),
+  /** True for a roll-out that changes no target's good version. There is nothing to take back after it. */
+  isRepair: FLAG,
+  /** In a rollback: the targets that may have the bad version, but have lost their records. */
+  forgotten: NAMES,
+}, ["previous", "wayBack", "fallback", "isRepair", "forgotten"]);
 export type RolloutPlan = Of<typeof ROLLOUT_PLAN>;
 
 const EXPLANATION = described(OUTPUT_LINES, "What the command 'explain' of a failing check has printed.");
@@ -148,7 +159,8 @@ export const ROLLOUT_VIEW = objectOf({
       FLAG,
       "True if no target that it changes had succeeded with another version. Otherwise missing.",
     ),
-  }, ["isFirst"]),
+    isRepair: described(FLAG, "True if it has changed no target's good version. Otherwise missing."),
+  }, ["isFirst", "isRepair"]),
 }, ["sending", "end"]);
 export type RolloutView = Of<typeof ROLLOUT_VIEW>;
 

@@ -4,6 +4,9 @@ import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, type Schema, TEXT } fro
 import { encodePayload } from "./entry.ts";
 import { userOf, versionOf } from "./labels.ts";
 import { AUTO, type CheckedOptions, type Option, OPTIONS, type SentOptions } from "./options.ts";
+import type { TakeBack } from "./release.ts";
+import { REVISION, type Revision } from "./revision.ts";
+import { decodeIdentityKey, identityKey, identityOf } from "./version_identity.ts";
 
 /** What a roll-out and a rollback have in common. */
 export interface CommonRequest extends Partial<SentOptions> {
@@ -45,8 +48,11 @@ export const SETTINGS = objectOf({
   filterTags: mapOf(TEXT),
   /** The keys (see `identityKey`) of the versions that a rollback takes back. Any other roll-out has none. */
   takesBack: listOf(TEXT),
+  /** For a rollback: its first release, and whether the user has named the version. See `TAKE_BACK`. */
+  since: REVISION,
+  hasNamedVersion: FLAG,
   ...OPTION_SCHEMAS,
-});
+}, ["since", "hasNamedVersion"]);
 export type Settings = Of<typeof SETTINGS>;
 
 /** @throws {Error} for an invalid request. */
@@ -71,6 +77,31 @@ export function settingsOf(request: RolloutRequest): Settings {
 
 export function isRollback({ takesBack }: Pick<Settings, "takesBack">): boolean {
   return takesBack.length > 0;
+}
+
+export function hasSelection({ filterNodes, filterTags }: Settings): boolean {
+  return filterNodes.length + Object.keys(filterTags).length > 0;
+}
+
+/** Makes a rollback of these settings. If the mark has a named version, that must be the version of the settings. */
+export function withMark(settings: Settings, { versions, to, since }: TakeBack): Settings {
+  return {
+    ...settings,
+    takesBack: versions.map(identityKey),
+    ...since && { since },
+    ...to && { hasNamedVersion: true },
+  };
+}
+
+/** What a rollback takes back. @param until its revision; undefined before its first turn. */
+export function markOf(settings: Settings, until: Revision | undefined): TakeBack {
+  const { takesBack, since, hasNamedVersion } = settings;
+  return {
+    versions: takesBack.map(decodeIdentityKey),
+    ...hasNamedVersion && { to: identityOf(settings) },
+    ...since && { since },
+    ...until && { until },
+  };
 }
 
 /** Reads a valid amount, such as `2` or `25%`. @param round rounds the result of a share. */

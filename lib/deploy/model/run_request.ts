@@ -1,11 +1,11 @@
 /** What a host is asked to deploy, whether by a leader, by a retained value that it has missed, or by an event. */
 import type { RetainedEntry } from "./entry.ts";
+import type { Intent } from "./release.ts";
 import type { Revision } from "./revision.ts";
 
 /** A request to run the handlers of a name. */
 export interface RunRequest {
   readonly trigger: "rollout" | "catch-up" | "event";
-  readonly intent?: "rollback";
   readonly name: string;
   /** In base64. */
   readonly payload: string;
@@ -17,6 +17,8 @@ export interface RunRequest {
   readonly from: string;
   /** The id of the set of files that a leader has named. */
   readonly files?: string;
+  /** Why a leader has started it. Leaders before version 1.6.0 do not tell. */
+  readonly intent?: Intent;
   /** True for an event that waited for its handler when the agent stopped. */
   readonly isRestored?: boolean;
   /** True if another handler has already started for this request. */

@@ -25,6 +25,16 @@ export function isSameIdentity(a: VersionIdentity, b: VersionIdentity): boolean 
   return a.version === b.version && a.files === b.files;
 }
 
+/** True if both can be one version. A host that takes no files records none, so "" fits every set. */
+export function isCompatible(a: VersionIdentity, b: VersionIdentity): boolean {
+  return a.version === b.version && (a.files === b.files || a.files === "" || b.files === "");
+}
+
+/** Each identity once, in the order of their first appearances. */
+export function distinct(identities: readonly VersionIdentity[]): VersionIdentity[] {
+  return [...new Map(identities.map((identity) => [identityKey(identity), identity])).values()];
+}
+
 /** The identity as one text, for the key of a map. A saved roll-out has such keys, so their form must not change. */
 export function identityKey({ version, files }: VersionIdentity): string {
   return files ? version + KEY_SEPARATOR + files : version;
@@ -53,7 +63,7 @@ export function meantBy(word: string, identities: readonly VersionIdentity[]): V
 
 /**
  * A host that takes no files records none. Its run gets the set of the run with the same payload that is nearest in
- * time, so that one roll-out is one version on all its targets.
+ * time, so that `serf deployed` shows one roll-out as one version on all its targets. No decision depends on this.
  * @returns a function that completes one of these runs.
  */
 export function completing(runs: readonly RunSummary[]): <T extends RunSummary>(run: T) => T {
@@ -67,19 +77,4 @@ export function completing(runs: readonly RunSummary[]): <T extends RunSummary>(
       files: others.reduce((best, other) => distance(other) < distance(best) ? other : best).files,
     };
   };
-}
-
-/** The runs of each host, with the keys of their identities instead of their versions. */
-export function identified(histories: ReadonlyMap<string, readonly RunSummary[]>): Map<string, RunSummary[]> {
-  const withFiles = [...histories.values()].flat().filter(({ files }) => files);
-  const complete = completing(withFiles);
-  const identify = (run: RunSummary, index: number, runs: readonly RunSummary[]) => {
-    if (run.version === undefined) return run;
-    // A host's first run of a payload belongs to a set that existed by then, if there is one. It cannot belong to a
-    // later set, because -skip-current skips a host that has the payload and takes no files.
-    const isFirst = !run.files && runs.findLastIndex(({ version }) => version === run.version) === index;
-    const known = isFirst ? completing(withFiles.filter(({ ageMs }) => ageMs >= run.ageMs))(run) : run;
-    return { ...run, version: identityKey(identityOf(complete(known))) };
-  };
-  return new Map(Array.from(histories, ([member, runs]) => [member, runs.map(identify)]));
 }

@@ -3,9 +3,21 @@ import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../
 import { OWN_CAPABILITY } from "../model/capability.ts";
 import { EVENT_FIELDS } from "../model/entry.ts";
 import { CAUSE } from "../model/failure.ts";
-import { RUN_SUMMARY } from "../model/inventory.ts";
+import { RUN_FIELDS } from "../model/inventory.ts";
 import { REPORTED_STEP } from "../model/phases.ts";
 import { ROLLOUT_VIEW, VERSION } from "../model/progress.ts";
+import {
+  GOOD_VERSION,
+  INTENT,
+  type Intent,
+  KNOWN_RELEASE,
+  PAST_RUN,
+  RELEASE,
+  type Release,
+  ROLE,
+  TAKE_BACK,
+} from "../model/release.ts";
+import { REVISION } from "../model/revision.ts";
 import type { PeerCalls } from "./peer_calls.ts";
 
 const NAMES = listOf(TEXT);
@@ -17,6 +29,13 @@ const RETAINED_FILES = objectOf({ version: TEXT, files: FILES });
 export const REPLY_BYTES_MAX = 48_000;
 /** The stamp of a roll-out that has no revision yet. It does not change the order of the name. */
 export const NO_STAMP = -1;
+
+/** The position of a roll-out among the requests of its name. */
+const REQUEST_FIELDS = { place: REVISION, isRelease: FLAG };
+
+/** The roll-out that was requested last among those that have had their turn on a host. */
+const TURN = objectOf({ ...REQUEST_FIELDS, version: TEXT, files: FILES, by: TEXT, from: TEXT }, ["files"]);
+export type Turn = Of<typeof TURN>;
 
 /** A lease on the wire. leases/lease.ts explains leases, and decodes this form. */
 const LEASE = objectOf({
@@ -41,7 +60,9 @@ const LEASE = objectOf({
   /** True once the leader has started a host with a new version. */
   hasBegun: FLAG,
   files: FILES,
-}, ["canStart", "hasBegun", "files"]);
+  /** Missing for a rollback, and before the roll-out has its turn. */
+  request: objectOf(REQUEST_FIELDS),
+}, ["canStart", "hasBegun", "files", "request"]);
 export type LeaseMessage = Of<typeof LEASE>;
 
 /** What a member tells a leader about itself, for one name. */
@@ -90,7 +111,17 @@ const HOST_FACTS = objectOf({
   /** True if a handler for the name has `files`. */
   takesFiles: FLAG,
   retained: RETAINED_FILES,
+  /** Its good version, and true if the version of the request was taken back on it. */
+  good: GOOD_VERSION,
+  wasTakenBack: FLAG,
+  /** The stamp of the newest release or rollback with this name that it has recorded. */
+  releaseStamp: NUMBER,
+  lastTurn: TURN,
 }, [
+  "good",
+  "wasTakenBack",
+  "releaseStamp",
+  "lastTurn",
   "takesFiles",
   "retained",
   "lastStamp",
@@ -135,12 +166,24 @@ export type RunState = Of<typeof RUN_STATE>;
 /** The time for the checks to pass, the time for which they are then run often, and the time for a restart. */
 export const LIMIT_FIELDS = { checkMs: NUMBER, observeMs: NUMBER, restartMs: NUMBER };
 
+/** Why a leader starts a run. A release comes with its record, in case the host has missed {@linkcode RECORD_RELEASE}. */
+const INTENT_FIELDS = { intent: INTENT, release: RELEASE };
+export type StartIntent = { readonly intent: Intent; readonly release?: Release };
+
 /** Starts the run, unless it has started before. Only the process that has answered {@linkcode PLAN} does so. */
 export const START = {
   kind: "rollout-start",
   request: objectOf(
-    { ...EVENT_FIELDS, ...LIMIT_FIELDS, process: NUMBER, by: TEXT, from: TEXT, files: FILES },
-    ["files"],
+    {
+      ...EVENT_FIELDS,
+      ...LIMIT_FIELDS,
+      ...INTENT_FIELDS,
+      process: NUMBER,
+      by: TEXT,
+      from: TEXT,
+      files: FILES,
+    },
+    ["files", "intent", "release"],
   ),
   reply: RUN_STATE,
 };
@@ -202,6 +245,7 @@ export const WATCH = {
  * - With `sparesWaiting`, a roll-out goes on if one of its hosts waits for an earlier run. The reply has its stamp in
  * `spared`.
  * - With `kill`, the member also ends its own runs, except those whose stamps are in the request's `spared`.
+ * - With `targets`, only roll-outs with one of these targets stop. Members before version 1.6.0 stop all.
  * - `away` lists the absent leaders whose leases the member has ended.
  */
 export const STOP = {
@@ -213,7 +257,8 @@ export const STOP = {
     from: TEXT,
     sparesWaiting: FLAG,
     spared: listOf(NUMBER),
-  }),
+    targets: NAMES,
+  }, ["targets"]),
   reply: objectOf({
     capability: NUMBER,
     isKnown: FLAG,
@@ -240,8 +285,17 @@ const HOST_RUNS = objectOf({
   name: TEXT,
   /** True if a handler with `retained` matches. */
   hasRetained: FLAG,
-  /** The newest first. */
-  runs: listOf(RUN_SUMMARY),
+  /** The newest first. `isTakenBack` comes only with all runs, and not from members before version 1.6.0. */
+  runs: listOf(
+    objectOf({ ...RUN_FIELDS, isTakenBack: FLAG }, [
+      "version",
+      "payload",
+      "files",
+      "failedAgeMs",
+      "hasNotBegun",
+      "isTakenBack",
+    ]),
+  ),
   retained: RETAINED_FILES,
 }, ["retained"]);
 export type HostRuns = Of<typeof HOST_RUNS>;
@@ -267,6 +321,36 @@ export const RUNS = {
   }),
 };
 export type RunsReply = Of<typeof RUNS.reply>;
+
+/** Tells a member of a release, and of its part in it. Idempotent. */
+export const RECORD_RELEASE = {
+  kind: "release-record",
+  request: objectOf({ name: TEXT, release: RELEASE, role: ROLE }),
+  reply: objectOf({}),
+};
+
+/** Tells a target what a rollback takes back, before the rollback starts a host. Idempotent. */
+export const MARK_RUNS = {
+  kind: "release-take-back",
+  request: objectOf({ name: TEXT, mark: TAKE_BACK }),
+  reply: objectOf({}),
+};
+
+/** Asks for all that a rollback needs to know about a name. rollback/history.ts describes the fields. */
+export const HISTORY = {
+  kind: "release-history",
+  request: objectOf({ name: TEXT }),
+  reply: objectOf({
+    runs: listOf(PAST_RUN),
+    releases: listOf(KNOWN_RELEASE),
+    heard: listOf(HEARD_ROLLOUT),
+    running: listOf(REVISION),
+    hasRetained: FLAG,
+    isCurrent: FLAG,
+    wasSkipped: FLAG,
+    isSaved: FLAG,
+  }),
+};
 
 /** Asks for a recorded payload that is too long for a list of runs. */
 export const PAYLOAD = {

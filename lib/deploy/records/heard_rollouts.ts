@@ -1,7 +1,7 @@
 /**
- * The last roll-outs of which this member has heard that they started a host. If all hosts that a roll-out has started
- * are gone, no record has its version. Without this list, `serf rollback` would then take back the good version before
- * it.
+ * The last roll-outs of which this member has heard that they started a host. Leaders of version 1.5.0 record no
+ * releases, so this list stands in for them, and their rollbacks ask for it. Without it, no member would know a version
+ * whose hosts are all dead.
  */
 import type { Clock } from "../../base/ports.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";

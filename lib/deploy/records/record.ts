@@ -11,6 +11,7 @@ import { versionIn } from "../model/entry.ts";
 import { CAUSE } from "../model/failure.ts";
 import { type RunSummary, TRIGGER } from "../model/inventory.ts";
 import { RESULT } from "../model/phases.ts";
+import { INTENT } from "../model/release.ts";
 import { REVISION } from "../model/revision.ts";
 import { LIMIT_FIELDS } from "../peers/calls.ts";
 
@@ -64,11 +65,15 @@ const RUN = objectOf({
 export const RUN_EXTRAS = objectOf({
   cause: CAUSE,
   files: FILE_SET,
+  /** Missing if an agent or a leader before version 1.6.0 has started the run. See older_runs.ts. */
+  intent: INTENT,
+  /** For an event without a revision: where it stands among the releases. */
+  eventPlace: REVISION,
   /** True if the run has failed before a handler started. It says nothing about the version of the host. */
   hasNotBegun: FLAG,
   /** The services that a failed run had to prove, and has left without a check. */
   lostServices: listOf(TEXT),
-}, ["cause", "files", "hasNotBegun", "lostServices"]);
+}, ["cause", "files", "intent", "eventPlace", "hasNotBegun", "lostServices"]);
 export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;
 
 export const NAME_RECORD = objectOf({

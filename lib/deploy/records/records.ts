@@ -6,10 +6,11 @@ import type { ExtraFile } from "../../support/extra_file.ts";
 import { LineFile, type LineFormat } from "../../support/line_file.ts";
 import { isLamportTime } from "../model/entry.ts";
 import { isValidRevision } from "../model/revision.ts";
+import { type MarkedRun, markRuns, withinLimit } from "./marked_runs.ts";
 import { isOver, NAME_RECORD, type NameRecord, type RecordedRun } from "./record.ts";
+import { ReleaseLog } from "./release_log.ts";
 import { RunExtras } from "./run_extras.ts";
 
-const RUNS_MAX = 20;
 const NAMES_MAX = 4_096;
 /** The limit for all records together, as JSON. The file can have twice this size. */
 const BYTES_MAX = 8 * 1024 * 1024;
@@ -66,6 +67,7 @@ export interface RecordsOptions {
 export class Records {
   /** True if this host had no file at the start. */
   readonly isFirstStart: boolean;
+  readonly releases: ReleaseLog;
   readonly #options: RecordsOptions;
   readonly #file: LineFile<Line> | undefined;
   readonly #extras: RunExtras;
@@ -74,6 +76,8 @@ export class Records {
   readonly #sizes = new WeakMap<object, number>();
   /** For a repeated run that has not ended: the failed attempt that it has replaced in the record. */
   readonly #replaced = new WeakMap<RecordedRun, RecordedRun>();
+  /** A cache, because each review of the files needs the marks of all names. */
+  readonly #marked = new WeakMap<object, { readonly marks: unknown; readonly runs: readonly MarkedRun[] }>();
   #bytes = 0;
   #host: HostLine;
 
@@ -90,10 +94,13 @@ export class Records {
     // Beside a new snapshot, the file of another node is from the image of that host.
     const isForeign = isNewHost && host !== undefined && host.node !== node && !saved?.isFromImage;
     this.isFirstStart = host === undefined;
+    this.releases = new ReleaseLog(options.extras, isForeign);
     this.#host = host?.node === node
       ? host
       : { node, isNew: isNewHost || host !== undefined, served: [], leading: "" };
-    for (const line of isForeign ? [] : lines) if ("name" in line) this.#merge(line);
+    for (const line of isForeign ? [] : lines) {
+      if ("name" in line) this.#merge(line, (runs) => this.#extras.stillKept(line.name, runs));
+    }
     for (const record of this.#extras.restore(this.all)) this.#set(record);
     if (this.#host === host) return;
     this.#file?.outdate();
@@ -112,13 +119,25 @@ export class Records {
     return this.#names.get(name) ?? { name, marks: [], runs: [] };
   }
 
+  /** The runs that have begun a version, with their intents and marks. The oldest first. */
+  markedRuns(name: string): readonly MarkedRun[] {
+    const { runs } = this.of(name);
+    const { marks } = this.releases.of(name);
+    const cached = this.#marked.get(runs);
+    if (cached?.marks === marks) return cached.runs;
+    const marked = markRuns(runs, marks);
+    this.#marked.set(runs, { marks, runs: marked });
+    return marked;
+  }
+
   /** Takes the cursors of `record`, and adds or replaces one run. */
   put(record: NameRecord, run?: RecordedRun): void {
     const line = { ...record, runs: run === undefined ? [] : [run] };
     const old = this.of(record.name).runs.find(({ id }) => id === run?.id);
     const ended = old && this.#endedAs(old);
     if (run !== undefined && ended !== undefined && !isOver(run)) this.#replaced.set(run, ended);
-    this.#merge(line);
+    this.#merge(line, (runs) => withinLimit(runs, this.releases.of(record.name).marks));
+    this.#extras.noteKept(this.of(record.name));
     this.#file?.append([withoutExtras(line)]);
     if (run !== undefined) this.#extras.put(record.name, run);
     this.#options.onChanged(this.of(record.name));
@@ -171,10 +190,10 @@ export class Records {
     return this.save();
   }
 
-  /** Applies a line of the file to the record of its name. */
-  #merge(line: NameRecord): void {
+  /** Applies a line of the file to the record of its name. @param limit chooses the runs that stay. */
+  #merge(line: NameRecord, limit: (runs: readonly RecordedRun[]) => readonly RecordedRun[]): void {
     const others = this.of(line.name).runs.filter(({ id }) => !line.runs.some((run) => run.id === id));
-    const record = { ...line, runs: others.concat(line.runs).sort((a, b) => a.id - b.id).slice(-RUNS_MAX) };
+    const record = { ...line, runs: limit(others.concat(line.runs).sort((a, b) => a.id - b.id)) };
     this.#set(record);
     this.#names.delete(record.name);
     this.#names.set(record.name, record);
@@ -205,6 +224,7 @@ export class Records {
 
   #remove(name: string): void {
     this.#extras.forget(this.of(name), []);
+    this.#extras.noteKept({ name, marks: [], runs: [] });
     this.#bytes -= this.#bytesOf(this.#names.get(name));
     this.#names.delete(name);
   }

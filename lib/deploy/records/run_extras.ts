@@ -1,9 +1,12 @@
 /** Keeps the newer fields of recorded runs in `SNAPSHOT.extra`. */
-import { NUMBER, objectOf, readStored } from "../../base/schema.ts";
+import { listOf, NUMBER, objectOf, readStored } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
+import { RUNS_MAX } from "./marked_runs.ts";
 import { type NameRecord, type RecordedRun, RUN_EXTRAS } from "./record.ts";
 
 const PREFIX = "run ";
+const KEPT_PREFIX = "runs of ";
+const IDS = listOf(NUMBER);
 /**
  * `atMs` is the start of the run. An older agent can have recorded another run with the same number since, and the
  * start tells them apart.
@@ -40,6 +43,22 @@ export class RunExtras {
       keyOf(name, run),
       Object.keys(fields).length === 0 ? undefined : { atMs: run.atMs, fields },
     );
+  }
+
+  /**
+   * Notes which runs a record keeps, unless they are simply its last ones. The file of records can still have lines of
+   * dropped runs, and they must not return without their fields.
+   */
+  noteKept({ name, runs }: NameRecord): void {
+    const hasGap = runs.length > 0 && runs.at(-1)!.id - runs[0]!.id >= runs.length;
+    this.#file.set(KEPT_PREFIX + name, hasGap ? runs.map(({ id }) => id) : undefined);
+  }
+
+  /** Chooses the runs that stay while the file of records is read. An older agent can have added some. */
+  stillKept(name: string, runs: readonly RecordedRun[]): RecordedRun[] {
+    const ids = this.#file.get(KEPT_PREFIX + name, IDS) ?? [];
+    const later = runs.filter(({ id }) => id > (ids.at(-1) ?? 0)).slice(-RUNS_MAX);
+    return [...runs.filter(({ id }) => ids.includes(id)), ...later];
   }
 
   /** Deletes the fields of the runs that the record no longer keeps. */

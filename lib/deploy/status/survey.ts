@@ -15,16 +15,15 @@ import { userOf } from "../model/labels.ts";
 import type { RolloutStopped, RolloutView, Version } from "../model/progress.ts";
 import {
   completing,
-  identified,
-  identityKey,
   identityOf,
+  isCompatible,
   labelOf,
   type VersionIdentity,
 } from "../model/version_identity.ts";
-import { type HostRuns, RUNS, type RunsReply, STOP, WATCH } from "../peers/calls.ts";
+import { type HostRuns, REPLY_BYTES_MAX, RUNS, type RunsReply, STOP, WATCH } from "../peers/calls.ts";
 import { type Cluster, isCallable } from "../peers/cluster.ts";
-import type { PeerCall } from "../peers/peer_calls.ts";
-import { VersionOrder } from "../records/way_back.ts";
+import { fitting, type PeerCall } from "../peers/peer_calls.ts";
+import { withIntents } from "../records/older_runs.ts";
 import type { RetainedTable } from "../retained/retained_table.ts";
 import { checkName } from "../retained/retained_values.ts";
 
@@ -36,6 +35,8 @@ const ANSWER_MS = 2_000;
 const SURVEY_MS = 5_000;
 /** The maximum number of different surveys at a time. Each calls all members. */
 const RUNNING_MAX = 16;
+/** The length of a list in a request. See peer_calls.ts. */
+const STOPPED_TARGETS_MAX = 2_048;
 
 type SurveyResult<Reply> = Pick<Deployed, "down" | "silent" | "older"> & {
   readonly replies: [string, Reply][];
@@ -137,6 +138,26 @@ export class Survey {
     };
   }
 
+  /**
+   * Stops the roll-outs of a name that have one of these targets.
+   * @param targets undefined for all. A list that is too long for a request also stands for all.
+   * @returns true if one was stopped.
+   */
+  async stopOn(targets: readonly string[] | undefined, name: string, user: string): Promise<boolean> {
+    const fits = targets !== undefined && targets.length <= STOPPED_TARGETS_MAX &&
+      fitting(targets, REPLY_BYTES_MAX).length === targets.length;
+    const { replies } = await this.#askAll(STOP, {
+      name,
+      by: userOf(user),
+      from: this.#cluster.roster.localMember().name,
+      kill: false,
+      sparesWaiting: false,
+      spared: [],
+      ...fits && { targets },
+    }, Infinity);
+    return replies.some(([, { hasStopped, away }]) => hasStopped || away.length > 0);
+  }
+
   async #survey(name: string, withHistory: boolean): Promise<Deployed> {
     const { replies, ...absent } = await this.#askAll(
       RUNS,
@@ -208,7 +229,9 @@ function deploymentOf(
   hosts: readonly OfMember<HostRuns>[],
   retained: Version | undefined,
 ): Deployment {
-  const told = hosts.flatMap(({ member, runs }) => runs.map((run) => ({ member, ...run })));
+  const told = hosts.flatMap(({ member, runs }) =>
+    runs.map(({ isTakenBack: _, ...run }) => ({ member, ...run }))
+  );
   const runs = told.map(completing(told));
   const groups = Map.groupBy(
     runs,
@@ -231,14 +254,19 @@ function deploymentOf(
   };
 }
 
+/** A version is taken back if its last run is marked on some host, and no host still has it without a mark. */
 function withTakenBack(deployment: Deployment, hosts: readonly OfMember<HostRuns>[]): Deployment {
-  const begun = hosts.map(({ member, runs }) => [member, runs.filter((run) => !run.hasNotBegun)] as const);
-  const order = new VersionOrder(identified(new Map(begun)));
-  const runs = deployment.runs.map((group) =>
-    group.version !== undefined && order.isTakenBack(identityKey(identityOf(group)))
-      ? { ...group, isTakenBack: true }
-      : group
+  const histories = hosts.map(({ runs }) => runs.filter((run) => !run.hasNotBegun)).map((runs) =>
+    runs[0]?.isTakenBack === undefined ? withIntents(runs.toReversed()).reverse() : runs
   );
+  const runs = deployment.runs.map((group) => {
+    const isOne = (run: RunSummary) =>
+      run.version !== undefined && isCompatible(identityOf(run), identityOf(group));
+    const isMarked = histories.some((runs) => runs.find(isOne)?.isTakenBack);
+    const isInUse = histories.some(([last]) => last !== undefined && isOne(last) && !last.isTakenBack);
+    const isTakenBack = group.version !== undefined && isMarked && !isInUse;
+    return isTakenBack ? { ...group, isTakenBack } : group;
+  });
   return { ...deployment, runs };
 }
 

@@ -7,8 +7,10 @@ import type { GrantedLeases } from "../leases/granted_leases.ts";
 import { SENDER_LENGTH_MAX } from "../model/entry.ts";
 import { failureOf } from "../model/failure.ts";
 import { requesterText, userOf } from "../model/labels.ts";
+import { byRevision } from "../model/release.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import {
+  HISTORY,
   KNOWN,
   PAYLOAD,
   REPLY_BYTES_MAX,
@@ -52,6 +54,7 @@ export class SurveyAnswers {
   serve(): void {
     const { calls } = this.#cluster;
     calls.serve(RUNS, (request) => this.#runs(request));
+    calls.serve(HISTORY, ({ name }) => this.#history(name));
     calls.serve(STOP, (request) => this.#stop(request));
     calls.serve(PAYLOAD, ({ name, version }) => {
       const payload = this.#state.payloadOf(name, version);
@@ -87,15 +90,33 @@ export class SurveyAnswers {
     };
   }
 
+  #history(name: string): Of<typeof HISTORY.reply> {
+    const { history, records } = this.#host;
+    const newest = <T>(items: readonly T[], share: number) =>
+      fitting(items.toReversed(), REPLY_BYTES_MAX * share).reverse();
+    return {
+      runs: newest(history.runsOf(name, this.#state.allRuns(name)), 0.55),
+      releases: newest(history.releasesOf(name).sort(byRevision), 0.3),
+      heard: newest(this.#heard.of(name), 0.08),
+      running: this.#leader.runningReleases(name),
+      hasRetained: this.#state.retainedHandlersOf(name).length > 0,
+      isCurrent: this.#state.currentVersion(name) !== undefined,
+      wasSkipped: this.#state.wasSkipped(name),
+      isSaved: records.isSaved,
+    };
+  }
+
   #stop(request: Of<typeof STOP.request>): Of<typeof STOP.reply> {
     const { roster } = this.#cluster;
-    const { name, kill, by, from, sparesWaiting, spared } = request;
+    const { name, kill, by, from, sparesWaiting, spared, targets } = request;
     const requester = requesterText({ by: userOf(by), from: from.slice(0, SENDER_LENGTH_MAX) });
-    const stopped = this.#leader.stop(name, `It was stopped ${requester}`, sparesWaiting);
+    const stopped = this.#leader.stop(name, `It was stopped ${requester}`, sparesWaiting, targets);
     // The leases of an absent leader end here, because it may never return to give them back.
     const orphans = this.#leases.running.filter((lease) => {
       const member = roster.member(lease.from);
-      return lease.name === name && (member === undefined || !isCallable(member));
+      const isOnTarget = targets === undefined ||
+        lease.claims.length > 0 && targets.includes(roster.localMember().name);
+      return lease.name === name && isOnTarget && (member === undefined || !isCallable(member));
     });
     for (const { ownerId } of orphans) this.#leases.revoke(ownerId);
     const isSpared = ({ trigger, revision }: RunRequest) =>

@@ -45,19 +45,16 @@ scenario("A version that has never worked is no way back", webHosts(2), async (w
 });
 
 scenario(
-  "If the hosts had different versions, the advice asks for one",
+  "If the hosts had different versions, the advice says where each goes",
   webHosts(2),
   async (world, lb, ...hosts) => {
     await retain(world, "v1");
     await world.run(lb, "rollout -node=w1 -observe=0s deploy v2");
     world.release("v3", { handler: "fails", hosts: ["w2"] });
     const failed = await world.run(lb, "rollout -observe=0s deploy v3");
-    match(
-      failed.output,
-      /^'serf rollback deploy' would refuse: The hosts had different versions before v3: v2 on w1; v1 on w2\. Add /m,
-    );
-    deepEqual([failed.advice, (await lastEnd(world, lb)).isFirst], [undefined, undefined]);
-    equal((await world.run(lb, "rollback deploy v1")).exitCode, 0);
-    deepEqual(versionsOf(...hosts), ["v1", "v1"]);
+    match(failed.output, /^A rollback goes to v2, and to v1 on w2$/m);
+    deepEqual([failed.advice, (await lastEnd(world, lb)).isFirst], ["rollback deploy", undefined]);
+    equal((await world.run(lb, failed.advice)).exitCode, 0);
+    deepEqual(versionsOf(...hosts), ["v2", "v1"]);
   },
 );

@@ -34,7 +34,9 @@ const HARMLESS: Readonly<Record<string, string>> = {
     plan.current plan.outside plan.previous.version plan.previous.payload plan.warnings
     plan.wayBack.from.version plan.wayBack.from.by plan.wayBack.from.from plan.wayBack.to.version
     plan.wayBack.to.payload plan.wayBack.running plan.fallback.version plan.fallback.payload
-    plan.fallback.files sending.id sending.files.name sending.lacking.member`,
+    plan.wayBack.others.version plan.wayBack.others.files plan.wayBack.others.payload
+    plan.wayBack.others.label plan.wayBack.others.members plan.wayBack.stranded plan.fallback.others
+    plan.forgotten plan.fallback.files sending.id sending.files.name sending.lacking.member`,
   "rollout-watch": `name version by from results.member running.member running.step waiting pending
     end.summary end.fault sending.id sending.files.name sending.lacking.member`,
   "deployed": `deployments.name deployments.runs.version deployments.runs.payload deployments.runs.by

@@ -82,3 +82,49 @@ Deno.test("Without an id of the boot, the uptime tells a reboot", () => {
   const after = (uptimeMs) => hasBooted(before, { id: "", uptimeMs, atMs: 60_000 });
   deepEqual([after(10_000), after(40_000), after(80_000)], [true, true, false]);
 });
+
+/** Records on disks of their own. `reopen` stands for a restart of the agent. */
+function withExtras(disk = new SimDisk(), extraDisk = new SimDisk()) {
+  const logger = { log() {} };
+  const extras = new ExtraFile(extraDisk.open(), new SimClock(), logger);
+  const options = { clock: new SimClock(), logger, extras, node: "a", isKept: () => false, onChanged() {} };
+  const records = new Records(options, { storage: disk.open(), isNewHost: false });
+  const run = (version, intent, state = "ok") => {
+    const next = nextRun(records.of("deploy"), 1);
+    const place = { stamp: next.id, log: 1, number: 0 };
+    records.put(records.of("deploy"), { ...next, payload: btoa(version), place, intent, state });
+  };
+  const reopen = () => {
+    records.close();
+    extras.close();
+    return withExtras(disk, extraDisk).records;
+  };
+  return { records, run, reopen };
+}
+
+Deno.test("Repeats and failures push out neither the good versions nor the last release, also over a restart", () => {
+  const { records, run, reopen } = withExtras();
+  for (const version of ["v0", "bad", "v1"]) run(version, "release");
+  const until = { stamp: 3, log: 0, number: 0 };
+  records.releases.mark("deploy", { versions: [{ version: "bad", files: "" }], until }, () => true);
+  run("v2", "release", "failed");
+  for (let i = 0; i < 30; i++) run("v1", "repair", i % 2 ? "ok" : "failed");
+  const ids = records.of("deploy").runs.map(({ id }) => id);
+  deepEqual([ids.length, ids.slice(0, 4), ids.at(-1)], [20, [1, 3, 4, 18], 34]);
+  deepEqual(reopen().of("deploy").runs, records.of("deploy").runs);
+});
+
+Deno.test("The releases of other hosts do not push out a host's own, and both survive a restart", () => {
+  const { records, reopen } = withExtras();
+  const release = (stamp) => ({
+    place: { stamp, log: 1, number: 0 },
+    version: `v${stamp}`,
+    by: "",
+    from: "",
+  });
+  records.releases.add("deploy", release(1), "current", 0);
+  records.releases.add("deploy", release(1), "target", 0);
+  for (let stamp = 2; stamp < 40; stamp++) records.releases.add("deploy", release(stamp), "other", 0);
+  const { releases } = reopen().releases.of("deploy");
+  deepEqual([releases.length, releases[0].role, releases[1].version], [17, "current", "v24"]);
+});

@@ -1,0 +1,135 @@
+/** What this host tells a leader about its releases, and whether a deployment is a release here. It changes nothing. */
+import type { Clock } from "../../base/ports.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
+import type { HostFiles } from "../files/host_files.ts";
+import { versionIn } from "../model/entry.ts";
+import {
+  changesGoodVersion,
+  type GoodVersion,
+  goodVersionOf,
+  type Intent,
+  isMarkedBy,
+  type KnownRelease,
+  type PastRun,
+} from "../model/release.ts";
+import type { Revision } from "../model/revision.ts";
+import type { RunRequest } from "../model/run_request.ts";
+import { identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
+import { newestOf, newestRevision } from "../records/handler_cursors.ts";
+import type { MarkedRun } from "../records/marked_runs.ts";
+import type { Records } from "../records/records.ts";
+import type { RetainedValues } from "../retained/retained_values.ts";
+
+interface Sources {
+  readonly records: Records;
+  readonly retained: RetainedValues;
+  readonly files: HostFiles;
+  readonly clock: Clock;
+}
+
+export class HostHistory {
+  readonly #host: Sources;
+
+  constructor(host: Sources) {
+    this.#host = host;
+  }
+
+  /**
+   * The oldest first. A release that has skipped the host as current stands among them as a success.
+   * @param marked the runs of the record, and those that are open.
+   */
+  runsOf(name: string, marked: readonly MarkedRun[] = this.#host.records.markedRuns(name)): PastRun[] {
+    const { releases, marks } = this.#host.records.releases.of(name);
+    const runs: PastRun[] = marked.map(({ recorded, ...run }) => ({ ...run, ageMs: this.#age(recorded) }));
+    for (const { role, targets: _, ...release } of releases) {
+      if (role !== "current") continue;
+      const run = { ...release, intent: "release", state: "ok", wasCurrent: true } as const;
+      const before = runs.findLastIndex(({ place }) => place === undefined || !isNewer(place, release.place));
+      const isTakenBack = marks.some((mark) => isMarkedBy(mark, run));
+      runs.splice(before + 1, 0, { ...run, isTakenBack, ageMs: this.#age(release) });
+    }
+    return runs;
+  }
+
+  /** The roll-outs of the log, and the releases of which only a run tells: events, and roll-outs of older leaders. */
+  releasesOf(name: string): KnownRelease[] {
+    const { records } = this.#host;
+    const logged = records.releases.of(name).releases.map(({ atMs, role, ...release }) => ({
+      ...release,
+      ageMs: this.#age({ atMs }),
+      isTarget: role !== "other",
+    }));
+    const others = records.markedRuns(name).flatMap(
+      ({ recorded, intent, place, version, files, by, from }) => {
+        const isLogged = recorded.way === "rollout" && recorded.intent !== undefined;
+        if (intent !== "release" || isLogged || place === undefined || version === undefined) return [];
+        return {
+          place,
+          version,
+          ...files && { files },
+          by,
+          from,
+          ageMs: this.#age(recorded),
+          isTarget: true,
+        };
+      },
+    );
+    return [...logged, ...others];
+  }
+
+  /** @param before if set, the retained value counts only if it is older. */
+  goodVersion(name: string, before?: Revision): GoodVersion | undefined {
+    const { retained, records, files } = this.#host;
+    const entry = retained.table.valueOf(name);
+    const value = entry && { ...versionIn(entry), ...files.retainedOf(name), place: entry.place };
+    const counts = value !== undefined && (before === undefined || isNewer(before, value.place)) &&
+      !records.releases.of(name).marks.some((mark) => isMarkedBy(mark, { ...value, intent: "catch-up" }));
+    return goodVersionOf(this.runsOf(name), counts ? value : undefined);
+  }
+
+  /** True if the last release of this version was taken back here. */
+  isTakenBack(name: string, identity: VersionIdentity): boolean {
+    const runs = this.#host.records.markedRuns(name);
+    return runs.findLast((run) => isCompatible(identityOf(run), identity))?.isTakenBack ?? false;
+  }
+
+  /**
+   * What the record of a run says about its reason. Only a leader knows that of a roll-out.
+   * @param files the id of the set that the run has got, or "".
+   */
+  reasonOf(
+    request: RunRequest,
+    revision: Revision | undefined,
+    files: string,
+  ): { readonly intent?: Intent; readonly eventPlace?: Revision } {
+    const { trigger, name, intent } = request;
+    if (trigger !== "event") {
+      return trigger === "catch-up" ? { intent: trigger } : { ...intent && { intent } };
+    }
+    const identity = { version: versionIn(request).version, files };
+    const isRelease = changesGoodVersion(identity, this.goodVersion(name, revision), true);
+    return {
+      intent: isRelease ? "release" : "repair",
+      ...revision === undefined && { eventPlace: this.#placeOfEvent(request) },
+    };
+  }
+
+  /**
+   * Orders an event that has no revision after all deployments that the host knows, and among its like by the Lamport
+   * time. So hosts that know the same deployments get the same result.
+   */
+  #placeOfEvent({ name, lTime }: RunRequest): Revision {
+    const { records, retained } = this.#host;
+    const known = [
+      newestRevision(records.of(name)),
+      retained.table.get(name)?.place,
+      records.releases.newestRevision(name),
+    ];
+    const stamp = newestOf(known.flatMap((place) => place ? { place } : []))?.place.stamp ?? 0;
+    return { stamp, log: Number.MAX_SAFE_INTEGER, number: Math.min(Number(lTime), Number.MAX_SAFE_INTEGER) };
+  }
+
+  #age({ atMs }: { readonly atMs: number }): number {
+    return Math.max(0, Math.round(this.#host.clock.wallMs() - atMs));
+  }
+}

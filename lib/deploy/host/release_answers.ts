@@ -1,0 +1,83 @@
+/** Records what leaders tell this member about releases and rollbacks, and adds that to its facts. */
+import { isTextWithin } from "../../base/byte_text.ts";
+import { NAME_BYTES_MAX } from "../model/entry.ts";
+import {
+  isMarkedBy,
+  isValidMark,
+  isValidRelease,
+  type Release,
+  type Role,
+  type TakeBack,
+} from "../model/release.ts";
+import type { VersionIdentity } from "../model/version_identity.ts";
+import { type HostFacts, type LeaseMessage, MARK_RUNS, RECORD_RELEASE } from "../peers/calls.ts";
+import type { Cluster } from "../peers/cluster.ts";
+import type { Deployer } from "./deployer.ts";
+import type { Host } from "./host.ts";
+
+export class ReleaseAnswers {
+  readonly #cluster: Cluster;
+  readonly #host: Host;
+  readonly #deployer: Deployer;
+
+  constructor(cluster: Cluster, host: Host, deployer: Deployer) {
+    this.#cluster = cluster;
+    this.#host = host;
+    this.#deployer = deployer;
+  }
+
+  serve(): void {
+    const { calls } = this.#cluster;
+    calls.serve(RECORD_RELEASE, ({ name, release, role }) => {
+      this.record(name, release, role);
+      return {};
+    });
+    calls.serve(MARK_RUNS, ({ name, mark }) => {
+      this.#mark(name, mark);
+      return {};
+    });
+  }
+
+  facts(
+    name: string,
+    identity: VersionIdentity,
+  ): Pick<HostFacts, "good" | "wasTakenBack" | "releaseStamp" | "lastTurn"> {
+    const { history, records: { releases } } = this.#host;
+    const good = history.goodVersion(name);
+    const newest = releases.newestRevision(name);
+    const lastTurn = releases.lastTurn(name);
+    return {
+      ...good && { good },
+      ...history.isTakenBack(name, identity) && { wasTakenBack: true },
+      ...newest && { releaseStamp: newest.stamp },
+      ...lastTurn && { lastTurn },
+    };
+  }
+
+  /** Notes that a roll-out has its turn on this host. */
+  onLease({ name, version, files, by, from, claims, request }: LeaseMessage): void {
+    if (request === undefined || claims.length === 0) return;
+    const turn = { ...request, version, ...files && { files }, by, from };
+    if (isValidName(name) && isValidRelease(turn)) this.#host.records.releases.onTurn(name, turn);
+  }
+
+  record(name: string, release: Release, role: Role): void {
+    if (!isValidName(name) || !isValidRelease(release)) return;
+    this.#cluster.order.observeStamp(name, release.place.stamp);
+    this.#host.records.releases.add(name, release, role, this.#host.clock.wallMs());
+  }
+
+  #mark(name: string, mark: TakeBack): void {
+    const { records, history } = this.#host;
+    if (!isValidName(name) || !isValidMark(mark)) return;
+    const runs = history.runsOf(name);
+    this.#cluster.order.observeStamp(name, mark.until!.stamp);
+    records.releases.mark(name, mark, (earlier) => runs.some((run) => isMarkedBy(earlier, run)));
+    // Other sets of files may be needed now.
+    this.#deployer.review();
+  }
+}
+
+function isValidName(name: string): boolean {
+  return isTextWithin(name, NAME_BYTES_MAX);
+}

@@ -1,0 +1,115 @@
+/** Asks the members what they have recorded about a name. The result is the input of the folder `rollback`. */
+import { Capability, capabilityOf } from "../model/capability.ts";
+import { encodePayload, versionIn } from "../model/entry.ts";
+import type { RunSummary } from "../model/inventory.ts";
+import { isHashedVersion } from "../model/labels.ts";
+import { hasSelection, type Settings } from "../model/request.ts";
+import { identityOf, type VersionIdentity } from "../model/version_identity.ts";
+import { HISTORY, type HostFacts, PAYLOAD, RUNS } from "../peers/calls.ts";
+import { withIntents } from "../records/older_runs.ts";
+import { type ClusterHistory, type MemberHistory, quoted } from "../rollback/history.ts";
+import type { Fleet } from "./fleet.ts";
+import type { LeaderContext } from "./leader_context.ts";
+import type { SelectedMembers } from "./member_selection.ts";
+
+/** This many hosts are asked for a payload that is too long for a list of runs. */
+const HOLDERS_MAX = 8;
+
+/** Asks the members that have told the fleet their facts. */
+export async function askHistory(
+  leader: LeaderContext,
+  { facts }: Fleet,
+  settings: Settings,
+  members: SelectedMembers,
+): Promise<ClusterHistory> {
+  const { cluster, retained } = leader;
+  const { name } = settings;
+  const ask = (member: string) => askMember(leader, member, name, facts.get(member));
+  const asked = new Set([cluster.roster.localMember().name, ...facts.keys()]);
+  const answers = await cluster.calls.askEach(
+    [...asked],
+    async (member) => await ask(member) ?? await ask(member),
+  );
+  const targets = new Set(members.targets);
+  const entry = retained.table.valueOf(name);
+  const version = entry && versionIn(entry).version;
+  const withFiles = facts.values().map((each) => each.retained).find((each) =>
+    each && each.version === version
+  );
+  return {
+    name,
+    hosts: new Map(
+      members.targets.flatMap((member) => answers.has(member) ? [[member, answers.get(member)!]] : []),
+    ),
+    others: [...answers].filter(([member]) => !targets.has(member)).map(([, answer]) => answer),
+    selected: hasSelection(settings) ? new Set(members.selected.map((member) => member.name)) : undefined,
+    hasOtherTargets: members.outside.length > 0,
+    value: entry && { ...identityOf(withFiles ?? { version }), place: entry.place },
+  };
+}
+
+/** @param facts undefined for this member. @returns undefined without an answer, and for a member without records. */
+export async function askMember(
+  { cluster: { calls }, records }: LeaderContext,
+  member: string,
+  name: string,
+  facts: HostFacts | undefined,
+): Promise<MemberHistory | undefined> {
+  const takesFiles = facts?.takesFiles ?? false;
+  const capability = facts === undefined ? Capability.releases : capabilityOf(facts);
+  if (capability >= Capability.releases) {
+    const reply = await calls.ask(member, HISTORY, { name });
+    return reply && { ...reply, takesFiles };
+  }
+  const reply = capability < Capability.records
+    ? undefined
+    : await calls.ask(member, RUNS, { name, detail: "history" });
+  if (reply === undefined) return undefined;
+  const { runs = [], hasRetained = false } = reply.names[0] ?? {};
+  // If this member has recorded the host's last roll-out as a release, it was no rollback, even to an earlier version.
+  const logged = records.releases.of(name).releases.findLast(({ targets }) =>
+    targets?.includes(member) ?? true
+  );
+  const heard = reply.heard.findLast(({ isTarget }) => isTarget);
+  const isLogged = (run: RunSummary) => [logged, heard].every((each) => each?.version === run.version);
+  const others = runs.findIndex((run) => !isLogged(run));
+  const first = (others < 0 ? runs.length : others) - 1;
+  const told = runs.map((run, index) => index === first ? { ...run, intent: "release" as const } : run);
+  return {
+    runs: withIntents(told.reverse()),
+    releases: [],
+    heard: reply.heard,
+    running: [],
+    hasRetained,
+    takesFiles,
+    isCurrent: runs[0]?.state === "ok",
+    wasSkipped: false,
+  };
+}
+
+/** The payload of a version in base64. @throws {Error} if no host has it. */
+export async function payloadOf(
+  { cluster: { calls }, retained }: LeaderContext,
+  { name, hosts }: ClusterHistory,
+  identity: VersionIdentity,
+): Promise<string> {
+  const { version } = identity;
+  const isRight = (payload: string | undefined) =>
+    payload !== undefined && versionIn({ payload }).version === version;
+  const holders = [...hosts].flatMap(([member, { runs }]) => {
+    const run = runs.findLast((each) => each.version === version && !each.wasCurrent);
+    return run ? { member, payload: run.payload } : [];
+  });
+  const listed = [...holders.map(({ payload }) => payload), retained.table.valueOf(name)?.payload].find(
+    isRight,
+  );
+  if (listed !== undefined) return listed;
+  if (!isHashedVersion(version)) return encodePayload(new TextEncoder().encode(version));
+  for (const { member } of holders.slice(0, HOLDERS_MAX)) {
+    const payload = (await calls.ask(member, PAYLOAD, { name, version }))?.payload;
+    if (isRight(payload)) return payload!;
+  }
+  throw new Error(
+    `No host can tell the payload of ${quoted(identity)}. Roll it out with 'serf rollout -payload-file'`,
+  );
+}

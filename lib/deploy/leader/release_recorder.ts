@@ -1,0 +1,179 @@
+/** Makes the members record the intent of one roll-out: that it is a release, or what it takes back. */
+import { isNewer } from "../../serf/event_log/newest_events.ts";
+import { waitAtMost } from "../../support/timing.ts";
+import { Capability, capabilityOf } from "../model/capability.ts";
+import { rolloutText } from "../model/labels.ts";
+import type { RolloutPlan } from "../model/progress.ts";
+import {
+  changesGoodVersion,
+  type GoodVersion,
+  goodVersionOf,
+  type Release,
+  type Role,
+  TARGETS_LENGTH_MAX,
+} from "../model/release.ts";
+import { versionIn } from "../model/entry.ts";
+import { isRollback, markOf, type Settings } from "../model/request.ts";
+import type { Revision } from "../model/revision.ts";
+import { identityOf, isCompatible } from "../model/version_identity.ts";
+import { type HostFacts, MARK_RUNS, RECORD_RELEASE, type StartIntent } from "../peers/calls.ts";
+import { peersOf } from "../peers/cluster.ts";
+
+import type { Fleet } from "./fleet.ts";
+import { askMember } from "./histories.ts";
+import type { LeaderContext } from "./leader_context.ts";
+
+/** The roll-out waits at most this long for members that only have to record something. */
+const TELL_MS = 1_000;
+
+/** True if the roll-out changes the good version of one of these targets. */
+export async function isRelease(
+  leader: LeaderContext,
+  { facts }: Fleet,
+  settings: Settings,
+  targets: readonly string[],
+): Promise<boolean> {
+  const changes = (member: string, good: GoodVersion | undefined) =>
+    changesGoodVersion(identityOf(settings), good, facts.get(member)!.takesFiles ?? false);
+  const { modern = [], older = [] } = Object.groupBy(
+    targets,
+    (member) => capabilityOf(facts.get(member)!) >= Capability.releases ? "modern" : "older",
+  );
+  if (modern.some((member) => changes(member, facts.get(member)!.good))) return true;
+  const answers = await leader.cluster.calls.askEach(
+    older,
+    async (member) =>
+      changes(member, await olderGoodVersion(leader, member, settings.name, facts.get(member)!)),
+  );
+  return answers.values().some(Boolean);
+}
+
+/** A member before version 1.6.0 does not tell its good version, but its runs and its newest stamp do. */
+async function olderGoodVersion(
+  leader: LeaderContext,
+  member: string,
+  name: string,
+  facts: HostFacts,
+): Promise<GoodVersion | undefined> {
+  const value = leader.retained.table.valueOf(name);
+  if (value !== undefined && (facts.lastStamp ?? 0) <= value.place.stamp) {
+    return facts.retained ?? versionIn(value);
+  }
+  return goodVersionOf((await askMember(leader, member, name, facts))?.runs ?? [], undefined);
+}
+
+export class ReleaseRecorder {
+  readonly #leader: LeaderContext;
+  readonly #fleet: Fleet;
+  readonly #settings: Settings;
+  /** The revision at which the roll-out was requested; undefined for a rollback. */
+  #requested: Revision | undefined = undefined;
+  #release: Release | undefined = undefined;
+
+  constructor(leader: LeaderContext, fleet: Fleet, settings: Settings) {
+    this.#leader = leader;
+    this.#fleet = fleet;
+    this.#settings = settings;
+  }
+
+  /** Undefined until the members are told, and for a repair or a rollback. */
+  get release(): Release | undefined {
+    return this.#release;
+  }
+
+  /** The stamps that a new revision must exceed. */
+  get knownStamps(): (number | undefined)[] {
+    const told = [...this.#fleet.facts.values()].flatMap((
+      { lastStamp, releaseStamp },
+    ) => [lastStamp, releaseStamp]);
+    return [...told, this.#leader.retained.table.get(this.#settings.name)?.place.stamp];
+  }
+
+  /** For the lease; undefined for a rollback. */
+  get request(): { readonly place: Revision; readonly isRelease: boolean } | undefined {
+    return this.#requested && { place: this.#requested, isRelease: this.#release !== undefined };
+  }
+
+  /** Gives a roll-out its position among the requests of its name. Call it before it sends files or waits. */
+  begin(plan: RolloutPlan): void {
+    if (isRollback(this.#settings)) return;
+    this.#requested = this.#leader.cluster.order.nextRevision(this.#settings.name, this.knownStamps);
+    this.record(plan);
+  }
+
+  /** Continues with the release from before a restart of the leader. */
+  restore(release: Release | undefined): void {
+    this.#release = release;
+  }
+
+  /** Tells all members of a release, once. A repair can become one while it waits, so call it again at its turn. */
+  record({ isRepair, targets }: RolloutPlan): void {
+    if (this.#requested === undefined || this.#release !== undefined || isRepair) return;
+    const { roster } = this.#leader.cluster;
+    const { version, files, by } = this.#settings;
+    const from = roster.localMember().name;
+    const areFew = targets.join(" ").length <= TARGETS_LENGTH_MAX;
+    this.#release = {
+      place: this.#requested,
+      version,
+      ...files && { files },
+      by,
+      from,
+      ...areFew && { targets },
+    };
+    const own = new Set(targets);
+    void this.#tell([from, ...peersOf(roster)], (member) => own.has(member) ? "target" : "other");
+  }
+
+  /** Tells these hosts that the release counts as a success there, although it does not run. */
+  async recordCurrent(members: readonly string[]): Promise<void> {
+    if (this.#release === undefined || members.length === 0) return;
+    await waitAtMost(this.#leader.cluster.clock, this.#tell(members, () => "current"), TELL_MS);
+  }
+
+  /** Lets the targets of a rollback mark what it takes back. @param until the revision of its first turn. */
+  async markRuns({ targets }: RolloutPlan, until: Revision): Promise<void> {
+    const { calls } = this.#leader.cluster;
+    const mark = markOf(this.#settings, until);
+    const request = {
+      name: this.#settings.name,
+      mark: mark.to === undefined ? mark : { ...mark, versions: [] },
+    };
+    const ask = (member: string) => calls.ask(member, MARK_RUNS, request);
+    await calls.askEach(targets, async (member) => await ask(member) ?? await ask(member));
+  }
+
+  /** What a host records with its run. */
+  intentOf({ isRepair }: RolloutPlan): StartIntent {
+    if (isRollback(this.#settings)) return { intent: "rollback" };
+    return isRepair
+      ? { intent: "repair" }
+      : { intent: "release", ...this.#release && { release: this.#release } };
+  }
+
+  /**
+   * Tells why the roll-out must not go on: one with another version was requested later, but has had its turn on a
+   * target first. After a yield, only a release counts, because the roll-out has yielded to let a repair through.
+   * @returns "" if it may go on.
+   */
+  overtakenText({ targets }: RolloutPlan, hasYielded: boolean): string {
+    const { name } = this.#settings;
+    const requested = this.#requested;
+    const newer = targets.map((member) => this.#fleet.facts.get(member)?.lastTurn).find((turn) =>
+      turn !== undefined && requested !== undefined && isNewer(turn.place, requested) &&
+      (turn.isRelease || !hasYielded) && !isCompatible(identityOf(turn), identityOf(this.#settings))
+    );
+    if (newer === undefined) return "";
+    const what = rolloutText({ ...newer, name });
+    return `It has lost its turn, because ${what} was requested later, and has begun. 'serf deployed' shows the versions`;
+  }
+
+  #tell(members: readonly string[], roleOf: (member: string) => Role): Promise<unknown> {
+    const { calls } = this.#leader.cluster;
+    const request = { name: this.#settings.name, release: this.#release! };
+    return calls.askEach(
+      members,
+      (member) => calls.ask(member, RECORD_RELEASE, { ...request, role: roleOf(member) }),
+    );
+  }
+}

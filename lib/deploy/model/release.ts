@@ -1,0 +1,141 @@
+/**
+ * Releases, and what a rollback takes back. A host's _good version_ is its last success that was not taken back, or the
+ * retained value if that is newer. A _release_ is a roll-out or an event that changes a target's good version, and any
+ * other is a _repair_. Members record which one it was, and revisions order the releases. See deploy-rules.md.
+ */
+import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
+import { SENDER_LENGTH_MAX } from "./entry.ts";
+import { RESULT } from "./phases.ts";
+import { isValidRevision, REVISION, type Revision } from "./revision.ts";
+import { identityKey, identityOf, isCompatible, type VersionIdentity } from "./version_identity.ts";
+
+/** A release names its targets if their names have at most this length together. */
+export const TARGETS_LENGTH_MAX = 400;
+/** Enough for the versions of 16 roll-outs that one rollback stops. */
+const MARK_LENGTH_MAX = 1_400;
+
+/** Why a run has begun. */
+export const INTENT = oneOf("release", "repair", "rollback", "catch-up");
+export type Intent = Of<typeof INTENT>;
+
+export const RELEASE_FIELDS = {
+  /** The revision at which it was requested. Its runs have this or a newer one. */
+  place: REVISION,
+  version: TEXT,
+  files: TEXT,
+  by: TEXT,
+  from: TEXT,
+  /** Only if it has few. They tell whom it concerns even if those hosts are down, or have forgotten it. */
+  targets: listOf(TEXT),
+};
+
+export const RELEASE = objectOf(RELEASE_FIELDS, ["files", "targets"]);
+export type Release = Of<typeof RELEASE>;
+
+/** A member's part in a release, which only rises. `current`: it was skipped, because it had the version. */
+export const ROLES = ["other", "target", "current"] as const;
+export const ROLE = oneOf(...ROLES.toReversed());
+export type Role = Of<typeof ROLE>;
+
+/** A release, as a member tells of it. */
+export const KNOWN_RELEASE = objectOf({ ...RELEASE_FIELDS, ageMs: NUMBER, isTarget: FLAG }, [
+  "files",
+  "targets",
+]);
+export type KnownRelease = Of<typeof KNOWN_RELEASE>;
+
+/** A run, as far as it matters for a rollback. */
+export const PAST_RUN = objectOf({
+  /** Missing if an older agent has run it without a record. */
+  version: TEXT,
+  payload: TEXT,
+  files: TEXT,
+  /** Missing from members before version 1.6.0. */
+  place: REVISION,
+  intent: INTENT,
+  state: RESULT,
+  isTakenBack: FLAG,
+  /** True if nothing ran, because a release found its version on the host. That counts as a success. */
+  wasCurrent: FLAG,
+  by: TEXT,
+  from: TEXT,
+  ageMs: NUMBER,
+}, ["version", "payload", "files", "place", "wasCurrent"]);
+export type PastRun = Of<typeof PAST_RUN>;
+
+const IDENTITY = objectOf({ version: TEXT, files: TEXT });
+
+/** The mark that a rollback leaves on a host. It says which runs are taken back, also those that have yet to end. */
+export const TAKE_BACK = objectOf({
+  versions: listOf(IDENTITY),
+  /** The version that the user has named. With it, all other versions are taken back, whatever `versions` says. */
+  to: IDENTITY,
+  /** The first release that is taken back; missing if its revision is unknown. */
+  since: REVISION,
+  /** The revision of the rollback; missing until it has its turn. */
+  until: REVISION,
+}, ["to", "since", "until"]);
+export type TakeBack = Of<typeof TAKE_BACK>;
+
+/** True if a release or a turn from another member is within the limits of what a member stores. */
+export function isValidRelease({ place, version, files = "", by, from, targets = [] }: Release): boolean {
+  return isValidRevision(place) && targets.join(" ").length <= TARGETS_LENGTH_MAX &&
+    [version, files, by, from].every(({ length }) => length <= SENDER_LENGTH_MAX);
+}
+
+export function isValidMark({ versions, to, since, until }: TakeBack): boolean {
+  return until !== undefined && [since ?? until, until].every(isValidRevision) &&
+    [...versions, ...to ? [to] : []].map(identityKey).join(" ").length <= MARK_LENGTH_MAX;
+}
+
+type Markable = Pick<PastRun, "version" | "files" | "place" | "intent">;
+
+/** True if the mark applies to a run. It applies to none without a revision. */
+export function isMarkedBy({ versions, to, since, until }: TakeBack, run: Markable): boolean {
+  const { place, version, files } = run;
+  if (place === undefined || version === undefined) return false;
+  if (since && isNewer(since, place) || until && !isNewer(until, place)) return false;
+  if (to !== undefined) return version !== to.version || Boolean(files) && files !== to.files;
+  // A rollback is no release, so only a rollback to a named version undoes it.
+  return run.intent !== "rollback" && versions.some((each) => isCompatible(each, identityOf(run)));
+}
+
+export function isGoodRun({ state, isTakenBack }: Pick<PastRun, "state" | "isTakenBack">): boolean {
+  return state === "ok" && !isTakenBack;
+}
+
+/** A good version. `files` is missing if the host does not know the set of a retained value. */
+export const GOOD_VERSION = objectOf({ version: TEXT, files: TEXT }, ["files"]);
+export type GoodVersion = Of<typeof GOOD_VERSION>;
+
+/**
+ * @param runs the oldest first.
+ * @param value the retained value, unless it was taken back on this host.
+ */
+export function goodVersionOf(
+  runs: readonly Omit<PastRun, "ageMs">[],
+  value: GoodVersion & { readonly place: Revision } | undefined,
+): GoodVersion | undefined {
+  const success = runs.findLast(isGoodRun);
+  if (
+    value !== undefined && (success === undefined || success.place && isNewer(value.place, success.place))
+  ) {
+    return { version: value.version, ...value.files && { files: value.files } };
+  }
+  return success?.version === undefined ? undefined : identityOf(success);
+}
+
+/** True if a deployment of this version is a release for a host. Files count only where a handler takes them. */
+export function changesGoodVersion(
+  { version, files }: VersionIdentity,
+  good: GoodVersion | undefined,
+  takesFiles: boolean,
+): boolean {
+  return good?.version !== version || takesFiles && files !== "" && (good.files ?? files) !== files;
+}
+
+/** Sorts the oldest first. */
+export function byRevision(a: { readonly place: Revision }, b: { readonly place: Revision }): number {
+  return Number(isNewer(a.place, b.place)) - Number(isNewer(b.place, a.place));
+}

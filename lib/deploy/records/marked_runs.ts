@@ -1,0 +1,60 @@
+/** Applies the marks of rollbacks to the recorded runs of a name, and decides which runs a full record keeps. */
+import { isGoodRun, isMarkedBy, type PastRun, type TakeBack } from "../model/release.ts";
+import { versionIn } from "../model/entry.ts";
+import { isSameVersion, type RecordedRun } from "./record.ts";
+import { withIntents } from "./older_runs.ts";
+
+export const RUNS_MAX = 20;
+/** This many good versions stay in a record, however many other runs follow. */
+const GOOD_MAX = 10;
+
+export interface MarkedRun extends Omit<PastRun, "ageMs"> {
+  readonly recorded: RecordedRun;
+}
+
+type Described = Omit<MarkedRun, "intent" | "isTakenBack"> & Pick<RecordedRun, "way" | "intent">;
+
+/** A cache, because a version can be a hash. A recorded run is replaced, never changed, so it can be the key. */
+const described = new WeakMap<RecordedRun, Described>();
+
+function describe(recorded: RecordedRun): Described {
+  const { payload, files, place = recorded.eventPlace, state, way, intent, by, from } = recorded;
+  const run = described.get(recorded) ?? {
+    ...payload !== undefined && versionIn({ payload }),
+    ...files && { files: files.id },
+    ...place && { place },
+    ...intent && { intent },
+    state,
+    way,
+    by,
+    from,
+    recorded,
+  };
+  described.set(recorded, run);
+  return run;
+}
+
+/** The runs that have begun a version, the oldest first. */
+export function markRuns(runs: readonly RecordedRun[], marks: readonly TakeBack[]): MarkedRun[] {
+  const read = withIntents(runs.filter(({ hasNotBegun }) => !hasNotBegun).map(describe));
+  for (const run of read) run.isTakenBack ||= marks.some((mark) => isMarkedBy(mark, run));
+  return read;
+}
+
+/**
+ * Drops the oldest runs above the limit. It spares the last release, and the first success of each good version, so
+ * that repeats and failures do not push out what a rollback needs.
+ */
+export function withinLimit(
+  runs: readonly RecordedRun[],
+  marks: readonly TakeBack[],
+): readonly RecordedRun[] {
+  if (runs.length <= RUNS_MAX) return runs;
+  const marked = markRuns(runs, marks);
+  const good = marked.filter(isGoodRun).map(({ recorded }) => recorded);
+  const firsts = good.filter((run, index) => index === 0 || !isSameVersion(run, good[index - 1]!));
+  const lastRelease = marked.findLast(({ intent }) => intent === "release")?.recorded;
+  const spared = new Set([...firsts.slice(-GOOD_MAX), lastRelease]);
+  const dropped = new Set(runs.filter((run) => !spared.has(run)).slice(0, runs.length - RUNS_MAX));
+  return runs.filter((run) => !dropped.has(run));
+}

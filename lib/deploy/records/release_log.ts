@@ -1,0 +1,107 @@
+/**
+ * The releases of which this member has heard, and the marks that rollbacks have left on this host, for each name. They
+ * are in `SNAPSHOT.extra`. All members keep the releases, because the hosts that a bad one has reached may be dead.
+ */
+import { setNewest } from "../../base/newest_entries.ts";
+import { listOf, NUMBER, objectOf, type Of } from "../../base/schema.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
+import type { ExtraFile } from "../../support/extra_file.ts";
+import {
+  byRevision,
+  type Release,
+  RELEASE_FIELDS,
+  ROLE,
+  type Role,
+  ROLES,
+  TAKE_BACK,
+  type TakeBack,
+} from "../model/release.ts";
+import { isSameRevision, type Revision } from "../model/revision.ts";
+import type { Turn } from "../peers/calls.ts";
+import { newestOf } from "./handler_cursors.ts";
+
+const ENTRY = objectOf({ ...RELEASE_FIELDS, atMs: NUMBER, role: ROLE }, ["files", "targets"]);
+export type LoggedRelease = Of<typeof ENTRY>;
+
+/** Both lists have the oldest first. */
+const NAME_LOG = objectOf({ releases: listOf(ENTRY), marks: listOf(TAKE_BACK) });
+export type NameLog = Of<typeof NAME_LOG>;
+
+const EMPTY: NameLog = { releases: [], marks: [] };
+const PREFIX = "releases of ";
+const NAMES_MAX = 256;
+/** For the releases of this host, and again for the others, so that those of staging do not push out production's. */
+const RELEASES_MAX = 16;
+/** The newest marks stay even if they apply to no recorded run, because a run may still be open. */
+const NEWEST_MARKS = 4;
+const MARKS_MAX = 24;
+
+export class ReleaseLog {
+  readonly #extras: ExtraFile;
+  /** The most recently changed one last. */
+  readonly #names = new Map<string, NameLog>();
+  readonly #turns = new Map<string, Turn>();
+
+  /** @param isForeign true if the stored logs come from the image of another host. */
+  constructor(extras: ExtraFile, isForeign: boolean) {
+    this.#extras = extras;
+    for (const key of extras.keys(PREFIX)) {
+      if (isForeign) extras.set(key, undefined);
+      else this.#names.set(key.slice(PREFIX.length), extras.get(key, NAME_LOG) ?? EMPTY);
+    }
+  }
+
+  /** A log is replaced, never changed. */
+  of(name: string): NameLog {
+    return this.#names.get(name) ?? EMPTY;
+  }
+
+  /** The newest release or rollback. */
+  newestRevision(name: string): Revision | undefined {
+    const { releases, marks } = this.of(name);
+    return newestOf([...releases, ...marks.flatMap(({ until }) => until ? { place: until } : [])])?.place;
+  }
+
+  /** The roll-out that was requested last among those that have had their turn here since the start of the agent. */
+  lastTurn(name: string): Turn | undefined {
+    return this.#turns.get(name);
+  }
+
+  onTurn(name: string, turn: Turn): void {
+    const known = this.#turns.get(name);
+    if (known === undefined || !isNewer(known.place, turn.place)) {
+      setNewest(this.#turns, name, turn, NAMES_MAX);
+    }
+  }
+
+  /** Adds a release, or raises this member's role in it. */
+  add(name: string, release: Release, role: Role, wallMs: number): void {
+    const log = this.of(name);
+    const known = log.releases.find(({ place }) => isSameRevision(place, release.place));
+    if (known !== undefined && ROLES.indexOf(role) <= ROLES.indexOf(known.role)) return;
+    const entry = { ...release, atMs: known?.atMs ?? Math.round(wallMs), role };
+    const all = [...log.releases.filter((each) => each !== known), entry].sort(byRevision);
+    const groups = Map.groupBy(all, (each) => each.role === "other").values();
+    const releases = [...groups].flatMap((group) => group.slice(-RELEASES_MAX)).sort(byRevision);
+    this.#set(name, { ...log, releases });
+  }
+
+  /** Adds the mark of a rollback. @param isInUse tells whether an earlier mark still applies to a run. */
+  mark(name: string, mark: TakeBack, isInUse: (mark: TakeBack) => boolean): void {
+    const log = this.of(name);
+    const others = log.marks.filter(({ until }) => !isSameRevision(until, mark.until));
+    const kept = others.filter((each, index) => index > others.length - NEWEST_MARKS || isInUse(each));
+    this.#set(name, { ...log, marks: [...kept, mark].slice(-MARKS_MAX) });
+    void this.#extras.save();
+  }
+
+  #set(name: string, log: NameLog): void {
+    this.#names.delete(name);
+    this.#names.set(name, log);
+    this.#extras.set(PREFIX + name, log);
+    if (this.#names.size <= NAMES_MAX) return;
+    const oldest = this.#names.keys().next().value!;
+    this.#names.delete(oldest);
+    this.#extras.set(PREFIX + oldest, undefined);
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * The folder `rollback` decides what a rollback does. Its functions are pure: they get what the members have recorded,
+ * and ask nobody. This file has that input. take_back.ts chooses what is taken back, and routes.ts where each host
+ * goes. deploy-rules.md states the rules for users.
+ */
+import { shellWord } from "../../base/shell_command.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
+import { byRevision, type KnownRelease, type PastRun } from "../model/release.ts";
+import { hashRevision, isSameRevision, type Revision } from "../model/revision.ts";
+import { versionText } from "../model/run_text.ts";
+import {
+  distinct,
+  identityKey,
+  identityOf,
+  isCompatible,
+  type VersionIdentity,
+} from "../model/version_identity.ts";
+import type { HeardRollout } from "../peers/calls.ts";
+
+/** What one member knows about a name. */
+export interface MemberHistory {
+  /** The oldest first. */
+  readonly runs: readonly PastRun[];
+  readonly releases: readonly KnownRelease[];
+  /** The roll-outs that have started a host, also those of leaders that record no releases. */
+  readonly heard: readonly HeardRollout[];
+  /** The releases that it leads, and that nobody has stopped. */
+  readonly running: readonly Revision[];
+  /** True if it has a handler with `retained`, and true if it has one with `files`. */
+  readonly hasRetained: boolean;
+  readonly takesFiles: boolean;
+  /** True if its last run has succeeded with all its handlers. */
+  readonly isCurrent: boolean;
+  /** True if `only_if` has skipped a deployment since its last run. */
+  readonly wasSkipped: boolean;
+  /** True if it has a snapshot. Undefined for a member before version 1.6.0. */
+  readonly isSaved?: boolean;
+}
+
+export interface ClusterHistory {
+  readonly name: string;
+  /** The selected members with a handler that have answered. */
+  readonly hosts: ReadonlyMap<string, MemberHistory>;
+  /** The other members that have answered. */
+  readonly others: readonly MemberHistory[];
+  /** The names of all selected members, also of those that are down. Undefined without a selection. */
+  readonly selected: ReadonlySet<string> | undefined;
+  /** True if members outside the selection have a handler. */
+  readonly hasOtherTargets: boolean;
+  /** The retained value. Its files are "" if they are unknown. */
+  readonly value: VersionIdentity & { readonly place: Revision } | undefined;
+}
+
+/** The releases that any member knows, the oldest first. `isTarget` is true if a selected host was a target. */
+export function releasesOf({ hosts, others }: ClusterHistory): KnownRelease[] {
+  const runs = [...hosts.values(), ...others].flatMap((member) => member.runs);
+  const collect = (listOf: (member: MemberHistory) => readonly KnownRelease[]) =>
+    merged([
+      ...[...hosts.values()].flatMap(listOf),
+      ...others.flatMap(listOf).map((release) => ({ ...release, isTarget: false })),
+    ]);
+  // A new host takes the rollback of an older leader for a release, but the other hosts have had its version before.
+  const rollbacks = new Set(
+    runs.flatMap(({ intent, place }) => intent === "rollback" && place ? hashRevision(place) : []),
+  );
+  const recorded = collect(({ releases }) => releases).filter(({ place }) =>
+    !rollbacks.has(hashRevision(place))
+  );
+  // Older leaders record no releases. A roll-out of theirs counts if nothing else gives its version a revision.
+  const placed = distinct([...recorded, ...runs.filter(({ place }) => place)].map(identityOf));
+  const heard = collect(({ heard }) =>
+    heard.map(({ stamp, ...rollout }) => ({ ...rollout, place: { stamp, log: 0, number: 0 } }))
+  ).filter((rollout) => !placed.some((version) => isCompatible(version, identityOf(rollout))));
+  const firsts = Map.groupBy(heard, (rollout) => identityKey(identityOf(rollout))).values().map(([first]) =>
+    first!
+  );
+  return [...recorded, ...firsts].sort(byRevision);
+}
+
+/** The release to which a run belongs: the last one of its version, up to the run. */
+export function releaseOf(run: PastRun, releases: readonly KnownRelease[]): KnownRelease | undefined {
+  const { version, place } = run;
+  if (version === undefined || place === undefined) return undefined;
+  return releases.findLast((release) =>
+    isCompatible(identityOf(release), identityOf(run)) && !isNewer(release.place, place)
+  );
+}
+
+/** The releases that concern the selected hosts, the oldest first. */
+export function concerning(history: ClusterHistory, releases: readonly KnownRelease[]): KnownRelease[] {
+  const { hosts, selected } = history;
+  if (selected === undefined) return [...releases];
+  const runs = [...hosts.values()].flatMap((host) => host.runs).filter(({ intent }) => intent !== "rollback");
+  const reached = new Set(runs.map((run) => releaseOf(run, releases)));
+  return releases.filter((release) =>
+    release.isTarget || reached.has(release) || release.targets?.some((member) => selected.has(member))
+  );
+}
+
+/** True if a member knows this release. */
+export function knows({ releases }: MemberHistory, { place }: KnownRelease): boolean {
+  return releases.some((each) => isSameRevision(each.place, place));
+}
+
+/** A version as the user would type it, with the id of its files. */
+export function quoted({ version: plain, files }: VersionIdentity): string {
+  const version = files === "" ? plain : `${plain}@${files}`;
+  return version === "" ? versionText({ version }) : shellWord(version) ?? version;
+}
+
+/** Joins what several members tell of the same release. A host that takes no files knows none for an event. */
+function merged(told: readonly KnownRelease[]): KnownRelease[] {
+  return Array.from(Map.groupBy(told, ({ place }) => hashRevision(place)).values(), (same) => ({
+    ...same.find(({ files }) => files) ?? same[0]!,
+    isTarget: same.some(({ isTarget }) => isTarget),
+  })).sort(byRevision);
+}

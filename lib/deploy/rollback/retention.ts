@@ -1,0 +1,61 @@
+/** Decides whether a rollback retains the version that its hosts go to. */
+import { listNames } from "../../health/text.ts";
+import { isCompatible, type VersionIdentity } from "../model/version_identity.ts";
+import { type ClusterHistory, quoted } from "./history.ts";
+import type { Routes } from "./routes.ts";
+
+/** What the leader knows besides the records. */
+export interface FleetState {
+  /** The version that the rollback would retain. */
+  readonly main: VersionIdentity;
+  /** The selected hosts that fail already, and those that have the main version. */
+  readonly failing: ReadonlySet<string>;
+  readonly current: ReadonlySet<string>;
+  /** The members outside the selection that may lack the main version. */
+  readonly behindOutside: readonly string[];
+  /** The stamp of the newest deployment that each member knows. */
+  readonly lastStamps: readonly number[];
+}
+
+export interface Retention {
+  readonly retains: boolean;
+  /** The hosts that `only_if` has skipped. They are offered the version first, so that they do not catch up at once. */
+  readonly offered: readonly string[];
+  /** Why it does not retain although it should. */
+  readonly warning?: string;
+}
+
+const NONE: Retention = { retains: false, offered: [] };
+
+export function decideRetention(history: ClusterHistory, routes: Routes, fleet: FleetState): Retention {
+  if (!isDue(history, routes, fleet)) return NONE;
+  if (!routes.isAgreed || !isCompatible(routes.main, fleet.main)) {
+    const warning = "nothing will be retained, because the hosts go to different versions";
+    return routes.value === "taken-back" ? { ...NONE, warning } : NONE;
+  }
+  const lacking = [...history.hosts].filter(([member, { hasRetained }]) =>
+    hasRetained && !routes.destinations.has(member) && !fleet.current.has(member)
+  );
+  const offered = lacking.filter(([, { wasSkipped }]) => wasSkipped).map(([member]) => member);
+  // A host that fails serves nobody, so it may catch up at once.
+  const lagging = lacking.filter(([member, { wasSkipped }]) => !wasSkipped && !fleet.failing.has(member));
+  const behind = [...lagging.map(([member]) => member), ...fleet.behindOutside];
+  if (behind.length === 0) return { retains: true, offered };
+  const why = `${listNames(behind)} would then deploy it at once`;
+  return { ...NONE, warning: `${quoted({ ...fleet.main, files: "" })} will not be retained, because ${why}` };
+}
+
+/**
+ * A value that is taken back must be replaced. One with the main version must be renewed if anything has run since,
+ * because a host that returns with the bad version would otherwise not catch up.
+ */
+function isDue(
+  { value, hosts, others }: ClusterHistory,
+  routes: Routes,
+  { lastStamps }: FleetState,
+): boolean {
+  if (routes.value !== "main") return routes.value === "taken-back";
+  const heard = [...hosts.values(), ...others].flatMap((member) => member.heard).map(({ stamp }) => stamp);
+  return routes.destinations.size > 0 ||
+    [...lastStamps, ...heard].some((stamp) => stamp > value!.place.stamp);
+}

@@ -1,0 +1,206 @@
+/** Decides where each host goes in a rollback, and what becomes of the retained value. */
+import { listNames } from "../../health/text.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
+import { isGoodRun, isMarkedBy, type KnownRelease, type PastRun, type TakeBack } from "../model/release.ts";
+import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
+import {
+  type ClusterHistory,
+  concerning,
+  knows,
+  type MemberHistory,
+  quoted,
+  releaseOf,
+  releasesOf,
+} from "./history.ts";
+import { ASK_FOR_VERSION } from "./take_back.ts";
+
+export interface Routes {
+  /** The hosts that must run, each with its version. */
+  readonly destinations: ReadonlyMap<string, VersionIdentity>;
+  /** The hosts that must go back, but have no version to go to. */
+  readonly stranded: readonly string[];
+  /** The targets of the release that no longer know what they have run. */
+  readonly forgotten: readonly string[];
+  /** The version that most of the hosts go to, or have gone to. */
+  readonly main: VersionIdentity;
+  /** True if all of them do. Only then can it be retained. */
+  readonly isAgreed: boolean;
+  /** `taken-back`: the retained value must be replaced. `main`: it has the main version. */
+  readonly value: "taken-back" | "main" | "other";
+}
+
+/** One host, with the mark of the rollback applied. */
+interface MarkedHost {
+  readonly member: string;
+  readonly history: MemberHistory;
+  /** True if the rollback marks one of its runs. */
+  readonly isConcerned: boolean;
+  /** True if it has begun a marked run since its last unmarked success. */
+  readonly mustReturn: boolean;
+  /** The version of that success, or the one that the user has named. */
+  readonly good: VersionIdentity | undefined;
+}
+
+/** @throws {Error} if no host has a way back, or if the retained value must be replaced and the hosts would differ. */
+export function routesOf(history: ClusterHistory, mark: TakeBack): Routes {
+  const releases = releasesOf(history);
+  const hosts = Array.from(history.hosts, ([member, host]) => markHost(member, host, mark, releases));
+  const common = agreed(hosts.flatMap(({ good }) => good ?? []));
+  const returning = hosts.filter(({ mustReturn }) => mustReturn);
+  const stranded = returning.filter(({ good }) => (good ?? common) === undefined);
+  const concerned = hosts.filter((host) => host.isConcerned || host.mustReturn);
+  const ends = endsOf(concerned.length > 0 ? concerned : hosts, common);
+  if (ends.size === 0) throw noWayBack(mark, endsOf(hosts, undefined));
+
+  const all = agreed([...ends.values()]);
+  const main = all ?? mostCommon([...ends.values()]);
+  const value = judgeValue(history, mark, hosts, main);
+  if (value === "taken-back" && all === undefined && !history.hasOtherTargets) {
+    const differ = `The hosts would go to different versions, and only one can be retained: ${
+      endsText(ends)
+    }`;
+    throw new Error(`${differ}. ${ASK_FOR_VERSION}`);
+  }
+  const running = returning.filter((host) => !hasVersion(host.history, ends.get(host.member)));
+  return {
+    destinations: endsOf(running, common),
+    stranded: stranded.map(({ member }) => member),
+    forgotten: forgottenHosts(history, mark, concerning(history, releases)),
+    main,
+    isAgreed: all !== undefined,
+    value,
+  };
+}
+
+/** Where the hosts would go if a release failed on all of them, the most common version first. */
+export function fallbacksOf(history: ClusterHistory, mark: TakeBack): VersionIdentity[] {
+  const releases = releasesOf(history);
+  const versions = [...history.hosts].flatMap(([member, host]) =>
+    markHost(member, host, mark, releases).good ?? []
+  );
+  const all = agreed(versions);
+  return all === undefined ? byFrequency(versions) : [all];
+}
+
+function markHost(
+  member: string,
+  history: MemberHistory,
+  mark: TakeBack,
+  releases: readonly KnownRelease[],
+): MarkedHost {
+  const marked = markedRuns(history.runs, mark);
+  const runs = history.runs.map((run) => ({ ...run, isTakenBack: run.isTakenBack || marked.has(run) }));
+  const success = runs.findLastIndex(isGoodRun);
+  const run = runs[success];
+  // A host that took no files then has recorded none, but the release tells them.
+  const own = run?.version === undefined
+    ? undefined
+    : identityOf(run.files ? run : releaseOf(run, releases) ?? run);
+  return {
+    member,
+    history,
+    isConcerned: marked.size > 0,
+    mustReturn: runs.findLastIndex(({ isTakenBack }) => isTakenBack) > success,
+    good: mark.to ?? own,
+  };
+}
+
+/** Without revisions, the mark applies to the runs of its versions since the last success of another version. */
+function markedRuns(runs: readonly PastRun[], mark: TakeBack): Set<PastRun> {
+  const isNamed = (run: PastRun) =>
+    run.version !== undefined && (run.intent !== "rollback" || mark.to !== undefined) &&
+    mark.versions.some((version) =>
+      isCompatible(version, identityOf(run)) && (run.files || !isTwin(version))
+    );
+  const isTwin = ({ version }: VersionIdentity) => version === mark.to?.version;
+  const other = runs.findLastIndex((run) => run.state === "ok" && !isNamed(run));
+  return new Set(
+    runs.filter((run, index) =>
+      run.place === undefined ? index > other && isNamed(run) : isMarkedBy(mark, run)
+    ),
+  );
+}
+
+/** The version at which each of these hosts ends. One without a success follows the others. */
+function endsOf(
+  hosts: readonly MarkedHost[],
+  common: VersionIdentity | undefined,
+): Map<string, VersionIdentity> {
+  return new Map(hosts.flatMap(({ member, good = common }) => good ? [[member, good] as const] : []));
+}
+
+/** True if the host needs no run to have this version. */
+function hasVersion(
+  { runs, isCurrent, takesFiles }: MemberHistory,
+  wanted: VersionIdentity | undefined,
+): boolean {
+  const last = identityOf(runs.findLast(({ wasCurrent }) => !wasCurrent) ?? {});
+  return isCurrent && last.version === wanted?.version && (!takesFiles || last.files === wanted.files);
+}
+
+function judgeValue(
+  { value }: ClusterHistory,
+  mark: TakeBack,
+  hosts: readonly MarkedHost[],
+  main: VersionIdentity,
+): Routes["value"] {
+  if (value === undefined) return "other";
+  const hasValue = (version: VersionIdentity | undefined) => version && isCompatible(version, value);
+  // An earlier rollback can have marked it, and have ended before it replaced the value.
+  const wasMarked = !hosts.some(({ good }) => hasValue(good)) &&
+    hosts.some(({ history }) =>
+      history.runs.some((run) =>
+        run.isTakenBack && hasValue(identityOf(run)) && !(run.place && isNewer(value.place, run.place))
+      )
+    );
+  if (wasMarked || isMarkedBy(mark, { ...value, intent: "catch-up" })) return "taken-back";
+  return hasValue(main) ? "main" : "other";
+}
+
+/** A target that has no run, and no longer knows the release, has lost its records. */
+function forgottenHosts(
+  { hosts }: ClusterHistory,
+  mark: TakeBack,
+  releases: readonly KnownRelease[],
+): string[] {
+  const taken = releases.filter((release) => isMarkedBy(mark, { ...release, intent: "release" }));
+  const hasForgotten = (member: string, host: MemberHistory) =>
+    host.runs.length === 0 && host.isSaved !== undefined &&
+    taken.some((release) => !knows(host, release) && (release.targets?.includes(member) ?? !host.isSaved));
+  return [...hosts].filter(([member, host]) => hasForgotten(member, host)).map(([member]) => member);
+}
+
+/** The one version that all of these are. Hosts that take no files agree with any set. */
+function agreed(versions: readonly VersionIdentity[]): VersionIdentity | undefined {
+  const first = versions.find(({ files }) => files) ?? versions[0];
+  return first && versions.every((version) => isCompatible(version, first)) ? first : undefined;
+}
+
+function byFrequency(versions: readonly VersionIdentity[]): VersionIdentity[] {
+  const groups = [...Map.groupBy(versions, identityKey).values()];
+  return groups.sort((a, b) => b.length - a.length).map(([version]) => version!);
+}
+
+function mostCommon(versions: readonly VersionIdentity[]): VersionIdentity {
+  return byFrequency(versions)[0]!;
+}
+
+function noWayBack({ versions }: TakeBack, others: ReadonlyMap<string, VersionIdentity>): Error {
+  const bad = quoted(versions.at(-1)!);
+  return new Error(
+    others.size === 0
+      ? `No target has had a good version before ${bad}. Roll out one with 'serf rollout'`
+      : `The hosts with ${bad} have had no other version, and the others differ: ${
+        endsText(others)
+      }. ${ASK_FOR_VERSION}`,
+  );
+}
+
+/** Such as `v1 on web1, web2; v2 on web3`. */
+function endsText(ends: ReadonlyMap<string, VersionIdentity>): string {
+  const groups = [...Map.groupBy(ends, ([, version]) => identityKey(version)).values()];
+  return groups.slice(0, 8).map((same) =>
+    `${quoted(same[0]![1])} on ${listNames(same.map(([member]) => member))}`
+  )
+    .join("; ");
+}

@@ -1,0 +1,160 @@
+/** Chooses what a rollback takes back. In doubt, it throws an error that asks the user for a version. */
+import { listNames } from "../../health/text.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
+import { byRevision, isMarkedBy, type KnownRelease, type PastRun, type TakeBack } from "../model/release.ts";
+import { isSameRevision, type Revision } from "../model/revision.ts";
+import {
+  distinct,
+  identityOf,
+  isCompatible,
+  isSameIdentity,
+  meantBy,
+  type VersionIdentity,
+} from "../model/version_identity.ts";
+import { type ClusterHistory, concerning, quoted, releasesOf } from "./history.ts";
+
+export const ASK_FOR_VERSION = "Add the version that you want as a second argument";
+
+/** For `serf rollback NAME`: the last release that concerns the hosts, and those that the rollback stops. */
+export function takeBackLast(history: ClusterHistory): TakeBack {
+  const all = releasesOf(history);
+  const releases = concerning(history, all);
+  const last = lastVersion(history, releases);
+  checkKnown(history, all, releases.at(-1), last);
+  if (!releases.some((release) => isCompatible(identityOf(release), last))) return { versions: [last] };
+  const running = [...history.hosts.values(), ...history.others].flatMap((member) => member.running);
+  const stopped = releases.filter(({ place }) => running.some((each) => isSameRevision(each, place)));
+  return takeBackOf([...stopped, releases.at(-1)!].flatMap((release) => seriesOf(release, releases)));
+}
+
+/**
+ * For `-auto-rollback`: the roll-out's own release.
+ * @param place undefined before the release is recorded. The result then has only the earlier releases of its series.
+ */
+export function takeBackOwn(history: ClusterHistory, own: VersionIdentity, place?: Revision): TakeBack {
+  const releases = concerning(history, releasesOf(history));
+  const previous = releases.findLast((release) => place === undefined || isNewer(place, release.place));
+  const isRepeated = previous !== undefined && isSameIdentity(identityOf(previous), own);
+  return takeBackOf([...isRepeated ? seriesOf(previous, releases) : [], ...place ? [{ ...own, place }] : []]);
+}
+
+/** For `serf rollback NAME VERSION`: all other versions since the first release of that one. */
+export function takeBackTo(history: ClusterHistory, word: string): TakeBack {
+  const all = releasesOf(history);
+  const to = versionMeantBy(word, knownVersions(history, all));
+  const isWanted = (run: Pick<PastRun, "version" | "files">) =>
+    run.version === to.version && (!run.files || run.files === to.files);
+  const isFirst = (run: Pick<PastRun, "version" | "files">) => isSameIdentity(identityOf(run), to);
+  const since = (all.find(isFirst) ?? placedRuns(history).find(isWanted))?.place;
+  const mark = { versions: [], to, ...since && { since } };
+  const value = history.value === undefined ? [] : [history.value];
+  const placed = [...concerning(history, all), ...placedRuns(history), ...value].sort(byRevision)
+    .filter((each) => isMarkedBy(mark, { ...each, intent: "release" }));
+  const unplaced = [...history.hosts.values()].flatMap(({ runs }) =>
+    runs.some(isWanted) ? runs.slice(runs.findIndex(isWanted)) : []
+  ).filter((run) => run.place === undefined && run.version !== undefined && !isWanted(run));
+  const versions = distinct([...unplaced, ...placed].map(identityOf));
+  if (versions.length > 0) return { ...mark, versions };
+  throw new Error(
+    `${quoted(to)} is the newest version, so no way leads back to it. Name an earlier one, or none`,
+  );
+}
+
+/** The versions of the runs of the selected hosts, and of all releases. */
+export function knownVersions(
+  { hosts }: ClusterHistory,
+  releases: readonly KnownRelease[],
+): VersionIdentity[] {
+  const runsOf = (takesFiles: boolean) =>
+    [...hosts.values()].filter((host) => host.takesFiles === takesFiles).flatMap(({ runs }) => runs)
+      .filter(({ version }) => version !== undefined).map(identityOf);
+  const exact = [...releases.map(identityOf), ...runsOf(true)];
+  // A host that takes no files records none, although the version can have some.
+  const others = runsOf(false).filter((run) => !exact.some((each) => isCompatible(each, run)));
+  return distinct([...exact, ...others]);
+}
+
+function versionMeantBy(word: string, versions: readonly VersionIdentity[]): VersionIdentity {
+  const meant = meantBy(word, versions);
+  if (meant.length === 1) return meant[0]!;
+  const list = (some: readonly VersionIdentity[]) => listNames(some.toReversed().map(quoted));
+  if (meant.length > 1) {
+    throw new Error(`'${word}' has had different files: ${list(meant)}. Name one of these`);
+  }
+  const known = versions.length === 0 ? "'serf deployed' lists the names" : `They know ${list(versions)}`;
+  throw new Error(`No target has a record of the version '${word}'. ${known}`);
+}
+
+/** A release, with those of its version that come directly before it, such as a canary. They count as one. */
+function seriesOf(release: KnownRelease, releases: readonly KnownRelease[]): KnownRelease[] {
+  const earlier = releases.slice(0, releases.indexOf(release) + 1);
+  const other = earlier.findLastIndex((each) => !isSameIdentity(identityOf(each), identityOf(release)));
+  return earlier.slice(other + 1);
+}
+
+function takeBackOf(releases: readonly Pick<KnownRelease, "version" | "files" | "place">[]): TakeBack {
+  const sorted = releases.toSorted(byRevision);
+  return { versions: distinct(sorted.map(identityOf)), ...sorted[0] && { since: sorted[0].place } };
+}
+
+/**
+ * The version of the last release. A host before version 1.6.0 reports no revisions, and tells only the order of its
+ * own versions. Then the last version is the one that no order has before another one.
+ */
+function lastVersion({ name, hosts }: ClusterHistory, releases: readonly KnownRelease[]): VersionIdentity {
+  const isForward = ({ intent }: PastRun) => intent === "release" || intent === "catch-up";
+  const older = [...hosts.values()].map(({ runs }) => runs.filter(isForward))
+    .filter((runs) => runs.at(-1)?.place === undefined);
+  const orders = [releases, ...older].map((order) => order.map(identityOf)).filter(({ length }) =>
+    length > 0
+  );
+  const newest = distinct(orders.map((order) => order.at(-1)!));
+  const isOutdated = (version: VersionIdentity) =>
+    orders.some((order) =>
+      order.some((each) => isCompatible(each, version)) && !isCompatible(order.at(-1)!, version)
+    );
+  const left = newest.filter((version) => !isOutdated(version));
+  const last = left.find(({ files }) => files) ?? left[0];
+  if (last !== undefined && left.every((version) => isCompatible(version, last))) return last;
+  if (newest.length > 0) {
+    throw new Error(
+      `Older agents do not tell which is the last release: ${
+        listNames(newest.map(quoted))
+      }. ${ASK_FOR_VERSION}`,
+    );
+  }
+  throw new Error(
+    [...hosts.values()].some(({ runs }) => runs.length > 0)
+      ? `No member knows a release of '${name}'. ${ASK_FOR_VERSION}`
+      : `No target has a record of '${name}'. 'serf deployed' lists the names`,
+  );
+}
+
+/** @throws {Error} if a newer version has come as a retained value, and no member knows its release. */
+function checkKnown(
+  history: ClusterHistory,
+  releases: readonly KnownRelease[],
+  lastRelease: KnownRelease | undefined,
+  last: VersionIdentity,
+): void {
+  const { hosts, value, selected } = history;
+  const deployed = [...hosts.values()].flatMap(({ runs }) => runs).filter(({ intent }) =>
+    intent !== "catch-up"
+  );
+  const known = [last, ...[...releases, ...deployed].map(identityOf)];
+  const caughtUp = placedRuns(history).filter(({ intent, isTakenBack }) =>
+    intent === "catch-up" && !isTakenBack
+  );
+  const unknown = [...caughtUp, ...value && selected === undefined ? [value] : []].find((each) =>
+    lastRelease !== undefined && isNewer(each.place, lastRelease.place) &&
+    !known.some((version) => isCompatible(version, identityOf(each)))
+  );
+  if (unknown === undefined) return;
+  throw new Error(`No member knows the release of ${quoted(identityOf(unknown))}. ${ASK_FOR_VERSION}`);
+}
+
+/** The runs of the selected hosts that have a revision, the oldest first. */
+function placedRuns({ hosts }: ClusterHistory): (PastRun & { readonly place: Revision })[] {
+  const runs = [...hosts.values()].flatMap((host) => host.runs);
+  return runs.flatMap((run) => run.place ? { ...run, place: run.place } : []).sort(byRevision);
+}

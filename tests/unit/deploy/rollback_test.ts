@@ -1,0 +1,231 @@
+/** The decisions of a rollback, by table. tests/campaign/rollouts has the same rules with whole agents. */
+import { changesGoodVersion, goodVersionOf, isMarkedBy } from "../../../lib/deploy/model/release.ts";
+import { withIntents } from "../../../lib/deploy/records/older_runs.ts";
+import { decideRetention } from "../../../lib/deploy/rollback/retention.ts";
+import { fallbacksOf, routesOf } from "../../../lib/deploy/rollback/routes.ts";
+import { takeBackLast, takeBackOwn, takeBackTo } from "../../../lib/deploy/rollback/take_back.ts";
+import { deepEqual, equal, match } from "../../support/assert.ts";
+
+const at = (stamp: number) => ({ stamp, log: 1, number: 0 });
+
+function identity(word: string) {
+  const [version, files = ""] = word.split("+");
+  return { version, files };
+}
+
+/**
+ * Reads runs such as `v2+ab@20:failed:repair`: a version, its files, its stamp, and further words. A run is a release
+ * that has succeeded, unless these words say otherwise.
+ */
+function runsOf(text: string) {
+  return text.split(" ").filter(Boolean).map((word) => {
+    const [head, ...words] = word.split(":");
+    const [name, stamp] = head.split("@");
+    const among = (...choices: string[]) => choices.find((choice) => words.includes(choice));
+    return {
+      ...identity(name),
+      ...stamp && { place: at(Number(stamp)) },
+      state: among("failed", "running") ?? "ok",
+      intent: among("repair", "rollback", "catch-up") ?? "release",
+      isTakenBack: words.includes("marked"),
+      ...words.includes("current") && { wasCurrent: true },
+    };
+  });
+}
+
+function member(text: string, more = {}) {
+  const runs = runsOf(text);
+  const own = runs.filter(({ intent, place }) => intent === "release" && place);
+  return {
+    runs,
+    releases: own.map(({ version, files, place }) => ({ version, files, place, isTarget: true })),
+    heard: [],
+    running: [],
+    hasRetained: true,
+    takesFiles: runs.some(({ files }) => files),
+    isCurrent: runs.at(-1)?.state === "ok",
+    wasSkipped: false,
+    isSaved: true,
+    ...more,
+  };
+}
+
+/** @param hosts the runs of each selected host. `known` are the releases that only the leader knows. */
+function historyOf(
+  { hosts, known = "", targets, running = [], heard = "", value, selected, hasOtherTargets },
+) {
+  const leader = {
+    ...member(known, { running: running.map(at) }),
+    runs: [],
+    heard: runsOf(heard).map(({ version, place }) => ({ version, stamp: place.stamp })),
+  };
+  leader.releases = leader.releases.map((release) => ({ ...release, ...targets && { targets } }));
+  return {
+    name: "deploy",
+    hosts: new Map(Object.entries(hosts).map(([name, host]) => [name, member(...[host].flat())])),
+    others: [leader],
+    selected: selected && new Set(selected),
+    hasOtherTargets,
+    value: value && runsOf(value)[0],
+  };
+}
+
+const text = ({ version, files }) => files ? `${version}+${files}` : version;
+
+/** Such as `v2 since 20: a v1, b stranded`, or the error. */
+function decide({ word, ...given }): string {
+  const history = historyOf(given);
+  try {
+    const mark = word === undefined ? takeBackLast(history) : takeBackTo(history, word);
+    const { destinations, stranded, forgotten, value } = routesOf(history, mark);
+    const routes = [
+      ...Array.from(destinations, ([name, version]) => `${name} ${text(version)}`),
+      ...stranded.map((name) => `${name} stranded`),
+      ...forgotten.map((name) => `${name} forgotten`),
+      ...value === "other" ? [] : [`value ${value}`],
+    ];
+    return `${mark.versions.map(text)} since ${mark.since?.stamp}: ${routes.join(", ")}`;
+  } catch (error) {
+    return error.message;
+  }
+}
+
+const THREE = "v1@10 v2@20 v3@30";
+
+// deno-fmt-ignore
+const DECISIONS = [
+  ["the last release", { hosts: { a: THREE, b: "v1@10 v2@20" } }, "v3 since 30: a v2"],
+  ["a payload that was released before", { hosts: { a: "v1@10 v2@20 v1@30" } }, "v1 since 30: a v2"],
+  ["a canary and the rest", { hosts: { a: "v1@10 v2@20", b: "v1@10 v2@30" } }, "v2 since 20: a v1, b v1"],
+  ["a hotfix between them", { hosts: { a: "v1@10 v2@20 fix@30 v2@40" } }, "v2 since 40: a fix"],
+  ["repairs since the release", { hosts: { a: "v1@10 v2@20 v2@30:repair" } }, "v2 since 20: a v1"],
+  ["a second command", { hosts: { a: "v0@5 v1@10 v2@20:marked v1@30:rollback" } }, "v2 since 20: "],
+  ["a rollback that has failed", { hosts: { a: "v1@10 v2@20:marked v1@30:rollback:failed" } }, "v2 since 20: a v1"],
+  ["a rollback to the released version", { hosts: { a: "v1@10 v2@20:marked v1@40:rollback", b: "v0@5 v1@30" } }, "v1 since 30: b v0"],
+  ["a version that was taken back", { hosts: { a: "v1@10 v2@20:marked v3@30" } }, "v3 since 30: a v1"],
+  ["a version that has failed", { hosts: { a: "v1@10 v2@20:failed v3@30" } }, "v3 since 30: a v1"],
+  ["a version that still runs", { hosts: { a: "v1@10 v2@20:running v3@30" } }, "v3 since 30: a v1"],
+  ["hosts with different versions", { hosts: { a: THREE, b: "v1@10 v3@30" } }, "v3 since 30: a v2, b v1"],
+  ["a new host", { hosts: { a: "v1@10 v2@20", b: "v2@21:catch-up" } }, "v2 since 20: a v1, b v1"],
+  ["a new host, where the others differ", { hosts: { a: THREE, b: "v1@10", c: "v3@30" } }, "v3 since 30: a v2, c stranded"],
+  ["a host that was skipped as current", { hosts: { a: "v1@10 v2@20 v2@40:current", b: "v1@10 v3@30 v2@40" } }, "v2 since 40: b v3"],
+  ["a release that no host has begun", { hosts: { a: "v1@10 v2@20" }, known: "v3@30" }, "v3 since 30: "],
+  ["the releases that it stops", { hosts: { a: "v1@10 v2@20" }, known: "v3@30", running: [20, 30] }, "v2,v3 since 20: a v1"],
+  ["a release elsewhere", { hosts: { a: "v1@10 v2@20" }, known: "v3@30", running: [30], selected: ["a"] }, "v2 since 20: a v1"],
+  ["a release on a selected host that is down", { hosts: { a: "v1@10 v2@20" }, known: "v3@30", targets: ["b"], selected: ["a", "b"] }, "v3 since 30: "],
+  ["a catch-up in the selection", { hosts: { a: "v1@10 v2@21:catch-up" }, known: "v2@20", selected: ["a"] }, "v2 since 20: a v1"],
+  ["a rollback does not make a release concern a host", { hosts: { a: "v1@10 v2@20:marked v1@40:rollback" }, known: "v1@30", selected: ["a"] }, "v2 since 20: "],
+  ["other files for one payload", { hosts: { a: "v1+ab@10 v1+cd@20" } }, "v1+cd since 20: a v1+ab"],
+  ["a version without files", { hosts: { a: "v1@10 v1+cd@20" } }, "v1+cd since 20: a v1"],
+  ["a handler that has gained files", { hosts: { a: "v1+ab@10 v2+cd@20", b: "v1@10 v2+cd@20" } }, "v2+cd since 20: a v1+ab, b v1+ab"],
+  ["a target that has lost its records", { hosts: { a: "v1@10 v2@20", b: ["", { isSaved: false }] } }, "v2 since 20: a v1, b forgotten"],
+  ["a host that was no target", { hosts: { a: "v1@10", b: ["", { isSaved: false }] }, known: "v2@20", targets: ["a"] }, "v2 since 20: "],
+  ["a named version", { hosts: { a: THREE, b: "v0@5" }, word: "v1" }, "v2,v3 since 10: a v1"],
+  ["a named version that was released twice", { hosts: { a: "v1@10 v2@20", b: "v1@30" }, word: "v1" }, "v2 since 10: a v1"],
+  ["a named version after a rollback", { hosts: { a: `${THREE}:marked v2@40:rollback` }, word: "v1" }, "v2,v3 since 10: a v1"],
+  ["a bad value", { hosts: { a: "v1@10 v2@20" }, value: "v2@21" }, "v2 since 20: a v1, value taken-back"],
+  ["a good value", { hosts: { a: "v1@10 v2@20" }, value: "v1@11" }, "v2 since 20: a v1, value main"],
+  ["a value from before the release of its version", { hosts: { a: "v1@10 v2@20 v1@30" }, value: "v1@11" }, "v1 since 30: a v2"],
+  ["a value that an earlier rollback has marked", { hosts: { a: "v1@10 v2@21:marked" }, known: "v3@30", value: "v2@21" }, "v3 since 30: a v1, value taken-back"],
+  ["a value that another host goes to", { hosts: { a: "v1@10 v2@20:marked v3@30", b: THREE }, value: "v2@20" }, "v3 since 30: a v1, b v2"],
+  ["hosts without revisions", { hosts: { a: "v1 v2 v3", b: "v1 v2" } }, "v3 since undefined: a v2"],
+  ["a dead host of an older leader", { hosts: { a: "v1@10 v2@20" }, heard: "v3@30 v2@40" }, "v3 since 30: "],
+  ["a new host in the rollback of an older leader", { hosts: { a: "v0@5 v1@10 v2@20:marked v1@30:rollback", b: "v2@20:catch-up v1@30" } }, "v2 since 20: "],
+];
+
+for (const [title, given, expected] of DECISIONS) {
+  Deno.test(`A rollback decides for ${title}`, () => equal(decide(given), expected));
+}
+
+// deno-fmt-ignore
+const DOUBTS = [
+  ["no host has a way back", { hosts: { a: "v1@10" } }, /^No target has had a good version before v1/],
+  ["no release is known", { hosts: { a: "v1@10:catch-up" } }, /^No member knows a release .* second argument$/],
+  ["a catch-up has no release", { hosts: { a: "v1@10 v2@20 v3@30:catch-up" } }, /^No member knows the release of v3/],
+  ["the value has no release", { hosts: { a: "v1@10 v2@20" }, value: "v3@30" }, /^No member knows the release of v3/],
+  ["one value cannot fit all hosts", { hosts: { a: THREE, b: "v1@10 v3@30" }, value: "v3@30" }, /: v2 on a; v1 on b\. Add /],
+  ["older hosts contradict each other", { hosts: { a: "v1 v2", b: "v1 v3" } }, /^Older agents do not tell .*: v2 and v3\. Add /],
+  ["the named version is the newest", { hosts: { a: THREE }, word: "v3" }, /^v3 is the newest version/],
+  ["the named payload has had two sets", { hosts: { a: "v1+ab@10 v1+cd@20 v2@30" }, word: "v1" }, /different files: 'v1@cd' and 'v1@ab'/],
+];
+
+for (const [title, given, expected] of DOUBTS) {
+  Deno.test(`A rollback changes nothing if ${title}`, () => match(decide(given), expected));
+}
+
+Deno.test("-auto-rollback takes back its own series, also if a later release waits", () => {
+  const history = historyOf({ hosts: { a: "v1@10 v2@20", b: "v0@5 v2@30:failed" }, known: "v3@40" });
+  deepEqual(takeBackOwn(history, identity("v2"), at(30)), { versions: [identity("v2")], since: at(20) });
+  const before = historyOf({ hosts: { a: "v1@10 v2@20", b: "v1@10", c: "v0@5" } });
+  deepEqual(fallbacksOf(before, takeBackOwn(before, identity("v2"))).map(text), ["v1", "v0"]);
+});
+
+Deno.test("A mark does not apply to what runs after its rollback", () => {
+  const mark = { versions: [identity("v2")], since: at(20), until: at(30) };
+  const runs = runsOf("v2@19 v2@20 v2@29 v2@30 v2@31 v1@25 v2");
+  deepEqual(runs.map((run) => isMarkedBy(mark, run)), [false, true, true, false, false, false, false]);
+});
+
+const SKIPPED = ["v0@5", { wasSkipped: true }];
+
+// deno-fmt-ignore
+const RETENTIONS = [
+  ["a bad value", { hosts: { a: "v1@10 v2@20" }, value: "v2@20" }, {}, [true, [], undefined]],
+  ["no value", { hosts: { a: "v1@10 v2@20" } }, {}, [false, [], undefined]],
+  ["a good value, after runs", { hosts: { a: "v1@10 v2@20" }, value: "v1@10" }, {}, [true, [], undefined]],
+  ["a good value that is the newest", { hosts: { a: "v1@10 v2@20:marked v1@30:rollback" }, value: "v1@30" }, { current: ["a"], lastStamps: [30] }, [false, [], undefined]],
+  ["a good value, and a dead host with the bad one", { hosts: { a: "v1@10" }, known: "v2@20", heard: "v2@21", value: "v1@10" }, { current: ["a"] }, [true, [], undefined]],
+  ["a host that lags", { hosts: { a: "v1@10 v2@20", b: "v0@5" }, value: "v2@20" }, {}, [false, [], "b"]],
+  ["a host that lags, and fails", { hosts: { a: "v1@10 v2@20", b: "v0@5" }, value: "v2@20" }, { failing: ["b"] }, [true, [], undefined]],
+  ["a host that lags, and does not catch up", { hosts: { a: "v1@10 v2@20", b: ["v0@5", { hasRetained: false }] }, value: "v2@20" }, {}, [true, [], undefined]],
+  ["a host that only_if has skipped", { hosts: { a: "v1@10 v2@20", b: SKIPPED }, value: "v2@20" }, {}, [true, ["b"], undefined]],
+  ["a host outside that lags", { hosts: { a: "v1@10 v2@20" }, value: "v2@20" }, { behindOutside: ["s"] }, [false, [], "s"]],
+  ["hosts that differ", { hosts: { a: "v1@10 v3@30", b: THREE }, value: "v1@10" }, {}, [false, [], undefined]],
+];
+
+for (
+  const [title, given, { failing, current, behindOutside = [], lastStamps = [] }, expected] of RETENTIONS
+) {
+  Deno.test(`The retention of a rollback with ${title}`, () => {
+    const history = historyOf(given);
+    const routes = routesOf(history, takeBackLast(history));
+    const fleet = { main: routes.main, failing: new Set(failing), current: new Set(current) };
+    const { retains, offered, warning } = decideRetention(history, routes, {
+      ...fleet,
+      behindOutside,
+      lastStamps,
+    });
+    deepEqual([retains, offered, warning?.match(/because (\w+) would/)[1]], expected);
+  });
+}
+
+Deno.test("The good version is the last unmarked success, or a newer retained value", () => {
+  const goodOf = (runs: string, value?: string) =>
+    goodVersionOf(runsOf(runs), value && runsOf(value)[0])?.version;
+  deepEqual([
+    goodOf("v1@10 v2@20:marked v3@30:failed v4@40:running"),
+    goodOf("v1@10 v2@20:failed", "v2@20"),
+    goodOf("v2@20", "v1@10"),
+    goodOf("", "v1@10"),
+    goodOf(""),
+  ], ["v1", "v2", "v2", "v1", undefined]);
+});
+
+Deno.test("Other files make a release only for a host that takes files, and knows its set", () => {
+  const changes = (good, takesFiles) => changesGoodVersion(identity("v1+cd"), good, takesFiles);
+  deepEqual([
+    changes(identity("v1+ab"), true),
+    changes(identity("v1"), true),
+    changes(identity("v1+cd"), true),
+    changes(identity("v1"), false),
+    changes({ version: "v1" }, true),
+  ], [true, true, false, false, false]);
+});
+
+Deno.test("Among the runs of an older agent, a return to an earlier version is a rollback", () => {
+  const read = (text: string) =>
+    withIntents(text.split(" ").map((version) => ({ version, way: "rollout" })))
+      .map(({ intent, isTakenBack }) => isTakenBack ? "marked" : intent).join(" ");
+  equal(read("v1 v1 v2 v3 v1"), "release repair marked marked rollback");
+  equal(read("v1 bad v1 v2 bad"), "release marked rollback release release");
+});
