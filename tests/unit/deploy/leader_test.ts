@@ -111,6 +111,7 @@ for (const [run, states, expected] of RUNS) {
       fleet,
       settings: SETTINGS,
       lease: { renewAt: (name) => fleet.ask(name) },
+      intent: () => ({ intent: "release" }),
       prepare: () => Promise.resolve(""),
       onChanged() {},
       isStopped: () => false,

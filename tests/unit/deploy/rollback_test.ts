@@ -101,7 +101,7 @@ const DECISIONS = [
   ["repairs since the release", { hosts: { a: "v1@10 v2@20 v2@30:repair" } }, "v2 since 20: a v1"],
   ["a second command", { hosts: { a: "v0@5 v1@10 v2@20:marked v1@30:rollback" } }, "v2 since 20: "],
   ["a rollback that has failed", { hosts: { a: "v1@10 v2@20:marked v1@30:rollback:failed" } }, "v2 since 20: a v1"],
-  ["a rollback to the released version", { hosts: { a: "v1@10 v2@20:marked v1@40:rollback", b: "v0@5 v1@30" } }, "v1 since 30: b v0"],
+  ["a rollback to the released version", { hosts: { a: "v0@5 v2@20:marked v1@40:rollback", b: "v0@5 v1@30" } }, "v1 since 30: b v0"],
   ["a version that was taken back", { hosts: { a: "v1@10 v2@20:marked v3@30" } }, "v3 since 30: a v1"],
   ["a version that has failed", { hosts: { a: "v1@10 v2@20:failed v3@30" } }, "v3 since 30: a v1"],
   ["a version that still runs", { hosts: { a: "v1@10 v2@20:running v3@30" } }, "v3 since 30: a v1"],
@@ -123,6 +123,12 @@ const DECISIONS = [
   ["a named version", { hosts: { a: THREE, b: "v0@5" }, word: "v1" }, "v2,v3 since 10: a v1"],
   ["a named version that was released twice", { hosts: { a: "v1@10 v2@20", b: "v1@30" }, word: "v1" }, "v2 since 10: a v1"],
   ["a named version after a rollback", { hosts: { a: `${THREE}:marked v2@40:rollback` }, word: "v1" }, "v2,v3 since 10: a v1"],
+  ["a named set", { hosts: { a: "v1+ab@10 v1+cd@20" }, word: "ab" }, "v1+cd since 10: a v1+ab"],
+  ["a target that was not started", { hosts: { a: "v1@10", b: ["", { releases: [{ version: "v2", place: at(20) }] }] }, known: "v2@20", targets: ["b"] }, "v2 since 20: "],
+  ["an older host that has had the version before", { hosts: { a: "v1@10 v2@20 v1@30", b: "v1 v2 v1" } }, "v1 since 30: a v2, b v2"],
+  ["an older host that ends on the same version", { hosts: { a: "v1 v2 v1", b: "v2 v1" }, word: "v2" }, "v1 since undefined: a v2, b v2"],
+  ["an older host whose version between was taken back", { hosts: { a: "v0 v1 v2:marked v1" } }, "v1 since undefined: "],
+  ["hosts that differ, beside other targets", { hosts: { a: THREE, b: "v1@10 v3@30" }, value: "v3@30", hasOtherTargets: true }, "v3 since 30: a v2, b v1, value taken-back"],
   ["a bad value", { hosts: { a: "v1@10 v2@20" }, value: "v2@21" }, "v2 since 20: a v1, value taken-back"],
   ["a good value", { hosts: { a: "v1@10 v2@20" }, value: "v1@11" }, "v2 since 20: a v1, value main"],
   ["a value from before the release of its version", { hosts: { a: "v1@10 v2@20 v1@30" }, value: "v1@11" }, "v1 since 30: a v2"],
@@ -180,16 +186,18 @@ const RETENTIONS = [
   ["a host that lags, and does not catch up", { hosts: { a: "v1@10 v2@20", b: ["v0@5", { hasRetained: false }] }, value: "v2@20" }, {}, [true, [], undefined]],
   ["a host that only_if has skipped", { hosts: { a: "v1@10 v2@20", b: SKIPPED }, value: "v2@20" }, {}, [true, ["b"], undefined]],
   ["a host outside that lags", { hosts: { a: "v1@10 v2@20" }, value: "v2@20" }, { behindOutside: ["s"] }, [false, [], "s"]],
+  ["a plan that now has another version", { hosts: { a: "v1@10 v2@20" }, value: "v1@10" }, { main: identity("v0") }, [false, [], undefined]],
   ["hosts that differ", { hosts: { a: "v1@10 v3@30", b: THREE }, value: "v1@10" }, {}, [false, [], undefined]],
 ];
 
 for (
-  const [title, given, { failing, current, behindOutside = [], lastStamps = [] }, expected] of RETENTIONS
+  const [title, given, { main, failing, current, behindOutside = [], lastStamps = [] }, expected]
+    of RETENTIONS
 ) {
   Deno.test(`The retention of a rollback with ${title}`, () => {
     const history = historyOf(given);
     const routes = routesOf(history, takeBackLast(history));
-    const fleet = { main: routes.main, failing: new Set(failing), current: new Set(current) };
+    const fleet = { main: main ?? routes.main, failing: new Set(failing), current: new Set(current) };
     const { retains, offered, warning } = decideRetention(history, routes, {
       ...fleet,
       behindOutside,
