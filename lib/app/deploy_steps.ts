@@ -25,6 +25,9 @@ interface Work extends StepContext {
   readonly signal: AbortSignal;
 }
 
+/** How much of a command's output is searched for its last line, in characters. */
+const TAIL_LENGTH_MAX = 1_000;
+
 /** Unpacks, builds and releases a version, as far as that has not succeeded before. @throws {AppError} */
 export async function prepare(context: StepContext): Promise<void> {
   const { caller, versions } = context;
@@ -84,13 +87,13 @@ async function build(
   work: Work,
 ): Promise<Version> {
   try {
-    await run("Unpacking", `cd ${quote(path)} && mkdir app && tar -xf archive -C app && rm archive`, work);
+    await run("tar", `cd ${quote(path)} && mkdir app && tar -xf archive -C app && rm archive`, work);
     await writeScripts(path, readProcfile(`${path}/app/Procfile`), variables);
     checkPorts(path, work);
     const notes = notesOn(path, variables);
     await runLine(path, "build", work);
     // After a power failure, the record must not promise files that are lost.
-    await run("Writing to the disk", `sync --file-system ${quote(path)}`, work);
+    await run("sync", `sync --file-system ${quote(path)}`, work);
     const version = { path, digest, hasEnv, notes, isReleased: false, lastUse: 0 };
     await work.versions.save(version);
     return version;
@@ -146,25 +149,25 @@ function exists(path: string): boolean {
 async function runLine(path: string, name: string, work: Work): Promise<void> {
   if (!hasLine(path, name)) return;
   work.caller.say(`Running ${name}`);
-  await run(`The command ${name}`, `exec /bin/sh ${quote(`${path}/run/${name}`)}`, work);
+  await run(name, `exec /bin/sh ${quote(`${path}/run/${name}`)}`, work);
 }
 
+/** @throws {AppError} with the last line of the output, because screens with little room show only that message. */
 async function run(what: string, command: string, { caller, platform, signal }: Work): Promise<void> {
-  let isLineOpen = false;
+  const decoder = new TextDecoder();
+  let tail = "";
   const onOutput = (chunk: Uint8Array) => {
     caller.print(chunk);
-    isLineOpen = chunk.at(-1) !== 0x0a;
+    tail = (tail + decoder.decode(chunk, { stream: true })).slice(-TAIL_LENGTH_MAX);
   };
   signal.throwIfAborted();
-  const { failure } = await platform.runScript(command, {
-    env: {},
-    input: NO_BYTES,
-    onOutput,
-    abort: signal,
-  });
+  const options = { env: {}, input: NO_BYTES, onOutput, abort: signal };
+  const { failure } = await platform.runScript(command, options);
   signal.throwIfAborted();
-  if (isLineOpen) caller.say("");
-  if (failure !== undefined) throw new AppError(`${what} has failed: ${failure}`);
+  if (tail !== "" && !tail.endsWith("\n")) caller.say("");
+  if (failure === undefined) return;
+  const lastLine = tail.trim().split(/[\r\n]/).at(-1)!;
+  throw new AppError(`${what} has ended with ${failure}${lastLine === "" ? "" : `: ${lastLine}`}`);
 }
 
 /** Archives and builds can make read-only directories. */

@@ -152,7 +152,7 @@ testHost("a failed build leaves nothing, and a failed release is repeated withou
   const broken = await host.pack("v2", { procfile: "web: x\nbuild: printf 'no compiler\\6'; exit 3" });
   equal(
     await host.refusal(broken),
-    "Running build\nno compiler\nThe command build has failed: exit status 3\n",
+    "Running build\nno compiler\nbuild has ended with exit status 3: no compiler\n",
   );
   deepEqual(await host.unpacked(), ["v1"]);
   match((await host.call(switchVersion, broken)).output, /^Another deployment has replaced this version/);
@@ -161,7 +161,7 @@ testHost("a failed build leaves nothing, and a failed release is repeated withou
   const v3 = await host.pack("v3", {
     procfile: RECORDED.replace("release: ", "release: test -e ../../../db && "),
   });
-  match(await host.refusal(v3), /The command release has failed: exit status 1\n$/);
+  match(await host.refusal(v3), /release has ended with exit status 1\n$/);
   equal(await host.runWeb(), "v1");
   await host.sh("touch db");
   await host.deploy(v3);
@@ -253,7 +253,7 @@ testHost("an archive that is cut, or has no usable Procfile, is refused", async 
   const cut = await host.pack("v1", { edit: "head -c 900000 /dev/urandom >data" });
   await host.deploy(cut);
   await host.sh(`truncate -s -10 ${cut.directory}/app.tar.gz`);
-  match(await host.refusal(cut), /Unpacking has failed: exit status 2\n$/);
+  match(await host.refusal(cut), /^tar has ended with exit status 2: /m);
   deepEqual(await host.unpacked(), ["v1"]);
 });
 
