@@ -130,3 +130,12 @@ Deno.test("only_if, prepare and the handler get SERF_TRIGGER, except for a plain
     }
   }
 });
+
+Deno.test("In a rollback, prepare and the handler get SERF_TRIGGER=rollback", async () => {
+  const [fleet, leader, h1] = await startLed(1, withBuild());
+  for (const version of ["v1", "v2"]) await fleet.rollOut(leader, version, FAST);
+  await fleet.finish(await fleet.planRollback(leader, FAST));
+  for (const calls of [h1.builds, h1.runs]) {
+    deepEqual(calls.map(({ env }) => env.SERF_TRIGGER), ["rollout", "rollout", "rollback"]);
+  }
+});
