@@ -124,7 +124,7 @@ const DECISIONS = [
   ["a named version that was released twice", { hosts: { a: "v1@10 v2@20", b: "v1@30" }, word: "v1" }, "v2 since 10: a v1"],
   ["a named version after a rollback", { hosts: { a: `${THREE}:marked v2@40:rollback` }, word: "v1" }, "v2,v3 since 10: a v1"],
   ["a named set", { hosts: { a: "v1+ab@10 v1+cd@20" }, word: "ab" }, "v1+cd since 10: a v1+ab"],
-  ["a target that was not started", { hosts: { a: "v1@10", b: ["", { releases: [{ version: "v2", place: at(20) }] }] }, known: "v2@20", targets: ["b"] }, "v2 since 20: "],
+  ["a target that was not started", { hosts: { a: "v1@10", b: ["", { isSaved: false, releases: [{ version: "v2", place: at(20) }] }] }, known: "v2@20", targets: ["b"] }, "v2 since 20: "],
   ["an older host that has had the version before", { hosts: { a: "v1@10 v2@20 v1@30", b: "v1 v2 v1" } }, "v1 since 30: a v2, b v2"],
   ["an older host that ends on the same version", { hosts: { a: "v1 v2 v1", b: "v2 v1" }, word: "v2" }, "v1 since undefined: a v2, b v2"],
   ["an older host whose version between was taken back", { hosts: { a: "v0 v1 v2:marked v1" } }, "v1 since undefined: "],
