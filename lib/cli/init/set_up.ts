@@ -9,7 +9,6 @@ import {
   type ConfigValues,
   DEFAULTS,
   mergeLayers,
-  OPTION_ENTRIES,
 } from "../../agent/config/config_layer.ts";
 import { type Invitation, invitationTo, withAddresses, withPort } from "../../agent/invitation.ts";
 import { keyFingerprint } from "../../agent/diagnosis/key_fingerprint.ts";
@@ -23,6 +22,7 @@ import type { Platform } from "../../platform/platform.ts";
 import { flaggedCluster } from "../chosen_agent.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
 import { newKey } from "../commands/keygen.ts";
+import { firstDifference, firstDifferingFlag } from "./differences.ts";
 import { tryJoin } from "./join_trial.ts";
 import { accessFile, NewFiles } from "./new_files.ts";
 import { findOwnAddress, requireNoBridge } from "./own_address.ts";
@@ -198,7 +198,7 @@ class SetUp {
           `${present.snapshotPath || snapshot}*, and repeat this command`,
       );
     }
-    const differing = this.#firstUnchanged(present);
+    const differing = firstDifferingFlag(this.#context.flags, this.#flagged, present);
     if (differing !== undefined) {
       this.#report.warn(`'${differing}' was not changed. Edit it in ${this.#places.directory}`);
     }
@@ -221,21 +221,6 @@ class SetUp {
     if (!areInUse) this.#report.restart("If the agent does not use it yet");
     if (invitation === undefined) this.#report.say(`'${printCommand}' prints the secret for further hosts.`);
     return false;
-  }
-
-  /** The key of the first option that the flags would change. */
-  #firstUnchanged(present: ConfigValues): string | undefined {
-    const { flags } = this.#context;
-    const { bind, retryJoin } = present;
-    const port = portOf(bind);
-    const differing = firstDifference(
-      withAdvertisedPort(this.#flagged, port),
-      withAdvertisedPort(present, port),
-    );
-    if (differing !== undefined) return differing;
-    if ((flags.int("port") ?? port) !== port) return "bind";
-    const isPresent = (address: string) => withPort(retryJoin, port, 0).includes(address);
-    return withPort(flags.list("retry-join") ?? [], port, 0).every(isPresent) ? undefined : "retry_join";
   }
 
   async #create(present: ConfigValues, layer: ConfigLayer, agent: RunningAgent | undefined): Promise<void> {
@@ -336,13 +321,4 @@ class SetUp {
     const remedy = tokens === undefined ? "set 'rpc_auth'" : `run: ${accessCommand}`;
     return [`Every user of this host can get the key from the agent, and deploy. To prevent that, ${remedy}`];
   }
-}
-
-/** Returns the key of the first option that has another value in `actual`. Further tags are no difference. */
-function firstDifference(wanted: ConfigLayer, actual: ConfigLayer): string | undefined {
-  return OPTION_ENTRIES.find(([field]) => {
-    const value = wanted[field];
-    if (!(value instanceof Map)) return value !== undefined && value !== actual[field];
-    return [...value].some(([name, text]) => actual.tags?.get(name) !== text);
-  })?.[1].key;
 }

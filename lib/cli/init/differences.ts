@@ -1,0 +1,31 @@
+/** Compares the options that `serf init` is asked for with those of the existing files. */
+import { type ConfigLayer, type ConfigValues, OPTION_ENTRIES } from "../../agent/config/config_layer.ts";
+import { withPort } from "../../agent/invitation.ts";
+import type { ParsedFlags } from "../flags.ts";
+import { portOf, withAdvertisedPort } from "./ports.ts";
+
+/** Returns the key of the first option that has another value in `actual`. Further tags are no difference. */
+export function firstDifference(wanted: ConfigLayer, actual: ConfigLayer): string | undefined {
+  return OPTION_ENTRIES.find(([field]) => {
+    const value = wanted[field];
+    if (!(value instanceof Map)) return value !== undefined && value !== actual[field];
+    return [...value].some(([name, text]) => actual.tags?.get(name) !== text);
+  })?.[1].key;
+}
+
+/**
+ * Like {@linkcode firstDifference}, for a host that is set up. It also compares `-port` and `-retry-join`.
+ * @param flagged the options that the other flags have set.
+ */
+export function firstDifferingFlag(
+  flags: ParsedFlags,
+  flagged: ConfigLayer,
+  present: ConfigValues,
+): string | undefined {
+  const port = portOf(present.bind);
+  const differing = firstDifference(withAdvertisedPort(flagged, port), withAdvertisedPort(present, port));
+  if (differing !== undefined) return differing;
+  if ((flags.int("port") ?? port) !== port) return "bind";
+  const isPresent = (address: string) => withPort(present.retryJoin, port, 0).includes(address);
+  return withPort(flags.list("retry-join") ?? [], port, 0).every(isPresent) ? undefined : "retry_join";
+}
