@@ -5,7 +5,7 @@ import { rolloutCommand } from "../../deploy/model/advised_command.ts";
 import { Capability, capabilityOf } from "../../deploy/model/capability.ts";
 import { causeOf } from "../../deploy/model/failure.ts";
 import type { RetainedValue } from "../../deploy/model/inventory.ts";
-import { absentTexts, type Outcome } from "../../deploy/model/outcome.ts";
+import { absentTexts, hasNothingToDo, type Outcome } from "../../deploy/model/outcome.ts";
 import type { RolloutPlan, WayBack } from "../../deploy/model/progress.ts";
 import { versionText } from "../../deploy/model/run_text.ts";
 import { rollbackCommand } from "../../health/deployments.ts";
@@ -42,11 +42,6 @@ export function takingBackText(wayBack: WayBack): string {
 function destinationsText({ to, others = [] }: WayBack): string {
   const rest = others.map((other) => `to ${versionText(other)} on ${listNames(other.members)}`);
   return [versionText(to), ...rest].join(", and ");
-}
-
-/** True if a rollback would neither run a host nor retain a value. */
-export function hasNothingToDo({ current, targets, wayBack }: RolloutPlan): boolean {
-  return current.length === targets.length && !wayBack!.retains;
 }
 
 export function nothingLeftText(plan: RolloutPlan): string {

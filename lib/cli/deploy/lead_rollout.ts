@@ -2,7 +2,7 @@
 import { encodeBase64 } from "../../base/go_base64.ts";
 import { printableLine } from "../../base/printable.ts";
 import { capabilityOf } from "../../deploy/model/capability.ts";
-import { absentTexts, outcomeOf, planExitCode } from "../../deploy/model/outcome.ts";
+import { absentTexts, hasNothingToDo, outcomeOf, planExitCode } from "../../deploy/model/outcome.ts";
 import type { RolloutPlan } from "../../deploy/model/progress.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, orFail, UsageFailure } from "../command.ts";
@@ -10,13 +10,7 @@ import { nameAndPayload } from "../name_and_payload.ts";
 import { orFailIfOlder } from "../newer_command.ts";
 import { goJson, type JsonValue, printable, readFormat } from "../output.ts";
 import { withClient } from "../rpc_options.ts";
-import {
-  failureText,
-  hasNothingToDo,
-  nothingLeftText,
-  stillRetainedText,
-  takingBackText,
-} from "./advice_text.ts";
+import { failureText, nothingLeftText, stillRetainedText, takingBackText } from "./advice_text.ts";
 import { type Followed, RolloutFollower } from "./follow_rollout.ts";
 import { checkOptions, readRequest, selectionFlags, type SentRequest } from "./option_flags.ts";
 import { planLines, planWarnings } from "./rollout_text.ts";

@@ -7,7 +7,7 @@ import { hasSelection, type Settings } from "../model/request.ts";
 import { identityOf, type VersionIdentity } from "../model/version_identity.ts";
 import { HISTORY, type HostFacts, PAYLOAD, RUNS } from "../peers/calls.ts";
 import { withIntents } from "../records/older_runs.ts";
-import { type ClusterHistory, type MemberHistory, quoted } from "../rollback/history.ts";
+import { type ClusterHistory, type MemberHistory, quoted, withLateCatchUps } from "../rollback/history.ts";
 import type { Fleet } from "./fleet.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import type { SelectedMembers } from "./member_selection.ts";
@@ -36,7 +36,7 @@ export async function askHistory(
   const withFiles = facts.values().map((each) => each.retained).find((each) =>
     each && each.version === version
   );
-  return {
+  return withLateCatchUps({
     name,
     hosts: new Map(
       members.targets.flatMap((member) => answers.has(member) ? [[member, answers.get(member)!]] : []),
@@ -45,7 +45,7 @@ export async function askHistory(
     selected: hasSelection(settings) ? new Set(members.selected.map((member) => member.name)) : undefined,
     hasOtherTargets: members.outside.length > 0,
     value: entry && { ...identityOf(withFiles ?? { version }), place: entry.place },
-  };
+  });
 }
 
 /** @param facts undefined for this member. @returns undefined without an answer, and for a member without records. */

@@ -81,12 +81,14 @@ export class ReleaseRecorder {
     return this.#release;
   }
 
-  /** The stamps that a new revision must exceed. */
-  get knownStamps(): (number | undefined)[] {
+  /** A revision that is newer than all that this member and the others know of the name. */
+  nextRevision(): Revision {
+    const { cluster: { order }, retained } = this.#leader;
+    const { name } = this.#settings;
     const told = [...this.#fleet.facts.values()].flatMap((
       { lastStamp, releaseStamp },
     ) => [lastStamp, releaseStamp]);
-    return [...told, this.#leader.retained.table.get(this.#settings.name)?.place.stamp];
+    return order.nextRevision(name, [...told, retained.table.get(name)?.place.stamp]);
   }
 
   /** For the lease; undefined for a rollback. */
@@ -97,7 +99,7 @@ export class ReleaseRecorder {
   /** Gives a roll-out its position among the requests of its name. Call it before it sends files or waits. */
   begin(plan: RolloutPlan): void {
     if (isRollback(this.#settings)) return;
-    this.#requested = this.#leader.cluster.order.nextRevision(this.#settings.name, this.knownStamps);
+    this.#requested = this.nextRevision();
     this.record(plan);
   }
 

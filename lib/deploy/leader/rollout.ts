@@ -7,7 +7,7 @@ import type { FileDistribution } from "../files/file_distribution.ts";
 import { BatchLease } from "../leases/batch_lease.ts";
 import type { LeaseId } from "../leases/lease.ts";
 import { RolloutLease } from "../leases/rollout_lease.ts";
-import type { Outcome } from "../model/outcome.ts";
+import { hasNothingToDo, type Outcome } from "../model/outcome.ts";
 import type { RolloutPlan, RolloutProgress, RolloutView } from "../model/progress.ts";
 import { type RollbackRequest, type RolloutRequest, type Settings, settingsOf } from "../model/request.ts";
 import type { Revision } from "../model/revision.ts";
@@ -77,7 +77,13 @@ export class Rollout {
     const history = await askForRollback(leader, settings);
     await stop(history.selected && [...history.selected]);
     const mark = request.version === undefined ? takeBackLast(history) : takeBackTo(history, request.version);
-    return await Rollout.#plan(leader, listener, await rollbackSettings(leader, settings, history, mark));
+    const back = await rollbackSettings(leader, settings, history, mark);
+    const rollback = await Rollout.#plan(leader, listener, back);
+    // Even if no host must run, a later rollback must not return to what this one takes back.
+    if (!request.dryRun && hasNothingToDo(rollback.plan)) {
+      await rollback.#recorder.markRuns(rollback.plan, rollback.#recorder.nextRevision());
+    }
+    return rollback;
   }
 
   /** Continues the roll-out that has restarted this agent. @param text what the records have kept of it. */

@@ -144,7 +144,7 @@ export class RolloutController {
     const { name, payload } = state.settings;
     const overtaken = recorder.overtakenText(state.plan, this.#firstTurn !== undefined);
     if (overtaken !== "") throw new Error(overtaken);
-    const revision = order.nextRevision(name, recorder.knownStamps);
+    const revision = recorder.nextRevision();
     this.#event = { name, payload, lTime: `${order.time}`, place: revision };
     this.#firstTurn ??= revision;
     recorder.record(state.plan);

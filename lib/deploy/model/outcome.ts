@@ -64,6 +64,11 @@ export function planExitCode({ down, silent, older, forgotten = [], wayBack }: R
   return down.length + silent.length + older.length + forgotten.length === 0 ? 0 : 2;
 }
 
+/** True if a rollback would neither run a host nor retain a value. Its client does not start it then. */
+export function hasNothingToDo({ current, targets, wayBack }: RolloutPlan): boolean {
+  return current.length === targets.length && !wayBack!.retains;
+}
+
 /** Names the members that take no part. */
 export function absentTexts(
   { down = [], silent = [], older = [], left = [], forgotten = [] }: Partial<

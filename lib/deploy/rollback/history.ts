@@ -86,6 +86,23 @@ export function releaseOf(run: PastRun, releases: readonly KnownRelease[]): Know
   );
 }
 
+/**
+ * A catch-up has the revision of its value, but belongs to the last release of its version. That release is newer if
+ * the version was released again without `-retain` before the host came. The host has then not heard of it.
+ */
+export function withLateCatchUps(history: ClusterHistory): ClusterHistory {
+  const releases = releasesOf(history);
+  const corrected = (host: MemberHistory): MemberHistory => {
+    const last = host.runs.findLastIndex(({ intent }) => intent !== "rollback");
+    const run = host.runs[last];
+    if (run?.intent !== "catch-up" || run.place === undefined) return host;
+    const release = releases.findLast((each) => isCompatible(identityOf(each), identityOf(run)));
+    const isLate = release !== undefined && isNewer(release.place, run.place) && !knows(host, release);
+    return isLate ? { ...host, runs: host.runs.with(last, { ...run, place: release.place }) } : host;
+  };
+  return { ...history, hosts: new Map(Array.from(history.hosts, ([name, host]) => [name, corrected(host)])) };
+}
+
 /** The releases that concern the selected hosts, the oldest first. */
 export function concerning(history: ClusterHistory, releases: readonly KnownRelease[]): KnownRelease[] {
   const { hosts, selected } = history;

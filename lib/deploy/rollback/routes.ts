@@ -53,7 +53,11 @@ export function routesOf(history: ClusterHistory, mark: TakeBack): Routes {
   if (ends.size === 0) throw noWayBack(mark, endsOf(hosts, undefined));
 
   const all = agreed([...ends.values()]);
-  const main = all ?? mostCommon([...ends.values()]);
+  const destinations = endsOf(
+    returning.filter((host) => !hasVersion(host.history, ends.get(host.member))),
+    common,
+  );
+  const main = all ?? byFrequency([...(destinations.size > 0 ? destinations : ends).values()])[0]!;
   const value = judgeValue(history, mark, hosts, main);
   if (value === "taken-back" && all === undefined && !history.hasOtherTargets) {
     const differ = `The hosts would go to different versions, and only one can be retained: ${
@@ -61,9 +65,8 @@ export function routesOf(history: ClusterHistory, mark: TakeBack): Routes {
     }`;
     throw new Error(`${differ}. ${ASK_FOR_VERSION}`);
   }
-  const running = returning.filter((host) => !hasVersion(host.history, ends.get(host.member)));
   return {
-    destinations: endsOf(running, common),
+    destinations,
     stranded: stranded.map(({ member }) => member),
     forgotten: forgottenHosts(history, mark, concerning(history, releases)),
     main,
@@ -179,10 +182,6 @@ function agreed(versions: readonly VersionIdentity[]): VersionIdentity | undefin
 function byFrequency(versions: readonly VersionIdentity[]): VersionIdentity[] {
   const groups = [...Map.groupBy(versions, identityKey).values()];
   return groups.sort((a, b) => b.length - a.length).map(([version]) => version!);
-}
-
-function mostCommon(versions: readonly VersionIdentity[]): VersionIdentity {
-  return byFrequency(versions)[0]!;
 }
 
 function noWayBack({ versions }: TakeBack, others: ReadonlyMap<string, VersionIdentity>): Error {

@@ -1,6 +1,7 @@
 /** The decisions of a rollback, by table. tests/campaign/rollouts has the same rules with whole agents. */
 import { changesGoodVersion, goodVersionOf, isMarkedBy } from "../../../lib/deploy/model/release.ts";
 import { withIntents } from "../../../lib/deploy/records/older_runs.ts";
+import { withLateCatchUps } from "../../../lib/deploy/rollback/history.ts";
 import { decideRetention } from "../../../lib/deploy/rollback/retention.ts";
 import { fallbacksOf, routesOf } from "../../../lib/deploy/rollback/routes.ts";
 import { takeBackLast, takeBackOwn, takeBackTo } from "../../../lib/deploy/rollback/take_back.ts";
@@ -74,7 +75,7 @@ const text = ({ version, files }) => files ? `${version}+${files}` : version;
 
 /** Such as `v2 since 20: a v1, b stranded`, or the error. */
 function decide({ word, ...given }): string {
-  const history = historyOf(given);
+  const history = withLateCatchUps(historyOf(given));
   try {
     const mark = word === undefined ? takeBackLast(history) : takeBackTo(history, word);
     const { destinations, stranded, forgotten, value } = routesOf(history, mark);
@@ -123,6 +124,8 @@ const DECISIONS = [
   ["a named version", { hosts: { a: THREE, b: "v0@5" }, word: "v1" }, "v2,v3 since 10: a v1"],
   ["a named version that was released twice", { hosts: { a: "v1@10 v2@20", b: "v1@30" }, word: "v1" }, "v2 since 10: a v1"],
   ["a named version after a rollback", { hosts: { a: `${THREE}:marked v2@40:rollback` }, word: "v1" }, "v2,v3 since 10: a v1"],
+  ["a catch-up after a release that was not retained", { hosts: { a: "v1@10 v2@20 v1@30", b: "v1@11:catch-up" } }, "v1 since 30: a v2, b v2"],
+  ["a catch-up before that release", { hosts: { a: "v1@10 v2@20 v1@30", b: ["v1@11:catch-up", { releases: [{ version: "v1", place: at(30) }] }] } }, "v1 since 30: a v2"],
   ["a named set", { hosts: { a: "v1+ab@10 v1+cd@20" }, word: "ab" }, "v1+cd since 10: a v1+ab"],
   ["a target that was not started", { hosts: { a: "v1@10", b: ["", { isSaved: false, releases: [{ version: "v2", place: at(20) }] }] }, known: "v2@20", targets: ["b"] }, "v2 since 20: "],
   ["an older host that has had the version before", { hosts: { a: "v1@10 v2@20 v1@30", b: "v1 v2 v1" } }, "v1 since 30: a v2, b v2"],
