@@ -4,6 +4,7 @@ import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { HostFiles } from "../files/host_files.ts";
 import { versionIn } from "../model/entry.ts";
 import {
+  byRevision,
   changesGoodVersion,
   type GoodVersion,
   goodVersionOf,
@@ -12,9 +13,10 @@ import {
   type KnownRelease,
   type PastRun,
 } from "../model/release.ts";
-import type { Revision } from "../model/revision.ts";
+import { isSameRevision, type Revision } from "../model/revision.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import { identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
+import type { ToldRelease } from "../peers/calls.ts";
 import { newestOf, newestRevision } from "../records/handler_cursors.ts";
 import type { MarkedRun } from "../records/marked_runs.ts";
 import type { Records } from "../records/records.ts";
@@ -41,12 +43,13 @@ export class HostHistory {
   runsOf(name: string, marked: readonly MarkedRun[] = this.#host.records.markedRuns(name)): PastRun[] {
     const { releases, marks } = this.#host.records.releases.of(name);
     const runs: PastRun[] = marked.map(({ recorded, ...run }) => ({ ...run, ageMs: this.#age(recorded) }));
-    for (const { role, targets: _, ...release } of releases) {
+    for (const { role, place, version, files, by, from, atMs } of releases) {
       if (role !== "current") continue;
+      const release = { place, version, ...files && { files }, by, from };
       const run = { ...release, intent: "release", state: "ok", wasCurrent: true } as const;
       const before = runs.findLastIndex(({ place }) => place === undefined || !isNewer(place, release.place));
       const isTakenBack = marks.some((mark) => isMarkedBy(mark, run));
-      runs.splice(before + 1, 0, { ...run, isTakenBack, ageMs: this.#age(release) });
+      runs.splice(before + 1, 0, { ...run, isTakenBack, ageMs: this.#age({ atMs }) });
     }
     return runs;
   }
@@ -54,7 +57,7 @@ export class HostHistory {
   /** The roll-outs of the log, and the releases of which only a run tells: events, and roll-outs of older leaders. */
   releasesOf(name: string): KnownRelease[] {
     const { records } = this.#host;
-    const logged = records.releases.of(name).releases.map(({ atMs, role, ...release }) => ({
+    const logged = records.releases.of(name).releases.map(({ atMs, role, end: _, ...release }) => ({
       ...release,
       ageMs: this.#age({ atMs }),
       isTarget: role !== "other",
@@ -71,10 +74,34 @@ export class HostHistory {
           from,
           ageMs: this.#age(recorded),
           isTarget: true,
+          ...recorded.way === "event" && { isSelection: false },
         };
       },
     );
     return [...logged, ...others];
+  }
+
+  /** The newest release that this member knows, for a survey. */
+  lastRelease(name: string): ToldRelease | undefined {
+    const { records } = this.#host;
+    const newest = this.releasesOf(name).sort(byRevision).at(-1);
+    if (newest === undefined) return undefined;
+    const { targets: _targets, isTarget: _isTarget, ...release } = newest;
+    const { releases, marks } = records.releases.of(name);
+    const end = releases.find(({ place }) => isSameRevision(place, release.place))?.end;
+    const isOwn = (run: MarkedRun) =>
+      run.place !== undefined && !isNewer(release.place, run.place) &&
+      isCompatible(identityOf(run), identityOf(release));
+    const runs = records.markedRuns(name);
+    const last = runs.findLast(isOwn);
+    const isMarked = marks.some((mark) => isMarkedBy(mark, { ...release, intent: "release" }));
+    return {
+      name,
+      ...release,
+      isTakenBack: last?.isTakenBack ?? isMarked,
+      isInUse: last !== undefined && last === runs.at(-1) && !last.isTakenBack,
+      ...end && { end },
+    };
   }
 
   /** @param before if set, the retained value counts only if it is older. */

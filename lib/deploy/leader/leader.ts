@@ -12,6 +12,7 @@ import { deploymentText, requesterText } from "../model/labels.ts";
 import type { RolloutView } from "../model/progress.ts";
 import type { RollbackRequest, RolloutRequest } from "../model/request.ts";
 import type { Revision } from "../model/revision.ts";
+import { type LedRollout, LedRollouts } from "../records/led_rollouts.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import type { Rollout, RolloutListener, StopOthers } from "./rollout.ts";
 
@@ -33,6 +34,7 @@ export class Leader {
   readonly #listener: RolloutListener;
   readonly #logger: Logger;
   readonly #history: RolloutHistory;
+  readonly #led: LedRollouts;
   /** The oldest first. */
   #rollouts: readonly Rollout[] = [];
 
@@ -41,14 +43,20 @@ export class Leader {
     this.#context = context;
     this.#logger = logger;
     this.#history = history;
+    this.#led = new LedRollouts(context.extras);
     this.#listener = {
       onStarted: (rollout) => this.#onStarted(rollout),
+      onRelease: (rollout) => this.#note(rollout),
       onRestart: ({ name }, member) => history.onRestart(member, name),
       onEnded: (rollout) => this.#onEnded(rollout),
     };
-    this.resumed = saved === ""
+    const earlier = this.#led.all;
+    const resumed = saved === ""
       ? Promise.resolve()
       : load().then(({ Rollout }) => Rollout.resume(this.#context, this.#listener, saved));
+    this.resumed = resumed.then(() => {
+      for (const note of earlier) if (this.find(note.id) === undefined) this.#onCut(note);
+    });
   }
 
   /** See {@linkcode Rollout.plan}. */
@@ -134,15 +142,47 @@ export class Leader {
   #onStarted(rollout: Rollout): void {
     const view = rollout.view();
     this.#rollouts = [...this.#rollouts, rollout];
+    this.#note(rollout);
     this.#log(`Leading the roll-out of ${deploymentText(view.name, view.version)} ${requesterText(view)}`);
+  }
+
+  #note(rollout: Rollout): void {
+    const { id, name, version, by } = rollout.view();
+    const { release, plan } = rollout;
+    this.#led.put({
+      id,
+      name,
+      version,
+      by,
+      isRollback: plan.wayBack !== undefined,
+      ...release && { release },
+    });
+  }
+
+  /** Reports a roll-out that the previous process has led, and that this one does not resume. */
+  #onCut({ id, name, version, by, isRollback, release }: LedRollout): void {
+    if (release !== undefined) this.#context.records.releases.end(name, release, "cut");
+    this.#led.delete(id);
+    this.#log(`The restart of this agent has cut the roll-out of ${deploymentText(name, version)}`);
+    const entry = [
+      "Stopped by the restart of its leader",
+      version && `Payload \`${version}\``,
+      isRollback && "A rollback",
+      by && `Requested by ${by}`,
+    ];
+    this.#history.onRollout(name, entry.filter(Boolean).join(". "));
   }
 
   #onEnded(rollout: Rollout): void {
     const { name, version, by, end, done } = rollout.view();
-    const { counts, remarks, results } = rollout.outcome;
+    const { counts, remarks, results, exitCode } = rollout.outcome;
     const ended = this.#rollouts.filter((other) => other.isOver && other !== rollout);
     this.#rollouts = [...ended.slice(1 - ENDED_ROLLOUTS_MAX), rollout, ...this.#running];
-    if (this.#context.cluster.roster.state === "shutdown") return;
+    const { cluster: { roster }, records } = this.#context;
+    // The note of a roll-out that ends with its agent stays, so that the next process reports it.
+    if (roster.state === "shutdown" || roster.state !== "alive" && exitCode === 1) return;
+    if (rollout.release !== undefined) records.releases.end(name, rollout.release, "ended");
+    this.#led.delete(rollout.plan.id);
     this.#log(
       [`The roll-out of ${deploymentText(name, version)} has ended`, end!.summary, end!.fault].filter(Boolean)
         .join(". "),

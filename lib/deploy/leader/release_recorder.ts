@@ -13,7 +13,7 @@ import {
   TARGETS_LENGTH_MAX,
 } from "../model/release.ts";
 import { versionIn } from "../model/entry.ts";
-import { isRollback, markOf, type Settings } from "../model/request.ts";
+import { hasSelection, isRollback, markOf, type Settings } from "../model/request.ts";
 import type { Revision } from "../model/revision.ts";
 import { identityOf, isCompatible } from "../model/version_identity.ts";
 import { type HostFacts, MARK_RUNS, RECORD_RELEASE, type StartIntent } from "../peers/calls.ts";
@@ -66,11 +66,13 @@ export class ReleaseRecorder {
   readonly #leader: LeaderContext;
   readonly #fleet: Fleet;
   readonly #settings: Settings;
+  readonly #onRelease: () => void;
   /** The revision at which the roll-out was requested; undefined for a rollback. */
   #requested: Revision | undefined = undefined;
   #release: Release | undefined = undefined;
 
-  constructor(leader: LeaderContext, fleet: Fleet, settings: Settings) {
+  constructor(leader: LeaderContext, fleet: Fleet, settings: Settings, onRelease: () => void) {
+    this.#onRelease = onRelease;
     this.#leader = leader;
     this.#fleet = fleet;
     this.#settings = settings;
@@ -122,7 +124,9 @@ export class ReleaseRecorder {
       by,
       from,
       ...areFew && { targets },
+      isSelection: hasSelection(this.#settings),
     };
+    this.#onRelease();
     const own = new Set(targets);
     void this.#tell([from, ...peersOf(roster)], (member) => own.has(member) ? "target" : "other");
   }

@@ -27,6 +27,8 @@ import { TargetTracker, type TrackedRollout } from "./target_tracker.ts";
 
 export interface RolloutListener {
   onStarted(rollout: Rollout): void;
+  /** Called when it is known to be a release, before the members are told. */
+  onRelease(rollout: Rollout): void;
   /** Called before the run of a target that restarts. */
   onRestart(rollout: Rollout, member: string): void;
   onEnded(rollout: Rollout): void;
@@ -140,7 +142,7 @@ export class Rollout {
     leases: HeldLeases,
   ) {
     const isStopped = () => this.#isEnding;
-    const recorder = new ReleaseRecorder(leader, fleet, settings);
+    const recorder = new ReleaseRecorder(leader, fleet, settings, () => listener.onRelease(this));
     const tracked: TrackedRollout = {
       fleet,
       settings,
@@ -207,9 +209,14 @@ export class Rollout {
     return isWaiting ? this.#controller.event?.place.stamp : undefined;
   }
 
+  /** The revision of its release; undefined for a repair or a rollback. */
+  get release(): Revision | undefined {
+    return this.#recorder.release?.place;
+  }
+
   /** The revision of its release, unless it is stopped, a repair or a rollback. */
   get runningRelease(): Revision | undefined {
-    return this.#isStopped ? undefined : this.#recorder.release?.place;
+    return this.#isStopped ? undefined : this.release;
   }
 
   holdsLease({ kind, ownerId }: LeaseId): boolean {

@@ -3,6 +3,7 @@ import { FAILURE, OUTPUT } from "../../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { RESULT } from "./phases.ts";
 import { ROLLOUT_VIEW, VERSION, VERSION_FIELDS } from "./progress.ts";
+import { RELEASE_END } from "./release.ts";
 
 const NAMES = listOf(TEXT);
 
@@ -62,13 +63,30 @@ const RUN_GROUP = objectOf({
 }, ["version", "payload", "files", "label", "failedAgeMs", "hasNotBegun", "isTakenBack"]);
 export type RunGroup = Of<typeof RUN_GROUP>;
 
+const LAST_RELEASE = objectOf({
+  version: VERSION_FIELDS.version,
+  files: RUN_FIELDS.files,
+  by: RUN_FIELDS.by,
+  from: RUN_FIELDS.from,
+  ageMs: described(NUMBER, "The time since it was requested."),
+  isSelection: described(FLAG, "True if -tag or -node has selected its targets. Missing if that is unknown."),
+  isRetained: described(FLAG, "True if its version is the retained one."),
+  isTakenBack: described(FLAG, "True if a rollback has taken it back on all hosts that have answered."),
+  end: described(
+    RELEASE_END,
+    "'cut' if its leader has restarted, and does not resume it. Missing while it runs, for an event, and if its leader does not tell.",
+  ),
+}, ["files", "isSelection", "end"]);
+export type LastRelease = Of<typeof LAST_RELEASE>;
+
 const DEPLOYMENT = objectOf({
   name: TEXT,
   runs: described(listOf(RUN_GROUP), "The newest first. A run of an older agent has no version."),
   retained: described(VERSION, "Missing if no value is retained."),
   catchingUp: described(NAMES, "The hosts that have a handler with 'retained'."),
   withoutRun: described(NAMES, "Those among them that have not run it yet."),
-}, ["retained"]);
+  lastRelease: described(LAST_RELEASE, "Missing if no member knows a release."),
+}, ["retained", "lastRelease"]);
 export type Deployment = Of<typeof DEPLOYMENT>;
 
 export const DEPLOYED = objectOf({

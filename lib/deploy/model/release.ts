@@ -28,9 +28,16 @@ export const RELEASE_FIELDS = {
   from: TEXT,
   /** Only if it has few. They tell whom it concerns even if those hosts are down, or have forgotten it. */
   targets: listOf(TEXT),
+  /** True if `-tag` or `-node` has selected the targets. Missing if an older leader has led it. */
+  isSelection: FLAG,
 };
+export const OPTIONAL_RELEASE_FIELDS = ["files", "targets", "isSelection"] as const;
 
-export const RELEASE = objectOf(RELEASE_FIELDS, ["files", "targets"]);
+/** How the roll-out of a release has ended. `cut`: its leader has restarted, and does not resume it. */
+export const RELEASE_END = oneOf("ended", "cut");
+export type ReleaseEnd = Of<typeof RELEASE_END>;
+
+export const RELEASE = objectOf(RELEASE_FIELDS, [...OPTIONAL_RELEASE_FIELDS]);
 export type Release = Of<typeof RELEASE>;
 
 /** A member's part in a release, which only rises. `current`: it was skipped, because it had the version. */
@@ -40,8 +47,7 @@ export type Role = Of<typeof ROLE>;
 
 /** A release, as a member tells of it. */
 export const KNOWN_RELEASE = objectOf({ ...RELEASE_FIELDS, ageMs: NUMBER, isTarget: FLAG }, [
-  "files",
-  "targets",
+  ...OPTIONAL_RELEASE_FIELDS,
 ]);
 export type KnownRelease = Of<typeof KNOWN_RELEASE>;
 

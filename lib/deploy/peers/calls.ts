@@ -11,9 +11,12 @@ import {
   INTENT,
   type Intent,
   KNOWN_RELEASE,
+  OPTIONAL_RELEASE_FIELDS,
   PAST_RUN,
   RELEASE,
   type Release,
+  RELEASE_END,
+  RELEASE_FIELDS,
   ROLE,
   TAKE_BACK,
 } from "../model/release.ts";
@@ -300,6 +303,19 @@ const HOST_RUNS = objectOf({
 }, ["retained"]);
 export type HostRuns = Of<typeof HOST_RUNS>;
 
+/** The last release of a name, as one member knows it. */
+const TOLD_RELEASE = objectOf({
+  name: TEXT,
+  ...RELEASE_FIELDS,
+  ageMs: NUMBER,
+  /** True if a rollback has marked it on this host, and true if the host has it without a mark. */
+  isTakenBack: FLAG,
+  isInUse: FLAG,
+  /** Only from its leader. */
+  end: RELEASE_END,
+}, [...OPTIONAL_RELEASE_FIELDS, "end"]);
+export type ToldRelease = Of<typeof TOLD_RELEASE>;
+
 /**
  * Asks for the last run of each name, or of one. `detail` asks for all runs of that name, or for the output of the
  * last. A reply with all runs also has `heard`. `isKnown` is for version 1.4.0, which reads no capability. Only a request
@@ -318,7 +334,9 @@ export const RUNS = {
     rollouts: listOf(ROLLOUT_VIEW),
     output: TEXT,
     heard: listOf(HEARD_ROLLOUT),
-  }),
+    /** Missing from members before version 1.6.0. */
+    releases: listOf(TOLD_RELEASE),
+  }, ["releases"]),
 };
 export type RunsReply = Of<typeof RUNS.reply>;
 

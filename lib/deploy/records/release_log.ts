@@ -8,8 +8,11 @@ import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import {
   byRevision,
+  OPTIONAL_RELEASE_FIELDS,
   type Release,
+  RELEASE_END,
   RELEASE_FIELDS,
+  type ReleaseEnd,
   ROLE,
   type Role,
   ROLES,
@@ -20,7 +23,11 @@ import { isSameRevision, type Revision } from "../model/revision.ts";
 import type { Turn } from "../peers/calls.ts";
 import { newestOf } from "./handler_cursors.ts";
 
-const ENTRY = objectOf({ ...RELEASE_FIELDS, atMs: NUMBER, role: ROLE }, ["files", "targets"]);
+/** Only the leader of a release records its `end`. */
+const ENTRY = objectOf({ ...RELEASE_FIELDS, atMs: NUMBER, role: ROLE, end: RELEASE_END }, [
+  ...OPTIONAL_RELEASE_FIELDS,
+  "end",
+]);
 export type LoggedRelease = Of<typeof ENTRY>;
 
 /** Both lists have the oldest first. */
@@ -51,6 +58,11 @@ export class ReleaseLog {
     }
   }
 
+  /** The most recently changed one first. */
+  get names(): string[] {
+    return [...this.#names.keys()].reverse();
+  }
+
   /** A log is replaced, never changed. */
   of(name: string): NameLog {
     return this.#names.get(name) ?? EMPTY;
@@ -79,11 +91,18 @@ export class ReleaseLog {
     const log = this.of(name);
     const known = log.releases.find(({ place }) => isSameRevision(place, release.place));
     if (known !== undefined && ROLES.indexOf(role) <= ROLES.indexOf(known.role)) return;
-    const entry = { ...release, atMs: known?.atMs ?? Math.round(wallMs), role };
+    const entry = { ...known, ...release, atMs: known?.atMs ?? Math.round(wallMs), role };
     const all = [...log.releases.filter((each) => each !== known), entry].sort(byRevision);
     const groups = Map.groupBy(all, (each) => each.role === "other").values();
     const releases = [...groups].flatMap((group) => group.slice(-RELEASES_MAX)).sort(byRevision);
     this.#set(name, { ...log, releases });
+  }
+
+  /** Records how a release that this member has led has ended. */
+  end(name: string, place: Revision, end: ReleaseEnd): void {
+    const log = this.of(name);
+    const releases = log.releases.map((each) => isSameRevision(each.place, place) ? { ...each, end } : each);
+    if (releases.length > 0) this.#set(name, { ...log, releases });
   }
 
   /** Adds the mark of a rollback. @param isInUse tells whether an earlier mark still applies to a run. */

@@ -20,12 +20,21 @@ import {
   labelOf,
   type VersionIdentity,
 } from "../model/version_identity.ts";
-import { type HostRuns, REPLY_BYTES_MAX, RUNS, type RunsReply, STOP, WATCH } from "../peers/calls.ts";
+import {
+  type HostRuns,
+  REPLY_BYTES_MAX,
+  RUNS,
+  type RunsReply,
+  STOP,
+  type ToldRelease,
+  WATCH,
+} from "../peers/calls.ts";
 import { type Cluster, isCallable } from "../peers/cluster.ts";
 import { fitting, type PeerCall } from "../peers/peer_calls.ts";
 import { withIntents } from "../records/older_runs.ts";
 import type { RetainedTable } from "../retained/retained_table.ts";
 import { checkName } from "../retained/retained_values.ts";
+import { lastReleaseOf } from "./last_release.ts";
 
 /**
  * The time limits for the answer of one member, and for the whole survey. A diagnosis includes a survey, and must end
@@ -165,9 +174,10 @@ export class Survey {
       SURVEY_MS,
     );
     const hosts = replies.flatMap(([member, { names }]) => names.map((runs) => ({ member, ...runs })));
+    const releases = Map.groupBy(replies.flatMap(([, { releases = [] }]) => releases), (told) => told.name);
     const deployments = Array.from(Map.groupBy(hosts, (host) => host.name), ([name, same]) => {
       const value = this.#table.valueOf(name);
-      const deployment = deploymentOf(name, same, value && versionIn(value));
+      const deployment = deploymentOf(name, same, releases.get(name) ?? [], value && versionIn(value));
       return withHistory ? withTakenBack(deployment, same) : deployment;
     });
     return {
@@ -227,6 +237,7 @@ export class Survey {
 function deploymentOf(
   name: string,
   hosts: readonly OfMember<HostRuns>[],
+  releases: readonly ToldRelease[],
   retained: Version | undefined,
 ): Deployment {
   const told = hosts.flatMap(({ member, runs }) =>
@@ -243,12 +254,14 @@ function deploymentOf(
     identityOf,
   );
   const catchingUp = hosts.filter(({ hasRetained }) => hasRetained);
+  const lastRelease = lastReleaseOf(releases, kept && identityOf(kept));
   return {
     name,
     runs: Array.from(groups.values(), (same) => groupOf(same, kept, identities)).sort((a, b) =>
       a.ageMs - b.ageMs
     ),
     ...retained && { retained },
+    ...lastRelease && { lastRelease },
     catchingUp: catchingUp.map(({ member }) => member),
     withoutRun: catchingUp.filter(({ runs }) => runs.length === 0).map(({ member }) => member),
   };

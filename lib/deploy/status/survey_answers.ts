@@ -18,6 +18,7 @@ import {
   RUNS,
   type RunsReply,
   STOP,
+  type ToldRelease,
   WATCH,
 } from "../peers/calls.ts";
 import { type Cluster, isCallable } from "../peers/cluster.ts";
@@ -26,6 +27,8 @@ import type { HeardRollouts } from "../records/heard_rollouts.ts";
 
 /** More would not fit into a reply. */
 const NAMES_MAX = 256;
+/** The room that a message has beside {@linkcode REPLY_BYTES_MAX}. It holds about 40 releases. */
+const RELEASES_BYTES_MAX = 10_000;
 
 export class SurveyAnswers {
   readonly #cluster: Cluster;
@@ -87,7 +90,20 @@ export class SurveyAnswers {
       rollouts: detail === "" ? fitting(this.#leader.views(name), REPLY_BYTES_MAX / 2) : [],
       output: detail === "output" ? this.#state.outputOf(name, withNotBegun) : "",
       heard: detail === "history" ? this.#heard.of(name) : [],
+      releases: detail === "output" ? [] : this.#lastReleases(name === "" ? undefined : name),
     };
+  }
+
+  /** @param name undefined for all. A leader knows releases of names for which it has neither a handler nor a run. */
+  #lastReleases(name: string | undefined): ToldRelease[] {
+    const { history, records } = this.#host;
+    const names = name === undefined
+      ? [...new Set([...records.releases.names, ...this.#state.names])]
+      : [name];
+    return fitting(
+      names.slice(0, NAMES_MAX).flatMap((each) => history.lastRelease(each) ?? []),
+      RELEASES_BYTES_MAX,
+    );
   }
 
   #history(name: string): Of<typeof HISTORY.reply> {

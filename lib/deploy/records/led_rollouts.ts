@@ -1,0 +1,43 @@
+/**
+ * The roll-outs that this agent leads, in `SNAPSHOT.extra`. A note that is still there at the next start tells that the
+ * restart has cut its roll-out. The leader's limit for running roll-outs bounds the notes.
+ */
+import { FLAG, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
+import type { ExtraFile } from "../../support/extra_file.ts";
+import { REVISION } from "../model/revision.ts";
+
+const PREFIX = "leads ";
+
+const LED_ROLLOUT = objectOf({
+  id: NUMBER,
+  name: TEXT,
+  version: TEXT,
+  by: TEXT,
+  isRollback: FLAG,
+  /** The revision of its release. Missing for a repair and a rollback. */
+  release: REVISION,
+}, ["release"]);
+export type LedRollout = Of<typeof LED_ROLLOUT>;
+
+export class LedRollouts {
+  readonly #extras: ExtraFile;
+
+  constructor(extras: ExtraFile) {
+    this.#extras = extras;
+  }
+
+  get all(): LedRollout[] {
+    return this.#extras.keys(PREFIX).flatMap((key) => this.#extras.get(key, LED_ROLLOUT) ?? []);
+  }
+
+  /** Adds or replaces a note. It must survive a power failure, which is one of the restarts that it is for. */
+  put(rollout: LedRollout): void {
+    this.#extras.set(PREFIX + rollout.id, rollout);
+    void this.#extras.save();
+  }
+
+  delete(id: number): void {
+    this.#extras.set(PREFIX + id, undefined);
+    void this.#extras.save();
+  }
+}

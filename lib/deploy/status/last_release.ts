@@ -1,0 +1,34 @@
+/** Joins what the members tell about the last release of a name. */
+import type { LastRelease } from "../model/inventory.ts";
+import { byRevision } from "../model/release.ts";
+import { isSameRevision } from "../model/revision.ts";
+import { identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
+import type { ToldRelease } from "../peers/calls.ts";
+
+/**
+ * @param told the last release of each member. One that was down can have missed the newest.
+ * @param retained the retained value, if there is one.
+ */
+export function lastReleaseOf(
+  told: readonly ToldRelease[],
+  retained: VersionIdentity | undefined,
+): LastRelease | undefined {
+  const newest = told.toSorted(byRevision).at(-1);
+  if (newest === undefined) return undefined;
+  const same = told.filter(({ place }) => isSameRevision(place, newest.place));
+  // A host that takes no files knows none for an event.
+  const { version, files, by, from, isSelection } = same.find(({ files }) => files) ?? newest;
+  const end = same.find(({ end }) => end)?.end;
+  return {
+    version,
+    ...files && { files },
+    by,
+    from,
+    // A member that has heard of it late tells too low an age.
+    ageMs: same.reduce((oldest, { ageMs }) => Math.max(oldest, ageMs), 0),
+    ...isSelection !== undefined && { isSelection },
+    isRetained: retained !== undefined && isCompatible(retained, identityOf({ version, files })),
+    isTakenBack: same.some(({ isTakenBack }) => isTakenBack) && !same.some(({ isInUse }) => isInUse),
+    ...end && { end },
+  };
+}
