@@ -36,8 +36,10 @@ const HARMLESS: Readonly<Record<string, string>> = {
     plan.wayBack.to.payload plan.wayBack.running plan.fallback.version plan.fallback.payload
     plan.wayBack.others.version plan.wayBack.others.files plan.wayBack.others.payload
     plan.wayBack.others.label plan.wayBack.others.members plan.wayBack.stranded plan.fallback.others
+    plan.label plan.fallback.label
     plan.forgotten plan.fallback.files sending.id sending.files.name sending.lacking.member`,
   "rollout-watch": `name version by from results.member running.member running.step waiting pending
+    label autoRollback.version autoRollback.end.summary autoRollback.end.fault
     end.summary end.fault sending.id sending.files.name sending.lacking.member`,
   "deployed": `deployments.name deployments.runs.version deployments.runs.payload deployments.runs.by
     deployments.runs.from deployments.runs.members deployments.retained.version
@@ -45,7 +47,10 @@ const HARMLESS: Readonly<Record<string, string>> = {
     rollouts.version rollouts.by rollouts.from rollouts.results.member rollouts.running.member
     rollouts.running.step rollouts.waiting rollouts.pending rollouts.end.summary rollouts.end.fault
     deployments.runs.files deployments.runs.label rollouts.sending.id rollouts.sending.files.name
-    rollouts.sending.lacking.member down silent older cut`,
+    deployments.lastRelease.version deployments.lastRelease.files deployments.lastRelease.by
+    deployments.lastRelease.from deployments.lastRelease.label deployments.lastRelease.failedRun.member
+    rollouts.label rollouts.autoRollback.version rollouts.autoRollback.end.summary
+    rollouts.autoRollback.end.fault rollouts.sending.lacking.member down silent older cut`,
   "retained": `values.name values.payload values.from`,
   "/v1/members": `members.name members.address members.seenFrom members.reason members.tags
     members.copies.service members.copies.value members.version members.accusers.name
