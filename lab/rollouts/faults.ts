@@ -1,7 +1,9 @@
 /** The faults of a random run. */
 import { CutKind } from "../../lib/sim/faults.ts";
 import type { Dice } from "./dice.ts";
+import { handlerOf } from "./judge/facts.ts";
 import type { Actions } from "./operator.ts";
+import { SKEWS_MS } from "./plan.ts";
 import type { Host } from "./world/host.ts";
 import type { World } from "./world/world.ts";
 
@@ -16,14 +18,11 @@ export function applicationFaults(world: World, dice: Dice, host: Host): Actions
     "the application is restarted": () => application.restart(),
     "deployments fail": () => host.handlerFault = "fails",
     "deployments hang": () => host.handlerFault = "hangs",
+    ...handlerOf(host, "deploy")?.only_if && { "only_if skips": () => host.needs = () => false },
   };
 }
 
 export function hostFaults(world: World, dice: Dice, host: Host): Actions {
-  const lose = (path: string) => () => {
-    host.killAgent();
-    host.disks.delete(path);
-  };
   const running = world.rollouts.filter(({ isOver }) => !isOver);
   return {
     "kill": () => host.killAgent(),
@@ -35,9 +34,10 @@ export function hostFaults(world: World, dice: Dice, host: Host): Actions {
     "leave": () => host.leave(),
     "pause": () => host.pause(dice.pick([3_000, 12_000, 35_000])),
     "pause of a leader": () => running[0]?.host.pause(dice.pick([12_000, 35_000, 35_000])),
+    "step of the clock": () => host.setClock(dice.pick(SKEWS_MS)),
     "new disk": () => host.rebuild(),
-    "lost positions": lose("/s.events"),
-    "lost values": lose("/s.retained"),
+    "lost positions": () => host.loseFile("/s.events"),
+    "lost values": () => host.loseFile("/s.retained"),
     "full disk": () => host.setDiskFull(true),
     "termination": () => terminate(world, world.hosts.find(({ isRestarting }) => isRestarting) ?? host),
   };

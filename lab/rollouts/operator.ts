@@ -55,6 +55,7 @@ export class Operator {
         this.rollBack(host, `rollback ${drawFlags(this.#dice, this.#names, "")} deploy`),
       "rolls back to a version": () =>
         this.rollBack(host, `rollback deploy ${this.#dice.pick(["v1", ...this.#versions])}`),
+      "deploys a version that no longer starts": () => this.#deploySpoiled(host),
       "repairs a host": () => this.repair(host, world.hosts.find(isBroken) ?? host),
       "sends an event": () => world.type(host, `event deploy ${this.newVersion()}`),
       "retains an event": () => world.type(host, `event -retain deploy ${this.newVersion()}`),
@@ -77,6 +78,7 @@ export class Operator {
       "deletes the value": () => world.type(host, "retained -delete=deploy"),
       "reloads": () => host.reconfigure({}),
       "edits a command": () => this.#editCommand(host),
+      "changes a tag": () => this.#changeZone(host),
       "adds a handler": () => this.addHandler(host),
       "drains": () => this.#drain(host),
     };
@@ -146,6 +148,20 @@ export class Operator {
     if (handlers.length === 0 || handlers.some(({ command }) => command === ASSETS.command)) return;
     const assets = { ...ASSETS, ...!this.#dice.oneIn(3) && { tags } };
     host.reconfigure({ handlers: [...handlers, beside(handlers[0]!, assets)] });
+  }
+
+  #deploySpoiled(host: Host): void {
+    if (this.#versions.length === 0) return;
+    const version = this.#dice.pick(this.#versions);
+    this.#world.release(version, { crashMs: 0 });
+    this.#rollOut(host, "deploy", version);
+  }
+
+  /** The tags of a handler would start or end its catch-up, which the world does not see. */
+  #changeZone(host: Host): void {
+    const { handlers, tags } = host.spec;
+    if (tags === undefined || handlers.some((handler) => handler.tags !== undefined)) return;
+    host.reconfigure({ tags: { zone: tags["zone"] === "a" ? "b" : "a" } });
   }
 
   #editCommand(host: Host): void {

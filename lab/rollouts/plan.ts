@@ -2,6 +2,7 @@
 import type { Dice } from "./dice.ts";
 import type { CopySpec, Release } from "./world/application.ts";
 import {
+  CONDITION,
   CONFIGURE,
   DEPLOY,
   type HandlerSpec,
@@ -15,7 +16,7 @@ const API: CopySpec = { service: "api", port: 7000 };
 const SECOND_WEB: CopySpec = { service: "web", port: 8081 };
 const LOGGER: HandlerSpec = { command: "logger", events: ["user"] };
 const NOTIFIER: HandlerSpec = { command: "notify", events: ["user:deploy"] };
-const SKEWS_MS = [0, -3_600_000, 3_600_000, 3e11];
+export const SKEWS_MS = [0, -3_600_000, 3_600_000, 3e11];
 
 /** The services that a kind of host can have. */
 const ROLES: readonly (readonly CopySpec[])[] = [
@@ -51,15 +52,16 @@ export function drawFleet(dice: Dice, size = dice.pick([2, 3, 3, 3, 4, 4, 4, 5, 
       handlers: [...handlers, ...dice.sometimes(3, LOGGER, beside(handlers[0]!, NOTIFIER))].map(fit),
       tags: { zone: index % 2 === 0 ? "a" : "b" },
       isSidecar,
+
       isLate: index > 1 && dice.oneIn(6),
       skewMs: hasWrongClocks ? dice.pick(SKEWS_MS) : 0,
     };
   });
 }
 
-/** A further handler for the name of `main`. With other services, it would change which checks must pass. */
-export function beside({ services }: HandlerSpec, handler: HandlerSpec): HandlerSpec {
-  return { ...handler, ...services && { services } };
+/** A further handler for the name of `main`. With other keys, it would change which checks must pass, or run alone. */
+export function beside({ services, only_if }: HandlerSpec, handler: HandlerSpec): HandlerSpec {
+  return { ...handler, ...services && { services }, ...only_if && { only_if } };
 }
 
 function drawHandlers(dice: Dice): HandlerSpec[] {
@@ -69,6 +71,7 @@ function drawHandlers(dice: Dice): HandlerSpec[] {
     ...dice.oneIn(6) ? undrained : DEPLOY,
     ...dice.oneIn(8) ? { retained: false } : dice.oneIn(2) && { retries: 2 },
     ...dice.oneIn(6) && { timeout: "30s" },
+    ...dice.oneIn(6) && { only_if: CONDITION },
     ...dice.oneIn(3) && { check_timeout: dice.pick(["15s", "15s", "90s"]) },
     ...restarts ? { restarts } : dice.oneIn(6) && { services: ["web"] },
   };

@@ -5,7 +5,6 @@ import { Incidents } from "./incidents.ts";
 import { type Breach, handlerOf, sendersOf, Verdicts } from "./judge/facts.ts";
 import { judge } from "./judge/judge.ts";
 import { RestRules } from "./judge/rest_rules.ts";
-import { RollbackRules } from "./judge/rollback_rules.ts";
 import { judgeRecovery, judgeScreens } from "./judge/screen_rules.ts";
 import { type Actions, Operator } from "./operator.ts";
 import { drawFleet, LIMITS } from "./plan.ts";
@@ -65,7 +64,7 @@ export class RandomRun {
       await this.#endFaults();
       const value = await this.#rest.judge();
       await judgeScreens(world, this.#dice.pick(this.#live), value !== undefined, this.#verdicts);
-      await this.#rollBackAtRest(value);
+      await this.#rollBackAtRest();
       await this.#deployGoodVersion();
     } catch (error) {
       this.#verdicts.noteError(error, world.nowMs);
@@ -176,6 +175,7 @@ export class RandomRun {
   #mend(host: Host): void {
     host.setDiskFull(false);
     host.handlerFault = undefined;
+    host.needs = () => true;
     host.endHangs();
     if (!host.isRestarting) host.start();
   }
@@ -204,17 +204,15 @@ export class RandomRun {
   }
 
   /** Finishes a rollback that faults have stopped, or sometimes begins one. Typed again, it must not toggle. */
-  async #rollBackAtRest(value: string | undefined): Promise<void> {
+  async #rollBackAtRest(): Promise<void> {
     const { world } = this;
-    const rules = new RollbackRules(world, this.#verdicts);
     const last = sendersOf(world).sort((a, b) => a.startMs - b.startMs).at(-1);
     const line = last?.isRollback ? last.advice : this.#dice.oneIn(4) ? "rollback deploy" : undefined;
-    rules.judgeAtRest(value);
     if (line === undefined) return;
     const rollback = await world.finish(this.#operator.rollBack(this.#dice.pick(this.#live), line));
     if (rollback.hasSucceeded) await world.finish(this.#operator.rollBack(this.#dice.pick(this.#live), line));
     await this.#endFaults();
-    rules.judgeAtRest(await this.#rest.judge());
+    await this.#rest.judge();
   }
 
   async #deployGoodVersion(): Promise<void> {

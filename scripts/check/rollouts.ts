@@ -13,19 +13,19 @@
  * The second command prints the timeline of one seed. In it, `$3` is the third command, and `*` marks a random action.
  * `--logs` adds the logs of the agents.
  *
- * With `--files`, the roll-outs have files, and the faults and the rules are about those.
+ * With `--files`, the roll-outs have files, and the faults and the rules are about those. With `--releases`, each seed
+ * is a long history of releases and rollbacks with few disturbances. With `--upgrade`, such a history begins on the
+ * code of version 1.5.0, which needs the history of the repository.
  *
  * The exit code is 1 after a breach.
  */
 import { parseArgs } from "node:util";
-import { FileRun } from "../../lab/rollouts/file_run.ts";
 import type { Breach } from "../../lab/rollouts/judge/facts.ts";
-import { type Outcome, RandomRun } from "../../lab/rollouts/run.ts";
+import type { Outcome, RandomRun } from "../../lab/rollouts/run.ts";
+import { loadRunKind, type NewRun } from "../../lab/rollouts/run_kinds.ts";
 import { breachLines, totalsOf } from "../../lab/rollouts/summary.ts";
 import { timeText } from "../../lab/rollouts/world/stage.ts";
 import { parseSeed } from "../../lab/arguments.ts";
-
-type RunClass = new (seed: number) => Pick<RandomRun, "world" | "play">;
 
 function lineOf({ kind, atMs, text }: Breach): string {
   return `BREACH ${kind} at ${timeText(atMs)}: ${text}`;
@@ -39,15 +39,15 @@ function reportOf(
   return [world.timeline(withLogs), ...breaches.map(lineOf)].join("\n");
 }
 
-async function runOne(Run: RunClass, seed: number, withLogs: boolean): Promise<boolean> {
-  const run = new Run(seed);
+async function runOne(newRun: NewRun, seed: number, withLogs: boolean): Promise<boolean> {
+  const run = newRun(seed);
   const { breaches } = await run.play();
   console.log(reportOf(run, breaches, withLogs));
   return breaches.length === 0;
 }
 
 async function runMany(
-  Run: RunClass,
+  newRun: NewRun,
   from: number,
   count: number,
   directory: string | undefined,
@@ -56,7 +56,7 @@ async function runMany(
   let isInterrupted = false;
   Deno.addSignalListener("SIGINT", () => isInterrupted = true);
   for (let seed = from; seed < from + count && !isInterrupted; seed++) {
-    const run = new Run(seed);
+    const run = newRun(seed);
     const outcome = await run.play();
     outcomes.push(outcome);
     if (outcomes.length % 100 === 0) console.error(`${outcomes.length} seeds`);
@@ -72,15 +72,25 @@ async function runMany(
   return failed.length === 0;
 }
 
-function main(): Promise<boolean> {
+async function main(): Promise<boolean> {
   const text = { type: "string" } as const;
   const flag = { type: "boolean" } as const;
   const { values } = parseArgs({
-    options: { seed: text, seeds: text, from: text, save: text, logs: flag, files: flag },
+    options: {
+      seed: text,
+      seeds: text,
+      from: text,
+      save: text,
+      logs: flag,
+      files: flag,
+      releases: flag,
+      upgrade: flag,
+    },
   });
-  const Run = values.files ? FileRun : RandomRun;
-  if (values.seed !== undefined) return runOne(Run, parseSeed(values.seed), values.logs ?? false);
-  return runMany(Run, parseSeed(values.from ?? "1"), Number(values.seeds ?? 100), values.save);
+  const kind = (["files", "releases", "upgrade"] as const).find((name) => values[name]);
+  const newRun = await loadRunKind(kind ?? "random");
+  if (values.seed !== undefined) return runOne(newRun, parseSeed(values.seed), values.logs ?? false);
+  return runMany(newRun, parseSeed(values.from ?? "1"), Number(values.seeds ?? 100), values.save);
 }
 
 if (import.meta.main) Deno.exitCode = await main() ? 0 : 1;

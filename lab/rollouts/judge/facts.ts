@@ -4,6 +4,7 @@ import type { Command } from "../world/command.ts";
 import type { Host, Run } from "../world/host.ts";
 import { drains, type HandlerSpec, servicesOf } from "../world/host_spec.ts";
 import type { World } from "../world/world.ts";
+import { all, type Certainty, common, MAYBE, NO, sure, YES } from "./certainty.ts";
 
 /** A leader learns of a change by gossip, and a command prints it a little later. */
 export const GOSSIP_MS = 2_000;
@@ -102,30 +103,53 @@ export function handlerOf({ spec }: Host, name: string): HandlerSpec | undefined
   );
 }
 
-/** The hosts that a command has surely selected. The tag of a check does not select in all states, so it selects none here. */
-export function targetsOf(world: World, command: Command): Host[] {
+/** Whether a command has selected a target. That is open if its tags have changed meanwhile, or for the tag of a check. */
+export function selects(command: Command, host: Host): Certainty {
   const nodes = command.values("node");
-  const hasTags = ({ spec: { tags = {} } }: Host) =>
-    command.values("tag").every((filter) =>
-      Object.entries(tags).some(([key, value]) => filter === `${key}=${value}`)
-    );
-  return world.hosts.filter((host) =>
-    handlerOf(host, command.name) && (nodes.length === 0 || nodes.includes(host.name)) && hasTags(host)
+  if (!handlerOf(host, command.name) || nodes.length > 0 && !nodes.includes(host.name)) return NO;
+  const specs = host.specsIn(command.startMs - CONFUSION_MS / 4, command.endMs);
+  return all(
+    command.values("tag").map((filter) => {
+      const [key, value] = filter.split("=");
+      return common(specs.map(({ tags }) => tags?.[key!] === undefined ? MAYBE : sure(tags[key!] === value)));
+    }),
+  );
+}
+
+/** The hosts that a command has surely selected. */
+export function targetsOf(world: World, command: Command): Host[] {
+  return world.hosts.filter((host) => selects(command, host) === YES);
+}
+
+/** True if `only_if` has said in this period that no run is needed. Without a payload, any counts. */
+export function hasSkipped({ skips }: Host, fromMs: number, untilMs: number, payload?: string): boolean {
+  return skips.some((skip) =>
+    fromMs <= skip.atMs && skip.atMs <= untilMs && skip.payload === (payload ?? skip.payload)
   );
 }
 
 /** The commands that have sent this payload, or may have. Without one, all that have sent a version. */
-export function sendersOf({ rollouts, commands }: World, payload?: string): Command[] {
-  const isHashed = payload !== undefined && !/^\w{1,64}$/.test(payload);
-  const mayHaveSent = ({ isRollback, payload: own, exitCode, host, startMs, endMs }: Command) =>
-    own === payload || isRollback && isHashed ||
-    isRollback && own === "" && (exitCode === undefined || !host.up.always(startMs, endMs));
-  // A leader can roll back after its command has ended.
-  const hasUnseenSequel = (command: Command) =>
-    command.has("auto-rollback") && command.summary === "" && command.results.length > 0;
-  return [...rollouts, ...commands.filter(({ args }) => args[0] === "event")].filter((command) =>
-    payload === undefined ? command.name === "deploy" : mayHaveSent(command) || hasUnseenSequel(command)
+export function sendersOf(world: World, payload?: string): Command[] {
+  return [...world.rollouts, ...world.commands.filter(({ isEvent }) => isEvent)].filter((command) =>
+    payload === undefined ? command.name === "deploy" : mayHaveSent(world, command, payload)
   );
+}
+
+/** A rollback can send a different version to each host, so only its runs and the retained value tell. */
+function mayHaveSent(world: World, command: Command, payload: string): boolean {
+  if (command.payload === payload || mayHaveUnseenSequel(command)) return true;
+  if (!command.isRollback) return false;
+  const { exitCode, host, startMs, endMs, results, isRetained, valueAfter = payload } = command;
+  const hasRun = (host: Host) => host.runs.some((run) => command.hasFollowed(run));
+  const hasUnseenRuns = exitCode === undefined || !host.up.always(startMs, endMs) ||
+    results.some(({ member }) => !hasRun(world.host(member)));
+  return hasUnseenRuns || isRetained && valueAfter === payload ||
+    world.hosts.some(({ runs }) => runs.some((run) => run.payload === payload && command.hasFollowed(run)));
+}
+
+/** A leader can roll back after its command has ended. */
+export function mayHaveUnseenSequel(command: Command): boolean {
+  return command.has("auto-rollback") && command.summary === "" && command.results.length > 0;
 }
 
 export function offers(host: Host, service: string): boolean {

@@ -82,12 +82,20 @@ export class FileRules {
     const expect = (holds: boolean, text: string) =>
       this.verdicts.expect("files", holds, startMs, `run #${number} ${text}`);
     if (!handler.files) return expect(files === undefined, "has got files without asking for them");
+    if (files?.size === 0 && this.#mayGoBackWithoutFiles(run)) return;
     const build = this.#buildOf(run);
     const named = this.builds.find(({ command }) => command.hasFollowed(run));
     expect(build !== undefined, `has got a wrong or partial set: ${[...files?.keys() ?? []]}`);
     if (build === undefined) return;
     expect(build.payload === payload, `has the payload ${payload}, but the files of ${build.payload}`);
     expect((named ?? build) === build, `of ${named?.command.label} has got the set ${build.number}`);
+  }
+
+  /** A rollback to a version that was sent without files gives an empty directory, and so does its retained value. */
+  #mayGoBackWithoutFiles({ payload, startMs }: Run): boolean {
+    const earlier = this.world.commands.filter((command) => command.startMs <= startMs);
+    return earlier.some((command) => command.isRollback || command.has("auto-rollback")) &&
+      earlier.some((command) => command.payload === payload && command.values("file").length === 0);
   }
 
   /** A host that fails for lack of its files has not left DNS. Other runs and faults can be the cause too. */

@@ -3,11 +3,11 @@ import type { Command } from "../world/command.ts";
 import type { Run } from "../world/host.ts";
 import { ASSETS, CHECK_INTERVAL_MS } from "../world/host_spec.ts";
 import type { World } from "../world/world.ts";
-import { type LedRun, sendersOf, type Verdicts } from "./facts.ts";
+import { GOSSIP_MS, isCalm, type LedRun, sendersOf, type Verdicts } from "./facts.ts";
 
-/** An agent cannot remember a run on a full disk over its restart, and its log says so. */
+/** An agent cannot remember a run over its restart without a snapshot, or on a full disk. */
 export function isForgotten(run: Run, agent: Run["agent"] | undefined): boolean {
-  return run.hadFullDisk && run.agent !== agent;
+  return (run.hadFullDisk || run.host.spec.isForgetful === true) && run.agent !== agent;
 }
 
 export class OrderRules {
@@ -24,11 +24,28 @@ export class OrderRules {
       this.verdicts.expect("order", newer === undefined, run.startMs, `${place} after ${newer?.payload}`);
       this.#once(run, earlier, place);
     }
+    for (const led of this.ledRuns) this.#overtaken(led);
+  }
+
+  /** A roll-out has its place while its files travel. So it does not replace one that has begun meanwhile. */
+  #overtaken({ command, host, run }: LedRun): void {
+    const { label, lines, startMs, output } = command;
+    if (command.isRollback || command.values("file").length === 0 || output.includes("Waiting for")) return;
+    const sentMs = lines.find(({ text }) => /^Sending .*: done/.test(text))?.atMs ?? 0;
+    const rivals = this.ledRuns.filter((other) =>
+      other.host === host && other.run.name === run.name && !other.command.isRollback &&
+      startMs + GOSSIP_MS < other.command.startMs && other.command.startMs < sentMs &&
+      isCalm(this.world, [host, command.host, other.command.host], startMs, run.startMs)
+    );
+    for (const { command: rival, run: { number } } of rivals) {
+      const text = `${label} runs on ${host.name} after ${rival.label}, which began later`;
+      this.verdicts.expect("overtaken", run.number < number, run.startMs, text);
+    }
   }
 
   /** True if each command for the first payload has taken its place in the order before any command for the second one. */
   isOlder(first: string, second: string, nowMs: number): boolean {
-    if (this.world.hosts.some(({ skewMs }) => skewMs !== 0)) return false;
+    if (this.world.hosts.some(({ hadWrongClock }) => hadWrongClock)) return false;
     const beginMs = Math.min(...this.#sendersOf(second, nowMs).map(({ startMs }) => startMs));
     const senders = this.#sendersOf(first, nowMs);
     return beginMs < Infinity && senders.length > 0 &&

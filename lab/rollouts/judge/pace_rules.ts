@@ -148,16 +148,17 @@ export class PaceRules {
     );
   }
 
-  /** True if nothing had ever failed on the host before this command. */
+  /** True if nothing had ever failed on the host before this command. One without a way back fails without a run. */
   #wasWell(host: Host, command: Command): boolean {
     const { rollouts } = this.world;
     const { startMs } = command;
     const hasFailed = ({ results }: Command) =>
       results.some(({ member, status }) => member === host.name && status !== "ok");
-    const goMs = this.ledRuns.find((led) => led.command === command && led.host === host)?.goMs ?? Infinity;
-    return host.runs.every((run) =>
-      run.startMs >= goMs || run.outcome === "ok" && run.backMs < startMs - CONFUSION_MS / 4
-    ) &&
+    const goMs = this.ledRuns.find((led) => led.command === command && led.host === host)?.goMs;
+    return goMs !== undefined &&
+      host.runs.every((run) =>
+        run.startMs >= goMs || run.outcome === "ok" && run.backMs < startMs - CONFUSION_MS / 4
+      ) &&
       !rollouts.some((other) => other !== command && hasFailed(other)) && !host.troubled.ever(0, startMs) &&
       host.spec.copies.length <= 1 &&
       servicesOf(host.spec).every((service) => serves(host, service, startMs - 2 * GOSSIP_MS, goMs - 1));

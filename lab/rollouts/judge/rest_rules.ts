@@ -1,9 +1,9 @@
 /** What must be true when the faults have ended, and nothing runs any more. It asks with commands, as an operator does. */
-import type { Command } from "../world/command.ts";
+import { type Command, valueIn } from "../world/command.ts";
 import type { Host, Run } from "../world/host.ts";
 import { drains, servicesOf } from "../world/host_spec.ts";
 import type { World } from "../world/world.ts";
-import { handlerOf, isCalm, ledRunsOf, type Verdicts } from "./facts.ts";
+import { handlerOf, hasSkipped, isCalm, ledRunsOf, type Verdicts } from "./facts.ts";
 import { isForgotten, OrderRules } from "./order_rules.ts";
 
 /** A row of `serf deployed`. */
@@ -31,6 +31,7 @@ export class RestRules {
       this.#dns(host);
       if (last !== undefined && !isForgotten(last, host.agent)) this.#record(last, rows);
       if (value === undefined || !handlerOf(host, "deploy")?.retained) continue;
+      if (hasSkipped(host, host.builtMs, this.world.nowMs, value)) continue;
       const isBehind = last === undefined || order.isOlder(last.payload, value, this.world.nowMs);
       this.#expect(
         "behind",
@@ -47,9 +48,7 @@ export class RestRules {
     for (const command of commands) await this.world.finish(command);
     const outputs = new Set(commands.map(({ output }) => output));
     this.#expect("values", outputs.size === 1, `the members differ in their retained values`);
-    const { values } = JSON.parse(commands[0]!.output) as { values: { name: string; payload: string }[] };
-    const value = values.find(({ name }) => name === "deploy");
-    return value && atob(value.payload);
+    return valueIn(commands[0]!.output, "deploy");
   }
 
   /** `serf deployed` agrees with a roll-out that has just said FAILED for a host whose service is down. */

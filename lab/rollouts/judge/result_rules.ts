@@ -7,6 +7,7 @@ import {
   CONFUSION_MS,
   GOSSIP_MS,
   handlerOf,
+  hasSkipped,
   isCalm,
   isDrained,
   type LedRun,
@@ -74,6 +75,7 @@ export class ResultRules {
         ? targetsOf(world, command).filter(isPresent)
         : []
     ) {
+      if (hasSkipped(host, startMs, endMs, payload)) continue;
       const installs = host.runs.filter(({ name, outcome, endMs: ms }) =>
         name === "deploy" && outcome === "ok" && ms <= endMs
       );
@@ -128,8 +130,10 @@ export class ResultRules {
   /** A roll-out whose version another one has replaced starts and retains nothing. */
   #lostTurn(command: Command, own: readonly LedRun[]): void {
     const replaces = (other: LedRun) =>
-      other.command !== command && other.run.name === command.name && other.run.payload !== command.payload &&
-      own.some(({ host, run }) => host === other.host && run.number < other.run.number);
+      other.command !== command && other.run.name === command.name &&
+      own.some(({ host, run }) =>
+        host === other.host && run.number < other.run.number && run.payload !== other.run.payload
+      );
     const other = this.ledRuns.find((led) => replaces(led) && led.run.startMs < command.endMs);
     if (other === undefined || this.world.cut.ever(command.startMs - CONFUSION_MS, command.endMs)) return;
     const sinceMs = other.run.startMs + GOSSIP_MS;
@@ -202,7 +206,8 @@ export class ResultRules {
     const isUnguarded = written === "0" || written === "auto" && !drains(handler);
     const isLast = host === command.host && handler.restarts !== undefined &&
       targetsOf(this.world, command).length > 1;
-    const maySkip = command.has("skip-current") && host.payloads.includes(command.payload);
+    const maySkip = command.has("skip-current") && host.payloads.includes(command.payload) ||
+      hasSkipped(host, command.startMs, untilMs);
     return host.up.always(command.startMs - CONFUSION_MS / 4, untilMs) &&
       isCalm(this.world, [host], command.startMs, untilMs) &&
       (servesNothing || isUnguarded) && !isLast && !maySkip;

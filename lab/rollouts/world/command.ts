@@ -29,20 +29,23 @@ export class Command {
   stoppedMs = Infinity;
   /** The rollback of `-auto-rollback`. It counts as a command of its own, and gets all further output. */
   sequel: Command | undefined;
-  /** The versions that a rollback has said it takes back. */
-  takesBack: readonly string[] = [];
+  /** True if its host had version 1.5.0. */
+  readonly isOld: boolean;
+  /** The retained value of its name on its host, for a command that can send one: "" for none, undefined if unknown. */
+  valueBefore: string | undefined;
+  valueAfter: string | undefined;
   readonly #stage: Stage;
   readonly #end = Promise.withResolvers<void>();
   /** The command has shown the output of the runs with these numbers. */
   readonly #shown = new Set<number>();
   #program: Program | undefined;
-  #goesTo = "";
 
   /** @param line without `serf`. No word has a space, and each flag has the form `-name` or `-name=value`. */
   constructor(stage: Stage, readonly host: Host, readonly line: string, readonly label: string) {
     this.#stage = stage;
     this.args = line.split(" ");
     this.startMs = stage.nowMs;
+    this.isOld = host.oldExecutable !== undefined;
     this.ended = this.#end.promise;
   }
 
@@ -60,6 +63,16 @@ export class Command {
     return this.isRollout && this.args[0] === "rollback";
   }
 
+  get isEvent(): boolean {
+    return this.args[0] === "event";
+  }
+
+  /** True if it has ended with an error before it had a plan. */
+  get isRefused(): boolean {
+    return this.exitCode === 1 && this.summary === "" && this.results.length === 0 &&
+      !/^Taking back /m.test(this.output);
+  }
+
   get hasSucceeded(): boolean {
     return this.exitCode === 0 || this.exitCode === 2;
   }
@@ -72,9 +85,9 @@ export class Command {
     return this.#words[1] ?? "";
   }
 
-  /** For a rollback, "" until it has said where it goes. */
+  /** For a rollback, the version that the operator has named, or "". */
   get payload(): string {
-    return this.#words[2] ?? this.#goesTo;
+    return this.#words[2] ?? "";
   }
 
   get output(): string {
@@ -100,6 +113,7 @@ export class Command {
 
   start(): void {
     this.#stage.tell(this.label, `${this.host.name}$ serf ${this.line}`);
+    this.#readValue((value) => this.valueBefore = value);
     const program = this.#program = new Program(this.host, this.args, (text) => this.#onLine(text));
     void program.ended.then((code) => this.#onExit(code, program.crash));
   }
@@ -144,16 +158,25 @@ export class Command {
   #onLine(text: string): void {
     const atMs = this.#stage.nowMs;
     const [, member, status] = /^(\w+) +(ok|FAILED|UNKNOWN) /.exec(text) ?? [];
-    const [, versions, goesTo] = /^Taking back (.*?)(?:, which .*)?\. Going to (\S+)$/.exec(text) ?? [];
-    if (versions !== undefined && this.has("auto-rollback")) this.sequel ??= this.#beginSequel();
+    if (text.startsWith("Taking back ") && this.has("auto-rollback")) this.sequel ??= this.#beginSequel();
     if (this.sequel !== undefined) return this.sequel.#onLine(text);
     this.lines.push({ text, atMs });
     this.#stage.tell(this.label, `| ${text}`, this.values("format").length > 0);
     if (member !== undefined) this.results.push({ member, status: status as Result["status"], text, atMs });
     for (const [, number] of text.matchAll(/run #(\d+) of/g)) this.#shown.add(Number(number));
-    if (versions === undefined) return;
-    this.takesBack = versions.split(/, | and /);
-    this.#goesTo = goesTo!;
+  }
+
+  /** Asks with `serf retained`, which takes no virtual time unless the agent is paused. */
+  #readValue(onValue: (value: string) => void): void {
+    if (!this.isRollout && !this.isEvent) return;
+    const lines: string[] = [];
+    const askedMs = this.#stage.nowMs;
+    const { ended } = new Program(this.host, ["retained", "-format=json"], (line) => lines.push(line));
+    void ended.then((code) => {
+      if (code === 0 && this.#stage.nowMs <= askedMs + POLL_MS) {
+        onValue(valueIn(lines.join(""), this.name) ?? "");
+      }
+    });
   }
 
   #beginSequel(): Command {
@@ -161,7 +184,8 @@ export class Command {
     const line = ["rollback", ...flags, this.name].join(" ");
     const sequel = new Command(this.#stage, this.host, line, `${this.label}b`);
     sequel.#program = this.#program;
-    sequel.startMs -= 2 * POLL_MS;
+    sequel.startMs = Math.max(this.startMs + 1, sequel.startMs - 2 * POLL_MS);
+    sequel.valueBefore = this.valueBefore;
     sequel.askedToStopMs = this.askedToStopMs;
     this.#finish(1);
     return sequel;
@@ -181,6 +205,14 @@ export class Command {
   #finish(code: number | undefined): void {
     this.endMs = this.#stage.nowMs;
     this.exitCode = code;
+    this.#readValue((value) => this.valueAfter = value);
     this.#end.resolve();
   }
+}
+
+/** @param json the output of `serf retained -format=json`. */
+export function valueIn(json: string, name: string): string | undefined {
+  const { values } = JSON.parse(json) as { values: { name: string; payload: string }[] };
+  const value = values.find((each) => each.name === name);
+  return value && atob(value.payload);
 }

@@ -1,70 +1,60 @@
-/** A simulated host: its agent, its application, the scripts that the agent runs, and what can happen to all three. */
+/** A simulated host: its agent, its application, and what can happen to both. */
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import type { ScriptOptions, ScriptResult } from "../../../lib/platform/platform.ts";
 import type { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import type { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { decodeReply, encodeQuery } from "../../dns_client.ts";
-import { MemoryFilePorts } from "../../files/memory_disk.ts";
 import { Application, FIRST_VERSION, GOOD, type Release } from "./application.ts";
-import { configOf, type HandlerSpec, type HostSpec, kindOf, servicesOf } from "./host_spec.ts";
-import { type Computer, Program } from "./program.ts";
+import { configOf, type HostSpec } from "./host_spec.ts";
+import { type Computer, type Executable, Program } from "./program.ts";
+import { type RunOn, Scripts } from "./scripts.ts";
+import { SlowFilePorts } from "./slow_disk.ts";
 import { Spans } from "./spans.ts";
 import type { Stage } from "./stage.ts";
 
 const CONFIG_PATH = "/serf.json";
 export const REBOOT_MS = 20_000;
 const AGENT_RESTART_MS = 300;
-const ACTIVE_KINDS = ["deploy", "configure", "reboot"];
 
-/** One run of a handler that does something. */
-export interface Run {
-  readonly number: number;
-  readonly host: Host;
-  readonly handler: HandlerSpec;
-  readonly name: string;
-  readonly payload: string;
-  /** What it has found in `SERF_FILES`. */
-  readonly files: ReadonlyMap<string, Uint8Array> | undefined;
-  readonly release: Release;
-  readonly services: readonly string[];
-  /** The host's disk and the agent's process. */
-  readonly image: number;
-  readonly agent: Program;
-  readonly hadFullDisk: boolean;
-  readonly wasListed: boolean;
-  readonly startMs: number;
-  endMs: number;
-  /** The end of the restart that it has asked for; else as `endMs`. */
-  backMs: number;
-  /** `aborted` by the agent, or `cut` by the end of the agent. */
-  outcome: "running" | "ok" | "failed" | "aborted" | "cut";
-}
+export type Run = RunOn<Host>;
 
 export class Host implements Computer {
   readonly name: string;
   readonly network: SimNetwork;
   readonly random: SeededRandom;
-  readonly skewMs: number;
   readonly texts = new Map<string, string>();
   readonly disks = new Map<string, SimDisk>();
-  readonly largeFiles = new MemoryFilePorts((directory) => this.texts.set(directory, ""));
+  readonly largeFiles: SlowFilePorts;
   readonly application: Application;
   readonly runs: Run[] = [];
+  /** The payloads for which `only_if` has said that no run is needed. */
+  readonly skips: { readonly payload: string; readonly atMs: number }[] = [];
   /** When its agent ran. */
   readonly up = new Spans();
   /** When its agent was paused or away, unless a handler had asked for that. */
   readonly troubled = new Spans();
+  /** When its disk was full, or has lost files. */
+  readonly diskFaults = new Spans();
+  /** Its configurations, each with the time from which it has applied. */
+  readonly specs: { readonly spec: HostSpec; readonly fromMs: number }[];
   /** For each service, when the host was in its own agent's DNS, and when an operator had drained it. */
   readonly listed = new Map<string, Spans>();
   readonly drained = new Map<string, Spans>();
   agent: Program | undefined;
+  oldExecutable: Executable | undefined;
+  /** Since when it has this version of the program. */
+  upgradedMs = -Infinity;
+  /** How far its clock is ahead. */
+  skewMs: number;
+  /** True if its clock is wrong, or has been. */
+  hadWrongClock: boolean;
+  /** What `only_if` answers. */
+  needs = (_payload: string): boolean => true;
   bootedMs = -3_600_000;
-  /** Counts how often the host was built. */
-  image = 0;
-  builtMs = 0;
+  /** The times at which the host was built. */
+  readonly buildsMs = [0];
   /** When its configuration first changed. */
   reconfiguredMs = Infinity;
-  hasFullDisk = false;
   /** True if each deployment fails, or hangs, on this host. */
   handlerFault: "fails" | "hangs" | undefined;
   /** True from a handler's request for a restart to the start of the next agent. */
@@ -73,17 +63,20 @@ export class Host implements Computer {
   /** The possible times from the end of a handler to the restart that it has asked for. */
   restartDelaysMs = [60, 500, 4_000];
   readonly #stage: Stage;
-  readonly #running = new Map<Run, (outcome: Run["outcome"]) => void>();
+  readonly #scripts: Scripts<Host>;
   #isOn = false;
-  #boots = 0;
   #hasLogged = false;
 
   constructor(stage: Stage, public spec: HostSpec, readonly ip: string) {
     this.#stage = stage;
     this.name = spec.name;
+    this.specs = [{ spec, fromMs: -Infinity }];
     this.network = stage.network;
     this.random = new SeededRandom(stage.seed, spec.name);
     this.skewMs = spec.skewMs ?? 0;
+    this.hadWrongClock = this.skewMs !== 0;
+    this.largeFiles = new SlowFilePorts(stage, (directory) => this.texts.set(directory, ""));
+    this.#scripts = new Scripts<Host>(stage, this, (what, agent) => void this.#restart(what, agent));
     this.application = new Application(spec.copies, {
       nowMs: () => stage.nowMs,
       after: (delayMs, work) => stage.after(delayMs, work),
@@ -101,12 +94,31 @@ export class Host implements Computer {
     return this.up.isOn;
   }
 
+  /** Counts how often the host was built anew. */
+  get image(): number {
+    return this.buildsMs.length - 1;
+  }
+
+  get builtMs(): number {
+    return this.buildsMs.at(-1)!;
+  }
+
+  get hasFullDisk(): boolean {
+    return this.diskFaults.isOn;
+  }
+
   get isBusy(): boolean {
-    return this.#running.size > 0 || this.isRestarting;
+    return this.#scripts.isRunning || this.isRestarting;
   }
 
   get payloads(): string[] {
     return this.runs.map(({ payload }) => payload);
+  }
+
+  /** The configurations that it has had in this period. */
+  specsIn(fromMs: number, untilMs: number): HostSpec[] {
+    const first = this.specs.findLastIndex((each) => each.fromMs <= fromMs);
+    return this.specs.slice(first).filter((each) => each.fromMs <= untilMs).map(({ spec }) => spec);
   }
 
   releaseOf(version: string): Release {
@@ -135,9 +147,43 @@ export class Host implements Computer {
   /** Changes the configuration, and lets the agent reload it. */
   reconfigure(change: Partial<Pick<HostSpec, "handlers" | "tags">>): void {
     this.spec = { ...this.spec, ...change };
+    this.specs.push({ spec: this.spec, fromMs: this.#stage.nowMs });
     this.reconfiguredMs = Math.min(this.reconfiguredMs, this.#stage.nowMs);
     this.#writeConfig();
     this.agent?.signal("SIGHUP");
+  }
+
+  /** Steps the wall clock, as NTP or an operator does. */
+  setClock(skewMs: number): void {
+    this.#tell(`the clock is now ${skewMs / 1_000} s ahead`);
+    this.skewMs = skewMs;
+    this.hadWrongClock ||= skewMs !== 0;
+    if (this.agent !== undefined) this.agent.process.wallSkewMs = skewMs;
+  }
+
+  /** Call it before the first start. */
+  installOld(executable: Executable): void {
+    this.oldExecutable = executable;
+    this.upgradedMs = Infinity;
+  }
+
+  /** Installs this version of the program in place of the old one, and restarts the agent as its package does. */
+  async upgrade(): Promise<void> {
+    const { agent } = this;
+    this.oldExecutable = undefined;
+    this.upgradedMs = this.#stage.nowMs;
+    if (!this.isUp) return;
+    this.#trouble("the agent is upgraded");
+    agent!.signal("SIGTERM");
+    await agent!.ended;
+    this.#stage.after(AGENT_RESTART_MS, () => this.start());
+  }
+
+  /** Kills the agent, and deletes one of its files. */
+  loseFile(path: string): void {
+    this.killAgent();
+    this.disks.delete(path);
+    if (this.diskFaults.set(true, this.#stage.nowMs)) this.diskFaults.set(false, this.#stage.nowMs);
   }
 
   leave(): void {
@@ -177,12 +223,10 @@ export class Host implements Computer {
   rebuild(): void {
     this.cutPower();
     this.#tell("gets a new disk");
-    this.image++;
-    this.builtMs = this.#stage.nowMs + 1;
-    this.hasFullDisk = false;
+    this.buildsMs.push(this.#stage.nowMs + 1);
     this.disks.clear();
     this.largeFiles.disk.files.clear();
-    this.largeFiles.disk.capacityBytes = Infinity;
+    this.setDiskFull(false);
     this.application.install(FIRST_VERSION);
     this.application.stop();
     for (const spans of this.drained.values()) spans.set(false, this.#stage.nowMs);
@@ -190,14 +234,14 @@ export class Host implements Computer {
 
   setDiskFull(isFull: boolean): void {
     if (isFull !== this.hasFullDisk) this.#tell(isFull ? "the disk is full" : "the disk has room");
-    this.hasFullDisk = isFull;
+    this.diskFaults.set(isFull, this.#stage.nowMs);
     for (const disk of this.disks.values()) disk.capacityBytes = isFull ? disk.content.length : Infinity;
     this.largeFiles.disk.capacityBytes = isFull ? 0 : Infinity;
   }
 
   /** Lets the handlers that hang fail. */
   endHangs(): void {
-    for (const [run, end] of this.#running) if (run.release.handler === "hangs") end("failed");
+    this.#scripts.endHangs();
   }
 
   /** The copies of a service in the DNS of this host's agent, such as `web1:8080`. */
@@ -221,69 +265,7 @@ export class Host implements Computer {
   }
 
   runScript(script: string, options: ScriptOptions): Promise<ScriptResult> {
-    const handler = this.spec.handlers.find((each) => kindOf(each) === script.split(" ")[0]);
-    if (handler !== undefined && ACTIVE_KINDS.includes(kindOf(handler))) {
-      return this.#handle(handler, options);
-    }
-    if (script.includes("boot_id")) print(options, `${this.#boots}`.padStart(36, "0"));
-    const fails = script.startsWith("check ") && !this.application.answers(Number(script.slice(6)));
-    return Promise.resolve(resultOf(fails ? 1 : 0));
-  }
-
-  #handle(handler: HandlerSpec, options: ScriptOptions): Promise<ScriptResult> {
-    const run = this.#newRun(handler, options);
-    const { runMs, handler: plan } = run.release;
-    const { promise, resolve } = Promise.withResolvers<ScriptResult>();
-    const end = (outcome: Run["outcome"]) => {
-      if (!this.#running.delete(run)) return;
-      this.#finish(run, outcome);
-      resolve(resultOf(outcome !== "ok" ? 3 : plan === "needsNoRestart" && handler.restarts ? 99 : 0));
-    };
-    this.runs.push(run);
-    this.#running.set(run, end);
-    this.#tell(`run #${run.number} begins: ${run.name} ${run.payload}`);
-    print(options, `run #${run.number} of ${run.payload}`);
-    options.abort?.addEventListener("abort", () => end("aborted"));
-    if (plan !== "hangs") this.#stage.after(runMs, () => end(plan === "fails" ? "failed" : "ok"));
-    return promise;
-  }
-
-  #newRun(handler: HandlerSpec, { env, input }: ScriptOptions): Run {
-    const payload = new TextDecoder().decode(input).trim();
-    const services = servicesOf(this.spec, handler);
-    const fault = kindOf(handler) === "deploy" ? this.handlerFault : undefined;
-    this.look();
-    return {
-      number: this.#stage.nextRunNumber(),
-      host: this,
-      handler,
-      name: env["SERF_USER_EVENT"]!,
-      payload,
-      files: env["SERF_FILES"] === undefined ? undefined : this.largeFiles.disk.filesIn(env["SERF_FILES"]),
-      release: { ...this.releaseOf(payload), ...fault && { handler: fault } },
-      services,
-      image: this.image,
-      agent: this.agent!,
-      hadFullDisk: this.hasFullDisk,
-      wasListed: services.some((service) => this.listed.get(service)!.isOn),
-      startMs: this.#stage.nowMs,
-      endMs: Infinity,
-      backMs: Infinity,
-      outcome: "running",
-    };
-  }
-
-  #finish(run: Run, outcome: Run["outcome"]): void {
-    const { handler, payload, release } = run;
-    const restarts = outcome === "ok" && release.handler !== "needsNoRestart" ? handler.restarts : undefined;
-    run.outcome = outcome;
-    run.endMs = this.#stage.nowMs;
-    if (restarts === undefined) run.backMs = run.endMs;
-    this.#tell(`run #${run.number} ends: ${outcome}`);
-    if (outcome !== "ok") return;
-    if (kindOf(handler) === "deploy") this.application.install(payload, handler.services);
-    if (kindOf(handler) === "configure") this.application.restart(handler.services);
-    if (restarts !== undefined) void this.#restart(restarts, run.agent);
+    return this.#scripts.run(script, options);
   }
 
   /** As systemd does it: the agent leaves before a reboot, and only stops before its own restart. */
@@ -304,7 +286,7 @@ export class Host implements Computer {
     this.#kill();
     this.application.stop();
     this.#isOn = false;
-    this.#boots++;
+    this.#scripts.boots++;
     this.bootedMs = this.#stage.nowMs;
   }
 
@@ -321,7 +303,7 @@ export class Host implements Computer {
     // Promises of the ended process can still run, but must write nothing.
     for (const disk of this.disks.values()) disk.open();
     this.largeFiles.disk.open();
-    for (const end of this.#running.values()) end("cut");
+    this.#scripts.cut();
     this.#hasLogged = true;
     this.look();
   }
@@ -354,12 +336,4 @@ function queryFor(service: string): Uint8Array {
     queries.set(service, encodeQuery(`_${service}._tcp.serf`, "SRV", { udpPayloadSize: 4_096 }));
   }
   return queries.get(service)!;
-}
-
-function print({ onOutput }: ScriptOptions, line: string): void {
-  onOutput(new TextEncoder().encode(`${line}\n`));
-}
-
-function resultOf(exitCode: number): ScriptResult {
-  return { failure: exitCode === 0 ? undefined : `exit status ${exitCode}`, inputFailure: undefined };
 }

@@ -2,6 +2,8 @@
 import type { CopySpec } from "./application.ts";
 
 export const CHECK_INTERVAL_MS = 2_000;
+/** The command for `only_if`. Its answer is that of `Host.needs`. */
+export const CONDITION = "is-needed";
 
 /**
  * A handler as in the configuration. The first word of its command says what it does: `deploy` installs a version,
@@ -10,6 +12,7 @@ export const CHECK_INTERVAL_MS = 2_000;
 export interface HandlerSpec {
   readonly command: string;
   readonly events: readonly string[];
+  readonly only_if?: typeof CONDITION;
   readonly drain?: string;
   readonly services?: readonly string[];
   readonly retained?: boolean;
@@ -45,9 +48,12 @@ export interface HostSpec {
   /** True if the host does not run at the start. */
   readonly isLate?: boolean;
   readonly skewMs?: number;
+  /** True if the agent has no snapshot, and so forgets its runs when it ends. Its handlers cannot be retained. */
+  readonly isForgetful?: boolean;
 }
 
-export function configOf({ name, copies, handlers, tags }: HostSpec, ip: string, others: string[]): string {
+export function configOf(spec: HostSpec, ip: string, others: string[]): string {
+  const { name, copies, handlers, tags, isForgetful } = spec;
   const checks = copies.map(({ service, port, mayFail }) => ({
     tags: { [service]: `${port}` },
     command: `check ${port}`,
@@ -60,8 +66,7 @@ export function configOf({ name, copies, handlers, tags }: HostSpec, ip: string,
     tags,
     checks,
     event_handlers: handlers,
-    snapshot_path: "/s",
-    rejoin_after_leave: true,
+    ...!isForgetful && { snapshot_path: "/s", rejoin_after_leave: true },
     retry_join: others,
     retry_interval: "2s",
     enable_compression: false,

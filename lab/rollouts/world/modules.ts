@@ -1,6 +1,6 @@
 /** Loads the modules that the program loads on demand. The first `import()` takes real time, and time is virtual here. */
 
-const LIB = new URL("../../../lib/", import.meta.url);
+export const LIB = new URL("../../../lib/", import.meta.url);
 /** These run in no simulated process. */
 const UNUSED = /\/lib\/(?:platform|library|testing|sim|http)\/|\/commands\/(?:sim|ui|init)\.ts$/;
 
@@ -11,9 +11,9 @@ function* sourcesIn(folder: URL): Generator<URL> {
   }
 }
 
-export async function loadModules(): Promise<void> {
+export async function loadModules(lib: URL = LIB): Promise<void> {
   const isUsed = ({ href }: URL) => !UNUSED.test(href);
-  for (const source of [...sourcesIn(LIB)].filter(isUsed)) {
+  for (const source of [...sourcesIn(lib)].filter(isUsed)) {
     for (const [, path] of Deno.readTextFileSync(source).matchAll(/\bimport\(\s*"((?:\.|npm:)[^"]+)"/g)) {
       const module = new URL(path!, source);
       if (isUsed(module)) await import(module.href);

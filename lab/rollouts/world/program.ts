@@ -15,12 +15,17 @@ import { PipeListener } from "./pipe.ts";
 export const POLL_MS = 600;
 const DNS_CLIENT = Address.fromHost("127.0.0.1", 40_000);
 
+/** The command line of one version of the program. */
+export type Executable = typeof runCli;
+
 /** What a process finds on its host. */
 export interface Computer {
   readonly name: string;
   readonly ip: string;
   readonly network: SimNetwork;
   readonly random: Random;
+  /** The version 1.5.0, as long as the host has that in place of this one. */
+  readonly oldExecutable: Executable | undefined;
   readonly skewMs: number;
   readonly bootedMs: number;
   readonly texts: ReadonlyMap<string, string>;
@@ -35,6 +40,8 @@ export class Program {
   readonly process: SimProcess;
   /** Resolves with the exit code; with undefined if the process was killed. */
   readonly ended: Promise<number | undefined>;
+  /** True if it is of version 1.5.0. */
+  readonly isOld: boolean;
   /** An exception that the real process would die of. */
   crash: unknown;
   readonly #computer: Computer;
@@ -54,7 +61,9 @@ export class Program {
     this.process = new SimProcess(computer.network.clock);
     this.process.wallSkewMs = computer.skewMs;
     this.ended = this.#end.promise;
-    runCli(args, this.#platform(args[0] === "agent")).then((code) => this.#exit(code), (error) => {
+    this.isOld = computer.oldExecutable !== undefined;
+    const run = computer.oldExecutable ?? runCli;
+    run(args, this.#platform(args[0] === "agent")).then((code) => this.#exit(code), (error) => {
       if (this.process.alive) this.crash = error;
       this.kill();
     });

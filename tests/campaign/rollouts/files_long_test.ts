@@ -1,8 +1,7 @@
-import { FileRun } from "../../../lab/rollouts/file_run.ts";
 import { TEST_SEED } from "../../support/property.ts";
 import { assertSeeds } from "./seeds.ts";
 
 Deno.test("No handler gets a wrong or partial file in many random fleets", async () => {
   const noticed = ["a damaged piece from a peer", "a damaged kept copy", "no room", "lost files"];
-  await assertSeeds(TEST_SEED, 100, ["rule drain", ...noticed.map((what) => `noticed: ${what}`)], FileRun);
+  await assertSeeds(TEST_SEED, 100, ["rule drain", ...noticed.map((what) => `noticed: ${what}`)], "files");
 });

@@ -19,7 +19,7 @@ Deno.test("Roll-outs keep their rules in many random fleets", async () => {
     ...rules.map((rule) => `rule ${rule}`),
     "result UNKNOWN",
     "rollout killed",
-    "rule taken-back",
+    "rule way-back",
     "rule toggle",
     "rule green",
   ]);

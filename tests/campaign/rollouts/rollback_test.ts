@@ -98,7 +98,8 @@ for (const [what, crashMs] of [["during its observation", 6_000], ["after its ob
     world.release("v3", { handler: "fails" });
     equal((await world.run(lb, "rollout deploy v2")).exitCode, 1);
     const back = await world.run(lb, (await world.run(lb, "rollout deploy v3")).advice);
-    deepEqual([back.takesBack, back.payload, back.exitCode, versionsOf(w1)], [["v3"], "v1", 0, ["v1"]]);
+    match(back.output, /^Taking back v3, .* Going to v1$/m);
+    deepEqual([back.exitCode, versionsOf(w1)], [0, ["v1"]]);
   });
 }
 

@@ -1,4 +1,4 @@
-import { RandomRun } from "../../../lab/rollouts/run.ts";
+import { loadRunKind, type RunKind } from "../../../lab/rollouts/run_kinds.ts";
 import { breachLines, totalsOf } from "../../../lab/rollouts/summary.ts";
 import { deepEqual } from "../../support/assert.ts";
 
@@ -7,21 +7,14 @@ export async function assertSeeds(
   from: number,
   count: number,
   needed: readonly string[],
-  Run = RandomRun,
+  kind: RunKind = "random",
 ): Promise<void> {
+  const newRun = await loadRunKind(kind);
   const outcomes = [];
-  for (let seed = from; seed < from + count; seed++) outcomes.push(await new Run(seed).play());
+  for (let seed = from; seed < from + count; seed++) outcomes.push(await newRun(seed).play());
   const totals = totalsOf(outcomes);
   const lines = breachLines(outcomes);
-  deepEqual(
-    lines,
-    [],
-    [
-      ...lines,
-      `To see a timeline: deno run -A scripts/check/rollouts.ts ${
-        Run === RandomRun ? "" : "--files "
-      }--seed SEED`,
-    ].join("\n"),
-  );
+  const command = `deno run -A scripts/check/rollouts.ts ${kind === "random" ? "" : `--${kind} `}--seed SEED`;
+  deepEqual(lines, [], [...lines, `To see a timeline: ${command}`].join("\n"));
   deepEqual(needed.filter((what) => !totals.has(what)), []);
 }
