@@ -1,0 +1,100 @@
+/** What is retained after a rollback, and so what new and returning hosts install. */
+import { CONDITION, DEPLOY } from "../../../lab/rollouts/world/host_spec.ts";
+import { equal } from "../../support/assert.ts";
+import { webHosts } from "./fleets.ts";
+import { releaseScenario, withLateHosts } from "./releases.ts";
+
+releaseScenario(
+  "A rollback on one host leaves the retained value to the others",
+  webHosts(3),
+  async (fleet) => {
+    await fleet.retain("v1", "v2");
+    equal((await fleet.rollBack("-node=w1")).exitCode, 0);
+    await fleet.endsOn({ w1: "v1", w2: "v2", w3: "v2" }, "v2");
+  },
+);
+
+releaseScenario("A canary returns to the retained version", webHosts(3), async (fleet) => {
+  await fleet.retain("v1");
+  await fleet.rollOut("v2", "-node=w3");
+  equal((await fleet.rollBack("-node=w3")).exitCode, 0);
+  await fleet.endsOn({ w1: "v1", w2: "v1", w3: "v1" }, "v1");
+});
+
+releaseScenario(
+  "A host that only_if skips does not keep the bad version retained",
+  withLateHosts(3, 1).map((host) => ({ ...host, handlers: [{ ...DEPLOY, only_if: CONDITION }] })),
+  async (fleet, _w1, _w2, w3, w4) => {
+    w3.needs = (version) => version === "v1";
+    await fleet.retain("v1", "v2", "v3");
+    await fleet.rollBack();
+    await fleet.rollBack();
+    await fleet.start(w4);
+    await fleet.endsOn({ w1: "v2", w2: "v2", w3: "v1", w4: "v2" }, "v2");
+  },
+);
+
+releaseScenario(
+  "A host that has died in the bad version's handler catches up with the good one",
+  webHosts(3),
+  async (fleet, w1) => {
+    await fleet.retain("v1");
+    const rollout = fleet.begin("v2", "-retain");
+    await fleet.world.reach(() => w1.payloads.includes("v2"));
+    w1.cutPower();
+    await fleet.finish(rollout);
+    await fleet.rollBack();
+    await fleet.start(w1);
+    await fleet.endsOn({ w1: "v1", w2: "v1", w3: "v1" }, "v1");
+  },
+);
+
+releaseScenario(
+  "A sick host does not keep the bad version retained",
+  withLateHosts(3, 1),
+  async (fleet, _w1, _w2, w3, w4) => {
+    await fleet.retain("v1", "v2");
+    await fleet.makeSick(w3);
+    await fleet.rollBack();
+    await fleet.start(w4);
+    await fleet.endsOn({ w1: "v1", w2: "v1", w3: "v1", w4: "v1" }, "v1");
+  },
+);
+
+releaseScenario(
+  "A named version is retained although the hosts have it already",
+  withLateHosts(3, 1),
+  async (fleet, _w1, _w2, w3, w4) => {
+    await fleet.retain("v1", "v2");
+    w3.handlerFault = "fails";
+    await fleet.attempt("v1", "-skip-current", "-retain", "-max-failures=1");
+    await fleet.rollBackTo("v1");
+    await fleet.start(w4);
+    await fleet.endsOn({ w1: "v1", w2: "v1", w3: "v1", w4: "v1" }, "v1");
+  },
+);
+
+releaseScenario(
+  "A second rollback leaves the retained value as the first has corrected it",
+  withLateHosts(2, 1),
+  async (fleet, _w1, _w2, w3) => {
+    await fleet.retain("v0", "v1", "v2");
+    await fleet.rollBack();
+    await fleet.rollBack();
+    await fleet.start(w3);
+    await fleet.endsOn({ w1: "v1", w2: "v1", w3: "v1" }, "v1");
+  },
+);
+
+releaseScenario(
+  "The hosts' version is retained, not the one that was retained before",
+  withLateHosts(2, 1),
+  async (fleet, _w1, _w2, w3) => {
+    await fleet.retain("v1");
+    await fleet.rollOut("v2");
+    await fleet.retain("v3");
+    await fleet.rollBack();
+    await fleet.start(w3);
+    await fleet.endsOn({ w1: "v2", w2: "v2", w3: "v2" }, "v2");
+  },
+);

@@ -1,0 +1,141 @@
+/** Situations in which a rollback could harm a service, or report a success without having helped. */
+import { DEPLOY } from "../../../lab/rollouts/world/host_spec.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { versionsOf, watchDns, webHosts, whoRan } from "./fleets.ts";
+import { CI_FLAGS, releaseScenario, WITH_FILES, withLateHosts } from "./releases.ts";
+
+const HOUR_MS = 3_600_000;
+
+releaseScenario("A rollback never goes to the version that it takes back", webHosts(1), async (fleet, w1) => {
+  for (const good of ["v1", "v2"]) {
+    await fleet.rollOut(good);
+    await fleet.failOn(w1, "bad");
+    const back = await fleet.rollBack();
+    match(back.output, new RegExp(`^Taking back bad\\b.* ${good}$`, "m"));
+    equal(back.exitCode, 0);
+  }
+  deepEqual(w1.payloads, ["v1", "bad", "v1", "v2", "bad", "v2"]);
+});
+
+releaseScenario("A rollback returns to a hotfix that came after the canary", webHosts(3), async (fleet) => {
+  await fleet.rollOut("v1");
+  await fleet.rollOut("v2", "-node=w1");
+  await fleet.rollOut("v1.1");
+  await fleet.rollOut("v2");
+  const back = await fleet.rollBack();
+  deepEqual([back.exitCode, back.summary], [0, "Done: 3 ok"]);
+  await fleet.endsOn({ w1: "v1.1", w2: "v1.1", w3: "v1.1" });
+});
+
+releaseScenario(
+  "If an old version no longer starts, the advice names the present one, and goes there",
+  webHosts(2),
+  async (fleet, w1, w2) => {
+    const { world, lb } = fleet;
+    await fleet.retain("v1", "v2");
+    world.release("v1", { crashMs: 0 });
+    const dns = watchDns(world, lb);
+    const failed = await fleet.attempt("v1");
+    const back = await world.run(lb, failed.advice);
+    deepEqual([back.exitCode, versionsOf(w1, w2), w2.payloads, dns.least], [
+      0,
+      ["v2", "v2"],
+      ["v1", "v2"],
+      1,
+    ]);
+    match(failed.output, /^A rollback goes to v2$/m);
+  },
+);
+
+releaseScenario(
+  "A job that is repeated while a host is sick leaves the healthy hosts alone, and advises no rollback",
+  webHosts(3),
+  async (fleet, w1, w2, w3) => {
+    for (const version of ["v1", "v2"]) await fleet.rollOut(version, ...CI_FLAGS);
+    w3.application.doomed.add("web");
+    w3.application.stop();
+    await fleet.world.pass(7_000);
+    const job = await fleet.attempt("v2", ...CI_FLAGS);
+    await fleet.endsOn({ w1: "v2", w2: "v2", w3: "v2" }, "v2");
+    deepEqual([job.exitCode, w1.payloads, w2.payloads], [1, ["v1", "v2"], ["v1", "v2"]]);
+    equal((await fleet.attempt("v2", "-skip-current")).advice, undefined);
+  },
+);
+
+releaseScenario(
+  "A rollback while files travel only stops their roll-out",
+  webHosts(2, WITH_FILES),
+  async (fleet, w1, w2) => {
+    for (const version of ["v1", "v2"]) await fleet.rollOut(version, "-retain", fleet.file(version));
+    const rollout = await fleet.beginTransfer("v3", "-retain");
+    const back = await fleet.rollBack();
+    await fleet.finish(rollout);
+    await fleet.endsOn({ w1: "v2", w2: "v2" }, "v2");
+    deepEqual([rollout.exitCode, back.exitCode, w1.payloads, w2.payloads], [1, 0, ["v1", "v2"], [
+      "v1",
+      "v2",
+    ]]);
+  },
+);
+
+for (const [what, leader] of [["the same leader", "lb"], ["another leader", "w2"]]) {
+  releaseScenario(
+    `A job whose files still travel does not overwrite a later job of ${what}`,
+    webHosts(2, WITH_FILES),
+    async (fleet, w1, w2) => {
+      const { world } = fleet;
+      const first = await fleet.beginTransfer("v1", "-retain");
+      const second = await world.run(
+        world.host(leader),
+        `rollout -observe=0s -retain ${fleet.file("v2")} deploy v2`,
+      );
+      await fleet.finish(first);
+      await fleet.endsOn({ w1: "v2", w2: "v2" }, "v2");
+      equal(second.exitCode, 0);
+      const hasRunFirst = [w1, w2].every(({ payloads }) => payloads[0] === "v1");
+      equal(first.exitCode, hasRunFirst ? 0 : 1);
+    },
+  );
+}
+
+releaseScenario(
+  "A host that has caught up with a wrong clock does not hide the last release",
+  withLateHosts(2, 1),
+  async (fleet, _w1, _w2, w3) => {
+    await fleet.retain("v1", "v2");
+    w3.setClock(-HOUR_MS);
+    await fleet.start(w3);
+    w3.setClock(0);
+    equal((await fleet.rollBack()).exitCode, 0);
+    await fleet.endsOn({ w1: "v1", w2: "v1", w3: "v1" }, "v1");
+  },
+);
+
+releaseScenario(
+  "A rollback in staging does not stop the roll-out in production",
+  webHosts(3).map((host, i) => ({ ...host, tags: { env: i < 2 ? "production" : "staging" } })),
+  async (fleet) => {
+    await fleet.rollOut("v1");
+    await fleet.rollOut("v3", "-tag=env=staging");
+    const production = await fleet.beginCanary("v2", "-tag=env=production", "-observe=20s");
+    const back = await fleet.rollBack("-tag=env=staging");
+    await fleet.finish(production);
+    deepEqual([production.exitCode, back.exitCode, whoRan(fleet.world, "v2")], [0, 0, ["w1", "w2"]]);
+    await fleet.endsOn({ w1: "v2", w2: "v2", w3: "v1" });
+  },
+);
+
+releaseScenario(
+  "A rollback names a target that has forgotten its run, and exits with 2",
+  webHosts(3, { isForgetful: true, handlers: [{ ...DEPLOY, retained: false }] }),
+  async (fleet, _w1, _w2, w3) => {
+    await fleet.rollOut("v1");
+    await fleet.rollOut("v2");
+    w3.killAgent();
+    await fleet.start(w3);
+    const back = await fleet.rollBack();
+    equal(back.exitCode, 2);
+    ok(/\bw3\b/.test(back.output), back.output);
+    await fleet.endsOn({ w1: "v1", w2: "v1", w3: "v2" });
+  },
+);
