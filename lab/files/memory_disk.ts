@@ -100,7 +100,7 @@ export class MemoryDisk {
           };
         }),
       remove: (name) => act(() => this.#remove(name)),
-      freeBytes: () => act(() => this.#freeBytes),
+      freeBytes: () => act(() => this.freeBytes),
       close: () => void act(() => isTemporary && this.files.clear()),
     };
   }
@@ -113,7 +113,7 @@ export class MemoryDisk {
     });
   }
 
-  get #freeBytes(): number {
+  get freeBytes(): number {
     return this.capacityBytes === Infinity ? Infinity : Math.max(0, this.capacityBytes - this.usedBytes);
   }
 
@@ -128,7 +128,7 @@ export class MemoryDisk {
   }
 
   #put(name: string, bytes: Uint8Array): void {
-    if (bytes.length - (this.files.get(name)?.length ?? 0) > this.#freeBytes) {
+    if (bytes.length - (this.files.get(name)?.length ?? 0) > this.freeBytes) {
       throw new Error(`write ${this.path}: no space left on device`);
     }
     this.files.set(name, bytes);
@@ -163,6 +163,10 @@ export class MemoryFilePorts implements FilePorts {
   openDisk(path: string | undefined): FileDisk {
     if (path !== undefined) this.#onOpened(path);
     return this.disk.open(path === undefined);
+  }
+
+  freeBytesAt(): Promise<number> {
+    return Promise.resolve(this.disk.freeBytes);
   }
 
   openInput(path: string): ReturnType<FilePorts["openInput"]> {

@@ -181,6 +181,7 @@ export async function startDns(
     };
     const server = new DnsServer(await platform.bindService(host, port), parts);
     inquiries.unknownNames = () => server.unknownNames.frequent;
+    inquiries.silentNames = () => server.regularNames.silent;
     return server;
   });
 }

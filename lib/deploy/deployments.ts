@@ -41,6 +41,7 @@ import { mergeOlderState, noteOf } from "./records/older_agents.ts";
 import { awayTimes, type NameRecord } from "./records/record.ts";
 import { Records, type RecordStorage } from "./records/records.ts";
 import { checkDeployable, RetainedValues } from "./retained/retained_values.ts";
+import { type DiskReport, HostReport } from "./status/host_report.ts";
 import type { Survey } from "./status/survey.ts";
 import { SurveyAnswers } from "./status/survey_answers.ts";
 
@@ -76,6 +77,7 @@ export class Deployments implements RunGate {
   readonly #cluster: Cluster;
   readonly #records: Records;
   readonly #state: HostState;
+  readonly #hostReport: HostReport;
   readonly #deployer: Deployer;
   readonly #leases: GrantedLeases;
   readonly #leader: Leader;
@@ -96,6 +98,7 @@ export class Deployments implements RunGate {
 
     const host = this.#createHost();
     this.#state = new HostState(cluster, host);
+    this.#hostReport = new HostReport(host, this.#state, options.fileSupport);
     this.#mergeOlderState();
     // The deployer changes the records of the runs that it continues, so their times are read before it is created.
     const awayMs = awayTimes(this.#records.all, clock.wallMs());
@@ -127,15 +130,22 @@ export class Deployments implements RunGate {
       restarting.map((member) => ({ member, name }))
     );
     const { awaited } = this.files;
+    const { installations } = this.#hostReport;
     return {
       ...awaited.length > 0 && { awaitedFiles: awaited.slice(0, 16) },
       ...failures.length > 0 && { failedRuns: failures },
       deployed: versions,
+      ...installations.length > 0 && { installations },
       ...unhandled.length > 0 && { unhandled },
       ...undeployed.length > 0 && { undeployed },
       ...undeployedServices.length > 0 && { undeployedServices },
       ...restarting.length > 0 && { restarting: restarting.slice(0, 64) },
     };
+  }
+
+  /** The part of that report for which the disk must be read. */
+  inspectDisk(): Promise<DiskReport> {
+    return this.#hostReport.inspectDisk();
   }
 
   /** Asks the members, and starts nothing. @throws {Error} for an invalid request. */

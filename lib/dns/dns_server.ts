@@ -9,6 +9,7 @@ import { isLoopback } from "../base/special_addresses.ts";
 import type { ServiceSockets } from "../platform/platform.ts";
 import type { Serf } from "../serf/serf.ts";
 import { isQuery } from "./query.ts";
+import { RegularNames } from "./regular_names.ts";
 import { ReplyBudget } from "./reply_budget.ts";
 import { RESPONSE_CODES, UNFRAGMENTED_BYTES } from "./reply_writer.ts";
 import { type Reply, Responder, type ZoneOptions } from "./responder.ts";
@@ -59,6 +60,7 @@ export class DnsCounters {
 export class DnsServer {
   readonly counters: DnsCounters = new DnsCounters();
   readonly unknownNames: UnknownNames;
+  readonly regularNames: RegularNames;
   readonly #sockets: ServiceSockets;
   readonly #options: () => DnsOptions;
   readonly #zone: Zone;
@@ -75,6 +77,7 @@ export class DnsServer {
     const { clock } = parts;
     const joinEndMs = parts.expectsMembers ? clock.nowMs() + JOIN_MS : -Infinity;
     this.unknownNames = new UnknownNames(clock);
+    this.regularNames = new RegularNames(clock);
     this.#sockets = sockets;
     this.#options = parts.options;
     this.#zone = new Zone(parts.serf, parts.random);
@@ -128,6 +131,7 @@ export class DnsServer {
     const options = this.#options();
     const reply = this.#responder.answer(request, options, datagramBytesMax);
     if (reply.code === "NXDOMAIN") this.unknownNames.add(reply.name, options.dnsDomain);
+    this.regularNames.add(reply.name, reply.code === "NOERROR");
     const { leftOut } = this.#zone;
     if (leftOut > 0) {
       this.#warn(`The members have too many tags: ${leftOut} members are missing in the answers`);

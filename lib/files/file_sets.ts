@@ -124,6 +124,16 @@ export class FileSets {
     return this.#entries.get(digest)?.held.isWhole ?? false;
   }
 
+  /** Like {@linkcode hasWhole}, but it also notices a deleted directory: it looks for the list and the last piece. */
+  async isOnDisk(set: Pick<FileSet, "digest">): Promise<boolean> {
+    if (!this.hasWhole(set)) return false;
+    const ends = [set.digest, this.#entries.get(set.digest)!.held.hashes.at(-1)!];
+    const found = await Promise.all(
+      ends.map((hash) => this.#parts.disk.read(hash, 1).catch(() => undefined)),
+    );
+    return !found.includes(undefined);
+  }
+
   hasPart({ digest }: Pick<FileSet, "digest">): boolean {
     return this.#entries.has(digest) && this.#store.has(digest);
   }

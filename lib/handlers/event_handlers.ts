@@ -411,7 +411,7 @@ export class EventHandlers {
     const { handler: { script }, event, watcher, isDeployment } = run;
     const history = this.#histories.get(script) ?? new ScriptHistory(this.#platform.clock);
     this.#histories.set(script, history);
-    const start = history.onStart(isDeployment);
+    const start = history.onStart(event, isDeployment);
     queue.running++;
     if (isSerial(run)) this.#isSerialRunning = true;
     const { failure, lastLine, answered, end } = await runHandler(this.#host, run);

@@ -1,13 +1,21 @@
 /** Counts the runs of one script, and measures how long they take. */
+import { setNewest } from "../base/newest_entries.ts";
 import type { Clock } from "../base/ports.ts";
 import { wallMsAt } from "../base/wall_time.ts";
 import type { HandlerReport } from "../health/report.ts";
+import type { SerfEvent } from "../serf/events.ts";
+
+/** The failures of this many events are remembered. Other members choose their names. */
+const EVENTS_MAX = 16;
+const EVENT_LENGTH_MAX = 128;
 
 /** When a script was started, in milliseconds of the monotonic clock. */
 export interface ScriptStart {
   readonly atMs: number;
   /** True for a roll-out or a catch-up. */
   readonly isDeployment: boolean;
+  /** As in a filter, such as `user:deploy`. */
+  readonly event: string;
 }
 
 export class ScriptHistory {
@@ -24,13 +32,17 @@ export class ScriptHistory {
   #error = "";
   #lastLine = "";
   #wasDeployment = false;
+  #lastEvent = "";
+  #failedEvent = "";
+  /** The events whose last run has failed, the oldest failure first. */
+  readonly #unresolved = new Map<string, { event: string; error: string; atMs: number }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  onStart(isDeployment = false): ScriptStart {
-    const start = { atMs: this.#clock.nowMs(), isDeployment };
+  onStart(event: SerfEvent, isDeployment = false): ScriptStart {
+    const start = { atMs: this.#clock.nowMs(), isDeployment, event: eventText(event) };
     this.#running.add(start);
     return start;
   }
@@ -48,7 +60,12 @@ export class ScriptHistory {
     this.#lastMs = this.#endedMs - start.atMs;
     this.#wasDeployment = start.isDeployment;
     this.#longestMs = Math.max(this.#longestMs, this.#lastMs);
+    const { event } = start;
+    this.#lastEvent = event;
+    this.#unresolved.delete(event);
     if (failure !== "") {
+      setNewest(this.#unresolved, event, { event, error: failure, atMs: this.#endedMs }, EVENTS_MAX);
+      this.#failedEvent = event;
       this.#failures++;
       this.#error = failure;
       this.#lastLine = lastLine;
@@ -63,6 +80,7 @@ export class ScriptHistory {
    */
   report(command: string, waiting: number): HandlerReport {
     const [oldest] = this.#running;
+    const unresolved = [...this.#unresolved.values()].at(-1);
     return {
       command,
       runs: this.#runs,
@@ -77,6 +95,9 @@ export class ScriptHistory {
       ...(this.#lastLine !== "" && { lastLine: this.#lastLine }),
       ...(oldest?.isDeployment && { isDeployment: true }),
       ...(this.#wasDeployment && { wasDeployment: true }),
+      event: oldest?.event ?? this.#lastEvent,
+      ...(this.#failedEvent !== "" && { failedEvent: this.#failedEvent }),
+      ...(unresolved && { unresolved: { ...unresolved, atMs: this.#wallMsAt(unresolved.atMs) } }),
     };
   }
 
@@ -84,4 +105,9 @@ export class ScriptHistory {
   #wallMsAt(ms: number | undefined): number {
     return ms === undefined ? 0 : wallMsAt(this.#clock, ms);
   }
+}
+
+function eventText(event: SerfEvent): string {
+  const isNamed = event.type === "user" || event.type === "query";
+  return isNamed ? `${event.type}:${event.name}`.slice(0, EVENT_LENGTH_MAX) : event.type;
 }

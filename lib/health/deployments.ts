@@ -2,6 +2,7 @@
 import { FAILURE } from "../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import { shellCommand } from "../base/shell_command.ts";
+import { INSTALLATION, KEPT_SET } from "./installations.ts";
 
 /** The last run of a retained event on a host, which has failed. */
 const FAILED_RUN = objectOf({
@@ -44,6 +45,13 @@ export const DEPLOYMENT_FIELDS = {
     listOf(DEPLOYED_VERSION),
     "The last run of up to 16 names. Missing before version 1.4.0.",
   ),
+  installations: described(
+    listOf(INSTALLATION),
+    "Up to 16 names that have run here. Missing for none, and before version 1.6.0.",
+  ),
+  /** This field and the next one exist only for some seconds after a diagnosis has asked for them. */
+  keptSets: described(listOf(KEPT_SET), "The files of the retained versions, and of the way back."),
+  freeBytes: described(NUMBER, "The room on the disk of the snapshot. Only after a failed run."),
   unhandled: described(
     listOf(TEXT),
     "The retained names that this host has run, but has no handler for any more. Missing for none.",

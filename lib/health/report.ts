@@ -124,6 +124,8 @@ const ENCRYPTION = objectOf({ acceptsUnencrypted: FLAG, sendsUnencrypted: FLAG }
 /** A name that two hosts use, with their addresses. */
 const NAME_CONFLICT = objectOf({ name: TEXT, addresses: listOf(ADDRESS), atMs: TIME });
 
+const HANDLER_FAILURE = objectOf({ event: TEXT, error: FAILURE, atMs: TIME });
+
 /** How often an event handler has run, and with which results. */
 const HANDLER = objectOf({
   /**
@@ -148,7 +150,16 @@ const HANDLER = objectOf({
   lastLine: described(OUTPUT, "The last line that the last failed run printed."),
   isDeployment: described(FLAG, "True if the oldest current run belongs to a roll-out or a catch-up."),
   wasDeployment: described(FLAG, "The same for the run that has ended last."),
-}, ["lastLine", "isDeployment", "wasDeployment"]);
+  event: described(
+    TEXT,
+    "The event of the oldest current run, or else of the last run, such as 'user:deploy'. Missing before version 1.6.0.",
+  ),
+  failedEvent: described(TEXT, "The event of the last failed run."),
+  unresolved: described(
+    HANDLER_FAILURE,
+    "The last failure after which no run for the same event has succeeded.",
+  ),
+}, ["lastLine", "isDeployment", "wasDeployment", "event", "failedEvent", "unresolved"]);
 
 /** The agent reports this `error` if the file at the snapshot path is not a snapshot. It does not use that file. */
 export const NOT_A_SNAPSHOT = "the file contains something else";
@@ -165,6 +176,8 @@ const JOIN_FAULT = objectOf({
 });
 
 const JOIN = objectOf({ addresses: listOf(TEXT), atMs: TIME });
+
+const RELOAD = objectOf({ atMs: TIME, keys: described(listOf(TEXT), "The options that it has changed.") });
 
 export const REPORT = objectOf({
   name: TEXT,
@@ -233,6 +246,8 @@ export const REPORT = objectOf({
     FLAG,
     "True if every user of the host can get the key from the agent. Otherwise missing.",
   ),
+  bootedAtMs: described(NUMBER, "When the host has booted. Only while a check fails."),
+  lastReload: described(RELOAD, "The last reload that has changed something. Missing if there was none."),
   /** The reason is not reported, because it can quote a secret from the configuration. */
   reloadFailedAtMs: described(
     NUMBER,
@@ -273,6 +288,8 @@ export const REPORT = objectOf({
   "isKeyReadable",
   "storms",
   "losses",
+  "bootedAtMs",
+  "lastReload",
   "reloadFailedAtMs",
   "joinFault",
   "joined",

@@ -25,6 +25,12 @@ const UNKNOWN_NAME = objectOf({
 });
 export type UnknownName = Of<typeof UNKNOWN_NAME>;
 
+const SILENT_NAME = objectOf({
+  name: TEXT,
+  ageMs: described(NUMBER, "The time since the last of the regular queries."),
+});
+export type SilentName = Of<typeof SILENT_NAME>;
+
 /** All fields are missing if they are empty, and in the reports of older versions. */
 export const SETUP_FIELDS = {
   advertisedBridge: described(
@@ -39,6 +45,7 @@ export const SETUP_FIELDS = {
     listOf(UNKNOWN_NAME),
     "DNS names that do not exist, and that clients keep asking for.",
   ),
+  silentNames: described(listOf(SILENT_NAME), "DNS names whose regular queries have ended in the last hour."),
   /** This field and the next one exist only for some seconds after a diagnosis has asked for them. */
   configWarnings: described(listOf(CONFIG_WARNING), "What 'serf validate' warns of."),
   unboundCopies: described(listOf(UNBOUND_COPY), "Passing copies whose port no socket of the host has."),

@@ -32,7 +32,7 @@ export interface AgentParts {
   readonly config: AgentConfig;
   readonly serf: Serf;
   readonly transport: GossipTransport;
-  readonly deployments: Pick<Deployments, "report" | "survey">;
+  readonly deployments: Pick<Deployments, "report" | "inspectDisk" | "survey">;
   readonly reporter: DiagnosingAgent & { readonly refusals: readonly Refusal[] };
 }
 

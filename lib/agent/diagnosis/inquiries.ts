@@ -1,4 +1,5 @@
 /** Answers what people ask an agent about its cluster: its report, the services, a diagnosis and the history. */
+import type { DiskReport } from "../../deploy/status/host_report.ts";
 import type { Diagnosis } from "../../health/finding.ts";
 import type { ClusterHistory } from "../../health/history/schema.ts";
 import type { MemberHistory } from "../../health/member_history.ts";
@@ -6,6 +7,7 @@ import type { NextStart } from "../../health/next_start.ts";
 import type { AgentReport } from "../../health/report.ts";
 import {
   type ConfigWarning,
+  type SilentName,
   SLIPS_MAX,
   type UnboundCopy,
   type UnknownName,
@@ -55,8 +57,9 @@ export class Inquiries {
   tryStart = (): Promise<NextStart | undefined> => Promise.resolve(undefined);
   /** Finds the warnings about the configuration. The same code sets this function. */
   findWarnings = (): Promise<ConfigWarning[]> => Promise.resolve([]);
-  /** The code that starts the DNS server sets this function. */
+  /** The code that starts the DNS server sets these two functions. */
   unknownNames = (): UnknownName[] => [];
+  silentNames = (): SilentName[] => [];
   /** Its result is undefined if the configuration cannot be read a second time. */
   readonly nextStart: PacedTrial<NextStart | undefined>;
   readonly reporter: Reporter;
@@ -66,6 +69,7 @@ export class Inquiries {
   readonly #closedCopies: PacedTrial<ClosedCopy[]>;
   readonly #unboundCopies: PacedTrial<UnboundCopy[]>;
   readonly #warnings: PacedTrial<ConfigWarning[]>;
+  readonly #disk: PacedTrial<DiskReport>;
   /** The running diagnoses: at most one for each combination of their two parameters. */
   readonly #diagnoses = new Map<string, Promise<Diagnosis>>();
 
@@ -78,6 +82,7 @@ export class Inquiries {
     this.#closedCopies = new PacedTrial(clock, agent.logger, () => this.#findClosedCopies());
     this.#unboundCopies = new PacedTrial(clock, agent.logger, () => this.#findUnboundCopies());
     this.#warnings = new PacedTrial(clock, agent.logger, () => this.findWarnings());
+    this.#disk = new PacedTrial(clock, agent.logger, () => agent.deployments.inspectDisk());
     this.reporter = new Reporter({
       clock,
       serf: agent.serf,
@@ -86,7 +91,7 @@ export class Inquiries {
       snapshotPath: agent.config.snapshotPath,
       slowWrites: () => agent.disk.slowWrites(platform.ui.waitingMs),
       serviceChecks: () => agent.hostServices.checks?.report(),
-      deployments: () => agent.deployments.report(),
+      deployments: () => ({ ...agent.deployments.report(), ...this.#disk.recent }),
       losses: () => agent.losses.recent(),
       host: () => this.#hostReport(),
       onDiagnosis: () => this.#beginTrials(),
@@ -151,7 +156,9 @@ export class Inquiries {
   }
 
   #beginTrials(): void {
-    for (const trial of [this.nextStart, this.#closedCopies, this.#unboundCopies, this.#warnings]) {
+    for (
+      const trial of [this.nextStart, this.#closedCopies, this.#unboundCopies, this.#warnings, this.#disk]
+    ) {
       trial.begin();
     }
   }
@@ -177,6 +184,7 @@ export class Inquiries {
     const lists = {
       vanishedServices: history.vanishedServices.filter(({ service }) => !isBack(service)),
       unknownNames: this.unknownNames(),
+      silentNames: this.silentNames(),
       configWarnings: this.#warnings.recent ?? [],
       unboundCopies: this.#unboundCopies.recent ?? [],
     } satisfies HostReport;
@@ -194,6 +202,17 @@ export class Inquiries {
       : attempt(() => bridgeWith(local.address.ip, this.#platform.interfaces()));
   }
 
+  /** What else than a deployment can have made a check fail. */
+  #lastChanges(): HostReport {
+    const { history: { lastReload }, hostServices } = this.#agent;
+    const hasFailure = hostServices.copies.some(({ state }) => state === "failing");
+    const platform = this.#platform;
+    return {
+      ...hasFailure && { bootedAtMs: Math.round(platform.clock.wallMs() - platform.uptimeMs()) },
+      ...lastReload && { lastReload },
+    };
+  }
+
   #hostReport(): HostReport {
     const advertisedBridge = this.#advertisedBridge();
     const failedWrites = this.#agent.disk.failedWrites();
@@ -207,6 +226,7 @@ export class Inquiries {
       ...closedCopies.length > 0 && { closedCopies },
       ...advertisedBridge !== undefined && { advertisedBridge },
       ...this.#setupReport(),
+      ...this.#lastChanges(),
       ...isKeyReadable(this.#agent) && { isKeyReadable: true },
     };
   }

@@ -38,7 +38,14 @@ const PAUSE_LIMITS = [1_000, 5_000, 30_000];
 
 export type HostReport = Pick<
   AgentReport,
-  "cluster" | "failedWrites" | "nextStart" | "closedCopies" | "isKeyReadable" | keyof typeof SETUP_FIELDS
+  | "cluster"
+  | "failedWrites"
+  | "nextStart"
+  | "closedCopies"
+  | "isKeyReadable"
+  | "bootedAtMs"
+  | "lastReload"
+  | keyof typeof SETUP_FIELDS
 >;
 
 export interface ReportSources {

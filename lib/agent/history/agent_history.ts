@@ -3,6 +3,7 @@ import { ipText, joinHostPort } from "../../base/address.ts";
 import { errorText } from "../../base/error_text.ts";
 import { StorageError } from "../../base/errors.ts";
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
+import { wallMsAt } from "../../base/wall_time.ts";
 import type { Finding } from "../../health/finding.ts";
 import { type Entry, isOwn, lastMsOf } from "../../health/history/entry.ts";
 import { isEvent } from "../../health/history/event_share.ts";
@@ -12,7 +13,7 @@ import { MemberRecorder } from "../../health/history/recorder.ts";
 import { Tally } from "../../health/history/tally.ts";
 import type { LossKind } from "../../health/loss_report.ts";
 import { reasonText } from "../../health/reason_text.ts";
-import type { NameConflict } from "../../health/report.ts";
+import type { AgentReport, NameConflict } from "../../health/report.ts";
 import type { CheckChange } from "../../health/service_checks.ts";
 import type { VanishedService } from "../../health/setup_report.ts";
 import { durationText } from "../../health/text.ts";
@@ -46,6 +47,8 @@ export class AgentHistory {
   readonly #tally: Tally;
   /** The findings since the last complete diagnosis, by {@linkcode problemId}. */
   #problems: Map<string, Problem>;
+  /** Its time is one of the monotonic clock. */
+  #lastReload: AgentReport["lastReload"];
 
   /** Opens the file of the history. If that fails, the history is kept in memory, and the log says why. */
   static async open(
@@ -100,6 +103,12 @@ export class AgentHistory {
     const nowMs = this.#clock.wallMs();
     return this.#journal.between(nowMs - HOUR_MS, nowMs).filter(({ kind }) => kind === "service-vanished")
       .map(({ about: service, atMs }) => ({ service, atMs })).reverse();
+  }
+
+  /** The last reload since the start that has changed something. */
+  get lastReload(): AgentReport["lastReload"] {
+    const reload = this.#lastReload;
+    return reload && { ...reload, atMs: wallMsAt(this.#clock, reload.atMs) };
   }
 
   /** The agent shuts down. */
@@ -164,7 +173,9 @@ export class AgentHistory {
   /** The agent has applied a new configuration. @param keys the options that have changed. */
   onReload(keys: readonly string[]): void {
     // Tools that manage hosts often reload without a change.
-    if (keys.length > 0) this.#tally.count("reloaded", "", keys.join(", "));
+    if (keys.length === 0) return;
+    this.#tally.count("reloaded", "", keys.join(", "));
+    this.#lastReload = { atMs: this.#clock.nowMs(), keys };
   }
 
   /** A roll-out that this agent leads lets a member restart. */

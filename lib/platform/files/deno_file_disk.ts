@@ -169,7 +169,7 @@ export async function fill(file: Pick<Deno.FsFile, "read">, buffer: Uint8Array):
   return length;
 }
 
-function freeBytesOf(directory: string): Promise<number | undefined> {
+export function freeBytesOf(directory: string): Promise<number | undefined> {
   return new Promise((resolve) =>
     statfs(directory, (error, facts) => resolve(error ? undefined : freeBytesIn(facts)))
   );

@@ -1,15 +1,22 @@
 /** Large files with Deno's functions. */
 import { WebCrypto } from "../web_crypto.ts";
 import { systemErrorText } from "../go_errors.ts";
-import { DenoFileDisk, fill } from "./deno_file_disk.ts";
+import { DenoFileDisk, fill, freeBytesOf } from "./deno_file_disk.ts";
 import type { FileInput, FilePorts } from "./file_ports.ts";
 import { absolutePath, fromStartDirectory } from "./working_directory.ts";
 
 export const FILE_PORTS: FilePorts = {
   crypto: new WebCrypto(),
   openDisk: (path) => new DenoFileDisk(path === undefined ? undefined : absolutePath(path)),
+  freeBytesAt,
   openInput,
 };
+
+async function freeBytesAt(path: string): Promise<number> {
+  const { dirname } = process.getBuiltinModule("node:path");
+  const absolute = absolutePath(path);
+  return await freeBytesOf(absolute) ?? await freeBytesOf(dirname(absolute)) ?? Infinity;
+}
 
 async function openInput(path: string): Promise<FileInput> {
   const explain = (operation: string) => (error: unknown) => {

@@ -7,6 +7,8 @@ export interface FilePorts {
    * @param path undefined for a temporary directory, which {@linkcode FileDisk.close} removes.
    */
   openDisk(path: string | undefined): FileDisk;
+  /** The room for a directory, which need not exist yet. Infinity if the system does not tell it. */
+  freeBytesAt(path: string): Promise<number>;
   /** @param path `-` means standard input. @throws {Error} `open PATH: no such file or directory`. */
   openInput(path: string): Promise<FileInput>;
 }

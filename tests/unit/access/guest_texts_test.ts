@@ -22,10 +22,13 @@ const HARMLESS: Readonly<Record<string, string>> = {
     checks.tcpError pings.to refusals.host refusals.member deployed.name deployed.version deployed.state restarting.member
     restarting.name nextStart.missingServers vanishedServices.service unknownNames.name
     unknownNames.service configWarnings.place unboundCopies.service unhandled undeployed failedRuns.repeat
-    undeployedServices.service undeployedServices.name awaitedFiles.name advertisedBridge`,
+    undeployedServices.service undeployedServices.name awaitedFiles.name advertisedBridge
+    installations.name installations.services installations.failure.version keptSets.name keptSets.version
+    keptSets.files silentNames.name lastReload.keys handlers.event handlers.failedEvent
+    handlers.unresolved.event`,
   "diagnose": `findings.code findings.text findings.evidence findings.advice findings.members links.to
     links.address links.tcpError unchecked notes drained remarks.text remarks.members
-    version`,
+    version findings.deployment services`,
   "history": `witnesses.name silent incidents.about incidents.reason incidents.seenBy splits.sides`,
   "services": `services.name services.copies.member services.copies.address services.copies.value
     unreported absent.member absent.services failedRuns.name failedRuns.members`,

@@ -1,0 +1,126 @@
+/** Tells the doctor what this host has installed, why its last runs have failed, and what its disk has. */
+import type { EventHandler } from "../../handlers/event_handler.ts";
+import type { DeploymentReport } from "../../health/deployments.ts";
+import type { Installation, KeptSet, RunFailure } from "../../health/installations.ts";
+import type { FileSupport } from "../files/open_store.ts";
+import { usesOf } from "../files/set_policy.ts";
+import { countedChecks, countedServices } from "../host/counted_checks.ts";
+import { checkedBy, drainedBy } from "../host/handler_scope.ts";
+import type { Host } from "../host/host.ts";
+import type { HostState } from "../host/host_state.ts";
+import { versionIn } from "../model/entry.ts";
+import { causeOf } from "../model/failure.ts";
+import { isGoodRun } from "../model/release.ts";
+import { isSameVersion } from "../records/record.ts";
+
+/** A report has room for this many names, and for this many services of each. */
+const NAMES_MAX = 16;
+const SERVICES_MAX = 8;
+
+export type DiskReport = Pick<DeploymentReport, "keptSets" | "freeBytes">;
+
+export class HostReport {
+  readonly #host: Host;
+  readonly #state: HostState;
+  readonly #support: FileSupport;
+
+  constructor(host: Host, state: HostState, support: FileSupport) {
+    this.#host = host;
+    this.#state = state;
+    this.#support = support;
+  }
+
+  get installations(): Installation[] {
+    const names = this.#names;
+    // A handler without `services` checks all of them. But if another one drains or names services, this one probably
+    // deploys something else, such as a message of the day.
+    const isAnyScoped = names.some((name) => this.#state.handlersOf(name).some(isScoped));
+    return names.map((name) => {
+      const handlers = this.#state.handlersOf(name);
+      const targets = checkedBy(isAnyScoped ? handlers.filter(isScoped) : handlers);
+      const failure = this.#failureOf(name);
+      return {
+        name,
+        services: countedServices(this.#host.services, targets).slice(0, SERVICES_MAX),
+        takesFiles: handlers.some(({ files }) => files),
+        hasWayBack: this.#hasWayBack(name),
+        ...failure && { failure },
+      };
+    });
+  }
+
+  /** Looks for the kept files, and after a failed run for the room on the disk. */
+  async inspectDisk(): Promise<DiskReport> {
+    const keptSets = (await Promise.all(this.#names.map((name) => this.#keptSets(name)))).flat();
+    const hasFailed = this.#names.some((name) => this.#failureOf(name) !== undefined);
+    const freeBytes = hasFailed ? await this.#freeBytes() : Infinity;
+    return { ...keptSets.length > 0 && { keptSets }, ...freeBytes < Infinity && { freeBytes } };
+  }
+
+  get #names(): string[] {
+    const isInstalled = (name: string) =>
+      this.#host.records.of(name).runs.length > 0 && this.#state.handlersOf(name).length > 0;
+    return this.#state.names.filter(isInstalled).slice(0, NAMES_MAX);
+  }
+
+  #hasWayBack(name: string): boolean {
+    const runs = this.#host.records.markedRuns(name);
+    const last = runs.at(-1)?.recorded;
+    return last !== undefined && runs.some((run) => isGoodRun(run) && !isSameVersion(run.recorded, last));
+  }
+
+  #failureOf(name: string): RunFailure | undefined {
+    const { runs } = this.#host.records.of(name);
+    const last = runs.at(-1);
+    if (last?.state !== "failed" || last.payload === undefined) return undefined;
+    const passedAtMs = causeOf(last) === "checks" ? this.#passingSinceMs(name) : undefined;
+    return {
+      version: versionIn({ payload: last.payload }).version,
+      atMs: last.atMs,
+      failedAtMs: last.changedAtMs,
+      failure: last.failure,
+      isRollout: last.way === "rollout",
+      hasNotBegun: last.hasNotBegun ?? false,
+      followsFailure: runs.at(-2)?.state === "failed",
+      ...passedAtMs !== undefined && { passedAtMs },
+    };
+  }
+
+  /** Undefined unless the handlers of the name have checks, and all of them pass. */
+  #passingSinceMs(name: string): number | undefined {
+    const checks = countedChecks(this.#host.services, checkedBy(this.#state.handlersOf(name)));
+    const isPassing = checks.length > 0 && checks.every(({ status }) => status === "passing");
+    return isPassing ? Math.max(...checks.map(({ sinceMs }) => sinceMs)) : undefined;
+  }
+
+  /** The set of the retained value, and the one that a rollback would go to. */
+  async #keptSets(name: string): Promise<KeptSet[]> {
+    const { files, records } = this.#host;
+    const { sets } = files;
+    if (sets === undefined) return [];
+    const uses = usesOf(records.markedRuns(name));
+    const retained = uses.findLast(({ set }) => set.id === files.retainedOf(name)?.files);
+    const wayBack = uses.findLast(({ set, isOk, isTakenBack }) =>
+      isOk && !isTakenBack && set.id !== uses.at(-1)!.set.id
+    );
+    const wanted = [retained, wayBack?.set.id === retained?.set.id ? undefined : wayBack];
+    return await Promise.all(
+      wanted.filter((use) => use !== undefined).map(async (use) => ({
+        name,
+        version: use.version,
+        files: use.set.id,
+        isRetained: use === retained,
+        isPresent: await sets.isOnDisk(use.set),
+      })),
+    );
+  }
+
+  async #freeBytes(): Promise<number> {
+    const { platform, directory } = this.#support;
+    return directory === undefined ? Infinity : await (await platform.filePorts()).freeBytesAt(directory);
+  }
+}
+
+function isScoped(handler: EventHandler): boolean {
+  return handler.services !== undefined || drainedBy([handler]).length > 0;
+}
