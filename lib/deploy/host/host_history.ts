@@ -6,6 +6,7 @@ import { versionIn } from "../model/entry.ts";
 import {
   byRevision,
   changesGoodVersion,
+  eventPlaceOf,
   type GoodVersion,
   goodVersionOf,
   type Intent,
@@ -16,7 +17,7 @@ import {
 import { isSameRevision, type Revision } from "../model/revision.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import { identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
-import type { ToldRelease } from "../peers/calls.ts";
+import type { ToldRelease, Turn } from "../peers/calls.ts";
 import { newestOf, newestRevision } from "../records/handler_cursors.ts";
 import type { MarkedRun } from "../records/marked_runs.ts";
 import type { Records } from "../records/records.ts";
@@ -114,6 +115,17 @@ export class HostHistory {
     return goodVersionOf(this.runsOf(name), counts ? value : undefined);
   }
 
+  /** The newest request that has begun here: a roll-out that has had its turn, or an event that was a release. */
+  lastTurn(name: string): Turn | undefined {
+    const { records } = this.#host;
+    const run = records.markedRuns(name).findLast(({ recorded, intent }) =>
+      recorded.way === "event" && intent === "release"
+    );
+    const event = run?.place &&
+      { ...identityOf(run), place: run.place, by: run.by, from: run.from, isRelease: true };
+    return newestOf([records.releases.lastTurn(name), event].flatMap((turn) => turn ?? []));
+  }
+
   /** True if the last release of this version was taken back here. */
   isTakenBack(name: string, identity: VersionIdentity): boolean {
     const runs = this.#host.records.markedRuns(name);
@@ -141,10 +153,7 @@ export class HostHistory {
     };
   }
 
-  /**
-   * Orders an event that has no revision after all deployments that the host knows, and among its like by the Lamport
-   * time. So hosts that know the same deployments get the same result.
-   */
+  /** An event that has no revision comes after all deployments that the host knows. */
   #placeOfEvent({ name, lTime }: RunRequest): Revision {
     const { records, retained } = this.#host;
     const known = [
@@ -153,7 +162,7 @@ export class HostHistory {
       records.releases.newestRevision(name),
     ];
     const stamp = newestOf(known.flatMap((place) => place ? { place } : []))?.place.stamp ?? 0;
-    return { stamp, log: Number.MAX_SAFE_INTEGER, number: Math.min(Number(lTime), Number.MAX_SAFE_INTEGER) };
+    return eventPlaceOf(stamp, lTime);
   }
 
   #age({ atMs }: { readonly atMs: number }): number {

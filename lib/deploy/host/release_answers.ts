@@ -45,7 +45,7 @@ export class ReleaseAnswers {
     const { history, records: { releases } } = this.#host;
     const good = history.goodVersion(name);
     const newest = releases.newestRevision(name);
-    const lastTurn = releases.lastTurn(name);
+    const lastTurn = history.lastTurn(name);
     return {
       ...good && { good },
       ...history.isTakenBack(name, identity) && { wasTakenBack: true },

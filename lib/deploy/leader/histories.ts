@@ -73,8 +73,10 @@ export async function askMember(
   const heard = reply.heard.findLast(({ isTarget }) => isTarget);
   const isLogged = (run: RunSummary) => [logged, heard].every((each) => each?.version === run.version);
   const others = runs.findIndex((run) => !isLogged(run));
-  const first = (others < 0 ? runs.length : others) - 1;
-  const told = runs.map((run, index) => index === first ? { ...run, intent: "release" as const } : run);
+  const oldestLogged = (others < 0 ? runs.length : others) - 1;
+  const told = runs.map((run, index) =>
+    index === oldestLogged ? { ...run, intent: "release" as const } : run
+  );
   return {
     runs: withIntents(told.reverse()),
     releases: [],

@@ -2,7 +2,7 @@
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";
-import { rolloutText } from "../model/labels.ts";
+import { deploymentText, requesterText } from "../model/labels.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import {
   changesGoodVersion,
@@ -170,7 +170,7 @@ export class ReleaseRecorder {
       (turn.isRelease || !hasYielded) && !isCompatible(identityOf(turn), identityOf(this.#settings))
     );
     if (newer === undefined) return "";
-    const what = rolloutText({ ...newer, name });
+    const what = `${deploymentText(name, newer.version)} ${requesterText(newer)}`.trim();
     return `It has lost its turn, because ${what} was requested later, and has begun. 'serf deployed' shows the versions`;
   }
 

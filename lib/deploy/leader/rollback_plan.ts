@@ -105,6 +105,7 @@ export async function planWayBack(
   return {
     ...withoutUnanswered(plan, fleet, targets),
     failing: [...new Set([...failing, ...routes.stranded])],
+    // The plan lists the hosts that it skips as `current`.
     current: staying,
     outside: [...staying.filter(hasMain), ...members.outside],
     ...routes.forgotten.length > 0 && { forgotten: routes.forgotten },

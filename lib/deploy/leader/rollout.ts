@@ -7,7 +7,7 @@ import type { FileDistribution } from "../files/file_distribution.ts";
 import { BatchLease } from "../leases/batch_lease.ts";
 import type { LeaseId } from "../leases/lease.ts";
 import { RolloutLease } from "../leases/rollout_lease.ts";
-import { hasNothingToDo, type Outcome } from "../model/outcome.ts";
+import type { Outcome } from "../model/outcome.ts";
 import type { RolloutPlan, RolloutProgress, RolloutView } from "../model/progress.ts";
 import { type RollbackRequest, type RolloutRequest, type Settings, settingsOf } from "../model/request.ts";
 import type { Revision } from "../model/revision.ts";
@@ -81,10 +81,8 @@ export class Rollout {
     const mark = request.version === undefined ? takeBackLast(history) : takeBackTo(history, request.version);
     const back = await rollbackSettings(leader, settings, history, mark);
     const rollback = await Rollout.#plan(leader, listener, back);
-    // Even if no host must run, a later rollback must not return to what this one takes back.
-    if (!request.dryRun && hasNothingToDo(rollback.plan)) {
-      await rollback.#recorder.markRuns(rollback.plan, rollback.#recorder.nextRevision());
-    }
+    // The marks come first. If this rollback ends early, or no host must run, the next one still finds them.
+    if (!request.dryRun) await rollback.#recorder.markRuns(rollback.plan, rollback.#recorder.nextRevision());
     return rollback;
   }
 

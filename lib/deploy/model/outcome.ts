@@ -64,7 +64,7 @@ export function planExitCode({ down, silent, older, forgotten = [], wayBack }: R
   return down.length + silent.length + older.length + forgotten.length === 0 ? 0 : 2;
 }
 
-/** True if a rollback would neither run a host nor retain a value. Its client does not start it then. */
+/** True if a rollback would neither run a host nor retain a value.  */
 export function hasNothingToDo({ current, targets, wayBack }: RolloutPlan): boolean {
   return current.length === targets.length && !wayBack!.retains;
 }

@@ -12,8 +12,9 @@ import { identityKey, identityOf, isCompatible, type VersionIdentity } from "./v
 
 /** A release names its targets if their names have at most this length together. */
 export const TARGETS_LENGTH_MAX = 400;
-/** Enough for the versions of 16 roll-outs that one rollback stops. */
-const MARK_LENGTH_MAX = 1_400;
+/** A mark has room for the versions of this many roll-outs that one rollback stops. */
+const MARK_VERSIONS_MAX = 16;
+const IDENTITY_LENGTH_MAX = 96;
 
 /** Why a run has begun. */
 export const INTENT = oneOf("release", "repair", "rollback", "catch-up");
@@ -92,7 +93,21 @@ export function isValidRelease({ place, version, files = "", by, from, targets =
 
 export function isValidMark({ versions, to, since, until }: TakeBack): boolean {
   return until !== undefined && [since ?? until, until].every(isValidRevision) &&
-    [...versions, ...to ? [to] : []].map(identityKey).join(" ").length <= MARK_LENGTH_MAX;
+    versions.length <= MARK_VERSIONS_MAX &&
+    [...versions, ...to ? [to] : []].every((each) => identityKey(each).length <= IDENTITY_LENGTH_MAX);
+}
+
+/** No event has this log, so it marks the places that {@linkcode eventPlaceOf} has made. */
+const UNORDERED_LOG = Number.MAX_SAFE_INTEGER;
+
+/** Places an event without a revision after this stamp, and among its like by its Lamport time. */
+export function eventPlaceOf(stamp: number, lTime: string): Revision {
+  return { stamp, log: UNORDERED_LOG, number: Math.min(Number(lTime), Number.MAX_SAFE_INTEGER) };
+}
+
+/** Hosts can place one event after different stamps, but its Lamport time is the same on all. */
+function isBefore(a: Revision, b: Revision): boolean {
+  return a.log === UNORDERED_LOG && b.log === UNORDERED_LOG ? a.number < b.number : isNewer(b, a);
 }
 
 type Markable = Pick<PastRun, "version" | "files" | "place" | "intent">;
@@ -101,7 +116,7 @@ type Markable = Pick<PastRun, "version" | "files" | "place" | "intent">;
 export function isMarkedBy({ versions, to, since, until }: TakeBack, run: Markable): boolean {
   const { place, version, files } = run;
   if (place === undefined || version === undefined) return false;
-  if (since && isNewer(since, place) || until && !isNewer(until, place)) return false;
+  if (since && isBefore(place, since) || until && !isNewer(until, place)) return false;
   if (to !== undefined) return version !== to.version || Boolean(files) && files !== to.files;
   // A rollback is no release, so only a rollback to a named version undoes it.
   return run.intent !== "rollback" && versions.some((each) => isCompatible(each, identityOf(run)));

@@ -36,8 +36,9 @@ function describe(recorded: RecordedRun): Described {
 
 /** The runs that have begun a version, the oldest first. */
 export function markRuns(runs: readonly RecordedRun[], marks: readonly TakeBack[]): MarkedRun[] {
-  const read = withIntents(runs.filter(({ hasNotBegun }) => !hasNotBegun).map(describe));
-  for (const run of read) run.isTakenBack ||= marks.some((mark) => isMarkedBy(mark, run));
+  const isMarked = (run: Described) => marks.some((mark) => isMarkedBy(mark, { intent: "release", ...run }));
+  const read = withIntents(runs.filter(({ hasNotBegun }) => !hasNotBegun).map(describe), isMarked);
+  for (const run of read) run.isTakenBack ||= isMarked(run);
   return read;
 }
 

@@ -9,20 +9,28 @@ type Run = Pick<RunSummary, "version" | "files" | "way"> & { readonly intent?: I
  * Gives each run of one host an intent, if it has none. For those versions of the program, a return to an earlier
  * version was a rollback, which took back the versions in between.
  * @param runs the oldest first.
+ * @param isMarked true for a run that a recorded rollback has taken back. A return to its version is a new release.
  */
 export function withIntents<T extends Run>(
   runs: readonly T[],
+  isMarked: (run: T) => boolean = () => false,
 ): (T & { intent: Intent; isTakenBack: boolean })[] {
   const keys = runs.map((run) => run.version === undefined ? undefined : identityKey(identityOf(run)));
   const read: (T & { intent: Intent; isTakenBack: boolean })[] = [];
   for (const [index, run] of runs.entries()) {
     const key = keys[index];
-    const earlier = read.findLastIndex(({ isTakenBack }, at) => !isTakenBack && keys[at] === key);
+    const earlier = read.findLastIndex((each, at) =>
+      keys[at] === key && !each.isTakenBack && !isMarked(each)
+    );
     const isKnown = key === undefined || earlier >= 0;
-    const left = key !== undefined && isKnown && !run.intent ? read.slice(earlier + 1) : [];
-    for (const each of left) each.isTakenBack = true;
+    const between = key !== undefined && isKnown && !run.intent ? read.slice(earlier + 1) : [];
+    for (const each of between) each.isTakenBack = true;
     const forward = run.way === "catch-up" ? "catch-up" : isKnown ? "repair" : "release";
-    read.push({ ...run, intent: run.intent ?? (left.length > 0 ? "rollback" : forward), isTakenBack: false });
+    read.push({
+      ...run,
+      intent: run.intent ?? (between.length > 0 ? "rollback" : forward),
+      isTakenBack: false,
+    });
   }
   return read;
 }

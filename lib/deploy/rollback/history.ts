@@ -59,9 +59,15 @@ export function releasesOf({ hosts, others }: ClusterHistory): KnownRelease[] {
       ...[...hosts.values()].flatMap(listOf),
       ...others.flatMap(listOf).map((release) => ({ ...release, isTarget: false })),
     ]);
-  // A new host takes the rollback of an older leader for a release, but the other hosts have had its version before.
+  // Hosts can read the same runs of an older leader differently: as a rollback if they have had the version before,
+  // and otherwise as a release. Members hear only of roll-outs, so what they have not heard of was a rollback.
+  const heardStamps = new Set(
+    [...hosts.values(), ...others].flatMap(({ heard }) => heard.map(({ stamp }) => stamp)),
+  );
   const rollbacks = new Set(
-    runs.flatMap(({ intent, place }) => intent === "rollback" && place ? hashRevision(place) : []),
+    runs.flatMap(({ intent, place }) =>
+      intent === "rollback" && place && !heardStamps.has(place.stamp) ? hashRevision(place) : []
+    ),
   );
   const recorded = collect(({ releases }) => releases).filter(({ place }) =>
     !rollbacks.has(hashRevision(place))
@@ -77,11 +83,20 @@ export function releasesOf({ hosts, others }: ClusterHistory): KnownRelease[] {
   return [...recorded, ...firsts].sort(byRevision);
 }
 
+/** A cache, because roll-outs to single hosts can leave as many releases as there are hosts. */
+const byVersion = new WeakMap<readonly KnownRelease[], Map<string, KnownRelease[]>>();
+
+function withVersion(releases: readonly KnownRelease[], version: string | undefined): KnownRelease[] {
+  const index = byVersion.get(releases) ?? Map.groupBy(releases, (release) => release.version);
+  byVersion.set(releases, index);
+  return version === undefined ? [] : index.get(version) ?? [];
+}
+
 /** The release to which a run belongs: the last one of its version, up to the run. */
 export function releaseOf(run: PastRun, releases: readonly KnownRelease[]): KnownRelease | undefined {
   const { version, place } = run;
-  if (version === undefined || place === undefined) return undefined;
-  return releases.findLast((release) =>
+  if (place === undefined) return undefined;
+  return withVersion(releases, version).findLast((release) =>
     isCompatible(identityOf(release), identityOf(run)) && !isNewer(release.place, place)
   );
 }
@@ -89,14 +104,17 @@ export function releaseOf(run: PastRun, releases: readonly KnownRelease[]): Know
 /**
  * A catch-up has the revision of its value, but belongs to the last release of its version. That release is newer if
  * the version was released again without `-retain` before the host came. The host has then not heard of it.
+ * Releases that concern only other hosts do not count, so that one in staging does not claim a host in production.
  */
 export function withLateCatchUps(history: ClusterHistory): ClusterHistory {
-  const releases = releasesOf(history);
+  const releases = concerning(history, releasesOf(history));
   const corrected = (host: MemberHistory): MemberHistory => {
     const last = host.runs.findLastIndex(({ intent }) => intent !== "rollback");
     const run = host.runs[last];
     if (run?.intent !== "catch-up" || run.place === undefined) return host;
-    const release = releases.findLast((each) => isCompatible(identityOf(each), identityOf(run)));
+    const release = withVersion(releases, run.version).findLast((each) =>
+      isCompatible(identityOf(each), identityOf(run))
+    );
     const isLate = release !== undefined && isNewer(release.place, run.place) && !knows(host, release);
     return isLate ? { ...host, runs: host.runs.with(last, { ...run, place: release.place }) } : host;
   };

@@ -110,12 +110,12 @@ function markHost(
 
 /** Without revisions, the mark applies to the runs of its versions since the last success of another version. */
 function markedRuns(runs: readonly PastRun[], mark: TakeBack): Set<PastRun> {
+  // A run without files cannot be told from the named version if their payloads are equal.
+  const isRunOf = (run: PastRun, version: VersionIdentity) =>
+    isCompatible(version, identityOf(run)) && (Boolean(run.files) || version.version !== mark.to?.version);
   const isNamed = (run: PastRun) =>
     run.version !== undefined && (run.intent !== "rollback" || mark.to !== undefined) &&
-    mark.versions.some((version) =>
-      isCompatible(version, identityOf(run)) && (run.files || !isTwin(version))
-    );
-  const isTwin = ({ version }: VersionIdentity) => version === mark.to?.version;
+    mark.versions.some((version) => isRunOf(run, version));
   const other = runs.findLastIndex((run) => run.state === "ok" && !isNamed(run));
   return new Set(
     runs.filter((run, index) =>

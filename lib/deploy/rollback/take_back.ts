@@ -99,7 +99,7 @@ function takeBackOf(releases: readonly Pick<KnownRelease, "version" | "files" | 
 
 /**
  * The version of the last release. A host before version 1.6.0 reports no revisions, and tells only the order of its
- * own versions. Then the last version is the one that no order has before another one.
+ * own versions. So a version is the last one if no host, and no list of releases, has another one after it.
  */
 function lastVersion({ name, hosts }: ClusterHistory, releases: readonly KnownRelease[]): VersionIdentity {
   const isForward = ({ intent }: PastRun) => intent === "release" || intent === "catch-up";

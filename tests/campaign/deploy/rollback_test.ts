@@ -1,6 +1,6 @@
 /** Rollbacks that must not take back too much. tests/campaign/rollouts has the usual ones. */
 import { deepEqual, equal, rejects } from "../../support/assert.ts";
-import { startLed } from "./fleet.ts";
+import { bytesOf, startLed } from "./fleet.ts";
 
 const QUICK = { observe: "0s", batch: "100%", retain: true };
 
@@ -32,4 +32,29 @@ Deno.test("A rollback does not take back the repair to which it has yielded", as
   await fleet.rollOut(leader, "v3", { filterNodes: ["h2"] });
   equal(`${await fleet.finish(rollback)}`, "h1 ok");
   deepEqual([h1.payloads, h2.payloads], [["v1", "v2", "v1"], ["v1", "v3"]]);
+});
+
+Deno.test("A second rollback takes back what the first one has stopped, although that never had its turn", async () => {
+  const [fleet, leader, h1] = await startLed(2);
+  await fleet.rollOut(leader, "v1", { ...QUICK, retain: false });
+  (await fleet.plan(leader, "bad", { observe: "5m" })).start();
+  await fleet.reach(() => h1.payloads.includes("bad"));
+  (await fleet.plan(leader, "v3")).start();
+  await fleet.pass(5_000);
+  await fleet.planRollback(leader);
+  await fleet.pass(5_000);
+  await fleet.finish(await fleet.planRollback(leader));
+  deepEqual(h1.payloads, ["v1", "bad", "v1"]);
+});
+
+Deno.test("A roll-out that waits does not replace the version of a later event", async () => {
+  const [fleet, leader, h1] = await startLed(1);
+  (await fleet.plan(leader, "v1", { observe: "30s" })).start();
+  await fleet.pass(10_000);
+  const waiting = await fleet.plan(leader, "v2");
+  waiting.start();
+  await fleet.pass(1_000);
+  leader.agent.serf.userEvent("deploy", bytesOf("v3"), true);
+  await fleet.finish(waiting);
+  deepEqual([h1.payloads.at(-1), waiting.outcome.exitCode], ["v3", 1]);
 });

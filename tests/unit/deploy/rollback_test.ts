@@ -1,5 +1,11 @@
 /** The decisions of a rollback, by table. tests/campaign/rollouts has the same rules with whole agents. */
-import { changesGoodVersion, goodVersionOf, isMarkedBy } from "../../../lib/deploy/model/release.ts";
+import {
+  changesGoodVersion,
+  eventPlaceOf,
+  goodVersionOf,
+  isMarkedBy,
+} from "../../../lib/deploy/model/release.ts";
+import { markRuns } from "../../../lib/deploy/records/marked_runs.ts";
 import { withIntents } from "../../../lib/deploy/records/older_runs.ts";
 import { withLateCatchUps } from "../../../lib/deploy/rollback/history.ts";
 import { decideRetention } from "../../../lib/deploy/rollback/retention.ts";
@@ -126,6 +132,8 @@ const DECISIONS = [
   ["a named version after a rollback", { hosts: { a: `${THREE}:marked v2@40:rollback` }, word: "v1" }, "v2,v3 since 10: a v1"],
   ["a catch-up after a release that was not retained", { hosts: { a: "v1@10 v2@20 v1@30", b: "v1@11:catch-up" } }, "v1 since 30: a v2, b v2"],
   ["a catch-up before that release", { hosts: { a: "v1@10 v2@20 v1@30", b: ["v1@11:catch-up", { releases: [{ version: "v1", place: at(30) }] }] } }, "v1 since 30: a v2"],
+  ["a catch-up in production, after a release of its version in staging", { hosts: { a: "v1@10 bad@20", c: "v1@11:catch-up" }, known: "v3@30 v1@40", selected: ["a", "c"] }, "bad since 20: a v1"],
+  ["a roll-out of an older leader that one host reads as a rollback", { hosts: { a: "v1@10 v2@40", s: "v1@10 v2@20 v3@30:marked v2@40:rollback" }, heard: "v2@40" }, "v2 since 40: a v1"],
   ["a named set", { hosts: { a: "v1+ab@10 v1+cd@20" }, word: "ab" }, "v1+cd since 10: a v1+ab"],
   ["a target that was not started", { hosts: { a: "v1@10", b: ["", { isSaved: false, releases: [{ version: "v2", place: at(20) }] }] }, known: "v2@20", targets: ["b"] }, "v2 since 20: "],
   ["an older host that has had the version before", { hosts: { a: "v1@10 v2@20 v1@30", b: "v1 v2 v1" } }, "v1 since 30: a v2, b v2"],
@@ -173,6 +181,28 @@ Deno.test("A mark does not apply to what runs after its rollback", () => {
   const mark = { versions: [identity("v2")], since: at(20), until: at(30) };
   const runs = runsOf("v2@19 v2@20 v2@29 v2@30 v2@31 v1@25 v2");
   deepEqual(runs.map((run) => isMarkedBy(mark, run)), [false, true, true, false, false, false, false]);
+});
+
+Deno.test("A mark applies to an event without a revision, whatever stamp its host has placed it after", () => {
+  const mark = { versions: [identity("v2")], since: eventPlaceOf(10, "7"), until: at(30) };
+  const marks = (place) => isMarkedBy(mark, { version: "v2", intent: "release", place });
+  deepEqual([eventPlaceOf(0, "7"), eventPlaceOf(10, "6"), eventPlaceOf(30, "8")].map(marks), [
+    true,
+    false,
+    false,
+  ]);
+});
+
+Deno.test("If an older leader rolls out a version that was taken back, that is a release", () => {
+  const intents = ["release", "release", "rollback", undefined];
+  const runs = ["v1", "bad", "v1", "bad"].map((version, i) => ({
+    payload: btoa(version),
+    place: at(i + 1),
+    intent: intents[i],
+  }));
+  const marks = [{ versions: [identity("bad")], since: at(2), until: at(3) }];
+  const { intent, isTakenBack } = markRuns(runs, marks).at(-1);
+  deepEqual([intent, isTakenBack], ["release", false]);
 });
 
 const SKIPPED = ["v0@5", { wasSkipped: true }];
