@@ -11,7 +11,7 @@ const [REBOOT_HANDLER, REBOOT, SIGN, UPGRADE_HANDLER, UPGRADE, ...OTHERS] = code
 )
   .filter(({ text }) => text.startsWith("# on "));
 const ROLLOUT = "serf rollout -observe=0";
-const DEPLOY = `${ROLLOUT} -retain -file=/root/app.tar.gz deploy`;
+const DEPLOY = `${ROLLOUT} -retain -file=/root/app.tar.gz shop`;
 const NEED_REBOOT = "touch /run/reboot-required";
 const AGENT = "systemctl show -P InvocationID serf";
 
@@ -34,7 +34,7 @@ export async function checkRollouts(hosts: readonly BootedDebian[], shared: stri
     await underLoad(lb, "dropped", () => check(site));
   }
   // No restart has repeated a deployment.
-  ok(!(await lb.run("serf deployed deploy")).includes("caught up"));
+  ok(!(await lb.run("serf deployed shop")).includes("caught up"));
 }
 
 /** The second job starts while the first one is at the second host. */
@@ -44,10 +44,10 @@ async function twoJobs({ lb, web2 }: Site): Promise<void> {
   await lb.run(inBackground(`env SERF_USER=ci ${DEPLOY} first`));
   await lb.untilSucceeds("grep 'web2: running' /root/job");
   await web2.run(inBackground(`${DEPLOY} second`));
-  await web2.untilSucceeds(`grep "Waiting for the roll-out of 'deploy first' by ci on lb" /root/job`);
+  await web2.untilSucceeds(`grep "Waiting for the roll-out of 'shop first' by ci on lb" /root/job`);
   await web2.run("rm /run/pause");
   for (const host of [lb, web2]) match(await jobOutput(host), /^Done: 2 ok\. Retained\nexit 0\n$/m);
-  match(await lb.run("serf deployed"), /^deploy +second +web1, web2 .* on web2\. Retained\n$/);
+  match(await lb.run("serf deployed"), /^shop +second +web1, web2 .* on web2\. Retained\n$/);
 }
 
 /** `script` holds the other end of the terminal, as an SSH server does. */
@@ -60,9 +60,9 @@ async function droppedTerminal({ lb, web1 }: Site): Promise<void> {
   );
   await lb.untilSucceeds("grep '0 of 2 done. web1 running' /root/screen");
   await lb.run("kill -KILL $(cat /root/terminal)");
-  await lb.untilSucceeds("ps -o tty=,args= -C serf | grep '^? .* deploy dropped'");
+  await lb.untilSucceeds("ps -o tty=,args= -C serf | grep '^? .* shop dropped'");
   await web1.run("rm /run/pause");
-  match(await web1.run("serf rollout -watch deploy"), /^Done: 2 ok\. Retained$/m);
+  match(await web1.run("serf rollout -watch shop"), /^Done: 2 ok\. Retained$/m);
   await lb.untilSucceeds("! ps -o args= -C serf | grep rollout");
 }
 
@@ -145,7 +145,7 @@ async function hostStaysAway({ lb, web1, web2 }: Site): Promise<void> {
 /** The tutorial's handler then does not end while `/run/pause` exists. */
 async function pauseHandler(host: BootedDebian): Promise<void> {
   await host.run(
-    "touch /run/pause; echo 'while [ -e /run/pause ]; do sleep 0.1; done' >>/usr/local/bin/deploy",
+    "touch /run/pause; sed -i '1a while [ -e /run/pause ]; do sleep 0.1; done' /etc/serf-apps/shop/switch",
   );
 }
 

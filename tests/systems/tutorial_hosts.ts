@@ -52,8 +52,8 @@ export function atTerminal(command: string, question: string, line: string): str
 
 /** Shell commands that make the archive of the tutorial for a version, as `/root/app.tar.gz`. */
 export function build(version: string): string {
-  return `cd /root; echo 'echo "${version} on $(hostname)" >/tmp/index.html; touch /tmp/health' >start
-    echo 'exec ./busybox httpd -f -p 8080 -h /tmp' >>start; tar -czf app.tar.gz start -C /bin busybox`;
+  return `cd /root; echo 'build: echo "${version} on $(hostname)" >index.html; touch health' >Procfile
+    echo 'web: ./busybox httpd -f -p $PORT' >>Procfile; tar -czf app.tar.gz Procfile -C /bin busybox`;
 }
 
 /** Copies a small text file to the same path, or to another one. */

@@ -9,26 +9,27 @@ import { testServices } from "./service.ts";
 import { build, copy, prepare, Reader, serveRelease, underLoad, untilServed } from "./tutorial_hosts.ts";
 
 const BLOCKS = codeBlocks(await readDocument("docs/tutorial.md"));
-const [FIRST_HOST, JOIN, DESCRIBE, DEPLOY, HAPROXY, NEXT_VERSION, BREAK, ...OTHERS] = BLOCKS;
+const [FIRST_HOST, JOIN, ADD, DEPLOY, HAPROXY, NEXT_VERSION, BREAK, ...OTHERS] = BLOCKS;
 const RECIPES = codeBlocks(await readDocument("docs/access.md")).filter(({ text }) =>
   text.startsWith("# on ")
 );
 
-Deno.test("the tutorial has the configurations of discovery.md and deploy.md", async () => {
-  const tutorial = BLOCKS.map(({ text }) => text).join("");
-  const [check, dns] = codeBlocks(await readDocument("docs/discovery.md")).filter(({ language }) =>
+Deno.test("the tutorial has the configurations of discovery.md for the load balancer", async () => {
+  const [, dns] = codeBlocks(await readDocument("docs/discovery.md")).filter(({ language }) =>
     language === "json"
   );
-  const handler = /"events": .*\}\]/.exec(await readDocument("docs/deploy.md"))![0];
-  for (const text of [example("haproxy"), check!.text.trim().slice(2, -5), dns!.text.trim(), handler]) {
-    ok(tutorial.includes(text), text);
+  for (const text of [example("haproxy").replace("_web.", "_shop-web."), dns!.text.trim()]) {
+    ok(HAPROXY.text.includes(text), text);
   }
 });
 
-Deno.test("the tutorial needs at most 15 commands until the first deployment", () => {
-  const script = [FIRST_HOST, JOIN, DESCRIBE, DEPLOY].map(({ text }) => text).join("");
+Deno.test("the tutorial needs at most eight commands until the first deployment, and no file on a web host", () => {
+  const script = [FIRST_HOST, JOIN, ADD, DEPLOY].map(({ text }) => text).join("");
   const commands = script.replace(/<<'END'\n[^]*?^END$|^#.*\n/gm, "").trim().split(/\n|;|&&/);
-  ok(commands.length <= 15, commands.join("\n"));
+  ok(commands.length <= 8, commands.join("\n"));
+  for (const { text } of BLOCKS.filter(({ text }) => text.startsWith("# on web"))) {
+    ok(!/[<>{]/.test(text), text);
+  }
 });
 
 testServices(
@@ -40,8 +41,8 @@ testServices(
     await prepare(hosts, shared);
     await serveRelease(hosts, shared);
     equal(OTHERS.length, 0);
-    for (const block of [FIRST_HOST, JOIN, DESCRIBE, DEPLOY]) await reader.follow(block);
-    for (const block of [JOIN, DESCRIBE]) await reader.runOn("web2", block);
+    for (const block of [FIRST_HOST, JOIN, ADD, DEPLOY]) await reader.follow(block);
+    for (const block of [JOIN, ADD]) await reader.runOn("web2", block);
     await lb.untilSucceeds("serf deployed | grep 'v1  *web1, web2'");
     await reader.follow(HAPROXY);
     await untilServed(lb, "v1 on web1", "v1 on web2");
@@ -56,7 +57,7 @@ testServices(
     await lb.run("rm /root/app.tar.gz; systemctl stop serf");
     await web1.untilSucceeds("serf members -status=left | grep lb");
     reader.secret = (await web1.run("serf init -print")).trim();
-    for (const block of [JOIN, DESCRIBE]) await reader.runOn("web2", block);
+    for (const block of [JOIN, ADD]) await reader.runOn("web2", block);
     await web2.untilSucceeds("busybox wget -qO- http://127.0.0.1:8080 | grep -x 'v2 on web2'");
     await lb.run("systemctl start serf && serf join 10.0.0.2");
     await untilServed(lb, "v2 on web1", "v2 on web2");
@@ -81,7 +82,7 @@ function failing(block: CodeBlock): CodeBlock {
 async function checkOtherUnits(host: BootedDebian): Promise<void> {
   const dropIns = "/etc/systemd/system/serf.service.d";
   const restart = "systemctl daemon-reload && systemctl restart serf";
-  await host.run(`install -D -m 644 -t ${dropIns} $(dpkg -L serf | grep 10-strict.conf) && ${restart}`);
+  await host.run(`install -D -m 644 -t ${dropIns} $(dpkg -L serf | grep -m 1 10-strict.conf) && ${restart}`);
   await checkAccess(host);
   await host.run(`printf '[Service]\\nUser=root\\n' >${dropIns}/user.conf && ${restart}`);
   await checkAccess(host);
@@ -124,6 +125,7 @@ async function followRecipes(reader: Reader, hosts: readonly BootedDebian[]): Pr
 
 /** Makes a web server a new host, which has never seen a roll-out. */
 async function rebuild(host: BootedDebian): Promise<void> {
-  await host.run("apt-get purge -y serf && systemctl disable --now web && rm -r /etc/serf /srv/web");
-  equal(await host.run("ls /var/lib | grep serf || true"), "");
+  await host.run("serf app remove shop | sed -n 's/^To delete all that: //p' | sh -e");
+  await host.run("apt-get purge -y serf && rm -r /etc/serf");
+  equal(await host.run("find /var/lib -path '/var/lib/serf*' ! -name serf-apps"), "");
 }
