@@ -8,7 +8,7 @@ import { tagsOf } from "../base/service_copy.ts";
 import type { Files, Platform } from "../platform/platform.ts";
 import type { Serf } from "../serf/serf.ts";
 import type { CheckSpec, Tags } from "../services/check_spec.ts";
-import { HostServices, loadChecks, type ServicesOwner } from "../services/host_services.ts";
+import { HostServices, loadChecks, type ServicesContext } from "../services/host_services.ts";
 import type { AgentConfig } from "./config/agent_config.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
 import { checkTagsLength, writeTagsFile } from "./tags_file.ts";
@@ -16,7 +16,7 @@ import { finished } from "../support/timing.ts";
 
 type TagsConfig = Pick<AgentConfig, "protocol" | "tagsFile" | "snapshotPath">;
 
-export interface TagsListener extends Pick<ServicesOwner, "record" | "onUndrain"> {
+export interface TagsListener extends Pick<ServicesContext, "record" | "onUndrain"> {
   /** Called soon after the tags, the checks or their states have changed. */
   onChanged(): void;
 }
@@ -28,9 +28,9 @@ export async function readChecks(
   files: Files,
 ): Promise<CheckSpec[]> {
   if (checks.length === 0) return [];
-  const { parseChecks, requireRoom } = await loadChecks();
+  const { parseChecks, validateTags } = await loadChecks();
   const specs = parseChecks(checks, files);
-  requireRoom(specs, own, protocol);
+  validateTags(specs, own, protocol);
   return specs;
 }
 
@@ -104,7 +104,7 @@ export class AgentTags {
    */
   set(set: Tags, remove: readonly string[]): Promise<void> {
     return this.#change(() => {
-      this.services.checks?.refuse([...set.keys(), ...remove]);
+      this.services.checks?.rejectCheckTags([...set.keys(), ...remove]);
       const tags = new Map(this.#own);
       for (const key of remove) tags.delete(key);
       return new Map([...tags, ...set]);
@@ -136,7 +136,7 @@ export class AgentTags {
       const tags = change();
       // Checked before the file is written, because an agent cannot start if the tags in the file are too long.
       checkTagsLength(tags, protocol & 0xff);
-      this.services.checks?.requireRoom(tags, protocol, specs);
+      this.services.checks?.validateTags(tags, protocol, specs);
       return tags;
     };
     const apply = (tags: Tags): Promise<void> => {

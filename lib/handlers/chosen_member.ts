@@ -21,7 +21,7 @@ export interface Candidate extends Pick<ListedMember, "name" | "tags" | "status"
 }
 
 /** The cluster, as the local node sees it. */
-export interface Candidates {
+export interface ClusterView {
   localMember(): Candidate;
   /** Returns undefined for an unknown member. */
   member(name: string): Candidate | undefined;
@@ -41,7 +41,7 @@ export interface Candidates {
 export function localShare(
   event: SerfEvent,
   tags: ReadonlyMap<string, string>,
-  cluster: Candidates,
+  cluster: ClusterView,
 ): SerfEvent | undefined {
   const self = cluster.localMember();
   const isCandidate = (member: Candidate) => member.status === MemberStatus.alive && hasTags(member, tags);
@@ -85,15 +85,15 @@ function handlesJoin(
   return isOldest && isChosen(self, rest, event, ({ statusTime }) => statusTime === self.statusTime);
 }
 
-/** True if no rival has a lower hash than `self`. The rivals are the members for which `isRival` returns true. */
+/** True if no other member for which `isEligible` returns true has a lower hash than `self`. */
 function isChosen(
   self: Candidate,
   others: readonly Candidate[],
   event: string,
-  isRival: (other: Candidate) => boolean = () => true,
+  isEligible: (other: Candidate) => boolean = () => true,
 ): boolean {
   const own = hashOf(event, self.name);
-  return others.every((other) => !isRival(other) || hashOf(event, other.name) > own);
+  return others.every((other) => !isEligible(other) || hashOf(event, other.name) > own);
 }
 
 /** Do not change this function: members with different versions of this program must compute the same hash. */

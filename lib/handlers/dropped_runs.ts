@@ -6,7 +6,7 @@ import { Timer } from "../base/timer_heap.ts";
 /** The maximum number of senders that a log line names. */
 const NAMED_MAX = 3;
 /** The minimum time between two log lines about a full queue. */
-const PAUSE_MS = 10_000;
+const THROTTLE_MS = 10_000;
 
 /** Why a run was dropped, and what the log says about it. */
 const CAUSES = {
@@ -26,7 +26,7 @@ export interface DroppedRun {
 }
 
 /** The dropped runs of one script that the log does not mention yet. */
-interface Untold extends Pick<DroppedRun, "command" | "cause"> {
+interface UnloggedDrops extends Pick<DroppedRun, "command" | "cause"> {
   count: number;
   /** At most NAMED_MAX + 1 entries. */
   readonly senders: Set<string>;
@@ -39,8 +39,8 @@ export class DroppedRuns {
   readonly #logger: Logger;
   readonly #metrics: MetricsSink;
   // At most one entry for each script and cause.
-  readonly #untold = new Map<string, Untold>();
-  readonly #pause = new Timer(() => this.tellSoon());
+  readonly #unlogged = new Map<string, UnloggedDrops>();
+  readonly #throttle = new Timer(() => this.flushLogThrottled());
 
   constructor(clock: Clock, logger: Logger, metrics: MetricsSink) {
     this.#clock = clock;
@@ -48,33 +48,33 @@ export class DroppedRuns {
     this.#metrics = metrics;
   }
 
-  /** Counts one run. Call {@linkcode tell} or {@linkcode tellSoon} after the last one. */
+  /** Counts one run. Call {@linkcode flushLog} or {@linkcode flushLogThrottled} after the last one. */
   add(command: string, sender: string, cause: DroppedRun["cause"]): void {
     this.#metrics.counter("agent.handlers.dropped", 1);
     const key = `${cause} ${command}`;
-    const untold = this.#untold.get(key) ?? { command, cause, count: 0, senders: new Set() };
-    this.#untold.set(key, untold);
-    untold.count++;
-    if (sender !== "" && untold.senders.size <= NAMED_MAX) untold.senders.add(sender);
+    const unlogged = this.#unlogged.get(key) ?? { command, cause, count: 0, senders: new Set() };
+    this.#unlogged.set(key, unlogged);
+    unlogged.count++;
+    if (sender !== "" && unlogged.senders.size <= NAMED_MAX) unlogged.senders.add(sender);
     this.onDropped({ sender, command, count: 1, cause });
   }
 
   /** Logs the runs that were added. Leaves no timer. */
-  tell(): void {
-    this.#clock.disarm(this.#pause);
-    for (const untold of this.#untold.values()) this.#logger.log(LogLevel.warn, lineOf(untold));
-    this.#untold.clear();
+  flushLog(): void {
+    this.#clock.disarm(this.#throttle);
+    for (const unlogged of this.#unlogged.values()) this.#logger.log(LogLevel.warn, lineOf(unlogged));
+    this.#unlogged.clear();
   }
 
-  /** Like {@linkcode tell}, at a bounded rate. Each run is in one line. */
-  tellSoon(): void {
-    if (this.#pause.armed || this.#untold.size === 0) return;
-    this.tell();
-    this.#clock.arm(this.#pause, PAUSE_MS);
+  /** Like {@linkcode flushLog}, at a bounded rate. Each run is in one line. */
+  flushLogThrottled(): void {
+    if (this.#throttle.armed || this.#unlogged.size === 0) return;
+    this.flushLog();
+    this.#clock.arm(this.#throttle, THROTTLE_MS);
   }
 }
 
-function lineOf({ command, cause, count, senders }: Untold): string {
+function lineOf({ command, cause, count, senders }: UnloggedDrops): string {
   const names = [...senders].slice(0, NAMED_MAX).join(", ") + (senders.size > NAMED_MAX ? " and others" : "");
   const runs = `${count} ${count === 1 ? "run" : "runs"} of '${command}'`;
   return `agent: Dropped ${runs}${names === "" ? "" : ` for events of ${names}`}: ${CAUSES[cause]}`;

@@ -5,16 +5,16 @@ import { type Logger, LogLevel } from "../base/ports.ts";
 import type { HandlerReport } from "../health/report.ts";
 import type { EventReports } from "../serf/event_log/event_log.ts";
 import type { SerfEvent, UserEvent } from "../serf/events.ts";
-import { type Candidates, localShare } from "./chosen_member.ts";
+import { type ClusterView, localShare } from "./chosen_member.ts";
 import { type DroppedRun, DroppedRuns } from "./dropped_runs.ts";
 import { SavedEvents, type SavedNotes } from "./saved_events.ts";
 import { hashScript, type SavedEvent } from "./saved_records.ts";
 import { commandOf, nameScripts } from "./script_names.ts";
 import { isSerial, nextSerialQueue, ScriptQueue, type ScriptRun } from "./script_queue.ts";
 import { type EventHandler, handlersFor, hasTags } from "./event_handler.ts";
-import { runHandler, type RunHost, testCondition } from "./handler_run.ts";
+import { type RunContext, runHandler, testCondition } from "./handler_run.ts";
 import type { ScriptPlatform, ScriptWatcher } from "./script_runner.ts";
-import { ScriptHistory } from "./script_history.ts";
+import { ScriptStats } from "./script_stats.ts";
 
 /**
  * The maximum memory of the runs that wait, for all scripts together. Above it, the longest queue loses its oldest run.
@@ -34,7 +34,7 @@ const DROP_TEXTS: Readonly<Record<DroppedRun["cause"], string>> = {
 };
 
 /** What handlers use of the log of user events. */
-export type HandledLog = Pick<EventReports, "journal" | "senderOf">;
+export type HandlerEventLog = Pick<EventReports, "journal" | "senderOf">;
 
 export type AdmittedRun = Pick<ScriptRun, "handler" | "watcher">;
 
@@ -54,7 +54,7 @@ const OPEN_GATE: RunGate = {
   admit: (_, handlers) => handlers.map((handler) => ({ handler })),
   onReplaced() {},
 };
-const NO_EVENT_LOG: HandledLog = { journal: undefined, senderOf: () => "" };
+const NO_EVENT_LOG: HandlerEventLog = { journal: undefined, senderOf: () => "" };
 
 /**
  * Runs the scripts in the background. One script handles one event after another, oldest first. With the option
@@ -64,8 +64,8 @@ const NO_EVENT_LOG: HandledLog = { journal: undefined, senderOf: () => "" };
 export class EventHandlers {
   readonly dropped: DroppedRuns;
   readonly #gate: RunGate;
-  readonly #cluster: Candidates;
-  readonly #eventLog: HandledLog;
+  readonly #cluster: ClusterView;
+  readonly #eventLog: HandlerEventLog;
   readonly #platform: ScriptPlatform;
   readonly #logger: Logger;
   readonly #runLines: LogLimiter;
@@ -78,11 +78,11 @@ export class EventHandlers {
   #handlers: readonly EventHandler[];
   /** The names of their scripts. */
   #names: ReadonlyMap<string, string>;
-  #stats: Readonly<Record<string, string>> | undefined;
+  #description: Readonly<Record<string, string>> | undefined;
   // One entry for each script with runs that have not ended.
   readonly #queues = new Map<string, ScriptQueue>();
   // One entry for each configured script that has run at least once.
-  readonly #histories = new Map<string, ScriptHistory>();
+  readonly #scriptStats = new Map<string, ScriptStats>();
   // The runs that have not ended. At most `parallel` runs for each script.
   readonly #runs = new Set<Promise<void>>();
   #nextSequence = 0;
@@ -92,11 +92,11 @@ export class EventHandlers {
 
   constructor(
     handlers: readonly EventHandler[],
-    cluster: Candidates,
+    cluster: ClusterView,
     platform: ScriptPlatform,
     logger: Logger,
     metrics: MetricsSink = NO_METRICS,
-    eventLog: HandledLog = NO_EVENT_LOG,
+    eventLog: HandlerEventLog = NO_EVENT_LOG,
     gate: RunGate = OPEN_GATE,
   ) {
     this.#gate = gate;
@@ -171,7 +171,7 @@ export class EventHandlers {
     for (const { script, sender } of this.#saved?.discarded() ?? []) {
       this.dropped.add(script.command, sender, "discarded");
     }
-    this.dropped.tell();
+    this.dropped.flushLog();
     return buffered;
   }
 
@@ -211,15 +211,15 @@ export class EventHandlers {
       : matching.map((handler) => ({ handler }));
     for (const run of runs) {
       const { once, tags, script } = run.handler;
-      const share = once ? localShare(event, tags, this.#cluster) : event;
-      if (share === undefined) continue;
-      if (share.type === "user") {
-        const saved = this.#saved?.add(share, this.#senderOf(share), script, this.#nameOf(script));
-        this.#enqueue({ ...run, event: share, saved });
-      } else if (share.type === "query") {
-        share.claim();
-        this.#enqueue({ ...run, event: share });
-      } else this.#enqueue({ ...run, event: share, sequence: this.#nextSequence++ });
+      const localEvent = once ? localShare(event, tags, this.#cluster) : event;
+      if (localEvent === undefined) continue;
+      if (localEvent.type === "user") {
+        const saved = this.#saved?.add(localEvent, this.#senderOf(localEvent), script, this.#nameOf(script));
+        this.#enqueue({ ...run, event: localEvent, saved });
+      } else if (localEvent.type === "query") {
+        localEvent.claim();
+        this.#enqueue({ ...run, event: localEvent });
+      } else this.#enqueue({ ...run, event: localEvent, sequence: this.#nextSequence++ });
     }
   }
 
@@ -231,7 +231,7 @@ export class EventHandlers {
 
   /** Runs the command `only_if` of a handler at once, outside its queue. */
   testCondition(run: ScriptRun, watcher: ScriptWatcher): ReturnType<typeof testCondition> {
-    return testCondition(this.#host, run, watcher);
+    return testCondition(this.#context, run, watcher);
   }
 
   /** Asks the watchers of the waiting runs again. */
@@ -247,7 +247,7 @@ export class EventHandlers {
   replace(handlers: readonly EventHandler[]): void {
     this.#handlers = handlers;
     this.#names = nameScripts(handlers.map(({ script }) => script));
-    this.#stats = undefined;
+    this.#description = undefined;
     const isRemoved = (script: string) => !handlers.some((handler) => handler.script === script);
     for (const [script, queue] of this.#queues) {
       queue.name = this.#nameOf(script);
@@ -259,8 +259,8 @@ export class EventHandlers {
       this.#startWaiting(queue);
       if (queue.isIdle) this.#queues.delete(script);
     }
-    this.dropped.tell();
-    for (const script of this.#histories.keys()) if (isRemoved(script)) this.#histories.delete(script);
+    this.dropped.flushLog();
+    for (const script of this.#scriptStats.keys()) if (isRemoved(script)) this.#scriptStats.delete(script);
     this.#gate.onReplaced();
   }
 
@@ -271,8 +271,8 @@ export class EventHandlers {
 
   /** Returns statistics about each configured script that has run at least once. */
   reports(): HandlerReport[] {
-    return Array.from(this.#histories, ([script, history]) => {
-      return history.report(this.#nameOf(script), this.#queues.get(script)?.waiting.length ?? 0);
+    return Array.from(this.#scriptStats, ([script, stats]) => {
+      return stats.report(this.#nameOf(script), this.#queues.get(script)?.waiting.length ?? 0);
     });
   }
 
@@ -281,8 +281,8 @@ export class EventHandlers {
    * with this filter. The method returns the same object until {@linkcode replace} is called.
    */
   stats(): Readonly<Record<string, string>> {
-    this.#stats ??= this.#describe();
-    return this.#stats;
+    this.#description ??= this.#describe();
+    return this.#description;
   }
 
   /** Starts no more scripts. Running scripts continue, and user events are still queued. Idempotent. */
@@ -306,7 +306,7 @@ export class EventHandlers {
       if (this.#saved !== undefined) this.#logWaiting(queue, "saved for the next start");
       for (const run of queue.takeAll()) if (run.saved === undefined) this.#drop(run, "ended");
     }
-    this.dropped.tell();
+    this.dropped.flushLog();
   }
 
   get runningCount(): number {
@@ -347,7 +347,7 @@ export class EventHandlers {
     while (queues.reduce((sum, { bytes }) => sum + bytes, 0) > WAITING_BYTES_MAX) {
       const longest = queues.reduce((a, b) => b.bytes > a.bytes ? b : a);
       this.#drop(longest.take(), "full");
-      this.dropped.tellSoon();
+      this.dropped.flushLogThrottled();
       this.#startWaiting(longest);
     }
   }
@@ -385,7 +385,7 @@ export class EventHandlers {
       if (this.#saved === undefined || run.event.type !== "user") this.#launch(run, queue);
       else {
         queue.starting.push(start);
-        start.undo = this.#saved.begin(run.saved, queue.name, () => {
+        start.undo = this.#saved.recordStart(run.saved, queue.name, () => {
           // The disk can refuse a later write before it answers an earlier one. The runs keep their order.
           const ready = queue.starting.splice(0, queue.starting.indexOf(start) + 1);
           for (const each of ready) this.#launch(each.run, queue);
@@ -409,16 +409,16 @@ export class EventHandlers {
 
   async #run(run: ScriptRun, queue: ScriptQueue): Promise<void> {
     const { handler: { script }, event, watcher, isDeployment } = run;
-    const history = this.#histories.get(script) ?? new ScriptHistory(this.#platform.clock);
-    this.#histories.set(script, history);
-    const start = history.onStart(event, isDeployment);
+    const stats = this.#scriptStats.get(script) ?? new ScriptStats(this.#platform.clock);
+    this.#scriptStats.set(script, stats);
+    const start = stats.onStart(event, isDeployment);
     queue.running++;
     if (isSerial(run)) this.#isSerialRunning = true;
-    const { failure, lastLine, answered, end } = await runHandler(this.#host, run);
+    const { failure, lastLine, answered, end } = await runHandler(this.#context, run);
     void answered.then(() => releaseQuery(event));
     queue.running--;
     if (isSerial(run)) this.#isSerialRunning = false;
-    this.#metrics.sample(`agent.invoke.${script}`, history.onEnd(start, failure, lastLine));
+    this.#metrics.sample(`agent.invoke.${script}`, stats.onEnd(start, failure, lastLine));
     if (failure !== "") this.onFailure(queue.name, failure);
     watcher?.onEnd(end);
     this.#startWaiting(queue);
@@ -426,7 +426,7 @@ export class EventHandlers {
     if (queue.isIdle) this.#queues.delete(script);
   }
 
-  get #host(): RunHost {
+  get #context(): RunContext {
     const self = () => this.#cluster.localMember();
     return { platform: this.#platform, logger: this.#runLines, self, isStopped: () => this.#isStopped };
   }

@@ -16,7 +16,7 @@ const LINES_MAX = 10;
 
 type HandlerOutcome = ScriptOutcome & { readonly end: RunEnd };
 
-export interface RunHost {
+export interface RunContext {
   readonly platform: ScriptPlatform;
   readonly logger: Logger;
   self(): TaggedNode;
@@ -24,28 +24,28 @@ export interface RunHost {
 }
 
 /** @returns the outcome of the last command that has run, and the same for the watcher of the run. */
-export async function runHandler(host: RunHost, run: ScriptRun): Promise<HandlerOutcome> {
+export async function runHandler(context: RunContext, run: ScriptRun): Promise<HandlerOutcome> {
   const { handler, watcher, isDeployment, isPreparation } = run;
-  if (isPreparation) return await prepare(host, run);
+  if (isPreparation) return await prepare(context, run);
   // A roll-out or a catch-up has run both commands before its drain.
   if (handler.onlyIf !== undefined && !isDeployment) {
-    const condition = await runCondition(host, run, watcher);
+    const condition = await runCondition(context, run, watcher);
     const end = { ...endOf(condition, handler.onlyIf), hasNotBegun: condition.failure !== "" };
     if (condition.failure !== "" || condition.hasDeclined) return { ...condition, end };
   }
   if (handler.prepare !== undefined && !isDeployment) {
-    const preparation = await prepare(host, run);
+    const preparation = await prepare(context, run);
     if (preparation.failure !== "") return preparation;
   }
-  const outcome = await runCommand(host, run, handler, watcher);
+  const outcome = await runCommand(context, run, handler, watcher);
   const isRestarting = handler.restarts !== undefined && outcome.failure === "" && !outcome.hasDeclined;
   return { ...outcome, end: { ...endOf(outcome, handler.script), isRestarting } };
 }
 
-async function prepare(host: RunHost, run: ScriptRun): Promise<HandlerOutcome> {
+async function prepare(context: RunContext, run: ScriptRun): Promise<HandlerOutcome> {
   // A reload can remove the key while the run waits. An empty command succeeds.
   const { prepare: script = "", timeoutMs } = run.handler;
-  const outcome = await runCommand(host, run, { script, timeoutMs, isPreparation: true }, run.watcher);
+  const outcome = await runCommand(context, run, { script, timeoutMs, isPreparation: true }, run.watcher);
   const { failure, lines } = endOf(outcome, script);
   const end = { failure: failure && `its prepare has failed: ${failure}`, lines, hasNotBegun: true };
   return { ...outcome, end };
@@ -60,27 +60,27 @@ function endOf({ failure, output }: ScriptOutcome, command: string): RunEnd {
 
 /** Runs only the condition. `failure` is "" if it has given an answer. */
 export async function testCondition(
-  host: RunHost,
+  context: RunContext,
   run: ScriptRun,
   watcher: ScriptWatcher,
 ): Promise<{ readonly failure: string; readonly isNeeded: boolean }> {
-  const { failure, hasDeclined, output } = await runCondition(host, run, watcher);
+  const { failure, hasDeclined, output } = await runCondition(context, run, watcher);
   const explained = failure &&
     `its only_if has failed: ${explainFailure(failure, output.bytes(), run.handler.onlyIf!)}`;
   return { failure: explained, isNeeded: !hasDeclined };
 }
 
 function runCondition(
-  host: RunHost,
+  context: RunContext,
   run: ScriptRun,
   watcher: ScriptWatcher | undefined,
 ): Promise<ScriptOutcome> {
   const { onlyIf, timeoutMs } = run.handler;
-  return runCommand(host, run, { script: onlyIf!, timeoutMs, isCondition: true }, watcher);
+  return runCommand(context, run, { script: onlyIf!, timeoutMs, isCondition: true }, watcher);
 }
 
 function runCommand(
-  { platform, logger, self, isStopped }: RunHost,
+  { platform, logger, self, isStopped }: RunContext,
   { event, tags }: ScriptRun,
   script: Script,
   watcher: ScriptWatcher | undefined,

@@ -75,7 +75,7 @@ export class SavedEvents {
   add(event: UserEvent, sender: string, text: string, command: string, isBuffered = false): SavedEvent {
     const script = { hash: hashScript(text), command };
     const saved = { key: ++this.#lastKey, event, sender, script, isBuffered };
-    this.#keep(saved);
+    this.#save(saved);
     return saved;
   }
 
@@ -90,11 +90,11 @@ export class SavedEvents {
    * @param start called when the removal is on the disk, has failed, or has taken too long.
    * @returns a function that lets the event wait again, for use before `start` is called.
    */
-  begin(saved: SavedEvent | undefined, command: string, start: () => void): () => void {
-    let isOver = false;
+  recordStart(saved: SavedEvent | undefined, command: string, start: () => void): () => void {
+    let isSettled = false;
     const end = (fault?: string) => {
-      if (isOver) return;
-      isOver = true;
+      if (isSettled) return;
+      isSettled = true;
       this.#clock.disarm(timer);
       if (fault !== undefined) {
         const text = `'${command}' starts, but its start is not saved: ${fault}`;
@@ -107,13 +107,13 @@ export class SavedEvents {
     if (saved !== undefined) this.remove(saved);
     this.#journal.sync((error) => end(error?.message));
     return () => {
-      isOver = true;
+      isSettled = true;
       this.#clock.disarm(timer);
-      if (saved !== undefined) this.#keep(saved);
+      if (saved !== undefined) this.#save(saved);
     };
   }
 
-  #keep(saved: SavedEvent): void {
+  #save(saved: SavedEvent): void {
     this.#waiting.add(saved);
     this.#journal.append(encodeWaiting(saved));
   }

@@ -113,12 +113,12 @@ export async function runScriptFor(
     if (result.inputFailure !== undefined) {
       log(LogLevel.error, `Error writing payload: ${result.inputFailure}`);
     }
-    if (result.cutOff !== undefined) log(LogLevel.warn, cutOffText(result.cutOff));
+    if (result.cutOff !== undefined) log(LogLevel.warn, closedOutputText(result.cutOff));
     outputEnd = result.outputEnd;
     failure = abort.signal.aborted ? errorText(abort.signal.reason) : result.failure ?? "";
   } catch (error) {
     fail(errorText(error));
-    explainSilence(event, errorText(error));
+    reportNoResponse(event, errorText(error));
     return { failure: errorText(error), lastLine: "", output, answered: Promise.resolve() };
   } finally {
     platform.clock.disarm(slow);
@@ -130,8 +130,8 @@ export async function runScriptFor(
   const finish = () => {
     const bytes = reportOutput(script, event, output, log);
     if (isPreparation && failure === "") return;
-    if (isCondition && failure === "") return hasDeclined ? explainSilence(event, "") : undefined;
-    if (failure !== "" || output.total === 0) explainSilence(event, failure);
+    if (isCondition && failure === "") return hasDeclined ? reportNoResponse(event, "") : undefined;
+    if (failure !== "" || output.total === 0) reportNoResponse(event, failure);
     if (failure !== "") {
       fail(abort.signal.aborted ? failure : explainFailure(failure, output.bytes(), script));
     } else if (bytes !== undefined && !isStopped()) respond(event, bytes, log);
@@ -154,14 +154,14 @@ export async function runScriptFor(
 }
 
 /** Tells the sender of a query why it gets no response. @param failure "" if the script has succeeded. */
-function explainSilence(event: SerfEvent, failure: string): void {
+function reportNoResponse(event: SerfEvent, failure: string): void {
   if (event.type !== "query") return;
   if (failure !== "") event.reportUnsent?.(`${RequestFault.failed}: ${failure}`);
   else if (event.isRequest) event.reportUnsent?.(RequestFault.declined);
 }
 
 /** The warning about a background process that has lost its output. See `cutOff` in lib/platform/platform.ts. */
-export function cutOffText(script: string): string {
+export function closedOutputText(script: string): string {
   const name = nameScripts([script]).get(script);
   return `agent: Closed the output of a background process of '${name}', because too many keep theirs open. Redirect their output`;
 }

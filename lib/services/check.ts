@@ -26,7 +26,7 @@ export class Check {
       const before = state.status;
       if (state.onResult(failure, spec.threshold, this.#clock.nowMs())) onChange(before);
       if (state.status !== "failing") this.explainer.clear();
-      else if (this.explainer.isClear) this.explainer.request();
+      else if (this.explainer.isIdle) this.explainer.request();
     });
   }
 

@@ -22,14 +22,14 @@ const AGE_MAX_MS = 90_000;
 /** Both clocks have advanced equally unless the host has booted. The time since the boot is known in whole seconds. */
 const CLOCKS_DIFFER_MS = 5_000;
 
-export type FileHost = Pick<Platform, "clock" | "uptimeMs">;
+export type CheckFilePlatform = Pick<Platform, "clock" | "uptimeMs">;
 
 export class CheckFile {
   /** What the file had when it was opened. It has the results only if nothing but the agent has restarted since. */
   saved: ChecksReport = { serviceChecks: [] };
   /** The services that the file had when it was opened, however old it was. */
   savedServices: readonly string[] = [];
-  readonly #host: FileHost;
+  readonly #platform: CheckFilePlatform;
   readonly #heartbeat = new Timer(() => this.save());
   #hasLeft = false;
   readonly #logger: Logger;
@@ -37,8 +37,8 @@ export class CheckFile {
   /** Why the file could not be opened, or why the last write has failed. */
   #fault: Error | undefined = undefined;
 
-  constructor(host: FileHost, logger: Logger) {
-    this.#host = host;
+  constructor(platform: CheckFilePlatform, logger: Logger) {
+    this.#platform = platform;
     this.#logger = logger;
   }
 
@@ -56,7 +56,7 @@ export class CheckFile {
     const { savedAt, ...saved } = repair(SAVED, json);
     this.saved = savedAt === undefined || this.#isRecent(savedAt) ? saved : { ...saved, serviceChecks: [] };
     this.savedServices = [...new Set(saved.serviceChecks.flatMap(({ tags }) => Object.keys(tags)))];
-    this.#file = new StateFile(this.#host.clock, storage, {
+    this.#file = new StateFile(this.#platform.clock, storage, {
       flushMs: 0,
       content: () =>
         new TextEncoder().encode(
@@ -70,7 +70,7 @@ export class CheckFile {
   /** Replaces the file. After a failure, it is tried again. @param done receives the error of the first attempt. */
   save(done?: (error?: Error) => void): void {
     if (this.#file === undefined) return done?.(this.#fault);
-    this.#host.clock.arm(this.#heartbeat, HEARTBEAT_MS);
+    this.#platform.clock.arm(this.#heartbeat, HEARTBEAT_MS);
     this.#file.outdate();
     this.#file.flush();
     if (done !== undefined) this.#file.sync(done);
@@ -80,13 +80,13 @@ export class CheckFile {
   close(hasLeft: boolean): void {
     this.#hasLeft = hasLeft;
     if (this.#heartbeat.armed) this.save();
-    this.#host.clock.disarm(this.#heartbeat);
+    this.#platform.clock.disarm(this.#heartbeat);
     this.#file?.close();
     this.#file = undefined;
   }
 
   #now(): [wallMs: number, uptimeMs: number] {
-    return [Math.round(this.#host.clock.wallMs()), this.#host.uptimeMs()];
+    return [Math.round(this.#platform.clock.wallMs()), this.#platform.uptimeMs()];
   }
 
   #isRecent([wallMs = NaN, uptimeMs = NaN]: readonly number[]): boolean {

@@ -5,7 +5,7 @@ import type { CheckSpec } from "./check_spec.ts";
 import { probe, type ProbePlatform } from "./probes.ts";
 
 /** The longest interval while a roll-out observes the service. */
-const HURRIED_MS = 1_000;
+const SHORT_INTERVAL_MS = 1_000;
 
 /**
  * Each run has a result after its timeout at the latest. At most one probe runs at a time: if a probe cannot be ended, for
@@ -23,7 +23,7 @@ export class CheckRunner {
   /** The run that has no result yet. */
   #run: AbortController | undefined = undefined;
   #beganMs = 0;
-  #hurriedUntilMs = -Infinity;
+  #shortIntervalUntilMs = -Infinity;
   #isProbing = false;
   #nextResult: PromiseWithResolvers<void> | undefined = undefined;
 
@@ -42,8 +42,8 @@ export class CheckRunner {
   }
 
   /** Shortens the interval for this time. */
-  hurry(forMs: number): void {
-    this.#hurriedUntilMs = this.#platform.clock.nowMs() + forMs;
+  shortenInterval(forMs: number): void {
+    this.#shortIntervalUntilMs = this.#platform.clock.nowMs() + forMs;
     if (this.#run === undefined) this.#schedule();
   }
 
@@ -87,7 +87,7 @@ export class CheckRunner {
     const { clock } = this.#platform;
     const intervalMs = Math.min(
       this.#spec.intervalMs,
-      clock.nowMs() < this.#hurriedUntilMs ? HURRIED_MS : Infinity,
+      clock.nowMs() < this.#shortIntervalUntilMs ? SHORT_INTERVAL_MS : Infinity,
     );
     clock.arm(this.#timer, Math.max(0, this.#beganMs + intervalMs - clock.nowMs()));
   }

@@ -2,11 +2,11 @@
 import { type CheckStatus, STEADY_MS } from "../health/service_checks.ts";
 
 /** A check flaps if it has begun to fail this often in {@linkcode FLAP_MEMORY_MS}. */
-const FLAP_FALLS = 3;
+const FLAP_THRESHOLD = 3;
 const FLAP_MEMORY_MS = 600_000;
-/** A check that flaps must pass for this time. Each further fall doubles the time, up to 160 s. */
+/** A check that flaps must pass for this time. Each further failure doubles the time, up to 160 s. */
 const FIRST_DELAY_MS = 5_000;
-const FALLS_MAX = FLAP_FALLS + 5;
+const FAILURE_STARTS_MAX = FLAP_THRESHOLD + 5;
 
 /** All times are those of the monotonic clock. */
 export class CheckState {
@@ -21,8 +21,8 @@ export class CheckState {
   /** How many results in a row contradict the status, and the time of the first one. */
   #streak = 0;
   #streakMs = 0;
-  /** When the check began to fail, the newest first. At most FALLS_MAX entries. */
-  #fallsMs: number[] = [];
+  /** When the check began to fail, the newest first. At most FAILURE_STARTS_MAX entries. */
+  #failureStartsMs: number[] = [];
   #isFirst = true;
 
   /** The arguments say what counts until the first result. */
@@ -34,20 +34,20 @@ export class CheckState {
 
   /** How long a failing check must pass before its tags return; 0 unless it flaps. */
   get delayMs(): number {
-    const excess = this.#fallsMs.length - FLAP_FALLS;
+    const excess = this.#failureStartsMs.length - FLAP_THRESHOLD;
     return this.status !== "failing" || excess < 0 ? 0 : FIRST_DELAY_MS * 2 ** excess;
   }
 
   /** How often the check has begun to fail, if it flaps; otherwise 0. */
   flapsAt(nowMs: number): number {
-    const { length } = this.#fallsMs;
-    return length >= FLAP_FALLS && nowMs - this.sinceMs < STEADY_MS ? length : 0;
+    const { length } = this.#failureStartsMs;
+    return length >= FLAP_THRESHOLD && nowMs - this.sinceMs < STEADY_MS ? length : 0;
   }
 
   /** Forgets the flapping, and lets the next result count at once. */
   reset(): void {
     this.#isFirst = true;
-    this.#fallsMs = [];
+    this.#failureStartsMs = [];
   }
 
   /** @param failure "" if the run has passed. @returns true if the status has changed. */
@@ -65,8 +65,8 @@ export class CheckState {
     if (this.#streak++ === 0) this.#streakMs = nowMs;
     if (!isFirst && (this.#streak < threshold || nowMs - this.#streakMs < this.delayMs)) return false;
     if (!isFirst && status === "failing") {
-      const recent = this.#fallsMs.filter((fallMs) => nowMs - fallMs < FLAP_MEMORY_MS);
-      this.#fallsMs = [nowMs, ...recent].slice(0, FALLS_MAX);
+      const recent = this.#failureStartsMs.filter((startMs) => nowMs - startMs < FLAP_MEMORY_MS);
+      this.#failureStartsMs = [nowMs, ...recent].slice(0, FAILURE_STARTS_MAX);
     }
     this.status = status;
     this.sinceMs = nowMs;

@@ -5,7 +5,7 @@ import { encodeMeta, encodeTags, readCopies } from "../serf/members/tags.ts";
 import { ConfigError } from "../support/config_error.ts";
 import type { CheckSpec, Tags } from "./check_spec.ts";
 
-/** If several checks guard a copy, the first of their states in this list counts. DNS can fall back on a failing copy. */
+/** If several checks have the tag of a copy, the first of their states in this list counts. DNS can fall back on a failing copy. */
 const PRECEDENCE: readonly CopyState[] = ["drained", "standby", "unknown", "failing", "passing"];
 
 /** @param stateOf what one check says about one of its tags. */
@@ -13,17 +13,17 @@ export function copiesOf(
   specs: readonly CheckSpec[],
   stateOf: (index: number, service: string, value: string) => CopyState,
 ): ServiceCopy[] {
-  const guards = specs.flatMap(({ tags, weight }, index) =>
+  const results = specs.flatMap(({ tags, weight }, index) =>
     Array.from(
       tags,
       ([service, value]) => ({ service, value, weight, state: stateOf(index, service, value) }),
     )
   );
   return Array.from(
-    Map.groupBy(guards, ({ service, value }) => JSON.stringify([service, value])).values(),
+    Map.groupBy(results, ({ service, value }) => JSON.stringify([service, value])).values(),
     (same) => {
       const weights = same.flatMap(({ weight }) => weight ?? []);
-      const state = PRECEDENCE.find((state) => same.some((guard) => guard.state === state))!;
+      const state = PRECEDENCE.find((state) => same.some((result) => result.state === state))!;
       return { ...same[0]!, state, weight: weights.length === 0 ? DEFAULT_WEIGHT : Math.min(...weights) };
     },
   );
@@ -39,7 +39,7 @@ export function allTagsOf(specs: readonly CheckSpec[]): Tags {
  * @param own the tags of the agent that depend on no check.
  * @throws {ConfigError} that names the tag, or says how long the tags are.
  */
-export function requireRoom(specs: readonly CheckSpec[], own: Tags, protocol: number): void {
+export function validateTags(specs: readonly CheckSpec[], own: Tags, protocol: number): void {
   const first = new Map<string, string>();
   for (const { name, tags } of specs) {
     for (const [key, value] of tags) {
@@ -65,7 +65,7 @@ export function requireRoom(specs: readonly CheckSpec[], own: Tags, protocol: nu
 }
 
 /** False if the states of the copies do not fit behind the tags, while all checks pass or while all fail. */
-export function canReport(specs: readonly CheckSpec[], own: Tags, protocol: number): boolean {
+export function statesFitInMeta(specs: readonly CheckSpec[], own: Tags, protocol: number): boolean {
   return (["passing", "failing"] as const).every((state) => {
     const copies = copiesOf(specs, () => state);
     return readCopies(encodeMeta(new Map([...own, ...tagsOf(copies)]), protocol, copies)) !== undefined;

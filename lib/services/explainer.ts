@@ -10,7 +10,7 @@ import { OutputTail } from "../support/output_tail.ts";
 
 const TIMEOUT_MS = 5_000;
 /** The shortest time from the start of one run to the start of the next. A check can fail five times a second. */
-const PAUSE_MS = 3_000;
+const THROTTLE_MS = 3_000;
 const OUTPUT_BYTES_MAX = 4_096;
 const LINES_MAX = 20;
 const LINE_LENGTH_MAX = 300;
@@ -23,13 +23,13 @@ export class Explainer {
   newest: Explanation | undefined = undefined;
   readonly #command: string;
   readonly #platform: ExplainerPlatform;
-  readonly #pause = new Timer(() => this.#beginIfDue());
+  readonly #throttle = new Timer(() => this.#beginIfDue());
   readonly #timeout = new Timer(() => this.#end(`has not ended within ${formatGoDuration(TIMEOUT_MS)}`));
   /** The run that has no result yet. */
   #run: { readonly abort: AbortController; readonly output: OutputTail } | undefined = undefined;
   #beganMs = -Infinity;
   #hasProcess = false;
-  #isWanted = false;
+  #isRequested = false;
 
   /** @param command "" if the check has none. Nothing runs then. */
   constructor(command: string, platform: ExplainerPlatform) {
@@ -38,31 +38,31 @@ export class Explainer {
   }
 
   /** True if no run has been asked for since the start, or since {@linkcode clear}. */
-  get isClear(): boolean {
-    return this.newest === undefined && this.#run === undefined && !this.#isWanted;
+  get isIdle(): boolean {
+    return this.newest === undefined && this.#run === undefined && !this.#isRequested;
   }
 
   /** Asks for a run that begins now or later. */
   request(): void {
-    this.#isWanted = this.#command !== "";
+    this.#isRequested = this.#command !== "";
     this.#beginIfDue();
   }
 
   /** Ends the command, and forgets the result and the request. */
   clear(): void {
-    this.#platform.clock.disarm(this.#pause);
+    this.#platform.clock.disarm(this.#throttle);
     this.#platform.clock.disarm(this.#timeout);
     this.#run?.abort.abort();
     this.#run = undefined;
-    this.#isWanted = false;
+    this.#isRequested = false;
     this.newest = undefined;
   }
 
   #beginIfDue(): void {
-    if (!this.#isWanted || this.#hasProcess) return;
+    if (!this.#isRequested || this.#hasProcess) return;
     const { clock } = this.#platform;
-    const waitMs = this.#beganMs + PAUSE_MS - clock.nowMs();
-    if (waitMs > 0) clock.arm(this.#pause, waitMs);
+    const waitMs = this.#beganMs + THROTTLE_MS - clock.nowMs();
+    if (waitMs > 0) clock.arm(this.#throttle, waitMs);
     else void this.#runCommand();
   }
 
@@ -71,7 +71,7 @@ export class Explainer {
     const run = { abort: new AbortController(), output: new OutputTail(OUTPUT_BYTES_MAX) };
     this.#run = run;
     this.#beganMs = clock.nowMs();
-    this.#isWanted = false;
+    this.#isRequested = false;
     this.#hasProcess = true;
     clock.arm(this.#timeout, TIMEOUT_MS);
     const onOutput = (chunk: Uint8Array) => run.output.write(chunk);
@@ -80,8 +80,8 @@ export class Explainer {
       .then(({ failure }) => failure, errorText);
     this.#hasProcess = false;
     // `systemctl status` exits with 3 for a dead service, so a failure matters only without output.
-    const silence = failure === undefined ? "has printed nothing" : `has failed: ${failure}`;
-    if (run === this.#run) this.#end(linesOf(run.output).length === 0 ? silence : "");
+    const noOutputText = failure === undefined ? "has printed nothing" : `has failed: ${failure}`;
+    if (run === this.#run) this.#end(linesOf(run.output).length === 0 ? noOutputText : "");
     this.#beginIfDue();
   }
 

@@ -1,10 +1,10 @@
 /** The services of this host. Most agents have none, so the code of the checks is loaded with the first one. */
 import { type ServiceCopy, type ServiceNews, tagsOf } from "../base/service_copy.ts";
 import type { CheckSpec, Tags } from "./check_spec.ts";
-import type { ChecksOwner, NewResult, ServiceChecks } from "./service_checks.ts";
-import { ALL, covers, type Hold, NO_RUNS, type Runs } from "./targets.ts";
+import type { ChecksContext, NewResult, ServiceChecks } from "./service_checks.ts";
+import { ALL, covers, type DeploymentActivity, type Hold, NO_ACTIVITY } from "./targets.ts";
 
-export interface ServicesOwner extends ChecksOwner {
+export interface ServicesContext extends ChecksContext {
   /** @throws {StateError} after a leave or a shutdown. */
   requireAlive(): void;
   /** Called when an operator ends the drains of these targets. */
@@ -14,19 +14,19 @@ export interface ServicesOwner extends ChecksOwner {
 export const loadChecks = (): Promise<typeof import("./service_checks.ts")> => import("./service_checks.ts");
 
 export class HostServices {
-  readonly #owner: ServicesOwner;
+  readonly #context: ServicesContext;
   readonly #snapshotPath: string;
   #checks: ServiceChecks | undefined = undefined;
   #opened: Promise<ServiceChecks> | undefined = undefined;
   #state: "new" | "running" | "stopped" = "new";
   #holds: readonly Hold[] = [];
-  #runs = NO_RUNS;
-  /** The gossip of the last change of the holds or the runs. */
+  #activity = NO_ACTIVITY;
+  /** The gossip of the last change of the holds or the activity. */
   #sent = Promise.resolve();
 
   /** @param snapshotPath "" if nothing may be saved beside the snapshot. */
-  constructor(owner: ServicesOwner, snapshotPath: string) {
-    this.#owner = owner;
+  constructor(context: ServicesContext, snapshotPath: string) {
+    this.#context = context;
     this.#snapshotPath = snapshotPath;
   }
 
@@ -40,7 +40,7 @@ export class HostServices {
   }
 
   get news(): ServiceNews {
-    return { copies: this.copies, failedRuns: this.#runs.failed };
+    return { copies: this.copies, failedRuns: this.#activity.failed };
   }
 
   /** The services that are in DNS. */
@@ -76,19 +76,21 @@ export class HostServices {
         "This agent has no checks, and a drain removes only their tags. Use 'serf tags -delete'",
       );
     }
-    this.#owner.requireAlive();
-    if (!isOn) this.#owner.onUndrain(targets.length === 0 ? [ALL] : targets);
+    this.#context.requireAlive();
+    if (!isOn) this.#context.onUndrain(targets.length === 0 ? [ALL] : targets);
     return await (await this.open([])).drain(isOn, targets);
   }
 
   /** Replaces all holds. The drains of operators are not affected. Resolves when the change is sent. */
-  hold(all: readonly Hold[], runs: Runs = NO_RUNS): Promise<void> {
+  hold(all: readonly Hold[], activity: DeploymentActivity = NO_ACTIVITY): Promise<void> {
     const holds = all.filter(({ targets }) => targets.length > 0);
-    if (JSON.stringify([holds, runs]) === JSON.stringify([this.#holds, this.#runs])) return this.#sent;
+    if (JSON.stringify([holds, activity]) === JSON.stringify([this.#holds, this.#activity])) {
+      return this.#sent;
+    }
     this.#holds = holds;
-    this.#runs = runs;
-    this.#checks?.hold(holds, runs.atWork);
-    this.#sent = this.#owner.publish().catch(() => {});
+    this.#activity = activity;
+    this.#checks?.hold(holds, activity.atWork);
+    this.#sent = this.#context.publish().catch(() => {});
     return this.#sent;
   }
 
@@ -137,9 +139,9 @@ export class HostServices {
 
   async #open(specs: readonly CheckSpec[]): Promise<ServiceChecks> {
     const { ServiceChecks } = await loadChecks();
-    const checks = await ServiceChecks.open(this.#owner, this.#snapshotPath, specs);
+    const checks = await ServiceChecks.open(this.#context, this.#snapshotPath, specs);
     this.#checks = checks;
-    checks.hold(this.#holds, this.#runs.atWork);
+    checks.hold(this.#holds, this.#activity.atWork);
     if (this.#state === "stopped") checks.stop();
     else if (this.#state === "running") checks.start();
     return checks;

@@ -5,20 +5,20 @@ import { portsOf, type ServiceCopy, tagsOf } from "../base/service_copy.ts";
 import { type CheckChange, flapText, HOLD_TEXT, type ServiceCheck } from "../health/service_checks.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
 import { Check } from "./check.ts";
-import { CheckFile, type ChecksReport, type FileHost } from "./check_file.ts";
+import { CheckFile, type CheckFilePlatform, type ChecksReport } from "./check_file.ts";
 import type { CheckSpec, Tags } from "./check_spec.ts";
 import { CheckState } from "./check_state.ts";
-import { allTagsOf, copiesOf, requireRoom } from "./copies.ts";
+import { allTagsOf, copiesOf, validateTags } from "./copies.ts";
 import { Drains } from "./drains.ts";
 import { ALL, covers, type Hold } from "./targets.ts";
 import type { ProbePlatform } from "./probes.ts";
 import { finished } from "../support/timing.ts";
 
 export { parseChecks } from "./check_spec.ts";
-export { requireRoom } from "./copies.ts";
+export { validateTags } from "./copies.ts";
 
-export interface ChecksOwner {
-  readonly platform: ProbePlatform & FileHost;
+export interface ChecksContext {
+  readonly platform: ProbePlatform & CheckFilePlatform;
   readonly disk: Pick<DiskWatch, "open">;
   readonly logger: Logger;
   /** Gossips {@linkcode ServiceChecks.copies} and their tags. Resolves when they are sent. */
@@ -35,27 +35,27 @@ export interface NewResult {
 }
 
 export class ServiceChecks {
-  readonly #owner: ChecksOwner;
+  readonly #context: ChecksContext;
   readonly #file: CheckFile | undefined;
   readonly #drains: Drains;
   #checks: readonly Check[] = [];
   /** The tags of the agent at the last reload. A check without a result does not take them away. */
-  #atReload: Tags = new Map();
+  #tagsAtReload: Tags = new Map();
   /** For each call that ends drains and waits for new results: the targets that were drained again meanwhile. */
-  readonly #endings = new Set<string[]>();
+  readonly #pendingUndrains = new Set<string[]>();
   /** The targets at which deployments are at work, and when the first of them began. */
-  #work = { targets: [] as readonly string[], sinceMs: 0 };
+  #deploying = { targets: [] as readonly string[], sinceMs: 0 };
   #isRunning = false;
 
   /**
    * Restores the drains, and the last results of `specs`. Runs no check before {@linkcode start}.
    * @param snapshotPath "" if nothing is saved.
    */
-  static async open(owner: ChecksOwner, snapshotPath: string, specs: readonly CheckSpec[]) {
-    const { clock } = owner.platform;
-    const file = snapshotPath === "" ? undefined : new CheckFile(owner.platform, owner.logger);
-    await file?.open(`${snapshotPath}.checks`, owner.disk, () => checks.#savedReport());
-    const checks: ServiceChecks = new ServiceChecks(owner, file);
+  static async open(context: ChecksContext, snapshotPath: string, specs: readonly CheckSpec[]) {
+    const { clock } = context.platform;
+    const file = snapshotPath === "" ? undefined : new CheckFile(context.platform, context.logger);
+    await file?.open(`${snapshotPath}.checks`, context.disk, () => checks.#savedReport());
+    const checks: ServiceChecks = new ServiceChecks(context, file);
     const { serviceChecks = [] } = file?.saved ?? {};
     const monotonic = (atMs: number) => clock.nowMs() - Math.max(0, clock.wallMs() - atMs);
     checks.#checks = specs.map((spec) => {
@@ -69,10 +69,10 @@ export class ServiceChecks {
     return checks;
   }
 
-  private constructor(owner: ChecksOwner, file: CheckFile | undefined) {
-    this.#owner = owner;
+  private constructor(context: ChecksContext, file: CheckFile | undefined) {
+    this.#context = context;
     this.#file = file;
-    this.#drains = new Drains(owner.platform.clock, file?.saved ?? {});
+    this.#drains = new Drains(context.platform.clock, file?.saved ?? {});
   }
 
   get specs(): CheckSpec[] {
@@ -87,14 +87,14 @@ export class ServiceChecks {
   get copies(): ServiceCopy[] {
     const copies = copiesOf(this.specs, (index, service, value) => {
       const { spec, state: { status } } = this.#checks[index]!;
-      const before = this.#atReload.get(service);
+      const before = this.#tagsAtReload.get(service);
       const hold = this.#drains.holdOf(service, value);
       if (this.#drains.covers(service, value)) return "drained";
       if (hold !== undefined) return hold.failure === "" ? "drained" : "failing";
       if (status !== "unknown") return status === "failing" && spec.mayFail ? "standby" : status;
       return before === value || portsOf(before ?? "").includes(Number(value)) ? "passing" : "unknown";
     });
-    return copies.map((copy) => this.#isAtWork(copy) ? { ...copy, isAtWork: true } : copy);
+    return copies.map((copy) => this.#isDeploying(copy) ? { ...copy, isAtWork: true } : copy);
   }
 
   /**
@@ -122,7 +122,7 @@ export class ServiceChecks {
     const vanished = this.#file?.savedServices.filter((service) => !present.has(service)) ?? [];
     for (const service of vanished) {
       this.#log(LogLevel.warn, `The service ${service} had a check before this start, and has none now`);
-      this.#owner.record("service-vanished", service, "");
+      this.#context.record("service-vanished", service, "");
     }
     if (this.#checks.length > 0 || vanished.length > 0) this.#file?.save();
     for (const { runner } of this.#checks) void runner.runNow();
@@ -135,7 +135,7 @@ export class ServiceChecks {
   }
 
   /** @throws {Error} if a check has one of the tags. */
-  refuse(keys: readonly string[]): void {
+  rejectCheckTags(keys: readonly string[]): void {
     for (const { name, tags } of this.specs) {
       const key = keys.find((each) => tags.has(each));
       if (key === undefined) continue;
@@ -146,8 +146,8 @@ export class ServiceChecks {
   }
 
   /** @throws {ConfigError} if the other tags of the agent leave no room for those of the checks. */
-  requireRoom(own: Tags, protocol: number, specs: readonly CheckSpec[] = this.specs): void {
-    requireRoom(specs, own, protocol);
+  validateTags(own: Tags, protocol: number, specs: readonly CheckSpec[] = this.specs): void {
+    validateTags(specs, own, protocol);
   }
 
   /**
@@ -157,17 +157,17 @@ export class ServiceChecks {
    */
   replace(specs: readonly CheckSpec[], present: Tags): void {
     const old = this.#checks;
-    const nowMs = this.#owner.platform.clock.nowMs();
-    this.#atReload = present;
+    const nowMs = this.#context.platform.clock.nowMs();
+    this.#tagsAtReload = present;
     this.#checks = specs.map((spec) => {
       const before = old.find((check) => check.spec.name === spec.name && hasAll(check.spec.tags, spec.tags));
-      if (before !== undefined && textOf(before.spec) === textOf(spec)) return before;
+      if (before !== undefined && serializeSpec(before.spec) === serializeSpec(spec)) return before;
       before?.state.reset();
       return this.#create(spec, before?.state ?? new CheckState("unknown", nowMs));
     });
     for (const check of old) if (!this.#checks.includes(check)) check.stop();
     for (const service of allTagsOf(old.map(({ spec }) => spec)).keys()) {
-      if (!specs.some(({ tags }) => tags.has(service))) this.#owner.record("service-removed", service, "");
+      if (!specs.some(({ tags }) => tags.has(service))) this.#context.record("service-removed", service, "");
     }
     for (const check of this.#checks) if (this.#isRunning && !old.includes(check)) void check.runner.runNow();
     this.#file?.save();
@@ -182,39 +182,39 @@ export class ServiceChecks {
   async drain(isOn: boolean, targets: readonly string[] = []): Promise<string[]> {
     const unknown = targets.find((target) =>
       target === ALL ||
-      this.#guarding([target]).length === 0 && (isOn || this.#drains.within(target).length === 0)
+      this.#checksOf([target]).length === 0 && (isOn || this.#drains.within(target).length === 0)
     );
     if (unknown !== undefined) {
       const known = [...allTagsOf(this.specs)].map(([key, value]) => `${key}=${value}`).join(", ");
       throw new Error(`This agent has no service '${unknown}'. Its checks have the tags ${known}`);
     }
     const named = targets.length === 0 ? [ALL] : targets;
-    if (isOn) this.#begin(named);
-    else await this.#end(named.flatMap((target) => this.#drains.within(target)));
+    if (isOn) this.#beginDrains(named);
+    else await this.#endDrains(named.flatMap((target) => this.#drains.within(target)));
     const fail = (what: string) => (error: unknown) => {
       throw new Error(`The drain has ${isOn ? "begun" : "ended"}, but ${what}: ${errorText(error)}`);
     };
     await Promise.all([
-      this.#owner.publish().catch(fail("other members may not know it yet")),
+      this.#context.publish().catch(fail("other members may not know it yet")),
       this.#save().catch(fail("a restart would undo that")),
     ]);
     if (isOn) {
       return this.#file === undefined ? ["The agent has no snapshot, so a restart ends the drain"] : [];
     }
-    const rest = this.#drains.targets.filter((target) => this.#guarding([target], named).length > 0);
+    const rest = this.#drains.targets.filter((target) => this.#checksOf([target], named).length > 0);
     return [
-      ...this.#guarding(named).some(({ spec }) => this.#isHeld(spec)) ? [HOLD_TEXT] : [],
+      ...this.#checksOf(named).some(({ spec }) => this.#isHeld(spec)) ? [HOLD_TEXT] : [],
       ...rest.map((target) =>
         `The drain of ${target || "all services"} goes on. 'serf drain -off' ends all drains`
       ),
-      ...this.#guarding(named).filter(({ state, spec }) => state.status === "failing" && !spec.mayFail)
+      ...this.#checksOf(named).filter(({ state, spec }) => state.status === "failing" && !spec.mayFail)
         .map(({ spec, state }) => `The check '${spec.name}' fails, so its tags stay away: ${state.reason}`),
     ];
   }
 
-  /** Why a check of these services fails without an excuse, or why a hold lets them fail; "" otherwise. */
+  /** Why a check of these services fails and is not allowed to, or why a hold lets them fail; "" otherwise. */
   failureOf(targets: readonly string[]): string {
-    const checks = this.#checks.filter(({ spec }) => this.#counts(spec, targets));
+    const checks = this.#checks.filter(({ spec }) => this.#isRequiredFor(spec, targets));
     const [failing] = this.#failing(targets);
     if (failing !== undefined) return `the check '${failing.spec.name}' fails: ${failing.state.reason}`;
     const holds = checks.flatMap(({ spec }) => [...spec.tags]).map((tag) => this.#drains.holdOf(...tag));
@@ -231,35 +231,41 @@ export class ServiceChecks {
     return this.#failing(targets).find(({ explainer }) => explainer.newest)?.explainer.newest?.lines ?? [];
   }
 
-  /** Replaces the holds. The caller publishes the tags. @param atWork see `Runs`. */
+  /** Replaces the holds. The caller publishes the tags. @param atWork see `DeploymentActivity`. */
   hold(holds: readonly Hold[], atWork: readonly string[]): void {
-    const sinceMs = this.#work.targets.length > 0 ? this.#work.sinceMs : this.#owner.platform.clock.nowMs();
-    this.#work = { targets: atWork, sinceMs };
+    const sinceMs = this.#deploying.targets.length > 0
+      ? this.#deploying.sinceMs
+      : this.#context.platform.clock.nowMs();
+    this.#deploying = { targets: atWork, sinceMs };
     const held = this.#checks.filter(({ spec }) => this.#isHeld(spec));
     this.#drains.holds = holds;
     if (!this.#isRunning) return;
     // The history has left out these failures so far.
-    for (const { spec, state } of held.filter(({ spec }) => !this.#isExcused(spec) && !this.#isHeld(spec))) {
-      if (state.status === "failing") this.#owner.record("check-failed", spec.name, state.reason);
+    for (
+      const { spec, state } of held.filter(({ spec }) => !this.#isFailureAllowed(spec) && !this.#isHeld(spec))
+    ) {
+      if (state.status === "failing") this.#context.record("check-failed", spec.name, state.reason);
     }
     this.#file?.save();
   }
 
   observe(targets: readonly string[], forMs: number): void {
-    if (this.#isRunning) { for (const { runner } of this.#guarding(targets)) runner.hurry(forMs); }
+    if (this.#isRunning) { for (const { runner } of this.#checksOf(targets)) runner.shortenInterval(forMs); }
   }
 
-  /** Runs the checks of these services at once, and lets their results count. @returns those that are not excused. */
+  /** Runs the checks of these services at once, and lets their results count. @returns those that must pass. */
   async runAnew(targets: readonly string[]): Promise<NewResult[]> {
     const results = await Promise.all(
-      this.#guarding(targets).map(async ({ spec, state, runner }) => {
+      this.#checksOf(targets).map(async ({ spec, state, runner }) => {
         const { runs } = state;
         state.reset();
         if (this.#isRunning) await runner.runNow();
         const failure = state.runs === runs
           ? "a reload or the end of the agent has stopped it"
           : state.reason;
-        return this.#counts(spec, targets) ? [{ name: spec.name, failure, threshold: spec.threshold }] : [];
+        return this.#isRequiredFor(spec, targets)
+          ? [{ name: spec.name, failure, threshold: spec.threshold }]
+          : [];
       }),
     );
     return results.flat();
@@ -267,7 +273,7 @@ export class ServiceChecks {
 
   report(): ChecksReport {
     const serviceChecks = this.#checks.map((check) =>
-      check.report(this.#isExcused(check.spec) || this.#isHeld(check.spec))
+      check.report(this.#isFailureAllowed(check.spec) || this.#isHeld(check.spec))
     );
     const isHeld = this.specs.some((spec) => this.#isHeld(spec));
     return { serviceChecks, ...this.#drains.report(), ...isHeld && { isHeld } };
@@ -276,36 +282,36 @@ export class ServiceChecks {
   /** A held service must not be in DNS after a restart, even for a moment. So its check is saved without a result. */
   #savedReport(): ChecksReport {
     const report = this.report();
-    const isFree = ({ tags }: ServiceCheck) =>
+    const isUnheld = ({ tags }: ServiceCheck) =>
       Object.entries(tags).every((tag) => !this.#drains.holdOf(...tag));
     const serviceChecks = report.serviceChecks.map(({ explanation: _, ...check }): ServiceCheck =>
-      isFree(check) ? check : { ...check, status: "unknown", reason: "" }
+      isUnheld(check) ? check : { ...check, status: "unknown", reason: "" }
     );
     return { ...report, serviceChecks };
   }
 
   #failing(targets: readonly string[]): Check[] {
     return this.#checks.filter(({ spec, state }) =>
-      state.status === "failing" && this.#counts(spec, targets)
+      state.status === "failing" && this.#isRequiredFor(spec, targets)
     );
   }
 
-  #isExcused({ mayFail, tags }: CheckSpec): boolean {
+  #isFailureAllowed({ mayFail, tags }: CheckSpec): boolean {
     return mayFail || [...tags].every((tag) => this.#drains.covers(...tag));
   }
 
   /** True if the check must pass for one of these services. */
-  #counts({ mayFail, tags }: CheckSpec, targets: readonly string[]): boolean {
+  #isRequiredFor({ mayFail, tags }: CheckSpec, targets: readonly string[]): boolean {
     return !mayFail &&
       [...tags].some((tag) =>
         !this.#drains.covers(...tag) && targets.some((target) => covers(target, ...tag))
       );
   }
 
-  /** A deployment is no excuse for a check that was failing before it began. */
-  #isAtWork({ service, value, state }: ServiceCopy): boolean {
+  /** A check that was failing before a deployment began does not fail because of it. */
+  #isDeploying({ service, value, state }: ServiceCopy): boolean {
     if (state === "drained") return !this.#drains.covers(service, value);
-    const { targets, sinceMs } = this.#work;
+    const { targets, sinceMs } = this.#deploying;
     if (state !== "failing" || !targets.some((target) => covers(target, service, value))) return false;
     const failing = this.#failing([`${service}=${value}`]);
     return failing.length > 0 && failing.every((check) => check.state.sinceMs >= sinceMs);
@@ -316,41 +322,41 @@ export class ServiceChecks {
   }
 
   /** The checks of the copies that a target of each list includes. */
-  #guarding(...lists: (readonly string[])[]): Check[] {
+  #checksOf(...lists: (readonly string[])[]): Check[] {
     return this.#checks.filter(({ spec }) =>
       [...spec.tags].some((tag) => lists.every((targets) => targets.some((target) => covers(target, ...tag))))
     );
   }
 
-  #begin(targets: readonly string[]): void {
-    for (const again of this.#endings) again.push(...targets);
+  #beginDrains(targets: readonly string[]): void {
+    for (const redrained of this.#pendingUndrains) redrained.push(...targets);
     for (const target of targets.filter((target) => this.#drains.begin(target))) {
       this.#log(
         LogLevel.info,
         target === ALL ? "Drained: the tags of all checks are removed" : `Drained: ${target}`,
       );
-      this.#owner.record("drained", target, "");
+      this.#context.record("drained", target, "");
     }
   }
 
   /** A service is often restarted during a drain. So only a new result shows whether it is ready. */
-  async #end(targets: readonly string[]): Promise<void> {
-    const again: string[] = [];
-    this.#endings.add(again);
+  async #endDrains(targets: readonly string[]): Promise<void> {
+    const redrained: string[] = [];
+    this.#pendingUndrains.add(redrained);
     await this.runAnew(targets);
-    this.#endings.delete(again);
+    this.#pendingUndrains.delete(redrained);
     if (!this.#isRunning) throw new Error("The agent is shutting down, and stays drained");
-    if (targets.some((target) => again.includes(target))) {
+    if (targets.some((target) => redrained.includes(target))) {
       throw new Error("Another drain has begun meanwhile, so the agent stays drained");
     }
     for (const target of targets.filter((target) => this.#drains.end(target))) {
       this.#log(LogLevel.info, `The drain ${target === ALL ? "" : `of ${target} `}has ended`);
-      this.#owner.record("undrained", target, "");
+      this.#context.record("undrained", target, "");
     }
   }
 
   #create(spec: CheckSpec, state: CheckState): Check {
-    return new Check(spec, state, this.#owner.platform, (before) => this.#onChange(spec, state, before));
+    return new Check(spec, state, this.#context.platform, (before) => this.#onChange(spec, state, before));
   }
 
   #onChange(
@@ -360,7 +366,7 @@ export class ServiceChecks {
   ): void {
     // A service is expected to be down for a moment in a roll-out.
     const { name, mayFail } = spec;
-    const record = this.#isHeld(spec) ? () => {} : this.#owner.record;
+    const record = this.#isHeld(spec) ? () => {} : this.#context.record;
     if (status === "failing") {
       const flaps = delayMs === 0 ? "" : `. ${flapText(delayMs)}`;
       this.#log(mayFail ? LogLevel.info : LogLevel.warn, `The check '${name}' fails: ${reason}${flaps}`);
@@ -370,7 +376,7 @@ export class ServiceChecks {
       if (before === "failing") record("check-passed", name, "");
     }
     // If the gossip is late, the next push/pull carries the tags. After a leave, nobody needs them.
-    this.#owner.publish().catch(() => {});
+    this.#context.publish().catch(() => {});
     this.#file?.save();
   }
 
@@ -379,7 +385,7 @@ export class ServiceChecks {
   }
 
   #log(level: LogLevel, text: string): void {
-    this.#owner.logger.log(level, `agent: ${text}`);
+    this.#context.logger.log(level, `agent: ${text}`);
   }
 }
 
@@ -387,6 +393,6 @@ function hasAll(tags: Tags, wanted: Tags): boolean {
   return [...wanted].every(([key, value]) => tags.get(key) === value);
 }
 
-function textOf(spec: CheckSpec): string {
+function serializeSpec(spec: CheckSpec): string {
   return JSON.stringify({ ...spec, tags: [...spec.tags] });
 }

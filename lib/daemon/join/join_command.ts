@@ -2,7 +2,7 @@
 import { explainFailure, lastLineOf } from "../../support/last_line.ts";
 import { OutputTail } from "../../support/output_tail.ts";
 import { nameScripts } from "../../handlers/script_names.ts";
-import { cutOffText, type ScriptPlatform } from "../../handlers/script_runner.ts";
+import { closedOutputText, type ScriptPlatform } from "../../handlers/script_runner.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { encodeText } from "../../base/byte_text.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
@@ -100,7 +100,7 @@ export class JoinCommand {
         onErrorOutput: (chunk) => errors.write(chunk),
         abort: abort.signal,
       });
-      if (result.cutOff !== undefined) this.#log.log(LogLevel.warn, cutOffText(result.cutOff));
+      if (result.cutOff !== undefined) this.#log.log(LogLevel.warn, closedOutputText(result.cutOff));
       failure = abort.signal.aborted ? errorText(abort.signal.reason) : result.failure ?? "";
     } catch (error) {
       failure = errorText(error);

@@ -1,6 +1,6 @@
 /** Warns of checks that are valid, but probably do not do what their author expects. */
 import { type CheckSpec, parseChecks } from "../../services/check_spec.ts";
-import { canReport } from "../../services/copies.ts";
+import { statesFitInMeta } from "../../services/copies.ts";
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
 import { readTagsFile } from "../../agent/tags_file.ts";
 import { attempt } from "../../base/attempt.ts";
@@ -29,7 +29,7 @@ export function findCheckWarnings(
     const texts = [
       ...field === "checks" && isObject(item) ? aboutCheck(item) : [],
       ...field === "eventHandlers" && isObject(item) ? aboutHandler(item, specs) : [],
-      ...setting === last && specs.length > 0 && !canReport(specs, own, valid.protocol)
+      ...setting === last && specs.length > 0 && !statesFitInMeta(specs, own, valid.protocol)
         ? [
           "the states of the services do not fit beside the tags, so 'serf services' shows only those that pass. Shorten or remove some tags",
         ]

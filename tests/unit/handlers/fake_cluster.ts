@@ -1,9 +1,9 @@
 /** The members that event handlers see. */
-import type { Candidate, Candidates } from "../../../lib/handlers/chosen_member.ts";
+import type { Candidate, ClusterView } from "../../../lib/handlers/chosen_member.ts";
 import { MemberStatus } from "../../../lib/serf/members/member.ts";
 
 /** A cluster that a test changes. At the start the local node is its only member. */
-export class FakeCluster implements Candidates {
+export class FakeCluster implements ClusterView {
   readonly #self: string;
   readonly #members = new Map<string, Candidate>();
 

@@ -18,7 +18,7 @@ export interface ScriptStart {
   readonly event: string;
 }
 
-export class ScriptHistory {
+export class ScriptStats {
   readonly #clock: Clock;
   #runs = 0;
   #failures = 0;
