@@ -16,7 +16,7 @@ export const IMMEDIATE_CRYPTO: FileCrypto = {
   seal(key, nonce, plaintext, aad) {
     const sealed = new Uint8Array(plaintext.length + CIPHER_OVERHEAD_BYTES);
     sealInto(sealed, 0, key, nonce, plaintext, aad);
-    return Promise.resolve(sealed.subarray(1 + CIPHER_NONCE_BYTES));
+    return Promise.resolve([sealed.subarray(1 + CIPHER_NONCE_BYTES)]);
   },
   open(key, nonce, sealed, aad) {
     const whole = concatBytes([Uint8Array.of(1), nonce, sealed]);

@@ -6,7 +6,7 @@ import type { ExchangeSink, ExchangeStream, LateReply } from "../../lib/base/por
 import { SeededRandom } from "../../lib/base/seeded_random.ts";
 import { Timer } from "../../lib/base/timer_heap.ts";
 import { type FileSet, PIECE_BYTES, SET_BYTES_DEFAULT } from "../../lib/files/file_set.ts";
-import { type Claim, FileSets, type FileSetsParts } from "../../lib/files/file_sets.ts";
+import { type Claim, FileSets, type FileSetsOptions } from "../../lib/files/file_sets.ts";
 import { SharedPort } from "../../lib/files/shared_port.ts";
 import { SimClock } from "../../lib/sim/sim_clock.ts";
 import { VirtualTime } from "../../lib/testing/virtual_time.ts";
@@ -27,6 +27,10 @@ export class SwarmHost {
   state: "up" | "down" | "frozen" = "down";
   /** Changes the replies of this host on their way. */
   alter: (reply: Uint8Array) => Uint8Array = (reply) => reply;
+  /** Its firewall drops the connections of these hosts. */
+  drops: (from: SwarmHost) => boolean = () => false;
+  /** The time that its link needs for one piece. */
+  pieceMs = ROUND_MS;
   sentPieces = 0;
   /** Until then, its link is taken in each direction. */
   upUntilMs = 0;
@@ -57,7 +61,7 @@ export class Swarm {
     this.#byAddress = new Map(this.hosts.map((host) => [host.address, host]));
   }
 
-  async startAll(change: Partial<FileSetsParts> = {}): Promise<this> {
+  async startAll(change: Partial<FileSetsOptions> = {}): Promise<this> {
     for (const host of this.hosts) await this.start(host, [], change);
     return this;
   }
@@ -66,7 +70,7 @@ export class Swarm {
   async start(
     host: SwarmHost,
     kept: readonly FileSet[] = [],
-    change: Partial<FileSetsParts> = {},
+    change: Partial<FileSetsOptions> = {},
   ): Promise<void> {
     this.stop(host);
     host.port = new SharedPort();
@@ -88,7 +92,10 @@ export class Swarm {
       metrics: NO_METRICS,
       setBytesMax: SET_BYTES_DEFAULT,
       pieceBytes: SMALL_PIECE_BYTES,
-      transport: { openExchange: (to, ...rest) => this.#exchange(host, this.#byAddress.get(to)!, ...rest) },
+      transport: {
+        sendPacket: () => false,
+        openExchange: (to, ...rest) => this.#exchange(host, this.#byAddress.get(to)!, ...rest),
+      },
       addressOf,
       findHolders: () => Promise.resolve(this.holders.map(({ name }) => name)),
       ...change,
@@ -110,7 +117,7 @@ export class Swarm {
     const upload = sets.upload();
     try {
       for (const [name, bytes] of Object.entries(files)) await upload.append(name, bytes);
-      return sets.claim(await upload.finish(), true);
+      return sets.claim(await upload.finish(), { isOrigin: true });
     } finally {
       upload.close();
     }
@@ -124,7 +131,8 @@ export class Swarm {
     sink: ExchangeSink,
   ): void {
     this.requests++;
-    if (to.state === "frozen") {
+    if (to.state !== "down" && !to.drops(from)) sink.newFrameReader();
+    if (to.state === "frozen" || to.drops(from)) {
       return this.#after(timeoutMs, () => sink.onError(new TransportError("timeout", "timeout")));
     }
     this.#after(3 * LATENCY_MS, () => {
@@ -147,8 +155,8 @@ export class Swarm {
       reply.length < 2 * SMALL_PIECE_BYTES;
     if (isPiece) {
       from.sentPieces++;
-      from.upUntilMs = Math.max(from.upUntilMs, nowMs) + ROUND_MS;
-      to.downUntilMs = Math.max(to.downUntilMs, nowMs) + ROUND_MS;
+      from.upUntilMs = Math.max(from.upUntilMs, nowMs) + from.pieceMs;
+      to.downUntilMs = Math.max(to.downUntilMs, nowMs) + to.pieceMs;
     }
     const endMs = isPiece ? Math.max(from.upUntilMs, to.downUntilMs) : nowMs;
     this.#after(endMs - nowMs + LATENCY_MS, () => {

@@ -79,13 +79,20 @@ export interface TransportSink {
   onExchangeFailed(from: Address, received: number, error: TransportError): void;
 }
 
-/** A reply that takes time, for example because it is read from a disk. */
+/**
+ * A reply that takes time, for example because it is read from a disk. Its connection stays open for the next request of
+ * a channel (lib/platform/net/channel.ts).
+ */
 export interface LateReply {
   /** The time for creating and sending it. It replaces the usual time limit. */
   readonly timeoutMs: number;
-  /** Called once. @param done must be called once, with the reply, or with null for none. */
-  create(done: (reply: Uint8Array | null) => void): void;
-  /** Called once, when the reply is sent or the stream has ended. */
+  /**
+   * Called once.
+   * @param done must be called once, with the reply, or with null for none. `windowBytes` is the part that may be sent
+   *   before the peer allows more; 0 for all of it.
+   */
+  create(done: (reply: Uint8Array | null, windowBytes?: number) => void): void;
+  /** Called once, when the peer has the reply or the stream has ended. */
   onEnd(): void;
 }
 

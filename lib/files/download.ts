@@ -1,64 +1,68 @@
-/** Fetches the missing pieces of one set. choice.ts decides whom it asks for what. */
-import type { Address } from "../base/address.ts";
+/** Fetches the missing pieces of one set. request_scheduler.ts decides whom it asks for what. */
 import { errorText } from "../base/error_text.ts";
 import { Timer } from "../base/timer_heap.ts";
-import { nextRequest, type OpenRequest, PATIENCE_MS } from "./choice.ts";
-import { discard } from "./discard.ts";
-import { totalBytes } from "./file_set.ts";
-import { FileFrameReader } from "./frames.ts";
-import type { HeldSet } from "./held_set.ts";
-import {
-  bitsOf,
-  decodeMessage,
-  encodeMessage,
-  NOTHING,
-  PIECE_REPLY,
-  PIECE_REQUEST,
-  type PieceReply,
-  REPLY_BYTES_MAX,
-  THE_LIST,
-} from "./messages.ts";
-import { EXCHANGE_MS, type TransferParts } from "./parts.ts";
+import { PIECE_BYTES, totalBytes } from "./file_set.ts";
+import { freeBuffer } from "./free_buffer.ts";
+import { LIST_INDEX, NO_PIECE_INDEX, type PieceReply } from "./messages.ts";
+import type { Peer } from "./peer.ts";
 import { NAMED_MAX } from "./peer_table.ts";
+import { type PendingRequest, PieceClient, PROBE_WAIT_MS } from "./piece_client.ts";
+import type { ReceiveWindow } from "./receive_window.ts";
+import { nextRequest, type PlannedRequest } from "./request_scheduler.ts";
+import type { StoredSet } from "./stored_set.ts";
+import type { TransferContext } from "./transfer_context.ts";
 
-/** The pause after a reply without a piece. It grows with each such reply in a row. */
+const TICK_MS = 500;
+/**
+ * The pause after a reply without a piece. It grows with each such reply in a row. A peer that delivers a piece in less
+ * than the shortest pause is still asked.
+ */
 const PAUSE_MS_MIN = 40;
 const PAUSE_MS_MAX = 500;
 const PAUSE_GROWTH = 1.15;
-/** A peer is not asked for this time after a failed exchange, or after a wrong piece. */
-const SHUN_MS = 2_000;
 /** The first peer that a reply names probably has a piece. So it is asked before those that had none within this time. */
 const HEAD_START_MS = 1_000;
-/** Without a piece for this time, it searches for further peers. The time doubles with each search. */
+/** After a piece that took this long, the download tries whether another peer is faster. */
+const SLOW_PIECE_MS = 1_000;
+/** Without a piece for this time, the download searches for further holders. The time doubles with each search. */
 const SEARCH_MS_MIN = 2_000;
 const SEARCH_MS_MAX = 16_000;
+/** The download fails if no holder has accepted a connection, although each was tried for this time. */
+const UNREACHABLE_MS = 10_000;
+/** A peer whose probe has no answer after this time is probably behind a firewall. */
+const BLOCKED_MS = 1_000;
 
 export class Download {
   /** Resolves with "" when the set is whole, and otherwise with the reason of the end. */
   readonly ended: Promise<string>;
-  /** The time of the last piece, of the start, or of {@linkcode renew}. */
+  /** When the download began, was renewed, got a piece, or heard that a peer has one but is busy. */
   progressAtMs: number;
-  readonly #parts: TransferParts;
-  readonly #held: HeldSet;
-  readonly #search: () => Promise<readonly string[]>;
-  readonly #open = new Set<OpenRequest>();
+  readonly #context: TransferContext;
+  readonly #stored: StoredSet;
+  readonly #window: ReceiveWindow;
+  readonly #client: PieceClient;
+  /** A request stays here until its piece is stored. */
+  readonly #open = new Set<PendingRequest>();
   readonly #timer = new Timer(() => this.#advance());
   readonly #resolve: (failure: string) => void;
-  #misses = 0;
+  #emptyReplies = 0;
   #pausedUntilMs = -Infinity;
+  #slowPeer: Peer | undefined = undefined;
   #searchMs = SEARCH_MS_MIN;
   #searchAtMs: number;
+  #isSearching = false;
   #isOver = false;
 
-  /** @param search finds members that have the set. */
-  constructor(parts: TransferParts, held: HeldSet, search: () => Promise<readonly string[]>) {
+  /** @param window is shared by all downloads of this member, as their link is. */
+  constructor(context: TransferContext, stored: StoredSet, window: ReceiveWindow) {
     const { promise, resolve } = Promise.withResolvers<string>();
     this.ended = promise;
     this.#resolve = resolve;
-    this.#parts = parts;
-    this.#held = held;
-    this.#search = search;
-    this.progressAtMs = parts.clock.nowMs();
+    this.#context = context;
+    this.#stored = stored;
+    this.#window = window;
+    this.#client = new PieceClient(context, stored.set.digest, window);
+    this.progressAtMs = context.clock.nowMs();
     this.#searchAtMs = this.progressAtMs;
     void this.#step(() => this.#begin());
   }
@@ -67,29 +71,40 @@ export class Download {
     return this.#isOver;
   }
 
-  /** Searches for peers now, and counts the time without a piece anew. */
+  /** The name of a holder whose requests fail, and the last error. */
+  get holderError(): string | undefined {
+    const failing = this.#livePeers.find(({ isHolder, failure }) => isHolder && failure !== undefined);
+    return failing && `${failing.name}: ${failing.failure!.text}`;
+  }
+
+  /** Searches for holders at once, and counts the time without a piece from now. */
   renew(): void {
     if (this.#isOver) return;
     this.#onProgress();
-    if (this.#searchAtMs < Infinity) this.#searchAtMs = this.progressAtMs;
+    this.#searchAtMs = this.progressAtMs;
     this.#pausedUntilMs = -Infinity;
   }
 
   /** Idempotent. */
   end(failure: string): void {
     this.#isOver = true;
-    this.#parts.clock.disarm(this.#timer);
+    this.#context.clock.disarm(this.#timer);
+    this.#client.close();
     this.#resolve(failure);
   }
 
+  get #livePeers(): Peer[] {
+    return this.#stored.peers.all.filter(({ name }) => this.#context.members.addressOf(name) !== undefined);
+  }
+
   async #begin(): Promise<void> {
-    await this.#held.load();
-    if (this.#held.list !== undefined && !this.#held.isWhole) await this.#checkRoom();
+    await this.#stored.load();
+    if (this.#stored.list !== undefined && !this.#stored.isWhole) await this.#checkRoom();
   }
 
   /** A set is of no use without room for a handler's copy. */
   #checkRoom(): Promise<void> {
-    return this.#parts.store.checkRoom(2 * totalBytes(this.#held.set) - this.#held.presentBytes);
+    return this.#context.store.checkRoom(2 * totalBytes(this.#stored.set) - this.#stored.presentBytes);
   }
 
   /** An error of `work` is one of this host, such as a full disk, and ends the download. */
@@ -99,104 +114,150 @@ export class Download {
       this.#advance();
     } catch (error) {
       // The user needs to know how much room the whole set needs, not the one piece.
-      this.end(errorText(await this.#checkRoom().then(() => error, (lack) => lack)));
+      this.end(errorText(await this.#checkRoom().then(() => error, (lackOfRoom) => lackOfRoom)));
     }
   }
 
+  /** Begins all that is due. It runs after each result, and on a timer. */
   #advance(): void {
     if (this.#isOver) return;
-    const { clock, random, addressOf } = this.#parts;
-    const { missing } = this.#held;
-    if (missing?.length === 0) return this.end("");
+    if (this.#stored.isWhole) return this.end("");
+    const { clock } = this.#context;
     const nowMs = clock.nowMs();
-    if (nowMs >= this.#searchAtMs) void this.#step(() => this.#findPeers());
-    if (nowMs < this.#pausedUntilMs) return clock.arm(this.#timer, this.#pausedUntilMs - nowMs);
-    const peers = this.#held.peers.all.filter(({ name }) => addressOf(name) !== undefined);
-    for (;;) {
-      const request = nextRequest({ peers, open: [...this.#open], missing, nowMs }, random);
-      if (request === undefined) break;
-      this.#open.add(request);
-      void this.#step(() => this.#fetch(request).finally(() => this.#open.delete(request)));
-    }
-    clock.arm(this.#timer, PATIENCE_MS / 6);
+    if (nowMs >= this.#searchAtMs && !this.#isSearching) void this.#step(() => this.#search());
+    this.#client.checkTimes(nowMs);
+    this.#startRequests(nowMs);
+    const isProbing = this.#open.values().some(({ kind, isOverdue }) => kind === "probe" && !isOverdue);
+    const pauseMs = nowMs < this.#pausedUntilMs ? this.#pausedUntilMs - nowMs : Infinity;
+    clock.arm(this.#timer, Math.min(pauseMs, isProbing ? PROBE_WAIT_MS : TICK_MS));
   }
 
-  async #findPeers(): Promise<void> {
-    const { clock, addressOf } = this.#parts;
-    this.#searchAtMs = Infinity;
-    const names = await this.#search();
-    for (const name of names) if (addressOf(name) !== undefined) this.#held.peers.note(name, -Infinity);
+  #startRequests(nowMs: number): void {
+    const isPaused = nowMs < this.#pausedUntilMs;
+    const peers = this.#livePeers.filter(({ pieceMs = Infinity, failure }) =>
+      (!isPaused || pieceMs < PAUSE_MS_MIN) && (failure === undefined || nowMs >= failure.retryAtMs)
+    );
+    if (peers.length === 0) return;
+    const firstMissing = () => this.#stored.firstMissing();
+    const streamLimit = this.#window.streams(this.#stored.list?.pieceBytes ?? PIECE_BYTES, nowMs);
+    for (;;) {
+      const state = { peers, open: [...this.#open], firstMissing, streamLimit, slowPeer: this.#slowPeer };
+      const planned = nextRequest(state, this.#context.random);
+      if (planned === undefined) return;
+      this.#slowPeer = undefined;
+      void this.#step(() => this.#fetch(planned));
+    }
+  }
+
+  async #search(): Promise<void> {
+    const { clock, members } = this.#context;
+    const { set, peers } = this.#stored;
+    this.#isSearching = true;
+    const names = await members.findHolders(set);
+    for (const name of names) if (members.addressOf(name) !== undefined) peers.addHolder(name);
+    this.#isSearching = false;
     this.#searchAtMs = clock.nowMs() + this.#searchMs;
     this.#searchMs = Math.min(SEARCH_MS_MAX, 2 * this.#searchMs);
   }
 
-  async #fetch(request: OpenRequest): Promise<void> {
-    const { clock, addressOf } = this.#parts;
-    const { peers } = this.#held;
-    const reply = await this.#ask(request).catch(() => undefined);
-    if (this.#isOver) return;
-    reply?.peers.slice(0, NAMED_MAX).forEach((name, index) => {
-      if (addressOf(name) !== undefined) peers.add(name, clock.nowMs() - (index === 0 ? HEAD_START_MS : 0));
-    });
-    if (reply !== undefined && reply.index !== NOTHING && await this.#keep(request, reply)) {
-      discard(reply.content);
-      peers.note(request.peer, -Infinity);
-      return this.#onProgress();
+  async #fetch(planned: PlannedRequest): Promise<void> {
+    const request = { ...planned, startMs: this.#context.clock.nowMs(), isOverdue: false };
+    const isIsolated = this.#isIsolatedWith(request.peer);
+    this.#open.add(request);
+    try {
+      const reply = await this.#client.send(request, isIsolated).catch((error) =>
+        this.#onFailure(request, errorText(error))
+      );
+      if (reply !== undefined && !this.#isOver) await this.#onReply(request, reply);
+    } finally {
+      this.#open.delete(request);
     }
-    peers.note(request.peer, clock.nowMs() + (reply?.index === NOTHING ? 0 : SHUN_MS));
-    const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * PAUSE_GROWTH ** this.#misses++);
-    this.#pausedUntilMs = clock.nowMs() + pauseMs;
+  }
+
+  /** True if no peer but this one answers, and some other one is out of reach. */
+  #isIsolatedWith(peer: Peer): boolean {
+    const others = this.#livePeers.filter((other) => other !== peer);
+    if (others.some(({ isResponsive }) => isResponsive)) return false;
+    const nowMs = this.#context.clock.nowMs();
+    return others.some(({ failure }) => failure !== undefined) ||
+      this.#open.values().some(({ kind, startMs }) => kind === "probe" && nowMs - startMs >= BLOCKED_MS);
+  }
+
+  async #onReply(request: PendingRequest, reply: PieceReply): Promise<void> {
+    const { clock, members } = this.#context;
+    const { kind, peer, startMs } = request;
+    const nowMs = clock.nowMs();
+    // Otherwise, each probe would bring new peers to probe.
+    if (kind === "probe") return;
+    reply.peers.slice(0, NAMED_MAX).forEach((name, index) => {
+      if (members.addressOf(name) === undefined) return;
+      this.#stored.peers.add(name, index === 0 ? nowMs - HEAD_START_MS : nowMs);
+    });
+    if (reply.index === NO_PIECE_INDEX) return this.#onEmptyReply(peer, reply.isBusy);
+    if (reply.content.length === this.#stored.list?.pieceBytes) this.#client.onFullPiece(nowMs - startMs);
+    if (!await this.#store(request, reply)) return this.#onFailure(request, "it sends damaged pieces");
+    freeBuffer(reply.content);
+    peer.onPiece(nowMs - startMs, nowMs);
+    if (nowMs - startMs >= SLOW_PIECE_MS) this.#slowPeer = peer;
+    this.#emptyReplies = 0;
+    this.#onProgress();
+  }
+
+  #onEmptyReply(peer: Peer, isBusy: boolean): void {
+    const nowMs = this.#context.clock.nowMs();
+    peer.onEmptyReply(nowMs);
+    this.#pausedUntilMs = nowMs + Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * PAUSE_GROWTH ** this.#emptyReplies++);
+    if (isBusy) this.progressAtMs = nowMs;
+  }
+
+  #onFailure({ peer, startMs }: PendingRequest, text: string): undefined {
+    if (this.#isOver) return;
+    const nowMs = this.#context.clock.nowMs();
+    peer.onFailure(text, startMs, nowMs);
+    if (!peer.isHolder || !this.#areHoldersUnreachable(nowMs)) return;
+    this.end(`it cannot fetch the files from ${peer.name}: ${text}. Allow TCP connections to that address`);
+  }
+
+  /** A holder that has accepted a connection before can come back, as after a restart. So the download waits for it. */
+  #areHoldersUnreachable(nowMs: number): boolean {
+    return this.#livePeers.every(({ isHolder, hasConnected, failure }) =>
+      !hasConnected && (!isHolder || failure !== undefined && nowMs - failure.sinceMs >= UNREACHABLE_MS)
+    );
   }
 
   #onProgress(): void {
-    this.progressAtMs = this.#parts.clock.nowMs();
-    this.#misses = 0;
+    this.progressAtMs = this.#context.clock.nowMs();
     this.#searchMs = SEARCH_MS_MIN;
-    if (this.#searchAtMs < Infinity) this.#searchAtMs = this.progressAtMs + SEARCH_MS_MIN;
+    this.#searchAtMs = this.progressAtMs + SEARCH_MS_MIN;
   }
 
-  /** @returns false if the content is not what was asked for. */
-  async #keep({ peer, wanted }: OpenRequest, { index, content }: PieceReply): Promise<boolean> {
-    const { store, count, warn } = this.#parts;
-    const held = this.#held;
-    const isList = index === THE_LIST && wanted.length === 0;
-    const piece = wanted.includes(index) ? held.pieces[index] : undefined;
-    const hash = isList ? held.set.digest : piece?.bytes === content.length ? piece.hash : undefined;
+  /** Verifies the content of a reply, and writes it to the disk. @returns false if it is not what was asked for. */
+  async #store(request: PendingRequest, reply: PieceReply): Promise<boolean> {
+    const { store, reporter } = this.#context;
+    const { content } = reply;
+    const hash = this.#expectedHash(request, reply);
     if (hash === undefined || await store.hashOf(content) !== hash) {
-      count("rejectedPieces", 1);
-      warn(`A piece of the files ${held.set.id} from ${peer} is damaged, and is fetched again`);
+      reporter.count("rejectedPieces");
+      reporter.warn(
+        `A piece of the files ${this.#stored.set.id} from ${request.peer.name} is damaged, and is fetched again`,
+      );
       return false;
     }
-    count("receivedBytes", content.length);
+    reporter.count("receivedBytes", content.length);
     if (this.#isOver) return true;
-    if (isList) {
-      held.takeList(content);
+    if (request.kind === "list") {
+      this.#stored.setList(content);
       await this.#checkRoom();
     }
     if (!store.has(hash)) await store.write(hash, content);
-    store.syncSoon(hash);
+    store.syncInBackground(hash);
     return true;
   }
 
-  /** Rejects without a valid reply. */
-  async #ask({ peer, wanted }: OpenRequest): Promise<PieceReply> {
-    const { frames, self, addressOf } = this.#parts;
-    const { set: { digest }, pieces } = this.#held;
-    const address = addressOf(peer)!;
-    const bits = bitsOf(wanted, wanted.length === 0 ? 0 : pieces.length);
-    const request = await frames.encode(
-      encodeMessage(PIECE_REQUEST, { to: peer, from: self, digest, wanted: bits }),
-    );
-    return decodeMessage(PIECE_REPLY, await frames.decode(await this.#exchange(address, request)));
-  }
-
-  #exchange(to: Address, request: Uint8Array): Promise<Uint8Array> {
-    return new Promise((resolve, reject) =>
-      this.#parts.transport.openExchange(to, request, EXCHANGE_MS, {
-        newFrameReader: () => new FileFrameReader(REPLY_BYTES_MAX),
-        onReply: (reply) => reply === null ? reject(new Error("no reply")) : resolve(reply),
-        onError: reject,
-      })
-    );
+  /** Undefined if the reply does not fit the request. */
+  #expectedHash({ kind, wanted }: PendingRequest, { index, content }: PieceReply): string | undefined {
+    if (kind === "list") return index === LIST_INDEX ? this.#stored.set.digest : undefined;
+    const piece = wanted.includes(index) ? this.#stored.pieces[index] : undefined;
+    return piece?.bytes === content.length ? piece.hash : undefined;
   }
 }

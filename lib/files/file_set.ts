@@ -1,4 +1,13 @@
-/** How members and commands name a set of files, and the limits of a set. */
+/**
+ * lib/files stores sets of files, and moves them between members. It knows nothing of roll-outs.
+ *
+ * - upload.ts cuts files into pieces, and piece_store.ts keeps each piece under its SHA-256.
+ * - download.ts fetches missing pieces from peers, where piece_server.ts answers.
+ * - private_copy.ts joins the pieces into files for a handler.
+ * - file_sets.ts is the entry point. It decides which sets stay on the disk.
+ *
+ * This file says how members and commands name a set, and has the limits of a set.
+ */
 import type { Random } from "../base/ports.ts";
 import { listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 
@@ -84,7 +93,7 @@ export function sizeText(bytes: number): string {
 }
 
 /** Such as `app.tar.gz (38 MB)` or `3 files (38 MB)`. */
-export function filesText(set: Pick<FileSet, "files">): string {
+export function filesText(set: { readonly files: readonly NamedSize[] }): string {
   const { files } = set;
   const names = files.length > 2 ? `${files.length} files` : files.map(({ name }) => name).join(" and ");
   return `${names} (${sizeText(totalBytes(set))})`;

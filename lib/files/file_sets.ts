@@ -1,47 +1,50 @@
 /**
  * The sets of files of one member. It keeps those that are claimed or listed by {@linkcode FileSets.keep}, gives their
- * pieces to other members, and deletes all else. It knows nothing of roll-outs. See protocol.md D.16.
+ * pieces to other members, and deletes all other sets. See protocol.md D.16.
  */
 import { errorText } from "../base/error_text.ts";
-import { LogLimiter } from "../base/log_limiter.ts";
 import type { MetricsSink } from "../base/metrics.ts";
-import { type Logger, LogLevel } from "../base/ports.ts";
-import type { FileDisk } from "../platform/platform.ts";
+import type { Clock, Logger, Random } from "../base/ports.ts";
+import type { Keyring } from "../memberlist/network/keyring.ts";
+import type { ChannelTransport, FileCrypto, FileDisk } from "../platform/platform.ts";
 import { Download } from "./download.ts";
 import { faultOfFiles, type FileSet, PIECE_BYTES, totalBytes } from "./file_set.ts";
-import { FileFrames, type FrameParts } from "./frames.ts";
-import { HeldSet } from "./held_set.ts";
-import type { FileCounters, TransferParts } from "./parts.ts";
+import { FrameCodec } from "./frames.ts";
 import { PieceServer } from "./piece_server.ts";
 import { PieceStore } from "./piece_store.ts";
 import { makeCopy, type PrivateCopy } from "./private_copy.ts";
+import { ReceiveWindow } from "./receive_window.ts";
+import { type FileCounters, Reporter } from "./reporter.ts";
 import type { SharedPort } from "./shared_port.ts";
 import { newCopyName } from "./store_layout.ts";
-import { Upload } from "./upload.ts";
+import { StoredSet } from "./stored_set.ts";
+import type { MemberDirectory, TransferContext } from "./transfer_context.ts";
+import { type SetLimits, Upload } from "./upload.ts";
 
-/** A disk that damages a set this often while one copy is made will not keep it. */
+/** A copy is given up after so many attempts that have found damaged pieces. */
 const COPY_TRIES = 4;
 const RELEASED_TEXT = "the files are no longer needed";
+const STOPPED_TEXT = "the agent has stopped";
 
-const METRICS: Readonly<Record<keyof FileCounters, string>> = {
-  sentBytes: "agent.files.sent",
-  receivedBytes: "agent.files.received",
-  rejectedPieces: "agent.files.rejected",
-  damagedPieces: "agent.files.damaged",
-  refusedRequests: "agent.files.refused",
-};
-
-export interface FileSetsParts
-  extends FrameParts, Pick<TransferParts, "clock" | "transport" | "self" | "addressOf"> {
+export interface FileSetsOptions extends MemberDirectory {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly transport: ChannelTransport;
   readonly port: SharedPort;
   readonly disk: FileDisk;
+  readonly crypto: FileCrypto;
+  readonly keyring: Keyring | undefined;
+  readonly label: string;
   readonly logger: Logger;
   readonly metrics: MetricsSink;
   readonly setBytesMax: number;
   /** Simulations use small pieces. @default {PIECE_BYTES} */
   readonly pieceBytes?: number;
-  /** Finds some members that have the set. They name further ones. Must not reject. */
-  findHolders(set: FileSet): Promise<readonly string[]>;
+}
+
+/** Names a set by its content. */
+interface Digested {
+  readonly digest: string;
 }
 
 export interface Progress {
@@ -51,6 +54,15 @@ export interface Progress {
   readonly idleMs: number;
   /** Why the last download has failed; "" if it has not. */
   readonly failure: string;
+  /** Why the requests to a member with the set fail, while the download goes on. */
+  readonly holderError?: string | undefined;
+}
+
+export interface ClaimOptions {
+  /** A member that probably has the set. */
+  readonly holder?: string;
+  /** True for a set that was just uploaded, and that many members are about to fetch. */
+  readonly isOrigin?: boolean;
 }
 
 /** Keeps a set, and fetches what is missing of it. */
@@ -70,7 +82,7 @@ export interface Claim {
 }
 
 interface Entry {
-  readonly held: HeldSet;
+  readonly stored: StoredSet;
   readonly claims: Set<Claim>;
   isKept: boolean;
   download: Download | undefined;
@@ -78,88 +90,80 @@ interface Entry {
 }
 
 export class FileSets {
-  readonly counters: FileCounters = {
-    sentBytes: 0,
-    receivedBytes: 0,
-    rejectedPieces: 0,
-    damagedPieces: 0,
-    refusedRequests: 0,
-  };
-  readonly #parts: FileSetsParts;
-  readonly #transfer: TransferParts;
+  readonly #context: TransferContext;
+  readonly #port: SharedPort;
+  readonly #limits: SetLimits;
   readonly #store: PieceStore;
+  readonly #window = new ReceiveWindow();
   /** By digest. The caller bounds its claims and what it keeps. */
   readonly #entries = new Map<string, Entry>();
   #isClosed = false;
 
   /** @param kept see {@linkcode keep}. @throws {Error} if the directory cannot be read. */
-  static async open(parts: FileSetsParts, kept: readonly FileSet[]): Promise<FileSets> {
-    const sets = new FileSets(parts);
+  static async open(options: FileSetsOptions, kept: readonly FileSet[]): Promise<FileSets> {
+    const sets = new FileSets(options);
     await sets.#store.load();
     await sets.keep(kept);
-    parts.port.files = new PieceServer(sets.#transfer, (digest) => sets.#entries.get(digest)?.held);
+    options.port.files = new PieceServer(sets.#context, (digest) => sets.#entries.get(digest)?.stored);
     return sets;
   }
 
-  private constructor(parts: FileSetsParts) {
-    const { clock, logger, metrics } = parts;
-    const log = new LogLimiter(clock, logger, 20, 0.2);
-    const warn = (text: string) => log.log(LogLevel.warn, `agent: ${text}`);
-    const count = (counter: keyof FileCounters, amount: number) => {
-      this.counters[counter] += amount;
-      if (amount > 0) metrics.counter(METRICS[counter], amount);
-    };
-    this.#parts = parts;
-    this.#store = new PieceStore({ ...parts, warn, onDamaged: (hash) => this.#onDamaged(hash) });
-    this.#transfer = { ...parts, frames: new FileFrames(parts), store: this.#store, count, warn };
+  private constructor(options: FileSetsOptions) {
+    const { clock, random, transport, crypto, setBytesMax, pieceBytes = PIECE_BYTES } = options;
+    const reporter = new Reporter(clock, options.logger, options.metrics);
+    const codec = new FrameCodec(crypto, random, options.keyring, options.label);
+    this.#store = new PieceStore(options.disk, crypto, clock, reporter, {
+      onChanged: (hash) => this.#entries.forEach(({ stored }) => stored.onStoreChanged(hash)),
+      onDamaged: (hash) => this.#onDamaged(hash),
+    });
+    this.#context = { clock, random, transport, members: options, codec, store: this.#store, reporter };
+    this.#port = options.port;
+    this.#limits = { setBytesMax, pieceBytes };
+  }
+
+  get counters(): Readonly<FileCounters> {
+    return this.#context.reporter.counters;
   }
 
   /** The size of all sets on the disk. Pieces that they share count for each. */
   get keptBytes(): number {
-    return this.#entries.values().reduce((sum, { held }) => sum + held.presentBytes, 0);
+    return this.#entries.values().reduce((sum, { stored }) => sum + stored.presentBytes, 0);
   }
 
   /** Damage is noticed only when a piece is read. */
-  hasWhole({ digest }: Pick<FileSet, "digest">): boolean {
-    return this.#entries.get(digest)?.held.isWhole ?? false;
+  hasWhole({ digest }: Digested): boolean {
+    return this.#entries.get(digest)?.stored.isWhole ?? false;
   }
 
   /** Like {@linkcode hasWhole}, but it also notices a deleted directory: it looks for the list and the last piece. */
-  async isOnDisk(set: Pick<FileSet, "digest">): Promise<boolean> {
+  async isOnDisk(set: Digested): Promise<boolean> {
     if (!this.hasWhole(set)) return false;
-    const ends = [set.digest, this.#entries.get(set.digest)!.held.hashes.at(-1)!];
+    const ends = [set.digest, this.#entries.get(set.digest)!.stored.hashes.at(-1)!];
     const found = await Promise.all(
-      ends.map((hash) => this.#parts.disk.read(hash, 1).catch(() => undefined)),
+      ends.map((hash) => this.#store.disk.read(hash, 1).catch(() => undefined)),
     );
     return !found.includes(undefined);
   }
 
-  hasPart({ digest }: Pick<FileSet, "digest">): boolean {
+  hasPart({ digest }: Digested): boolean {
     return this.#entries.has(digest) && this.#store.has(digest);
   }
 
   /** Begins a new set. Claim it before the upload is closed. */
   upload(): Upload {
-    const { random, setBytesMax, pieceBytes = PIECE_BYTES } = this.#parts;
-    return new Upload({
-      store: this.#store,
-      random,
-      setBytesMax,
-      pieceBytes,
-      onClosed: () => void this.#sweep(),
-    });
+    return new Upload(this.#store, this.#context.random, this.#limits, () => void this.#sweep());
   }
 
-  /** @param isOrigin true for a set that was just uploaded, and that many members are about to fetch. */
-  claim(set: FileSet, isOrigin = false): Claim {
+  claim(set: FileSet, { holder = "", isOrigin = false }: ClaimOptions = {}): Claim {
     const entry = this.#entryOf(set);
-    // A download may have long been without a holder, and whoever claims the set now may bring one.
+    if (this.#context.members.addressOf(holder) !== undefined) entry.stored.peers.addHolder(holder);
+    // A download that has long found no holder searches rarely. The new claim may know of a holder.
     entry.download?.renew();
     const released = Promise.withResolvers<string>();
     const progressOf = () => this.#progressOf(entry);
     const claim: Claim = {
       set,
-      loaded: entry.held.load().catch(() => {}),
+      loaded: entry.stored.load().catch(() => {}),
       get progress() {
         return progressOf();
       },
@@ -167,13 +171,13 @@ export class FileSets {
       release: () => {
         if (!entry.claims.delete(claim)) return;
         released.resolve(RELEASED_TEXT);
-        if (isOrigin) entry.held.isOrigin = false;
+        if (isOrigin) entry.stored.isOrigin = false;
         if (entry.claims.size === 0) entry.download?.end(RELEASED_TEXT);
         void this.#sweep();
       },
     };
     entry.claims.add(claim);
-    entry.held.isOrigin ||= isOrigin;
+    entry.stored.isOrigin ||= isOrigin;
     void this.#fetch(entry);
     return claim;
   }
@@ -186,17 +190,17 @@ export class FileSets {
     await this.#sweep();
   }
 
-  /** Ends all downloads, and deletes nothing more but a temporary directory. */
+  /** Ends all downloads. The pieces stay, unless the directory is a temporary one. */
   close(): void {
     this.#isClosed = true;
-    this.#parts.port.files = undefined;
-    for (const { download } of this.#entries.values()) download?.end("the agent has stopped");
-    this.#parts.disk.close();
+    this.#port.files = undefined;
+    for (const { download } of this.#entries.values()) download?.end(STOPPED_TEXT);
+    this.#store.disk.close();
   }
 
   #entryOf(set: FileSet): Entry {
     const entry = this.#entries.get(set.digest) ?? {
-      held: new HeldSet(set, this.#store, this.#parts.random),
+      stored: new StoredSet(set, this.#store, this.#context.random),
       claims: new Set(),
       isKept: false,
       download: undefined,
@@ -206,27 +210,33 @@ export class FileSets {
     return entry;
   }
 
-  #progressOf({ held, download, failure }: Entry): Progress {
-    const idleMs = download?.isOver === false ? this.#parts.clock.nowMs() - download.progressAtMs : 0;
-    return { presentBytes: held.presentBytes, isWhole: held.isWhole, idleMs, failure };
+  #progressOf({ stored, download, failure }: Entry): Progress {
+    const idleMs = download?.isOver === false ? this.#context.clock.nowMs() - download.progressAtMs : 0;
+    return {
+      presentBytes: stored.presentBytes,
+      isWhole: stored.isWhole,
+      idleMs,
+      failure,
+      holderError: download?.holderError,
+    };
   }
 
   /** Starts a download, unless one runs. @returns its result. */
   async #fetch(entry: Entry): Promise<string> {
-    const { held } = entry;
+    const { stored } = entry;
     if (entry.download?.isOver === false) return await entry.download.ended;
-    entry.failure = this.#isClosed ? "the agent has stopped" : this.#refusal(held);
+    entry.failure = this.#isClosed ? STOPPED_TEXT : this.#refusal(stored);
     if (entry.failure !== "") return entry.failure;
-    const download = new Download(this.#transfer, held, () => this.#parts.findHolders(held.set));
+    const download = new Download(this.#context, stored, this.#window);
     entry.download = download;
     const failure = await download.ended;
     if (entry.download === download) entry.failure = failure;
     return failure;
   }
 
-  /** A lower limit does not apply to a set that is there already. */
-  #refusal(held: HeldSet): string {
-    return faultOfFiles(held.set.files, held.isWhole ? totalBytes(held.set) : this.#parts.setBytesMax);
+  /** Why the set must not be fetched, or "". The limit of the size does not apply to a set that is already whole. */
+  #refusal(stored: StoredSet): string {
+    return faultOfFiles(stored.set.files, stored.isWhole ? totalBytes(stored.set) : this.#limits.setBytesMax);
   }
 
   async #copy(entry: Entry, claim: Claim, released: Promise<string>): Promise<PrivateCopy> {
@@ -236,11 +246,11 @@ export class FileSets {
         ? await Promise.race([this.#fetch(entry), released])
         : RELEASED_TEXT;
       if (failure !== "") throw new Error(failure);
-      // An earlier handler can have left a directory that this user cannot delete.
-      const directory = newCopyName(this.#parts.random);
+      // The name is random, because a copy that could not be deleted must not be used again.
+      const directory = newCopyName(this.#context.random);
       const [copy] = await Promise.all([
-        makeCopy({ store: this.#store, disk: this.#parts.disk, directory, isWanted }, entry.held.list!),
-        this.#store.sync(entry.held.hashes),
+        makeCopy(this.#store, entry.stored.list!, directory, isWanted),
+        this.#store.sync(entry.stored.hashes),
       ]);
       if (copy !== undefined) return copy;
     }
@@ -248,10 +258,10 @@ export class FileSets {
   }
 
   #onDamaged(hash: string): void {
-    this.#transfer.count("damagedPieces", 1);
-    for (const entry of this.#entries.values().filter(({ held }) => held.hashes.includes(hash))) {
-      this.#transfer.warn(
-        `The kept files ${entry.held.set.id} are damaged, and are fetched again. Check the disk`,
+    this.#context.reporter.count("damagedPieces");
+    for (const entry of this.#entries.values().filter(({ stored }) => stored.contains(hash))) {
+      this.#context.reporter.warn(
+        `The kept files ${entry.stored.set.id} are damaged, and are fetched again. Check the disk`,
       );
       void this.#fetch(entry);
     }
@@ -261,18 +271,18 @@ export class FileSets {
     for (const [digest, entry] of this.#entries) {
       if (entry.isKept || entry.claims.size > 0) continue;
       entry.download?.end(RELEASED_TEXT);
-      entry.held.drop();
+      entry.stored.drop();
       this.#entries.delete(digest);
     }
     return this.#store.sweep(async () => !this.#isClosed && await this.#loadLists());
   }
 
-  /** @returns false if a list cannot be read now. Nobody knows then which pieces it needs. */
+  /** @returns false if a list cannot be read now. Its pieces are then unknown, so no piece may be deleted. */
   async #loadLists(): Promise<boolean> {
     let isComplete = true;
-    for (const { held } of this.#entries.values().filter(({ held }) => held.list === undefined)) {
-      await held.load().catch((error) => {
-        this.#transfer.warn(`The files ${held.set.id} cannot be read: ${errorText(error)}`);
+    for (const { stored } of this.#entries.values().filter(({ stored }) => stored.list === undefined)) {
+      await stored.load().catch((error) => {
+        this.#context.reporter.warn(`The files ${stored.set.id} cannot be read: ${errorText(error)}`);
         isComplete = false;
       });
     }

@@ -13,20 +13,13 @@ import type { Keyring } from "../memberlist/network/keyring.ts";
 import type { FileCrypto } from "../platform/platform.ts";
 import { CIPHER_NONCE_BYTES, CIPHER_OVERHEAD_BYTES } from "../wire/packet_cipher.ts";
 import { encodeText } from "../wire/text.ts";
-import { discard } from "./discard.ts";
+import { freeBuffer } from "./free_buffer.ts";
 import { FRAME_TYPE } from "./shared_port.ts";
 
 const PREFIX_BYTES = 5;
 const HEADER_BYTES = PREFIX_BYTES + 1;
 const PLAIN = 0;
 const SEALED = 1;
-
-export interface FrameParts {
-  readonly crypto: FileCrypto;
-  readonly random: Random;
-  readonly keyring: Keyring | undefined;
-  readonly label: string;
-}
 
 /** The parts of a frame, as views of it. */
 export interface Frame {
@@ -73,39 +66,49 @@ export function splitFrame(frame: Uint8Array): Frame {
   return { header, nonce: frame.subarray(HEADER_BYTES, bodyAt), body: frame.subarray(bodyAt) };
 }
 
-export class FileFrames {
-  readonly #parts: FrameParts;
+/** Puts messages into frames, and takes them out. */
+export class FrameCodec {
+  readonly #crypto: FileCrypto;
+  readonly #random: Random;
+  readonly #keyring: Keyring | undefined;
   readonly #label: Uint8Array;
 
-  constructor(parts: FrameParts) {
-    this.#parts = parts;
-    this.#label = encodeText(parts.label);
+  constructor(crypto: FileCrypto, random: Random, keyring: Keyring | undefined, label: string) {
+    this.#crypto = crypto;
+    this.#random = random;
+    this.#keyring = keyring;
+    this.#label = encodeText(label);
   }
 
-  /** @param message is discarded. */
+  /** @param message is freed. */
   async encode(message: Uint8Array): Promise<Uint8Array> {
-    const { crypto, random, keyring } = this.#parts;
+    const keyring = this.#keyring;
     if (!keyring?.verifyOutgoing) return join([headerOf(PLAIN, 1 + message.length), message]);
     const header = headerOf(SEALED, CIPHER_OVERHEAD_BYTES + message.length);
     const nonce = new Uint8Array(CIPHER_NONCE_BYTES);
-    random.fill(nonce);
-    const sealed = await crypto.seal(keyring.primary, nonce, message, concatBytes([header, this.#label]));
-    discard(message);
-    return join([header, nonce, sealed]);
+    this.#random.fill(nonce);
+    const sealed = await this.#crypto.seal(
+      keyring.primary,
+      nonce,
+      message,
+      concatBytes([header, this.#label]),
+    );
+    freeBuffer(message);
+    return join([header, nonce, ...sealed]);
   }
 
-  /** @param frame is discarded, unless the result is a view of it. @throws {WireError} */
+  /** @param frame is freed, unless the result is a view of it. @throws {WireError} */
   async decode(frame: Uint8Array): Promise<Uint8Array> {
-    const { crypto, keyring } = this.#parts;
+    const keyring = this.#keyring;
     const { header, nonce, body } = splitFrame(frame);
     if (nonce === undefined) {
       if (keyring?.verifyIncoming) throw new WireError("the frame is not encrypted");
       return body;
     }
     for (const key of keyring?.list() ?? []) {
-      const message = await crypto.open(key, nonce, body, concatBytes([header, this.#label]));
+      const message = await this.#crypto.open(key, nonce, body, concatBytes([header, this.#label]));
       if (message === undefined) continue;
-      discard(frame);
+      freeBuffer(frame);
       return message;
     }
     throw new WireError("no installed key decrypts the frame");
@@ -118,8 +121,9 @@ function headerOf(form: number, length: number): Uint8Array {
   return header;
 }
 
+/** Frees the parts. */
 function join(parts: readonly Uint8Array[]): Uint8Array {
   const frame = concatBytes(parts);
-  parts.forEach(discard);
+  parts.forEach(freeBuffer);
   return frame;
 }

@@ -1,7 +1,18 @@
 /** The request for a piece, and its reply. See protocol.md D.16. */
 import { MsgpackReader } from "../wire/msgpack_reader.ts";
 import { MsgpackWriter } from "../wire/msgpack_writer.ts";
-import { bytes, type Codec, int, list, type Of, record, text } from "../wire/record.ts";
+import {
+  bytes,
+  type Codec,
+  flag,
+  int,
+  list,
+  type Of,
+  omitEmpty,
+  record,
+  text,
+  uint32,
+} from "../wire/record.ts";
 import { LIST_BYTES_MAX, PIECES_MAX } from "./file_list.ts";
 
 /** A bit for each piece, and room for two names. */
@@ -10,22 +21,30 @@ export const REQUEST_BYTES_MAX = Math.ceil(PIECES_MAX / 8) + 4_096;
 export const REPLY_BYTES_MAX = LIST_BYTES_MAX + 8_192;
 
 /** The `index` of a reply without content, and of one with the list. */
-export const NOTHING = -1;
-export const THE_LIST = -2;
+export const NO_PIECE_INDEX = -1;
+export const LIST_INDEX = -2;
 
 export const PIECE_REQUEST = record({
-  /** Another agent can have taken the address of the member that is meant. */
+  /** The member that is meant. Another agent can have taken its address, and must not answer. */
   to: ["To", text],
   from: ["From", text],
   digest: ["Set", text],
-  /** A bit for each piece that the sender would take. Empty asks for the list. */
+  /** A bit for each piece that the requester would take. Without any byte, it asks for the list. */
   wanted: ["Wanted", bytes],
+  /** True if the requester reaches no other peer, so that nobody can pass pieces on to it. */
+  isIsolated: ["Isolated", omitEmpty(flag)],
+  /** The reply pauses after so many bytes, until the requester allows more. 0 for no limit. */
+  windowBytes: ["Window", omitEmpty(uint32)],
 });
 export type PieceRequest = Of<typeof PIECE_REQUEST>;
 
 export const PIECE_REPLY = record({
   index: ["Index", int],
   content: ["Content", bytes],
+  /** True if there is no content only because the member already sends as much as it can. */
+  isBusy: ["Busy", omitEmpty(flag)],
+  /** False from version 1.5.0, which ignores a window, and must get no credits. */
+  obeysWindow: ["Windowed", flag],
   /** Other members that have the set, or fetch it. */
   peers: ["Peers", list(text)],
 });
@@ -43,12 +62,22 @@ export function decodeMessage<T>(codec: Codec<T>, encoded: Uint8Array): T {
   return codec.read(new MsgpackReader().reset(encoded, 0, encoded.length));
 }
 
-export function bitsOf(indexes: readonly number[], count: number): Uint8Array {
-  const bits = new Uint8Array(Math.ceil(count / 8));
-  for (const index of indexes) bits[index >> 3]! |= 1 << (index & 7);
-  return bits;
+/** The bitmap ends with the byte of the highest index. It has at least one byte. */
+export function bitmapOf(indexes: readonly number[]): Uint8Array {
+  const bitmap = new Uint8Array((Math.max(0, ...indexes) >> 3) + 1);
+  for (const index of indexes) bitmap[index >> 3]! |= 1 << (index & 7);
+  return bitmap;
 }
 
-export function hasBit(bits: Uint8Array, index: number): boolean {
-  return ((bits[index >> 3] ?? 0) & 1 << (index & 7)) !== 0;
+/** The indexes of the set bits, the lowest first. */
+export function* indexesIn(bitmap: Uint8Array): Generator<number> {
+  for (let at = nextNonZero(bitmap, 0); at < bitmap.length; at = nextNonZero(bitmap, at + 1)) {
+    for (let bit = 0; bit < 8; bit++) if ((bitmap[at]! & 1 << bit) !== 0) yield 8 * at + bit;
+  }
+}
+
+function nextNonZero(bytes: Uint8Array, from: number): number {
+  let at = from;
+  while (bytes[at] === 0) at++;
+  return at;
 }

@@ -1,18 +1,20 @@
 /** Some of the members that have a set, or fetch it. They name each other in requests and replies. */
 import type { Random } from "../base/ports.ts";
 import { shuffle } from "../base/sampling.ts";
-import type { Peer } from "./choice.ts";
+import { Peer } from "./peer.ts";
 
-const PEERS_MAX = 16;
-const SUPPLIED_MAX = 4;
+export const PEERS_MAX = 16;
 /** The number of names in a reply. */
 export const NAMED_MAX = 3;
+const RECEIVERS_MAX = 4;
+/** So many of the peers that have delivered last are not replaced. Behind a firewall, no others may be in reach. */
+const PROVEN_MAX = 4;
 
 export class PeerTable {
   readonly #random: Random;
   readonly #peers = new Map<string, Peer>();
   /** The last members to which this one has sent a piece. */
-  #supplied: readonly string[] = [];
+  #receivers: readonly string[] = [];
 
   constructor(random: Random) {
     this.#random = random;
@@ -22,35 +24,46 @@ export class PeerTable {
     return [...this.#peers.values()];
   }
 
-  /** In a full table, a new peer replaces a random one, but if possible none that gives pieces. */
-  add(name: string, missedAtMs: number): void {
-    if (this.#peers.has(name)) return;
-    if (this.#peers.size >= PEERS_MAX) {
-      const idle = this.all.filter((peer) => peer.missedAtMs > -Infinity);
-      const replaceable = idle.length > 0 ? idle : this.all;
-      this.#peers.delete(replaceable[this.#random.below(replaceable.length)]!.name);
-    }
-    this.#peers.set(name, { name, missedAtMs });
+  /** Returns the peer with this name. A new one gets `emptyAtMs`, and replaces another one if the table is full. */
+  add(name: string, emptyAtMs: number): Peer {
+    const known = this.#peers.get(name);
+    if (known !== undefined) return known;
+    if (this.#peers.size >= PEERS_MAX) this.#peers.delete(this.#chooseReplaced().name);
+    const peer = new Peer(name, emptyAtMs);
+    this.#peers.set(name, peer);
+    return peer;
   }
 
-  /** See {@linkcode Peer.missedAtMs}. */
-  note(name: string, missedAtMs: number): void {
-    this.add(name, missedAtMs);
-    this.#peers.set(name, { name, missedAtMs });
+  /** Among the peers that do not deliver, a holder is asked first. */
+  addHolder(name: string): void {
+    const peer = this.add(name, -Infinity);
+    peer.isHolder = true;
+    peer.emptyAtMs = -Infinity;
   }
 
-  onSupplied(name: string): void {
-    this.#supplied = [...this.#supplied, name].slice(-SUPPLIED_MAX);
+  onPieceSent(receiver: string): void {
+    this.#receivers = [...this.#receivers, receiver].slice(-RECEIVERS_MAX);
   }
 
-  /** Random names for a reply to `asker`. If possible, the first has a piece: at the start, few of a large fleet do. */
-  sample(asker: string): string[] {
-    const [supplied, others] = [[...this.#supplied], [...this.#peers.keys()]];
-    shuffle(supplied, this.#random);
+  /**
+   * Random names for a reply to `requester`. If possible, the first is a member that has received a piece, because few
+   * members of a large cluster have one at the start.
+   */
+  sample(requester: string): string[] {
+    const receivers = [...this.#receivers];
+    const others = [...this.#peers.keys()];
+    shuffle(receivers, this.#random);
     shuffle(others, this.#random);
-    return [...new Set([...supplied.slice(0, 1), ...others])].filter((name) => name !== asker).slice(
-      0,
-      NAMED_MAX,
-    );
+    const names = new Set([...receivers.slice(0, 1), ...others]);
+    names.delete(requester);
+    return [...names].slice(0, NAMED_MAX);
+  }
+
+  /** A random peer, but none of those that have delivered last. */
+  #chooseReplaced(): Peer {
+    const delivered = this.all.filter(({ deliveredAtMs }) => deliveredAtMs > -Infinity);
+    const proven = delivered.sort((a, b) => b.deliveredAtMs - a.deliveredAtMs).slice(0, PROVEN_MAX);
+    const unproven = this.all.filter((peer) => !proven.includes(peer));
+    return unproven[this.#random.below(unproven.length)]!;
   }
 }

@@ -5,57 +5,56 @@ import { errorText } from "../base/error_text.ts";
 import { WireError } from "../base/errors.ts";
 import type { FrameReader, LateReply } from "../base/ports.ts";
 import { TokenBucket } from "../base/token_bucket.ts";
-import { choosePiece, freePlaces } from "./choice.ts";
-import { discard } from "./discard.ts";
 import { FileFrameReader } from "./frames.ts";
-import type { HeldSet } from "./held_set.ts";
+import { freeBuffer } from "./free_buffer.ts";
 import {
   decodeMessage,
   encodeMessage,
-  hasBit,
-  NOTHING,
+  indexesIn,
+  LIST_INDEX,
+  NO_PIECE_INDEX,
   PIECE_REPLY,
   PIECE_REQUEST,
   type PieceReply,
   type PieceRequest,
   REQUEST_BYTES_MAX,
-  THE_LIST,
 } from "./messages.ts";
-import { EXCHANGE_MS, type TransferParts } from "./parts.ts";
-import type { FileSink } from "./shared_port.ts";
+import type { FileRequestSink } from "./shared_port.ts";
+import type { StoredSet } from "./stored_set.ts";
+import { freeSlots, OVERDUE_MS, STREAMS_MAX } from "./stream_slots.ts";
+import { EXCHANGE_MS, type TransferContext } from "./transfer_context.ts";
 
-/** Further requests are closed unread. A request takes the main thread about 0.3 ms. */
+/** Further requests get no reply. A request takes the main thread about 0.3 ms. */
 const REQUESTS_BURST = 2_000;
 const REQUESTS_PER_SECOND = 1_000;
 /** The maximum number of requests that wait for their decryption, or for the disk. */
 const ANSWERING_MAX = 256;
 
-/** A piece that was verified within this time is passed on unhashed, which saves a quarter of the processor time. */
-const TRUST_MS = 30_000;
+/** A piece that was verified within this time is not hashed again before it is sent. Its receiver verifies it anyway. */
+const VERIFIED_MS = 30_000;
 
-type Content = Pick<PieceReply, "index" | "content">;
-const NO_CONTENT: Content = { index: NOTHING, content: NO_BYTES };
+type Content = Omit<PieceReply, "peers">;
+const NO_CONTENT: Content = { index: NO_PIECE_INDEX, content: NO_BYTES, isBusy: false, obeysWindow: true };
 
-/** One request, until its stream has ended. */
+/** One request, until its reply has arrived or its connection has ended. */
 interface Exchange {
-  /** When it began to send content. */
-  atMs: number;
   isOver: boolean;
+  windowBytes: number;
   reply?: Uint8Array;
 }
 
-export class PieceServer implements FileSink {
-  readonly #parts: TransferParts;
-  readonly #find: (digest: string) => HeldSet | undefined;
+export class PieceServer implements FileRequestSink {
+  readonly #context: TransferContext;
+  readonly #findSet: (digest: string) => StoredSet | undefined;
   readonly #requests: TokenBucket;
-  /** The exchanges with content. {@linkcode freePlaces} bounds them. */
-  readonly #sending = new Set<Exchange>();
+  /** The exchanges whose reply has content, each with the time of its start. {@linkcode freeSlots} bounds them. */
+  readonly #sending = new Map<Exchange, number>();
   #answering = 0;
 
-  constructor(parts: TransferParts, find: (digest: string) => HeldSet | undefined) {
-    this.#parts = parts;
-    this.#find = find;
-    this.#requests = new TokenBucket(REQUESTS_BURST, REQUESTS_PER_SECOND, parts.clock.nowMs());
+  constructor(context: TransferContext, findSet: (digest: string) => StoredSet | undefined) {
+    this.#context = context;
+    this.#findSet = findSet;
+    this.#requests = new TokenBucket(REQUESTS_BURST, REQUESTS_PER_SECOND, context.clock.nowMs());
   }
 
   newFrameReader(): FrameReader {
@@ -63,78 +62,91 @@ export class PieceServer implements FileSink {
   }
 
   onRequest(from: Address, frame: Uint8Array): LateReply | null {
-    if (!this.#requests.has(this.#parts.clock.nowMs()) || this.#answering >= ANSWERING_MAX) {
-      this.#parts.count("refusedRequests", 1);
+    if (!this.#requests.has(this.#context.clock.nowMs()) || this.#answering >= ANSWERING_MAX) {
+      this.#context.reporter.count("refusedRequests");
       return null;
     }
     this.#requests.take(1);
-    const exchange: Exchange = { atMs: 0, isOver: false };
+    const exchange: Exchange = { isOver: false, windowBytes: 0 };
     return {
       timeoutMs: EXCHANGE_MS,
-      create: (done) => void this.#answer(from, frame, exchange).then(done),
-      onEnd: () => {
-        exchange.isOver = true;
-        this.#sending.delete(exchange);
-        if (exchange.reply !== undefined) discard(exchange.reply);
-      },
+      create: (done) =>
+        void this.#answer(from, frame, exchange).then((reply) => done(reply, exchange.windowBytes)),
+      onEnd: () => this.#onEnd(exchange),
     };
+  }
+
+  #onEnd(exchange: Exchange): void {
+    exchange.isOver = true;
+    this.#sending.delete(exchange);
+    if (exchange.reply !== undefined) freeBuffer(exchange.reply);
   }
 
   /** Never rejects. */
   async #answer(from: Address, frame: Uint8Array, exchange: Exchange): Promise<Uint8Array | null> {
-    const { frames, self, count, warn } = this.#parts;
+    const { codec, members, reporter } = this.#context;
     this.#answering++;
     try {
-      const request = decodeMessage(PIECE_REQUEST, await frames.decode(frame));
-      if (request.to !== self) return null;
+      const request = decodeMessage(PIECE_REQUEST, await codec.decode(frame));
+      if (request.to !== members.self) return null;
+      exchange.windowBytes = request.windowBytes;
       const reply = await this.#replyTo(request, exchange);
-      count("sentBytes", reply.content.length);
+      reporter.count("sentBytes", reply.content.length);
       const message = encodeMessage(PIECE_REPLY, reply, reply.content.length);
-      discard(reply.content);
-      exchange.reply = await frames.encode(message);
+      freeBuffer(reply.content);
+      exchange.reply = await codec.encode(message);
       return exchange.reply;
     } catch (error) {
-      if (error instanceof WireError) count("refusedRequests", 1);
-      warn(`No answer to a request for files: ${errorText(error)} from=${from}`);
+      if (error instanceof WireError) reporter.count("refusedRequests");
+      reporter.warn(`No answer to a request for files: ${errorText(error)} from=${from}`);
       return null;
     } finally {
       this.#answering--;
     }
   }
 
-  async #replyTo({ from, digest, wanted }: PieceRequest, exchange: Exchange): Promise<PieceReply> {
-    const { clock, addressOf } = this.#parts;
-    const held = this.#find(digest);
-    if (held === undefined) return { ...NO_CONTENT, peers: [] };
-    await held.load();
-    const peers = held.peers.sample(from);
-    if (addressOf(from) !== undefined) held.peers.add(from, clock.nowMs());
-    if (exchange.isOver || freePlaces([...this.#sending], clock.nowMs()) <= 0) {
-      return { ...NO_CONTENT, peers };
-    }
-    exchange.atMs = clock.nowMs();
-    this.#sending.add(exchange);
-    const content = wanted.length === 0 ? await this.#readList(held) : await this.#readPiece(held, wanted);
-    if (content === NO_CONTENT) this.#sending.delete(exchange);
-    if (content.index >= 0 && addressOf(from) !== undefined) held.peers.onSupplied(from);
+  async #replyTo(request: PieceRequest, exchange: Exchange): Promise<PieceReply> {
+    const { clock, members } = this.#context;
+    const stored = this.#findSet(request.digest);
+    if (stored === undefined) return { ...NO_CONTENT, peers: [] };
+    await stored.load();
+    const isMember = members.addressOf(request.from) !== undefined;
+    const peers = stored.peers.sample(request.from);
+    if (isMember) stored.peers.add(request.from, clock.nowMs());
+    const content = await this.#contentFor(request, stored, exchange);
+    if (content.index === NO_PIECE_INDEX) this.#sending.delete(exchange);
+    if (content.index >= 0 && isMember) stored.peers.onPieceSent(request.from);
     return { ...content, peers };
   }
 
-  async #readList(held: HeldSet): Promise<Content> {
-    const content = await held.readList();
-    return content === undefined ? NO_CONTENT : { index: THE_LIST, content };
+  async #contentFor(
+    { wanted, isIsolated }: PieceRequest,
+    stored: StoredSet,
+    exchange: Exchange,
+  ): Promise<Content> {
+    const { clock, store } = this.#context;
+    const isForList = wanted.length === 0;
+    const candidates = stored.firstPresent(indexesIn(wanted));
+    const hasContent = isForList ? stored.list !== undefined : candidates.length > 0;
+    if (!hasContent) return NO_CONTENT;
+    if (!this.#takeSlot(exchange)) return { ...NO_CONTENT, isBusy: true };
+    if (isForList) return contentOf(LIST_INDEX, await stored.readList());
+    const index = stored.picker.pick(candidates, stored.isOrigin && !isIsolated, clock.nowMs());
+    if (index === undefined) return NO_CONTENT;
+    const { hash, bytes } = stored.pieces[index]!;
+    return contentOf(index, await store.read(hash, bytes, VERIFIED_MS));
   }
 
-  async #readPiece(held: HeldSet, wanted: Uint8Array): Promise<Content> {
-    const { clock, random, store } = this.#parts;
-    const { sent, isOrigin } = held;
-    const nowMs = clock.nowMs();
-    const candidates = held.indexes((index, isPresent) => isPresent && hasBit(wanted, index));
-    const index = choosePiece({ candidates, sent, isOrigin, nowMs }, random);
-    if (index === undefined) return NO_CONTENT;
-    sent.set(index, { count: (sent.get(index)?.count ?? 0) + 1, atMs: nowMs });
-    const { hash, bytes } = held.pieces[index]!;
-    const content = await store.read(hash, bytes, TRUST_MS);
-    return content === undefined ? NO_CONTENT : { index, content };
+  /** @returns false if too many replies with content are on their way. */
+  #takeSlot(exchange: Exchange): boolean {
+    const nowMs = this.#context.clock.nowMs();
+    const overdue = [...this.#sending.values()].filter((startMs) => nowMs - startMs >= OVERDUE_MS);
+    if (exchange.isOver || freeSlots(STREAMS_MAX, this.#sending.size, overdue.length) <= 0) return false;
+    this.#sending.set(exchange, nowMs);
+    return true;
   }
+}
+
+function contentOf(index: number, content: Uint8Array | undefined): Content {
+  return content === undefined ? NO_CONTENT : { ...NO_CONTENT, index, content };
 }

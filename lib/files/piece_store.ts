@@ -5,40 +5,52 @@
 import { errorText } from "../base/error_text.ts";
 import type { Clock } from "../base/ports.ts";
 import type { FileCrypto, FileDisk } from "../platform/platform.ts";
-import { PARALLEL } from "./choice.ts";
 import { hexOf } from "./file_list.ts";
 import { sizeText } from "./file_set.ts";
+import type { Reporter } from "./reporter.ts";
 import { roleOf } from "./store_layout.ts";
 
 /** This much of the disk stays free for the snapshot, the records and the service itself. */
 export const RESERVE_BYTES = 32_000_000;
+/** The free room is checked each time this much was written. */
+const UNCHECKED_BYTES_MAX = RESERVE_BYTES / 8;
 
-export interface StoreParts {
-  readonly clock: Pick<Clock, "nowMs">;
-  readonly disk: FileDisk;
-  readonly crypto: FileCrypto;
-  /** A piece was missing or changed when it was read. */
+/** So many pieces are read, hashed or synced at a time, because other threads do that work. */
+export const DISK_CONCURRENCY = 4;
+
+export interface StoreObserver {
+  /** The store has gained or lost this piece. */
+  onChanged(hash: string): void;
+  /** This piece was missing or changed when it was read. */
   onDamaged(hash: string): void;
-  warn(text: string): void;
 }
 
 export class PieceStore {
-  readonly #parts: StoreParts;
+  readonly disk: FileDisk;
+  readonly #crypto: FileCrypto;
+  readonly #clock: Clock;
+  readonly #reporter: Reporter;
+  readonly #observer: StoreObserver;
   /** When each piece on the disk was last verified. */
   readonly #present = new Map<string, number>();
   /** How many sets and uploads need each piece. All others may be deleted. */
   readonly #pins = new Map<string, number>();
-  /** The last change of each file that is being changed. Changes of one file take turns. */
+  /** For each file that is being written, synced or deleted, the end of its last queued change. */
   readonly #changes = new Map<string, Promise<void>>();
-  /** The pieces that this process has not synced. An earlier one can have ended before its syncs. */
+  /** The pieces that this process has not synced. That includes those of an earlier process, which may have been killed. */
   readonly #unsynced = new Set<string>();
   /** The pieces that must not be deleted, because they may be the files of another program. */
   #protected: ReadonlySet<string> = new Set();
+  #uncheckedBytes = Infinity;
   #syncing: Promise<void> = Promise.resolve();
   #sweep: Promise<void> = Promise.resolve();
 
-  constructor(parts: StoreParts) {
-    this.#parts = parts;
+  constructor(disk: FileDisk, crypto: FileCrypto, clock: Clock, reporter: Reporter, observer: StoreObserver) {
+    this.disk = disk;
+    this.#crypto = crypto;
+    this.#clock = clock;
+    this.#reporter = reporter;
+    this.#observer = observer;
   }
 
   /**
@@ -46,21 +58,20 @@ export class PieceStore {
    * deletes nothing that it finds, now or later: any of it can belong to somebody else.
    */
   async load(): Promise<void> {
-    const { disk, warn } = this.#parts;
-    const entries = Object.groupBy(await disk.list(), roleOf);
+    const entries = Object.groupBy(await this.disk.list(), roleOf);
     const { piece: pieces = [], leftover: leftovers = [], foreign: [foreign] = [] } = entries;
     for (const { name } of pieces) {
       this.#present.set(name, -Infinity);
       this.#unsynced.add(name);
     }
     if (foreign === undefined) {
-      await disk.restrict();
+      await this.disk.restrict();
       for (const { name } of leftovers) await this.removeEntry(name);
       return;
     }
     this.#protected = new Set(this.#present.keys());
-    warn(
-      `${disk.path} has entries that are not the agent's, such as '${foreign.name}', so old files there are not ` +
+    this.#reporter.warn(
+      `${this.disk.path} has entries that are not the agent's, such as '${foreign.name}', so old files there are not ` +
         "deleted. Move those entries away, or link to an empty directory, and restart the agent",
     );
   }
@@ -70,35 +81,35 @@ export class PieceStore {
   }
 
   async hashOf(bytes: Uint8Array): Promise<string> {
-    return hexOf(await this.#parts.crypto.sha256(bytes));
+    return hexOf(await this.#crypto.sha256(bytes));
   }
 
   /**
-   * @param trustMs a piece that was verified less than this time ago is not hashed again.
+   * @param verifiedMs a piece that was verified less than this time ago is not hashed again.
    * @returns undefined if the piece is missing. A damaged one is deleted.
    */
-  async read(hash: string, bytesMax: number, trustMs = 0): Promise<Uint8Array | undefined> {
-    const { clock, disk } = this.#parts;
+  async read(hash: string, bytesMax: number, verifiedMs = 0): Promise<Uint8Array | undefined> {
     const verifiedAtMs = this.#present.get(hash);
     if (verifiedAtMs === undefined) return undefined;
-    const bytes = await disk.read(hash, bytesMax);
-    if (bytes?.length === bytesMax && clock.nowMs() - verifiedAtMs < trustMs) return bytes;
+    const bytes = await this.disk.read(hash, bytesMax);
+    if (bytes?.length === bytesMax && this.#clock.nowMs() - verifiedAtMs < verifiedMs) return bytes;
     const isIntact = bytes !== undefined && await this.hashOf(bytes) === hash;
     if (!this.has(hash)) return undefined;
-    this.#present.set(hash, clock.nowMs());
+    this.#present.set(hash, this.#clock.nowMs());
     if (isIntact) return bytes;
     await this.#remove(hash);
-    this.#parts.onDamaged(hash);
+    this.#observer.onDamaged(hash);
     return undefined;
   }
 
-  /** @param hash the caller has verified it, and has pinned it. @throws {Error} without room. */
+  /** The caller must have verified the hash, and pinned it. @throws {Error} without room. */
   write(hash: string, bytes: Uint8Array): Promise<void> {
     return this.#change(hash, async () => {
-      await this.checkRoom(bytes.length);
-      await this.#parts.disk.write(hash, bytes);
-      this.#present.set(hash, this.#parts.clock.nowMs());
+      await this.#reserveRoom(bytes.length);
+      await this.disk.write(hash, bytes);
+      this.#present.set(hash, this.#clock.nowMs());
       this.#unsynced.add(hash);
+      this.#observer.onChanged(hash);
     });
   }
 
@@ -108,28 +119,28 @@ export class PieceStore {
     const work = async () => {
       for (const hash of queue) if (this.#unsynced.has(hash)) await this.#syncPiece(hash);
     };
-    await Promise.all(Array.from({ length: PARALLEL }, work));
-    await this.#parts.disk.syncDirectory();
+    await Promise.all(Array.from({ length: DISK_CONCURRENCY }, work));
+    await this.disk.syncDirectory();
   }
 
   /** Syncs one piece at a time in the background, so that {@linkcode sync} later has little to wait for. */
-  syncSoon(hash: string): void {
+  syncInBackground(hash: string): void {
     this.#syncing = this.#syncing.then(() => this.#syncPiece(hash));
   }
 
   /** @throws {Error} without room. */
   async checkRoom(bytes: number): Promise<void> {
-    const { disk } = this.#parts;
     const needed = bytes + RESERVE_BYTES;
-    if (await disk.freeBytes() >= needed) return;
+    if (await this.disk.freeBytes() >= needed) return;
     await this.#sweep;
-    const free = await disk.freeBytes();
+    const free = await this.disk.freeBytes();
     if (free >= needed) return;
     throw new Error(
       `the files need ${sizeText(needed)} on its disk. Free at least ${sizeText(needed - free)} there`,
     );
   }
 
+  /** Protects a piece from {@linkcode sweep}, until as many calls of {@linkcode unpin}. */
   pin(hash: string): void {
     this.#pins.set(hash, (this.#pins.get(hash) ?? 0) + 1);
   }
@@ -159,32 +170,45 @@ export class PieceStore {
   /** Never rejects. */
   async removeEntry(name: string): Promise<void> {
     try {
-      await this.#parts.disk.remove(name);
+      await this.disk.remove(name);
     } catch (error) {
-      this.#parts.warn(`Unused files stay on the disk: ${errorText(error)}. Delete them`);
+      this.#reporter.warn(`Unused files stay on the disk: ${errorText(error)}. Delete them`);
     }
+  }
+
+  /** Asks the disk only once for several pieces. @throws {Error} without room. */
+  async #reserveRoom(bytes: number): Promise<void> {
+    this.#uncheckedBytes += bytes;
+    if (this.#uncheckedBytes < UNCHECKED_BYTES_MAX) return;
+    await this.checkRoom(bytes);
+    this.#uncheckedBytes = 0;
   }
 
   /** Never rejects. */
   #syncPiece(hash: string): Promise<void> {
-    const { disk, warn } = this.#parts;
     return this.#change(hash, async () => {
-      if (this.#unsynced.has(hash)) await disk.sync(hash);
+      if (this.#unsynced.has(hash)) await this.disk.sync(hash);
       this.#unsynced.delete(hash);
     }).catch((error) =>
-      warn(`A power failure can damage the kept files: ${errorText(error)}. Check the disk`)
+      this.#reporter.warn(`A power failure can damage the kept files: ${errorText(error)}. Check the disk`)
     );
   }
 
   #remove(hash: string): Promise<void> {
-    this.#present.delete(hash);
+    this.#markMissing(hash);
     return this.#change(hash, async () => {
-      this.#present.delete(hash);
+      // A write that had begun earlier has marked the piece as present again.
+      this.#markMissing(hash);
       this.#unsynced.delete(hash);
       if (!this.#protected.has(hash)) await this.removeEntry(hash);
     });
   }
 
+  #markMissing(hash: string): void {
+    if (this.#present.delete(hash)) this.#observer.onChanged(hash);
+  }
+
+  /** Runs `work` after the earlier changes of the same file. */
   #change(hash: string, work: () => Promise<void>): Promise<void> {
     const result = (this.#changes.get(hash) ?? Promise.resolve()).then(work);
     const ended = result.catch(() => {}).then(() => {

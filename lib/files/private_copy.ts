@@ -1,53 +1,56 @@
 /** Puts the files of a set together for a handler, which may then change or move them. */
-import type { FileDisk } from "../platform/platform.ts";
-import { PARALLEL } from "./choice.ts";
-import { discard } from "./discard.ts";
+import { freeBuffer } from "./free_buffer.ts";
 import type { FileList, Piece } from "./file_list.ts";
 import { totalBytes } from "./file_set.ts";
-import type { PieceStore } from "./piece_store.ts";
+import { DISK_CONCURRENCY, type PieceStore } from "./piece_store.ts";
 
 export interface PrivateCopy {
-  /** The directory with the files, from the root directory. */
+  /** The absolute path of the directory with the files. */
   readonly path: string;
   /** Never rejects. */
   remove(): Promise<void>;
 }
 
-export interface CopyParts {
-  readonly store: PieceStore;
-  readonly disk: FileDisk;
-  /** The name of a new entry of the disk. */
-  readonly directory: string;
-  isWanted(): boolean;
-}
-
-/** Verifies each piece. @returns undefined if one is damaged, or the copy is no longer wanted. Nothing is left then. */
-export async function makeCopy(parts: CopyParts, list: FileList): Promise<PrivateCopy | undefined> {
-  const remove = () => parts.store.removeEntry(parts.directory);
+/**
+ * Verifies each piece.
+ * @param directory the name of a new entry of the store's directory.
+ * @returns undefined if a piece is damaged, or the copy is no longer wanted. Nothing is left on the disk then.
+ */
+export async function makeCopy(
+  store: PieceStore,
+  list: FileList,
+  directory: string,
+  isWanted: () => boolean,
+): Promise<PrivateCopy | undefined> {
+  const remove = () => store.removeEntry(directory);
   let path: string | undefined;
   try {
-    await parts.store.checkRoom(totalBytes(list));
-    path = await writeFiles(parts, list);
+    await store.checkRoom(totalBytes(list));
+    path = await writeFiles(store, list, directory, isWanted);
     return path === undefined ? undefined : { path, remove };
   } finally {
     if (path === undefined) await remove();
   }
 }
 
-/** Reads on after a damaged piece, so that one further download gets all of them. */
-async function writeFiles(parts: CopyParts, { files }: FileList): Promise<string | undefined> {
-  const { store, disk, directory, isWanted } = parts;
+/** After a damaged piece, it still reads the others. So one further download gets all that are damaged. */
+async function writeFiles(
+  store: PieceStore,
+  { files }: FileList,
+  directory: string,
+  isWanted: () => boolean,
+): Promise<string | undefined> {
   let path = "";
   let isIntact = true;
   for (const { name, pieces } of files) {
-    const file = await disk.create(directory, name);
+    const file = await store.disk.create(directory, name);
     path = file.directory;
     try {
       for await (const content of readAhead(store, pieces)) {
         if (!isWanted()) return undefined;
         if (content === undefined) isIntact = false;
         else if (isIntact) await file.append(content);
-        if (content !== undefined) discard(content);
+        if (content !== undefined) freeBuffer(content);
       }
     } finally {
       file.close();
@@ -56,7 +59,7 @@ async function writeFiles(parts: CopyParts, { files }: FileList): Promise<string
   return isIntact ? path : undefined;
 }
 
-/** Other threads hash the next pieces while the caller writes one. */
+/** Reads the next pieces while the caller writes one. */
 async function* readAhead(
   store: PieceStore,
   pieces: readonly Piece[],
@@ -64,9 +67,9 @@ async function* readAhead(
   const reads: Promise<Uint8Array | undefined>[] = [];
   for (const piece of pieces) {
     const read = readExactly(store, piece);
-    // Its error is thrown at its turn, if it comes to that.
+    // The caller gets the error when it reaches this piece. If it stops earlier, the error must not be unhandled.
     read.catch(() => {});
-    if (reads.push(read) === PARALLEL) yield reads.shift();
+    if (reads.push(read) === DISK_CONCURRENCY) yield reads.shift();
   }
   yield* reads;
 }

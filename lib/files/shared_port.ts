@@ -9,17 +9,17 @@ import type { ExchangeStream, FrameReader, LateReply, TransportSink } from "../b
 /** No message of memberlist has this type. */
 export const FRAME_TYPE = 0xf5;
 
-export interface FileSink {
+export interface FileRequestSink {
   newFrameReader(): FrameReader;
-  /** @param frame stays valid. */
+  /** @param frame stays valid after the call. */
   onRequest(from: Address, frame: Uint8Array): LateReply | null;
 }
 
 export class SharedPort {
   /** Without it, requests for files get no reply. */
-  files: FileSink | undefined = undefined;
+  files: FileRequestSink | undefined = undefined;
 
-  /** @param gossip gets all other traffic. It also decides which addresses may connect. */
+  /** Returns the sink for the transport. @param gossip gets all other traffic. It also decides which addresses may connect. */
   around(gossip: TransportSink): TransportSink {
     return {
       onPacket: (from, bytes) => gossip.onPacket(from, bytes),

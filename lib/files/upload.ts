@@ -1,31 +1,29 @@
 /** Cuts the files that a command sends into pieces, and makes a set of them. */
 import { compareBytewise } from "../base/go_text.ts";
 import type { Random } from "../base/ports.ts";
-import { PARALLEL } from "./choice.ts";
-import { discard } from "./discard.ts";
+import { freeBuffer } from "./free_buffer.ts";
 import { encodeFileList, type Piece, PIECES_MAX } from "./file_list.ts";
 import { faultOfFiles, type FileSet, type NamedSize, newSetId } from "./file_set.ts";
-import type { PieceStore } from "./piece_store.ts";
+import { DISK_CONCURRENCY, type PieceStore } from "./piece_store.ts";
 
-export interface UploadParts {
-  readonly store: PieceStore;
-  readonly random: Random;
+export interface SetLimits {
   readonly pieceBytes: number;
   readonly setBytesMax: number;
-  /** Its pieces are no longer pinned. */
-  onClosed(): void;
 }
 
 interface UploadedFile {
   readonly name: string;
   bytes: number;
-  /** They never reject. */
+  /** The promises never reject. `#error` has their failure. */
   readonly pieces: Promise<Piece>[];
 }
 
 /** Call one method at a time. After an error, only {@linkcode close} is of use. */
 export class Upload {
-  readonly #parts: UploadParts;
+  readonly #store: PieceStore;
+  readonly #random: Random;
+  readonly #limits: SetLimits;
+  readonly #onClosed: () => void;
   readonly #files: UploadedFile[] = [];
   /** The pieces that are being stored, the oldest first. */
   readonly #storing: Promise<Piece>[] = [];
@@ -35,15 +33,19 @@ export class Upload {
   #error: unknown = undefined;
   #isClosed = false;
 
-  constructor(parts: UploadParts) {
-    this.#parts = parts;
-    this.#piece = new Uint8Array(parts.pieceBytes);
+  /** @param onClosed called when the upload no longer pins its pieces. */
+  constructor(store: PieceStore, random: Random, limits: SetLimits, onClosed: () => void) {
+    this.#store = store;
+    this.#random = random;
+    this.#limits = limits;
+    this.#onClosed = onClosed;
+    this.#piece = new Uint8Array(limits.pieceBytes);
   }
 
   /** Refuses files before their content is sent. @param files with the size 0 where it is unknown. */
   async announce(files: readonly NamedSize[]): Promise<void> {
     this.#check(files);
-    await this.#parts.store.checkRoom(files.reduce((sum, { bytes }) => sum + bytes, 0));
+    await this.#store.checkRoom(files.reduce((sum, { bytes }) => sum + bytes, 0));
   }
 
   /** Adds bytes to the last file, or begins the next one. @param bytes must not change until the promise settles. */
@@ -65,16 +67,16 @@ export class Upload {
 
   /** The store keeps the set until {@linkcode close}. Its digest does not depend on the order of the files. */
   async finish(): Promise<FileSet> {
-    const { pieceBytes, random } = this.#parts;
+    const { pieceBytes } = this.#limits;
     await this.#endPiece();
     const sorted = this.#files.toSorted((a, b) => compareBytewise(a.name, b.name));
     const files = await Promise.all(
       sorted.map(async (file) => ({ ...file, pieces: await Promise.all(file.pieces) })),
     );
     this.#check(files);
-    const { hash: digest } = await this.#store(encodeFileList({ pieceBytes, files }));
+    const { hash: digest } = await this.#storePiece(encodeFileList({ pieceBytes, files }));
     this.#check(files);
-    return { id: newSetId(random), digest, files: files.map(({ name, bytes }) => ({ name, bytes })) };
+    return { id: newSetId(this.#random), digest, files: files.map(({ name, bytes }) => ({ name, bytes })) };
   }
 
   /** Idempotent. */
@@ -83,13 +85,13 @@ export class Upload {
     this.#isClosed = true;
     this.#error ??= new Error("the upload has ended");
     void Promise.all(this.#storing).then(() => {
-      for (const hash of this.#pinned.splice(0)) this.#parts.store.unpin(hash);
-      this.#parts.onClosed();
+      for (const hash of this.#pinned.splice(0)) this.#store.unpin(hash);
+      this.#onClosed();
     });
   }
 
   #check(files: readonly NamedSize[]): void {
-    const { setBytesMax, pieceBytes } = this.#parts;
+    const { setBytesMax, pieceBytes } = this.#limits;
     const fault = faultOfFiles(files, Math.min(setBytesMax, PIECES_MAX * pieceBytes));
     if (fault !== "") this.#error ??= new Error(fault);
     if (this.#error !== undefined) throw this.#error;
@@ -97,27 +99,27 @@ export class Upload {
 
   async #endPiece(): Promise<void> {
     if (this.#pieceLength === 0) return;
-    const piece = this.#store(this.#piece.subarray(0, this.#pieceLength));
-    this.#piece = new Uint8Array(this.#parts.pieceBytes);
+    const piece = this.#storePiece(this.#piece.subarray(0, this.#pieceLength));
+    this.#piece = new Uint8Array(this.#limits.pieceBytes);
     this.#pieceLength = 0;
     this.#files.at(-1)!.pieces.push(piece);
-    if (this.#storing.length < PARALLEL) return;
+    if (this.#storing.length < DISK_CONCURRENCY) return;
     await this.#storing[0];
     this.#storing.shift();
   }
 
-  /** Verifies a piece that the store has already, because it may be damaged, and nobody else may have it. */
-  #store(bytes: Uint8Array): Promise<Piece> {
-    const { store } = this.#parts;
+  /** If the store already has the piece, it is verified. It could be damaged, and the upload can be its only source. */
+  #storePiece(bytes: Uint8Array): Promise<Piece> {
+    const store = this.#store;
     const work = async () => {
       const hash = await store.hashOf(bytes);
       store.pin(hash);
       this.#pinned.push(hash);
       const kept = await store.read(hash, bytes.length);
       if (kept === undefined) await store.write(hash, bytes);
-      else discard(kept);
+      else freeBuffer(kept);
       const piece = { hash, bytes: bytes.length };
-      discard(bytes);
+      freeBuffer(bytes);
       return piece;
     };
     const stored = (this.#isClosed ? Promise.reject(this.#error) : work()).catch((error) => {

@@ -4,15 +4,17 @@
  */
 import type { Address } from "../base/address.ts";
 import type { ServiceSockets, StreamConnection, StreamListener } from "./net/service_sockets.ts";
-import type { Clock, Random, Storage, Transport, TransportSink } from "../base/ports.ts";
+import type { Clock, Random, Storage, TransportSink } from "../base/ports.ts";
 import type { TransportCounters } from "../base/transport_counters.ts";
 import type { FilePorts } from "./files/file_ports.ts";
 import type { Files, StorageOptions } from "./files/files.ts";
+import type { ChannelTransport } from "./net/channel.ts";
 import type { ClientStream, TlsOptions } from "./net/client_stream.ts";
 import type { Ui } from "./terminal/ui.ts";
 
 export type { DiskEntry, FileCrypto, FileDisk, FileInput, FilePorts } from "./files/file_ports.ts";
 export type { FileFacts, Files, NewFile, StorageOptions } from "./files/files.ts";
+export type { Channel, ChannelTransport, FlowControl } from "./net/channel.ts";
 export type { ClientStream } from "./net/client_stream.ts";
 export type { TerminalSize, Ui } from "./terminal/ui.ts";
 
@@ -102,7 +104,7 @@ export interface SocketLimits {
 }
 
 /** A bound gossip transport: UDP and TCP on one port. */
-export interface GossipTransport extends Transport {
+export interface GossipTransport extends ChannelTransport {
   /** The address of the sockets. If port 0 was requested, this address has the port that the system has chosen. */
   readonly bound: Address;
   readonly counters: Readonly<TransportCounters>;

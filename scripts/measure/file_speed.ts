@@ -1,12 +1,12 @@
 /**
  * Measures the transfer of files for docs/performance.md. The part `hosts` runs dist/serf in network namespaces beside scp,
- * and needs root. The part `simulated` runs lib/files on up to 1 000 simulated hosts.
+ * and needs root. `--against PATH` compares it with another executable. The part `simulated` runs lib/files on up to 1 000 simulated hosts.
  */
+import { resolve } from "node:path";
 import { existing } from "../../lab/binaries.ts";
 import { spread } from "../../lab/files/swarm.ts";
 import { parseNames, parseOptions } from "../../lab/arguments.ts";
 import { measureHosts } from "./file_speed/hosts.ts";
-import { SSHD } from "./rollout_speed/ansible.ts";
 import { ROOT } from "../../lab/root.ts";
 import { count, markdownTable, reported } from "./tables.ts";
 
@@ -32,16 +32,17 @@ async function runIsolated(): Promise<number> {
 }
 
 async function main(): Promise<number> {
-  const options = parseOptions(Deno.args, ["--only PART,...", "--rounds N", "--isolated"]);
+  const options = parseOptions(Deno.args, ["--only PART,...", "--rounds N", "--against PATH", "--isolated"]);
   const parts = parseNames(options.get("--only")?.at(-1), ["hosts", "simulated"], "part") ?? ["hosts"];
   const rounds = Number(options.get("--rounds")?.at(-1) ?? 3);
   if (!Number.isInteger(rounds) || rounds < 1) throw new RangeError("--rounds needs a whole number above 0");
   if (parts.includes("hosts")) {
     const binary = existing(Deno.env.get("SERF_BINARY") ?? `${ROOT}/dist/serf`);
     if (binary === undefined) throw new Error("dist/serf is missing. Run 'deno task build'");
-    if (existing(SSHD) === undefined) throw new Error(`${SSHD} is missing. Install openssh-server`);
+    const other = options.get("--against")?.at(-1);
+    if (other !== undefined && existing(other) === undefined) throw new Error(`${other} is missing`);
     if (!options.has("--isolated")) return await runIsolated();
-    console.log(await measureHosts(binary, rounds));
+    console.log(await measureHosts(resolve(binary), other && resolve(other), rounds));
   }
   if (parts.includes("simulated")) console.log(await simulate());
   return 0;

@@ -76,12 +76,12 @@ export class FileClaims {
    * @param holder a member that probably has the set, or "".
    */
   claim(set: FileSet, holder: string, isOrigin = false): Claim {
-    let inner = this.sets?.claim(set, isOrigin);
+    let inner = this.sets?.claim(set, { holder, isOrigin });
     let failure = "";
     const opened = async () => {
       const sets = await this.open();
       if (!this.#claims.has(claim)) throw new Error("the files are no longer needed");
-      return inner ??= sets.claim(set, isOrigin);
+      return inner ??= sets.claim(set, { holder, isOrigin });
     };
     const claim: Claim = {
       set,

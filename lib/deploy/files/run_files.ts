@@ -41,7 +41,7 @@ export class RunFiles {
     const claim = this.#claim;
     if (claim === undefined || this.#copying === undefined) return this.#failure;
     const { idleMs, presentBytes } = claim.progress;
-    if (idleMs >= QUIET_MS) return this.#lostText(claim.set);
+    if (idleMs >= QUIET_MS) return this.#lostText(claim);
     // If pieces have arrived, the new attempt makes progress, so the earlier failure is no longer shown.
     return presentBytes > 0 ? "" : this.#failure;
   }
@@ -68,7 +68,7 @@ export class RunFiles {
       await waitAtMost(this.#clock, Promise.race([ended, this.#closed.promise]), POLL_MS);
       if (failure) return this.#failure = failure;
       if (this.#claim !== undefined && this.#claim.progress.idleMs >= STALL_MS) {
-        return this.#lostText(this.#claim.set);
+        return this.#lostText(this.#claim);
       }
     }
     return this.#failure = "";
@@ -105,7 +105,10 @@ export class RunFiles {
     }
   }
 
-  #lostText(set: FileSet): string {
+  #lostText({ set, progress: { holderError } }: Claim): string {
+    if (holderError !== undefined) {
+      return `it cannot fetch ${filesText(set)} from ${holderError}. Check that agent, and the network to it`;
+    }
     return `no live member has sent the missing pieces of ${filesText(set)}. ${this.#advice}`;
   }
 }

@@ -70,11 +70,11 @@ export class SetSearch {
 
   /**
    * Members with the whole set, or else with parts of it.
-   * @param likely members that are asked first, one at a time.
+   * @param likely members that are asked first, one at a time. The download knows them already.
    */
   async holders({ digest }: FileSet, likely: readonly string[]): Promise<string[]> {
     const { roster, calls } = this.#cluster;
-    const peers = this.#members().slice(1, REPEATED_MAX);
+    const peers = this.#members().slice(1, REPEATED_MAX).filter((member) => !likely.includes(member));
     for (const member of likely.filter((name) => name !== roster.localMember().name)) {
       if ((await calls.ask(member, HOLDS, { digest }))?.isWhole) return [member];
     }

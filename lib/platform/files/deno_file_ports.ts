@@ -1,12 +1,12 @@
 /** Large files with Deno's functions. */
-import { WebCrypto } from "../web_crypto.ts";
 import { systemErrorText } from "../go_errors.ts";
+import { DenoFileCrypto } from "./deno_file_crypto.ts";
 import { DenoFileDisk, fill, freeBytesOf } from "./deno_file_disk.ts";
 import type { FileInput, FilePorts } from "./file_ports.ts";
 import { absolutePath, fromStartDirectory } from "./working_directory.ts";
 
 export const FILE_PORTS: FilePorts = {
-  crypto: new WebCrypto(),
+  crypto: new DenoFileCrypto(),
   openDisk: (path) => new DenoFileDisk(path === undefined ? undefined : absolutePath(path)),
   freeBytesAt,
   openInput,

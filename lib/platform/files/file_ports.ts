@@ -13,11 +13,11 @@ export interface FilePorts {
   openInput(path: string): Promise<FileInput>;
 }
 
-/** Works outside the main thread, so that gossip does not wait. Arguments must not change until the result is there. */
+/** Holds up the main thread only briefly, so that gossip does not wait. Arguments must not change until the result is there. */
 export interface FileCrypto {
   sha256(bytes: Uint8Array): Promise<Uint8Array>;
-  /** AES-GCM. @returns the ciphertext and the tag. */
-  seal(key: Uint8Array, nonce: Uint8Array, plaintext: Uint8Array, aad: Uint8Array): Promise<Uint8Array>;
+  /** AES-GCM. @returns the ciphertext and the tag, in any number of parts. */
+  seal(key: Uint8Array, nonce: Uint8Array, plaintext: Uint8Array, aad: Uint8Array): Promise<Uint8Array[]>;
   /** @returns undefined if the key is wrong, or the data was changed. */
   open(
     key: Uint8Array,

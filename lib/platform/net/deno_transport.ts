@@ -1,7 +1,8 @@
 /** The gossip transport on Deno's sockets. */
 import { Address } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";
-import type { Clock } from "../../base/ports.ts";
+import type { Clock, FrameReader } from "../../base/ports.ts";
+import type { Channel } from "./channel.ts";
 import { connect, tcpListener } from "./deno_tcp.ts";
 import { bindSockets } from "./bind_sockets.ts";
 import { datagramSocket } from "./deno_datagrams.ts";
@@ -11,6 +12,7 @@ import { LossWatch } from "./loss_watch.ts";
 import { pairDatagrams, pairListeners } from "./socket_pairs.ts";
 import { WILDCARD_V4, WILDCARD_V6 } from "./sockets.ts";
 import { type GossipSockets, SocketTransport } from "./socket_transport.ts";
+import { TcpChannel } from "./tcp_channel.ts";
 
 export class DenoTransport extends SocketTransport {
   readonly #open: (host: string, port: number) => BoundSockets;
@@ -35,6 +37,10 @@ export class DenoTransport extends SocketTransport {
     const { bound, sockets } = open(host, port);
     super(bound, sockets, options, clock, faults, streamsMax);
     this.#open = open;
+  }
+
+  openChannel(to: Address, newFrameReader: () => FrameReader): Channel {
+    return new TcpChannel(to, newFrameReader, connect, this.outboundBudget);
   }
 
   rebind(host: string): void {

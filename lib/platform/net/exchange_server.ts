@@ -1,5 +1,6 @@
-/** Inbound gossip streams. Each stream has one request and at most one reply. It can stay open after the reply. */
+/** Inbound gossip streams. Each request has at most one reply. A stream can stay open after the reply. */
 import type { Address } from "../../base/address.ts";
+import { attempt } from "../../base/attempt.ts";
 import { TransportError } from "../../base/errors.ts";
 import { PacedWork } from "../../base/paced_work.ts";
 import type { LateReply, TransportSink } from "../../base/ports.ts";
@@ -8,6 +9,7 @@ import type { StreamShare } from "../../base/transport_limits.ts";
 import type { TransportCounters } from "../../base/transport_counters.ts";
 import { endOfStream, streamError, timeoutError } from "../go_errors.ts";
 import type { ExchangeContext } from "./exchange_context.ts";
+import { readReceipt, writeWithCredits } from "./flow_control.ts";
 import { KeepableConnection } from "./idle_stream.ts";
 import { PendingWrite } from "./pending_writes.ts";
 import type { TcpConnection, TcpListener } from "./sockets.ts";
@@ -31,6 +33,8 @@ const QUICK_REQUEST_BYTES_MAX = 4096;
 const WORK_MS = 5;
 /** The length of a pause. Several hundred packets can be handled in this time. */
 const PAUSE_MS = 5;
+/** Streams wait for a further request only while no more than this part of the allowed streams is open. */
+const REUSE_SHARE_MAX = 1 / 4;
 
 type Answer = ReturnType<TransportSink["onExchange"]>;
 
@@ -114,6 +118,7 @@ export class ExchangeServer {
  * ```
  * - Evicted: closed to make room for another stream.
  * - Lingering: waits until the peer closes the connection.
+ * - After a late reply, the stream waits for the peer's receipt (flow_control.ts), and then reads the next request.
  * - Idle: stays open after the reply. An idle stream does not count in the {@linkcode StreamBudget}.
  *
  * Each state except "idle" has a deadline, at which the connection is closed.
@@ -123,11 +128,13 @@ class InboundStream {
   readonly #from: Address;
   readonly #share: StreamShare;
   readonly #context: ServerContext;
-  readonly #buffer = new MessageBuffer();
   readonly #keepable: KeepableConnection;
   readonly #write = new PendingWrite();
   readonly #deadline = new Timer(() => this.#onDeadline());
+  #buffer = new MessageBuffer();
+  #isReused = false;
   #late: LateReply | undefined = undefined;
+  #windowBytes = 0;
   #expired = false;
   #closed = false;
 
@@ -142,7 +149,7 @@ class InboundStream {
   /** Serves the stream until it ends. Never rejects. */
   async run(): Promise<void> {
     try {
-      if (await this.#readRequest()) await this.#answer();
+      while (await this.#readRequest() && await this.#answer()) this.#prepareReuse();
     } catch (error) {
       this.#context.faults.report(error);
     } finally {
@@ -166,7 +173,17 @@ class InboundStream {
     closeQuietly(this.#conn);
     this.#write.interrupt();
     void this.#write.ended.then(() => this.#share.endWrite());
+    this.#endLateReply();
+  }
+
+  #endLateReply(): void {
     this.#late?.onEnd();
+    this.#late = undefined;
+  }
+
+  #prepareReuse(): void {
+    this.#isReused = true;
+    this.#buffer = new MessageBuffer();
   }
 
   async #readRequest(): Promise<boolean> {
@@ -193,12 +210,14 @@ class InboundStream {
       if (this.#closed) return false;
       failure = this.#expired ? timeoutError("read", path) : streamError("read", path, error);
     }
+    if (this.#isReused && this.#buffer.received === 0) return false;
     counters.streamsFailed++;
     sink.onExchangeFailed(this.#from, this.#buffer.received, failure);
     return false;
   }
 
-  async #answer(): Promise<void> {
+  /** @returns true if the stream may carry another request. */
+  async #answer(): Promise<boolean> {
     const { clock, counters, longRequests, timeoutMs } = this.#context;
     const isQuick = this.#buffer.message.length <= QUICK_REQUEST_BYTES_MAX;
     const answer = isQuick ? this.#handle() : await new Promise<Answer>((resolve) => {
@@ -208,20 +227,32 @@ class InboundStream {
     const reply = answer !== null && "create" in answer ? await this.#awaitReply(answer) : answer;
     const hasMore = this.#buffer.received > this.#buffer.message.length;
     this.#buffer.release(this.#share);
-    if (reply === null || this.#closed) return;
+    if (reply === null || this.#closed) return false;
     // Without these limits, peers that do not read their replies could fill the memory.
     if (!this.#share.beginWrite(reply.length) || !this.#share.resize(reply.length)) {
       counters.streamsRefused++;
-      return;
+      return false;
     }
     if (this.#late === undefined) clock.arm(this.#deadline, timeoutMs);
     try {
+      if (this.#late !== undefined) return await this.#sendLateReply(reply);
       await this.#write.wait(writeAll(this.#conn, reply, this.#share));
       if (this.#keepable.isKeptOpen) await this.#watch(hasMore);
       else await this.#linger();
     } catch {
       // The peer disconnected or did not read the reply in time.
     }
+    return false;
+  }
+
+  /** @returns true if the stream may carry another request. */
+  async #sendLateReply(reply: Uint8Array): Promise<boolean> {
+    const { budget } = this.#context;
+    await this.#write.wait(writeWithCredits(this.#conn, reply, this.#windowBytes, this.#share));
+    this.#share.resize(0);
+    const hasReceipt = await readReceipt(this.#conn);
+    this.#endLateReply();
+    return hasReceipt && !this.#closed && budget.open <= REUSE_SHARE_MAX * budget.limits.openMax;
   }
 
   /**
@@ -235,9 +266,16 @@ class InboundStream {
 
   #awaitReply(late: LateReply): Promise<Uint8Array | null> {
     this.#late = late;
-    if (this.#closed) late.onEnd();
+    // Otherwise, the system can delay the end of the reply, because the connection stays open.
+    if (!this.#isReused) attempt(() => this.#conn.setNoDelay(true));
+    if (this.#closed) this.#endLateReply();
     else this.#context.clock.arm(this.#deadline, late.timeoutMs);
-    return new Promise((resolve) => late.create(resolve));
+    return new Promise((resolve) =>
+      late.create((reply, windowBytes = 0) => {
+        this.#windowBytes = windowBytes;
+        resolve(reply);
+      })
+    );
   }
 
   async #watch(hasMore: boolean): Promise<void> {

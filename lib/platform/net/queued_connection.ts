@@ -7,7 +7,7 @@ import { addressOf, closeQuietly } from "./stream_io.ts";
 
 /**
  * The first size and the maximum size of the read buffer. Most clients send little. The size doubles when a read fills
- * the buffer, and returns to the first size after a burst.
+ * the buffer, and returns to the first size after two short reads. One short read can be the end of a large request.
  */
 const READ_BYTES_FIRST = 4 * 1024;
 const READ_BYTES_MAX = 64 * 1024;
@@ -18,6 +18,7 @@ export class QueuedConnection implements StreamConnection {
   readonly #conn: Connection;
   readonly #queue: SendQueue;
   #readBuffer = new Uint8Array(READ_BYTES_FIRST);
+  #lastReadBytes = 0;
   #writing = false;
   /** Resolves when the system has ended the last write. That can be long after the close: see pending_writes.ts. */
   #written: Promise<void> = Promise.resolve();
@@ -100,7 +101,10 @@ export class QueuedConnection implements StreamConnection {
   #resizeReadBuffer(count: number): void {
     const size = this.#readBuffer.length;
     if (count === size && size < READ_BYTES_MAX) this.#readBuffer = new Uint8Array(size * 2);
-    else if (size > READ_BYTES_FIRST && count < size / 8) this.#readBuffer = new Uint8Array(READ_BYTES_FIRST);
+    else if (size > READ_BYTES_FIRST && Math.max(count, this.#lastReadBytes) < size / 8) {
+      this.#readBuffer = new Uint8Array(READ_BYTES_FIRST);
+    }
+    this.#lastReadBytes = count;
   }
 
   async #writeAll(): Promise<void> {

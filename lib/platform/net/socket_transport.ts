@@ -27,6 +27,7 @@ export class SocketTransport implements GossipTransport {
   #server: ExchangeServer;
   #sink: TransportSink | undefined = undefined;
   readonly #client: ExchangeClient;
+  protected readonly outboundBudget: StreamBudget;
 
   /**
    * No packet or request is delivered before {@linkcode start}.
@@ -47,7 +48,8 @@ export class SocketTransport implements GossipTransport {
     this.#udp = new UdpSocket(datagrams, reach, counters);
     this.#inbound = { clock, faults, budget: new StreamBudget(limits), counters, timeoutMs };
     this.#server = new ExchangeServer(listener, this.#inbound);
-    this.#client = new ExchangeClient({ clock, faults, budget: new StreamBudget(limits), connect });
+    this.outboundBudget = new StreamBudget(limits);
+    this.#client = new ExchangeClient({ clock, faults, budget: this.outboundBudget, connect });
   }
 
   /** Closes the sockets at which the transport listens, and takes others. Exchanges that it has opened continue. */

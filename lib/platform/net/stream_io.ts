@@ -37,20 +37,28 @@ export class MessageBuffer {
   /**
    * Reads until `reader` finds the end of the message.
    *
+   * @param onRead called after each read, when `reader` has seen its bytes.
    * @throws the errors of `conn.read`. {@linkcode received} then counts the bytes that arrived before the error.
    */
-  async readFrom(conn: Connection, reader: FrameReader, share: StreamShare): Promise<ReadEnd> {
+  async readFrom(
+    conn: Connection,
+    reader: FrameReader,
+    share: StreamShare,
+    onRead?: () => void,
+  ): Promise<ReadEnd> {
     for (;;) {
       if (this.#received === this.#bytes.length && !this.#grow(share, reader)) {
         return "over limit";
       }
-      const count = await conn.read(this.#bytes.subarray(this.#received, this.#received + BLOCK_BYTES));
+      const blockBytes = Math.max(BLOCK_BYTES, reader.trustedBytes ?? 0);
+      const count = await conn.read(this.#bytes.subarray(this.#received, this.#received + blockBytes));
       if (count === null) return "end of stream";
       // The read can succeed even if the stream was closed meanwhile.
       if (this.#bytes === EMPTY) return "released";
       this.#received += count;
       share.onTransferred(count);
       this.#messageBytes = reader.scan(this.#bytes, this.#received);
+      onRead?.();
       if (this.#messageBytes > 0) return "complete";
     }
   }

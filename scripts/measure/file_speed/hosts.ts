@@ -1,10 +1,29 @@
-/** Times `serf rollout -file` from the start of the command to its end, beside scp. */
+/** Times `serf rollout -file` from the start of the command to its end, beside scp and another executable. */
+import { existing } from "../../../lab/binaries.ts";
+import { BridgedHosts } from "../../../lab/files/bridged_hosts.ts";
+import { SSHD } from "../rollout_speed/ansible.ts";
 import { secondsOf } from "../rollout_speed/comparison.ts";
 import { markdownTable, median, reported } from "../tables.ts";
-import { Site } from "./site.ts";
+import { copyWithScp, startSshServers } from "./scp.ts";
 
-const TARGETS = 10;
+const TARGETS_MAX = 10;
 const MB = 1_000_000;
+const LIMITED_LINK = "rate 100mbit burst 128kb latency 50ms";
+
+interface Case {
+  readonly what: string;
+  readonly megabytes: number;
+  readonly targets: number;
+  readonly isLimited: boolean;
+}
+
+/** The cases with a limit are last, because the links keep it. */
+const CASES: readonly Case[] = [
+  { what: "100 MB, one host, no limit", megabytes: 100, targets: 1, isLimited: false },
+  { what: "1 GB, one host, no limit", megabytes: 1_000, targets: 1, isLimited: false },
+  { what: "100 MB, one host, 100 Mbit/s", megabytes: 100, targets: 1, isLimited: true },
+  { what: "100 MB, ten hosts, 100 Mbit/s", megabytes: 100, targets: TARGETS_MAX, isLimited: true },
+];
 
 interface Sample {
   readonly seconds: number;
@@ -17,69 +36,81 @@ interface Sample {
   readonly suspicions: number;
 }
 
-export async function measureHosts(binary: string, rounds: number): Promise<string> {
-  const site = new Site(binary, await Deno.makeTempDir({ prefix: "serf-speed-" }), TARGETS + 1);
-  try {
-    await site.connect();
-    const rows = [await measure(site, "1 GB, one host, no limit", 1_000, 1, rounds)];
-    rows.unshift(await measure(site, "100 MB, one host, no limit", 100, 1, rounds));
-    await site.limit("100mbit");
-    rows.push(await measure(site, "100 MB, one host, 100 Mbit/s", 100, 1, rounds));
-    rows.push(await measure(site, "100 MB, ten hosts, 100 Mbit/s", 100, TARGETS, rounds));
-    const head = [
-      "what",
-      "here",
-      "`scp`",
-      "sender's upload",
-      "added memory",
-      "CPU of all agents",
-      "suspicions",
-    ];
-    return markdownTable(head, rows);
-  } finally {
-    await Deno.remove(site.directory, { recursive: true });
+/** @param other an executable to compare with. The rounds of both alternate. */
+export async function measureHosts(
+  binary: string,
+  other: string | undefined,
+  rounds: number,
+): Promise<string> {
+  await using hosts = await BridgedHosts.create(TARGETS_MAX + 1);
+  if (existing(SSHD) !== undefined) await startSshServers(hosts);
+  const rows = [];
+  for (const each of CASES) {
+    for (let host = 0; each.isLimited && host < hosts.size; host++) await hosts.limit(host, LIMITED_LINK);
+    await hosts.run(0, `head -c ${each.megabytes * MB} /dev/urandom > app; sync app`);
+    const scp = await timeScp(hosts, each);
+    const ours: Sample[] = [];
+    const theirs: Sample[] = [];
+    for (let round = 0; round < rounds; round++) {
+      ours.push(await rollOut(hosts, binary, each));
+      if (other !== undefined) theirs.push(await rollOut(hosts, other, each));
+    }
+    const ratios = other === undefined ? [] : ratiosOf(ours, theirs);
+    rows.push(reported(console.error, [each.what, ...figuresOf(ours, scp), ...ratios]));
   }
+  const head = [
+    "what",
+    "here",
+    "`scp`",
+    "sender's upload",
+    "added memory",
+    "CPU of all agents",
+    "suspicions",
+  ];
+  return markdownTable([...head, ...other === undefined ? [] : ["time / other", "CPU / other"]], rows);
 }
 
-/** Times are medians. Memory and suspicions are those of the worst round. scp runs in the first round, host after host. */
-async function measure(site: Site, what: string, megabytes: number, targets: number, rounds: number) {
-  await site.run(`head -c ${megabytes * MB} /dev/urandom > app; sync app`);
-  const scpSeconds = await secondsOf(async () => {
-    for (let host = 1; host <= targets; host++) await site.scp("app", host);
-  });
-  await site.run("rm copied");
-  const samples: Sample[] = [];
-  for (let round = 0; round < rounds; round++) samples.push(await rollOut(site, megabytes, targets));
+async function timeScp(hosts: BridgedHosts, { targets }: Case): Promise<string> {
+  if (existing(SSHD) === undefined) return "no `sshd`";
+  const seconds = await secondsOf(() => copyWithScp(hosts, "app", targets));
+  await hosts.run(0, "rm copied");
+  return `${seconds.toFixed(1)} s`;
+}
+
+/** Times are medians. Memory and suspicions are those of the worst round. */
+function figuresOf(samples: readonly Sample[], scp: string): string[] {
   const all = (key: keyof Sample) => samples.map((sample) => sample[key]);
-  return reported(console.error, [
-    what,
+  return [
     `${median(all("seconds")).toFixed(1)} s`,
-    `${scpSeconds.toFixed(1)} s`,
+    scp,
     median(all("uploaded")).toFixed(2),
     `${Math.max(...all("addedMib")).toFixed(0)} MiB`,
     `${median(all("cpuSeconds")).toFixed(1)} s`,
-    Math.max(...all("suspicions")),
-  ]);
+    `${Math.max(...all("suspicions"))}`,
+  ];
 }
 
-async function rollOut(site: Site, megabytes: number, targets: number): Promise<Sample> {
-  await site.startAgents(targets + 1);
-  const before = site.agents.map(({ pid }) => usageOf(pid));
-  const [sentBytes, suspicions] = [await site.sentBytes(), await suspicionsIn(site)];
-  const command = `${site.binary} rollout -observe=0 -batch=100% -file=app deploy v1`;
-  const seconds = await secondsOf(() => site.run(command, 0));
-  const after = site.agents.map(({ pid }) => usageOf(pid));
+/** The medians of the ratios within each round, for the time and for the CPU. */
+function ratiosOf(ours: readonly Sample[], theirs: readonly Sample[]): string[] {
+  return (["seconds", "cpuSeconds"] as const).map((key) =>
+    median(ours.map((sample, round) => sample[key] / theirs[round]![key])).toFixed(2)
+  );
+}
+
+async function rollOut(hosts: BridgedHosts, binary: string, { megabytes, targets }: Case): Promise<Sample> {
+  await hosts.startAgents(Array(targets + 1).fill(binary));
+  const before = hosts.agents.map(({ pid }) => usageOf(pid));
+  const [sentBytes, suspicions] = [await hosts.linkBytes(0, "tx"), await hosts.suspicions()];
+  const command = `${binary} rollout -observe=0 -batch=100% -file=app deploy v1`;
+  const seconds = await secondsOf(() => hosts.run(0, command));
+  const after = hosts.agents.map(({ pid }) => usageOf(pid));
   return {
     seconds,
-    uploaded: (await site.sentBytes() - sentBytes) / (megabytes * MB),
+    uploaded: (await hosts.linkBytes(0, "tx") - sentBytes) / (megabytes * MB),
     addedMib: Math.max(...after.map(({ peakKib }, host) => peakKib - before[host]!.residentKib)) / 1_024,
     cpuSeconds: after.reduce((sum, { cpuSeconds }, host) => sum + cpuSeconds - before[host]!.cpuSeconds, 0),
-    suspicions: await suspicionsIn(site) - suspicions,
+    suspicions: await hosts.suspicions() - suspicions,
   };
-}
-
-async function suspicionsIn(site: Site): Promise<number> {
-  return Number(await site.run("cat agents/*.log | grep -ci suspect || true"));
 }
 
 function usageOf(pid: number): { residentKib: number; peakKib: number; cpuSeconds: number } {

@@ -10,8 +10,21 @@ import { ok } from "../../support/assert.ts";
 import type { Target } from "../support/target.ts";
 
 const HASH = "ab".repeat(32);
-const REQUEST = { to: "web1", from: "web2", digest: HASH, wanted: Uint8Array.of(0xff, 1) };
-const REPLY = { index: 3, content: encodeText("content"), peers: ["web3", "web4"] };
+const REQUEST = {
+  to: "web1",
+  from: "web2",
+  digest: HASH,
+  wanted: Uint8Array.of(0xff, 1),
+  isIsolated: true,
+  windowBytes: 8192,
+};
+const REPLY = {
+  index: 3,
+  content: encodeText("content"),
+  peers: ["web3", "web4"],
+  isBusy: true,
+  obeysWindow: true,
+};
 
 function messageTarget<T>(name: string, codec: Codec<T>, seeds: T[], words: string[]): Target {
   return {
@@ -75,7 +88,20 @@ const FRAME_TARGET: Target = {
 
 export const TRANSFER_TARGETS: readonly Target[] = [
   FRAME_TARGET,
-  messageTarget("request for a piece", PIECE_REQUEST, [REQUEST], ["To", "From", "Set", "Wanted"]),
-  messageTarget("reply with a piece", PIECE_REPLY, [REPLY], ["Index", "Content", "Peers"]),
+  messageTarget("request for a piece", PIECE_REQUEST, [REQUEST], [
+    "To",
+    "From",
+    "Set",
+    "Wanted",
+    "Isolated",
+    "Window",
+  ]),
+  messageTarget("reply with a piece", PIECE_REPLY, [REPLY], [
+    "Index",
+    "Content",
+    "Peers",
+    "Busy",
+    "Windowed",
+  ]),
   LIST_TARGET,
 ];

@@ -155,7 +155,13 @@ Deno.test("files: without a holder a host keeps trying, and frozen holders do no
   swarm.stop(first);
   const claim = host.sets.claim(set);
   await swarm.time.run(5 * MINUTE);
-  deepEqual(claim.progress, { presentBytes: 0, isWhole: false, idleMs: 5 * MINUTE, failure: "" });
+  deepEqual(claim.progress, {
+    presentBytes: 0,
+    isWhole: false,
+    idleMs: 5 * MINUTE,
+    failure: "",
+    holderError: undefined,
+  });
   await swarm.start(first, [set]);
   a.state = b.state = "frozen";
   swarm.holders = [a, b, first];

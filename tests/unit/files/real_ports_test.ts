@@ -1,5 +1,6 @@
-/** lib/files on real sockets, a real disk and WebCrypto. */
+/** lib/files on real sockets, a real disk and the real cipher. */
 import { IMMEDIATE_CRYPTO } from "../../../lab/files/memory_disk.ts";
+import { concatBytes } from "../../../lib/base/bytes.ts";
 import { NO_METRICS } from "../../../lib/base/metrics.ts";
 import { PIECE_BYTES, SET_BYTES_DEFAULT } from "../../../lib/files/file_set.ts";
 import { FileSets } from "../../../lib/files/file_sets.ts";
@@ -48,7 +49,7 @@ Deno.test("files: a set travels between two real hosts, and only their user can 
     const content = new Uint8Array(9.5 * PIECE_BYTES).map((_, at) => at % 251);
     const upload = leader.sets.upload();
     await upload.append("app", content);
-    const origin = leader.sets.claim(await upload.finish(), true);
+    const origin = leader.sets.claim(await upload.finish(), { isOrigin: true });
     const claim = host.sets.claim(origin.set);
     const copy = await claim.copy();
     deepEqual(await Deno.readFile(`${copy.path}/app`), content);
@@ -76,11 +77,18 @@ Deno.test("files: a set travels between two real hosts, and only their user can 
   }
 });
 
-Deno.test("files: WebCrypto agrees with the cipher of gossip, and an error of the disk has no hash", async () => {
-  const [key, nonce, text, aad] = [32, 12, 1_000, 6].map((length) => new Uint8Array(length).fill(length));
-  const sealed = await ports.crypto.seal(key, nonce, text, aad);
-  deepEqual(await IMMEDIATE_CRYPTO.open(key, nonce, sealed, aad), text);
-  equal(await ports.crypto.open(key, nonce, sealed, text), undefined);
+Deno.test("files: the real cipher agrees with that of gossip, and an error of the disk has no hash", async () => {
+  for (
+    const [keyBytes, textBytes] of [[16, 0], [32, 1_000], [24, 1_000], [16, PIECE_BYTES], [32, PIECE_BYTES]]
+  ) {
+    const [key, nonce, text, aad] = [keyBytes, 12, textBytes, 6].map((length) =>
+      new Uint8Array(length).fill(7)
+    );
+    const sealed = concatBytes(await ports.crypto.seal(key, nonce, text, aad));
+    if (keyBytes !== 24) deepEqual(await IMMEDIATE_CRYPTO.open(key, nonce, sealed, aad), text);
+    deepEqual(await ports.crypto.open(key, nonce, sealed, aad), text);
+    equal(await ports.crypto.open(key, nonce, sealed, nonce), undefined);
+  }
   const directory = await Deno.makeTempDir();
   const hash = "a".repeat(64);
   await Deno.mkdir(`${directory}/${hash}`);

@@ -33,6 +33,7 @@ function test(name: string, run, isPossible = true) {
         crypto: ports.crypto,
         disk: ports.openDisk(`${directory}/files`),
         label: "",
+        addressOf: () => undefined,
         logger: { enabled: () => true, log: (_, text) => log.push(text) },
         metrics: NO_METRICS,
         setBytesMax: SET_BYTES_DEFAULT,
@@ -46,7 +47,7 @@ function test(name: string, run, isPossible = true) {
 async function deploy(sets): Promise<void> {
   const upload = sets.upload();
   await upload.append("app", Uint8Array.of(1, 2, 3));
-  const claim = sets.claim(await upload.finish(), true);
+  const claim = sets.claim(await upload.finish(), { isOrigin: true });
   upload.close();
   const copy = await claim.copy();
   deepEqual(await Deno.readFile(`${copy.path}/app`), Uint8Array.of(1, 2, 3));

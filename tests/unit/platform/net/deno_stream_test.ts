@@ -170,10 +170,10 @@ Deno.test("StreamConnection.write() returns the number of queued bytes", async (
 Deno.test("StreamConnection.read() enlarges its buffer for a burst, and shrinks it afterwards", async () => {
   const fake = new FakeConn();
   const stream = QueuedConnection.overTcp(fake.conn, new BlockPool());
-  fake.inputs.push(10, 4096, 99_999, 99_999, 99_999, 99_999, 99_999, 30_000, 100, 10);
-  for (let i = 0; i < 10; i++) await stream.read();
+  fake.inputs.push(10, 4096, 99_999, 99_999, 99_999, 99_999, 99_999, 100, 30_000, 100, 100, 10);
+  for (let i = 0; i < 12; i++) await stream.read();
   const k = 1024;
-  deepEqual(fake.offered, [4, 4, 8, 16, 32, 64, 64, 64, 64, 4].map((size) => size * k));
+  deepEqual(fake.offered, [4, 4, 8, 16, 32, 64, 64, 64, 64, 64, 64, 4].map((size) => size * k));
   equal(await stream.read(), null);
 });
 

@@ -7,6 +7,6 @@ const LARGE_BYTES = 128 * 1024;
  * Unused buffers count in the limit at which V8 collects the whole heap. Left to V8, they would cause such a collection for
  * every few pieces, which takes more processor time than the hashes and the encryption together.
  */
-export function discard({ buffer }: Uint8Array): void {
+export function freeBuffer({ buffer }: Uint8Array): void {
   if (buffer.byteLength >= LARGE_BYTES) (buffer as ArrayBuffer).transfer(0);
 }

@@ -1,0 +1,40 @@
+/**
+ * Picks the piece of a set that answers a request: among the wanted ones, one that this member has sent least often. So
+ * the origin sends each piece once before it repeats one.
+ */
+import type { Random } from "../base/ports.ts";
+
+/** The origin does not repeat a piece for this time, in which its first receiver can pass it on. */
+const REPEAT_MS = 2_000;
+
+interface SentPiece {
+  readonly count: number;
+  readonly lastAtMs: number;
+}
+
+export class PiecePicker {
+  readonly #random: Random;
+  /** By the index of the piece. */
+  readonly #sent = new Map<number, SentPiece>();
+
+  constructor(random: Random) {
+    this.#random = random;
+  }
+
+  /**
+   * Picks a piece, and counts it as sent. @returns undefined for none.
+   * @param candidates the pieces that the requester wants, and this member has.
+   * @param skipsRecent true if the requester should get the pieces that were just sent from their receivers.
+   */
+  pick(candidates: readonly number[], skipsRecent: boolean, nowMs: number): number | undefined {
+    const countOf = (index: number) => this.#sent.get(index)?.count ?? 0;
+    const isRecent = (index: number) => nowMs - (this.#sent.get(index)?.lastAtMs ?? -Infinity) < REPEAT_MS;
+    const allowed = skipsRecent ? candidates.filter((index) => !isRecent(index)) : candidates;
+    if (allowed.length === 0) return undefined;
+    const least = Math.min(...allowed.map(countOf));
+    const rarest = allowed.filter((index) => countOf(index) === least);
+    const index = rarest[this.#random.below(rarest.length)]!;
+    this.#sent.set(index, { count: least + 1, lastAtMs: nowMs });
+    return index;
+  }
+}

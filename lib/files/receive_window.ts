@@ -1,0 +1,46 @@
+/**
+ * Decides how many bytes may be on their way to this member: as many as have arrived within the last 150 ms.
+ * So a transfer doubles its speed with each round trip until the link is full, and builds only a short queue in a
+ * router. TCP alone fills a queue of seconds, and the probes of the failure detector would wait in it.
+ */
+
+/** The failure detector waits 500 ms for an answer. Packets come in bursts, so the queue can be twice as long for a moment. */
+const QUEUE_MS = 150;
+/** A longer round trip counts as this one. */
+const ROUND_TRIP_MS_MAX = 1_000;
+/** The window of one stream is at least this large. */
+const WINDOW_BYTES_MIN = 8 * 1024;
+/** Arrivals within this time are counted together. */
+const BUCKET_MS = 20;
+
+interface Bucket {
+  readonly atMs: number;
+  bytes: number;
+}
+
+export class ReceiveWindow {
+  /** The oldest is first. They cover the longest queue and round trip. */
+  readonly #buckets: Bucket[] = [];
+
+  onBytes(bytes: number, nowMs: number): void {
+    const last = this.#buckets.at(-1);
+    if (last !== undefined && nowMs - last.atMs < BUCKET_MS) last.bytes += bytes;
+    else this.#buckets.push({ atMs: nowMs, bytes });
+    while (nowMs - this.#buckets[0]!.atMs > QUEUE_MS + ROUND_TRIP_MS_MAX) this.#buckets.shift();
+  }
+
+  /** The number of streams that fit the measured rate. A fast link needs several, to stay busy between two replies. */
+  streams(pieceBytes: number, nowMs: number): number {
+    return 1 + Math.floor(this.#bytesWithin(QUEUE_MS, nowMs) / pieceBytes);
+  }
+
+  /** The share of one of several streams. It includes the bytes that fill the path to its peer. */
+  bytesPerStream(streams: number, roundTripMs: number, nowMs: number): number {
+    const bytes = this.#bytesWithin(QUEUE_MS + Math.min(roundTripMs, ROUND_TRIP_MS_MAX), nowMs);
+    return Math.max(WINDOW_BYTES_MIN, Math.floor(bytes / Math.max(1, streams)));
+  }
+
+  #bytesWithin(durationMs: number, nowMs: number): number {
+    return this.#buckets.reduce((sum, { atMs, bytes }) => nowMs - atMs < durationMs ? sum + bytes : sum, 0);
+  }
+}

@@ -1,0 +1,79 @@
+/**
+ * Decides which peer a download asks next, and for what. A request names several pieces, and the peer sends one of them
+ * (piece_picker.ts). So nobody has to track who has which piece.
+ *
+ * The first request to a peer is a _probe_, which asks for no piece. Behind a firewall, it can hang for seconds, and
+ * meanwhile blocks neither a stream nor a piece.
+ */
+import type { Random } from "../base/ports.ts";
+import { shuffle } from "../base/sampling.ts";
+import type { Peer } from "./peer.ts";
+import { PEERS_MAX } from "./peer_table.ts";
+import { freeSlots } from "./stream_slots.ts";
+
+/** One peer does not get all streams, so that one is left to try other peers. */
+const OPEN_PER_PEER_MAX = 3;
+
+export interface PlannedRequest {
+  readonly kind: "probe" | "list" | "piece";
+  readonly peer: Peer;
+  /** The indexes of the pieces of which the peer may send one. Empty for the other kinds. */
+  readonly wanted: readonly number[];
+}
+
+export interface OpenRequest extends PlannedRequest {
+  /** True if the download no longer waits for the reply, and may ask another peer for the same. */
+  readonly isOverdue: boolean;
+}
+
+export interface DownloadState {
+  /** The peers that may be asked now. */
+  readonly peers: readonly Peer[];
+  readonly open: readonly OpenRequest[];
+  /** Returns some of the missing pieces; undefined while the list is missing. */
+  firstMissing(): readonly number[] | undefined;
+  /** The number of streams that fit the measured rate. */
+  readonly streamLimit: number;
+  /** A peer that has just been slow. It is asked only if there is no other one, which could be faster. */
+  readonly slowPeer: Peer | undefined;
+}
+
+/** @returns undefined if no further request should begin now. */
+export function nextRequest(state: DownloadState, random: Random): PlannedRequest | undefined {
+  const { open, streamLimit } = state;
+  const streams = open.filter(({ kind, isOverdue }) => kind !== "probe" || !isOverdue);
+  const awaited = open.filter(({ isOverdue }) => !isOverdue);
+  const slots = freeSlots(streamLimit, streams.length, streams.length - awaited.length);
+  if (slots <= 0) return undefined;
+  const missing = state.firstMissing();
+  if (missing === undefined && awaited.length > 0) return undefined;
+  // Requests at the same time name different pieces, so that no piece comes twice.
+  const requested = new Set(awaited.flatMap(({ wanted }) => wanted));
+  const free = missing?.filter((index) => !requested.has(index));
+  const peer = free?.length === 0 ? undefined : choosePeer(state, random);
+  if (peer === undefined) return undefined;
+  if (!peer.isResponsive) return { kind: "probe", peer, wanted: [] };
+  if (free === undefined) return { kind: "list", peer, wanted: [] };
+  shuffle(free, random);
+  return { kind: "piece", peer, wanted: free.slice(0, Math.ceil(free.length / slots)) };
+}
+
+function choosePeer({ peers, open, slowPeer }: DownloadState, random: Random): Peer | undefined {
+  const mayProbe = open.filter(({ kind }) => kind === "probe").length < PEERS_MAX;
+  const requestsTo = (peer: Peer) => open.filter((request) => request.peer === peer);
+  const isAvailable = (peer: Peer) => {
+    const requests = requestsTo(peer);
+    if (!peer.isResponsive) return requests.length === 0 && (mayProbe || peer.isHolder);
+    return requests.length < OPEN_PER_PEER_MAX && !requests.some(({ isOverdue }) => isOverdue);
+  };
+  const candidates = peers.filter(isAvailable).map((peer) => ({ peer, load: requestsTo(peer).length }));
+  shuffle(candidates, random);
+  candidates.sort((a, b) => a.load - b.load || comparePeers(a.peer, b.peer));
+  return (candidates.find(({ peer }) => peer !== slowPeer) ?? candidates[0])?.peer;
+}
+
+/** Peers that deliver come first, the fastest before the others. Then come those that had the most time to get pieces. */
+function comparePeers(a: Peer, b: Peer): number {
+  // The difference of two infinite times is NaN, which counts as equal.
+  return (a.pieceMs ?? Infinity) - (b.pieceMs ?? Infinity) || a.emptyAtMs - b.emptyAtMs || 0;
+}

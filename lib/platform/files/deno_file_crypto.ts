@@ -1,0 +1,90 @@
+/**
+ * Hashes and encrypts pieces of files, each in the cheaper of two ways. `node:crypto` works in the main thread, and takes
+ * up to 2 ms for a piece. WebCrypto copies its input, and passes it to another thread.
+ */
+import { createCipheriv, createDecipheriv, createHash } from "node:crypto";
+import { attempt } from "../../base/attempt.ts";
+import type { FileCrypto } from "./file_ports.ts";
+
+/** Longer messages go to WebCrypto. The cipher of `node:crypto` needs half of its time in Deno 2.4, but three times as much in 2.9. */
+const NODE_BYTES_MAX = Deno.version.deno.startsWith("2.4.") ? Infinity : 8 * 1024;
+/**
+ * V8 lets 64 MiB of unused buffers gather before it collects them. A collection of the young generation takes less than a
+ * millisecond, so one is requested each time WebCrypto has copied this number of bytes.
+ */
+const COLLECT_BYTES = 2 * 1024 * 1024;
+const TAG_BYTES = 16;
+
+type Bytes = Uint8Array<ArrayBuffer>;
+
+export class DenoFileCrypto implements FileCrypto {
+  readonly #keys = new WeakMap<Uint8Array, Promise<CryptoKey>>();
+  #uncollectedBytes = 0;
+
+  sha256(bytes: Uint8Array): Promise<Uint8Array> {
+    return Promise.resolve(createHash("sha256").update(bytes).digest());
+  }
+
+  async seal(
+    key: Uint8Array,
+    nonce: Uint8Array,
+    plaintext: Uint8Array,
+    aad: Uint8Array,
+  ): Promise<Uint8Array[]> {
+    const algorithm = nodeAlgorithm(key, plaintext);
+    if (algorithm !== undefined) {
+      const cipher = createCipheriv(algorithm, key, nonce).setAAD(aad);
+      return [cipher.update(plaintext), cipher.final(), cipher.getAuthTag()];
+    }
+    this.#count(plaintext);
+    const imported = await this.#import(key);
+    return [new Uint8Array(await crypto.subtle.encrypt(gcm(nonce, aad), imported, plaintext as Bytes))];
+  }
+
+  async open(
+    key: Uint8Array,
+    nonce: Uint8Array,
+    sealed: Uint8Array,
+    aad: Uint8Array,
+  ): Promise<Uint8Array | undefined> {
+    const algorithm = nodeAlgorithm(key, sealed);
+    if (algorithm !== undefined) {
+      const decipher = createDecipheriv(algorithm, key, nonce).setAAD(aad);
+      decipher.setAuthTag(sealed.subarray(-TAG_BYTES));
+      const { buffer, byteOffset, length } = decipher.update(sealed.subarray(0, -TAG_BYTES));
+      const isAuthentic = attempt(() => decipher.final()) !== undefined;
+      return isAuthentic ? new Uint8Array(buffer, byteOffset, length) : undefined;
+    }
+    this.#count(sealed);
+    const imported = await this.#import(key);
+    const plaintext = await crypto.subtle.decrypt(gcm(nonce, aad), imported, sealed as Bytes).catch(() =>
+      undefined
+    );
+    return plaintext && new Uint8Array(plaintext);
+  }
+
+  #import(key: Uint8Array): Promise<CryptoKey> {
+    const imported = this.#keys.get(key) ??
+      crypto.subtle.importKey("raw", key as Bytes, "AES-GCM", false, ["encrypt", "decrypt"]);
+    this.#keys.set(key, imported);
+    return imported;
+  }
+
+  #count({ length }: Uint8Array): void {
+    this.#uncollectedBytes += length;
+    if (this.#uncollectedBytes < COLLECT_BYTES) return;
+    this.#uncollectedBytes = 0;
+    // V8 has this function only with the flag `--expose-gc`.
+    (globalThis as { gc?: (options: { type: "minor" }) => void }).gc?.({ type: "minor" });
+  }
+}
+
+function gcm(nonce: Uint8Array, aad: Uint8Array): AesGcmParams {
+  return { name: "AES-GCM", iv: nonce as Bytes, additionalData: aad as Bytes };
+}
+
+/** Undefined if the work is for WebCrypto. Deno's `node:crypto` lacks AES-192. */
+function nodeAlgorithm(key: Uint8Array, message: Uint8Array): "aes-128-gcm" | "aes-256-gcm" | undefined {
+  if (message.length > NODE_BYTES_MAX || key.length === 24) return undefined;
+  return key.length === 16 ? "aes-128-gcm" : "aes-256-gcm";
+}

@@ -1,0 +1,30 @@
+/** The interface to a connection that carries many exchanges. This file has only types. platform.ts exports them. */
+import type { Address } from "../../base/address.ts";
+import type { FrameReader, Transport } from "../../base/ports.ts";
+
+/** Limits how much of a reply is on its way. */
+export interface FlowControl {
+  /** The peer sends so many bytes, and then waits until the channel allows more. The request tells it that. 0 for no limit. */
+  readonly windowBytes: number;
+  /** Called when bytes of the reply have arrived. @returns the window from now on. */
+  onBytes(count: number): number;
+}
+
+/** Sends requests to one address, one after the other. It keeps its connection open, and connects again if necessary. */
+export interface Channel {
+  readonly to: Address;
+  /** True once the peer has accepted a connection. */
+  readonly hasConnected: boolean;
+  /**
+   * Has no time limit. @returns the reply. @throws {TransportError}
+   * @param request must not change later. The peer can receive it twice.
+   */
+  exchange(request: Uint8Array, flow: FlowControl): Promise<Uint8Array>;
+  /** An exchange in progress fails with a timeout. Idempotent. */
+  close(): void;
+}
+
+export interface ChannelTransport extends Transport {
+  /** Only the agent's real transport has channels. The caller must close them. */
+  openChannel?(to: Address, newFrameReader: () => FrameReader): Channel;
+}

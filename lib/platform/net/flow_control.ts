@@ -1,0 +1,68 @@
+/**
+ * What the client of a channel sends besides its requests. See protocol.md D.16.
+ *
+ * ```
+ * credit    count:u32be    the server may send so many further bytes of its reply. Only for a request with a window
+ * receipt   00             the whole reply has arrived, and another request may follow
+ * ```
+ * The client stops its credits once they cover the reply. So the server has read all of them before the receipt.
+ */
+import { readU32, writeU32 } from "../../base/bytes.ts";
+import type { StreamShare } from "../../base/transport_limits.ts";
+import { endOfStream } from "../go_errors.ts";
+import type { Connection } from "./sockets.ts";
+
+const CREDIT_BYTES = 4;
+export const RECEIPT: Uint8Array = new Uint8Array(1);
+
+/** Decides the credits for one reply. */
+export class CreditCounter {
+  #allowedBytes: number;
+
+  /** @param windowBytes that of the request; 0 for no limit. */
+  constructor(windowBytes: number) {
+    this.#allowedBytes = windowBytes || Infinity;
+  }
+
+  /** @returns the credit to send; undefined as long as most of the window is still allowed. */
+  next(receivedBytes: number, replyBytes: number, windowBytes: number): Uint8Array | undefined {
+    const count = Math.min(receivedBytes + windowBytes, replyBytes) - this.#allowedBytes;
+    if (count <= 0 || this.#allowedBytes - receivedBytes > 0.75 * windowBytes) return undefined;
+    this.#allowedBytes += count;
+    const credit = new Uint8Array(CREDIT_BYTES);
+    writeU32(credit, 0, count);
+    return credit;
+  }
+}
+
+/** Writes a reply as fast as the credits allow. @param windowBytes that of the request; 0 for no limit. */
+export async function writeWithCredits(
+  conn: Connection,
+  reply: Uint8Array,
+  windowBytes: number,
+  share: StreamShare,
+): Promise<void> {
+  let allowedBytes = windowBytes || Infinity;
+  for (let written = 0; written < reply.length;) {
+    while (written === allowedBytes) allowedBytes += await readCredit(conn);
+    const count = await conn.write(reply.subarray(written, allowedBytes));
+    written += count;
+    share.onTransferred(count);
+  }
+  share.endWrite();
+}
+
+/** @returns false if the client has closed the connection instead, as version 1.5.0 does. */
+export async function readReceipt(conn: Connection): Promise<boolean> {
+  return await conn.read(new Uint8Array(RECEIPT.length)) !== null;
+}
+
+async function readCredit(conn: Connection): Promise<number> {
+  const credit = new Uint8Array(CREDIT_BYTES);
+  for (let length = 0; length < CREDIT_BYTES;) {
+    const count = await conn.read(credit.subarray(length));
+    if (count === null) throw endOfStream();
+    length += count;
+  }
+  return readU32(credit, 0);
+}
