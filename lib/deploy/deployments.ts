@@ -11,7 +11,7 @@ import { LogLimiter } from "../base/log_limiter.ts";
 import { once } from "../base/once.ts";
 import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import type { EventHandler } from "../handlers/event_handler.ts";
-import type { AdmittedRun, EventHandlers, RunGate } from "../handlers/event_handlers.ts";
+import type { AdmittedRun, EventHandlers, RunAdmitter } from "../handlers/event_handlers.ts";
 import { sourceOf } from "../handlers/event_source.ts";
 import type { DeploymentReport } from "../health/deployments.ts";
 import type { Platform } from "../platform/platform.ts";
@@ -67,7 +67,7 @@ export interface DeploymentsOptions {
   startFault(): Promise<string>;
 }
 
-export class Deployments implements RunGate {
+export class Deployments implements RunAdmitter {
   readonly retained: RetainedValues;
   readonly files: HostFiles;
   /** Asks the other members. It is loaded on demand. */

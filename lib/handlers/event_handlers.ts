@@ -39,7 +39,7 @@ export type HandlerEventLog = Pick<EventReports, "journal" | "senderOf">;
 export type AdmittedRun = Pick<ScriptRun, "handler" | "watcher">;
 
 /** Gives the runs of user events their watchers, which can delay or skip them. */
-export interface RunGate {
+export interface RunAdmitter {
   /** @param isRestored true for a run that was admitted before a restart. */
   admit(
     event: UserEvent,
@@ -50,7 +50,7 @@ export interface RunGate {
   onReplaced(): void;
 }
 
-const OPEN_GATE: RunGate = {
+const ADMIT_ALL: RunAdmitter = {
   admit: (_, handlers) => handlers.map((handler) => ({ handler })),
   onReplaced() {},
 };
@@ -63,7 +63,7 @@ const NO_EVENT_LOG: HandlerEventLog = { journal: undefined, senderOf: () => "" }
  */
 export class EventHandlers {
   readonly dropped: DroppedRuns;
-  readonly #gate: RunGate;
+  readonly #admitter: RunAdmitter;
   readonly #cluster: ClusterView;
   readonly #eventLog: HandlerEventLog;
   readonly #platform: ScriptPlatform;
@@ -97,9 +97,9 @@ export class EventHandlers {
     logger: Logger,
     metrics: MetricsSink = NO_METRICS,
     eventLog: HandlerEventLog = NO_EVENT_LOG,
-    gate: RunGate = OPEN_GATE,
+    admitter: RunAdmitter = ADMIT_ALL,
   ) {
-    this.#gate = gate;
+    this.#admitter = admitter;
     this.#metrics = metrics;
     this.#handlers = handlers;
     this.#names = nameScripts(handlers.map(({ script }) => script));
@@ -161,7 +161,7 @@ export class EventHandlers {
       const handler = handlers.find(({ tags }) => hasTags(self, tags)) ?? handlers[0];
       if (handler !== undefined) {
         this.#queueOf(handler.script).isPaused = true;
-        this.#enqueue({ ...this.#gate.admit(event, [handler], true)[0]!, event, saved });
+        this.#enqueue({ ...this.#admitter.admit(event, [handler], true)[0]!, event, saved });
         continue;
       }
       this.#saved?.remove(saved);
@@ -207,7 +207,7 @@ export class EventHandlers {
     if (accepting.length === 0) return;
     const matching = accepting.filter(({ tags }) => hasTags(this.#cluster.localMember(), tags));
     const runs = event.type === "user"
-      ? this.#gate.admit(event, matching, false)
+      ? this.#admitter.admit(event, matching, false)
       : matching.map((handler) => ({ handler }));
     for (const run of runs) {
       const { once, tags, script } = run.handler;
@@ -261,7 +261,7 @@ export class EventHandlers {
     }
     this.dropped.flushLog();
     for (const script of this.#scriptStats.keys()) if (isRemoved(script)) this.#scriptStats.delete(script);
-    this.#gate.onReplaced();
+    this.#admitter.onReplaced();
   }
 
   /** Returns the names of all configured scripts, as {@linkcode reports} has them. */

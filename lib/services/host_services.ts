@@ -1,7 +1,7 @@
 /** The services of this host. Most agents have none, so the code of the checks is loaded with the first one. */
 import { type ServiceCopy, type ServiceNews, tagsOf } from "../base/service_copy.ts";
 import type { CheckSpec, Tags } from "./check_spec.ts";
-import type { ChecksContext, NewResult, ServiceChecks } from "./service_checks.ts";
+import type { CheckResult, ChecksContext, ServiceChecks } from "./service_checks.ts";
 import { ALL, covers, type DeploymentActivity, type Hold, NO_ACTIVITY } from "./targets.ts";
 
 export interface ServicesContext extends ChecksContext {
@@ -89,7 +89,7 @@ export class HostServices {
     }
     this.#holds = holds;
     this.#activity = activity;
-    this.#checks?.hold(holds, activity.atWork);
+    this.#checks?.hold(holds, activity.deploying);
     this.#sent = this.#context.publish().catch(() => {});
     return this.#sent;
   }
@@ -127,9 +127,9 @@ export class HostServices {
     return this.#checks?.explanationOf(targets) ?? [];
   }
 
-  /** See {@linkcode ServiceChecks.runAnew}. */
-  runAnew(targets: readonly string[]): Promise<NewResult[]> {
-    return this.#checks?.runAnew(targets) ?? Promise.resolve([]);
+  /** See {@linkcode ServiceChecks.rerunChecks}. */
+  rerunChecks(targets: readonly string[]): Promise<CheckResult[]> {
+    return this.#checks?.rerunChecks(targets) ?? Promise.resolve([]);
   }
 
   /** Runs the checks of these targets often for this time, so that a failure shows within it. */
@@ -141,7 +141,7 @@ export class HostServices {
     const { ServiceChecks } = await loadChecks();
     const checks = await ServiceChecks.open(this.#context, this.#snapshotPath, specs);
     this.#checks = checks;
-    checks.hold(this.#holds, this.#activity.atWork);
+    checks.hold(this.#holds, this.#activity.deploying);
     if (this.#state === "stopped") checks.stop();
     else if (this.#state === "running") checks.start();
     return checks;

@@ -27,7 +27,7 @@ export interface ChecksContext {
   record(change: CheckChange, name: string, reason: string): void;
 }
 
-export interface NewResult {
+export interface CheckResult {
   readonly name: string;
   /** "" if the check has passed. */
   readonly failure: string;
@@ -231,12 +231,12 @@ export class ServiceChecks {
     return this.#failing(targets).find(({ explainer }) => explainer.newest)?.explainer.newest?.lines ?? [];
   }
 
-  /** Replaces the holds. The caller publishes the tags. @param atWork see `DeploymentActivity`. */
-  hold(holds: readonly Hold[], atWork: readonly string[]): void {
+  /** Replaces the holds. The caller publishes the tags. @param deploying see `DeploymentActivity`. */
+  hold(holds: readonly Hold[], deploying: readonly string[]): void {
     const sinceMs = this.#deploying.targets.length > 0
       ? this.#deploying.sinceMs
       : this.#context.platform.clock.nowMs();
-    this.#deploying = { targets: atWork, sinceMs };
+    this.#deploying = { targets: deploying, sinceMs };
     const held = this.#checks.filter(({ spec }) => this.#isHeld(spec));
     this.#drains.holds = holds;
     if (!this.#isRunning) return;
@@ -254,7 +254,7 @@ export class ServiceChecks {
   }
 
   /** Runs the checks of these services at once, and lets their results count. @returns those that must pass. */
-  async runAnew(targets: readonly string[]): Promise<NewResult[]> {
+  async rerunChecks(targets: readonly string[]): Promise<CheckResult[]> {
     const results = await Promise.all(
       this.#checksOf(targets).map(async ({ spec, state, runner }) => {
         const { runs } = state;
@@ -343,7 +343,7 @@ export class ServiceChecks {
   async #endDrains(targets: readonly string[]): Promise<void> {
     const redrained: string[] = [];
     this.#pendingUndrains.add(redrained);
-    await this.runAnew(targets);
+    await this.rerunChecks(targets);
     this.#pendingUndrains.delete(redrained);
     if (!this.#isRunning) throw new Error("The agent is shutting down, and stays drained");
     if (targets.some((target) => redrained.includes(target))) {

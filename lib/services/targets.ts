@@ -12,12 +12,12 @@ export interface Hold {
 /** What the deployments on this host mean for its services, beside the holds. */
 export interface DeploymentActivity {
   /** The targets whose checks a roll-out or a catch-up that has begun will wait for. */
-  readonly atWork: readonly string[];
+  readonly deploying: readonly string[];
   /** The retained names whose last run has failed. */
   readonly failed: readonly string[];
 }
 
-export const NO_ACTIVITY: DeploymentActivity = { atWork: [], failed: [] };
+export const NO_ACTIVITY: DeploymentActivity = { deploying: [], failed: [] };
 
 /** True if a target includes this copy. */
 export function covers(target: string, service: string, value: string): boolean {

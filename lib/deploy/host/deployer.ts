@@ -205,7 +205,7 @@ export class Deployer {
       ...this.holds,
       ...draining.map(({ scope }) => ({ targets: scope.drains, failure: "" })),
     ], {
-      atWork: draining.flatMap(({ scope }) => scope.checks),
+      deploying: draining.flatMap(({ scope }) => scope.checks),
       failed: this.#state.failures.map(({ name }) => name),
     });
   }
@@ -374,7 +374,7 @@ export class Deployer {
       this.#log(LogLevel.warn, `${text}. If the event is the newer one, ${advice}`);
     }
     // The checks run anew, because their results from before the run must not bring held services into DNS.
-    if (run.hasRetained) await services.runAnew(this.holds.flatMap(({ targets }) => targets));
+    if (run.hasRetained) await services.rerunChecks(this.holds.flatMap(({ targets }) => targets));
     this.#state.runs.delete(run);
     if (this.#isClosed) return;
     // The other members must hear if the last run of a retained name has failed.

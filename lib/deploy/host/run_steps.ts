@@ -3,7 +3,7 @@ import { formatGoDuration } from "../../base/go_duration.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { UserEvent } from "../../serf/events.ts";
 import type { Tags } from "../../services/check_spec.ts";
-import type { NewResult } from "../../services/service_checks.ts";
+import type { CheckResult } from "../../services/service_checks.ts";
 import { ALL } from "../../services/targets.ts";
 import { eventOf } from "../model/entry.ts";
 import { type Failure, failureOf, lostServiceText } from "../model/failure.ts";
@@ -136,7 +136,7 @@ export class RunSteps {
     const run = this.#run;
     const { name, trigger } = run.request;
     if (trigger === "rollout" && begunRuns(records.of(name)).at(-1)?.state === "failed") {
-      await run.resultOf(services.runAnew(checkedBy(handlers)), TRIAL_MS);
+      await run.resultOf(services.rerunChecks(checkedBy(handlers)), TRIAL_MS);
       if (run.interruption !== undefined) return run.interruption;
       const fault = serviceFailure(this.#host, name, handlers);
       if (fault !== "") return failureOf(`only_if skips it, but its last run has failed, and ${fault}`);
@@ -279,7 +279,7 @@ export class RunSteps {
     const run = this.#run;
     run.enter(failure === undefined ? "checking" : "rechecking");
     if (failure === undefined) return await this.#verify(checkMs);
-    await this.#host.services.runAnew(run.scope.drains);
+    await this.#host.services.rerunChecks(run.scope.drains);
     return failure;
   }
 
@@ -290,12 +290,12 @@ export class RunSteps {
     const endMs = clock.nowMs() + limitMs;
     let explainMs = clock.nowMs() + EXPLAIN_MS;
     let fault = "a check has no result";
-    let failed: NewResult | undefined;
+    let failed: CheckResult | undefined;
     let passes = 0;
     do {
       const beganMs = clock.nowMs();
       const results = await run.resultOf(
-        services.runAnew(run.scope.checks),
+        services.rerunChecks(run.scope.checks),
         Math.max(CHECK_PAUSE_MS, endMs - beganMs),
       );
       if (run.interruption !== undefined) return run.interruption;
