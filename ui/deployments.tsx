@@ -1,12 +1,19 @@
 /** Shows the roll-outs, and which version runs where, in the words of `serf deployed`. */
-import type { Deployed, Deployment, RunGroup } from "../lib/deploy/model/inventory.ts";
+import type {
+  Deployed,
+  Deployment,
+  FailedRun,
+  LastRelease,
+  RunGroup,
+} from "../lib/deploy/model/inventory.ts";
 import type { RolloutView } from "../lib/deploy/model/progress.ts";
-import { runText, versionText } from "../lib/deploy/model/run_text.ts";
+import { runText, takenBackText, versionText } from "../lib/deploy/model/run_text.ts";
 import type { Finding } from "../lib/health/finding.ts";
 import { isTold } from "./faults.ts";
 import { clockText } from "./format.ts";
 import { Icon } from "./icons.tsx";
 import { MemberLinks, type OnMember } from "./member_links.tsx";
+import { RunOutput } from "./output.tsx";
 import { type IsNew, Rollout } from "./rollout.tsx";
 import type { Survey } from "./use_deployed.ts";
 import { useFirst } from "./use_first.tsx";
@@ -29,8 +36,10 @@ export function Deployments(
     ...deployed?.rollouts.filter(({ end }) => end === undefined) ?? [],
     ...failedRollouts(deployed),
   ];
-  const isCalm = ({ runs }: Deployment) =>
-    Number(runs.length <= 1 && runs.every(({ state }) => state === "ok"));
+  const isCalm = ({ runs, lastRelease }: Deployment) =>
+    Number(
+      runs.length <= 1 && lastRelease?.failedRun === undefined && runs.every(({ state }) => state === "ok"),
+    );
   const [names, more] = useFirst(
     deployed?.deployments.toSorted((a, b) => isCalm(a) - isCalm(b)) ?? [],
     NAMES_MAX,
@@ -51,13 +60,21 @@ export function Deployments(
       {deployed && (
         <div class={fault === "" ? "body" : "body is-stale"}>
           {rollouts.map((view) => (
-            <Rollout key={view.id} hasBegun={hasBegun(view, deployed)} {...{ view, isNew, onMember }} />
+            <Rollout
+              key={view.id}
+              hasBegun={hasBegun(view, deployed)}
+              failedRun={failedRunOf(view, deployed)}
+              {...{ view, isNew, onMember }}
+            />
           ))}
           <div class="names">
             {names.map((each) => (
               <Versions
                 key={each.name}
                 deployment={each}
+                showsFailedRun={!rollouts.some((view) =>
+                  view.name === each.name && failedRunOf(view, deployed)
+                )}
                 isNew={(failure) => isNew(failure) && isInNoRollout(failure)}
                 onMember={onMember}
               />
@@ -80,6 +97,15 @@ function hasBegun({ name, version }: RolloutView, { deployments }: Deployed): bo
   return deployments.some((each) => each.name === name && each.runs.some((run) => run.version === version));
 }
 
+/** The failed run of a roll-out that was taken back automatically. */
+function failedRunOf(
+  { name, version, autoRollback }: RolloutView,
+  { deployments }: Deployed,
+): FailedRun | undefined {
+  const release = deployments.find((each) => each.name === name)?.lastRelease;
+  return autoRollback !== undefined && release?.version === version ? release.failedRun : undefined;
+}
+
 /** The members whose versions are missing. */
 function Absent({ deployed: { down, silent, older, cut }, onMember }: { deployed: Deployed } & OnMember) {
   const lists = { "Down": down, "No answer": silent, "Too old": older, "More names than shown": cut };
@@ -96,8 +122,14 @@ function Absent({ deployed: { down, silent, older, cut }, onMember }: { deployed
   );
 }
 
-function Versions({ deployment, isNew, onMember }: { deployment: Deployment } & IsNew & OnMember) {
-  const { name, runs, retained, withoutRun } = deployment;
+interface VersionsProps extends IsNew, OnMember {
+  readonly deployment: Deployment;
+  /** False if a roll-out on the page shows it. */
+  readonly showsFailedRun: boolean;
+}
+
+function Versions({ deployment, showsFailedRun, isNew, onMember }: VersionsProps) {
+  const { name, runs, retained, withoutRun, lastRelease } = deployment;
   const isUnused = retained !== undefined && !runs.some(({ isRetained }) => isRetained);
   return (
     <article class="versions">
@@ -106,8 +138,9 @@ function Versions({ deployment, isNew, onMember }: { deployment: Deployment } & 
       </h3>
       <ul>
         {runs.map((run) => (
-          <Run key={`${run.state} ${run.version}`} run={run} isNew={isNew} onMember={onMember} />
+          <Run key={`${run.state} ${versionText(run)}`} run={run} isNew={isNew} onMember={onMember} />
         ))}
+        {showsFailedRun && lastRelease && <TakenBack release={lastRelease} />}
         {isUnused && (
           <li>
             <Icon name="left" />
@@ -126,6 +159,25 @@ function Versions({ deployment, isNew, onMember }: { deployment: Deployment } & 
         )}
       </ul>
     </article>
+  );
+}
+
+/** Tells why the last release was taken back, if one of its runs has failed. */
+function TakenBack({ release }: { release: LastRelease }) {
+  const { failedRun } = release;
+  if (failedRun === undefined) return null;
+  return (
+    <li class="taken-back">
+      <Icon name="failed" />
+      <code>{versionText(release)}</code>
+      <p>
+        <Sentence text={takenBackText({ ...failedRun, failure: "" })} />
+      </p>
+      <p class="cause">
+        <Sentence text={failedRun.failure} />
+      </p>
+      <RunOutput {...failedRun} />
+    </li>
   );
 }
 

@@ -44,7 +44,7 @@ export function Findings({ cluster, faults, troubles, isSmall, nowMs, onCheck, o
           <span role="status">{titleOf(cluster, faults, troubles)}</span>
         </h2>
         {checkError === "" && diagnosis !== undefined && !isChecking && (
-          <span class="quiet">{ageText(diagnosis.writtenAtMs, nowMs)} ago</span>
+          <span class="quiet">checked {ageText(diagnosis.writtenAtMs, nowMs)} ago</span>
         )}
         <button type="button" class="plain" disabled={isChecking} onClick={onCheck}>
           {isChecking ? "Checking\u2026" : "Check now"}

@@ -140,8 +140,10 @@ function useServices(cluster: ClusterFeed, { self, members }: ClusterState, surv
     () => stateOf(clusterServices({ ...self!, members: [...members.values()] })),
     [self, members],
   );
-  const failed = failedRollouts(survey.deployed).filter(({ ageMs }) => ageMs < FAILURE_MS).map(({ name }) =>
-    `The roll-out of ${name} has failed.`
+  const failed = failedRollouts(survey.deployed).filter(({ ageMs }) => ageMs < FAILURE_MS).map((
+    { name, autoRollback },
+  ) =>
+    `The roll-out of ${name} has failed${autoRollback?.end?.exitCode === 0 ? ", and was taken back" : ""}.`
   );
   const troubles = [...problems, ...failed];
   useEffect(() => {

@@ -1,15 +1,18 @@
 import { useState } from "preact/hooks";
+import type { FailedRun } from "../lib/deploy/model/inventory.ts";
+import { excerptOf } from "../lib/deploy/model/log_lines.ts";
 
-/** The cause of a failure is mostly at the end of a log. */
-const LAST_LINES = 4;
+const EXCERPT_LINES = 5;
 
-/** Shows the end of what a command has printed, and the rest on request. */
+/** Shows the lines of a command that most likely have the cause of a failure, and the rest on request. */
 export function Output({ lines }: { lines: readonly string[] }) {
   const [isExpanded, setExpanded] = useState(false);
   if (lines.length === 0) return null;
+  const shown = isExpanded ? lines : excerptOf(lines, EXCERPT_LINES);
   return (
     <div class="output">
-      {lines.length > LAST_LINES && (
+      <pre>{shown.map((line, index) => <samp key={index}>{line}</samp>)}</pre>
+      {lines.length > EXCERPT_LINES && (
         <button
           type="button"
           class="plain"
@@ -19,9 +22,19 @@ export function Output({ lines }: { lines: readonly string[] }) {
           {isExpanded ? "Show fewer lines" : `Show all ${lines.length} lines`}
         </button>
       )}
-      <pre tabIndex={0}>
-        {(isExpanded ? lines : lines.slice(-LAST_LINES)).map((line, index) => <samp key={index}>{line}</samp>)}
-      </pre>
     </div>
+  );
+}
+
+/** Shows what the handlers of a failed run have printed, unless its failure says it all, and what its check explains. */
+export function RunOutput(
+  { failure, output, explanation }: Pick<FailedRun, "failure" | "output" | "explanation">,
+) {
+  const isTold = output.length === 1 && failure.endsWith(output[0]!);
+  return (
+    <>
+      <Output lines={isTold ? [] : output} />
+      <Output lines={explanation} />
+    </>
   );
 }

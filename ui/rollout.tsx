@@ -1,13 +1,14 @@
 /** A roll-out that runs or has failed: each host's step, its time and its last line. */
 import { useState } from "preact/hooks";
+import type { FailedRun } from "../lib/deploy/model/inventory.ts";
 import type { HostResult, RolloutView, RunningHost } from "../lib/deploy/model/progress.ts";
-import { requesterText } from "../lib/deploy/model/run_text.ts";
+import { requesterText, versionText } from "../lib/deploy/model/run_text.ts";
 import { filesText } from "../lib/files/file_set.ts";
 import { rollbackCommand } from "../lib/health/deployments.ts";
 import { countText, numberText, shortDuration } from "./format.ts";
 import { Icon, type IconName } from "./icons.tsx";
 import { MemberLink, type OnMember } from "./member_links.tsx";
-import { Output } from "./output.tsx";
+import { RunOutput } from "./output.tsx";
 import { Sentence } from "./visible_text.tsx";
 
 /** The number of hosts that the list shows until the user asks for more. */
@@ -17,6 +18,8 @@ const RESULT_ICONS = { ok: "ok", failed: "failed", unknown: "warning" } as const
 interface HostRow extends Partial<RunningHost> {
   readonly member: string;
   readonly icon: IconName;
+  /** In place of `lastLine`. */
+  readonly output?: readonly string[];
 }
 
 export interface IsNew {
@@ -28,21 +31,27 @@ interface RolloutProps extends IsNew, OnMember {
   readonly view: RolloutView;
   /** True if a host has its version. Otherwise a rollback would take back an earlier one. */
   readonly hasBegun: boolean;
+  /** What a host has recorded of its failure, which is more than the view has. */
+  readonly failedRun: FailedRun | undefined;
 }
 
-export function Rollout({ view, hasBegun, isNew, onMember }: RolloutProps) {
-  const { name, version, total, done, waiting, end } = view;
+export function Rollout({ view, hasBegun, failedRun, isNew, onMember }: RolloutProps) {
+  const { name, version, label, total, done, waiting, end } = view;
   const sending = view.sending?.isOver === false ? view.sending : undefined;
   const reason = end?.fault ??
     (sending ? `Sending ${filesText(sending)} to ${countText(sending.hosts, "host")}` : waiting);
   // Without its leader, neither the size nor the age of a roll-out is known.
   const isKnown = total > 0 || end !== undefined;
+  const rows = rowsOf(view).map((row) => {
+    if (row.member === failedRun?.member) return { ...row, ...failedRun, lastLine: "" };
+    return isNew(row.failure ?? "") ? row : { ...row, failure: "", lastLine: "", explanation: [] };
+  });
   const age = shortDuration(view.ageMs);
   return (
-    <article class={end ? "rollout has-failed" : "rollout"}>
+    <article class={end && view.autoRollback?.end?.exitCode !== 0 ? "rollout has-failed" : "rollout"}>
       <h3>
-        <Icon name={end ? "error" : "running"} /> {end ? "Failed roll-out of" : "Rolling out"}{" "}
-        <bdi>{name}</bdi> <bdi>{version}</bdi>
+        <Icon name={end ? "error" : "running"} /> {titleOf(view)} <bdi>{name}</bdi> {view.rollback && "to "}
+        <bdi>{label ?? version}</bdi>
       </h3>
       <p class="quiet">
         {isKnown &&
@@ -63,20 +72,48 @@ export function Rollout({ view, hasBegun, isNew, onMember }: RolloutProps) {
           <Sentence text={reason} />
         </p>
       )}
+      <AutoRollback view={view} />
       <Hosts
-        rows={rowsOf(view).map((row) =>
-          isNew(row.failure ?? "") ? row : { ...row, failure: "", lastLine: "", explanation: [] }
-        )}
+        rows={rows}
         total={end ? 0 : total}
         onMember={onMember}
       />
-      {end && !end.isFirst && hasBegun && (
-        <p class="advice">
-          To go back, run <code>{rollbackCommand(name)}</code>
-        </p>
-      )}
+      <Advice view={view} hasBegun={hasBegun} />
     </article>
   );
+}
+
+function titleOf({ rollback, end }: RolloutView): string {
+  if (rollback !== undefined) return end ? "Failed rollback of" : "Rolling back";
+  return end ? "Failed roll-out of" : "Rolling out";
+}
+
+function AutoRollback({ view: { autoRollback } }: Pick<RolloutProps, "view">) {
+  if (autoRollback?.end === undefined) return null;
+  const { summary, fault, exitCode } = autoRollback.end;
+  return (
+    <p class="auto-rollback">
+      <Icon name={exitCode === 1 ? "error" : "ok"} /> Automatic rollback to{" "}
+      <code>{versionText(autoRollback)}</code>.{" "}
+      <Sentence text={[summary, fault].filter(Boolean).join(". ")} />
+    </p>
+  );
+}
+
+/** Advises a rollback if one is left to do. There is none after a first deployment or a repair. */
+function Advice({ view, hasBegun }: Pick<RolloutProps, "view" | "hasBegun">) {
+  const { name, end, rollback, autoRollback } = view;
+  const command = <code>{rollbackCommand(name)}</code>;
+  if (autoRollback !== undefined) {
+    if (autoRollback.end?.exitCode !== 1) return null;
+    return <p class="advice">To finish the rollback, repair the hosts and run {command}</p>;
+  }
+  if (end === undefined || end.isFirst || end.isRepair || !hasBegun) return null;
+  // The rollback can have had a selection or a version, which the view does not tell.
+  if (rollback !== undefined) {
+    return <p class="advice">To finish, repair the hosts and repeat the rollback</p>;
+  }
+  return <p class="advice">To go back, run {command}</p>;
 }
 
 /** The agent cuts its lists, and leaves out skipped hosts. So there can be fewer rows than `total`. */
@@ -104,7 +141,7 @@ function Hosts({ rows, total, onMember }: { rows: readonly HostRow[]; total: num
 }
 
 function Host({ row, onMember }: { row: HostRow } & OnMember) {
-  const { member, icon, step, durationMs, failure = "", lastLine = "", explanation = [] } = row;
+  const { member, icon, step, durationMs, failure = "", lastLine = "", output = [], explanation = [] } = row;
   return (
     <li class={`is-${icon}`}>
       <Icon name={icon} />
@@ -117,7 +154,7 @@ function Host({ row, onMember }: { row: HostRow } & OnMember) {
           <Sentence text={failure} />
         </p>
       )}
-      <Output lines={explanation} />
+      <RunOutput {...{ failure, output, explanation }} />
     </li>
   );
 }

@@ -1,6 +1,7 @@
 /** Clusters with services and deployments, for the pictures of the dashboard and its tests. */
 import { type ServiceCopy, tagsOf } from "../../lib/base/service_copy.ts";
-import type { Deployed } from "../../lib/deploy/model/inventory.ts";
+import type { Deployed, Deployment } from "../../lib/deploy/model/inventory.ts";
+import type { RolloutView } from "../../lib/deploy/model/progress.ts";
 import { diagnoseWithoutLinks } from "../../lib/health/diagnose.ts";
 import type { AgentReport, MemberReport } from "../../lib/health/report.ts";
 import type { Example, ExampleSource } from "./example_cluster.ts";
@@ -18,6 +19,15 @@ const LOG = [
   "KeyError: 'DATABASE_URL'",
   "web.service: Failed with result 'exit-code'.",
 ];
+const RESTART_LOG = [
+  "web.service: Main process exited, code=exited, status=1/FAILURE",
+  "web.service: Failed with result 'exit-code'.",
+  "web.service: Scheduled restart job, restart counter is at 5.",
+  "Stopped web.service - The shop.",
+  "web.service: Start request repeated too quickly.",
+  "Failed to start web.service - The shop.",
+];
+const DAY_MS = 86_400_000;
 
 export interface Shop extends Example {
   readonly deployed: Deployed;
@@ -77,6 +87,65 @@ export function shopAfterFailure(example: Example): Shop {
     .filter(({ code }) => code === "check-failing" || code === "retained-failed");
   const diagnosis = { ...example.diagnosis, findings: [...example.diagnosis.findings, ...found] };
   return { ...example, report, deployed, diagnosis };
+}
+
+/** Two applications. Five minutes ago, a version of the first one has failed, and was taken back automatically. */
+export function shopAfterRollback(example: Example): Shop {
+  const { deployments: [deployment], rollouts: [view], ...rest } = rolloutToWeb(example.report);
+  const members = deployment!.catchingUp;
+  const deploymentOf = (name: string, version: string): Deployment => {
+    const run = {
+      ...deployment!.runs.at(-1)!,
+      version,
+      members,
+      by: "ci",
+      ageMs: 2 * DAY_MS,
+      isRetained: true,
+    };
+    return {
+      name,
+      runs: [{ ...run, state: "ok" }],
+      retained: { version },
+      catchingUp: members,
+      withoutRun: [],
+    };
+  };
+  const [good, bad] = ["2026.12.1-4f2a9c1", "2026.12.2-b71e03d"] as const;
+  const failure = {
+    member: members[0]!,
+    failure: FAILURE,
+    output: ["migrating the database", `installed ${bad}`],
+  };
+  const release = { version: bad, by: view!.by, from: view!.from, ageMs: 380_000 };
+  const failedRun = { ...failure, ageMs: 310_000, explanation: [...LOG.slice(0, -1), ...RESTART_LOG] };
+  const shop = {
+    ...deploymentOf("shop", good),
+    lastRelease: { ...release, isRetained: false, isTakenBack: true, failedRun },
+  };
+  const rollout: RolloutView = {
+    ...view!,
+    name: "shop",
+    version: bad,
+    ageMs: 305_000,
+    running: [],
+    results: [{ ...failure, status: "failed", durationMs: 66_000, output: failure.output.slice(-1) }],
+    end: {
+      summary: `Stopped: 0 ok, 1 failed, ${members.length - 1} not started. Not retained`,
+      fault: "",
+      exitCode: 1,
+    },
+    autoRollback: {
+      id: 2,
+      version: good,
+      end: { summary: `Done: 1 ok, ${members.length - 1} skipped`, fault: "", exitCode: 0 },
+    },
+  };
+  const deployed = {
+    ...rest,
+    deployments: [shop, deploymentOf("worker", "2026.11.7-90c55e2")],
+    rollouts: [rollout],
+  };
+  return { ...example, deployed, report: withCopies(example.report, "", {}) };
 }
 
 function rolloutToWeb(report: AgentReport): Deployed {

@@ -69,9 +69,11 @@ async function followRollout(page: Page, deployed: Deployed): Promise<void> {
     page,
     /Failed roll-out .* 1 failed Its command has ended db failed 3 s exit status 3: full To go back, run serf rollback deploy Versions of/,
   );
-  await change({ running: [], results: [failed], end: { ...END, isFirst: true } });
-  await page.clock.runFor(5_000);
-  await shows(page, /exit status 3: full Versions of/);
+  for (const reason of ["isRepair", "isFirst"]) {
+    await change({ running: [], results: [failed], end: { ...END, [reason]: true } });
+    await page.clock.runFor(5_000);
+    await shows(page, /exit status 3: full Versions of/);
+  }
   // No host has begun this version, so a rollback would take back another one.
   await change({ version: "unused", results: [], end: END });
   await page.clock.runFor(5_000);

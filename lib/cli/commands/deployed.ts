@@ -1,11 +1,14 @@
 import { printableText } from "../../base/printable.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, defineCommand } from "../command.ts";
+import type { RunOutput } from "../../deploy/model/inventory.ts";
 import { runText, versionText } from "../../deploy/model/run_text.ts";
-import { deployedLines } from "../deploy/deployed_text.ts";
+import { identityOf, labelField } from "../../deploy/model/version_identity.ts";
+import { deployedLines, takenBackLines } from "../deploy/deployed_text.ts";
 import { flag } from "../flags.ts";
 import { orFailIfOlder } from "../newer_command.ts";
 import { goJson, type JsonValue, printable, readFormat } from "../output.ts";
+import { paintFor, quotedLines } from "../paint.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
 
 export default defineCommand({
@@ -19,13 +22,13 @@ export default defineCommand({
       "history",
       "bool",
       "",
-      "Also show the earlier payloads of this name. Each host keeps its last 20 runs.",
+      "Also show the earlier payloads of this name, and the failure of a release that was taken back. Each host keeps its last 20 runs.",
     ),
     flag(
       "log",
       "text",
       "=MEMBER",
-      "Print the output of this member's last run of the name. It needs the role write.",
+      "Print the output of this member's last run of the name, and of a failed one that was taken back. It needs the role write.",
     ),
     FORMAT_FLAG,
     ...RPC_FLAGS,
@@ -55,11 +58,12 @@ export default defineCommand({
 });
 
 async function list(
-  { flags, platform: { ui } }: CommandContext,
+  { flags, platform }: CommandContext,
   client: RpcClient,
   name: string,
   withHistory: boolean,
 ): Promise<void> {
+  const { ui } = platform;
   const deployed = await orFailIfOlder("Error querying agent", client.ask("deployed", { name, withHistory }));
   if (readFormat(flags) === "json") return ui.out(`${goJson(deployed as unknown as JsonValue)}\n`);
   if (deployed.deployments.length === 0) {
@@ -67,22 +71,34 @@ async function list(
       printable`The hosts that have answered have not deployed ${name === "" ? "anything" : `'${name}'`}\n`,
     );
   }
-  for (const line of deployedLines(deployed)) ui.out(`${line}\n`);
+  const details = withHistory
+    ? deployed.deployments.flatMap((each) => takenBackLines(each, paintFor(platform)))
+    : [];
+  for (const line of [...deployedLines(deployed), ...details]) ui.out(`${line}\n`);
 }
 
 async function printLog(
-  { flags, platform: { ui } }: CommandContext,
+  { flags, platform }: CommandContext,
   client: RpcClient,
   name: string,
   member: string,
 ): Promise<void> {
+  const { ui } = platform;
   const log = await orFailIfOlder("Error querying agent", client.ask("deployed-log", { name, member }));
   if (readFormat(flags) === "json") return ui.out(`${goJson(log as unknown as JsonValue)}\n`);
-  const { run, output } = log;
-  ui.err(
-    printable`${name} ${versionText(run)} on ${member}: ${runText(run)}${
-      output === "" ? ". No output is recorded" : ""
-    }\n`,
-  );
+  const { takenBack, output } = log;
+  const identities = [log, ...takenBack ? [takenBack] : []].map(({ run }) => identityOf(run));
+  const headOf = ({ run, output }: RunOutput, remark = "") => {
+    const version = versionText({ ...run, ...labelField(identityOf(run), identities) });
+    const silence = output === "" ? ". No output is recorded" : "";
+    return printable`${name} ${version} on ${member}: ${runText(run)}${remark}${silence}\n`;
+  };
+  // Standard output has only the last run, for scripts.
+  if (takenBack !== undefined) {
+    const lines = takenBack.output === "" ? [] : takenBack.output.trimEnd().split("\n");
+    ui.err(headOf(takenBack, ". Taken back"));
+    for (const line of quotedLines(lines, paintFor(platform))) ui.err(`${line}\n`);
+  }
+  ui.err(headOf(log));
   if (output !== "") ui.out(`${printableText(output.replace(/\n$/, ""))}\n`);
 }

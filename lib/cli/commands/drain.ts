@@ -6,6 +6,9 @@ import { flag } from "../flags.ts";
 import { printable } from "../output.ts";
 import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
 
+const ENDED_TEXT = "All drains have ended. The tags of each check return as soon as it passes";
+const ENDED_TEXT_FOR_SCRIPTS = "The agent is not drained";
+
 export default defineCommand({
   name: "drain",
   args: "[options] [service ...]",
@@ -39,7 +42,8 @@ export default defineCommand({
     );
     for (const note of notes) ui.err(`${printableLine(note)}\n`);
     if (targets.length === 0) {
-      ui.out(isOn ? "Drained: the tags of all checks are removed\n" : "The agent is not drained\n");
+      const ended = ui.isTerminal ? ENDED_TEXT : ENDED_TEXT_FOR_SCRIPTS;
+      ui.out(`${isOn ? "Drained: the tags of all checks are removed" : ended}\n`);
       return;
     }
     const report = isOn ? undefined : await orFail("Error asking for the remaining drains", client.report());

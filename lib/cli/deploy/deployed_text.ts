@@ -4,9 +4,11 @@ import type { Deployed, Deployment } from "../../deploy/model/inventory.ts";
 import { deploymentText, requesterText } from "../../deploy/model/labels.ts";
 import { absentTexts } from "../../deploy/model/outcome.ts";
 import type { RolloutView } from "../../deploy/model/progress.ts";
-import { runText, versionText } from "../../deploy/model/run_text.ts";
+import { runText, takenBackText, versionText } from "../../deploy/model/run_text.ts";
 import { listNames } from "../../health/text.ts";
 import { columnize, nameCell } from "../output.ts";
+import type { Paint } from "../paint.ts";
+import { outputLines } from "./rollout_text.ts";
 
 /** A row names so many hosts, so that a large fleet fits on one screen. */
 const NAMED_MAX = 4;
@@ -21,6 +23,17 @@ export function deployedLines(deployed: Deployed): string[] {
       ...absentTexts(deployed),
       ...cut.length > 0 ? [`More names on ${listNames(cut)}. Ask for one with 'serf deployed NAME'`] : [],
     ].map((line) => printableLine(line)),
+  ];
+}
+
+/** For `-history`: why the last release was taken back. */
+export function takenBackLines({ name, lastRelease }: Deployment, paint: Paint): string[] {
+  if (lastRelease?.failedRun === undefined) return [];
+  const { version, label, failedRun } = lastRelease;
+  return [
+    "",
+    printableLine(`${deploymentText(name, label ?? version)} ${takenBackText(failedRun)}`),
+    ...outputLines(failedRun, paint),
   ];
 }
 
@@ -46,7 +59,7 @@ function membersText(members: readonly string[]): string {
 }
 
 function rolloutLine(view: RolloutView): string {
-  const { name, version, done, total, waiting } = view;
-  const head = `Rolling out ${deploymentText(name, version)} ${requesterText(view)}`;
+  const { name, version, label, done, total, waiting } = view;
+  const head = `Rolling out ${deploymentText(name, label ?? version)} ${requesterText(view)}`;
   return `${head}${total === 0 ? "" : `: ${done} of ${total} done`}${waiting && `. ${waiting}`}`;
 }

@@ -3,6 +3,7 @@ import { printableLine } from "../../base/printable.ts";
 import { deploymentText, requesterText } from "../../deploy/model/labels.ts";
 import { absentTexts } from "../../deploy/model/outcome.ts";
 import type { HostResult, RolloutView } from "../../deploy/model/progress.ts";
+import { versionText } from "../../deploy/model/run_text.ts";
 import { ageText, listNames } from "../../health/text.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { sleep } from "../../support/timing.ts";
@@ -13,7 +14,7 @@ import { POLL_MS_MAX } from "./follow_rollout.ts";
 import { ProgressScreen } from "./progress_screen.ts";
 import { requesterOf } from "./requester.ts";
 
-/** @returns the exit code of the roll-out. */
+/** @returns the exit code of the roll-out. With its automatic rollback, it has one result, which is a failure. */
 export async function watchRollout(
   context: CommandContext,
   client: RpcClient,
@@ -27,19 +28,46 @@ export async function watchRollout(
   );
   const [found] = deployed.rollouts;
   if (found === undefined) throw noRollout(name, absentTexts(deployed));
-  const what = `${deploymentText(name, found.version)} ${requesterText(found)}`;
-  ui.err(
-    found.end
-      ? printable`None runs. The roll-out of ${what} ended ${ageText(found.ageMs)}\n`
-      : printable`Following ${what}\n`,
-  );
+  ui.err(headText(found));
+  const view = await followToEnd(context, client, found);
+  const { autoRollback } = view;
+  if (autoRollback !== undefined && isText) {
+    ui.out(printable`Taking it back. Going to ${versionText(autoRollback)}\n`);
+  }
+  const rollback = autoRollback && await followToEnd(context, client, { ...view, id: autoRollback.id });
+  if (!isText) {
+    ui.out(`${goJson({ ...view, ...rollback && { autoRollback: rollback } } as unknown as JsonValue)}\n`);
+  }
+  return view.rollback === "automatic" ? 1 : view.end!.exitCode;
+}
+
+function headText(view: RolloutView): string {
+  const what = `${deploymentText(view.name, view.label ?? view.version)} ${requesterText(view)}`;
+  const isAutomatic = view.rollback === "automatic";
+  if (view.end === undefined) {
+    return printable`Following ${
+      isAutomatic ? "the automatic rollback of a failed roll-out, to " : ""
+    }${what}\n`;
+  }
+  const kind = isAutomatic ? "automatic rollback to" : "roll-out of";
+  return printable`None runs. The ${kind} ${what} ended ${ageText(view.ageMs)}\n`;
+}
+
+/** Shows the steps of a roll-out, and then its summary. @returns like {@linkcode follow}. */
+async function followToEnd(
+  context: CommandContext,
+  client: RpcClient,
+  found: RolloutView,
+): Promise<RolloutView> {
+  const { ui } = context.platform;
+  const isText = readFormat(context.flags) === "text";
   const screen = new ProgressScreen(context.platform, isText);
   screen.expect([...found.pending, ...[...found.results, ...found.running].map(({ member }) => member)]);
   const view = await follow(context, client, found, screen).finally(() => screen.close());
-  const { summary, fault, exitCode } = view.end!;
-  ui.out(`${isText ? printableLine(summary) : goJson(view as unknown as JsonValue)}\n`);
+  const { summary, fault } = view.end!;
+  if (isText) ui.out(printable`${summary}\n`);
   if (fault !== "") ui.err(printable`${fault}\n`);
-  return exitCode;
+  return view;
 }
 
 /** @returns the last view, with all results. */

@@ -1,5 +1,6 @@
 /** Shows a roll-out while it runs. A terminal gets a status line, and a log gets a line for each step on standard error. */
 import { printableLine } from "../../base/printable.ts";
+import { lineKey } from "../../deploy/model/log_lines.ts";
 import type { RolloutProgress, RunningHost } from "../../deploy/model/progress.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { paintFor, quotedLines } from "../paint.ts";
@@ -7,7 +8,7 @@ import { StatusLine } from "../status_line.ts";
 import { nameWidth, progressText, resultLines } from "./rollout_text.ts";
 import { sendingBar, sendingLine } from "./sending_text.ts";
 
-/** A service that crashes in a loop has new lines for ever. */
+/** A service that crashes in a loop can have new lines for ever. */
 const EXPLAINED_LINES_MAX = 40;
 
 type Steps = Pick<RolloutProgress, "results" | "running" | "waiting" | "sending">;
@@ -18,7 +19,7 @@ export class ProgressScreen {
   readonly #status: StatusLine;
   /** The last line about each topic. There are at most two topics for each host. */
   readonly #told = new Map<string, string>();
-  /** The lines of `explain` that were shown for each host. */
+  /** The keys of the lines of `explain` that were shown for each host. */
   readonly #explained = new Map<string, ReadonlySet<string>>();
   #width = 0;
   #isSent = false;
@@ -82,12 +83,12 @@ export class ProgressScreen {
     else this.#status.show(sendingBar(view));
   }
 
-  /** Prints the lines of a failing check's explanation that are new. */
+  /** Prints the lines of a failing check's explanation that are new, apart from times and process ids. */
   #explain({ member, failure, explanation = [] }: RunningHost): void {
     const shown = this.#explained.get(member) ?? new Set();
-    const lines = explanation.filter((line) => !shown.has(line));
+    const lines = explanation.filter((line) => !shown.has(lineKey(line)));
     if (lines.length === 0 || shown.size >= EXPLAINED_LINES_MAX) return;
-    this.#explained.set(member, new Set([...shown, ...lines]));
+    this.#explained.set(member, new Set([...shown, ...lines.map(lineKey)]));
     const head = printableLine(`${member}: ${failure || "a check has failed"}. It explains:`);
     this.#platform.ui.err(`${[head, ...quotedLines(lines, paintFor(this.#platform))].join("\n")}\n`);
   }

@@ -1,6 +1,7 @@
 /** Formats the plan, the progress and the results of a roll-out. */
 import { printableLine } from "../../base/printable.ts";
 import { shellCommand } from "../../base/shell_command.ts";
+import type { FailedRun } from "../../deploy/model/inventory.ts";
 import { absentTexts, MINORITY_TEXT } from "../../deploy/model/outcome.ts";
 import type { HostResult, RolloutPlan, RunningHost } from "../../deploy/model/progress.ts";
 import { versionText } from "../../deploy/model/run_text.ts";
@@ -77,9 +78,19 @@ export function resultLines(
     paint(status === "ok" ? "green" : "red", STATUS_TEXT[status]) + secondsText(durationMs).padStart(6),
     printableLine(text),
   ];
-  const isTold = status === "ok" || output.length === 1 && failure.endsWith(last);
   return [
     head.join("  ").trimEnd(),
+    ...outputLines({ failure, output: status === "ok" ? [] : output, explanation }, paint),
+  ];
+}
+
+/** What a failed run has printed, unless its failure says it all, and what its check explains. */
+export function outputLines(
+  { failure, output, explanation }: Pick<FailedRun, "failure" | "output" | "explanation">,
+  paint: Paint,
+): string[] {
+  const isTold = output.length === 1 && failure.endsWith(output[0]!);
+  return [
     ...isTold ? [] : output.map((line) => paint("dim", `    ${printableLine(line)}`)),
     ...quotedLines(explanation, paint),
   ];

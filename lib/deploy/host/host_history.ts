@@ -13,6 +13,7 @@ import {
   isMarkedBy,
   type KnownRelease,
   type PastRun,
+  type Release,
 } from "../model/release.ts";
 import { isSameRevision, type Revision } from "../model/revision.ts";
 import type { RunRequest } from "../model/run_request.ts";
@@ -20,6 +21,7 @@ import { identityOf, isCompatible, type VersionIdentity } from "../model/version
 import type { ToldRelease, Turn } from "../peers/calls.ts";
 import { newestOf, newestRevision } from "../records/handler_cursors.ts";
 import type { MarkedRun } from "../records/marked_runs.ts";
+import { isSameVersion, type RecordedRun } from "../records/record.ts";
 import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
 
@@ -85,16 +87,13 @@ export class HostHistory {
   /** The newest release that this member knows, for a survey. */
   lastRelease(name: string): ToldRelease | undefined {
     const { records } = this.#host;
-    const newest = this.releasesOf(name).sort(byRevision).at(-1);
+    const newest = this.#newestRelease(name);
     if (newest === undefined) return undefined;
     const { targets: _targets, isTarget: _isTarget, ...release } = newest;
     const { releases, marks } = records.releases.of(name);
     const end = releases.find(({ place }) => isSameRevision(place, release.place))?.end;
-    const isOwn = (run: MarkedRun) =>
-      run.place !== undefined && !isNewer(release.place, run.place) &&
-      isCompatible(identityOf(run), identityOf(release));
     const runs = records.markedRuns(name);
-    const last = runs.findLast(isOwn);
+    const last = runs.findLast((run) => belongsTo(run, release));
     const isMarked = marks.some((mark) => isMarkedBy(mark, { ...release, intent: "release" }));
     return {
       name,
@@ -103,6 +102,25 @@ export class HostHistory {
       isInUse: last !== undefined && last === runs.at(-1) && !last.isTakenBack,
       ...end && { end },
     };
+  }
+
+  /** The run of the last release, if it has failed on this host and a rollback has taken it back. */
+  failedRun(name: string): RecordedRun | undefined {
+    const release = this.#newestRelease(name);
+    const run = release && this.#host.records.markedRuns(name).findLast((run) => belongsTo(run, release));
+    return run?.isTakenBack && run.state === "failed" ? run.recorded : undefined;
+  }
+
+  /** For a run that has returned the host to an earlier version: the release of that version, if it is known. */
+  releaseRestoredBy(name: string, recorded: RecordedRun): KnownRelease | undefined {
+    const runs = this.#host.records.markedRuns(name);
+    const index = runs.findIndex((run) => run.recorded === recorded);
+    const [before, run] = [runs[index - 1], runs[index]];
+    if (run?.intent !== "rollback" && run?.intent !== "repair") return undefined;
+    if (run.intent === "repair" && (before === undefined || isSameVersion(before.recorded, recorded))) {
+      return undefined;
+    }
+    return this.releasesOf(name).sort(byRevision).findLast((release) => belongsTo(run, release));
   }
 
   /** @param before if set, the retained value counts only if it is older. */
@@ -165,7 +183,17 @@ export class HostHistory {
     return eventPlaceOf(stamp, lTime);
   }
 
+  #newestRelease(name: string): KnownRelease | undefined {
+    return this.releasesOf(name).sort(byRevision).at(-1);
+  }
+
   #age({ atMs }: { readonly atMs: number }): number {
     return Math.max(0, Math.round(this.#host.clock.wallMs() - atMs));
   }
+}
+
+/** True if a run has the version of a release, and is not older. */
+function belongsTo(run: MarkedRun, release: Release): boolean {
+  return run.place !== undefined && !isNewer(release.place, run.place) &&
+    isCompatible(identityOf(run), identityOf(release));
 }

@@ -11,7 +11,7 @@ import { rolloutCommand } from "../model/advised_command.ts";
 import { versionIn } from "../model/entry.ts";
 import type { Version } from "../model/progress.ts";
 import { catchUpWith, type RunRequest } from "../model/run_request.ts";
-import type { HostRuns } from "../peers/calls.ts";
+import type { HostRun, HostRuns } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
 
 import { newestOf, newestRevision, positionOf } from "../records/handler_cursors.ts";
@@ -144,6 +144,7 @@ export class HostState {
     const marked = which === "all" ? markRuns(runs, records.releases.of(name).marks) : [];
     const summaries = runs.map((run) => ({
       ...summaryOf(run, clock.wallMs()),
+      ...this.#reasonOf(name, run),
       ...which === "all" && { isTakenBack: marked.some((each) => each.recorded === run && each.isTakenBack) },
     }));
     return { name, hasRetained: this.retainedHandlersOf(name).length > 0, runs: summaries.reverse() };
@@ -245,6 +246,15 @@ export class HostState {
         ...isKeptOut && { isKeptOut },
       };
     }).slice(-REPORTED_MAX);
+  }
+
+  /** What a survey needs to tell who has released the version of a run. */
+  #reasonOf(name: string, run: RecordedRun): Pick<HostRun, "intent" | "restored"> {
+    const release = run.state === "ok" ? this.#host.history.releaseRestoredBy(name, run) : undefined;
+    return {
+      ...run.intent && { intent: run.intent },
+      ...release && { restored: { by: release.by, from: release.from, ageMs: release.ageMs } },
+    };
   }
 
   /** Adds the runs that have no record yet, and puts the newest version last. */

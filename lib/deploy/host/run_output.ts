@@ -5,6 +5,15 @@ import { OutputTail } from "../../support/output_tail.ts";
 
 const PART_BYTES = 4_096;
 const LINES_MAX = 10;
+const EXPLANATION_HEAD = "[the check explains]";
+
+/** Splits a recorded {@linkcode RunOutput.log} into the last lines of the handlers, and the explanation. */
+export function partsOfLog(log: string): { readonly output: string[]; readonly explanation: string[] } {
+  const lines = log.split("\n").filter((line) => line.trim() !== "");
+  const head = lines.lastIndexOf(EXPLANATION_HEAD);
+  const end = head < 0 ? lines.length : head;
+  return { output: lines.slice(0, end).slice(-LINES_MAX), explanation: lines.slice(end + 1) };
+}
 
 export class RunOutput {
   /** The newest output of a check's command `explain`. */
@@ -33,7 +42,7 @@ export class RunOutput {
   get log(): string {
     const { text, explanation } = this;
     if (explanation.length === 0) return text;
-    return [...text === "" ? [] : [text.trimEnd()], "[the check explains]", ...explanation, ""].join("\n");
+    return [...text === "" ? [] : [text.trimEnd()], EXPLANATION_HEAD, ...explanation, ""].join("\n");
   }
 
   /** For the leader. While the handlers run, it has only the newest line. */

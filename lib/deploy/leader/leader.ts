@@ -90,10 +90,17 @@ export class Leader {
       };
   }
 
-  /** The running ones, and then the last ended one of each name. @param name "" for all. */
+  /**
+   * The running ones, and then the last ended one of each name. An automatic rollback that has ended is a part of the
+   * view of its roll-out, because both have one result.
+   * @param name "" for all.
+   */
   views(name: string): RolloutView[] {
+    const automatic = new Set(this.#rollouts.map(({ rollbackId }) => rollbackId));
     const ended = new Map(
-      this.#rollouts.filter(({ isOver }) => isOver).map((rollout) => [rollout.name, rollout]),
+      this.#rollouts.filter(({ isOver, plan }) => isOver && !automatic.has(plan.id)).map((
+        rollout,
+      ) => [rollout.name, rollout]),
     );
     return [...this.#running, ...ended.values()].filter((rollout) => name === "" || rollout.name === name)
       .map((rollout) => rollout.view());
@@ -143,11 +150,16 @@ export class Leader {
     const view = rollout.view();
     this.#rollouts = [...this.#rollouts, rollout];
     this.#note(rollout);
-    this.#log(`Leading the roll-out of ${deploymentText(view.name, view.version)} ${requesterText(view)}`);
+    this.#log(
+      `Leading the roll-out of ${deploymentText(view.name, view.label ?? view.version)} ${
+        requesterText(view)
+      }`,
+    );
   }
 
   #note(rollout: Rollout): void {
-    const { id, name, version, by } = rollout.view();
+    const { id, name, by, ...view } = rollout.view();
+    const version = view.label ?? view.version;
     const { release, plan } = rollout;
     this.#led.put({
       id,
@@ -174,7 +186,8 @@ export class Leader {
   }
 
   #onEnded(rollout: Rollout): void {
-    const { name, version, by, end, done } = rollout.view();
+    const { name, by, end, done, ...view } = rollout.view();
+    const version = view.label ?? view.version;
     const { counts, remarks, results, exitCode } = rollout.outcome;
     const ended = this.#rollouts.filter((other) => other.isOver && other !== rollout);
     this.#rollouts = [...ended.slice(1 - ENDED_ROLLOUTS_MAX), rollout, ...this.#running];

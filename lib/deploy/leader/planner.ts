@@ -3,6 +3,7 @@ import { listNames } from "../../health/text.ts";
 import { OWN_CAPABILITY } from "../model/capability.ts";
 import type { RolloutPlan, Version } from "../model/progress.ts";
 import { amountOf, isRollback, type Settings } from "../model/request.ts";
+import { identityOf, labelField } from "../model/version_identity.ts";
 import type { Revision } from "../model/revision.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { quoted } from "../rollback/history.ts";
@@ -115,15 +116,18 @@ async function planForward(
         "-auto-rollback will do nothing, because the targets have had this version before this roll-out",
     }
     : await chooseFallback(leader, fleet, settings, members);
+  const good = plan.targets.flatMap((name) => fleet.facts.get(name)!.good ?? []);
+  const { label } = labelField(identityOf(settings), good.map(identityOf));
   const takenBack = isRepair ? [] : plan.targets.filter((name) => fleet.facts.get(name)!.wasTakenBack);
-  const again = `${quoted({ version: settings.version, files: "" })} was taken back on ${
-    listNames(takenBack)
-  }, and is released again`;
+  const again = `${
+    quoted({ version: settings.version, files: label ? settings.files : "" })
+  } was taken back on ${listNames(takenBack)}, and is released again`;
   return {
     ...plan,
     outside: settings.retain ? members.outside : [],
     warnings: [...plan.warnings, ...takenBack.length > 0 ? [again] : [], ...warning ? [warning] : []],
     ...isRepair && { isRepair },
+    ...label && { label },
     ...previous && { previous },
     ...fallback && { fallback },
   };

@@ -15,7 +15,7 @@ import {
 import { versionIn } from "../model/entry.ts";
 import { hasSelection, isRollback, markOf, type Settings } from "../model/request.ts";
 import type { Revision } from "../model/revision.ts";
-import { identityOf, isCompatible } from "../model/version_identity.ts";
+import { identityOf, isCompatible, labelOf } from "../model/version_identity.ts";
 import { type HostFacts, MARK_RUNS, RECORD_RELEASE, type StartIntent } from "../peers/calls.ts";
 import { peersOf } from "../peers/cluster.ts";
 
@@ -170,7 +170,8 @@ export class ReleaseRecorder {
       (turn.isRelease || !hasYielded) && !isCompatible(identityOf(turn), identityOf(this.#settings))
     );
     if (newer === undefined) return "";
-    const what = `${deploymentText(name, newer.version)} ${requesterText(newer)}`.trim();
+    const label = labelOf(identityOf(newer), [identityOf(this.#settings)]);
+    const what = `${deploymentText(name, label)} ${requesterText(newer)}`.trim();
     return `It has lost its turn, because ${what} was requested later, and has begun. 'serf deployed' shows the versions`;
   }
 

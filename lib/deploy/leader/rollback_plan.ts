@@ -9,6 +9,7 @@ import {
   identityKey,
   identityOf,
   isCompatible,
+  labelField,
   labelOf,
   type VersionIdentity,
 } from "../model/version_identity.ts";
@@ -60,9 +61,16 @@ export async function chooseFallback(
   const payload = await payloadOf(leader, history, main).catch(() => undefined);
   if (payload === undefined) return cannot(`no host has the payload of ${quoted(main)}`);
   const { version, files } = main;
-  const labels = others.map((other) => labelOf(other, [main, ...others]));
+  const all = [main, ...others, identityOf(settings)];
+  const labels = others.map((other) => labelOf(other, all));
   return {
-    fallback: { version, payload, ...files && { files }, ...labels.length > 0 && { others: labels } },
+    fallback: {
+      version,
+      payload,
+      ...files && { files },
+      ...labelField(main, all),
+      ...labels.length > 0 && { others: labels },
+    },
   };
 }
 

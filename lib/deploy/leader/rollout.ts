@@ -57,6 +57,8 @@ export class Rollout {
   #saved: SavedRollout | undefined = undefined;
   /** When the roll-out was planned or, once it is over, when it ended. The age in its view counts from then. */
   #sinceMs: number;
+  /** The rollback that its failure has started. */
+  #rollback: Rollout | undefined = undefined;
   #isStarted = false;
   #isStopped = false;
   #isDismissed = false;
@@ -207,6 +209,11 @@ export class Rollout {
     return isWaiting ? this.#controller.event?.place.stamp : undefined;
   }
 
+  /** The id of the rollback that its failure has started. */
+  get rollbackId(): number | undefined {
+    return this.#rollback?.plan.id;
+  }
+
   /** The revision of its release; undefined for a repair or a rollback. */
   get release(): Revision | undefined {
     return this.#recorder.release?.place;
@@ -278,6 +285,7 @@ export class Rollout {
       from: selfOf(this.#leader.cluster),
       ageMs,
       hasLease,
+      ...this.#rollback && { autoRollback: briefOf(this.#rollback.view()) },
     };
   }
 
@@ -318,6 +326,7 @@ export class Rollout {
     const isRetained = event !== undefined && retained.table.valueOf(event.name)?.place === event.place;
     deadline.reset();
     this.#distribution.end();
+    this.#rollback = rollback;
     state.end = {
       isRetained,
       retainFault: this.#fault,
@@ -331,7 +340,7 @@ export class Rollout {
 
   /** Plans the rollback of `-auto-rollback`. @returns undefined in doubt, or if it was dismissed meanwhile. */
   async #planOwnRollback(): Promise<Rollout | undefined> {
-    const settings = { ...this.#state.settings, ...FORWARD_OFF };
+    const settings = { ...this.#state.settings, ...FORWARD_OFF, isAutomatic: true };
     try {
       const history = await askForRollback(this.#leader, settings);
       // A roll-out that a leader of version 1.5.0 has saved has no release.
@@ -399,6 +408,11 @@ function leasesOf(
     lease: new RolloutLease(cluster, leases, fleet, owner),
     batchLease: new BatchLease(cluster, owner),
   };
+}
+
+function briefOf({ id, version, label, end }: RolloutView): NonNullable<RolloutView["autoRollback"]> {
+  const result = end && { summary: end.summary, fault: end.fault, exitCode: end.exitCode };
+  return { id, version: label ?? version, ...result && { end: result } };
 }
 
 function selfOf({ roster }: Cluster): string {

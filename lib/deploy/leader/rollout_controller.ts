@@ -160,7 +160,7 @@ export class RolloutController {
     let conflict = await lease.acquire(state.plan.targets, canStart(state.collectEvidence()));
     if (conflict === undefined) return false;
     while (conflict !== undefined && !isStopped()) {
-      const fault = this.deadline.forTurn(conflict.holder);
+      const fault = this.deadline.forTurn(conflict.holder, state.settings);
       if (fault !== "") throw new Error(fault);
       await this.#pause();
       conflict = await lease.retry(conflict, canStart(state.collectEvidence()));
@@ -230,7 +230,7 @@ export class RolloutController {
       case "acquire-batch-lease": {
         const holder = await batchLease.acquire(step.claims, step.canStart);
         if (batchLease.state.claims.length > 0) return;
-        this.#giveUpIf(holder && this.deadline.forTurn(holder));
+        this.#giveUpIf(holder && this.deadline.forTurn(holder, state.settings));
         return await this.#pause();
       }
       case "release-batch-lease":

@@ -1,5 +1,6 @@
 /** The state of a roll-out: its plan, its targets, and their results. Clients see it as progress, or as a view. */
 import type { OrderedEvent } from "../model/entry.ts";
+import { excerptOf } from "../model/log_lines.ts";
 import { type Outcome, outcomeOf } from "../model/outcome.ts";
 import { isAtWork, isOpen } from "../model/phases.ts";
 import type {
@@ -152,11 +153,14 @@ export class RolloutState {
     const pending = notStarted.filter((member) => !passed.has(member));
     // A caller that follows the results gets the end with the last of them.
     const isWhole = known === undefined || shown.length === results.length;
+    const label = wayBack?.to.version ?? this.#plan.label ?? version;
     const isFirst = previous === undefined && wayBack === undefined;
     return {
       id,
       name,
       version,
+      ...label !== version && { label },
+      ...wayBack && { rollback: this.settings.isAutomatic ? "automatic" : "requested" },
       by,
       waiting,
       total: targets.length,
@@ -178,11 +182,11 @@ export class RolloutState {
   }
 }
 
-/** A survey has little room, and hosts mostly fail alike. So only the first explanation stays, and only its end. */
+/** A survey has little room, and hosts mostly fail alike. So only the first explanation stays, and only an excerpt. */
 function withOneExplanation<T extends Pick<HostResult, "explanation">>(hosts: readonly T[]): T[] {
   const first = hosts.find(({ explanation }) => explanation !== undefined);
   return hosts.map((host) => {
     const { explanation, ...rest } = host;
-    return (host === first ? { ...host, explanation: explanation!.slice(-SURVEYED_LINES) } : rest) as T;
+    return (host === first ? { ...host, explanation: excerptOf(explanation!, SURVEYED_LINES) } : rest) as T;
   });
 }

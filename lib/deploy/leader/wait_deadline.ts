@@ -4,6 +4,7 @@ import type { Clock } from "../../base/ports.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import { encodeLeaseId, type Lease } from "../leases/lease.ts";
 import { rolloutText } from "../model/labels.ts";
+import type { Versioned } from "../model/version_identity.ts";
 import type { Shortage } from "./next_step.ts";
 
 /** The cause of a wait for a spare host. No lease has this id. */
@@ -35,12 +36,13 @@ export class WaitDeadline {
 
   /**
    * Call it again and again while another roll-out has the turn.
+   * @param own the version of this one.
    * @returns why this one gives up; "" if it goes on waiting.
    */
-  forTurn(holder: Lease): string {
+  forTurn(holder: Lease, own: Versioned): string {
     return this.#wait(
       encodeLeaseId(holder),
-      rolloutText(holder),
+      rolloutText(holder, own),
       `\`${shellCommand("serf rollout -stop", holder)}\` stops it`,
     );
   }

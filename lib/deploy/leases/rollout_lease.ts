@@ -176,8 +176,11 @@ export class RolloutLease {
       await sleep(this.#cluster.clock, RETRY_MS);
       facts = await this.#ask(member);
     }
-    if (facts?.holder !== undefined) this.#lossReason ||= `${rolloutText(facts.holder)} has taken over`;
-    else if (facts?.isLost) this.#lossReason ||= "it was stopped or replaced while its leader did not answer";
+    if (facts?.holder !== undefined) {
+      this.#lossReason ||= `${rolloutText(facts.holder, this.#lease)} has taken over`;
+    } else if (facts?.isLost) {
+      this.#lossReason ||= "it was stopped or replaced while its leader did not answer";
+    }
     return facts;
   }
 

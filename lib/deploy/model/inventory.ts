@@ -1,8 +1,8 @@
 /** What agents tell their clients about the versions in the cluster. See deploy.md. */
-import { FAILURE, OUTPUT } from "../../base/guest_view.ts";
+import { FAILURE, OUTPUT, OUTPUT_LINES } from "../../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { RESULT } from "./phases.ts";
-import { ROLLOUT_VIEW, VERSION, VERSION_FIELDS } from "./progress.ts";
+import { LABEL, ROLLOUT_VIEW, VERSION, VERSION_FIELDS } from "./progress.ts";
 import { RELEASE_END } from "./release.ts";
 
 const NAMES = listOf(TEXT);
@@ -47,7 +47,10 @@ export const RUN_SUMMARY = objectOf(RUN_FIELDS, [
 ]);
 export type RunSummary = Of<typeof RUN_SUMMARY>;
 
-/** The hosts with one version and state. The other fields are those of their newest run that is no catch-up. */
+/**
+ * The hosts with one version and state. The other fields are those of the release of that version, or else of their
+ * newest run that is no catch-up.
+ */
 const RUN_GROUP = objectOf({
   ...RUN_FIELDS,
   members: NAMES,
@@ -56,16 +59,23 @@ const RUN_GROUP = objectOf({
     FLAG,
     "Only with the earlier runs: true if the version was taken back. Otherwise missing.",
   ),
-  label: described(
-    TEXT,
-    "The version with the id of its files, if another set has the same payload. Otherwise missing.",
-  ),
+  label: LABEL,
 }, ["version", "payload", "files", "label", "failedAgeMs", "hasNotBegun", "isTakenBack"]);
 export type RunGroup = Of<typeof RUN_GROUP>;
+
+export const FAILED_RUN_FIELDS = {
+  failure: FAILURE,
+  ageMs: described(NUMBER, "The time since it has failed."),
+  output: described(OUTPUT_LINES, "The last lines that the handlers have printed."),
+  explanation: described(OUTPUT_LINES, "What the command 'explain' of a failing check has printed."),
+};
+const FAILED_RUN = objectOf({ member: TEXT, ...FAILED_RUN_FIELDS });
+export type FailedRun = Of<typeof FAILED_RUN>;
 
 const LAST_RELEASE = objectOf({
   version: VERSION_FIELDS.version,
   files: RUN_FIELDS.files,
+  label: LABEL,
   by: RUN_FIELDS.by,
   from: RUN_FIELDS.from,
   ageMs: described(NUMBER, "The time since it was requested."),
@@ -76,7 +86,11 @@ const LAST_RELEASE = objectOf({
     RELEASE_END,
     "'cut' if its leader has restarted, and does not resume it. Missing while it runs, for an event, and if its leader does not tell.",
   ),
-}, ["files", "isSelection", "end"]);
+  failedRun: described(
+    FAILED_RUN,
+    "The first of its runs that have failed and were taken back. Missing for none.",
+  ),
+}, ["files", "label", "isSelection", "end", "failedRun"]);
 export type LastRelease = Of<typeof LAST_RELEASE>;
 
 const DEPLOYMENT = objectOf({
@@ -102,6 +116,16 @@ export const DEPLOYED = objectOf({
 });
 export type Deployed = Of<typeof DEPLOYED>;
 
+const RUN_OUTPUT_FIELDS = { run: RUN_SUMMARY, output: OUTPUT };
+export const RUN_OUTPUT = objectOf(RUN_OUTPUT_FIELDS);
+export type RunOutput = Of<typeof RUN_OUTPUT>;
+
 /** The last run of a name on one host. */
-export const RUN_LOG = objectOf({ run: RUN_SUMMARY, output: OUTPUT });
+export const RUN_LOG = objectOf({
+  ...RUN_OUTPUT_FIELDS,
+  takenBack: described(
+    RUN_OUTPUT,
+    "An earlier run that has failed with the last release, and was taken back. Missing for none.",
+  ),
+}, ["takenBack"]);
 export type RunLog = Of<typeof RUN_LOG>;

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { printableLine } from "../../base/printable.ts";
 import { decodeText } from "../../wire/text.ts";
 import { requesterText } from "./run_text.ts";
+import { identityOf, labelOf, type Versioned } from "./version_identity.ts";
 
 export { requesterText };
 
@@ -49,7 +50,14 @@ export function auditText({ name, payload = null, user }: AuditedRequest): strin
   return deploymentText(name.slice(0, 256), versionOf(payload)) + (user && ` for ${userOf(user)}`);
 }
 
-/** Such as `the roll-out of 'deploy v2' by alice on lb`. */
-export function rolloutText(rollout: Record<"name" | "version" | "by" | "from", string>): string {
-  return `the roll-out of ${deploymentText(rollout.name, rollout.version)} ${requesterText(rollout)}`;
+/**
+ * Such as `the roll-out of 'deploy v2' by alice on lb`.
+ * @param own the version of the roll-out whose user reads this.
+ */
+export function rolloutText(
+  rollout: Record<"name" | "version" | "by" | "from", string> & Versioned,
+  own: Versioned,
+): string {
+  const label = labelOf(identityOf(rollout), [identityOf(own)]);
+  return `the roll-out of ${deploymentText(rollout.name, label)} ${requesterText(rollout)}`;
 }

@@ -13,6 +13,11 @@ export const VERSION_FIELDS = {
 export const VERSION = objectOf(VERSION_FIELDS, ["payload"]);
 export type Version = Of<typeof VERSION>;
 
+export const LABEL = described(
+  TEXT,
+  "The version with the id of its files, if another set has the same payload. Otherwise missing.",
+);
+
 /** A version, and the roll-out or event that has brought it. */
 const ORIGIN = objectOf({ version: TEXT, by: TEXT, from: TEXT, ageMs: NUMBER });
 export type Origin = Of<typeof ORIGIN>;
@@ -68,12 +73,18 @@ export const ROLLOUT_PLAN = objectOf({
   /** Only for a rollback. */
   wayBack: WAY_BACK,
   /** Where `-auto-rollback` would take most targets, with the whole payload, and the labels of the other versions. */
-  fallback: objectOf({ version: TEXT, payload: TEXT, files: TEXT, others: NAMES }, ["files", "others"]),
+  fallback: objectOf({ version: TEXT, payload: TEXT, files: TEXT, label: LABEL, others: NAMES }, [
+    "files",
+    "label",
+    "others",
+  ]),
   /** True for a roll-out that changes no target's good version. There is nothing to take back after it. */
   isRepair: FLAG,
   /** In a rollback: the targets that may have the bad version, but have lost their records. */
   forgotten: NAMES,
-}, ["previous", "wayBack", "fallback", "isRepair", "forgotten"]);
+  /** Only for a roll-out. A rollback has its label in `wayBack`. */
+  label: LABEL,
+}, ["previous", "wayBack", "fallback", "isRepair", "forgotten", "label"]);
 export type RolloutPlan = Of<typeof ROLLOUT_PLAN>;
 
 const EXPLANATION = described(OUTPUT_LINES, "What the command 'explain' of a failing check has printed.");
@@ -135,6 +146,14 @@ export const ROLLOUT_PROGRESS = objectOf({
 }, ["sending", "plan", "end"]);
 export type RolloutProgress = Of<typeof ROLLOUT_PROGRESS>;
 
+const RESULT_FIELDS = { summary: TEXT, fault: TEXT, exitCode: NUMBER };
+
+const AUTO_ROLLBACK = objectOf({
+  id: NUMBER,
+  version: described(TEXT, "Where most hosts go, as a label."),
+  end: objectOf(RESULT_FIELDS),
+}, ["end"]);
+
 /**
  * For all other clients, and for other members. Its size does not depend on the number of hosts, so its lists can be
  * cut.
@@ -143,6 +162,7 @@ export const ROLLOUT_VIEW = objectOf({
   id: NUMBER,
   name: TEXT,
   version: TEXT,
+  label: LABEL,
   by: described(TEXT, "The user, as the client has claimed it."),
   from: described(TEXT, "The member that leads it."),
   ageMs: described(NUMBER, "The time since its start, or since its end."),
@@ -152,16 +172,19 @@ export const ROLLOUT_VIEW = objectOf({
   ...STEP_FIELDS,
   pending: described(NAMES, "The first targets that have not started."),
   end: objectOf({
-    summary: TEXT,
-    fault: TEXT,
-    exitCode: NUMBER,
+    ...RESULT_FIELDS,
     isFirst: described(
       FLAG,
       "True if no target that it changes had succeeded with another version. Otherwise missing.",
     ),
     isRepair: described(FLAG, "True if it has changed no target's good version. Otherwise missing."),
   }, ["isFirst", "isRepair"]),
-}, ["sending", "end"]);
+  rollback: described(
+    oneOf("requested", "automatic"),
+    "Only if it is a rollback. 'automatic': a roll-out has failed.",
+  ),
+  autoRollback: described(AUTO_ROLLBACK, "The rollback that its failure has started. Missing for none."),
+}, ["label", "sending", "end", "rollback", "autoRollback"]);
 export type RolloutView = Of<typeof ROLLOUT_VIEW>;
 
 export const ROLLOUT_STOPPED = objectOf({

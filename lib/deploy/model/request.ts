@@ -51,8 +51,10 @@ export const SETTINGS = objectOf({
   /** For a rollback: its first release, and whether the user has named the version. See `TAKE_BACK`. */
   since: REVISION,
   hasNamedVersion: FLAG,
+  /** True for the rollback that `-auto-rollback` has started. */
+  isAutomatic: FLAG,
   ...OPTION_SCHEMAS,
-}, ["since", "hasNamedVersion"]);
+}, ["since", "hasNamedVersion", "isAutomatic"]);
 export type Settings = Of<typeof SETTINGS>;
 
 /** @throws {Error} for an invalid request. */

@@ -1,6 +1,6 @@
 /** Describes a run, for the commands and the dashboard. So this file must work in a browser. */
 import { ageText } from "../../health/text.ts";
-import type { RunGroup, RunSummary } from "./inventory.ts";
+import type { FailedRun, RunGroup, RunSummary } from "./inventory.ts";
 
 /** Such as `by alice on lb`, or `from lb` if the user is unknown; "" if the member is unknown too. */
 export function requesterText({ by, from }: { readonly by: string; readonly from: string }): string {
@@ -21,6 +21,11 @@ export function runText(run: RunSummary): string {
   return `${stateText}${ageText(failedAgeMs)}${trigger && `, ${trigger}`}${stage}${
     failure && `: ${failure}`
   }`;
+}
+
+/** Such as `FAILED on web1 5 min ago, and was taken back: exit status 3`. */
+export function takenBackText({ member, ageMs, failure }: FailedRun): string {
+  return `FAILED on ${member} ${ageText(ageMs)}, and was taken back${failure && `: ${failure}`}`;
 }
 
 function triggerText(run: RunSummary): string {

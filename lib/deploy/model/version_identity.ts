@@ -9,7 +9,7 @@ export interface VersionIdentity {
 }
 
 /** A run, a lease or a request, as messages and files have it. Both fields can be missing there. */
-interface Versioned {
+export interface Versioned {
   readonly version?: string | undefined;
   readonly files?: string | undefined;
 }
@@ -50,6 +50,15 @@ export function labelOf(identity: VersionIdentity, others: readonly VersionIdent
   const { version, files } = identity;
   const isAmbiguous = others.some((other) => other.version === version && !isSameIdentity(other, identity));
   return files !== "" && isAmbiguous ? `${version}@${files}` : version;
+}
+
+/** The field `label` of a message. It is missing where the version alone is clear. */
+export function labelField(
+  identity: VersionIdentity,
+  others: readonly VersionIdentity[],
+): { readonly label?: string } {
+  const label = labelOf(identity, others);
+  return label === identity.version ? {} : { label };
 }
 
 /** The identities that a user can mean with a word: a version, the id of a set, or both as in a label. */

@@ -3,7 +3,7 @@ import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../
 import { OWN_CAPABILITY } from "../model/capability.ts";
 import { EVENT_FIELDS } from "../model/entry.ts";
 import { CAUSE } from "../model/failure.ts";
-import { RUN_FIELDS } from "../model/inventory.ts";
+import { FAILED_RUN_FIELDS, RUN_FIELDS, RUN_OUTPUT } from "../model/inventory.ts";
 import { REPORTED_STEP } from "../model/phases.ts";
 import { ROLLOUT_VIEW, VERSION } from "../model/progress.ts";
 import {
@@ -284,21 +284,23 @@ const HEARD_ROLLOUT = objectOf({
 }, ["files"]);
 export type HeardRollout = Of<typeof HEARD_ROLLOUT>;
 
+/** The three last fields do not come from members before version 1.6.0. */
+const HOST_RUN = objectOf({
+  ...RUN_FIELDS,
+  /** Only with all runs. */
+  isTakenBack: FLAG,
+  intent: INTENT,
+  /** If the run has returned the host to an earlier version: the release of that version. */
+  restored: objectOf({ by: TEXT, from: TEXT, ageMs: NUMBER }),
+}, ["version", "payload", "files", "failedAgeMs", "hasNotBegun", "isTakenBack", "intent", "restored"]);
+export type HostRun = Of<typeof HOST_RUN>;
+
 const HOST_RUNS = objectOf({
   name: TEXT,
   /** True if a handler with `retained` matches. */
   hasRetained: FLAG,
-  /** The newest first. `isTakenBack` comes only with all runs, and not from members before version 1.6.0. */
-  runs: listOf(
-    objectOf({ ...RUN_FIELDS, isTakenBack: FLAG }, [
-      "version",
-      "payload",
-      "files",
-      "failedAgeMs",
-      "hasNotBegun",
-      "isTakenBack",
-    ]),
-  ),
+  /** The newest first. */
+  runs: listOf(HOST_RUN),
   retained: RETAINED_FILES,
 }, ["retained"]);
 export type HostRuns = Of<typeof HOST_RUNS>;
@@ -313,7 +315,8 @@ const TOLD_RELEASE = objectOf({
   isInUse: FLAG,
   /** Only from its leader. */
   end: RELEASE_END,
-}, [...OPTIONAL_RELEASE_FIELDS, "end"]);
+  failedRun: objectOf(FAILED_RUN_FIELDS),
+}, [...OPTIONAL_RELEASE_FIELDS, "end", "failedRun"]);
 export type ToldRelease = Of<typeof TOLD_RELEASE>;
 
 /**
@@ -336,7 +339,9 @@ export const RUNS = {
     heard: listOf(HEARD_ROLLOUT),
     /** Missing from members before version 1.6.0. */
     releases: listOf(TOLD_RELEASE),
-  }, ["releases"]),
+    /** With `output`: an earlier run, which has failed with the last release and was taken back. */
+    takenBack: RUN_OUTPUT,
+  }, ["releases", "takenBack"]),
 };
 export type RunsReply = Of<typeof RUNS.reply>;
 

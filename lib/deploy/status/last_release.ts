@@ -5,12 +5,14 @@ import { isSameRevision } from "../model/revision.ts";
 import { identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import type { ToldRelease } from "../peers/calls.ts";
 
+export type MemberRelease = ToldRelease & { readonly member: string };
+
 /**
  * @param told the last release of each member. One that was down can have missed the newest.
  * @param retained the retained value, if there is one.
  */
 export function lastReleaseOf(
-  told: readonly ToldRelease[],
+  told: readonly MemberRelease[],
   retained: VersionIdentity | undefined,
 ): LastRelease | undefined {
   const newest = told.toSorted(byRevision).at(-1);
@@ -19,6 +21,8 @@ export function lastReleaseOf(
   // A host that takes no files knows none for an event.
   const { version, files, by, from, isSelection } = same.find(({ files }) => files) ?? newest;
   const end = same.find(({ end }) => end)?.end;
+  const failedRuns = same.flatMap(({ member, failedRun }) => failedRun ? { member, ...failedRun } : []);
+  const [failedRun] = failedRuns.sort((a, b) => b.ageMs - a.ageMs);
   return {
     version,
     ...files && { files },
@@ -30,5 +34,6 @@ export function lastReleaseOf(
     isRetained: retained !== undefined && isCompatible(retained, identityOf({ version, files })),
     isTakenBack: same.some(({ isTakenBack }) => isTakenBack) && !same.some(({ isInUse }) => isInUse),
     ...end && { end },
+    ...failedRun && { failedRun },
   };
 }

@@ -17,16 +17,16 @@ import {
   completing,
   identityOf,
   isCompatible,
-  labelOf,
+  labelField,
   type VersionIdentity,
 } from "../model/version_identity.ts";
 import {
+  type HostRun,
   type HostRuns,
   REPLY_BYTES_MAX,
   RUNS,
   type RunsReply,
   STOP,
-  type ToldRelease,
   WATCH,
 } from "../peers/calls.ts";
 import { type Cluster, isCallable } from "../peers/cluster.ts";
@@ -34,7 +34,7 @@ import { fitting, type PeerCall } from "../peers/peer_calls.ts";
 import { withIntents } from "../records/older_runs.ts";
 import type { RetainedTable } from "../retained/retained_table.ts";
 import { checkName } from "../retained/retained_values.ts";
-import { lastReleaseOf } from "./last_release.ts";
+import { lastReleaseOf, type MemberRelease } from "./last_release.ts";
 
 /**
  * The time limits for the answer of one member, and for the whole survey. A diagnosis includes a survey, and must end
@@ -102,7 +102,8 @@ export class Survey {
     if (run === undefined) {
       throw new Error(`${member} has no run of '${name}'. 'serf deployed' lists the names`);
     }
-    return { run, output: reply.output };
+    const { output, takenBack } = reply;
+    return { run: withoutReason(run), output, ...takenBack && { takenBack } };
   }
 
   /** @throws {Error} if the leader no longer knows the roll-out, or is gone. */
@@ -174,7 +175,10 @@ export class Survey {
       SURVEY_MS,
     );
     const hosts = replies.flatMap(([member, { names }]) => names.map((runs) => ({ member, ...runs })));
-    const releases = Map.groupBy(replies.flatMap(([, { releases = [] }]) => releases), (told) => told.name);
+    const releases = Map.groupBy(
+      replies.flatMap(([member, { releases = [] }]) => releases.map((told) => ({ member, ...told }))),
+      (told) => told.name,
+    );
     const deployments = Array.from(Map.groupBy(hosts, (host) => host.name), ([name, same]) => {
       const value = this.#table.valueOf(name);
       const deployment = deploymentOf(name, same, releases.get(name) ?? [], value && versionIn(value));
@@ -237,7 +241,7 @@ export class Survey {
 function deploymentOf(
   name: string,
   hosts: readonly OfMember<HostRuns>[],
-  releases: readonly ToldRelease[],
+  releases: readonly MemberRelease[],
   retained: Version | undefined,
 ): Deployment {
   const told = hosts.flatMap(({ member, runs }) =>
@@ -250,18 +254,17 @@ function deploymentOf(
   );
   const kept = hosts.find((host) => retained && host.retained?.version === retained.version)?.retained ??
     retained;
-  const identities = [...Array.from(groups.values(), ([first]) => first!), ...kept ? [kept] : []].map(
-    identityOf,
-  );
+  const release = lastReleaseOf(releases, kept && identityOf(kept));
+  const identities = [...Array.from(groups.values(), ([first]) => first), kept, release]
+    .flatMap((each) => each ? identityOf(each) : []);
   const catchingUp = hosts.filter(({ hasRetained }) => hasRetained);
-  const lastRelease = lastReleaseOf(releases, kept && identityOf(kept));
   return {
     name,
     runs: Array.from(groups.values(), (same) => groupOf(same, kept, identities)).sort((a, b) =>
       a.ageMs - b.ageMs
     ),
     ...retained && { retained },
-    ...lastRelease && { lastRelease },
+    ...release && { lastRelease: { ...release, ...labelField(identityOf(release), identities) } },
     catchingUp: catchingUp.map(({ member }) => member),
     withoutRun: catchingUp.filter(({ runs }) => runs.length === 0).map(({ member }) => member),
   };
@@ -288,25 +291,33 @@ function hasRecords(answer: SurveyReply): boolean {
 }
 
 /**
- * Describes runs with one version and state by the newest of them. It avoids catch-ups, because they know neither the
- * user nor the time of the roll-out.
+ * Describes runs with one version and state by the newest release among them. A run that has returned a host to the
+ * version stands for its release. Catch-ups come last, because they know neither the user nor the time of the roll-out.
  */
 function groupOf(
-  runs: readonly OfMember<RunSummary>[],
+  runs: readonly OfMember<HostRun>[],
   retained: Pick<RunSummary, "version" | "files"> | undefined,
   identities: readonly VersionIdentity[],
 ): RunGroup {
-  const rank = ({ way }: RunSummary) => Number(way === "catch-up");
-  const { member: _, ...newest } = runs.toSorted((a, b) => rank(a) - rank(b) || a.ageMs - b.ageMs)[0]!;
+  const rank = ({ way, state, intent, restored }: HostRun) =>
+    way === "catch-up"
+      ? 2
+      : Number(state === "ok" && !restored && (intent === "repair" || intent === "rollback"));
+  const { member: _, ...first } = runs.map((run) => ({ ...run, ...run.restored }))
+    .sort((a, b) => rank(a) - rank(b) || a.ageMs - b.ageMs)[0]!;
+  const newest = withoutReason(first);
   const isRetained = retained !== undefined && newest.version === retained.version &&
     (retained.files === undefined || newest.files === retained.files);
-  const label = labelOf(identityOf(newest), identities);
   return {
     ...newest,
-    ...newest.files && label !== newest.version && { label },
+    ...labelField(identityOf(newest), identities),
     members: [...new Set(runs.map(({ member }) => member))],
     isRetained,
   };
+}
+
+function withoutReason({ intent: _intent, restored: _restored, ...run }: HostRun): RunSummary {
+  return run;
 }
 
 /** The view of a roll-out whose leader is away, as far as its lease tells it. */

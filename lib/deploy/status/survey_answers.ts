@@ -1,6 +1,7 @@
 /** Answers the requests of survey.ts, and those of other members to a leader. */
 import type { Of } from "../../base/schema.ts";
 import type { Host } from "../host/host.ts";
+import { partsOfLog } from "../host/run_output.ts";
 import type { HostState } from "../host/host_state.ts";
 import type { Leader } from "../leader/leader.ts";
 import type { GrantedLeases } from "../leases/granted_leases.ts";
@@ -24,11 +25,15 @@ import {
 import { type Cluster, isCallable } from "../peers/cluster.ts";
 import { fitting } from "../peers/peer_calls.ts";
 import type { HeardRollouts } from "../records/heard_rollouts.ts";
+import { summaryOf } from "../records/record.ts";
 
 /** More would not fit into a reply. */
 const NAMES_MAX = 256;
 /** The room that a message has beside {@linkcode REPLY_BYTES_MAX}. It holds about 40 releases. */
 const RELEASES_BYTES_MAX = 10_000;
+/** The limits for a line of a failed run, and for its output and its explanation each. */
+const LINE_LENGTH_MAX = 300;
+const LINES_BYTES_MAX = 2_400;
 
 export class SurveyAnswers {
   readonly #cluster: Cluster;
@@ -91,6 +96,7 @@ export class SurveyAnswers {
       output: detail === "output" ? this.#state.outputOf(name, withNotBegun) : "",
       heard: detail === "history" ? this.#heard.of(name) : [],
       releases: detail === "output" ? [] : this.#lastReleases(name === "" ? undefined : name),
+      ...detail === "output" && this.#takenBackOutput(name),
     };
   }
 
@@ -100,10 +106,32 @@ export class SurveyAnswers {
     const names = name === undefined
       ? [...new Set([...records.releases.names, ...this.#state.names])]
       : [name];
-    return fitting(
-      names.slice(0, NAMES_MAX).flatMap((each) => history.lastRelease(each) ?? []),
-      RELEASES_BYTES_MAX,
-    );
+    const releases = names.slice(0, NAMES_MAX).flatMap((each) => history.lastRelease(each) ?? []);
+    const detailed = fitting(releases.map((release) => this.#withFailedRun(release)), RELEASES_BYTES_MAX);
+    return detailed.length === releases.length ? detailed : fitting(releases, RELEASES_BYTES_MAX);
+  }
+
+  #withFailedRun(release: ToldRelease): ToldRelease {
+    const { history, clock } = this.#host;
+    const run = release.isTakenBack ? history.failedRun(release.name) : undefined;
+    if (run === undefined) return release;
+    const { output, explanation } = partsOfLog(run.output);
+    const { failure, failedAgeMs } = summaryOf(run, clock.wallMs());
+    const failedRun = {
+      failure,
+      ageMs: failedAgeMs!,
+      output: lastLines(output),
+      explanation: lastLines(explanation),
+    };
+    return { ...release, failedRun };
+  }
+
+  /** Nothing while the failed run is still the last one. */
+  #takenBackOutput(name: string): Pick<RunsReply, "takenBack"> {
+    const { history, records, clock } = this.#host;
+    const failed = history.failedRun(name);
+    if (failed === undefined || failed === records.of(name).runs.at(-1)) return {};
+    return { takenBack: { run: summaryOf(failed, clock.wallMs()), output: failed.output } };
   }
 
   #history(name: string): Of<typeof HISTORY.reply> {
@@ -144,4 +172,9 @@ export class SurveyAnswers {
     this.#host.handlers.startAll();
     return { ...KNOWN, ...stopped, hasKilled: runs.length > 0, away: orphans.map((lease) => lease.from) };
   }
+}
+
+function lastLines(lines: readonly string[]): string[] {
+  const short = lines.map((line) => line.slice(0, LINE_LENGTH_MAX).toWellFormed());
+  return fitting(short.reverse(), LINES_BYTES_MAX).reverse();
 }

@@ -1,0 +1,33 @@
+/** Reads the lines of a service's log, for the commands and the dashboard. So this file must work in a browser. */
+
+/** What systemd writes about a unit, with or without the prefix of `journalctl`. */
+const SYSTEMD_LINE =
+  /\bsystemd\[\d+\]: |^\S+\.service: |^(?:Started|Starting|Stopped|Stopping|Failed to start) \S+\.service\b/;
+
+/** What differs between two starts of a service that fails alike. */
+const VARYING = new RegExp(
+  [
+    /\d{4}[-/]\d\d[-/]\d\d/, // a date
+    /\d\d?:\d\d:\d\d(?:[.,]\d+)?/, // a time of day
+    /\b\d{10,}(?:\.\d+)?/, // a time since the epoch
+    /\b\d+(?:\.\d+)? ?(?:[nuµm]?s|min)\b/, // a duration
+    /\[ *[\d.]+\]|\b\d+#\d+|\b(?:pid|process|node)\W{1,3}\d+/, // a process id
+    /restart counter is at \d+/,
+  ].map(({ source }) => source).join("|"),
+  "gi",
+);
+
+/**
+ * Chooses at most `count` consecutive lines that most likely have the cause of a failure. They end with the service's
+ * own last line and the next one, which tells how it has exited. The further lines of systemd only tell of restarts.
+ */
+export function excerptOf(lines: readonly string[], count: number): string[] {
+  const lastOwn = lines.findLastIndex((line) => !SYSTEMD_LINE.test(line));
+  const end = lastOwn < 0 ? lines.length : Math.max(count, lastOwn + 2);
+  return lines.slice(0, end).slice(-count);
+}
+
+/** The same text for lines that differ only in times and process ids. */
+export function lineKey(line: string): string {
+  return line.replace(VARYING, "#");
+}

@@ -1,0 +1,75 @@
+/** Tests in Chromium what the page tells of two applications after an automatic rollback. */
+import type { Page } from "playwright-core";
+import { deepEqual, equal, match, ok } from "../support/assert.ts";
+import { HAS_BROWSER, withBrowser, withPage } from "../../lab/dashboard/browser.ts";
+import { shopAfterRollback, showShop, smallCluster } from "../../lab/dashboard/example_shop.ts";
+import { withExamplePage } from "../../scripts/build/example_page.ts";
+
+Deno.test({
+  name: "dashboard: after an automatic rollback",
+  ignore: !HAS_BROWSER,
+  fn: (test) =>
+    withExamplePage(12, ({ url, source }) => {
+      const shop = shopAfterRollback(smallCluster(source.example));
+      showShop(source, shop);
+      return withBrowser((browser) =>
+        withPage(browser, url, { viewport: { width: 1280, height: 900 } }, async (page) => {
+          const showRollouts = async (rollouts) => {
+            showShop(source, { ...shop, deployed: { ...shop.deployed, rollouts } });
+            await page.reload();
+            await page.locator(".versions").first().waitFor();
+          };
+          const [view] = shop.deployed.rollouts;
+          await page.locator(".rollout").waitFor();
+          await test.step("it tells the error once, and advises nothing", () => tellFailure(page));
+          await test.step("no button covers the output", () => keepOutputFree(page));
+          await test.step("the column of versions takes the free room", () => showWholeVersions(page));
+          await test.step("the age of the diagnosis is not that of the failure", async () => {
+            await page.locator(".findings header .quiet").waitFor();
+            match(await textOf(page, ".findings header"), /was taken back\. checked \d+ \w+ ago/);
+          });
+          await test.step("the failure outlasts the leader's memory", async () => {
+            await showRollouts([]);
+            match(
+              await textOf(page, ".taken-back"),
+              /FAILED on web1 5 min ago, and was taken back.*KeyError/,
+            );
+          });
+          await test.step("a failed rollback is to be finished", async () => {
+            const end = { summary: "Failed: 0 ok, 1 failed", fault: "", exitCode: 1 };
+            await showRollouts([{ ...view, autoRollback: { ...view.autoRollback, end } }]);
+            match(
+              await textOf(page, ".rollout"),
+              /Failed: 0 ok, 1 failed .* To finish the rollback, .* serf rollback shop/,
+            );
+          });
+        })
+      );
+    }),
+});
+
+const textOf = async (page: Page, selector: string) =>
+  (await page.locator(selector).innerText()).replace(/\s+/g, " ");
+
+async function tellFailure(page: Page): Promise<void> {
+  const text = await textOf(page, ".deployments");
+  match(
+    text,
+    /Failed roll-out of shop .* 5 min ago.* Automatic rollback to 2026.* migrating the database .*KeyError/,
+  );
+  deepEqual([text.match(/KeyError/g).length, text.includes("serf rollback")], [1, false]);
+}
+
+async function keepOutputFree(page: Page): Promise<void> {
+  const output = page.locator(".output:has(button)");
+  const [lines, button] = await Promise.all(
+    ["pre", "button"].map((part) => output.locator(part).boundingBox()),
+  );
+  ok(button.y >= lines.y + lines.height - 1);
+}
+
+async function showWholeVersions(page: Page): Promise<void> {
+  const cell = page.locator(".row .deployed").first();
+  match(await cell.innerText(), /shop.*worker/s);
+  equal(await cell.evaluate(({ scrollWidth, clientWidth }) => scrollWidth - clientWidth), 0);
+}
