@@ -10,7 +10,7 @@ const VARYING = new RegExp(
     /\d{4}[-/]\d\d[-/]\d\d/, // a date
     /\d\d?:\d\d:\d\d(?:[.,]\d+)?/, // a time of day
     /\b\d{10,}(?:\.\d+)?/, // a time since the epoch
-    /\b\d+(?:\.\d+)? ?(?:[nuµm]?s|min)\b/, // a duration
+    /\b\d+(?:\.\d+)? ?(?:[nu\u00b5m]?s|min)\b/, // a duration
     /\[ *[\d.]+\]|\b\d+#\d+|\b(?:pid|process|node)\W{1,3}\d+/, // a process id
     /restart counter is at \d+/,
   ].map(({ source }) => source).join("|"),
