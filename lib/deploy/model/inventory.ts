@@ -3,7 +3,6 @@ import { FAILURE, OUTPUT, OUTPUT_LINES } from "../../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { RESULT } from "./phases.ts";
 import { LABEL, ROLLOUT_VIEW, VERSION, VERSION_FIELDS } from "./progress.ts";
-import { RELEASE_END } from "./release.ts";
 
 const NAMES = listOf(TEXT);
 
@@ -62,6 +61,10 @@ const RUN_GROUP = objectOf({
   label: LABEL,
 }, ["version", "payload", "files", "label", "failedAgeMs", "hasNotBegun", "isTakenBack"]);
 export type RunGroup = Of<typeof RUN_GROUP>;
+
+/** How the roll-out of a release has ended. `cut`: its leader has restarted, and does not resume it. */
+export const RELEASE_END = oneOf("ended", "cut");
+export type ReleaseEnd = Of<typeof RELEASE_END>;
 
 export const FAILED_RUN_FIELDS = {
   failure: FAILURE,

@@ -34,10 +34,6 @@ export const RELEASE_FIELDS = {
 };
 export const OPTIONAL_RELEASE_FIELDS = ["files", "targets", "isSelection"] as const;
 
-/** How the roll-out of a release has ended. `cut`: its leader has restarted, and does not resume it. */
-export const RELEASE_END = oneOf("ended", "cut");
-export type ReleaseEnd = Of<typeof RELEASE_END>;
-
 export const RELEASE = objectOf(RELEASE_FIELDS, [...OPTIONAL_RELEASE_FIELDS]);
 export type Release = Of<typeof RELEASE>;
 

@@ -3,7 +3,7 @@ import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../
 import { OWN_CAPABILITY } from "../model/capability.ts";
 import { EVENT_FIELDS } from "../model/entry.ts";
 import { CAUSE } from "../model/failure.ts";
-import { FAILED_RUN_FIELDS, RUN_FIELDS, RUN_OUTPUT } from "../model/inventory.ts";
+import { FAILED_RUN_FIELDS, RELEASE_END, RUN_FIELDS, RUN_OUTPUT } from "../model/inventory.ts";
 import { REPORTED_STEP } from "../model/phases.ts";
 import { ROLLOUT_VIEW, VERSION } from "../model/progress.ts";
 import {
@@ -15,7 +15,6 @@ import {
   PAST_RUN,
   RELEASE,
   type Release,
-  RELEASE_END,
   RELEASE_FIELDS,
   ROLE,
   TAKE_BACK,

@@ -6,13 +6,12 @@ import { setNewest } from "../../base/newest_entries.ts";
 import { listOf, NUMBER, objectOf, type Of } from "../../base/schema.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
+import { RELEASE_END, type ReleaseEnd } from "../model/inventory.ts";
 import {
   byRevision,
   OPTIONAL_RELEASE_FIELDS,
   type Release,
-  RELEASE_END,
   RELEASE_FIELDS,
-  type ReleaseEnd,
   ROLE,
   type Role,
   ROLES,
