@@ -241,6 +241,8 @@ export class FileSets {
 
   async #copy(entry: Entry, claim: Claim, released: Promise<string>): Promise<PrivateCopy> {
     const isWanted = () => entry.claims.has(claim) && !this.#isClosed;
+    // The list is in memory, so nothing else would notice that its file is gone.
+    await entry.stored.readList();
     for (let tries = 0; tries < COPY_TRIES; tries++) {
       const failure = entry.claims.has(claim)
         ? await Promise.race([this.#fetch(entry), released])
