@@ -20,7 +20,7 @@ import type { RunRequest } from "../model/run_request.ts";
 import { identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import type { ToldRelease, Turn } from "../peers/calls.ts";
 import { newestOf, newestRevision } from "../records/handler_cursors.ts";
-import type { MarkedRun } from "../records/marked_runs.ts";
+import { type MarkedRun, markRuns } from "../records/marked_runs.ts";
 import { isSameVersion, type RecordedRun } from "../records/record.ts";
 import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
@@ -104,11 +104,16 @@ export class HostHistory {
     };
   }
 
-  /** The run of the last release, if it has failed on this host and a rollback has taken it back. */
+  /** The run of the last release, if it has failed on this host and a rollback has taken the release back. */
   failedRun(name: string): RecordedRun | undefined {
+    const { records } = this.#host;
     const release = this.#newestRelease(name);
-    const run = release && this.#host.records.markedRuns(name).findLast((run) => belongsTo(run, release));
-    return run?.isTakenBack && run.state === "failed" ? run.recorded : undefined;
+    if (release === undefined) return undefined;
+    const { runs } = records.of(name);
+    // A run that has failed before its handlers counts here, because it can be the cause of the rollback.
+    const marked = markRuns(runs.map(({ hasNotBegun: _, ...run }) => run), records.releases.of(name).marks);
+    const index = marked.findLastIndex((run) => belongsTo(run, release));
+    return marked[index]?.isTakenBack && marked[index].state === "failed" ? runs[index] : undefined;
   }
 
   /** For a run that has returned the host to an earlier version: the release of that version, if it is known. */

@@ -6,7 +6,7 @@ import { DEPLOYED } from "../../../lib/deploy/model/inventory.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { defineCommand } from "./commands.ts";
 import { planWith, startWithFiles } from "./file_fleet.ts";
-import { CHECK, startLed } from "./fleet.ts";
+import { CHECK, HANDLER, startLed } from "./fleet.ts";
 
 const FAST = { observe: "0s" };
 const rowsOf = (deployed) => deployedLines(deployed).join("\n").replace(/ +/g, " ").split("\n");
@@ -37,6 +37,23 @@ for (const outcome of ["breaks", "crashes"]) {
     match(log.takenBack.output, /installed v2\n.*error in v2\n$/s);
   });
 }
+
+Deno.test("The output of a failed prepare outlasts the automatic rollback of the other hosts", async () => {
+  const [fleet, leader, h1, h2] = await startLed(2, (hosts) => {
+    hosts[1].configure({ eventHandlers: [{ ...HANDLER, prepare: "build" }] });
+  });
+  defineCommand(
+    h2,
+    "build",
+    (payload) => payload === "v2" ? { code: 1, output: "compiling\nsyntax error\n" } : {},
+  );
+  await fleet.rollOut(leader, "v1", FAST);
+  await fleet.rollOut(leader, "v2", { ...FAST, autoRollback: true });
+  await fleet.pass(60_000);
+  deepEqual(h1.payloads, ["v1", "v2", "v1"]);
+  const { member, output } = (await fleet.deployed(leader)).deployments[0].lastRelease.failedRun;
+  deepEqual([member, output], ["h2", ["compiling", "syntax error"]]);
+});
 
 const RETURNS = {
   "a rollback of one host": [["h1"], (fleet, leader) => fleet.planRollback(leader, { ...FAST, user: "bob" })],
