@@ -178,6 +178,7 @@ export class MemoryFilePorts implements FilePorts {
       rest = rest!.subarray(part.length);
       return Promise.resolve(part.length);
     };
-    return Promise.resolve({ size: path === "-" ? undefined : rest.length, read, close() {} });
+    const hasChanged = () => Promise.resolve(false);
+    return Promise.resolve({ size: path === "-" ? undefined : rest.length, read, hasChanged, close() {} });
   }
 }

@@ -99,7 +99,7 @@ export class Swarm {
       addressOf,
       findHolders: () => Promise.resolve(this.holders.map(({ name }) => name)),
       ...change,
-    }, kept);
+    }, { required: kept, spare: [] });
   }
 
   stop(host: SwarmHost): void {

@@ -8,6 +8,7 @@ import type { Clock, Logger, Random } from "../base/ports.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
 import type { ChannelTransport, FileCrypto, FileDisk } from "../platform/platform.ts";
 import { Download } from "./download.ts";
+import { chooseEvicted } from "./eviction.ts";
 import { faultOfFiles, type FileSet, PIECE_BYTES, totalBytes } from "./file_set.ts";
 import { FrameCodec } from "./frames.ts";
 import { PieceServer } from "./piece_server.ts";
@@ -58,6 +59,13 @@ export interface Progress {
   readonly holderError?: string | undefined;
 }
 
+/** The sets that stay without a claim. */
+export interface KeptSets {
+  readonly required: readonly FileSet[];
+  /** Unless they are required too, they are deleted when the disk is full. The first goes first. */
+  readonly spare: readonly FileSet[];
+}
+
 export interface ClaimOptions {
   /** A member that probably has the set. */
   readonly holder?: string;
@@ -97,10 +105,12 @@ export class FileSets {
   readonly #window = new ReceiveWindow();
   /** By digest. The caller bounds its claims and what it keeps. */
   readonly #entries = new Map<string, Entry>();
+  /** The kept sets that may make room, in that order. */
+  #spare = new Set<Entry>();
   #isClosed = false;
 
   /** @param kept see {@linkcode keep}. @throws {Error} if the directory cannot be read. */
-  static async open(options: FileSetsOptions, kept: readonly FileSet[]): Promise<FileSets> {
+  static async open(options: FileSetsOptions, kept: KeptSets): Promise<FileSets> {
     const sets = new FileSets(options);
     await sets.#store.load();
     await sets.keep(kept);
@@ -115,6 +125,7 @@ export class FileSets {
     this.#store = new PieceStore(options.disk, crypto, clock, reporter, {
       onChanged: (hash) => this.#entries.forEach(({ stored }) => stored.onStoreChanged(hash)),
       onDamaged: (hash) => this.#onDamaged(hash),
+      makeRoom: (bytes) => this.#makeRoom(bytes),
     });
     this.#context = { clock, random, transport, members: options, codec, store: this.#store, reporter };
     this.#port = options.port;
@@ -183,9 +194,11 @@ export class FileSets {
   }
 
   /** Replaces the sets that stay without a claim. Their missing pieces are fetched only after damage. Never rejects. */
-  async keep(sets: readonly FileSet[]): Promise<void> {
+  async keep({ required, spare }: KeptSets): Promise<void> {
     for (const entry of this.#entries.values()) entry.isKept = false;
-    for (const set of sets) this.#entryOf(set).isKept = true;
+    for (const set of [...required, ...spare]) this.#entryOf(set).isKept = true;
+    this.#spare = new Set(spare.map((set) => this.#entryOf(set)));
+    for (const set of required) this.#spare.delete(this.#entryOf(set));
     await this.#loadLists();
     await this.#sweep();
   }
@@ -267,6 +280,24 @@ export class FileSets {
       );
       void this.#fetch(entry);
     }
+  }
+
+  /** Deletes spare sets, if that frees so many bytes. */
+  #makeRoom(bytes: number): Promise<void> {
+    const candidates = [...this.#spare].filter(({ claims, stored }) =>
+      claims.size === 0 && stored.presentBytes > 0
+    );
+    const evicted = bytes > 0
+      ? chooseEvicted(candidates.map(({ stored }) => stored), bytes, this.#store)
+      : [];
+    for (const entry of candidates.filter(({ stored }) => evicted.includes(stored))) {
+      entry.isKept = false;
+      this.#spare.delete(entry);
+      this.#context.reporter.warn(
+        `The old files ${entry.stored.set.id} are deleted, because the disk is full. A rollback to them needs another host that has them`,
+      );
+    }
+    return this.#sweep();
   }
 
   #sweep(): Promise<void> {

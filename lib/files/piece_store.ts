@@ -23,6 +23,8 @@ export interface StoreObserver {
   onChanged(hash: string): void;
   /** This piece was missing or changed when it was read. */
   onDamaged(hash: string): void;
+  /** The disk lacks so many bytes. Resolves when the sets that can be spared are deleted. */
+  makeRoom(bytes: number): Promise<void>;
 }
 
 export class PieceStore {
@@ -103,9 +105,11 @@ export class PieceStore {
   }
 
   /** The caller must have verified the hash, and pinned it. @throws {Error} without room. */
-  write(hash: string, bytes: Uint8Array): Promise<void> {
-    return this.#change(hash, async () => {
-      await this.#reserveRoom(bytes.length);
+  async write(hash: string, bytes: Uint8Array): Promise<void> {
+    // This can wait for a sweep. So it is not a part of the change, because a sweep waits for all changes.
+    await this.#reserveRoom(bytes.length);
+    if (!this.#pins.has(hash)) return;
+    await this.#change(hash, async () => {
       await this.disk.write(hash, bytes);
       this.#present.set(hash, this.#clock.nowMs());
       this.#unsynced.add(hash);
@@ -133,6 +137,7 @@ export class PieceStore {
     const needed = bytes + RESERVE_BYTES;
     if (await this.disk.freeBytes() >= needed) return;
     await this.#sweep;
+    await this.#observer.makeRoom(needed - await this.disk.freeBytes());
     const free = await this.disk.freeBytes();
     if (free >= needed) return;
     throw new Error(
@@ -143,6 +148,11 @@ export class PieceStore {
   /** Protects a piece from {@linkcode sweep}, until as many calls of {@linkcode unpin}. */
   pin(hash: string): void {
     this.#pins.set(hash, (this.#pins.get(hash) ?? 0) + 1);
+  }
+
+  /** True if the piece would be deleted after so many calls of {@linkcode unpin}. */
+  isFreedBy(hash: string, unpins: number): boolean {
+    return this.has(hash) && !this.#protected.has(hash) && this.#pins.get(hash) === unpins;
   }
 
   unpin(hash: string): void {

@@ -46,6 +46,8 @@ export function createPlatform(): Platform {
     openDatagrams: async (host, port) => (await import("./net/datagram_sender.ts")).openDatagrams(host, port),
     openUnixDatagrams: async (path) => (await import("./net/datagram_sender.ts")).openUnixDatagrams(path),
     readDashboard: async () => (await import("./files/dashboard_file.ts")).readDashboard(),
+    removeAbandonedFiles: async () =>
+      (await import("./files/temporary_directory.ts")).removeAbandonedDirectories(),
     memoryRoom,
     memoryUsage,
     openFiles: () => Promise.resolve(readOpenFiles()),

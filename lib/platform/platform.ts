@@ -297,6 +297,8 @@ export interface Platform {
   openStorage(path: string, options?: StorageOptions): Promise<Storage>;
   /** For the files that travel with a roll-out. */
   filePorts(): Promise<FilePorts>;
+  /** Deletes the temporary directories with such files that killed agents have left. @returns their paths. Never rejects. */
+  removeAbandonedFiles?(): Promise<string[]>;
   /** Listens on a TCP port. @throws {TransportError} `listen tcp 127.0.0.1:7373: bind: address already in use`. */
   listenStream(host: string, port: number): StreamListener;
   /** Listens on UDP and TCP. @param host an IP literal. @throws {TransportError} like {@linkcode bindGossip}. */

@@ -7,7 +7,7 @@ import type { Clock } from "../../base/ports.ts";
 import { listOf } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { FILE_SET, type FileSet, isValidSet } from "../../files/file_set.ts";
-import type { Claim, FileSets, Progress } from "../../files/file_sets.ts";
+import type { Claim, FileSets, KeptSets, Progress } from "../../files/file_sets.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { OFFER_MS } from "./calls.ts";
 import { firstOfEachSet } from "./set_policy.ts";
@@ -18,9 +18,9 @@ const NOT_BEGUN: Progress = { presentBytes: 0, isWhole: false, idleMs: 0, failur
 /** The owner of the claims. */
 export interface SetOwner {
   /** Opens the store. @param kept the sets that it must not delete. */
-  open(kept: readonly FileSet[]): Promise<FileSets>;
+  open(kept: KeptSets): Promise<FileSets>;
   /** The sets that the records and the retained values need. */
-  needed(): readonly FileSet[];
+  needed(): KeptSets;
 }
 
 export class FileClaims {
@@ -113,7 +113,7 @@ export class FileClaims {
     this.#extras.set(KEY, claimed.length === 0 ? undefined : claimed.map(({ set }) => set));
     if (this.sets === undefined) return;
     const kept = this.#kept;
-    const text = kept.map(({ digest }) => digest).join();
+    const text = [kept.required, kept.spare].map((sets) => sets.map(({ digest }) => digest)).join("/");
     if (text !== this.#keptText) void this.sets.keep(kept);
     this.#keptText = text;
   }
@@ -124,8 +124,9 @@ export class FileClaims {
     this.sets?.close();
   }
 
-  get #kept(): FileSet[] {
-    return [...this.#owner.needed(), ...this.#earlier];
+  get #kept(): KeptSets {
+    const { required, spare } = this.#owner.needed();
+    return { required: [...required, ...this.#earlier], spare };
   }
 
   #forgetEarlier(): void {

@@ -8,7 +8,7 @@ import { errorText } from "../../base/error_text.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
 import { isLoopback } from "../../base/special_addresses.ts";
 import type { FileSet } from "../../files/file_set.ts";
-import type { FileSets } from "../../files/file_sets.ts";
+import type { FileSets, KeptSets } from "../../files/file_sets.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { AwaitedReport } from "../../health/deployments.ts";
 import type { Serf } from "../../serf/serf.ts";
@@ -30,7 +30,8 @@ import { FileDistribution } from "./file_distribution.ts";
 import { Offers } from "./offers.ts";
 import { type FileSupport, openSets } from "./open_store.ts";
 import { RunFiles } from "./run_files.ts";
-import { firstOfEachSet, keptSets, usesOf } from "./set_policy.ts";
+import { firstOfEachSet, usesOf } from "./set_policy.ts";
+import { SetRetention } from "./set_retention.ts";
 import { SetSearch } from "./set_search.ts";
 import { ValueSets } from "./value_sets.ts";
 
@@ -56,6 +57,7 @@ export class HostFiles {
   readonly search: SetSearch;
   readonly #options: HostFilesOptions;
   readonly #claims: FileClaims;
+  readonly #retention: SetRetention;
   readonly #offers: Offers;
   readonly #valueSets: ValueSets;
   /** The files of each retained value with which a catch-up is due. */
@@ -64,14 +66,23 @@ export class HostFiles {
   constructor(options: HostFilesOptions) {
     const { cluster, support, serf, extras, logger } = options;
     const { clock, calls } = cluster;
-    const { platform: { files }, directory } = support;
     const findHolders = (set: FileSet) => this.search.holders(set, this.#claims.likelyHolders(set));
-    const open = (kept: readonly FileSet[]) => openSets(support, serf, logger, findHolders, kept);
+    const open = (kept: KeptSets) => openSets(support, serf, logger, findHolders, kept);
     const takesFiles = (name: string) => options.handlersOf(name).some(({ files }) => files);
     this.#options = options;
     this.search = new SetSearch(cluster);
     this.#valueSets = new ValueSets(extras, (name) => options.retained.table.valueOf(name)?.place);
-    this.#claims = new FileClaims(clock, extras, { open, needed: () => this.#needed() });
+    this.#retention = new SetRetention({
+      clock,
+      logger,
+      extras,
+      records: options.records,
+      retained: options.retained,
+      retainedSet: (name) => this.#retainedSet(name),
+      takesFiles,
+      review: () => this.#claims.review(),
+    });
+    this.#claims = new FileClaims(clock, extras, { open, needed: () => this.#retention.update() });
     this.#offers = new Offers(clock, this.#claims, takesFiles);
     calls.serve(FIND, (request) => this.#find(request));
     calls.serve(
@@ -79,10 +90,8 @@ export class HostFiles {
       (set) => ({ isWhole: this.#hasWhole(set), hasPart: this.sets?.hasPart(set) ?? false }),
     );
     calls.serve(OFFER, (offer) => this.#offers.answer(offer));
-    const hasDirectory = directory !== undefined && attempt(() => files.stat(directory)) !== undefined;
-    if (hasDirectory || this.#needed().length > 0) {
-      this.#claims.open().catch((error) => this.#warn(`The kept files cannot be read: ${errorText(error)}`));
-    }
+    // The owner knows its handlers only when its own constructor has returned.
+    queueMicrotask(() => this.#start());
   }
 
   /** Undefined as long as this agent has no files. */
@@ -100,7 +109,7 @@ export class HostFiles {
   /** The version and the id of the files of a retained value, if this host knows them. */
   retainedOf(name: string): VersionIdentity | undefined {
     const value = this.#options.retained.table.valueOf(name);
-    const set = value && this.#setAt(name, value.place);
+    const set = this.#retainedSet(name);
     return set && { version: versionIn(value!).version, files: set.id };
   }
 
@@ -213,6 +222,7 @@ export class HostFiles {
 
   close(): void {
     this.#claims.close();
+    this.#retention.close();
     this.#offers.close();
     for (const awaited of this.#awaited.values()) awaited.stop();
   }
@@ -240,7 +250,7 @@ export class HostFiles {
       version: versionIn({ payload }).version,
       ...isOrdered(revision) && { place: revision! },
     };
-    if (this.#needed().length > 0) await this.#claims.open();
+    if (this.#keepsSets()) await this.#claims.open();
     if (files) return await this.search.byId({ ...request, id: files }, from);
     const isOfRollout = trigger === "catch-up" && originOf(revision!) === "rollout";
     const set = await (isOfRollout ? this.search.byRevision(request) : this.search.forEvent(request));
@@ -267,13 +277,30 @@ export class HostFiles {
     return { ...placed && { placed }, sets };
   }
 
-  /** The sets that must stay without a claim: those of the retained values, and those that a rollback may need. */
-  #needed(): FileSet[] {
-    const { records, retained } = this.#options;
-    return [
-      ...retained.table.values.flatMap(({ name, place }) => this.#setAt(name, place) ?? []),
-      ...records.all.flatMap(({ name }) => keptSets(usesOf(records.markedRuns(name)))),
-    ];
+  #retainedSet(name: string): FileSet | undefined {
+    const value = this.#options.retained.table.valueOf(name);
+    return value && this.#setAt(name, value.place);
+  }
+
+  /** True if the records or the retained values need a set. */
+  #keepsSets(): boolean {
+    return this.#retention.update().required.length > 0;
+  }
+
+  /** Opens the store if it may have something to keep or to delete. */
+  #start(): void {
+    const { platform: { files }, directory } = this.#options.support;
+    void this.#removeAbandonedFiles();
+    const hasDirectory = directory !== undefined && attempt(() => files.stat(directory)) !== undefined;
+    if (!hasDirectory && !this.#keepsSets()) return;
+    this.#claims.open().catch((error) => this.#warn(`The kept files cannot be read: ${errorText(error)}`));
+  }
+
+  async #removeAbandonedFiles(): Promise<void> {
+    const { support, logger } = this.#options;
+    for (const path of await support.platform.removeAbandonedFiles?.() ?? []) {
+      logger.log(LogLevel.info, `agent: Deleted ${path}, which has the files of an agent that was killed`);
+    }
   }
 
   #hasWhole(set: Pick<FileSet, "digest">): boolean {

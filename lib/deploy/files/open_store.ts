@@ -2,7 +2,7 @@
 import type { MetricsSink } from "../../base/metrics.ts";
 import type { Logger } from "../../base/ports.ts";
 import type { FileSet } from "../../files/file_set.ts";
-import type { FileSets } from "../../files/file_sets.ts";
+import type { FileSets, KeptSets } from "../../files/file_sets.ts";
 import type { SharedPort } from "../../files/shared_port.ts";
 import type { GossipTransport, Platform } from "../../platform/platform.ts";
 import type { Serf } from "../../serf/serf.ts";
@@ -10,7 +10,7 @@ import { isCallable } from "../peers/cluster.ts";
 
 /** What an agent gives its deployments for files. */
 export interface FileSupport {
-  readonly platform: Pick<Platform, "clock" | "random" | "filePorts" | "files">;
+  readonly platform: Pick<Platform, "clock" | "random" | "filePorts" | "files" | "removeAbandonedFiles">;
   readonly transport: GossipTransport;
   readonly port: SharedPort;
   readonly metrics: MetricsSink;
@@ -26,7 +26,7 @@ export async function openSets(
   serf: Serf,
   logger: Logger,
   findHolders: (set: FileSet) => Promise<readonly string[]>,
-  kept: readonly FileSet[],
+  kept: KeptSets,
 ): Promise<FileSets> {
   const { platform, transport, port, metrics, label, directory, setBytesMax } = support;
   const [{ FileSets }, ports] = await Promise.all([import("../../files/file_sets.ts"), platform.filePorts()]);

@@ -43,6 +43,12 @@ export function keptSets(uses: readonly SetUse[]): FileSet[] {
   return firstOfEachSet([present, ...good]).slice(0, 1 + EARLIER_KEPT).map(({ set }) => set);
 }
 
+/** Those of {@linkcode keptSets} that stay on a full disk too: the set of the last run, and the last good one. */
+export function requiredSets(uses: readonly SetUse[]): FileSet[] {
+  const lastGood = uses.findLast(({ isOk, isTakenBack }) => isOk && !isTakenBack);
+  return [uses.at(-1), lastGood].flatMap((use) => use?.set ?? []);
+}
+
 /**
  * The newest set that some member has whole, and that is not taken back. If the members disagree on whether it is
  * taken back, the one with the highest stamp decides.

@@ -1,6 +1,5 @@
 /** The directory of lib/files on a real disk. */
 import { statfs, type StatsFs } from "node:fs";
-import { attempt } from "../../base/attempt.ts";
 import { systemErrorText } from "../go_errors.ts";
 import type { DiskEntry, FileDisk, NewFile } from "./file_ports.ts";
 import { lstatOrUndefined, writeAll } from "./file_writing.ts";
@@ -12,6 +11,7 @@ import {
   removeTree,
   restrictDirectory,
 } from "./private_directory.ts";
+import { TemporaryDirectory } from "./temporary_directory.ts";
 import { absolutePath } from "./working_directory.ts";
 
 const FILE_MODE = 0o600;
@@ -23,6 +23,7 @@ export class DenoFileDisk implements FileDisk {
   readonly #givenPath: string | undefined;
   /** Without links. Undefined until the directory is found or created. */
   #path: string | undefined = undefined;
+  #temporary: TemporaryDirectory | undefined = undefined;
   #creation: Promise<string> | undefined = undefined;
   #isClosed = false;
 
@@ -127,10 +128,7 @@ export class DenoFileDisk implements FileDisk {
 
   close(): void {
     this.#isClosed = true;
-    const path = this.#path;
-    if (this.#givenPath === undefined && path !== undefined) {
-      attempt(() => Deno.removeSync(path, { recursive: true }));
-    }
+    this.#temporary?.remove();
   }
 
   /** An operator can delete the directory at any time. Calls for single pieces look for it only after a failure. */
@@ -146,10 +144,16 @@ export class DenoFileDisk implements FileDisk {
     return await this.#creation!;
   }
 
+  async #makeTemporary(): Promise<string> {
+    this.#temporary?.remove();
+    this.#temporary = await TemporaryDirectory.create();
+    return this.#temporary.path;
+  }
+
   async #makeDirectory(): Promise<string> {
     try {
       this.#path = this.#givenPath === undefined
-        ? await Deno.makeTempDir({ prefix: "serf-files-" })
+        ? await this.#makeTemporary()
         : await ownDirectory(this.#givenPath, PRIVATE_DIRECTORY_MODE);
       return this.#path;
     } catch (error) {

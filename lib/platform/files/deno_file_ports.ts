@@ -31,6 +31,16 @@ async function openInput(path: string): Promise<FileInput> {
   return {
     size: info?.isFile ? info.size : undefined,
     read: (buffer) => fill(file ?? Deno.stdin, buffer).catch(explain("read")),
+    hasChanged: async () => info?.isFile === true && isWrittenBetween(info, await file!.stat()),
     close: () => file?.close(),
   };
+}
+
+/**
+ * A program such as `cp -p` sets `mtime` back, but it cannot set `ctime`. That also changes when a rename replaces the
+ * file. The open file then loses a link, but keeps its content.
+ */
+function isWrittenBetween(before: Deno.FileInfo, after: Deno.FileInfo): boolean {
+  if (before.mtime?.getTime() !== after.mtime?.getTime()) return true;
+  return before.ctime?.getTime() !== after.ctime?.getTime() && before.nlink === after.nlink;
 }

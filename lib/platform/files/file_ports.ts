@@ -77,5 +77,7 @@ export interface FileInput {
   readonly size: number | undefined;
   /** Fills `buffer`. @returns the number of bytes, which is smaller only at the end of the file. */
   read(buffer: Uint8Array): Promise<number>;
+  /** True if a regular file was written since it was opened. */
+  hasChanged(): Promise<boolean>;
   close(): void;
 }

@@ -1,6 +1,4 @@
 /** Checks, restricts and removes directories that belong to this user alone. */
-import fs from "node:fs";
-import { promisify } from "node:util";
 import { followLinks } from "./file_writing.ts";
 
 export const PRIVATE_DIRECTORY_MODE = 0o700;
@@ -28,6 +26,8 @@ export async function findOwnDirectory(path: string): Promise<string | undefined
 export async function restrictDirectory(path: string): Promise<void> {
   // Windows has no modes. A directory inherits the access rules of its parent.
   if (Deno.build.os === "windows") return;
+  const fs = process.getBuiltinModule("node:fs");
+  const { promisify } = process.getBuiltinModule("node:util");
   // `Deno.chmod` would follow a link that another user has just put there.
   const { O_RDONLY, O_NOFOLLOW, O_DIRECTORY } = fs.constants;
   const directory = await promisify(fs.open)(path, O_RDONLY | O_NOFOLLOW | O_DIRECTORY);

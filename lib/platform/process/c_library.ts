@@ -1,6 +1,6 @@
 /**
  * Calls the C library of Linux, where Deno has no function: for the process's limit of open files, the
- * receive buffer of a UDP socket, the system's monotonic clock, free memory, and a thread that waits. No other file calls it.
+ * receive buffer of a UDP socket, the system's monotonic clock, free memory, the lock of a file, and a thread that waits. No other file calls it.
  *
  * On another system, without Deno's permission, or with another C library, the functions return undefined. The agent
  * then runs with the values that the system gave it.
@@ -26,6 +26,9 @@ const FUNCTIONS = {
   getsockopt: { parameters: ["i32", "i32", "i32", "buffer", "buffer"], result: "i32" },
   setsockopt: { parameters: ["i32", "i32", "i32", "buffer", "u32"], result: "i32" },
   clock_gettime: { parameters: ["i32", "buffer"], result: "i32" },
+  open: { parameters: ["buffer", "i32"], result: "i32" },
+  flock: { parameters: ["i32", "i32"], result: "i32" },
+  close: { parameters: ["i32"], result: "i32" },
   malloc_trim: { parameters: ["usize"], result: "i32" },
   pause: { parameters: [], result: "i32", nonblocking: true },
 } as const;
@@ -33,6 +36,9 @@ type Library = Deno.DynamicLibrary<typeof FUNCTIONS>;
 
 // Constants of Linux on x86-64 and ARM64.
 const CLOCK_MONOTONIC = 1;
+const LOCK_EX = 2;
+const LOCK_NB = 4;
+const O_RDONLY = 0;
 const RLIMIT_NOFILE = 7;
 const SOL_SOCKET = 1;
 const SO_TYPE = 3;
@@ -110,6 +116,17 @@ export function systemMonotonicUs(): number | undefined {
     const time = new BigInt64Array(2);
     if (getTime(CLOCK_MONOTONIC, time) !== 0) return undefined;
     return Number(time[0]! * 1_000_000n + time[1]! / 1_000n);
+  });
+}
+
+/** False if a lock on this regular file is free. It does not wait, and does not keep the lock. */
+export function isFileLocked(path: string): boolean | undefined {
+  return withLibrary(({ open, flock, close }) => {
+    const descriptor = open(new TextEncoder().encode(`${path}\0`), O_RDONLY);
+    if (descriptor < 0) return undefined;
+    const isLocked = flock(descriptor, LOCK_EX | LOCK_NB) !== 0;
+    close(descriptor);
+    return isLocked;
   });
 }
 

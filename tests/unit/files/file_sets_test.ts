@@ -73,11 +73,11 @@ Deno.test("files: what is neither kept nor claimed is deleted, also a cut transf
   const upload = first.sets.upload();
   await upload.append("cut", swarm.randomBytes(9 * PIECE));
   upload.close();
-  await first.sets.keep([set]);
+  await first.sets.keep({ required: [set], spare: [] });
   origin.release();
   await swarm.time.run(1_000);
   deepEqual([host.disk.pieces, first.disk.pieces], [[], pieces]);
-  await first.sets.keep([]);
+  await first.sets.keep({ required: [], spare: [] });
   deepEqual(first.disk.pieces, []);
 });
 
@@ -106,7 +106,7 @@ Deno.test("files: a damaged kept copy is noticed by its own copy, or by a reques
   for (const name of second.disk.pieces.slice(1, 9)) second.disk.damage(swarm.random, name);
   await receive(second, claim);
   equal(second.sets.counters.damagedPieces, 8);
-  await second.sets.keep([set]);
+  await second.sets.keep({ required: [set], spare: [] });
   claim.release();
   for (const name of second.disk.pieces) second.disk.damage(swarm.random, name);
   await swarm.time.run(MINUTE);

@@ -39,7 +39,7 @@ Deno.test("files: a set travels between two real hosts, and only their user can 
       setBytesMax: SET_BYTES_DEFAULT,
       addressOf: (name) => name === self ? undefined : addresses.get(name),
       findHolders: () => Promise.resolve(["leader"]),
-    }, []);
+    }, { required: [], spare: [] });
     return { sets, close: () => (transport.close(), sets.close()) };
   };
   const leader = await start("leader", undefined);
@@ -69,7 +69,7 @@ Deno.test("files: a set travels between two real hosts, and only their user can 
     await rejects(Deno.stat(`${temporary.path}/..`));
     await again.remove();
     claim.release();
-    await host.sets.keep([]);
+    await host.sets.keep({ required: [], spare: [] });
     deepEqual([...Deno.readDirSync(`${directory}/files`)], []);
   } finally {
     await Promise.all([leader.close(), host.close()]);
@@ -98,5 +98,22 @@ Deno.test("files: the real cipher agrees with that of gossip, and an error of th
     disk.read(hash, 1),
     ({ message }) => (ok(!message.includes(hash), message), true),
   );
+  await Deno.remove(directory, { recursive: true });
+});
+
+Deno.test("files: an input notices that its file was written, but not that another one has taken its name", async () => {
+  const directory = await Deno.makeTempDir();
+  const path = `${directory}/app`;
+  const hasChangedBy = async (change) => {
+    await Deno.writeTextFile(path, "one");
+    await Deno.utime(path, 1, 1);
+    const input = await ports.openInput(path);
+    await change();
+    return await input.hasChanged().finally(input.close);
+  };
+  equal(await hasChangedBy(() => {}), false);
+  equal(await hasChangedBy(() => Deno.writeTextFile(path, "two")), true);
+  await Deno.writeTextFile(`${path}.new`, "two");
+  equal(await hasChangedBy(() => Deno.rename(`${path}.new`, path)), false);
   await Deno.remove(directory, { recursive: true });
 });

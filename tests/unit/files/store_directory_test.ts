@@ -37,7 +37,7 @@ function test(name: string, run, isPossible = true) {
         logger: { enabled: () => true, log: (_, text) => log.push(text) },
         metrics: NO_METRICS,
         setBytesMax: SET_BYTES_DEFAULT,
-      }, []);
+      }, { required: [], spare: [] });
     await sh("mkdir -m 700 data; ln -s data files");
     await run({ sh, open, log }).finally(() => Deno.remove(directory, { recursive: true }));
   });
@@ -53,7 +53,7 @@ async function deploy(sets): Promise<void> {
   deepEqual(await Deno.readFile(`${copy.path}/app`), Uint8Array.of(1, 2, 3));
   await copy.remove();
   claim.release();
-  await sets.keep([]);
+  await sets.keep({ required: [], spare: [] });
 }
 
 test("a link to a directory of its own works, and is cleaned", async ({ sh, open, log }) => {

@@ -1,0 +1,77 @@
+/**
+ * The directory for the files of an agent without a snapshot. The agent holds a lock on a marker in it. The system frees
+ * the lock when the process ends, so the next agent can tell that the directory is abandoned, and delete the secrets in it.
+ */
+import { attempt } from "../../base/attempt.ts";
+import { isFileLocked } from "../process/c_library.ts";
+import { lstatOrUndefined } from "./file_writing.ts";
+import { isOwn, removeTree } from "./private_directory.ts";
+
+const PREFIX = "serf-files-";
+const MARKER = "agent.lock";
+const MARKER_TEXT = "A serf agent deletes this directory when no process has a lock on this file.\n";
+
+export class TemporaryDirectory {
+  readonly path: string;
+  readonly #marker: Deno.FsFile;
+
+  static async create(): Promise<TemporaryDirectory> {
+    const path = await Deno.makeTempDir({ prefix: PREFIX });
+    const marker = await Deno.open(`${path}/${MARKER}`, { write: true, createNew: true, mode: 0o600 });
+    // An empty marker does not count. So the directory is safe before the lock, and on a file system without locks.
+    await marker.lock(true).then(() => marker.write(new TextEncoder().encode(MARKER_TEXT))).catch(() => {});
+    return new TemporaryDirectory(path, marker);
+  }
+
+  private constructor(path: string, marker: Deno.FsFile) {
+    this.path = path;
+    this.#marker = marker;
+  }
+
+  /** Waits for the disk, because the process may be about to end. Never throws. */
+  remove(): void {
+    attempt(() => this.#marker.close());
+    attempt(() => Deno.removeSync(this.path, { recursive: true }));
+  }
+}
+
+/** Removes the marked directories of this user that no running agent has locked. @returns their paths. Never rejects. */
+export async function removeAbandonedDirectories(): Promise<string[]> {
+  const removed: string[] = [];
+  const parent = systemTemporaryPath();
+  try {
+    for await (const { name } of Deno.readDir(parent)) {
+      const path = `${parent}/${name}`;
+      if (!name.startsWith(PREFIX) || !await isAbandoned(path)) continue;
+      await removeTree(path).then(() => removed.push(path), () => {});
+    }
+  } catch {
+    // Without a readable directory for temporary files, there is nothing to remove.
+  }
+  return removed;
+}
+
+/** Where `Deno.makeTempDir` creates directories. */
+function systemTemporaryPath(): string {
+  const names = Deno.build.os === "windows" ? ["TMP", "TEMP", "USERPROFILE"] : ["TMPDIR"];
+  return names.map((name) => Deno.env.get(name)).find((path) => path) ?? "/tmp";
+}
+
+async function isAbandoned(path: string): Promise<boolean> {
+  const directory = await lstatOrUndefined(Deno, path);
+  if (!directory?.isDirectory || !isOwn(directory)) return false;
+  const marker = await lstatOrUndefined(Deno, `${path}/${MARKER}`);
+  if (!marker?.isFile || !isOwn(marker) || marker.size === 0) return false;
+  return attempt(() => isLocked(`${path}/${MARKER}`)) === false;
+}
+
+/** Undefined if it is unknown. */
+function isLocked(path: string): boolean | undefined {
+  const file: Deno.FsFile & { tryLockSync?(isExclusive: boolean): boolean } = Deno.openSync(path);
+  try {
+    // Deno 2.4 can only wait for a lock.
+    return file.tryLockSync === undefined ? isFileLocked(path) : !file.tryLockSync(true);
+  } finally {
+    file.close();
+  }
+}
