@@ -70,6 +70,13 @@ testOurs(
         const [line, error] of [
           ["serf rollout -file=none deploy v3", /open none: no such file or directory/],
           ["serf rollout -file=build deploy v3", /build is a directory\. Pack it/],
+          ["serf rollout -file=build/* deploy v3", /-file takes no pattern\. Repeat it for each file/],
+          ["serf rollout -file=app=build/* deploy v3", /no such file or directory\. -file takes no pattern/],
+          ["serf rollout -file=~/app deploy v3", /has not expanded the ~\. Write \$HOME/],
+          [
+            "serf rollout -dry-run deploy v3",
+            /No live member has the files of v3, so it would fail on web2 and web3/,
+          ],
           ["serf rollout -file= deploy v3", /-file has no path/],
           ["serf rollout -file=- deploy v3", /needs a name\. Write -file=NAME=-/],
           ["true | serf rollout -file=app=- deploy v3", /the pipe for app is empty/],
@@ -89,6 +96,22 @@ testOurs(
       ) {
         match(await type(line, 1), new RegExp(`^.*${error.source}.*\n$`));
       }
+
+      match(await type("serf rollout -file config empty deploy v3", 1), /-file takes one path/);
+      match(
+        await type("bash -c 'serf rollout -dry-run -file=<(echo 1) -file=b=<(echo 2) deploy v3'"),
+        /^Warning: .* named '\d+'\. To name it, write -file=NAME=<\(COMMAND\).*\n(?!Warning)/,
+      );
+      await type("serf rollout -dry-run deploy v1");
+      // The command has opened all files when it reads the pipe. It reads `changing` after that.
+      match(
+        await type(
+          "cp config changing; touch -d @1 changing; (head -c 1000000 /dev/zero; cat config 1<> changing) | " +
+            "serf rollout -file=a=- -file=changing deploy v3",
+          1,
+        ),
+        /changing has changed while it was read/,
+      );
 
       equal(await type("find *.snapshot.files tmp/* -perm /077 -path '*files*'"), "");
       await leader.signal("SIGINT");

@@ -10,6 +10,8 @@ import { StatusLine } from "../status_line.ts";
 
 const STANDARD_INPUT = "-";
 const PREFIX = "Error sending the files";
+const PATTERN = /[*?]/;
+const PATTERN_HINT = "-file takes no pattern. Repeat it for each file, or pack them into an archive";
 
 export const FILE_FLAG: FlagSpec = {
   ...flag(
@@ -35,8 +37,31 @@ export async function openFiles({ flags, platform }: CommandContext): Promise<Na
   if (named.length === 0) return [];
   const ports = await platform.filePorts();
   const files: NamedInput[] = [];
-  for (const file of named) files.push({ ...file, input: await orFail(PREFIX, ports.openInput(file.path)) });
+  for (const file of named) {
+    const opened = ports.openInput(file.path).catch((error) =>
+      Promise.reject(withShellHint(error, file.path))
+    );
+    files.push({ ...file, input: await orFail(PREFIX, opened) });
+    if (!isNamedByDescriptor(file)) continue;
+    platform.ui.err(
+      printable`Warning: the handler gets ${file.path} as a file named '${file.name}'. To name it, write -file=NAME=<(COMMAND) or -file=NAME=-\n`,
+    );
+  }
   return files;
+}
+
+/** The shell expands neither `~` nor a pattern after `-file=`. */
+function withShellHint(error: Error, path: string): Error {
+  if (path.startsWith("~")) {
+    return new Error(`${error.message}. The shell has not expanded the ~. Write $HOME in its place`);
+  }
+  return PATTERN.test(path) ? new Error(`${error.message}. ${PATTERN_HINT}`) : error;
+}
+
+/** True for `-file=<(COMMAND)`, which the shell turns into a path such as /dev/fd/63, and for `-file=/dev/stdin`. */
+function isNamedByDescriptor({ name, path }: Pick<NamedInput, "name" | "path">): boolean {
+  return [`/dev/fd/${name}`, `/proc/self/fd/${name}`].includes(path) ||
+    path === "/dev/stdin" && name === "stdin";
 }
 
 /** The next roll-out that `client` plans has these files. */
@@ -81,7 +106,7 @@ async function uploadFile(
   if (input.size === undefined && total === 0) {
     throw new Error(`the pipe for ${name} is empty. Check the command that writes to it`);
   }
-  if (input.size !== undefined && total !== input.size) {
+  if (input.size !== undefined && (total !== input.size || await input.hasChanged())) {
     throw new Error(`${path} has changed while it was read. Repeat the command when it is complete`);
   }
 }
@@ -92,6 +117,8 @@ function namedPaths(flags: ParsedFlags): Pick<NamedInput, "name" | "path">[] {
   if (paths.filter((path) => path === STANDARD_INPUT).length > 1) {
     throw new CommandFailure("Standard input can be read only once. Name a path for the others");
   }
+  const pattern = named.find(({ name, path }) => PATTERN.test(name) && path.endsWith(name));
+  if (pattern !== undefined) throw new CommandFailure(printable`${PREFIX}: ${pattern.path}: ${PATTERN_HINT}`);
   const fault = named.length === 0 ? "" : faultOfFiles(named.map(({ name }) => ({ name, bytes: 0 })), 0);
   if (fault !== "") throw new CommandFailure(printable`${PREFIX}: ${fault}`);
   return named;

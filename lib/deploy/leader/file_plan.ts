@@ -47,6 +47,21 @@ export async function chooseFiles(
   return files;
 }
 
+/**
+ * For a dry run. The roll-out itself finds this out at its turn, because one before it can still bring the files.
+ * @throws {Error} if a target needs files, and {@linkcode chooseFiles} has found none.
+ */
+export function checkFilesExist(settings: Settings, plan: RolloutPlan, facts: Facts): void {
+  const receivers = receiversOf(plan, facts);
+  if (settings.files !== "" || receivers.length === 0) return;
+  throw new Error(
+    `No live member has the files of ${versionText(settings)}, so it would fail on ${
+      listNames(receivers)
+    }. ` +
+      "Start a host that has them, or roll out with -file",
+  );
+}
+
 /** Adds the warnings about files. @throws {Error} if the roll-out has files, and no target takes them. */
 export function checkFiles(settings: Settings, plan: RolloutPlan, facts: Facts): RolloutPlan {
   const { name, files, retain } = settings;

@@ -14,7 +14,7 @@ import type { Revision } from "../model/revision.ts";
 import { identityOf } from "../model/version_identity.ts";
 import { type Cluster, newId } from "../peers/cluster.ts";
 import { takeBackLast, takeBackOwn, takeBackTo } from "../rollback/take_back.ts";
-import { checkFiles, chooseFiles } from "./file_plan.ts";
+import { checkFiles, checkFilesExist, chooseFiles } from "./file_plan.ts";
 import { Fleet } from "./fleet.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { planRollout } from "./planner.ts";
@@ -66,7 +66,7 @@ export class Rollout {
 
   /** Asks the members, and starts nothing. @throws {Error} for an invalid request. */
   static plan(leader: LeaderContext, listener: RolloutListener, request: RolloutRequest): Promise<Rollout> {
-    return Rollout.#plan(leader, listener, settingsOf(request));
+    return Rollout.#plan(leader, listener, settingsOf(request), undefined, request.dryRun);
   }
 
   /** Like {@linkcode plan}, but it stops other roll-outs. @throws {Error} also if the records leave a doubt. */
@@ -115,12 +115,14 @@ export class Rollout {
     listener: RolloutListener,
     settings: Settings,
     held?: HeldLeases,
+    isDryRun = false,
   ): Promise<Rollout> {
     const fleet = new Fleet(leader.cluster, settings);
     const plan = await planRollout(leader, fleet, settings, newId(leader.cluster.random));
     const files = await chooseFiles(leader.files.search, settings, plan, fleet.facts);
     // The set is a part of the version, so it changes which hosts are current. That needs a new plan.
     if (files !== settings.files) return await Rollout.#plan(leader, listener, { ...settings, files });
+    if (isDryRun) checkFilesExist(settings, plan, fleet.facts);
     const checked = checkFiles(settings, plan, fleet.facts);
     held?.lease.transferToRollback(fleet, settings.version);
     return new Rollout(

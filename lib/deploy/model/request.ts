@@ -14,6 +14,7 @@ export interface CommonRequest extends Partial<SentOptions> {
   readonly filterNodes: readonly string[];
   readonly filterTags: ReadonlyMap<string, string>;
   readonly user?: string;
+  readonly dryRun?: boolean;
 }
 
 export interface RolloutRequest extends CommonRequest {
@@ -25,7 +26,6 @@ export interface RolloutRequest extends CommonRequest {
 export interface RollbackRequest extends CommonRequest {
   /** The version to go to. Without it, the records decide. */
   readonly version?: string | undefined;
-  readonly dryRun?: boolean;
 }
 
 const SCHEMAS = { flag: FLAG, amount: TEXT, duration: NUMBER, milliseconds: NUMBER };
