@@ -1,9 +1,8 @@
 /**
  * Parses the arguments of a script.
  *
- * @param usage the known options, such as `--quick`, `--against NAME` and `--baseline [FILE]`. The value of the last one
- *   can be left out.
- * @returns all values of each option that `args` contains. The value is "" if it was left out.
+ * @param usage the known options, such as `--quick` and `--against NAME`.
+ * @returns all values of each option that `args` contains. The value is "" for an option that takes none.
  * @throws {RangeError} for an unknown argument, or a missing value.
  */
 export function parseOptions(args: readonly string[], usage: readonly string[]): Map<string, string[]> {
@@ -15,7 +14,7 @@ export function parseOptions(args: readonly string[], usage: readonly string[]):
     const [, value] = usage.map((each) => each.split(" ")).find(([name]) => name === arg) ??
       fail(`unknown argument ${arg}; known: ${usage.join(", ")}`);
     const hasValue = value !== undefined && next !== undefined && !next.startsWith("-");
-    if (!hasValue && value !== undefined && !value.startsWith("[")) fail(`${arg} needs a value`);
+    if (!hasValue && value !== undefined) fail(`${arg} needs a value`);
     options.set(arg, [...options.get(arg) ?? [], hasValue ? args[++i]! : ""]);
   }
   return options;

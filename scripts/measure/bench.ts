@@ -3,7 +3,6 @@
  * goal. A missed goal does not change the exit code.
  *
  *     deno task bench [--against PATH|NAME] [--run-with-deno] [--quick] [--only GROUP,...] [--markdown]
- *                     [--baseline [FILE]] [--write-baseline [FILE]]
  */
 import { THEIRS } from "../../lab/binaries.ts";
 import { CAN_MAKE_NETWORKS } from "../../lab/network/network_lab.ts";
@@ -18,15 +17,7 @@ import { READY_GROUP } from "./bench/ready_case.ts";
 import { type BenchOptions, findProgram, parseBenchOptions } from "./bench/options.ts";
 import { REPAIR_GROUP } from "./bench/repair_cases.ts";
 import { prepareSides } from "./bench/subjects.ts";
-import {
-  type Baseline,
-  renderAgainstBaseline,
-  renderLine,
-  renderMarkdown,
-  renderText,
-  type Row,
-  toBaseline,
-} from "./bench/table.ts";
+import { renderLine, renderMarkdown, renderText, type Row } from "./bench/table.ts";
 import { TRAFFIC_GROUP } from "./bench/traffic_cases.ts";
 import { ROOT } from "../../lab/root.ts";
 
@@ -97,15 +88,6 @@ async function measure(options: BenchOptions): Promise<Row[]> {
   return rows;
 }
 
-// A quick run measures agents that still compile their code, so its ratios compare only with those of a quick run.
-const baselineName = Deno.args.includes("--quick") ? "baseline_quick" : "baseline";
-const options = parseBenchOptions(Deno.args, `${ROOT}/scripts/measure/bench/${baselineName}.json`);
+const options = parseBenchOptions(Deno.args);
 const rows = await measure(options);
 console.log(options.isMarkdown ? renderMarkdown(rows) : renderText(rows));
-if (options.baseline !== undefined) {
-  const baseline = JSON.parse(await Deno.readTextFile(options.baseline)) as Baseline;
-  console.log(`\n${renderAgainstBaseline(rows, baseline)}`);
-}
-if (options.writeBaseline !== undefined) {
-  await Deno.writeTextFile(options.writeBaseline, JSON.stringify(toBaseline(rows), undefined, 2) + "\n");
-}

@@ -6,14 +6,7 @@ import { findProgram, parseBenchOptions } from "../../scripts/measure/bench/opti
 import { pingBytes } from "../../scripts/measure/bench/ping_flood.ts";
 import { startResponder } from "../../scripts/measure/bench/responder.ts";
 import { repliesTo } from "../../scripts/measure/bench/responder_answers.ts";
-import {
-  isReached,
-  renderAgainstBaseline,
-  renderMarkdown,
-  renderText,
-  type Row,
-  toBaseline,
-} from "../../scripts/measure/bench/table.ts";
+import { isReached, renderMarkdown, renderText, type Row } from "../../scripts/measure/bench/table.ts";
 import {
   compressMessage,
   createAck,
@@ -110,31 +103,16 @@ Deno.test("table: a goal limits the ratio to another program, the value itself, 
   );
 });
 
-Deno.test("table: a baseline has the ratios of all compared rows, and the table shows their changes", () => {
-  deepEqual(toBaseline(ROWS), {
-    met: 0.2,
-    over: 0.21,
-    "near the floor": 1.01,
-    enough: 0.955,
-    "too much": 1,
-  });
-  const lines = renderAgainstBaseline(ROWS, { met: 0.25, over: 0.2 }).split("\n");
-  deepEqual(lines[1]!.split(/ {2,}/), ["met", "0.20", "0.25", "-20 %"]);
-  deepEqual(lines[2]!.split(/ {2,}/), ["over", "0.21", "0.20", "+5 %"]);
-  deepEqual(lines[3]!.split(/ {2,}/), ["near the floor", "1.01", "-", "-"]);
-});
-
-Deno.test("parseBenchOptions() accepts a leading --, and has a default for the file of the baseline", () => {
-  const parsed = parseBenchOptions(["--", "--against", "serf", "--baseline", "--quick"], "here.json");
-  deepEqual([parsed.against, parsed.baseline, parsed.isQuick, parsed.isMarkdown], [
+Deno.test("parseBenchOptions() accepts a leading --, and refuses unknown options and missing values", () => {
+  const parsed = parseBenchOptions(["--", "--against", "serf", "--quick"]);
+  deepEqual([parsed.against, parsed.isQuick, parsed.isMarkdown], [
     "serf",
-    "here.json",
     true,
     false,
   ]);
-  deepEqual(parseBenchOptions(["--only", "ping,start"], "").only, ["ping", "start"]);
-  throws(() => parseBenchOptions(["--fast"], ""), /unknown argument --fast/);
-  throws(() => parseBenchOptions(["--against", "--quick"], ""), /--against needs a value/);
+  deepEqual(parseBenchOptions(["--only", "ping,start"]).only, ["ping", "start"]);
+  throws(() => parseBenchOptions(["--fast"]), /unknown argument --fast/);
+  throws(() => parseBenchOptions(["--against", "--quick"]), /--against needs a value/);
 });
 
 Deno.test("findProgram() searches PATH for a name, and makes a path absolute, because agents run elsewhere", () => {

@@ -13,10 +13,6 @@ export interface BenchOptions {
    * Only groups with one of these texts in their name are measured. An empty list selects all groups.
    */
   readonly only: readonly string[];
-  /** The file with the results of an earlier run, for comparison with this run. */
-  readonly baseline: string | undefined;
-  /** The file to which the results of this run are written, for comparison with later runs. */
-  readonly writeBaseline: string | undefined;
 }
 
 const USAGE = [
@@ -25,23 +21,18 @@ const USAGE = [
   "--quick",
   "--markdown",
   "--only GROUP,...",
-  "--baseline [FILE]",
-  "--write-baseline [FILE]",
 ];
 
 /** Parses the arguments of `deno task bench`. @throws {Error} for an unknown argument, or a missing value. */
-export function parseBenchOptions(args: readonly string[], defaultBaseline: string): BenchOptions {
+export function parseBenchOptions(args: readonly string[]): BenchOptions {
   const options = parseOptions(args, USAGE);
   const valueOf = (name: string) => options.get(name)?.at(-1);
-  const fileOf = (name: string) => valueOf(name) === "" ? defaultBaseline : valueOf(name);
   return {
     against: valueOf("--against"),
     runsWithDeno: options.has("--run-with-deno"),
     isQuick: options.has("--quick"),
     isMarkdown: options.has("--markdown"),
     only: valueOf("--only")?.split(",") ?? [],
-    baseline: fileOf("--baseline"),
-    writeBaseline: fileOf("--write-baseline"),
   };
 }
 

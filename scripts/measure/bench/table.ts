@@ -1,4 +1,4 @@
-/** Formats the results of the benchmark as a table, and compares them with an earlier run. */
+/** Formats the results of the benchmark as a table. */
 import { table } from "../../../lib/sim/experiments/report_text.ts";
 
 /**
@@ -26,7 +26,7 @@ export interface Row {
 const HEAD = ["what", "ours", "peer", "ratio", "floor", "of floor", "goal", ""];
 
 /** Divides our value by that of HashiCorp's executable, by that of the runtime alone, or by a limit, as the goal says. */
-export function goalRatio({ goal, ours, peer, floor }: Row): number {
+function goalRatio({ goal, ours, peer, floor }: Row): number {
   if (goal.of === "limit") return ours / ("max" in goal ? goal.max : goal.min);
   return ours / (goal.of === "peer" ? peer : floor);
 }
@@ -100,27 +100,4 @@ export function renderMarkdown(rows: readonly Row[]): string {
   });
   const rule = line(HEAD.map((_, i) => i === 0 || i >= HEAD.length - 2 ? "---" : "---:"));
   return [line([...HEAD.slice(0, -1), "verdict"]), rule, ...body].join("\n");
-}
-
-/** The results of an earlier run: the {@linkcode goalRatio} of each row, by the row's name. */
-export type Baseline = Readonly<Record<string, number>>;
-
-/** Converts the results of this run to the form in which they are stored for comparison with later runs. */
-export function toBaseline(rows: readonly Row[]): Baseline {
-  const known = rows.filter((row) => Number.isFinite(goalRatio(row)));
-  return Object.fromEntries(known.map((row) => [row.what, Number(goalRatio(row).toPrecision(3))]));
-}
-
-/** Renders a table that compares each ratio of this run with that of an earlier run. */
-export function renderAgainstBaseline(rows: readonly Row[], baseline: Baseline): string {
-  return table([
-    ["what", "ratio", "baseline", "change"],
-    ...rows.map((row) => {
-      const now = goalRatio(row);
-      const before = baseline[row.what] ?? NaN;
-      const change = (now / before - 1) * 100;
-      const changed = Number.isFinite(change) ? `${change < 0 ? "" : "+"}${change.toFixed(0)} %` : "-";
-      return [row.what, ratio(now), ratio(before), changed];
-    }),
-  ]).join("\n");
 }
