@@ -1,19 +1,36 @@
 /**
  * Measures roll-outs of dist/serf beside the released version and Ansible, for docs/performance.md. The part `costs` measures what
  * a user without roll-outs pays for them. It needs root.
+ *
+ * ```
+ * deno run -A scripts/measure/rollout_speed.ts [--only PART,...] [--rounds N] [--against VERSION]
+ * ```
+ * The parts are `released`, `quick`, `ansible` and `costs`. `quick` has the roll-outs of `ansible` without Ansible: no
+ * host waits for a second run of its check, so they show the time of the program itself. `--against` names a released
+ * version. The default is the latest one.
  */
 import { existing, OURS } from "../../lab/binaries.ts";
 import { parseNames, parseOptions } from "../../lab/arguments.ts";
-import { releasedSerf } from "../check/released.ts";
+import { releasedSerf, RELEASES } from "../check/released.ts";
 import { ANSIBLE_PLAYBOOK, SSHD } from "./rollout_speed/ansible.ts";
 import type { Comparison } from "./rollout_speed/comparison.ts";
 import { measureCosts } from "./rollout_speed/costs.ts";
-import { measureAgainstAnsible, measureAgainstReleased } from "./rollout_speed/rollouts.ts";
+import {
+  measureAgainstAnsible,
+  measureAgainstReleased,
+  measureWithoutWaits,
+} from "./rollout_speed/rollouts.ts";
 import { ROOT } from "../../lab/root.ts";
 import { markdownTable } from "./tables.ts";
 
-const PARTS = { released: measureAgainstReleased, ansible: measureAgainstAnsible, costs: measureCosts };
+const PARTS = {
+  released: measureAgainstReleased,
+  quick: measureWithoutWaits,
+  ansible: measureAgainstAnsible,
+  costs: measureCosts,
+};
 const PART_NAMES = Object.keys(PARTS) as (keyof typeof PARTS)[];
+const VERSIONS = Object.keys(RELEASES) as (keyof typeof RELEASES)[];
 
 /** Runs this script again with a network and a /run of its own. All its processes end with it. */
 async function runIsolated(): Promise<number> {
@@ -30,12 +47,21 @@ function need(path: string, advice: string): string {
 }
 
 async function main(): Promise<number> {
-  const options = parseOptions(Deno.args, ["--only PART,...", "--rounds N", "--isolated"]);
+  const options = parseOptions(Deno.args, [
+    "--only PART,...",
+    "--rounds N",
+    "--against VERSION",
+    "--isolated",
+  ]);
   const parts = parseNames(options.get("--only")?.at(-1), PART_NAMES, "part") ?? ["released", "ansible"];
   const rounds = Number(options.get("--rounds")?.at(-1) ?? 3);
   if (!Number.isInteger(rounds) || rounds < 1) throw new RangeError("--rounds needs a whole number above 0");
   const ours = need(OURS ?? `${ROOT}/dist/serf`, "Run 'deno task build'");
-  const released = need(releasedSerf(), "Run 'deno run -A scripts/check/released.ts'");
+  const [version] = parseNames(options.get("--against")?.at(-1), VERSIONS, "released version") ?? [];
+  const released = need(
+    releasedSerf(version && RELEASES[version]),
+    "Run 'deno run -A scripts/check/released.ts'",
+  );
   if (parts.includes("ansible")) {
     need(ANSIBLE_PLAYBOOK, "Install ansible-core");
     need(SSHD, "Install openssh-server");

@@ -42,6 +42,7 @@ async function startCluster(
   const allServe = async () =>
     (await membersOf(binary, leader.rpc)).filter(({ tags }) => "web" in tags).length === HOSTS;
   await eventually("all hosts serve", PATIENCE_MS, allServe);
+  let version = 0;
   return async (batch) => {
     const output = await commandAt(
       binary,
@@ -50,7 +51,8 @@ async function startCluster(
       "-observe=0",
       `-batch=${batch}`,
       "deploy",
-      "v1",
+      // The same version again would be a repair, which the members need not record as a release.
+      `v${++version}`,
     );
     ok(output.includes(`Done: ${HOSTS} ok`), output);
   };
@@ -74,6 +76,10 @@ function measure(comparison: Comparison, threshold: number, others: readonly Rol
 
 export function measureAgainstReleased(comparison: Comparison): Promise<void> {
   return measure(comparison, 2, []);
+}
+
+export function measureWithoutWaits(comparison: Comparison): Promise<void> {
+  return measure(comparison, 1, []);
 }
 
 export async function measureAgainstAnsible(comparison: Comparison): Promise<void> {
