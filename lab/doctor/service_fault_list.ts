@@ -18,13 +18,11 @@ export const SERVICE_FAULT_LIST = {
   "rollout-fails": {
     what: "the handler of a roll-out fails on a host",
     right: ["retained-failed"],
-    alsoTrue: ["handler-failed"],
     about: "host",
   },
   "catch-up-fails": {
     what: "the catch-up of a rebuilt host fails again and again",
     right: ["retained-failed"],
-    alsoTrue: ["handler-failed"],
     about: "host",
   },
   // A second roll-out would wait for one that hangs, so that its own fault would never begin.

@@ -16,21 +16,20 @@ import { limitedUdp } from "./rules/udp_limit.ts";
 import { droppedPackets } from "./rules/packet_size.ts";
 import { openEncryption, readableKeys } from "./rules/open_encryption.ts";
 import { mergedClusters } from "./rules/merged_clusters.ts";
-import { failedRuns } from "./rules/failed_runs.ts";
+import { brokenServices } from "./rules/broken_services.ts";
 import { restarts } from "./rules/restarts.ts";
 import {
   closedCopies,
   drains,
-  failingChecks,
   flappingChecks,
   reducedServices,
-  servicesDown,
   undeployedServices,
 } from "./rules/services.ts";
 import { slowDisks } from "./rules/slow_disks.ts";
 import { slowNetwork } from "./rules/round_trips.ts";
 import { pauses } from "./rules/pauses.ts";
-import { handlers, joins, reloads, snapshots } from "./rules/processes.ts";
+import { handlers, recoveredHandlers } from "./rules/handlers.ts";
+import { joins, reloads, snapshots } from "./rules/processes.ts";
 import { queues, quietStorms } from "./rules/queues.ts";
 import type { Facts, Finding, Remark } from "./finding.ts";
 import type { AgentReport } from "./report.ts";
@@ -43,12 +42,13 @@ import { endedMeanwhile, failingReports } from "./rules/failed_requests.ts";
 import {
   advertisedBridge,
   configWarnings,
+  silentNames,
   unboundCopies,
   unknownNames,
   vanishedServices,
 } from "./rules/setup_slips.ts";
 import { rejections } from "./rules/rejections.ts";
-import { missingFiles } from "./rules/missing_files.ts";
+import { lostFiles, lostWaysBack, missingFiles } from "./rules/missing_files.ts";
 
 /**
  * The rules whose findings can explain unanswered pings, in the order in which they run. Each one sees what the earlier
@@ -89,12 +89,11 @@ const OTHER_RULES: readonly ((facts: ReportIndex) => Finding[])[] = [
   nextStarts,
   missingServers,
   slowDisks,
-  failingChecks,
+  brokenServices,
   flappingChecks,
   closedCopies,
-  servicesDown,
-  failedRuns,
   missingFiles,
+  lostFiles,
   misspeltHandlers,
   handlers,
   lostEvents,
@@ -113,6 +112,9 @@ const REMARK_RULES: readonly ((facts: ReportIndex) => Remark[])[] = [
   removedHandlers,
   unboundCopies,
   unknownNames,
+  silentNames,
+  lostWaysBack,
+  recoveredHandlers,
   refusedStrangers,
   pendingEdits,
   advertisedBridge,

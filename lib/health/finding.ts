@@ -11,6 +11,7 @@ import {
   TEXT,
 } from "../base/schema.ts";
 import { OUTPUT_LINES } from "../base/guest_view.ts";
+import type { SurveyedDeployment } from "./causes/surveyed.ts";
 import { type AgentReport, LINK_TEST, TIME } from "./report.ts";
 
 /**
@@ -59,6 +60,7 @@ export const FINDING_CODES = [
   "reload-failed",
   "report-failed",
   "retained-failed",
+  "rollout-failed",
   "route-missing",
   "runs-dropped",
   "server-missing",
@@ -94,14 +96,17 @@ const FINDING = objectOf({
   /** The names of the members that have the problem. For a host that is no member, its address. */
   members: listOf(TEXT),
   explanation: described(OUTPUT_LINES, "What the command 'explain' of a failing check has printed."),
-}, ["explanation"]);
+  deployment: described(TEXT, "The name whose run has failed, or whose release is at fault."),
+}, ["explanation", "deployment"]);
 export type Finding = Of<typeof FINDING>;
 
 /** docs/troubleshooting.md describes them. */
 export const REMARK_CODES = [
   "bridge-advertised",
   "config-warning",
+  "dns-client-silent",
   "edit-pending",
+  "handler-recovered",
   "handler-removed",
   "host-refused",
   "host-restarts",
@@ -113,6 +118,7 @@ export const REMARK_CODES = [
   "service-tried",
   "service-undeployed",
   "service-vanished",
+  "way-back-lost",
 ] as const;
 
 /** Something that an operator should know, but that is no fault. It changes no exit code and no metric. */
@@ -140,6 +146,8 @@ export interface Facts {
   readonly answeredBy: Readonly<Record<string, string>>;
   /** For each member whose last request for a report has failed: the errors since its last answer, the oldest first. */
   readonly failedRequests?: Readonly<Record<string, readonly string[]>>;
+  /** What all members have deployed. Missing if they were not asked. */
+  readonly deployments?: readonly SurveyedDeployment[];
 }
 
 export const DIAGNOSIS = objectOf({
@@ -159,11 +167,12 @@ export const DIAGNOSIS = objectOf({
     listOf(REMARK),
     "What is worth knowing, but is no problem. Missing if there is nothing.",
   ),
+  services: described(listOf(TEXT), "Up to 16 services that are published with a port. Missing for none."),
   isIncomplete: described(
     FLAG,
     "True if the time ran out, so that the links between members were not judged.",
   ),
   /** Undefined if an older version has made the diagnosis. */
   version: described(TEXT, "The version of the program that has made the diagnosis."),
-}, ["unchecked", "notes", "drained", "remarks", "isIncomplete", "version"]);
+}, ["unchecked", "notes", "drained", "remarks", "services", "isIncomplete", "version"]);
 export type Diagnosis = Of<typeof DIAGNOSIS>;

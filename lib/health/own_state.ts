@@ -1,7 +1,8 @@
 /** Describes the state of the agent that has written a report, for the summary of `serf status`. */
 import { lostEvents } from "./rules/lost_events.ts";
 import { pauses } from "./rules/pauses.ts";
-import { handlers, reloads, snapshots } from "./rules/processes.ts";
+import { troubledHandlers } from "./rules/handlers.ts";
+import { reloads, snapshots } from "./rules/processes.ts";
 import { queues } from "./rules/queues.ts";
 import { flappingChecks, unexcusedChecks } from "./rules/services.ts";
 import { slowDisks } from "./rules/slow_disks.ts";
@@ -19,7 +20,7 @@ const PROBLEMS: readonly (readonly [rule: (facts: ReportIndex) => readonly unkno
   [(facts) => pauses(facts).findings, "was paused"],
   [unexcusedChecks, "has a failing check"],
   [flappingChecks, "has a flapping check"],
-  [handlers, "has a failing or slow event handler"],
+  [troubledHandlers, "has a failing or slow event handler"],
   [lostEvents, "has lost events"],
   [queues, "has a long queue of messages"],
 ];

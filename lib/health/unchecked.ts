@@ -1,12 +1,15 @@
 /** Says what a diagnosis could not check, so that "No problems found" does not promise more than is known. */
 import { uncheckedEncryption } from "./rules/open_encryption.ts";
 import type { Diagnosis, Facts, Finding } from "./finding.ts";
+import type { AgentReport } from "./report.ts";
+import { stateIn } from "./service_state.ts";
 import { listNames } from "./text.ts";
 
 /** The first version that reports slow disks and failed reloads. */
 const FULL_REPORTS_VERSION = "1.2.0";
 /** The first version that tries its next start. */
 const START_TRIALS_VERSION = "1.4.0";
+const SERVICES_MAX = 16;
 
 /**
  * Names the alive members whose reports are missing, or are those of an older version.
@@ -40,6 +43,23 @@ export function uncheckedAgents(
     `It was not tried whether ${listNames(untried.sort())} would start again: older versions cannot do that.`,
     uncheckedEncryption(others),
   ].filter(Boolean).join(" ");
+}
+
+/** The services to which `serf doctor -service` can connect. */
+export function publishedServices(report: AgentReport): string[] {
+  return stateIn(report).services
+    .filter(({ copies }) => copies.some(({ state, port }) => state === "passing" && port !== undefined))
+    .slice(0, SERVICES_MAX).map(({ name }) => name);
+}
+
+/** Only a connection from another host finds a firewall in front of a service. @returns "" if nothing is untested. */
+export function untestedServices({ services = [], remarks = [] }: Diagnosis): string {
+  if (services.length === 0 || remarks.some(({ code }) => code === "service-tried")) return "";
+  // Another member has chosen the name, so only a plain one goes into a command.
+  const name = services.length === 1 && /^\w[\w.-]*$/.test(services[0]!) ? services[0] : "NAME";
+  return `Connections to ${
+    listNames(services)
+  } were not tested. To test them from this host, add -service=${name}.`;
 }
 
 /** Adds a sentence to `unchecked` if an older version than `version` has made the diagnosis. */

@@ -68,7 +68,7 @@ async function failRollout(page: Page, source: ExampleSource, failed: Shop): Pro
 }
 
 async function tellOnce(page: Page, { diagnosis }: Shop): Promise<void> {
-  deepEqual(diagnosis.findings.map(({ code }) => code), ["check-failing", "retained-failed"]);
+  deepEqual(diagnosis.findings.map(({ code }) => code), ["retained-failed"]);
   await page.route("**/v1/findings", (route) => route.fulfill({ json: diagnosis }));
   await page.getByRole("button", { name: "Check now" }).click();
   await page.getByText("1 warning").waitFor();

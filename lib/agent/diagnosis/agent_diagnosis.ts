@@ -1,6 +1,7 @@
 /** The diagnosis of an agent: that of its cluster, and a look at the addresses of `retry_join` for another cluster. */
 import type { Address } from "../../base/address.ts";
 import type { Clock } from "../../base/ports.ts";
+import type { Schema } from "../../base/schema.ts";
 import { type Outsider, separateClusters } from "../../health/rules/separate_clusters.ts";
 import type { Diagnosis } from "../../health/finding.ts";
 import type { GossipTransport, Platform } from "../../platform/platform.ts";
@@ -15,6 +16,7 @@ import { encodeRequest } from "./report_exchange.ts";
 import { type DiagnosingAgent, runDiagnosis } from "./run_diagnosis.ts";
 import { guestView } from "../../base/guest_view.ts";
 import type { Deployments } from "../../deploy/deployments.ts";
+import { surveyedDeployments } from "../../deploy/status/surveyed_deployments.ts";
 import { versionsDiffer } from "../../deploy/status/versions_differ.ts";
 import { type AgentReport, type Refusal, REPORT } from "../../health/report.ts";
 import { REFUSAL_MS } from "../../health/refusals.ts";
@@ -43,17 +45,23 @@ export async function diagnoseAgent(
   all: boolean,
   forGuest: boolean,
 ): Promise<Diagnosis> {
+  const view = <T>(schema: Schema<T>, value: T) => forGuest ? guestView(schema, value) : value;
+  const survey = agent.deployments.survey().then(async (survey) =>
+    view(DEPLOYED, await survey.deployed("", false))
+  );
+  const surveyed = survey.then(surveyedDeployments);
   const [diagnosis, outsiders, deployed] = await Promise.all([
-    runDiagnosis(agent.reporter, platform, all, (report) => forGuest ? guestView(REPORT, report) : report),
+    runDiagnosis(agent.reporter, platform, all, (report) => view(REPORT, report), surveyed),
     findOutsiders(agent, platform),
-    agent.deployments.survey().then((survey) => survey.deployed("", false)),
+    survey,
+    surveyed,
   ]);
   return {
     ...diagnosis,
     findings: [
       ...diagnosis.findings,
       ...separateClusters(agent.config.nodeName, outsiders),
-      ...versionsDiffer(forGuest ? guestView(DEPLOYED, deployed) : deployed),
+      ...versionsDiffer(deployed, diagnosis.findings),
     ],
   };
 }

@@ -12,12 +12,13 @@
  */
 import { shuffle } from "../../base/sampling.ts";
 import type { Clock, Random } from "../../base/ports.ts";
+import type { SurveyedDeployment } from "../../health/causes/surveyed.ts";
 import { diagnoseWithoutLinks, examine } from "../../health/diagnose.ts";
 import type { Diagnosis, Facts } from "../../health/finding.ts";
 import type { AgentReport, LinkTest, MemberReport } from "../../health/report.ts";
 import { isFaulty } from "../../health/report_index.ts";
 import { troubleOf } from "../../health/trouble.ts";
-import { uncheckedAgents } from "../../health/unchecked.ts";
+import { publishedServices, uncheckedAgents } from "../../health/unchecked.ts";
 import { RELEASE } from "../../version.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
 import type { Peers } from "./peers.ts";
@@ -71,12 +72,14 @@ interface Progress {
  * @param all true: each asked member tests its links to all chosen members. false: only {@linkcode LINKS_PER_HELPER}
  *   links.
  * @param view removes from a report what the caller may not see. So no rule can quote it.
+ * @param surveyed what all members have deployed. They are asked at the same time.
  */
 export async function runDiagnosis(
   agent: DiagnosingAgent,
   ports: Ports,
   all: boolean,
   view = (report: AgentReport): AgentReport => report,
+  surveyed: Promise<readonly SurveyedDeployment[]> = Promise.resolve([]),
 ): Promise<Diagnosis> {
   const progress: Progress = { others: [], facts: undefined };
   await waitAtMost(ports.clock, collectFacts(agent, ports, all, progress), LIMIT_MS);
@@ -90,7 +93,14 @@ export async function runDiagnosis(
       `Their hosts are probably overloaded. ${others.length} of the other agents sent a report in time.`;
     return { ...head, findings, links: {}, unchecked, isIncomplete: true };
   }
-  const { findings, notes, drained, remarks } = examine({ ...facts, self: view(facts.self), others });
+  const deployments = await surveyed;
+  const { findings, notes, drained, remarks } = examine({
+    ...facts,
+    self: view(facts.self),
+    others,
+    deployments,
+  });
+  const services = publishedServices(facts.self);
   const unchecked = uncheckedAgents(facts, findings);
   const links = Object.fromEntries(
     [facts.self, ...progress.others].map(({ name, checks: tests }) => [name, tests]),
@@ -103,6 +113,7 @@ export async function runDiagnosis(
     ...(notes.length > 0 && { notes }),
     ...(drained.length > 0 && { drained }),
     ...(remarks.length > 0 && { remarks }),
+    ...(services.length > 0 && { services }),
   };
 }
 

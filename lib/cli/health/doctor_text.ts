@@ -2,6 +2,7 @@
 import { printableLine } from "../../base/printable.ts";
 import type { Diagnosis, Finding } from "../../health/finding.ts";
 import type { LinkTest } from "../../health/report.ts";
+import { untestedServices } from "../../health/unchecked.ts";
 import { isAllClear, verdictOf } from "../../health/verdict.ts";
 import { type Paint, quotedLines, wrapAdvice, wrapText } from "../paint.ts";
 
@@ -20,9 +21,9 @@ export function doctorText(diagnosis: Diagnosis, width: number, paint: Paint): s
   const note = [
     ...notes,
     ...remarks.map(({ code, text }) => `Note (${code}): ${text}`),
-    ...unchecked === undefined ? [] : [unchecked],
-  ]
-    .map((text) => `${wrapText(text, lineWidth)}\n`).join("");
+    unchecked ?? "",
+    untestedServices(diagnosis),
+  ].filter((text) => text !== "").map((text) => `${wrapText(text, lineWidth)}\n`).join("");
   const summary = verdictOf(diagnosis);
   if (findings.length === 0) {
     return `${paint(isAllClear(diagnosis) ? "green" : "yellow", `${summary}.`)}\n${note}`;

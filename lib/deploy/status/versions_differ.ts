@@ -13,18 +13,33 @@ const EVIDENCE_MAX = 8;
 
 /**
  * Returns a finding for each deployment that has different versions on different hosts. It skips a deployment during a
- * roll-out, and for a short time afterwards.
+ * roll-out, and a canary for a short time afterwards.
+ * @param findings a failed run or a bad release among them explains the difference, and has its own remedy.
  */
 export function versionsDiffer(
   { deployments, rollouts }: Pick<Deployed, "deployments" | "rollouts">,
+  findings: readonly Finding[] = [],
 ): Finding[] {
-  const isRolledOut = (name: string) =>
-    rollouts.some((view) => view.name === name && (view.end === undefined || view.ageMs < CANARY_MS));
-  return deployments.filter(({ name }) => !isRolledOut(name)).flatMap(findingOf).slice(0, FINDINGS_MAX);
+  const isRolledOut = (deployment: Deployment) =>
+    rollouts.some(({ name, end, ageMs }) =>
+      name === deployment.name && (end === undefined || ageMs < CANARY_MS && mayBeCanary(deployment))
+    );
+  const explained = new Set(findings.map(({ deployment }) => deployment));
+  return deployments.filter((deployment) => !explained.has(deployment.name) && !isRolledOut(deployment))
+    .flatMap(findingOf).slice(0, FINDINGS_MAX);
+}
+
+/** False if the last release was cut, or has ended and was meant for all hosts. Then nobody has wanted a difference. */
+function mayBeCanary({ lastRelease, runs }: Deployment): boolean {
+  if (lastRelease === undefined || lastRelease.isTakenBack) return true;
+  // A host that is still at work can remove the difference.
+  if (runs.some(({ state }) => state !== "ok" && state !== "failed")) return true;
+  return lastRelease.end !== "cut" && (lastRelease.end === undefined || lastRelease.isSelection !== false);
 }
 
 /** Hosts whose version is unknown are left out. */
-function findingOf({ name, runs, catchingUp, retained }: Deployment): Finding[] {
+function findingOf(deployment: Deployment): Finding[] {
+  const { name, runs, catchingUp, retained, lastRelease } = deployment;
   const counted = new Set(catchingUp);
   const groups = runs.map((group) => ({
     ...group,
@@ -35,7 +50,9 @@ function findingOf({ name, runs, catchingUp, retained }: Deployment): Finding[] 
   // A new host catches up with the retained version late, although that can be the earlier one.
   const newest = groups.find(({ way }) => way !== "catch-up") ?? groups[0];
   const others = groups.filter(({ version }) => version !== newest?.version);
-  if (newest === undefined || others.length === 0 || newest.ageMs < CANARY_MS) return [];
+  if (newest === undefined || others.length === 0) return [];
+  // Hosts that lack the retained version are about to catch up.
+  if (newest.ageMs < CANARY_MS && (mayBeCanary(deployment) || lastRelease?.isRetained)) return [];
   const earlier = others.find(({ isRetained }) => isRetained) ?? others.find(({ state }) => state === "ok") ??
     others[0]!;
   const flags = ["-skip-current", ...retained ? ["-retain"] : []];
@@ -43,18 +60,35 @@ function findingOf({ name, runs, catchingUp, retained }: Deployment): Finding[] 
   const finishText = finish === undefined
     ? "To finish, repeat the roll-out with -skip-current."
     : advise`To finish, run \`${finish}\`.`;
+  // A host that has caught up with the earlier version has come after the roll-out, which is no reason to undo that.
+  const isNewHost = lastRelease?.isSelection === false &&
+    others.every(({ way, ageMs }) => way === "catch-up" && ageMs < newest.ageMs);
   const versions = [...new Set(groups.map(({ version }) => `'${version}'`))];
   return [{
     code: "versions-differ",
     severity: "warning",
     text: `The hosts have different versions of \`${name}\`, and no roll-out runs: ${listNames(versions)}.`,
-    evidence: groups.slice(0, EVIDENCE_MAX).map(({ version, state, members, ageMs, isRetained }) =>
-      `'${version}' ${state === "failed" ? "failed" : "began"} on ${listNames(members)} ${
-        durationText(ageMs)
-      } ago.` +
-      (isRetained ? " It is retained." : "")
-    ),
-    advice: finishText + advise` To go back, run \`${rollbackCommand(name)}\`.`,
+    evidence: [
+      ...releaseEvidence(deployment, isNewHost),
+      ...groups.map(({ version, state, members, ageMs, isRetained }) =>
+        `'${version}' ${state === "failed" ? "failed" : "began"} on ${listNames(members)} ${
+          durationText(ageMs)
+        } ago.` +
+        (isRetained ? " It is retained." : "")
+      ),
+    ].slice(0, EVIDENCE_MAX),
+    advice: isNewHost ? finishText : finishText + advise` To go back, run \`${rollbackCommand(name)}\`.`,
     members: groups.filter(({ version }) => version !== earlier.version).flatMap(({ members }) => members),
   }];
+}
+
+function releaseEvidence({ lastRelease }: Deployment, isNewHost: boolean): string[] {
+  if (lastRelease?.end === "cut") {
+    return [
+      `The roll-out of '${lastRelease.version}' was cut by a restart of its leader ${lastRelease.from}, and does not resume.`,
+    ];
+  }
+  return isNewHost
+    ? [`'${lastRelease!.version}' was not retained, so new hosts install the retained version.`]
+    : [];
 }

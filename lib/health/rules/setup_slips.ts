@@ -3,7 +3,7 @@ import { nearestWord } from "../../base/spelling.ts";
 import type { Remark } from "../finding.ts";
 import { sharedRemarks } from "../remarks.ts";
 import type { ReportIndex } from "../report_index.ts";
-import { listNames } from "../text.ts";
+import { ageText, listNames } from "../text.ts";
 import { portsOf } from "../../base/service_copy.ts";
 
 export function vanishedServices({ reports }: ReportIndex): Remark[] {
@@ -70,6 +70,21 @@ export function unknownNames({ self, reports }: ReportIndex): Remark[] {
       }`,
   }));
   return sharedRemarks("name-unknown", remarks);
+}
+
+/** The agent beside a load balancer that has died is healthy, and knows only that nobody asks it any more. */
+export function silentNames({ reports }: ReportIndex): Remark[] {
+  const remarks = reports.flatMap(({ name: member, silentNames = [] }) =>
+    silentNames.map(({ name, ageMs }) => ({
+      member,
+      text: (hosts: string) =>
+        `A client that asked the DNS server on ${hosts} regularly for ${name} has stopped ${
+          ageText(ageMs)
+        }. ` +
+        "If that is a load balancer, see whether it still runs.",
+    }))
+  );
+  return sharedRemarks("dns-client-silent", remarks);
 }
 
 function choicesText(wanted: string, services: readonly string[]): string {

@@ -186,7 +186,7 @@ for (const [what, release] of Object.entries(RELEASES)) {
     );
     match(
       `${finding.evidence} ${finding.advice}`,
-      /out of DNS.*serf rollout.*serf drain -off.*serf retained -delete=deploy/,
+      /out of DNS.*`serf rollout -node=h2 deploy v1`\.$/,
     );
     host.behave = WORKS;
     await release(fleet, leader, host);

@@ -51,10 +51,8 @@ Deno.test("The doctor and the history of another member name a failing check, bu
   const [a, b] = await startPair();
   const { findings } = await ended(b, b.agent.diagnose(false));
   deepEqual(findings.map(({ code, members }) => [code, members]), [["service-down", ["a"]]]);
-  match(
-    findings[0]!.evidence[1]!,
-    /^The check `web` has failed on a \(10\.1\.0\.1:7946\) for 6\d s: exit status 1\.$/,
-  );
+  equal(findings[0]!.text, "No copy of the service `web` passes. It fails on a: exit status 1.");
+  match(findings[0]!.evidence.at(-1)!, /^The first copy began to fail 6\d s ago\.$/);
   deepEqual(await story(b), ["The check `web` failed on a: exit status 1."]);
 
   await ended(a, a.agent.hostServices.drain(true));

@@ -83,9 +83,14 @@ function isToldOtherwise(same: readonly Incident[], facts: ReadonlyMap<string, r
   return SAME_AS[code as FindingCode]!.some((kind) =>
     facts.get(kind)?.some((fact) =>
       fact.lastMs >= atMs - LOOK_BACK_MS && fact.atMs <= endMs && words.includes(` ${fact.name} `) &&
-      (kind !== "handler-failed" && kind !== "check-failed" || text.includes(`\`${fact.about}\``))
+      (kind !== "handler-failed" && kind !== "check-failed" || namesSubject(text, fact))
     )
   );
+}
+
+/** A finding names a handler by its event, which an incident lacks. So it fits the failure of any handler. */
+function namesSubject(text: string, { about }: Fact): boolean {
+  return text.startsWith("The handler of ") || text.includes(`\`${about}\``);
 }
 
 /** @param same all entries about one finding, the oldest first. */

@@ -3,8 +3,9 @@
  * it return.
  */
 import { durationText } from "../../text.ts";
+import { MEMBER_KINDS } from "../entry.ts";
 import { LEARNING_MS } from "../reports.ts";
-import type { Incident } from "../schema.ts";
+import { type Incident, isCertain } from "../schema.ts";
 import { BREAK_MS } from "../tally.ts";
 import { type Outage, outagesOf } from "./outages.ts";
 import {
@@ -41,7 +42,11 @@ const ROUNDS_MAX = 2;
 export function tellRestarts(incidents: readonly Incident[], timeText: TimeText): Told {
   const all = restartsOf(incidents).sort((a, b) => a.atMs - b.atMs);
   const isShort = ({ atMs, lastMs, end }: Restart) => lastMs - atMs <= AWAY_MS_MAX[end];
-  const short = all.filter(isShort);
+  const firstJoins = firstJoinsOf(incidents);
+  const isSetup = ({ name, lastMs, end }: Restart) =>
+    end === "orderly" && lastMs - CLOCK_ERROR_MS <= (firstJoins.get(name) ?? -Infinity);
+  const setups = all.filter((restart) => isShort(restart) && isSetup(restart));
+  const short = all.filter((restart) => isShort(restart) && !isSetup(restart));
   const crashes = short.filter(({ end }) => end === "unexpected");
   const crashSeries = seriesOf(crashes, ({ name }) => name);
   const sentences = [
@@ -52,11 +57,29 @@ export function tellRestarts(incidents: readonly Incident[], timeText: TimeText)
     // A single agent without a history file can have crashed, so its failure must remain visible.
     if (group.length > 1 || group[0]!.end === "orderly") sentences.push(tellOrderly(group, timeText));
   }
+  for (const group of Map.groupBy(setups, ({ name }) => name).values()) {
+    const times = group.length === 1 ? "" : ` ${group.length} times`;
+    sentences.push(sentenceOf(group, `restarted${times} before it joined the cluster`, false));
+  }
   const told = new Set([
     ...sentences.flatMap(({ incidents }) => incidents),
     ...all.filter((restart) => restart.end === "orderly" && !isShort(restart)).flatMap(obviousParts),
   ]);
   return { sentences, untold: incidents.filter((incident) => !told.has(incident)) };
+}
+
+/**
+ * When each member has joined that the history has not seen in the cluster before. The setup of a new host restarts its
+ * agent, and that is no part of a rolling restart.
+ */
+function firstJoinsOf(incidents: readonly Incident[]): ReadonlyMap<string, number> {
+  const changes = incidents.filter(({ kind }) => (MEMBER_KINDS as readonly string[]).includes(kind));
+  const firsts = Array.from(Map.groupBy(changes, ({ about }) => about).values(), ([first]) => first!);
+  return new Map(
+    firsts.filter((first) => first.kind === "joined" && isCertain(first)).map((
+      { about, atMs },
+    ) => [about, atMs]),
+  );
 }
 
 function restartsOf(incidents: readonly Incident[]): Restart[] {

@@ -86,3 +86,27 @@ Deno.test("history: a rolling restart hides neither a crash nor a member that di
 Deno.test("history: an agent that was stopped for an hour has not failed", () => {
   deepEqual(tellAbsences(away("d", 1, 3_600)), ["1: The agent on d stopped.", "61: The agent on d started."]);
 });
+
+Deno.test("history: the setup of new hosts is no part of a rolling restart", () => {
+  const installed = (minute: number) => [
+    at(minute * MINUTE - 40 * SECOND, "started"),
+    at(minute * MINUTE - SECOND, "stopped"),
+    at(minute * MINUTE, "started"),
+  ];
+  const joins = [at(6 * MINUTE + 100, "joined", "c"), at(12 * MINUTE + 100, "joined", "d")];
+  const told = tell(
+    witness("a", [at(MINUTE, "stopped"), at(MINUTE + SECOND, "started"), ...joins]),
+    witness("b", joins),
+    witness("c", [...installed(6), joins[1]!]),
+    witness("d", installed(12)),
+  );
+  deepEqual(told, [
+    "1: The agent on a restarted, which took 1.0 s.",
+    "5: The agent on c started.",
+    "6: The agent on c restarted before it joined the cluster.",
+    "6: c joined the cluster.",
+    "11: The agent on d started.",
+    "12: The agent on d restarted before it joined the cluster.",
+    "12: d joined the cluster.",
+  ]);
+});

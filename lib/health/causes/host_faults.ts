@@ -1,0 +1,123 @@
+/** Joins the symptoms of one fault on one host: a failed run, and the checks that fail because of it. */
+import type { FailedRun } from "../deployments.ts";
+import type { Installation, RunFailure } from "../installations.ts";
+import type { AgentReport } from "../report.ts";
+import type { ReportIndex } from "../report_index.ts";
+import type { ServiceCheck } from "../service_checks.ts";
+import { runsOn, type SurveyedDeployment } from "./surveyed.ts";
+
+/** A failed roll-out is reported for this time, unless it counts as the failure of a retained name. */
+const FAILED_ROLLOUT_MS = 3_600_000;
+/** A disk with less room counts as full. The agent itself takes no files below 32 MB. */
+const ROOM_BYTES_MIN = 50_000_000;
+
+export interface BrokenRun {
+  readonly name: string;
+  readonly atMs: number;
+  readonly failure: string;
+  /** Only if the name is retained, and the host lags behind or has a broken version. */
+  readonly retained: FailedRun | undefined;
+  /** Agents before version 1.6.0 report none. */
+  readonly details: RunFailure | undefined;
+}
+
+/** It has a run, or exactly one check. */
+export interface HostFault {
+  readonly report: AgentReport;
+  readonly run: BrokenRun | undefined;
+  readonly checks: readonly ServiceCheck[];
+  /** The name of the run, or the one that has deployed the service last. */
+  readonly deployment: SurveyedDeployment | undefined;
+  readonly installation: Installation | undefined;
+}
+
+/** @param checks those of the host that fail without an excuse. */
+export function faultsOn(
+  facts: ReportIndex,
+  report: AgentReport,
+  checks: readonly ServiceCheck[],
+): HostFault[] {
+  const faultOf = (name: string | undefined, run: BrokenRun | undefined, own: readonly ServiceCheck[]) => ({
+    report,
+    run,
+    checks: own,
+    deployment: deploymentNamed(facts, name),
+    installation: installationOn(report, name),
+  });
+  const runs = brokenRuns(facts, report);
+  const byRun = Map.groupBy(checks, (check) => runs.find((run) => explains(report, run, check)));
+  return [
+    ...(byRun.get(undefined) ?? []).map((check) =>
+      faultOf(deployerOf(facts, report, check), undefined, [check])
+    ),
+    ...runs.map((run) => faultOf(run.name, run, byRun.get(run) ?? [])),
+  ];
+}
+
+export function brokenRuns(facts: ReportIndex, report: AgentReport): BrokenRun[] {
+  const { failedRuns = [], installations = [] } = report;
+  const ofRetained = failedRuns.map((run): BrokenRun => {
+    const details = installationOn(report, run.name)?.failure;
+    return { ...run, retained: run, details: details?.atMs === run.atMs ? details : undefined };
+  });
+  const ofOthers = installations.flatMap(({ name, failure: details }): BrokenRun[] => {
+    if (!details?.isRollout || failedRuns.some((run) => run.name === name)) return [];
+    const isNews = lacksRoom(report) || isCurrent(deploymentNamed(facts, name), report, details);
+    return isNews
+      ? [{ name, atMs: details.atMs, failure: details.failure, retained: undefined, details }]
+      : [];
+  });
+  return [...ofRetained, ...ofOthers];
+}
+
+export function lacksRoom({ freeBytes = Infinity }: AgentReport): boolean {
+  return freeBytes < ROOM_BYTES_MIN;
+}
+
+export function installationOn(report: AgentReport, name: string | undefined): Installation | undefined {
+  return report.installations?.find((each) => each.name === name);
+}
+
+/** For how long the host has had the fault. */
+export function faultAgeMs({ report, run, checks }: HostFault): number {
+  return report.writtenAtMs - Math.min(run?.atMs ?? Infinity, ...checks.map(({ sinceMs }) => sinceMs));
+}
+
+function deploymentNamed({ facts }: ReportIndex, name: string | undefined): SurveyedDeployment | undefined {
+  return facts.deployments?.find((each) => each.name === name);
+}
+
+/** False if the failed roll-out is old, was taken back, or was followed by another release. */
+function isCurrent(
+  deployment: SurveyedDeployment | undefined,
+  { writtenAtMs }: AgentReport,
+  { version, atMs, failedAtMs }: RunFailure,
+): boolean {
+  if (writtenAtMs - failedAtMs > FAILED_ROLLOUT_MS) return false;
+  const release = deployment?.release;
+  if (release === undefined) return true;
+  return release.version === version ? !release.isTakenBack : release.ageMs > writtenAtMs - atMs;
+}
+
+/** An agent that does not tell the services of a name still quotes the check in the failure of its run. */
+function explains(report: AgentReport, { name, failure, details }: BrokenRun, check: ServiceCheck): boolean {
+  const installation = installationOn(report, name);
+  if (installation === undefined) return check.reason !== "" && failure.includes(check.reason);
+  return deploys(installation, check) && !(details?.hasNotBegun && details.isRollout);
+}
+
+function deploys({ services }: Installation, { tags }: ServiceCheck): boolean {
+  return services.some((service) => Object.hasOwn(tags, service));
+}
+
+/** Among the names that deploy the service, the one with the newest release. One without a version only restarts it. */
+function deployerOf(facts: ReportIndex, report: AgentReport, check: ServiceCheck): string | undefined {
+  const ageMsOf = ({ release }: SurveyedDeployment) => release?.ageMs ?? Number.MAX_VALUE;
+  const hasVersion = (deployment: SurveyedDeployment) => {
+    const runs = runsOn(deployment, report.name);
+    return Boolean(runs?.version || runs?.files);
+  };
+  return (report.installations ?? []).filter((installation) => deploys(installation, check))
+    .flatMap(({ name }) => deploymentNamed(facts, name) ?? []).filter(hasVersion)
+    .sort((a, b) => ageMsOf(a) - ageMsOf(b))[0]?.name;
+}

@@ -1,0 +1,41 @@
+/** Writes the roll-out that follows the repair of a host. */
+import { shellWord } from "../../base/shell_command.ts";
+import type { HostFault } from "./host_faults.ts";
+import { runsOn } from "./surveyed.ts";
+
+/** Matches the three forms that {@linkcode shellWord} writes. */
+const SHELL_WORD = /^(?:[\w.:/-]+|'[^'"`\\&|<>^%\u2018-\u201f]*'|"\$\(printf '[\w./\\-]*'\)")$/;
+
+/**
+ * Finishes the roll-out that the host has stopped. Without one, it gives only this host the version that it should have.
+ * @returns undefined if that version is unknown, or no command line can carry it.
+ */
+export function repairCommand(fault: HostFault): string | undefined {
+  const { report: { name: member }, run, deployment } = fault;
+  const own = runsOn(deployment, member);
+  const node = shellWord(member);
+  if (deployment === undefined || own === undefined || node === undefined) return retainedCommand(fault);
+  const { release, catchingUp } = deployment;
+  const catchesUp = catchingUp.includes(member);
+  // Only a handler with `retained` is known to be safe to run again.
+  if (run === undefined) return catchesUp ? own.command([`-node=${node}`]) : undefined;
+  if (release === undefined || release.isTakenBack || !own.isLastRelease) return retainedCommand(fault);
+  if (release.isRetained || release.isSelection !== false) return own.command([`-node=${node}`]);
+  return catchesUp ? own.command(["-skip-current", "-retain"]) : undefined;
+}
+
+/**
+ * Gives the host the retained version. The member has written the command, and users paste it. So it may only roll out
+ * this name to that member.
+ */
+export function retainedCommand({ report, run }: HostFault): string | undefined {
+  if (run?.retained === undefined) return undefined;
+  const { name, repeat = "" } = run.retained;
+  const [node, word] = [report.name, name].map(shellWord);
+  if (node === undefined || word === undefined) return undefined;
+  const end = ["", "-- "].find((end) => `${repeat} `.startsWith(`serf rollout -node=${node} ${end}${word} `));
+  if (end === undefined) return undefined;
+  const payload = repeat.slice(`serf rollout -node=${node} ${end}${word} `.length);
+  const hasFlag = end === "" && [name, payload].some((operand) => /^'?-/.test(operand));
+  return !hasFlag && (payload === "" || SHELL_WORD.test(payload)) ? repeat : undefined;
+}

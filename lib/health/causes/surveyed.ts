@@ -1,0 +1,44 @@
+/**
+ * The folder `causes` connects a broken service with the change before it. host_faults.ts joins the symptoms of one
+ * fault, last_change.ts tells what changed, and remedy.ts chooses the advice. This file has what a survey of all members
+ * adds to the reports.
+ */
+
+export interface SurveyedRelease {
+  readonly version: string;
+  readonly files?: string;
+  readonly by: string;
+  readonly from: string;
+  readonly ageMs: number;
+  /** Missing if it is unknown. */
+  readonly isSelection?: boolean;
+  readonly isRetained: boolean;
+  readonly isTakenBack: boolean;
+}
+
+/** The hosts on which the last runs have one version and one result. */
+export interface SurveyedRuns {
+  readonly members: readonly string[];
+  readonly version: string;
+  /** The id of the set of files; "" for none. */
+  readonly files: string;
+  readonly state: string;
+  /** True if it is the version of the last release. */
+  readonly isLastRelease: boolean;
+  /** Rolls this version out. @returns undefined if no command line can carry it. */
+  command(flags: readonly string[]): string | undefined;
+}
+
+export interface SurveyedDeployment {
+  readonly name: string;
+  /** Members before version 1.6.0 know no releases. */
+  readonly release: SurveyedRelease | undefined;
+  /** The newest first. */
+  readonly runs: readonly SurveyedRuns[];
+  /** The hosts that have a handler with `retained`. */
+  readonly catchingUp: readonly string[];
+}
+
+export function runsOn(deployment: SurveyedDeployment | undefined, member: string): SurveyedRuns | undefined {
+  return deployment?.runs.find(({ members }) => members.includes(member));
+}

@@ -1,0 +1,210 @@
+/** Finds the failing checks, the failed runs and the services without a passing copy. One fault gets one finding. */
+import { advise } from "../advice.ts";
+import { type BrokenRun, faultAgeMs, faultsOn, type HostFault } from "../causes/host_faults.ts";
+import { changeTexts } from "../causes/last_change.ts";
+import { type Remedy, remedyFor, REPAIR_ADVICE } from "../causes/remedy.ts";
+import type { Finding } from "../finding.ts";
+import type { ReportIndex } from "../report_index.ts";
+import { flapText } from "../service_checks.ts";
+import { type ServiceState, stateIn } from "../service_state.ts";
+import { ageText, durationText, listNames } from "../text.ts";
+import { awaitedName, failingMembers, SERVICES_MAX, unexcusedChecks } from "./services.ts";
+
+const EVIDENCE_MAX = 8;
+const FROM_GOSSIP = "This is known from gossip alone. The diagnosis has no report with the reason.";
+
+type Judged = HostFault & { readonly remedy: Remedy };
+
+export function brokenServices(facts: ReportIndex): Finding[] {
+  const { services } = stateIn(facts.self);
+  const awaited = services.filter((service) => awaitedName(facts, service) !== undefined);
+  const down = services.filter((service) => service.level === "down" && !awaited.includes(service))
+    .slice(0, SERVICES_MAX);
+  const faults = judgedFaults(facts, awaited);
+  const single = faults.filter((fault) => !down.some((service) => isAbout(fault, service)));
+  const ofOneCause = Map.groupBy(
+    single,
+    (fault) => fault.remedy.culprit === "release" ? fault.deployment : fault,
+  );
+  const blamed = new Set(faults.flatMap(({ remedy }) => remedy.members ?? []));
+  const isUntold = (member: string) => facts.reportOf(member) === undefined && !blamed.has(member);
+  return [
+    ...down.map((service) => outageFinding(service, faults.filter((fault) => isAbout(fault, service)))),
+    ...Array.from(ofOneCause.values(), (same) => faultFinding(facts, same)),
+    ...unaskedChecks(services.filter((service) => ![...down, ...awaited].includes(service)), isUntold),
+    ...unaskedRuns(facts, isUntold),
+  ];
+}
+
+/** @param awaited the services that cannot pass yet. */
+function judgedFaults(facts: ReportIndex, awaited: readonly ServiceState[]): Judged[] {
+  const failures = unexcusedChecks(facts)
+    .filter(({ check }) => !awaited.some(({ name }) => Object.hasOwn(check.tags, name)));
+  return facts.reports.toSorted((a, b) => a.name < b.name ? -1 : 1).flatMap((report) =>
+    faultsOn(facts, report, failures.filter((failure) => failure.report === report).map(({ check }) => check))
+  ).map((fault) => ({ ...fault, remedy: remedyFor(facts, fault) }));
+}
+
+/** @param same one fault, or those that one release has caused. */
+function faultFinding(facts: ReportIndex, same: readonly Judged[]): Finding {
+  const first = same.find(headlineRun) ?? same[0]!;
+  const run = headlineRun(first);
+  const { remedy } = first;
+  const members = [...new Set([...same.map(({ report }) => report.name), ...remedy.members ?? []])].sort();
+  const others = same.filter((fault) => reasonOf(fault) !== reasonOf(first));
+  return {
+    code: run === undefined ? "check-failing" : run.retained ? "retained-failed" : "rollout-failed",
+    severity: "warning",
+    text: faultText(first, members.length === 1 ? facts.describe(members[0]!) : listNames(members)),
+    evidence: [
+      ...changeTexts(same),
+      ...remedy.reasons,
+      ...members.length === 1 ? detailsOf(first) : others.map((fault) => faultText(fault, fault.report.name)),
+    ].slice(0, EVIDENCE_MAX),
+    advice: remedy.advice,
+    members,
+    ...attachmentsOf(same, first),
+  };
+}
+
+function outageFinding(service: ServiceState, faults: readonly Judged[]): Finding {
+  const members = failingMembers(service);
+  const checks = faults.flatMap(({ checks }) => checks).filter(({ tags }) =>
+    Object.hasOwn(tags, service.name)
+  );
+  const [reason, ...others] = new Set(checks.map(({ reason }) => withoutStop(reason)));
+  const isOneReason = reason !== undefined && others.length === 0;
+  const decisive = faults.find(({ remedy }) => remedy.culprit === "release") ??
+    faults.find(({ remedy }) => remedy.culprit === "host") ?? (members.length === 1 ? faults[0] : undefined);
+  const news = faults.filter((fault) => !isOneReason || !reasonOf(fault).includes(reason));
+  return {
+    code: "service-down",
+    severity: "warning",
+    text: `No copy of the service \`${service.name}\` passes.` +
+      (members.length === 0 ? "" : ` It fails on ${listNames(members)}${isOneReason ? `: ${reason}` : ""}.`),
+    evidence: [
+      ...changeTexts(faults),
+      ...decisive?.remedy.reasons ?? [],
+      ...faults.length === 0
+        ? []
+        : [`The first copy began to fail ${ageText(Math.max(...faults.map(faultAgeMs)))}.`],
+      ...service.parts.every(({ condition }) => condition === "failing") ? [] : [`${service.trouble}.`],
+      ...news.map((fault) => faultText(fault, fault.report.name)),
+    ].slice(0, EVIDENCE_MAX),
+    advice: decisive?.remedy.advice ?? outageAdvice(service, faults),
+    members,
+    ...attachmentsOf(faults, decisive),
+  };
+}
+
+function outageAdvice(service: ServiceState, faults: readonly Judged[]): string {
+  const list = advise`\`${servicesCommand(service)}\` lists the copies.`;
+  return faults.some(({ deployment }) => deployment?.release)
+    ? `Nothing points to the release. Repair what the copies share, such as a database. ${list}`
+    : `${list} Start or repair one of them.`;
+}
+
+function attachmentsOf(
+  faults: readonly Judged[],
+  decisive: Judged | undefined,
+): Pick<Finding, "explanation" | "deployment"> {
+  const explanation = faults.flatMap(({ checks }) => checks).find((check) => check.explanation)?.explanation
+    ?.lines;
+  const deployment = decisive?.remedy.culprit === "release" ? decisive.deployment!.name : decisive?.run?.name;
+  return { ...explanation && { explanation }, ...deployment !== undefined && { deployment } };
+}
+
+function faultText(fault: HostFault, hosts: string): string {
+  const { report, checks: [check] } = fault;
+  const run = headlineRun(fault);
+  if (run === undefined) {
+    const duration = durationText(Math.max(0, report.writtenAtMs - check!.sinceMs));
+    return `The check \`${check!.name}\` has failed on ${hosts} for ${duration}: ${reasonOf(fault)}.`;
+  }
+  const subject = run.retained
+    ? `The last run of the event \`${run.name}\``
+    : `The last roll-out of \`${run.name}\``;
+  return run.details?.passedAtMs === undefined
+    ? `${subject} has failed on ${hosts}: ${reasonOf(fault)}.`
+    : `${subject} has failed on ${hosts}, because its checks did not pass in time. They pass now.`;
+}
+
+/** The run that a finding is about. That of a name which is not retained yields to a failing check. */
+function headlineRun({ run, checks }: HostFault): BrokenRun | undefined {
+  return run?.retained || checks.length === 0 ? run : undefined;
+}
+
+function reasonOf(fault: HostFault): string {
+  return withoutStop(headlineRun(fault)?.failure ?? fault.checks[0]!.reason);
+}
+
+function detailsOf(fault: HostFault): string[] {
+  const { report, run, checks } = fault;
+  if (run === undefined) {
+    const { tags, runs, failures, delayMs } = checks[0]!;
+    const names = Object.keys(tags);
+    return [
+      ...names.length === 0
+        ? []
+        : [`The member lacks the tag${names.length === 1 ? "" : "s"} ${listNames(names)}.`],
+      `${failures} of ${runs} runs have failed since the agent started.`,
+      ...delayMs === 0 ? [] : [`${flapText(delayMs)}.`],
+    ];
+  }
+  const age = durationText(Math.max(0, report.writtenAtMs - run.atMs));
+  const told = reasonOf(fault);
+  return [
+    `The run of \`${run.name}\` began ${age} ago, and is ${
+      run.retained?.isRepeated ? "" : "not "
+    }repeated by itself.`,
+    ...run.failure.includes(told) ? [] : [`It has failed: ${withoutStop(run.failure)}.`],
+    ...run.retained?.isKeptOut ? ["The host stays out of DNS, because it has never served."] : [],
+    ...checks.filter(({ reason }) => !told.includes(withoutStop(reason)))
+      .map(({ name, reason }) => `The check \`${name}\` fails: ${withoutStop(reason)}.`),
+  ];
+}
+
+/** A large cluster has members that a diagnosis does not ask. Gossip tells that their copies fail, but not why. */
+function unaskedChecks(services: readonly ServiceState[], isUntold: (member: string) => boolean): Finding[] {
+  return services.flatMap((service): Finding[] => {
+    const members = failingMembers(service).filter(isUntold);
+    return members.length === 0 ? [] : [{
+      code: "check-failing",
+      severity: "warning",
+      text: `The service \`${service.name}\` fails on ${listNames(members)}.`,
+      evidence: [FROM_GOSSIP],
+      advice: advise`\`${servicesCommand(service)}\` asks for the reason. ` + REPAIR_ADVICE,
+      members,
+    }];
+  }).slice(0, SERVICES_MAX);
+}
+
+/** The same for their failed runs. Other members choose the names. */
+function unaskedRuns(facts: ReportIndex, isUntold: (member: string) => boolean): Finding[] {
+  return stateIn(facts.self).failedRuns.flatMap(({ name, members: all }): Finding[] => {
+    const members = all.filter(isUntold);
+    const subject = name === "" ? "a retained event" : `the event \`${name}\``;
+    return members.length === 0 ? [] : [{
+      code: "retained-failed",
+      severity: "warning",
+      text: `The last run of ${subject} has failed on ${listNames(members)}.`,
+      evidence: [FROM_GOSSIP],
+      advice: advise`Run \`serf doctor\` on ${members[0]!}, which knows the reason.`,
+      members,
+      ...name !== "" && { deployment: name },
+    }];
+  }).slice(0, SERVICES_MAX);
+}
+
+function isAbout({ checks }: HostFault, { name }: ServiceState): boolean {
+  return checks.some(({ tags }) => Object.hasOwn(tags, name));
+}
+
+/** Another member has chosen the name, so only a plain one goes into a command. */
+function servicesCommand({ name }: ServiceState): string {
+  return /^\w[\w.-]*$/.test(name) ? `serf services ${name}` : "serf services";
+}
+
+function withoutStop(text: string): string {
+  return text.replace(/\.$/, "");
+}

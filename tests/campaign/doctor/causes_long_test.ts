@@ -1,0 +1,142 @@
+/** The rules that choose between the release and the host, for faults that look alike. See causes_test.ts. */
+import { ASSETS, DEPLOY, REBOOT } from "../../../lab/rollouts/world/host_spec.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { retain, webHosts } from "../rollouts/fleets.ts";
+import { diagnosis, expectCure, onlyFinding, visit } from "./visits.ts";
+
+async function retainTwo(world): Promise<void> {
+  await retain(world, "v1");
+  await retain(world, "v2");
+}
+
+async function stop(world, ...hosts): Promise<void> {
+  for (const { application } of hosts) application.stop();
+  await world.pass(10_000);
+}
+
+visit(
+  "a copy that ends while its release serves elsewhere is the host's fault",
+  webHosts(3),
+  async (world, _lb, w1, w2) => {
+    await retainTwo(world);
+    await stop(world, w1);
+    const { evidence, commands } = await onlyFinding(world, "check-failing w1");
+    match(evidence, /`deploy v2` was released .*\nThe same version works on w2 and w3/);
+    deepEqual(commands, ["rollout -node=w1 deploy v2"]);
+    await expectCure(world, commands[0], 3);
+    deepEqual(w2.payloads, ["v1", "v2"]);
+  },
+);
+
+visit("canaries that crash are one finding, and nobody is told to finish", webHosts(3), async (world, lb) => {
+  await retain(world, "v1");
+  world.release("v2", { crashMs: 620_000 });
+  await world.run(lb, "rollout -node=w1 -node=w2 -observe=0s deploy v2");
+  deepEqual((await diagnosis(world)).findings, []);
+  await world.pass(640_000);
+  const { evidence, commands } = await onlyFinding(world, "check-failing w1,w2");
+  match(evidence, /another version serves on w3/);
+  deepEqual(commands, ["rollback deploy"]);
+  await expectCure(world, commands[0], 3);
+});
+
+visit("an outage long after the release is not put down to it", webHosts(2), async (world, _lb, ...hosts) => {
+  await retainTwo(world);
+  for (let i = 0; i < 4; i++) await world.pass(1_000_000);
+  await stop(world, ...hosts);
+  const { evidence, advice, commands } = await onlyFinding(world, "service-down w1,w2");
+  match(evidence, /`deploy v2` was released 67 min ago/);
+  match(advice, /what the copies share/);
+  deepEqual(commands, ["services web"]);
+});
+
+visit("a canary is not blamed if the old version fails too", webHosts(2), async (world, lb, ...hosts) => {
+  await retain(world, "v1");
+  await world.run(lb, "rollout -node=w1 -observe=0s deploy v2");
+  await stop(world, ...hosts);
+  deepEqual((await onlyFinding(world, "service-down w1,w2")).commands, ["services web"]);
+});
+
+visit("a host that was broken before a roll-out stopped at it", webHosts(2), async (world, lb, w1, w2) => {
+  await retain(world, "v1");
+  w1.application.doomed.add("web");
+  await stop(world, w1);
+  await world.pass(30_000);
+  await world.run(lb, "rollout -retain -check-timeout=10s deploy v2");
+  const { commands } = await onlyFinding(world, "retained-failed w1");
+  deepEqual(commands, ["rollout -skip-current -retain deploy v2"]);
+  w1.application.doomed.clear();
+  await expectCure(world, commands[0], 2);
+  equal(w2.application.version, "v2");
+});
+
+visit("a first version that fails has no way back", webHosts(2), async (world, lb) => {
+  world.release("v1", { handler: "fails" });
+  await world.run(lb, "rollout -retain deploy v1");
+  const { advice, commands } = await onlyFinding(world, "rollout-failed w1");
+  deepEqual([/corrected one/.test(advice), commands], [true, []]);
+  await expectCure(world, "rollout -retain -observe=0s deploy v2", 2);
+});
+
+visit("a service that does not start at a boot", webHosts(2), async (world, _lb, w1) => {
+  await retainTwo(world);
+  await world.pass(20_000);
+  w1.cutPower();
+  w1.application.doomed.add("web");
+  w1.start();
+  await world.pass(30_000);
+  const { evidence, advice } = await onlyFinding(world, "check-failing w1");
+  match(evidence, /^w1 was booted \d\d s ago\.\n`deploy v2` was released/);
+  match(advice, /^The service has not passed since the boot/);
+  ok(!advice.includes("rollback"));
+});
+
+visit("a check that fails since a reload", webHosts(2), async (world, lb, w1) => {
+  await retainTwo(world);
+  const { copies } = w1.spec;
+  w1.reconfigure({ copies: [{ service: "web", port: 8081 }] });
+  await world.pass(10_000);
+  const { evidence, commands } = await onlyFinding(world, "check-failing w1");
+  match(evidence, /^w1 was reloaded with a change of `checks` \d+ s ago/);
+  deepEqual(commands, ["reload"]);
+  w1.reconfigure({ copies });
+  await world.pass(5_000);
+  deepEqual([lb.resolve("web").length, (await diagnosis(world)).findings], [2, []]);
+});
+
+visit(
+  "a newer release of a name that deploys no service is not blamed",
+  webHosts(2, { handlers: [DEPLOY, { ...ASSETS, events: ["user:motd"] }] }),
+  async (world, lb) => {
+    await retain(world, "v1");
+    world.release("v2", { crashMs: 45_000 });
+    await retain(world, "v2");
+    for (const text of ["a", "b"]) {
+      await world.run(lb, `rollout -batch=100% -observe=0s -retain motd ${text}`);
+    }
+    await world.pass(55_000);
+    deepEqual((await onlyFinding(world, "service-down w1,w2")).commands, ["rollback deploy"]);
+  },
+);
+
+visit(
+  "routine work gives no warning at any moment",
+  [...webHosts(3, { handlers: [DEPLOY, REBOOT] })].map((host, i) => ({ ...host, isLate: i === 2 })),
+  async (world, lb, _w1, _w2, w3) => {
+    const expectCalm = async () => deepEqual((await diagnosis(world)).findings, []);
+    const work = async (line: string) => {
+      const command = world.type(lb, line);
+      while (!command.isOver) await expectCalm();
+      equal(command.exitCode, 0);
+      await expectCalm();
+    };
+    await work("rollout -retain deploy v1");
+    await work("rollout -node=w1 deploy v2");
+    await work("rollout -skip-current -retain deploy v2");
+    w3.start();
+    while (lb.resolve("web").length < 3) await expectCalm();
+    await work("rollout deploy v3");
+    await work("rollback deploy");
+    await work("rollout -observe=0s reboot");
+  },
+);
