@@ -18,13 +18,7 @@ import { openEncryption, readableKeys } from "./rules/open_encryption.ts";
 import { mergedClusters } from "./rules/merged_clusters.ts";
 import { brokenServices } from "./rules/broken_services.ts";
 import { restarts } from "./rules/restarts.ts";
-import {
-  closedCopies,
-  drains,
-  flappingChecks,
-  reducedServices,
-  undeployedServices,
-} from "./rules/services.ts";
+import { closedCopies, drains, reducedServices, undeployedServices } from "./rules/services.ts";
 import { slowDisks } from "./rules/slow_disks.ts";
 import { slowNetwork } from "./rules/round_trips.ts";
 import { pauses } from "./rules/pauses.ts";
@@ -90,7 +84,6 @@ const OTHER_RULES: readonly ((facts: ReportIndex) => Finding[])[] = [
   missingServers,
   slowDisks,
   brokenServices,
-  flappingChecks,
   closedCopies,
   missingFiles,
   lostFiles,

@@ -73,6 +73,11 @@ export const CHECK_CHANGES = [
 ] as const;
 export type CheckChange = typeof CHECK_CHANGES[number];
 
+/** True if the check passes at this moment, but has failed again and again. */
+export function isFlapping({ status, falls = 0, isExcused }: ServiceCheck): boolean {
+  return status === "passing" && falls > 0 && !isExcused;
+}
+
 /** @param delayMs that of a check that flaps. */
 export function flapText(delayMs: number): string {
   return `It flaps, so it must pass for ${durationText(delayMs)} before its tags return`;

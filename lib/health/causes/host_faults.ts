@@ -31,7 +31,7 @@ export interface HostFault {
   readonly installation: Installation | undefined;
 }
 
-/** @param checks those of the host that fail without an excuse. */
+/** @param checks those of the host that fail or flap without an excuse. */
 export function faultsOn(
   facts: ReportIndex,
   report: AgentReport,
@@ -44,8 +44,13 @@ export function faultsOn(
     deployment: deploymentNamed(facts, name),
     installation: installationOn(report, name),
   });
-  const runs = brokenRuns(facts, report);
-  const byRun = Map.groupBy(checks, (check) => runs.find((run) => explains(report, run, check)));
+  // A host that waits for files has a finding of its own, which explains that nothing could be started there.
+  const awaited = (report.awaitedFiles ?? []).map(({ name }) => name);
+  const runs = brokenRuns(facts, report).filter(({ name, details }) =>
+    !(details?.hasNotBegun && awaited.includes(name))
+  );
+  const unexplained = checks.filter((check) => awaited.length === 0 || !hasNeverPassed(check));
+  const byRun = Map.groupBy(unexplained, (check) => runs.find((run) => explains(report, run, check)));
   return [
     ...(byRun.get(undefined) ?? []).map((check) =>
       faultOf(deployerOf(facts, report, check), undefined, [check])
@@ -68,6 +73,11 @@ export function brokenRuns(facts: ReportIndex, report: AgentReport): BrokenRun[]
       : [];
   });
   return [...ofRetained, ...ofOthers];
+}
+
+/** Since the start of the agent. */
+export function hasNeverPassed({ runs, failures }: ServiceCheck): boolean {
+  return runs === failures;
 }
 
 export function lacksRoom({ freeBytes = Infinity }: AgentReport): boolean {

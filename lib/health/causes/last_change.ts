@@ -1,6 +1,6 @@
 /** Tells what changed last before a fault: the release of its service, and a reload or a boot of its host. */
 import { ageText, listNames } from "../text.ts";
-import { faultAgeMs, type HostFault } from "./host_faults.ts";
+import { faultAgeMs, hasNeverPassed, type HostFault } from "./host_faults.ts";
 import { runsOn } from "./surveyed.ts";
 
 /** A check that fails within this time after a reload or a boot is put down to it. */
@@ -13,7 +13,7 @@ const SAME_TIME_MS = 1_000;
 export interface HostChange {
   readonly kind: "reload" | "boot";
   readonly ageMs: number;
-  /** Such as `reloaded with new checks`. */
+  /** Such as `booted`. */
   readonly what: string;
   /** True if the check has failed right after it, and it can have been the reason. */
   readonly isSuspect: boolean;
@@ -27,9 +27,8 @@ export function hostChangeBefore(fault: HostFault): HostChange | undefined {
     const ageMs = writtenAtMs - atMs;
     return { kind, ageMs, what, isSuspect: canBreak && run === undefined && ageMs - faultMs <= EFFECT_MS };
   };
-  const hasNeverPassed = checks.every(({ runs, failures }) => runs === failures);
   const changes = [
-    ...bootedAtMs === undefined ? [] : [change("boot", bootedAtMs, "booted", hasNeverPassed)],
+    ...bootedAtMs === undefined ? [] : [change("boot", bootedAtMs, "booted", checks.every(hasNeverPassed))],
     ...lastReload === undefined ? [] : [
       change("reload", lastReload.atMs, reloadText(lastReload.keys), lastReload.keys.includes("checks")),
     ],

@@ -1,5 +1,6 @@
 /** Compares a host that has a fault with the other hosts of its service. */
 import type { ReportIndex } from "../report_index.ts";
+import { isFlapping } from "../service_checks.ts";
 import { faultAgeMs, type HostFault } from "./host_faults.ts";
 import { runsOn, type SurveyedRuns } from "./surveyed.ts";
 
@@ -30,11 +31,15 @@ export function spreadOf(
       services.includes(service) && !isAtWork
     )
       .map(({ state }) => state);
+  // A service that crashes again and again passes most of the time.
+  const flapsOn = (member: string) =>
+    (facts.reportOf(member)?.serviceChecks ?? []).filter(isFlapping)
+      .some(({ tags }) => services.some((service) => Object.hasOwn(tags, service)));
   const hostsOf = (groups: readonly SurveyedRuns[]): Hosts => {
     const hosts = groups.flatMap(({ members, state }) =>
       members.map((member) => {
         const states = statesOn(member);
-        const fails = state === "failed" || states.includes("failing");
+        const fails = state === "failed" || states.includes("failing") || flapsOn(member);
         const passes = services.length === 0 || states.includes("passing");
         return { member, fails, serves: !fails && passes && state === "ok" };
       })

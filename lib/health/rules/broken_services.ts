@@ -1,17 +1,29 @@
-/** Finds the failing checks, the failed runs and the services without a passing copy. One fault gets one finding. */
+/** Finds the checks that fail or flap, the failed runs, and the services without a passing copy. One fault gets one finding. */
 import { advise } from "../advice.ts";
-import { type BrokenRun, faultAgeMs, faultsOn, type HostFault } from "../causes/host_faults.ts";
+import {
+  codeOf,
+  detailsOf,
+  faultText,
+  flaps,
+  headlineRun,
+  reasonOf,
+  withoutStop,
+} from "../causes/fault_text.ts";
+import { faultAgeMs, faultsOn, type HostFault } from "../causes/host_faults.ts";
 import { changeTexts } from "../causes/last_change.ts";
 import { type Remedy, remedyFor, REPAIR_ADVICE } from "../causes/remedy.ts";
 import type { Finding } from "../finding.ts";
 import type { ReportIndex } from "../report_index.ts";
-import { flapText } from "../service_checks.ts";
+import { isFlapping } from "../service_checks.ts";
 import { type ServiceState, stateIn } from "../service_state.ts";
-import { ageText, durationText, listNames } from "../text.ts";
-import { awaitedName, failingMembers, SERVICES_MAX, unexcusedChecks } from "./services.ts";
+import { ageText, listNames } from "../text.ts";
+import { awaitedName, failingMembers, flappingChecks, SERVICES_MAX, unexcusedChecks } from "./services.ts";
 
 const EVIDENCE_MAX = 8;
 const FROM_GOSSIP = "This is known from gossip alone. The diagnosis has no report with the reason.";
+
+const FLAP_ADVICE =
+  "`serf history` has the reasons. Repair the service, or raise `timeout` or `threshold` of the check, and reload.";
 
 type Judged = HostFault & { readonly remedy: Remedy };
 
@@ -38,7 +50,7 @@ export function brokenServices(facts: ReportIndex): Finding[] {
 
 /** @param awaited the services that cannot pass yet. */
 function judgedFaults(facts: ReportIndex, awaited: readonly ServiceState[]): Judged[] {
-  const failures = unexcusedChecks(facts)
+  const failures = [...unexcusedChecks(facts), ...flappingChecks(facts)]
     .filter(({ check }) => !awaited.some(({ name }) => Object.hasOwn(check.tags, name)));
   return facts.reports.toSorted((a, b) => a.name < b.name ? -1 : 1).flatMap((report) =>
     faultsOn(facts, report, failures.filter((failure) => failure.report === report).map(({ check }) => check))
@@ -47,13 +59,12 @@ function judgedFaults(facts: ReportIndex, awaited: readonly ServiceState[]): Jud
 
 /** @param same one fault, or those that one release has caused. */
 function faultFinding(facts: ReportIndex, same: readonly Judged[]): Finding {
-  const first = same.find(headlineRun) ?? same[0]!;
-  const run = headlineRun(first);
+  const first = same.find(headlineRun) ?? same.find((fault) => !flaps(fault)) ?? same[0]!;
   const { remedy } = first;
   const members = [...new Set([...same.map(({ report }) => report.name), ...remedy.members ?? []])].sort();
   const others = same.filter((fault) => reasonOf(fault) !== reasonOf(first));
   return {
-    code: run === undefined ? "check-failing" : run.retained ? "retained-failed" : "rollout-failed",
+    code: codeOf(first),
     severity: "warning",
     text: faultText(first, members.length === 1 ? facts.describe(members[0]!) : listNames(members)),
     evidence: [
@@ -61,7 +72,7 @@ function faultFinding(facts: ReportIndex, same: readonly Judged[]): Finding {
       ...remedy.reasons,
       ...members.length === 1 ? detailsOf(first) : others.map((fault) => faultText(fault, fault.report.name)),
     ].slice(0, EVIDENCE_MAX),
-    advice: remedy.advice,
+    advice: flaps(first) && remedy.culprit !== "release" ? FLAP_ADVICE : remedy.advice,
     members,
     ...attachmentsOf(same, first),
   };
@@ -114,56 +125,6 @@ function attachmentsOf(
   return { ...explanation && { explanation }, ...deployment !== undefined && { deployment } };
 }
 
-function faultText(fault: HostFault, hosts: string): string {
-  const { report, checks: [check] } = fault;
-  const run = headlineRun(fault);
-  if (run === undefined) {
-    const duration = durationText(Math.max(0, report.writtenAtMs - check!.sinceMs));
-    return `The check \`${check!.name}\` has failed on ${hosts} for ${duration}: ${reasonOf(fault)}.`;
-  }
-  const subject = run.retained
-    ? `The last run of the event \`${run.name}\``
-    : `The last roll-out of \`${run.name}\``;
-  return run.details?.passedAtMs === undefined
-    ? `${subject} has failed on ${hosts}: ${reasonOf(fault)}.`
-    : `${subject} has failed on ${hosts}, because its checks did not pass in time. They pass now.`;
-}
-
-/** The run that a finding is about. That of a name which is not retained yields to a failing check. */
-function headlineRun({ run, checks }: HostFault): BrokenRun | undefined {
-  return run?.retained || checks.length === 0 ? run : undefined;
-}
-
-function reasonOf(fault: HostFault): string {
-  return withoutStop(headlineRun(fault)?.failure ?? fault.checks[0]!.reason);
-}
-
-function detailsOf(fault: HostFault): string[] {
-  const { report, run, checks } = fault;
-  if (run === undefined) {
-    const { tags, runs, failures, delayMs } = checks[0]!;
-    const names = Object.keys(tags);
-    return [
-      ...names.length === 0
-        ? []
-        : [`The member lacks the tag${names.length === 1 ? "" : "s"} ${listNames(names)}.`],
-      `${failures} of ${runs} runs have failed since the agent started.`,
-      ...delayMs === 0 ? [] : [`${flapText(delayMs)}.`],
-    ];
-  }
-  const age = durationText(Math.max(0, report.writtenAtMs - run.atMs));
-  const told = reasonOf(fault);
-  return [
-    `The run of \`${run.name}\` began ${age} ago, and is ${
-      run.retained?.isRepeated ? "" : "not "
-    }repeated by itself.`,
-    ...run.failure.includes(told) ? [] : [`It has failed: ${withoutStop(run.failure)}.`],
-    ...run.retained?.isKeptOut ? ["The host stays out of DNS, because it has never served."] : [],
-    ...checks.filter(({ reason }) => !told.includes(withoutStop(reason)))
-      .map(({ name, reason }) => `The check \`${name}\` fails: ${withoutStop(reason)}.`),
-  ];
-}
-
 /** A large cluster has members that a diagnosis does not ask. Gossip tells that their copies fail, but not why. */
 function unaskedChecks(services: readonly ServiceState[], isUntold: (member: string) => boolean): Finding[] {
   return services.flatMap((service): Finding[] => {
@@ -197,14 +158,10 @@ function unaskedRuns(facts: ReportIndex, isUntold: (member: string) => boolean):
 }
 
 function isAbout({ checks }: HostFault, { name }: ServiceState): boolean {
-  return checks.some(({ tags }) => Object.hasOwn(tags, name));
+  return checks.some((check) => Object.hasOwn(check.tags, name) && !isFlapping(check));
 }
 
 /** Another member has chosen the name, so only a plain one goes into a command. */
 function servicesCommand({ name }: ServiceState): string {
   return /^\w[\w.-]*$/.test(name) ? `serf services ${name}` : "serf services";
-}
-
-function withoutStop(text: string): string {
-  return text.replace(/\.$/, "");
 }

@@ -1,4 +1,5 @@
 /** Finds the hosts that do not get the files of the retained version, and the files that no host has any more. */
+import { advise } from "../advice.ts";
 import { installationOn } from "../causes/host_faults.ts";
 import type { Finding, Remark } from "../finding.ts";
 import type { KeptSet } from "../installations.ts";
@@ -25,12 +26,16 @@ export function missingFiles(facts: ReportIndex): Finding[] {
         failure.replace(/\.$/, "")
       }.`,
       evidence: [`It has tried for ${durationText(Math.max(0, writtenAtMs - atMs))}, and keeps trying.`],
-      advice:
-        "If no live member has the files, start one that has them, or roll out again with `-retain -file`. " +
-        "Otherwise, check the disk of that host.",
+      advice: awaitedAdvice(member, failure),
       members: [member],
     }))
   );
+}
+
+function awaitedAdvice(member: string, failure: string): string {
+  return failure.startsWith("no live member")
+    ? "Start a host that has the files, or roll out again with `-retain -file`."
+    : advise`Free space on ${member}, or repair its disk. It then catches up by itself.`;
 }
 
 /** A host that already waits for these files has its own finding. */

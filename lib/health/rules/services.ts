@@ -1,10 +1,10 @@
-/** Finds the checks that flap, the copies that clients cannot reach, and those that are away on purpose. */
+/** Finds the checks that fail or flap, the copies that clients cannot reach, and those that are away on purpose. */
 import type { Finding, Remark } from "../finding.ts";
 import type { AgentReport } from "../report.ts";
 import type { ReportIndex } from "../report_index.ts";
-import { drainTexts, type ServiceCheck, STEADY_MS } from "../service_checks.ts";
+import { drainTexts, isFlapping, type ServiceCheck } from "../service_checks.ts";
 import { type ServiceState, stateIn, textOf } from "../service_state.ts";
-import { durationText, hostOf, listNames } from "../text.ts";
+import { hostOf, listNames } from "../text.ts";
 import { advise } from "../advice.ts";
 
 /** A failed host can take many services with it. */
@@ -21,25 +21,9 @@ export function unexcusedChecks(facts: ReportIndex): Failure[] {
 }
 
 /** Finds the checks that pass at this moment, but have failed again and again. */
-export function flappingChecks(facts: ReportIndex): Finding[] {
-  return facts.reports.flatMap(({ name, writtenAtMs, serviceChecks = [] }) =>
-    serviceChecks.filter(({ status, falls = 0, isExcused }) =>
-      status === "passing" && falls > 0 && !isExcused
-    )
-      .map((check): Finding => ({
-        code: "check-flapping",
-        severity: "warning",
-        text: `The check \`${check.name}\` flaps on ${facts.describe(name)}.`,
-        evidence: [
-          `It has begun to fail at least ${check.falls} times within ten minutes.`,
-          `It has passed for ${
-            durationText(Math.max(0, writtenAtMs - check.sinceMs))
-          }. This warning ends after ${durationText(STEADY_MS)}.`,
-        ],
-        advice:
-          "`serf history` has the reasons. Repair the service, or raise `timeout` or `threshold` of the check, and reload.",
-        members: [name],
-      }))
+export function flappingChecks({ reports }: ReportIndex): Failure[] {
+  return reports.flatMap((report) =>
+    (report.serviceChecks ?? []).filter(isFlapping).map((check) => ({ report, check }))
   );
 }
 

@@ -2,7 +2,7 @@
 import { ASSETS, DEPLOY, REBOOT } from "../../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { retain, webHosts } from "../rollouts/fleets.ts";
-import { diagnosis, expectCure, onlyFinding, visit } from "./visits.ts";
+import { diagnosis, expectCure, onlyFinding, retainFiles, visit } from "./visits.ts";
 
 async function retainTwo(world): Promise<void> {
   await retain(world, "v1");
@@ -39,6 +39,49 @@ visit("canaries that crash are one finding, and nobody is told to finish", webHo
   deepEqual(commands, ["rollback deploy"]);
   await expectCure(world, commands[0], 3);
 });
+
+visit(
+  "a release that crashes again and again is taken back, whichever copies pass",
+  webHosts(2),
+  async (world, lb, ...hosts) => {
+    await retain(world, "v1");
+    world.release("v2", { crashMs: 45_000 });
+    await retain(world, "v2");
+    // As systemd does it, after pauses that put the hosts out of step.
+    const supervise = ({ application }, pauseMs: number) =>
+      world.after(pauseMs, () => {
+        if (application.version === "v2" && !application.answers(8080)) application.restart();
+        supervise({ application }, pauseMs);
+      });
+    hosts.forEach((host, i) => supervise(host, 17_000 + 12_000 * i));
+    await world.pass(240_000);
+    for (let i = 0; i < 8; i++) {
+      const { findings } = await diagnosis(world);
+      deepEqual(findings.map(({ advice }) => advice), ["Take the release back: `serf rollback deploy`."]);
+      await world.pass(6_000);
+    }
+    equal((await world.run(lb, "rollback deploy")).exitCode, 0);
+    await world.pass(3_000);
+    equal(lb.resolve("web").length, 2);
+    ok(!JSON.stringify(await diagnosis(world)).includes("rollback"));
+  },
+);
+
+visit(
+  "a new host without room for the files",
+  webHosts(2, { handlers: [{ ...DEPLOY, files: true }] }).map((host, i) => ({ ...host, isLate: i === 1 })),
+  async (world, lb, _w1, w2) => {
+    await retainFiles(world, "v1");
+    w2.largeFiles.disk.capacityBytes = 20_000_000;
+    world.release("v0", { crashMs: 0 });
+    w2.start();
+    await world.pass(90_000);
+    match((await onlyFinding(world, "files-missing w2")).advice, /^Free space on w2/);
+    w2.largeFiles.disk.capacityBytes = Infinity;
+    await world.pass(30_000);
+    deepEqual([lb.resolve("web").length, (await diagnosis(world)).findings], [2, []]);
+  },
+);
 
 visit("an outage long after the release is not put down to it", webHosts(2), async (world, _lb, ...hosts) => {
   await retainTwo(world);
