@@ -112,7 +112,7 @@ testHost(
     echo '${JSON.stringify(config)}' >web.json; ${AGENT} -config-file=web.json -http-addr=:7380`);
     await host.run("serf rollout web v1 || serf event -retain web v2; serf query load");
     await host.until(
-      "serf doctor -format=json >found || grep 'last run of the event' found && grep service-down found",
+      "serf doctor -format=json >found || grep '\"deployment\"' found && grep service-down found",
     );
     const commands = [
       "info",

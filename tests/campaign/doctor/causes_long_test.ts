@@ -40,32 +40,34 @@ visit("canaries that crash are one finding, and nobody is told to finish", webHo
   await expectCure(world, commands[0], 3);
 });
 
-visit(
-  "a release that crashes again and again is taken back, whichever copies pass",
-  webHosts(2),
-  async (world, lb, ...hosts) => {
-    await retain(world, "v1");
-    world.release("v2", { crashMs: 45_000 });
-    await retain(world, "v2");
-    // As systemd does it, after pauses that put the hosts out of step.
-    const supervise = ({ application }, pauseMs: number) =>
-      world.after(pauseMs, () => {
-        if (application.version === "v2" && !application.answers(8080)) application.restart();
-        supervise({ application }, pauseMs);
-      });
-    hosts.forEach((host, i) => supervise(host, 17_000 + 12_000 * i));
-    await world.pass(240_000);
-    for (let i = 0; i < 8; i++) {
-      const { findings } = await diagnosis(world);
-      deepEqual(findings.map(({ advice }) => advice), ["Take the release back: `serf rollback deploy`."]);
-      await world.pass(6_000);
-    }
-    equal((await world.run(lb, "rollback deploy")).exitCode, 0);
-    await world.pass(3_000);
-    equal(lb.resolve("web").length, 2);
-    ok(!JSON.stringify(await diagnosis(world)).includes("rollback"));
-  },
-);
+for (const cure of ["rollback deploy", "rollout -retain deploy v3"]) {
+  visit(
+    `a release that crashes again and again is at fault whichever copies pass, until '${cure}'`,
+    webHosts(2, { handlers: [{ ...DEPLOY, drain: undefined }] }),
+    async (world, lb, ...hosts) => {
+      await retain(world, "v1");
+      world.release("v2", { crashMs: 45_000 });
+      await retain(world, "v2");
+      // As systemd does it, after pauses that put the hosts out of step.
+      const supervise = ({ application }, pauseMs: number) =>
+        world.after(pauseMs, () => {
+          if (application.version === "v2" && !application.answers(8080)) application.restart();
+          supervise({ application }, pauseMs);
+        });
+      hosts.forEach((host, i) => supervise(host, 17_000 + 12_000 * i));
+      await world.pass(240_000);
+      for (let i = 0; i < 8; i++) {
+        const { findings } = await diagnosis(world);
+        deepEqual(findings.map(({ advice }) => advice), ["Take the release back: `serf rollback deploy`."]);
+        await world.pass(6_000);
+      }
+      equal((await world.run(lb, cure)).exitCode, 0);
+      await world.pass(3_000);
+      equal(lb.resolve("web").length, 2);
+      ok(!JSON.stringify(await diagnosis(world)).includes("rollback"));
+    },
+  );
+}
 
 visit(
   "a new host without room for the files",
