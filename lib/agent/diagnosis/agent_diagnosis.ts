@@ -16,7 +16,7 @@ import { encodeRequest } from "./report_exchange.ts";
 import { type DiagnosingAgent, runDiagnosis } from "./run_diagnosis.ts";
 import { guestView } from "../../base/guest_view.ts";
 import type { Deployments } from "../../deploy/deployments.ts";
-import { surveyedDeployments } from "../../deploy/status/surveyed_deployments.ts";
+import { surveyedDeployments } from "./surveyed_deployments.ts";
 import { versionsDiffer } from "../../deploy/status/versions_differ.ts";
 import { type AgentReport, type Refusal, REPORT } from "../../health/report.ts";
 import { REFUSAL_MS } from "../../health/refusals.ts";

@@ -1,8 +1,8 @@
 /** Gives a survey the form in which the doctor's rules read it. */
 import type { SurveyedDeployment } from "../../health/causes/surveyed.ts";
-import { rolloutCommand } from "../model/advised_command.ts";
-import type { Deployed } from "../model/inventory.ts";
-import { identityOf, isCompatible } from "../model/version_identity.ts";
+import { rolloutCommand } from "../../deploy/model/advised_command.ts";
+import type { Deployed } from "../../deploy/model/inventory.ts";
+import { identityOf, isCompatible } from "../../deploy/model/version_identity.ts";
 
 export function surveyedDeployments({ deployments }: Deployed): SurveyedDeployment[] {
   return deployments.map(({ name, runs, catchingUp, lastRelease: release }) => ({
