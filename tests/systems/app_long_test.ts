@@ -88,7 +88,10 @@ testServices(
 
     await assets(lb, reader);
     equal(await web1.run("curl -fsS http://127.0.0.1:8080/uploads"), "picture");
-    match(await lb.run("serf services"), /^blog-web +3 of 3\nshop-web +3 of 3\nshop-worker +3 of 3\n$/);
+    match(
+      await lb.run("serf services"),
+      /^blog-web +3 of 3\nlb +1 of 1\nshop-web +3 of 3\nshop-worker +3 of 3\n$/,
+    );
   },
 );
 
