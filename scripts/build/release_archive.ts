@@ -72,7 +72,7 @@ export async function readReleaseFiles(
   target: string,
   binary: string,
 ): Promise<ReleaseFile[]> {
-  const pages = await Array.fromAsync(Deno.readDir(`${root}/docs`), ({ name }) => `docs/${name}`);
+  const pages = await filesBelow(root, "docs");
   const packaging = [...PACKAGING, ...target.includes("linux") ? LINUX_PACKAGING : []];
   const read = (folder: string, paths: readonly string[]) =>
     paths.map(async (path) => ({ path, bytes: await Deno.readFile(`${folder}/${path}`), mode: 0o644 }));
@@ -84,6 +84,16 @@ export async function readReleaseFiles(
     ]),
     ...target.includes("linux") ? [await readTemplateUnit(root)] : [],
   ];
+}
+
+/** The paths of all files in a folder and its subfolders, relative to `root`. */
+async function filesBelow(root: string, folder: string): Promise<string[]> {
+  const paths: string[] = [];
+  for await (const { name, isDirectory } of Deno.readDir(`${root}/${folder}`)) {
+    const path = `${folder}/${name}`;
+    paths.push(...isDirectory ? await filesBelow(root, path) : [path]);
+  }
+  return paths;
 }
 
 async function readTemplateUnit(root: string): Promise<ReleaseFile> {

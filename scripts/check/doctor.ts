@@ -8,7 +8,7 @@
  * deno run -A scripts/check/doctor.ts --seed 14
  * ```
  * The first command prints the missed faults and the false findings, each with a seed, and the tables of
- * docs/evidence.md. `--from` is the first seed: a number or a commit's hash. The second has only some faults, one at a time. The third repeats one
+ * evidence.md. `--from` is the first seed: a number or a commit's hash. The second has only some faults, one at a time. The third repeats one
  * cluster and prints its findings. It needs the same `--only`, `--count` and `--held-out` as the first run.
  *
  * `--held-out` adds the faults for which no finding was written. Use it for the final count only.

@@ -7,7 +7,7 @@
  * deno run -A scripts/check/history.ts --seeds 20 --only healed-partition,paused --count 2
  * deno run -A scripts/check/history.ts --seed 14
  * ```
- * The first command prints each mistake with its seed, and the table of docs/evidence.md. The second one draws from some
+ * The first command prints each mistake with its seed, and the table of evidence.md. The second one draws from some
  * incidents only. The third one repeats a cluster and prints its history. It needs the same `--only` and `--count` as the
  * run that it repeats.
  *

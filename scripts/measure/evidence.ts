@@ -1,5 +1,5 @@
 /**
- * Repeats a measurement of docs/evidence.md, and prints its tables. Progress goes to standard error.
+ * Repeats a measurement of evidence.md, and prints its tables. Progress goes to standard error.
  *
  * ```
  * deno task evidence NAME

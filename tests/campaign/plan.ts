@@ -73,7 +73,7 @@ const CHAOS_MAX_MS = 150_000;
 /**
  * One of a run's independent streams of random numbers.
  *
- * The name of a stream is part of its seed. The names must not change, because the results in docs/evidence.md depend
+ * The name of a stream is part of its seed. The names must not change, because the results in evidence.md depend
  * on them.
  */
 export function runStream(seed: number, name: string): SeededRandom {

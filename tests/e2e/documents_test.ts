@@ -30,7 +30,7 @@ Deno.test({
   name: "e2e: documents: the example for a payload over HTTP also works for one that base64 would wrap",
   ignore: OURS === undefined || !CAN_SANDBOX,
   fn: async () => {
-    const blocks = codeBlocks(await readDocument("docs/interfaces.md"));
+    const blocks = codeBlocks(await readDocument("docs/reference/interfaces.md"));
     const example = blocks.find(({ text }) => text.includes("| base64"))!;
     const payload = "x".repeat(200);
     const text = example.text.replace("printf v1.2.3", `printf ${payload}`);

@@ -1,4 +1,4 @@
-/** Compares gossip with the figures that Serf publishes, at small sizes. docs/evidence.md also has 10 000 members. */
+/** Compares gossip with the figures that Serf publishes, at small sizes. evidence.md also has 10 000 members. */
 import { ok } from "../support/assert.ts";
 import { convergenceTimes, PUBLISHED_CONVERGENCE } from "../../lab/paper/dissemination.ts";
 

@@ -1,5 +1,5 @@
 /**
- * The claims of the papers at sizes that take minutes: `deno task paper`. docs/evidence.md has the complete
+ * The claims of the papers at sizes that take minutes: `deno task paper`. evidence.md has the complete
  * tables.
  */
 import { ok } from "../support/assert.ts";

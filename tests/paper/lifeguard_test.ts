@@ -1,6 +1,6 @@
 /**
  * The claims of Lifeguard (Dadgar, Phillips, Currey: "Lifeguard: Local Health Awareness for More Accurate
- * Failure Detection", arXiv 1707.00788): its interval experiment at a small size. docs/evidence.md has the
+ * Failure Detection", arXiv 1707.00788): its interval experiment at a small size. evidence.md has the
  * full size.
  */
 import { ok } from "../support/assert.ts";

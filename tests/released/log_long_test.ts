@@ -6,7 +6,7 @@ import { testReleased } from "./released.ts";
 
 /** Scripts that fail, print something, or need more than a second. */
 const HANDLERS = ["user:bad=exit 3", "user:good=echo done", "user:slow=sleep 1.5"];
-/** Lines that the scenario must cause in the released version (docs/interfaces.md 7). */
+/** Lines that the scenario must cause in the released version (interfaces.md 7). */
 const EXPECTED = [
   "agent: Error invoking script",
   "agent: Event 'user' script output: done",

@@ -1,11 +1,17 @@
 /** Reads the project's documents for tests. */
 import { ROOT } from "../../lab/root.ts";
 
+/** The pages and pictures of the manual. */
+export const MANUAL_FILES: readonly string[] = ["docs", "docs/reference"].flatMap((folder) =>
+  Array.from(Deno.readDirSync(`${ROOT}/${folder}`))
+    .filter(({ isFile }) => isFile)
+    .map(({ name }) => `${folder}/${name}`)
+).sort();
+
 /** All documents for users and developers. */
 export const DOCUMENTS: readonly string[] = [
   ...["README.md", "CONTRIBUTING.md", "SECURITY.md"],
-  ...Array.from(Deno.readDirSync(`${ROOT}/docs`), ({ name }) => `docs/${name}`)
-    .filter((path) => path.endsWith(".md")).sort(),
+  ...MANUAL_FILES.filter((path) => path.endsWith(".md")),
 ];
 
 /** A fenced block of code. */

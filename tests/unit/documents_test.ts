@@ -38,11 +38,11 @@ Deno.test("documents: every named file and task exists", async () => {
 });
 
 Deno.test("documents: only the pages that compare versions name an earlier one", () => {
-  const comparing = ["docs/upgrade.md", "docs/protocol.md"];
+  const comparing = ["docs/upgrade.md", "docs/reference/protocol.md"];
   const mentions: string[] = [];
   for (const [path, text] of texts) {
     if (comparing.includes(path)) continue;
-    const prose = path === "docs/interfaces.md" ? text.replace(/^\|.*/gm, "") : text;
+    const prose = path === "docs/reference/interfaces.md" ? text.replace(/^\|.*/gm, "") : text;
     const versions = /(?<![\w.])(?:(?:before|older than)\s+(?:version\s+)?)?1\.\d+\.0(?!\.?\d)/g;
     for (const [words] of prose.matchAll(versions)) {
       if (words !== RELEASE) mentions.push(`${path}: ${words}`);
@@ -53,7 +53,7 @@ Deno.test("documents: only the pages that compare versions name an earlier one",
 
 Deno.test("documents: every section that the code cites exists", async () => {
   const sections = new Map(
-    ["protocol.md", "interfaces.md"].map((name) => [name, sectionsOf(texts.get(`docs/${name}`)!)]),
+    ["protocol.md", "interfaces.md"].map((name) => [name, sectionsOf(texts.get(`docs/reference/${name}`)!)]),
   );
   const broken: string[] = [];
   let count = 0;

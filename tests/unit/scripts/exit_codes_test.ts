@@ -36,7 +36,7 @@ Deno.test("interfaces.md and the manual page list every exit code, with its mean
   const others = [FAULTY_CONFIGURATION, ...Object.values(START_EXIT_CODES), BROKEN_PIPE_CODE];
   const codes = new Set([...runs.map(([code]) => code), ...others]);
 
-  const page = await Deno.readTextFile(`${ROOT}/docs/interfaces.md`);
+  const page = await Deno.readTextFile(`${ROOT}/docs/reference/interfaces.md`);
   const rows = page.slice(page.indexOf("\n| exit code ") + 1).split("\n\n", 1)[0]!.split("\n").slice(2);
   deepEqual(new Set(rows.flatMap((row) => numbersIn(row.split("|")[1]!))), codes);
   const manual = await Deno.readTextFile(`${ROOT}/packaging/serf.1`);

@@ -2,6 +2,7 @@
 import { Buffer } from "node:buffer";
 import { unzipSync } from "fflate";
 import { deepEqual, equal, ok } from "../../support/assert.ts";
+import { MANUAL_FILES } from "../../support/documents.ts";
 import { Agent } from "../../../lib/agent/agent.ts";
 import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
 import { FakePlatform } from "../agent/fake_platform.ts";
@@ -131,7 +132,7 @@ Deno.test("packRelease() packs all installed files with their modes, reproducibl
         "LICENSE",
         "README.md",
         "SECURITY.md",
-        ...Array.from(Deno.readDirSync(`${ROOT}/docs`), ({ name }) => `docs/${name}`),
+        ...MANUAL_FILES,
         "completions/_serf",
         "completions/serf.bash",
         "completions/serf.fish",
