@@ -18,18 +18,22 @@ import type { Measured } from "./figures.ts";
  * about eight minutes.
  */
 const SETTLE_MS_MAX = 720_000;
-/** Minimum time between the start of an agent and its measurement. After this time, its CPU use is steady. */
+/**
+ * The time between an agent's last broadcast and its measurement. In this time, it collects the garbage of the
+ * broadcasts twice: at the request of lib/daemon/idle_collector.ts, and when V8 finds it idle. With 10 000 members, each
+ * collection takes as much CPU time as a minute at rest.
+ */
 const WARM_MS = 60_000;
 /**
  * Interval between two pings to the agent. In a real cluster, other members probe an agent once per second on average.
  */
 const PROBED_EVERY_MS = 1_000;
-const REST_MS = 10_000;
+const REST_MS = 6_000;
 /**
- * The number of periods in which the idle agent is measured. The result is the median of all periods, because a garbage
- * collection or a push/pull can increase the costs in one period.
+ * The number of periods in which the idle agent is measured. The result is the median of all periods, because a
+ * push/pull can increase the costs in one period, and the collection of its garbage in the next.
  */
-const RESTS = 3;
+const RESTS = 5;
 const REQUESTS = 31;
 const ALIVES = 8;
 const PACKETS = 10_000;
@@ -40,8 +44,6 @@ type Rest = Pick<Measured, "restCpuMs" | "restBytes">;
 
 /** An agent to measure, and a thread that answers pings in place of the members in the agent's list. */
 export class GrowthSubject {
-  readonly #startedMs = performance.now();
-
   private constructor(
     readonly members: number,
     readonly agent: RunningAgent,
@@ -71,8 +73,8 @@ export class GrowthSubject {
   }
 
   /**
-   * Waits until the agent has sent all broadcasts, and then starts to ping the agent. Then waits until at least one
-   * minute has passed since {@linkcode start}.
+   * Waits until the agent has sent all broadcasts, and then starts to ping the agent. Then waits until its CPU use
+   * is steady.
    */
   async settle(): Promise<void> {
     const isSettled = await settled(this.responder, SETTLE_MS_MAX);
@@ -80,7 +82,7 @@ export class GrowthSubject {
       console.error(`${this.members} members: broadcasts still pending after ${SETTLE_MS_MAX} ms`);
     }
     this.responder.ping(this.agent.spec.host, AGENT_NAME, PROBED_EVERY_MS);
-    await sleep(Math.max(0, this.#startedMs + WARM_MS - performance.now()));
+    await sleep(WARM_MS);
   }
 
   async measure(): Promise<Measured> {
