@@ -1,5 +1,5 @@
 /**
- * Detects within three seconds that the process of a member has ended. The rules are in architecture.md.
+ * Detects within three seconds that the process of a member has ended. See protocol.md C.17.
  *
  * When an idle stream (idle_streams.ts) ends, and the other member has not closed it on purpose, this member connects
  * to the other member. If there is no answer, a probe follows 1.5 s after the end of the stream:

@@ -2,7 +2,7 @@
  * Idle TCP connections between members. They show within milliseconds that the process of a member has ended, because
  * the operating system closes the connections of a process that ends. A member that closes a stream on purpose first
  * sends one byte, the goodbye. A stream that ends without a goodbye is lost: the other process has perhaps ended. See
- * "Death watch" in architecture.md, and protocol.md C.15 for the fields of the messages.
+ * protocol.md C.17, and C.15 for the fields of the messages.
  *
  * Inputs: ticks, requests of other members, ended streams. Output: members that lost their stream without a goodbye.
  */

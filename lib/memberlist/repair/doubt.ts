@@ -1,4 +1,4 @@
-/** What a member can doubt, and how it finds out. See the section on repair in architecture.md. */
+/** What a member can doubt, and how it finds out. See "The way of a repair" in architecture.md. */
 import type { PingEnd, PingOptions } from "../ping/pinger.ts";
 import type { PingTarget } from "../ping/stream_ping.ts";
 

@@ -1,6 +1,6 @@
 /**
  * The one rule for what a member is owed. Each user event of another member passes {@linkcode judge}, whichever way it
- * arrives, and so does each head of a log. architecture.md has the rule as a table.
+ * arrives, and so does each head of a log.
  */
 import { isAfter, type LamportTime } from "../lamport/lamport_clock.ts";
 

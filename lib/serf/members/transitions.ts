@@ -1,5 +1,5 @@
 /**
- * The only place that changes the status of a member. architecture.md has the diagram.
+ * The only place that changes the status of a member. protocol.md D.2 has the reasons.
  *
  * Two clocks order what a node hears about a member. The incarnation decides whether the member is live: memberlist
  * does that (precedence.ts), and reports each change. The Lamport time decides which join or leave message ("intent")

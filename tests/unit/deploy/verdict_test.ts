@@ -1,4 +1,4 @@
-/** The table in architecture.md, row by row, and the hold. */
+/** Each case of the verdict, and the hold. */
 import { withCursors } from "../../../lib/deploy/records/handler_cursors.ts";
 import { noteOf } from "../../../lib/deploy/records/older_agents.ts";
 import { type NameRecord, nextRun, type RecordedRun } from "../../../lib/deploy/records/record.ts";
