@@ -1,7 +1,4 @@
-/**
- * Decides from the record whether a handler runs, and whether a host is in DNS. architecture.md has the rules as a
- * table.
- */
+/** Decides from the record whether a handler runs, and whether a host is in DNS. */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { LamportTime } from "../../serf/lamport/lamport_clock.ts";
