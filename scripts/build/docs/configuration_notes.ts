@@ -13,15 +13,12 @@ export const GROUP_NOTES: Readonly<Record<string, string>> = {
 
 ${timingsTable()}
 
-Set the same timings on all members. HashiCorp's agents always have these defaults. So keep the defaults in a mixed cluster.`,
+Set the same timings on all members. HashiCorp's agents always have these defaults.`,
 
   DNS: "[discovery.md](discovery.md) lists the names, and has examples for HAProxy, nginx and resolvers.",
 
-  Access:
-    `By default, clients need no token. As soon as the agent has one, even just [\`rpc_auth\`](#rpc_auth), every command needs one.
-Each token has a name, which the log shows: \`"read_tokens": { "grafana": "SECRET" }\`.
-[access.md](access.md#tokens) says what each allows, and how clients send it. HashiCorp's agent has only \`rpc_auth\`:
-without this option, its clients need no token.`,
+  Access: `Each token has a name, which the log shows: \`"read_tokens": { "grafana": "SECRET" }\`.
+[access.md](access.md#tokens) says what each allows, and when clients need one.`,
 };
 
 const ENCRYPTION_STEPS = "[access.md](access.md#encrypt-a-running-cluster) describes the steps.";

@@ -86,15 +86,13 @@ ${JSON.stringify(EXAMPLE, null, 2)}
   An agent with an empty key or token runs without it, and warns at the start.
 - **Unknown options** prevent the start. The names of options are not case-sensitive.
 - **\`.serf\` files** are JSON too, but HashiCorp's agent does not read them. Use them only for options that it does not
-  know. Keep \`encrypt_key\` and \`rpc_auth\` in a \`.json\` file, or you lose them when you go back to that agent.
+  know, and never for a key or a token.
 - **Nested keys.** \`mdns.interface\` is the key \`interface\` in the object \`mdns\`.
 - **Durations** are strings with a unit: \`"500ms"\`, \`"30s"\`, \`"1h30m"\`.
 - **Reload.** At \`serf reload\`, \`systemctl reload serf\` or SIGHUP, the agent reads its files again, and applies the options with
-  "Reload: yes". The others need a restart. If a file has an error, nothing changes. The same holds if the reload would
-  remove the last token or the last entry of \`allowed_networks\`, or finds no file any more: that needs a restart.
+  "Reload: yes". The others need a restart. A reload with a fault [changes nothing](reference/interfaces.md#212-reload).
 - **HashiCorp's Serf** 0.9.4 and later accepts all options except those marked "HashiCorp's Serf: no" or
-  "since" a later version. It does not start with an unknown option. Some values work only in this program: a Unix socket in \`rpc_addr\`, a name with
-  SRV records in \`retry_join\`, and an object in \`event_handlers\`.
+  "since" a later version. Some values also [stop its agent](compatibility.md#what-can-break-you).
 `;
 
 /** @returns the text of docs/configuration.md. */
