@@ -33,7 +33,7 @@ export const OPTION_NOTES: Readonly<Record<string, string>> = {
   tags:
     'With flags: `-tag role=web -tag datacenter=east`. In a file: `"tags": { "role": "web", "datacenter": "east" }`.',
   tagsFile: `It also cannot be combined with \`tags\` or \`role\` in a file. ${NOT_IN_CONFIG_DIR}`,
-  advertise: "`serf members` shows the address that is in use.",
+
   probeTimeoutMs:
     "If you shorten `probe_interval` and do not set this option, its default is shortened in the same ratio.",
   encryptVerifyIncoming: ENCRYPTION_STEPS,

@@ -65,8 +65,7 @@ serf agent -config-file=/etc/serf/serf.json     # one file
 serf agent -config-dir=/etc/serf                # its .json and .serf files, in alphabetical order
 \`\`\`
 
-The systemd service reads \`/etc/serf\`. Check the files before you restart or reload the agent. Each fault is printed
-with its file and line:
+The systemd service reads \`/etc/serf\`. Check the files before you restart or reload the agent:
 
 \`\`\`sh
 serf validate -config-dir=/etc/serf
