@@ -55,17 +55,25 @@ export function ledRunsOf(world: World): LedRun[] {
   const { rollouts } = world;
   const ledRuns = world.runs.flatMap((run) => {
     const command = rollouts.find((each) => each.hasFollowed(run));
-    return command === undefined ? [] : ledRunOf(run, command);
+    return command === undefined ? [] : ledRunOf(run, command, rollouts);
   });
   return ledRuns.sort((a, b) => a.goMs - b.goMs);
 }
 
-function ledRunOf(run: Run, command: Command): LedRun {
+function ledRunOf(run: Run, command: Command, rollouts: readonly Command[]): LedRun {
   const { host, handler, services, startMs } = run;
   const drainMs = parseGoDuration(handler.drain ?? "0s");
-  // The host can have left DNS for its previous run.
+  // The host can have left DNS for its previous run, or for one that this has replaced in its drain.
   const previousMs = host.runs.findLast(({ number }) => number < run.number)?.startMs ?? 0;
-  const earliestMs = Math.max(command.startMs, previousMs, startMs - drainMs - GOSSIP_MS);
+  const replaced = rollouts.flatMap(({ results }) => results).findLast(({ member, text, atMs }) =>
+    member === host.name && text.includes("has replaced it") && atMs <= startMs
+  );
+  const earliestMs = Math.max(
+    command.startMs,
+    previousMs,
+    replaced?.atMs ?? 0,
+    startMs - drainMs - GOSSIP_MS,
+  );
   const leftMs = (service: string) =>
     drains(handler) ? host.listed.get(service)!.lastEnd(earliestMs, startMs) : startMs;
   const served = services.filter((service) => {

@@ -31,9 +31,11 @@ export class OrderRules {
   #overtaken({ command, host, run }: LedRun): void {
     const { label, lines, startMs, output } = command;
     if (command.isRollback || command.values("file").length === 0 || output.includes("Waiting for")) return;
+    if (command.isOld || run.agent.isOld) return;
     const sentMs = lines.find(({ text }) => /^Sending .*: done/.test(text))?.atMs ?? 0;
     const rivals = this.ledRuns.filter((other) =>
       other.host === host && other.run.name === run.name && !other.command.isRollback &&
+      !other.command.isOld &&
       startMs + GOSSIP_MS < other.command.startMs && other.command.startMs < sentMs &&
       isCalm(this.world, [host, command.host, other.command.host], startMs, run.startMs)
     );

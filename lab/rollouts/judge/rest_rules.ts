@@ -29,7 +29,9 @@ export class RestRules {
       const rows = shown.filter(({ members }) => members.includes(host.name));
       const last = deploymentsOf(host).at(-1);
       this.#dns(host);
-      if (last !== undefined && !isForgotten(last, host.agent)) this.#record(last, rows);
+      // A host has a version for which `only_if` needs no run.
+      const isLast = last !== undefined && !hasSkipped(host, last.startMs, this.world.nowMs);
+      if (isLast && !isForgotten(last, host.agent)) this.#record(last, rows);
       if (value === undefined || !handlerOf(host, "deploy")?.retained) continue;
       if (hasSkipped(host, host.builtMs, this.world.nowMs, value)) continue;
       const isBehind = last === undefined || order.isOlder(last.payload, value, this.world.nowMs);

@@ -100,11 +100,11 @@ export class TakeBack {
     const isTaken = common(
       [retainer, undefined].map((command) => this.marks({ command, version, atMs: startMs })),
     );
-    const sinceMs =
-      this.#ledger.senderOf({ command: retainer, version, atMs: retainer?.startMs ?? 0 })?.startMs ?? 0;
-    const wasTaken = this.#ledger.sendings.some((each) =>
-      each.version === version && each.command.startMs >= sinceMs && each.isTakenBack !== NO
+    const sendings = this.#ledger.sendings.filter((each) => each.version === version);
+    const own = sendings.findLastIndex((each) =>
+      each.isRelease === YES && each.command.startMs <= (retainer?.startMs ?? 0)
     );
+    const wasTaken = sendings.slice(Math.max(0, own)).some(({ isTakenBack }) => isTakenBack !== NO);
     return any([isTaken, maybeIf(wasTaken)]);
   }
 

@@ -98,7 +98,8 @@ export class WayBackRules {
       each !== this.command && (each.isRollback || each.has("stop")) && each.startMs <= other.endMs &&
       other.startMs <= each.endMs
     );
-    if (stops === NO && !mayBeOthers) {
+    // A leader of version 1.5.0 does not compare the targets.
+    if (stops === NO && !mayBeOthers && !other.isOld) {
       this.#expect("bystander", !isStopped, `stops ${other.label}, which has other targets`);
     }
     if (stops === YES) this.#expect("unstopped", !other.hasSucceeded, `does not stop ${other.label}`);
