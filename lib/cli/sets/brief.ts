@@ -1,6 +1,9 @@
 /**
  * The commands that scripts call in loops. Each further module in this set makes all of them start later. They are
  * imported at once, because V8 parses code twice if a script runs it only on demand.
+ *
+ * Their script lacks the modules that shared code loads on demand (scripts/build/executable/bundle.ts). So they cannot
+ * use `RpcClient.ask`, `filePorts`, or the methods of `files` that create something.
  */
 import type { ClientPlatform } from "../../platform/platform.ts";
 import type { CommandSet } from "../command_table.ts";

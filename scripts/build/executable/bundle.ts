@@ -5,7 +5,7 @@
  * time for each byte of a script, and keeps the whole text in memory. They are scripts, not modules, because V8 accepts
  * a code cache (code_cache.ts) only for scripts.
  */
-import { build, stop } from "esbuild";
+import { build, type Plugin, stop } from "esbuild";
 import { BRIEF_COMMANDS } from "../../../lib/cli/sets/brief.ts";
 import { CLIENT_COMMANDS } from "../../../lib/cli/sets/client.ts";
 import { ENGINE_COMMANDS } from "../../../lib/cli/sets/engine.ts";
@@ -21,6 +21,12 @@ const SETS: Readonly<Record<ScriptName, object>> = {
   client: CLIENT_COMMANDS,
   engine: ENGINE_COMMANDS,
 };
+
+/**
+ * The only module that `brief.js` loads on demand. Code that it shares with other scripts can also load the schemas of
+ * JSON replies and the code for a roll-out's files. Its commands need none of them, and would start later with them.
+ */
+const BRIEF_ON_DEMAND = /\/spare_threads-\d+\.js$/;
 
 /**
  * JavaScript code that defines `require` for the built-in modules of Node.js. In a script, `require` is not defined.
@@ -54,7 +60,8 @@ export async function bundle(root: string, directory: string): Promise<void> {
   try {
     await writeDashboard(root, directory);
     for (const script of Object.keys(SETS)) {
-      await Deno.writeTextFile(`${directory}/${script}.js`, await scriptOf(parts, `${script}.js`));
+      const text = await scriptOf(parts, `${script}.js`, script === "brief" ? BRIEF_ON_DEMAND : undefined);
+      await Deno.writeTextFile(`${directory}/${script}.js`, text);
     }
     await Deno.writeTextFile(`${directory}/${ENTRY}`, await startText(root));
   } finally {
@@ -80,9 +87,10 @@ async function writeParts(directory: string, texts: ReadonlyMap<string, string>)
  * called. The script is minified, but stack traces still have the names of methods.
  *
  * @param directory the directory with the files from `deno bundle`.
+ * @param onDemand if given, `import()` loads only the files that match it, and fails for all others.
  * @throws {BuildError} when an `import()` remains: a script cannot import at run time.
  */
-export async function scriptOf(directory: string, name: string): Promise<string> {
+export async function scriptOf(directory: string, name: string, onDemand?: RegExp): Promise<string> {
   const { outputFiles } = await build({
     entryPoints: [`${directory}/${name}`],
     format: "iife",
@@ -93,11 +101,28 @@ export async function scriptOf(directory: string, name: string): Promise<string>
     bundle: true,
     write: false,
     external: ["node:*"],
+    plugins: onDemand === undefined ? [] : [loadingOnly(onDemand)],
   });
   const { text } = outputFiles[0]!;
   const call = text.match(/\bimport\([^)]*\)/)?.[0];
   if (call !== undefined) throw new BuildError(`a script can reach a module that it lacks: ${call}`);
   return text;
+}
+
+/** Replaces each part that is loaded on demand with one that throws an error, unless its file matches `kept`. */
+function loadingOnly(kept: RegExp): Plugin {
+  const namespace = "omitted";
+  const contents = `throw new Error("the script of this command lacks a module that it needs"); export {};`;
+  return {
+    name: namespace,
+    setup(bundler): void {
+      bundler.onResolve({ filter: /^\.\// }, ({ kind, path }) => {
+        const isOmitted = kind === "dynamic-import" && !kept.test(path);
+        return isOmitted ? { namespace, path: "part" } : undefined;
+      });
+      bundler.onLoad({ filter: /^/, namespace }, () => ({ contents }));
+    },
+  };
 }
 
 async function startText(root: string): Promise<string> {

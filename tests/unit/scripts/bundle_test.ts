@@ -10,13 +10,13 @@ const PARTS = {
   "schema-3.js": `export default "the schema";`,
 };
 
-async function briefScript(parts = {}): Promise<string> {
+async function briefScript(parts = {}, onDemand?: RegExp): Promise<string> {
   const directory = await Deno.makeTempDir();
   try {
     for (const [name, text] of Object.entries({ ...PARTS, ...parts })) {
       await Deno.writeTextFile(`${directory}/${name}`, text as string);
     }
-    return await scriptOf(directory, "brief.js");
+    return await scriptOf(directory, "brief.js", onDemand);
   } finally {
     await stop();
     await Deno.remove(directory, { recursive: true });
@@ -34,6 +34,16 @@ test("a script has all that its entry can load, and nothing of another entry", a
     true,
     false,
   ]);
+});
+
+test("a script can leave out parts that are loaded on demand, and then says so if one is needed", async () => {
+  const text = await briefScript({}, /members/);
+  deepEqual(text.includes("the schema"), false);
+  const scope = {};
+  new Function("globalThis", text)(scope);
+  const [command, loadSchema] = (await scope.table[0]()).default;
+  deepEqual(command, "the command");
+  await rejects(loadSchema(), /lacks a module that it needs/);
 });
 
 test("the build fails if a script can reach a module that it lacks", async () => {
