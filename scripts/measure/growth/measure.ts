@@ -20,8 +20,8 @@ import type { Measured } from "./figures.ts";
 const SETTLE_MS_MAX = 720_000;
 /**
  * The time between an agent's last broadcast and its measurement. In this time, it collects the garbage of the
- * broadcasts twice: at the request of lib/daemon/idle_collector.ts, and when V8 finds it idle. With 10 000 members, each
- * collection takes as much CPU time as a minute at rest.
+ * broadcasts: at the request of lib/daemon/idle_collector.ts, and again if V8 decides to shrink the heap. With 10 000
+ * members, each collection takes about as much CPU time as a minute at rest.
  */
 const WARM_MS = 60_000;
 /**
