@@ -238,6 +238,7 @@ export class ServiceChecks {
       : this.#context.platform.clock.nowMs();
     this.#deploying = { targets: deploying, sinceMs };
     const held = this.#checks.filter(({ spec }) => this.#isHeld(spec));
+    const savedBefore = JSON.stringify(this.#savedReport());
     this.#drains.holds = holds;
     if (!this.#isRunning) return;
     // The history has left out these failures so far.
@@ -246,7 +247,8 @@ export class ServiceChecks {
     ) {
       if (state.status === "failing") this.#context.record("check-failed", spec.name, state.reason);
     }
-    this.#file?.save();
+    // A deployment without a drain changes nothing in the file, and each replacement syncs the disk twice.
+    if (JSON.stringify(this.#savedReport()) !== savedBefore) this.#file?.save();
   }
 
   observe(targets: readonly string[], forMs: number): void {

@@ -242,6 +242,20 @@ Deno.test("A drain that cannot be saved says so, and is saved when the disk has 
   match(new TextDecoder().decode(disk.open().read()), /"drainedAtMs"/);
 });
 
+Deno.test("A deployment replaces the file of results only if it holds a service", async () => {
+  const host = new Host();
+  const { hostServices } = await host.start({ checks: [WEB], snapshotPath: "/s" });
+  await host.after(1_000);
+  const disk = host.disks.get("/s.checks")!;
+  const replacementsFor = async (holds) => {
+    const before = disk.replacements;
+    await ended(host, hostServices.hold(holds, { deploying: ["web"], failed: [] }));
+    return disk.replacements - before;
+  };
+  equal(await replacementsFor([]), 0);
+  ok(await replacementsFor([{ targets: ["web"], failure: "" }]) > 0);
+});
+
 Deno.test("A damaged file of results does not prevent the start", async () => {
   for (
     const text of ['{"serviceChecks": [{"na', "null", '{"serviceChecks": [7, {"name": "web", "tags": 1}]}']
