@@ -62,6 +62,7 @@ export class RolloutLease {
   #lease: Lease;
   #targets: ReadonlySet<string> = new Set();
   #isAcquired = false;
+  #isAnnounced = false;
   #lossReason = "";
   #stamp = NO_STAMP;
   #renewed = 0;
@@ -149,12 +150,15 @@ export class RolloutLease {
     return conflict;
   }
 
-  /** Tells all members of the roll-out, and begins to renew the lease. */
+  /**
+   * Begins to renew the lease. The first renewal tells all members of the roll-out. It comes at the end of this turn of
+   * the event loop, so that it also serves {@linkcode onBegun} if a host starts at once.
+   */
   startRenewing(stamp: number): void {
     this.#stamp = stamp;
     this.#checkedMs = this.#cluster.clock.nowMs();
-    void this.#renewAtEach(this.#allMembers());
-    this.#cluster.clock.arm(this.#timer, RENEW_MS);
+    this.#isAnnounced = false;
+    this.#cluster.clock.arm(this.#timer, 0);
   }
 
   /** Gives the lease to the rollback of this roll-out, so that no other one comes in between. */
@@ -268,15 +272,18 @@ export class RolloutLease {
     if (this.#isAcquired) this.#cluster.clock.arm(this.#timer, 0);
   }
 
-  /** Renews the lease at the leader itself, and at the next members in a cycle through all. */
   #renewNext(): void {
+    void this.#renewAtEach(this.#isAnnounced ? this.#nextMembers() : this.#allMembers());
+    this.#isAnnounced = true;
+    this.#cluster.clock.arm(this.#timer, RENEW_MS);
+  }
+
+  /** The leader itself, and the next members in a cycle through all. */
+  #nextMembers(): string[] {
     const all = this.#allMembers();
     const first = this.#renewed % all.length;
     this.#renewed += RENEWED_MAX;
-    void this.#renewAtEach(
-      [...new Set([this.#lease.from, ...all.slice(first), ...all])].slice(0, RENEWED_MAX + 1),
-    );
-    this.#cluster.clock.arm(this.#timer, RENEW_MS);
+    return [...new Set([this.#lease.from, ...all.slice(first), ...all])].slice(0, RENEWED_MAX + 1);
   }
 
   #allMembers(): string[] {
