@@ -79,7 +79,7 @@ export class HostState {
    * @param files the id of a set. If this host takes files, the run must have had these.
    */
   currentVersion(name: string, files = ""): string | undefined {
-    const { record, configured, openRevisions, hasEvents } = this.deploymentStateOf(name);
+    const { record, openRevisions, hasEvents } = this.deploymentStateOf(name);
     const last = begunRuns(record).at(-1);
     if (last?.state !== "ok" || last.payload === undefined || openRevisions.length > 0 || hasEvents) {
       return undefined;
@@ -87,12 +87,13 @@ export class HostState {
     if (files !== "" && last.files?.id !== files && this.handlersOf(name).some((handler) => handler.files)) {
       return undefined;
     }
-    const isBehind = (handler: EventHandler) => {
-      const position = positionOf(record, handler, configured);
-      return last.place !== undefined && (position === undefined || isNewer(last.place, position.place));
-    };
-    const isMixed = this.#installers(name).some(isBehind) || this.#runAhead(name) !== undefined;
+    const isMixed = this.#isBehind(name, this.#installers(name)) || this.#runAhead(name) !== undefined;
     return isMixed ? undefined : versionIn({ payload: last.payload }).version;
+  }
+
+  /** True if a handler of a roll-out has had no part in the last run. A catch-up runs only those with `retained`. */
+  hasHandlerBehind(name: string): boolean {
+    return this.#isBehind(name, this.handlersOf(name).filter((handler) => deploys(handler, name)));
   }
 
   /** The whole payload of a recorded run with this version. */
@@ -261,6 +262,17 @@ export class HostState {
   #inOrder(name: string, recorded: readonly RecordedRun[]): RecordedRun[] {
     const ahead = this.#runAhead(name);
     return [...recorded.filter((run) => run !== ahead), ...ahead ? [ahead] : [], ...this.#unrecorded(name)];
+  }
+
+  /** True if the cursor of one of these handlers is older than the last run. */
+  #isBehind(name: string, some: readonly EventHandler[]): boolean {
+    const { records, handlers } = this.#host;
+    const record = records.of(name);
+    const last = begunRuns(record).at(-1)?.place;
+    return last !== undefined && some.some((handler) => {
+      const position = positionOf(record, handler, handlers.accepting(name));
+      return position === undefined || isNewer(last, position.place);
+    });
   }
 
   /** The handlers whose runs tell the version of the host. */

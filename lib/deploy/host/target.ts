@@ -135,6 +135,7 @@ export class RolloutTarget {
       ...retained && { retained },
       ...last && { lastStamp: last.place.stamp },
       ...current !== undefined && { current },
+      ...current !== undefined && this.#state.hasHandlerBehind(name) && { hasHandlerBehind: true },
       ...previous && { previous },
       ...this.#releases.facts(name, identityOf({ version, files })),
     };

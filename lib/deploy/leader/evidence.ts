@@ -29,6 +29,8 @@ export interface HostEvidence {
   readonly endsLeader: boolean;
   /** The version of its last run, if that has succeeded. */
   readonly current: string | undefined;
+  /** True if one of its handlers has not run that version. */
+  readonly hasHandlerBehind?: boolean;
   /** The stamp of the newest deployment with this name that it knows. */
   readonly lastStamp: number;
 }

@@ -135,6 +135,7 @@ export class Fleet implements LeaseChannel {
       reboots: facts?.reboots ?? facts?.restarts ?? false,
       endsLeader: name === roster.localMember().name && facts?.restarts === true,
       current: facts?.current,
+      ...facts?.hasHandlerBehind && { hasHandlerBehind: true },
       lastStamp: facts?.lastStamp ?? NO_STAMP,
     };
   }

@@ -90,7 +90,8 @@ export function skipOf(target: Target, settings: FleetEvidence["settings"]): Ski
   if (phase !== "pending") return undefined;
   if (presence === "left") return { member, reason: "left" };
   if (isUnaffected) return { member, reason: "unaffected" };
-  const isCurrent = settings.skipCurrent && current === settings.version && failure === "";
+  const isCurrent = settings.skipCurrent && current === settings.version && !target.hasHandlerBehind &&
+    failure === "";
   return isCurrent ? { member, reason: "current" } : undefined;
 }
 

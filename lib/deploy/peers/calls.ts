@@ -101,6 +101,8 @@ const HOST_FACTS = objectOf({
   checkMs: NUMBER,
   /** The version of its last run, if that has succeeded. */
   current: TEXT,
+  /** True if a handler without `retained` has not run that version. `-skip-current` does not skip the host then. */
+  hasHandlerBehind: FLAG,
   /** Its last successful run with another version than that of the request. */
   previous: VERSION,
   /** True if another roll-out waits for the requested lease, and true if that one could start a host. */
@@ -133,6 +135,7 @@ const HOST_FACTS = objectOf({
   "tags",
   "reboots",
   "current",
+  "hasHandlerBehind",
   "previous",
   "isWantedToStart",
   "holder",

@@ -281,3 +281,16 @@ Deno.test("The catch-up of an added handler does not hide that the main handler 
     "ok",
   ], 1]);
 });
+
+Deno.test("-skip-current does not skip a host that has caught up with only one of its handlers", async () => {
+  const [fleet, leader, h1] = await startLed(1, ([host]) => {
+    host.configure({ eventHandlers: [HANDLER, { command: "restart", events: ["user:deploy"] }] });
+  }, 0);
+  await fleet.retain(leader, "v1");
+  await fleet.pass(10_000);
+  await h1.start(leader);
+  await fleet.pass(20_000);
+  deepEqual([h1.payloads, h1.others], [["v1"], []]);
+  for (let i = 0; i < 2; i++) await fleet.rollOut(leader, "v1", { skipCurrent: true, observe: "0s" });
+  deepEqual(h1.others, ["restart v1"]);
+});
