@@ -89,6 +89,7 @@ export class MemoryDisk {
         }),
       sync: (name) => act(() => this.#sync(name)),
       syncDirectory: () => act(() => this.#unsyncedNames.clear()),
+      makeSubdirectory: (name) => act(() => `${this.path}/${name}`),
       create: (directory, name) =>
         act(() => {
           const path = `${directory}/${name}`;

@@ -165,6 +165,13 @@ export class FileSets {
     return new Upload(this.#store, this.#context.random, this.#limits, () => void this.#sweep());
   }
 
+  /** A directory without files for a handler. */
+  async emptyCopy(): Promise<PrivateCopy> {
+    const directory = newCopyName(this.#context.random);
+    const path = await this.#store.disk.makeSubdirectory(directory);
+    return { path, remove: () => this.#store.removeEntry(directory) };
+  }
+
   claim(set: FileSet, { holder = "", isOrigin = false }: ClaimOptions = {}): Claim {
     const entry = this.#entryOf(set);
     if (this.#context.members.addressOf(holder) !== undefined) entry.stored.peers.addHolder(holder);

@@ -20,7 +20,7 @@ export type KnownSet = Of<typeof KNOWN_SET>;
 export const FIND = {
   kind: "files-find",
   request: objectOf({ name: TEXT, version: TEXT, id: TEXT, place: REVISION }, ["id", "place"]),
-  /** `placed` is the set with this id, or else that of the deployment with this revision. */
+  /** `placed` is the set with this id, or else that of the deployment with this revision, which can be empty. */
   reply: objectOf({ placed: FILE_SET, sets: listOf(KNOWN_SET) }, ["placed"]),
 };
 export type FindRequest = Of<typeof FIND.request>;

@@ -10,6 +10,7 @@ import { FILE_SET, type FileSet, isValidSet } from "../../files/file_set.ts";
 import type { Claim, FileSets, KeptSets, Progress } from "../../files/file_sets.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { OFFER_MS } from "./calls.ts";
+import { EMPTY_SET } from "./empty_set.ts";
 import { firstOfEachSet } from "./set_policy.ts";
 
 const KEY = "files claimed";
@@ -104,6 +105,17 @@ export class FileClaims {
     this.#claims.set(claim, holder);
     this.review();
     return claim;
+  }
+
+  /** Stands for a claim where there is nothing to keep or to fetch. */
+  claimEmptySet(): Claim {
+    return {
+      set: EMPTY_SET,
+      loaded: Promise.resolve(),
+      progress: { ...NOT_BEGUN, isWhole: true },
+      copy: async () => await (await this.open()).emptyCopy(),
+      release: () => {},
+    };
   }
 
   /** Saves the claims, and tells the store which sets to keep. Call it whenever the needed sets may have changed. */

@@ -25,6 +25,7 @@ import type { RetainedValues } from "../retained/retained_values.ts";
 import { AwaitedFiles } from "./awaited_files.ts";
 import { FIND, type FindReply, type FindRequest, HOLDS, OFFER } from "./calls.ts";
 import { CommandUpload } from "./command_upload.ts";
+import { EMPTY_SET, isEmptySet, unlessEmpty } from "./empty_set.ts";
 import { FileClaims } from "./file_claims.ts";
 import { FileDistribution } from "./file_distribution.ts";
 import { Offers } from "./offers.ts";
@@ -230,7 +231,8 @@ export class HostFiles {
   #newFiles(request: RunRequest): RunFiles {
     const claim = async () => {
       const set = await this.#resolve(request);
-      return set && this.#claims.claim(set, request.from);
+      if (set === undefined) return undefined;
+      return isEmptySet(set) ? this.#claims.claimEmptySet() : this.#claims.claim(set, request.from);
     };
     const flags = request.trigger === "catch-up" ? "-retain -file" : "-file";
     const advice = `Start a host that has them, or roll out with ${flags}`;
@@ -243,8 +245,9 @@ export class HostFiles {
    * its payload.
    */
   async #resolve(
-    { trigger, name, payload, revision, files, from }: RunRequest,
+    { trigger, name, payload, revision, files, from, intent }: RunRequest,
   ): Promise<FileSet | undefined> {
+    if (intent === "rollback" && !files) return EMPTY_SET;
     const request = {
       name,
       version: versionIn({ payload }).version,
@@ -279,7 +282,7 @@ export class HostFiles {
 
   #retainedSet(name: string): FileSet | undefined {
     const value = this.#options.retained.table.valueOf(name);
-    return value && this.#setAt(name, value.place);
+    return value && unlessEmpty(this.#setAt(name, value.place));
   }
 
   /** True if the records or the retained values need a set. */

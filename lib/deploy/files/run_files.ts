@@ -6,6 +6,7 @@ import type { Claim } from "../../files/file_sets.ts";
 import type { PrivateCopy } from "../../files/private_copy.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { STALL_MS } from "./calls.ts";
+import { unlessEmpty } from "./empty_set.ts";
 
 const POLL_MS = 1_000;
 /** Without a piece for this time, people are told that the files do not come. */
@@ -46,9 +47,9 @@ export class RunFiles {
     return presentBytes > 0 ? "" : this.#failure;
   }
 
-  /** The set of the run; undefined until it is found. */
+  /** The set of the run; undefined until it is found, and for a version without files. */
   get set(): FileSet | undefined {
-    return this.#claim?.set;
+    return unlessEmpty(this.#claim?.set);
   }
 
   get hasCopy(): boolean {

@@ -4,6 +4,7 @@ import { type FileSet, isValidSet } from "../../files/file_set.ts";
 import { type Cluster, peersOf } from "../peers/cluster.ts";
 import type { PeerCall } from "../peers/peer_calls.ts";
 import { FIND, type FindReply, type FindRequest, HOLDS, type KnownSet } from "./calls.ts";
+import { isEmptySet } from "./empty_set.ts";
 import { newestSet } from "./set_policy.ts";
 
 /** The number of members that are asked at first. It doubles each time. */
@@ -24,12 +25,15 @@ export class SetSearch {
     this.#cluster = cluster;
   }
 
-  /** The set of the deployment with the revision in the request, if one of some random members knows it. */
+  /**
+   * The set of the deployment with the revision in the request, if one of some random members knows it. The empty set
+   * counts only if none of them knows another, because hosts can return to one payload with and without files.
+   */
   async byRevision(request: FindRequest): Promise<FileSet | undefined> {
     const isEnough = (replies: readonly FindReply[]) => exactMatchIn(replies) !== undefined;
-    return exactMatchIn([
-      ...(await this.#ask(FIND, request, this.#members().slice(0, REPEATED_MAX), isEnough)).values(),
-    ]);
+    const members = this.#members().slice(0, REPEATED_MAX);
+    const replies = [...(await this.#ask(FIND, request, members, isEnough)).values()];
+    return exactMatchIn(replies) ?? replies.flatMap(({ placed }) => placed ?? []).find(isEmptySet);
   }
 
   /**

@@ -7,6 +7,7 @@ import { FILE_SET, type FileSet, isValidSet } from "../../files/file_set.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { isSameRevision, REVISION, type Revision } from "../model/revision.ts";
 import { VALUES_MAX } from "../retained/retained_table.ts";
+import { isEmptySet } from "./empty_set.ts";
 
 const PREFIX = "files of ";
 const SETS_BY_REVISION = listOf(objectOf({ place: REVISION, set: FILE_SET }));
@@ -28,7 +29,10 @@ export class ValueSets {
     this.#retainedRevision = retainedRevision;
     for (const key of extras.keys(PREFIX)) {
       const stored = extras.get(key, SETS_BY_REVISION) ?? [];
-      this.#byName.set(key.slice(PREFIX.length), stored.filter(({ set }) => isValidSet(set)));
+      this.#byName.set(
+        key.slice(PREFIX.length),
+        stored.filter(({ set }) => isValidSet(set) || isEmptySet(set)),
+      );
     }
   }
 

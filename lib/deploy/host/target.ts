@@ -2,6 +2,7 @@
 import type { Of } from "../../base/schema.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
+import { EMPTY_SET } from "../files/empty_set.ts";
 import type { GrantedLeases } from "../leases/granted_leases.ts";
 import { decodeLease, decodeLeaseId } from "../leases/lease.ts";
 import { OWN_CAPABILITY } from "../model/capability.ts";
@@ -192,6 +193,8 @@ export class RolloutTarget {
     if (failure !== undefined) {
       return { step: "failed", failure: failure.text, cause: failure.cause, output: [] };
     }
+    // Any target may be the only one that can tell a later host that the retained version has no files.
+    if (intent === "rollback" && files === "") this.#host.files.linkSet(name, place, EMPTY_SET);
     const { calls, roster } = this.#cluster;
     const onEnded = () =>
       void calls.ask(request.from, RUN_ENDED, { name, member: roster.localMember().name });
@@ -289,7 +292,8 @@ export class RolloutTarget {
     ) {
       return false;
     }
-    const set = begunRuns(records.of(event.name)).at(-1)!.files;
+    const takesFiles = this.#handlersOf(event.name).some((handler) => handler.files);
+    const set = begunRuns(records.of(event.name)).at(-1)!.files ?? (takesFiles ? EMPTY_SET : undefined);
     if (set !== undefined) files.linkSet(event.name, event.place, set);
     records.put(withCursors(records.of(event.name), this.#handlersOf(event.name), event));
     void records.save();

@@ -96,16 +96,22 @@ export class DenoFileDisk implements FileDisk {
     directory?.close();
   }
 
+  async makeSubdirectory(name: string): Promise<string> {
+    // Handlers get this path, and the commands of Windows take a slash for the start of an option.
+    const path = absolutePath(`${await this.#ensureDirectory()}/${name}`);
+    const explain = (error: unknown) => Promise.reject(pathError("mkdir", path, error));
+    await Deno.mkdir(path, { recursive: true, mode: PRIVATE_DIRECTORY_MODE }).catch(explain);
+    return path;
+  }
+
   async create(directory: string, name: string): Promise<NewFile> {
     if (Deno.build.os === "windows" && SPECIAL_ON_WINDOWS.test(name)) {
       throw new Error(
         `Windows allows no file with the name '${name}'. Write -file=NAME=PATH with another name`,
       );
     }
-    // Handlers get this path, and the commands of Windows take a slash for the start of an option.
-    const path = absolutePath(`${await this.#ensureDirectory()}/${directory}`);
+    const path = await this.makeSubdirectory(directory);
     const explain = (error: unknown) => Promise.reject(pathError("write", `${path}/${name}`, error));
-    await Deno.mkdir(path, { recursive: true, mode: PRIVATE_DIRECTORY_MODE }).catch(explain);
     const options = { write: true, create: true, truncate: true, mode: FILE_MODE };
     const file = await Deno.open(`${path}/${name}`, options).catch(explain);
     return {

@@ -46,6 +46,8 @@ export interface FileDisk {
   sync(name: string): Promise<void>;
   /** Waits until the device has the names of the files, where the system allows that. Never rejects. */
   syncDirectory(): Promise<void>;
+  /** Creates a subdirectory, unless it exists. @returns its absolute path. */
+  makeSubdirectory(name: string): Promise<string>;
   /** Begins a file in a subdirectory, and creates that if necessary. */
   create(directory: string, name: string): Promise<NewFile>;
   /** Removes a file, or a subdirectory with its content. A missing one is no error. */

@@ -112,6 +112,41 @@ releaseScenario(
 );
 
 releaseScenario(
+  "A handler that has gained files goes back to a version without files, and gets an empty directory",
+  webHosts(2),
+  async (fleet, w1, w2) => {
+    await fleet.retain("v1");
+    for (const host of [w1, w2]) host.reconfigure(WITH_FILES);
+    await fleet.world.pass(3_000);
+    await fleet.failOn(w1, "v2", "-retain", fleet.file("v2"));
+    const back = await fleet.rollBack();
+    deepEqual([back.exitCode, w1.payloads, w1.runs.at(-1).files], [0, ["v1", "v2", "v1"], new Map()]);
+    await fleet.endsOn({ w1: "v1", w2: "v1" }, "v1");
+    equal(fleet.lb.resolve("web").length, 2);
+  },
+);
+
+releaseScenario(
+  "New and returning hosts catch up with an empty directory after a rollback to a version without files",
+  withLateHosts(2, 1),
+  async (fleet, w1, w2, w3) => {
+    await fleet.retain("v1");
+    for (const host of [w1, w2, w3]) host.reconfigure(WITH_FILES);
+    await fleet.world.pass(3_000);
+    await fleet.rollOut("v2", "-retain", fleet.file("v2"));
+    await fleet.leave(w2);
+    match((await fleet.rollBack()).output, /Going to v1$[^]*Retained/m);
+    await fleet.replaceLeader();
+    await fleet.start(w2, w3);
+    await fleet.endsOn({ w1: "v1", w2: "v1", w3: "v1" }, "v1");
+    for (const host of [w1, w2, w3]) deepEqual(host.runs.at(-1).files, new Map());
+    match((await fleet.rollBack()).output, /^Nothing is left to do/);
+    const { output } = await fleet.world.run(fleet.lb, "deployed deploy");
+    ok(/\bv1\b/.test(output) && !output.includes("@"), output);
+  },
+);
+
+releaseScenario(
   "A rollback in staging does not stop the roll-out in production",
   webHosts(3).map((host, i) => ({ ...host, tags: { env: i < 2 ? "production" : "staging" } })),
   async (fleet) => {
