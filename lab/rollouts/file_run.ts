@@ -57,7 +57,7 @@ export class FileRun {
     return this.world.hosts.filter(({ isUp }) => isUp);
   }
 
-  /** Rolls out a new set. Some of its files are those of the previous one. */
+  /** Rolls out a new set. Some of its files are those of the previous one. With `-keep-files`, it names only two. */
   #send(host: Host, payload: string, flags: string): Command {
     const dice = this.#dice;
     const number = this.#builds.length + 1;
@@ -67,7 +67,8 @@ export class FileRun {
     const drawn = ["app", "config", "key"].slice(dice.below(3)).map((name) =>
       [name, this.#drawContent()] as const
     );
-    const files = new Map([["number", new TextEncoder().encode(`${number}`)], ...drawn, ...earlier]);
+    const named = flags.includes("-keep-files") ? drawn.slice(0, 1) : [...drawn, ...earlier];
+    const files = new Map([["number", new TextEncoder().encode(`${number}`)], ...named]);
     for (const [name, content] of files) host.largeFiles.inputs.set(`${number}/${name}`, content);
     const fileFlags = [...files.keys()].map((name) => `-file=${number}/${name}`).join(" ");
     const command = this.world.type(
@@ -113,6 +114,15 @@ export class FileRun {
     ]);
     return {
       "sends files": () => this.#send(host, payload, flags),
+      "keeps files": () => this.#send(host, payload, `${flags} -keep-files`),
+      "keeps files behind another roll-out": () => {
+        this.#send(host, payload, flags);
+        const other = dice.pick(this.#live);
+        world.after(
+          dice.below(6_000),
+          () => other.isUp && this.#send(other, dice.pick(PAYLOADS), "-retain -keep-files"),
+        );
+      },
       "sends files, and is lost": () => {
         this.#send(host, payload, flags);
         world.after(dice.below(4_000), () => host.cutPower());
@@ -175,7 +185,8 @@ export class FileRun {
       this.#rules.judgeArrival(command, build, targets);
     };
     await follow(this.#send(sender, "good", "-retain"), this.#builds.at(-1)!);
-    await follow(this.#send(sender, "good", "-retain -skip-current"), this.#builds.at(-1)!);
+    const flags = this.#dice.pick(["-retain -skip-current", "-retain -skip-current -keep-files"]);
+    await follow(this.#send(sender, "good", flags), this.#builds.at(-1)!);
     const rollback = world.type(this.#dice.pick(this.#live), "rollback -observe=0s deploy");
     await follow(rollback, this.#builds.at(-2)!);
     const [fresh, holder] = targets.filter((host) => host !== sender);

@@ -20,6 +20,7 @@ import type { UserEvent } from "../serf/events.ts";
 import type { Serf } from "../serf/serf.ts";
 import type { HostServices } from "../services/host_services.ts";
 import type { ExtraFile } from "../support/extra_file.ts";
+import type { CommandUpload } from "./files/command_upload.ts";
 import { HostFiles } from "./files/host_files.ts";
 import type { FileSupport } from "./files/open_store.ts";
 import { Deployer } from "./host/deployer.ts";
@@ -149,12 +150,12 @@ export class Deployments implements RunAdmitter {
   }
 
   /** Asks the members, and starts nothing. @throws {Error} for an invalid request. */
-  async plan(request: RolloutRequest): Promise<Rollout> {
+  async plan(request: RolloutRequest, upload?: CommandUpload): Promise<Rollout> {
     const { name, payload, retain } = request;
     checkDeployable(this.#options.serf, name);
     this.#checkSize(name, payload);
     if (retain) this.retained.checkRoom(name);
-    return await this.#leader.plan(request);
+    return await this.#leader.plan(request, upload);
   }
 
   /**

@@ -40,6 +40,7 @@ export class Download {
   readonly #context: TransferContext;
   readonly #stored: StoredSet;
   readonly #window: ReceiveWindow;
+  readonly #isListEnough: () => boolean;
   readonly #client: PieceClient;
   /** A request stays here until its piece is stored. */
   readonly #open = new Set<PendingRequest>();
@@ -53,14 +54,23 @@ export class Download {
   #isSearching = false;
   #isOver = false;
 
-  /** @param window is shared by all downloads of this member, as their link is. */
-  constructor(context: TransferContext, stored: StoredSet, window: ReceiveWindow) {
+  /**
+   * @param window is shared by all downloads of this member, as their link is.
+   * @param isListEnough true if the download may end as soon as it has the list.
+   */
+  constructor(
+    context: TransferContext,
+    stored: StoredSet,
+    window: ReceiveWindow,
+    isListEnough: () => boolean,
+  ) {
     const { promise, resolve } = Promise.withResolvers<string>();
     this.ended = promise;
     this.#resolve = resolve;
     this.#context = context;
     this.#stored = stored;
     this.#window = window;
+    this.#isListEnough = isListEnough;
     this.#client = new PieceClient(context, stored.set.digest, window);
     this.progressAtMs = context.clock.nowMs();
     this.#searchAtMs = this.progressAtMs;
@@ -104,6 +114,7 @@ export class Download {
 
   /** A set is of no use without room for a handler's copy. */
   #checkRoom(): Promise<void> {
+    if (this.#isListEnough()) return Promise.resolve();
     return this.#context.store.checkRoom(2 * totalBytes(this.#stored.set) - this.#stored.presentBytes);
   }
 
@@ -122,6 +133,7 @@ export class Download {
   #advance(): void {
     if (this.#isOver) return;
     if (this.#stored.isWhole) return this.end("");
+    if (this.#isListEnough() && this.#stored.firstMissing(1) !== undefined) return this.end("");
     const { clock } = this.#context;
     const nowMs = clock.nowMs();
     if (nowMs >= this.#searchAtMs && !this.#isSearching) void this.#step(() => this.#search());

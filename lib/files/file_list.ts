@@ -36,6 +36,14 @@ export function hexOf(hash: Uint8Array): string {
   return Buffer.from(hash).toString("hex");
 }
 
+/** The names of the files that only one of the lists has, or that have another content in the other. */
+export function changedNames(a: FileList, b: FileList): string[] {
+  const contentOf = ({ files }: FileList, name: string) =>
+    files.find((file) => file.name === name)?.pieces.map(({ hash }) => hash).join("");
+  const names = new Set([...a.files, ...b.files].map(({ name }) => name));
+  return [...names].filter((name) => contentOf(a, name) !== contentOf(b, name));
+}
+
 export function encodeFileList({ pieceBytes, files }: FileList): Uint8Array {
   const hashes = Buffer.from(files.flatMap(({ pieces }) => pieces.map(({ hash }) => hash)).join(""), "hex");
   const writer = new MsgpackWriter(hashes.length + 4_096);

@@ -9,6 +9,7 @@ import type { Keyring } from "../memberlist/network/keyring.ts";
 import type { ChannelTransport, FileCrypto, FileDisk } from "../platform/platform.ts";
 import { Download } from "./download.ts";
 import { chooseEvicted } from "./eviction.ts";
+import { changedNames, type FileList } from "./file_list.ts";
 import { faultOfFiles, type FileSet, PIECE_BYTES, totalBytes } from "./file_set.ts";
 import { FrameCodec } from "./frames.ts";
 import { PieceServer } from "./piece_server.ts";
@@ -71,6 +72,8 @@ export interface ClaimOptions {
   readonly holder?: string;
   /** True for a set that was just uploaded, and that many members are about to fetch. */
   readonly isOrigin?: boolean;
+  /** True if it fetches only the list. It still keeps the pieces that are here, and others can fetch them. */
+  readonly isListOnly?: boolean;
 }
 
 /** Keeps a set, and fetches what is missing of it. */
@@ -85,13 +88,16 @@ export interface Claim {
    * @throws {Error} without room, after another failure of the disk, and after {@linkcode release}.
    */
   copy(): Promise<PrivateCopy>;
+  /** Waits without a time limit for the list. @throws {Error} like {@linkcode copy}. */
+  list(): Promise<FileList>;
   /** Idempotent. Copies stay. */
   release(): void;
 }
 
 interface Entry {
   readonly stored: StoredSet;
-  readonly claims: Set<Claim>;
+  /** The value is true for a claim that needs only the list. */
+  readonly claims: Map<Claim, boolean>;
   isKept: boolean;
   download: Download | undefined;
   failure: string;
@@ -156,6 +162,12 @@ export class FileSets {
     return !found.includes(undefined);
   }
 
+  /** The names of the files that differ between two sets; undefined unless this member has both lists. */
+  changedNames(a: Digested, b: Digested): string[] | undefined {
+    const [first, second] = [a, b].map(({ digest }) => this.#entries.get(digest)?.stored.list);
+    return first && second && changedNames(first, second);
+  }
+
   hasPart({ digest }: Digested): boolean {
     return this.#entries.has(digest) && this.#store.has(digest);
   }
@@ -172,7 +184,7 @@ export class FileSets {
     return { path, remove: () => this.#store.removeEntry(directory) };
   }
 
-  claim(set: FileSet, { holder = "", isOrigin = false }: ClaimOptions = {}): Claim {
+  claim(set: FileSet, { holder = "", isOrigin = false, isListOnly = false }: ClaimOptions = {}): Claim {
     const entry = this.#entryOf(set);
     if (this.#context.members.addressOf(holder) !== undefined) entry.stored.peers.addHolder(holder);
     // A download that has long found no holder searches rarely. The new claim may know of a holder.
@@ -186,6 +198,7 @@ export class FileSets {
         return progressOf();
       },
       copy: () => this.#copy(entry, claim, released.promise),
+      list: () => this.#list(entry),
       release: () => {
         if (!entry.claims.delete(claim)) return;
         released.resolve(RELEASED_TEXT);
@@ -194,7 +207,7 @@ export class FileSets {
         void this.#sweep();
       },
     };
-    entry.claims.add(claim);
+    entry.claims.set(claim, isListOnly);
     entry.stored.isOrigin ||= isOrigin;
     void this.#fetch(entry);
     return claim;
@@ -221,7 +234,7 @@ export class FileSets {
   #entryOf(set: FileSet): Entry {
     const entry = this.#entries.get(set.digest) ?? {
       stored: new StoredSet(set, this.#store, this.#context.random),
-      claims: new Set(),
+      claims: new Map(),
       isKept: false,
       download: undefined,
       failure: "",
@@ -247,7 +260,8 @@ export class FileSets {
     if (entry.download?.isOver === false) return await entry.download.ended;
     entry.failure = this.#isClosed ? STOPPED_TEXT : this.#refusal(stored);
     if (entry.failure !== "") return entry.failure;
-    const download = new Download(this.#context, stored, this.#window);
+    const isListEnough = () => entry.claims.size > 0 && entry.claims.values().every(Boolean);
+    const download = new Download(this.#context, stored, this.#window, isListEnough);
     entry.download = download;
     const failure = await download.ended;
     if (entry.download === download) entry.failure = failure;
@@ -257,6 +271,13 @@ export class FileSets {
   /** Why the set must not be fetched, or "". The limit of the size does not apply to a set that is already whole. */
   #refusal(stored: StoredSet): string {
     return faultOfFiles(stored.set.files, stored.isWhole ? totalBytes(stored.set) : this.#limits.setBytesMax);
+  }
+
+  async #list(entry: Entry): Promise<FileList> {
+    await entry.stored.load();
+    const failure = entry.stored.list === undefined ? await this.#fetch(entry) : "";
+    if (entry.stored.list === undefined) throw new Error(failure);
+    return entry.stored.list;
   }
 
   async #copy(entry: Entry, claim: Claim, released: Promise<string>): Promise<PrivateCopy> {

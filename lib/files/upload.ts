@@ -2,7 +2,7 @@
 import { compareBytewise } from "../base/go_text.ts";
 import type { Random } from "../base/ports.ts";
 import { freeBuffer } from "./free_buffer.ts";
-import { encodeFileList, type Piece, PIECES_MAX } from "./file_list.ts";
+import { encodeFileList, type FileList, type ListedFile, type Piece, PIECES_MAX } from "./file_list.ts";
 import { faultOfFiles, type FileSet, type NamedSize, newSetId } from "./file_set.ts";
 import { DISK_CONCURRENCY, type PieceStore } from "./piece_store.ts";
 
@@ -65,18 +65,30 @@ export class Upload {
     }
   }
 
-  /** The store keeps the set until {@linkcode close}. Its digest does not depend on the order of the files. */
-  async finish(): Promise<FileSet> {
+  /**
+   * The store keeps the set until {@linkcode close}. Its digest does not depend on the order of the files.
+   * @param base its files with other names join the set, without their pieces. A further call can have another base.
+   */
+  async finish(base?: FileList): Promise<FileSet> {
     const { pieceBytes } = this.#limits;
     await this.#endPiece();
-    const sorted = this.#files.toSorted((a, b) => compareBytewise(a.name, b.name));
-    const files = await Promise.all(
-      sorted.map(async (file) => ({ ...file, pieces: await Promise.all(file.pieces) })),
+    const uploaded = await Promise.all(
+      this.#files.map(async (file) => ({ ...file, pieces: await Promise.all(file.pieces) })),
     );
+    const files = [...uploaded, ...this.keptOf(base)].sort((a, b) => compareBytewise(a.name, b.name));
     this.#check(files);
     const { hash: digest } = await this.#storePiece(encodeFileList({ pieceBytes, files }));
     this.#check(files);
     return { id: newSetId(this.#random), digest, files: files.map(({ name, bytes }) => ({ name, bytes })) };
+  }
+
+  /** The files of a base that no uploaded file replaces. */
+  keptOf(base: FileList | undefined): ListedFile[] {
+    if (base === undefined) return [];
+    if (base.pieceBytes !== this.#limits.pieceBytes) {
+      throw new Error("the kept files have pieces of another size");
+    }
+    return base.files.filter(({ name }) => !this.#files.some((file) => file.name === name));
   }
 
   /** Idempotent. */

@@ -1,5 +1,6 @@
 /** Handles the RPC commands for roll-outs and retained values. */
 import { versionOf } from "../deploy/model/labels.ts";
+import type { CommandUpload } from "../deploy/files/command_upload.ts";
 import type { Rollout } from "../deploy/leader/rollout.ts";
 import type { RolloutPlan } from "../deploy/model/progress.ts";
 import type { RpcBackend } from "./rpc_backend.ts";
@@ -8,9 +9,7 @@ import type { Handlers } from "./served_commands.ts";
 
 export const DEPLOY_HANDLERS = {
   async "upload-begin"(session, files) {
-    session.upload?.close();
-    session.upload = session.context.backend.deployments.files.upload();
-    await session.upload.announce(files);
+    await beginUpload(session).announce(files);
     return true;
   },
 
@@ -22,6 +21,10 @@ export const DEPLOY_HANDLERS = {
 
   async rollout(session, request) {
     const upload = session.upload?.isOver ? undefined : session.upload;
+    if (request.keepFiles) {
+      const named = upload ?? beginUpload(session);
+      return await plan(session, request.dryRun, (deployments) => deployments.plan(request, named));
+    }
     const files = await upload?.finish(request.name, versionOf(request.payload));
     return await plan(session, request.dryRun, (deployments) => deployments.plan({ ...request, files }));
   },
@@ -58,6 +61,13 @@ export const DEPLOY_HANDLERS = {
 
   "retained-delete": ({ context }, name) => context.backend.deployments.retained.delete(name),
 } satisfies Partial<Handlers>;
+
+/** Replaces the upload of a session. */
+function beginUpload(session: RpcSession): CommandUpload {
+  session.upload?.close();
+  session.upload = session.context.backend.deployments.files.upload();
+  return session.upload;
+}
 
 /** Replaces the roll-out of a session. The audit log has called a dry run so, and therefore it cannot be started. */
 async function plan(

@@ -16,7 +16,7 @@ const NOTICED = {
   "noticed: lost files": /no live member has/,
 };
 
-/** The files that an operator has sent with a command. The file `number` has the number. */
+/** The files that an operator has sent with a command. The file `number` has the number. `-keep-files` adds others. */
 export interface Build {
   readonly number: number;
   readonly payload: string;
@@ -56,10 +56,13 @@ export class FileRules {
     }
   }
 
-  /** The command has succeeded, and the last run of each of these hosts has had this set. */
+  /**
+   * The command has succeeded, and the last run of each of these hosts has had this set. With `-keep-files`, the base
+   * must be the build before it.
+   */
   judgeArrival(
     { label, hasSucceeded, isRetained, output }: Command,
-    { number }: Build,
+    { number, files: named, command }: Build,
     hosts: readonly Host[],
   ): void {
     this.#expect("good", hasSucceeded && isRetained, `${label} has not succeeded: ${output}`);
@@ -71,6 +74,14 @@ export class FileRules {
         present === number,
         `${host.name} has the set ${present} after ${label}, not ${number}`,
       );
+      if (command.has("keep-files")) {
+        const expected = new Map([...this.builds[number - 2]!.files, ...named]);
+        this.#expect(
+          "keep",
+          areEqual(last?.files ?? new Map(), expected),
+          `${host.name} has kept other files after ${label}`,
+        );
+      }
       const { files, pieces } = host.largeFiles.disk;
       this.#expect("kept", files.size === pieces.length, `${host.name} keeps a handler's copy`);
     }
@@ -89,6 +100,34 @@ export class FileRules {
     if (build === undefined) return;
     expect(build.payload === payload, `has the payload ${payload}, but the files of ${build.payload}`);
     expect((named ?? build) === build, `of ${named?.command.label} has got the set ${build.number}`);
+    if (build.command.has("keep-files")) this.#keptFiles(run, build);
+  }
+
+  /**
+   * All runs of a build with `-keep-files` get the same files. Those that it has not named are all the others of one
+   * set that has succeeded before.
+   */
+  #keptFiles(run: Run, build: Build): void {
+    const { world } = this;
+    const expect = (holds: boolean, text: string) =>
+      this.verdicts.expect(
+        "keep",
+        holds,
+        run.startMs,
+        `run #${run.number} of ${build.command.label} ${text}`,
+      );
+    const first = world.runs.find((each) => this.#buildOf(each) === build)!;
+    if (first !== run) return expect(areEqual(run.files!, first.files!), `differs from run #${first.number}`);
+    const fits = ({ files = new Map() }: Run) => areEqual(run.files!, new Map([...files, ...build.files]));
+    const successes = world.runs.filter(({ handler, outcome, endMs }) =>
+      handler.files && outcome === "ok" && endMs <= run.startMs
+    );
+    // The selected hosts can be new ones.
+    const hasNoBase = run.files!.size === build.files.size && build.command.has("node");
+    expect(
+      hasNoBase || successes.length === 0 || successes.some(fits),
+      "has kept the files of no earlier success",
+    );
   }
 
   /** A rollback to a version that was sent without files gives an empty directory, and so does its retained value. */
@@ -119,14 +158,21 @@ export class FileRules {
 
   #buildOf({ files }: Run): Build | undefined {
     return this.builds.find((build) =>
-      build.files.size === files?.size &&
-      [...files].every(([name, content]) => isEqual(content, build.files.get(name)))
+      files !== undefined && (build.command.has("keep-files") ? includes : areEqual)(files, build.files)
     );
   }
 
   #expect(kind: string, holds: boolean, text: string): void {
     this.verdicts.expect(kind, holds, this.world.nowMs, text);
   }
+}
+
+function includes(all: Build["files"], some: Build["files"]): boolean {
+  return [...some].every(([name, content]) => isEqual(content, all.get(name)));
+}
+
+function areEqual(a: Build["files"], b: Build["files"]): boolean {
+  return a.size === b.size && includes(a, b);
 }
 
 function isEqual(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {

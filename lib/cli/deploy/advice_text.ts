@@ -28,14 +28,15 @@ export interface RollbackPreview {
   readonly refusal?: string;
 }
 
-/** Such as `Taking back v2, which ci rolled out 4 min ago. Going to v1`. */
+/** Such as `Taking back v2, which ci rolled out 4 min ago. Going to v1`, and a line with the files that change. */
 export function takingBackText(wayBack: WayBack): string {
-  const { from } = wayBack;
+  const { from, changedFiles } = wayBack;
   const { by, from: sender, ageMs } = from[0]!;
   const which = from.length > 1 ? "" : `, which ${by || sender || "someone"} rolled out ${ageText(ageMs)}`;
-  return printableLine(
+  return [
     `Taking back ${listNames(from.map(versionText))}${which}. Going to ${destinationsText(wayBack)}`,
-  );
+    ...changedFiles ? [`Files that change: ${changedFiles.join(", ")}`] : [],
+  ].map((line) => printableLine(line)).join("\n");
 }
 
 /** Such as `v1`, or `v1, and to v0 on web3`. */

@@ -13,7 +13,7 @@ import { withClient } from "../rpc_options.ts";
 import { failureText, nothingLeftText, stillRetainedText, takingBackText } from "./advice_text.ts";
 import { type Followed, RolloutFollower } from "./follow_rollout.ts";
 import { checkOptions, readRequest, selectionFlags, type SentRequest } from "./option_flags.ts";
-import { planLines, planWarnings } from "./rollout_text.ts";
+import { keptText, planLines, planWarnings } from "./rollout_text.ts";
 import { checkPayload } from "./slips.ts";
 import { openFiles, uploadFiles } from "./upload_files.ts";
 
@@ -121,6 +121,9 @@ async function report(
 ): Promise<number> {
   const isText = readFormat(flags) === "text";
   const outcome = outcomeOf(plan, results, end, request.retain);
+  // Without a result, the roll-out may never have had its turn, at which it chooses the base.
+  const hasBegun = results.length > 0 || outcome.skipped.length > 0;
+  if (isText && plan.kept !== undefined && hasBegun) ui.out(`${keptText(plan.kept)}\n`);
   if (isText && end !== undefined) ui.out(printable`${outcome.summary}\n`);
   if (isText && outcome.hasFailure && end?.rollbackId === undefined) {
     const hasPayload = request.payload?.length !== 0 || flags.get("file") !== undefined;

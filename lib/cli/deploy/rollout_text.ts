@@ -22,6 +22,7 @@ export function planLines(plan: RolloutPlan): string[] {
     current.includes(name) ? `  (skipped: ${skipped})` : failing.includes(name) ? `  (${fails})` : "";
   return [
     ...targets.map((name) => name + noteOf(name)),
+    ...plan.kept ? [keptText(plan.kept)] : [],
     [
       `Plan: ${hosts}, ${Math.min(batch, targets.length)} at a time`,
       ...absentTexts(plan),
@@ -34,6 +35,16 @@ export function planLines(plan: RolloutPlan): string[] {
         : [],
     ].join(". "),
   ].map((line) => printableLine(line));
+}
+
+/** Such as `Kept from v1@3fa9c1d2: .env`. */
+export function keptText({ from, names }: NonNullable<RolloutPlan["kept"]>): string {
+  if (from === "") return "No file is kept, because the targets have no version with files";
+  return printableLine(
+    names.length > 0
+      ? `Kept from ${from}: ${names.join(", ")}`
+      : `No file is kept, because -file names all of ${from}`,
+  );
 }
 
 /** What the user should know before the first host starts. */

@@ -33,6 +33,13 @@ export const HOLDS = {
   reply: objectOf({ isWhole: FLAG, hasPart: FLAG }),
 };
 
+/** Asks a target which files would change if it went to the set with this id. "" stands for no files. */
+export const CHANGES = {
+  kind: "files-changes",
+  request: objectOf({ name: TEXT, id: TEXT }),
+  reply: objectOf({ names: listOf(TEXT) }),
+};
+
 /**
  * Tells a target to fetch the files of a roll-out, and to keep them for a minute. A request without a set ends that.
  */

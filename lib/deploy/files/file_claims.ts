@@ -6,8 +6,8 @@ import { errorText } from "../../base/error_text.ts";
 import type { Clock } from "../../base/ports.ts";
 import { listOf } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";
-import { FILE_SET, type FileSet, isValidSet } from "../../files/file_set.ts";
-import type { Claim, FileSets, KeptSets, Progress } from "../../files/file_sets.ts";
+import { FILE_SET, type FileSet, isValidSet, PIECE_BYTES } from "../../files/file_set.ts";
+import type { Claim, ClaimOptions, FileSets, KeptSets, Progress } from "../../files/file_sets.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { OFFER_MS } from "./calls.ts";
 import { EMPTY_SET } from "./empty_set.ts";
@@ -76,13 +76,13 @@ export class FileClaims {
    * Returns a claim at once, even if the store is not open yet.
    * @param holder a member that probably has the set, or "".
    */
-  claim(set: FileSet, holder: string, isOrigin = false): Claim {
-    let inner = this.sets?.claim(set, { holder, isOrigin });
+  claim(set: FileSet, holder: string, options: Omit<ClaimOptions, "holder"> = {}): Claim {
+    let inner = this.sets?.claim(set, { holder, ...options });
     let failure = "";
     const opened = async () => {
       const sets = await this.open();
       if (!this.#claims.has(claim)) throw new Error("the files are no longer needed");
-      return inner ??= sets.claim(set, { holder, isOrigin });
+      return inner ??= sets.claim(set, { holder, ...options });
     };
     const claim: Claim = {
       set,
@@ -94,6 +94,7 @@ export class FileClaims {
         return inner?.progress ?? { ...NOT_BEGUN, failure };
       },
       copy: async () => await (await opened()).copy(),
+      list: async () => await (await opened()).list(),
       release: () => {
         this.#claims.delete(claim);
         // The review comes first, because a record may need the set by now. The end of the claim would delete it
@@ -114,6 +115,7 @@ export class FileClaims {
       loaded: Promise.resolve(),
       progress: { ...NOT_BEGUN, isWhole: true },
       copy: async () => await (await this.open()).emptyCopy(),
+      list: () => Promise.resolve({ pieceBytes: PIECE_BYTES, files: [] }),
       release: () => {},
     };
   }

@@ -23,7 +23,7 @@ import type { Cluster } from "../peers/cluster.ts";
 import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
 import { AwaitedFiles } from "./awaited_files.ts";
-import { FIND, type FindReply, type FindRequest, HOLDS, OFFER } from "./calls.ts";
+import { CHANGES, FIND, type FindReply, type FindRequest, HOLDS, OFFER } from "./calls.ts";
 import { CommandUpload } from "./command_upload.ts";
 import { EMPTY_SET, isEmptySet, unlessEmpty } from "./empty_set.ts";
 import { FileClaims } from "./file_claims.ts";
@@ -90,6 +90,7 @@ export class HostFiles {
       HOLDS,
       (set) => ({ isWhole: this.#hasWhole(set), hasPart: this.sets?.hasPart(set) ?? false }),
     );
+    calls.serve(CHANGES, ({ name, id }) => ({ names: this.#changedNames(name, id) }));
     calls.serve(OFFER, (offer) => this.#offers.answer(offer));
     // The owner knows its handlers only when its own constructor has returned.
     queueMicrotask(() => this.#start());
@@ -116,18 +117,22 @@ export class HostFiles {
 
   /** Begins to receive the files of one client. */
   upload(): CommandUpload {
-    return new CommandUpload(this.#claims, this.search);
+    return new CommandUpload(this.#options.cluster.clock, this.#claims, this.search);
   }
 
   /**
    * Creates the transfer for the roll-out `id`, which this agent leads. If this agent has the set, it keeps it until
    * the roll-out ends.
    */
-  createDistribution(id: number, { name, version, files }: Settings): FileDistribution {
+  createDistribution(id: number, { name, version, files, keepFiles }: Settings): FileDistribution {
     const { cluster, serf } = this.#options;
     const findSet = async () => {
       const set = files === "" ? undefined : await this.search.byId({ name, version, id: files }, "");
-      return set && { set, claim: this.#hasWhole(set) ? this.#claims.claim(set, "", true) : undefined };
+      if (set === undefined) return undefined;
+      // With -keep-files, the leader is the origin of the uploaded files, but need not have the kept ones.
+      const isListOnly = !this.#hasWhole(set);
+      const isOrigin = !isListOnly || keepFiles;
+      return { set, claim: isOrigin ? this.#claims.claim(set, "", { isOrigin, isListOnly }) : undefined };
     };
     return new FileDistribution(cluster, { id, name, from: serf.localMember().name }, findSet);
   }
@@ -278,6 +283,16 @@ export class HostFiles {
     const sets = firstOfEachSet(uses.reverse()).slice(0, KNOWN_MAX)
       .map(({ set, stamp, isTakenBack }) => ({ set, stamp, isTakenBack, isWhole: this.#hasWhole(set) }));
     return { ...placed && { placed }, sets };
+  }
+
+  /** See {@linkcode CHANGES}. @returns none if this host does not have both sets. */
+  #changedNames(name: string, id: string): string[] {
+    const uses = usesOf(this.#options.records.markedRuns(name));
+    const present = uses.at(-1)?.set;
+    if (present === undefined) return [];
+    if (id === "") return present.files.map((file) => file.name);
+    const wanted = uses.find(({ set }) => set.id === id)?.set;
+    return wanted === undefined ? [] : this.sets?.changedNames(present, wanted) ?? [];
   }
 
   #retainedSet(name: string): FileSet | undefined {

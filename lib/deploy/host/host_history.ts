@@ -189,7 +189,7 @@ export class HostHistory {
   }
 
   #newestRelease(name: string): KnownRelease | undefined {
-    return this.releasesOf(name).sort(byRevision).at(-1);
+    return this.releasesOf(name).sort(byRevision).findLast(({ isWithdrawn }) => !isWithdrawn);
   }
 
   #age({ atMs }: { readonly atMs: number }): number {

@@ -1,11 +1,17 @@
 /** What files add to the plan of a roll-out. */
 import { listNames } from "../../health/text.ts";
+import { CHANGES } from "../files/calls.ts";
 import { newestSet } from "../files/set_policy.ts";
 import type { SetSearch } from "../files/set_search.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import { isRollback, type Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
+import type { VersionIdentity } from "../model/version_identity.ts";
 import type { HostFacts } from "../peers/calls.ts";
+import type { Cluster } from "../peers/cluster.ts";
+
+/** A rollback asks at most this many hosts which files change. */
+const COMPARED_MAX = 8;
 
 type Facts = ReadonlyMap<string, HostFacts>;
 
@@ -60,6 +66,21 @@ export function checkFilesExist(settings: Settings, plan: RolloutPlan, facts: Fa
     }. ` +
       "Start a host that has them, or roll out with -file",
   );
+}
+
+/** The names of the files that a rollback changes. Only the hosts can tell, because they have both sets. */
+export async function changedFiles(
+  { calls }: Cluster,
+  name: string,
+  destinations: ReadonlyMap<string, VersionIdentity>,
+  facts: Facts,
+): Promise<string[]> {
+  const asked = [...destinations.keys()].filter((member) => facts.get(member)?.takesFiles);
+  const replies = await calls.askEach(
+    asked.slice(0, COMPARED_MAX),
+    (member) => calls.ask(member, CHANGES, { name, id: destinations.get(member)!.files }),
+  );
+  return [...new Set(replies.values().flatMap(({ names }) => names))].sort();
 }
 
 /** Adds the warnings about files. @throws {Error} if the roll-out has files, and no target takes them. */

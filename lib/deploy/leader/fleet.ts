@@ -27,7 +27,7 @@ export class Fleet implements LeaseChannel {
   /** The last answer of each member. */
   readonly facts = new Map<string, HostFacts>();
   readonly #cluster: Cluster;
-  readonly #request: RolloutSubject;
+  #request: RolloutSubject;
   /**
    * When each member was last asked, and when the request for its stored answer was sent. A late answer to an earlier
    * request must not replace that.
@@ -46,6 +46,11 @@ export class Fleet implements LeaseChannel {
   constructor(cluster: Cluster, { name, version, files }: RolloutSubject) {
     this.#cluster = cluster;
     this.#request = { name, version, ...files && { files } };
+  }
+
+  /** For `-keep-files`. Only later answers are about this set. */
+  setFiles(files: string): void {
+    this.#request = { ...this.#request, files };
   }
 
   /**

@@ -7,6 +7,7 @@
  */
 import { type Logger, LogLevel } from "../../base/ports.ts";
 import { listNames } from "../../health/text.ts";
+import type { CommandUpload } from "../files/command_upload.ts";
 import { decodeLeaseId } from "../leases/lease.ts";
 import { deploymentText, requesterText } from "../model/labels.ts";
 import type { RolloutView } from "../model/progress.ts";
@@ -60,9 +61,9 @@ export class Leader {
   }
 
   /** See {@linkcode Rollout.plan}. */
-  async plan(request: RolloutRequest): Promise<Rollout> {
+  async plan(request: RolloutRequest, upload?: CommandUpload): Promise<Rollout> {
     this.#checkRoom();
-    return await (await load()).Rollout.plan(this.#context, this.#listener, request);
+    return await (await load()).Rollout.plan(this.#context, this.#listener, request, upload);
   }
 
   /** See {@linkcode Rollout.planRollback}. */

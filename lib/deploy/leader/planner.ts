@@ -128,6 +128,7 @@ async function planForward(
     warnings: [...plan.warnings, ...takenBack.length > 0 ? [again] : [], ...warning ? [warning] : []],
     ...isRepair && { isRepair },
     ...label && { label },
+    ...settings.kept && { kept: settings.kept },
     ...previous && { previous },
     ...fallback && { fallback },
   };

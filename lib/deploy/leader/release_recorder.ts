@@ -65,8 +65,8 @@ async function olderGoodVersion(
 export class ReleaseRecorder {
   readonly #leader: LeaderContext;
   readonly #fleet: Fleet;
-  readonly #settings: Settings;
   readonly #onRelease: () => void;
+  #settings: Settings;
   /** The revision at which the roll-out was requested; undefined for a rollback. */
   #requested: Revision | undefined = undefined;
   #release: Release | undefined = undefined;
@@ -105,16 +105,26 @@ export class ReleaseRecorder {
     this.record(plan);
   }
 
+  /** For `-keep-files`. The members hear of it with the next {@linkcode record}. */
+  setFiles(files: string): void {
+    this.#settings = { ...this.#settings, files };
+  }
+
   /** Continues with the release from before a restart of the leader. */
   restore(release: Release | undefined): void {
     this.#release = release;
   }
 
-  /** Tells all members of a release, once. A repair can become one while it waits, so call it again at its turn. */
+  /**
+   * Tells all members of a release, once. While it waits, a repair can become one, and its files can change. So call it
+   * again at its turn.
+   */
   record({ isRepair, targets }: RolloutPlan): void {
-    if (this.#requested === undefined || this.#release !== undefined || isRepair) return;
     const { roster } = this.#leader.cluster;
     const { version, files, by } = this.#settings;
+    const isAmended = this.#release !== undefined && identityOf(this.#release).files !== files;
+    const isNew = this.#release === undefined && !isRepair;
+    if (this.#requested === undefined || !isNew && !isAmended) return;
     const from = roster.localMember().name;
     const areFew = targets.join(" ").length <= TARGETS_LENGTH_MAX;
     this.#release = {
@@ -125,10 +135,19 @@ export class ReleaseRecorder {
       from,
       ...areFew && { targets },
       isSelection: hasSelection(this.#settings),
+      ...isAmended && { isAmended },
     };
     this.#onRelease();
     const own = new Set(targets);
     void this.#tell([from, ...peersOf(roster)], (member) => own.has(member) ? "target" : "other");
+  }
+
+  /** Tells all members that the release will not begin, so that it does not hide the one before it from a rollback. */
+  async withdraw(): Promise<void> {
+    if (this.#release === undefined) return;
+    const { roster, clock } = this.#leader.cluster;
+    this.#release = { ...this.#release, isAmended: true, isWithdrawn: true };
+    await waitAtMost(clock, this.#tell([this.#release.from, ...peersOf(roster)], () => "other"), TELL_MS);
   }
 
   /** Tells these hosts that the release counts as a success there, although it does not run. */

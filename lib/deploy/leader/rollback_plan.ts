@@ -17,6 +17,7 @@ import { type ClusterHistory, quoted, releasesOf } from "../rollback/history.ts"
 import { decideRetention } from "../rollback/retention.ts";
 import { fallbacksOf, routesOf } from "../rollback/routes.ts";
 import { knownVersions, takeBackOwn } from "../rollback/take_back.ts";
+import { changedFiles } from "./file_plan.ts";
 import { Fleet } from "./fleet.ts";
 import { askHistory, payloadOf } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
@@ -103,9 +104,11 @@ export async function planWayBack(
   });
   const running = new Set([...routes.destinations.keys(), ...routes.stranded, ...offered]);
   const staying = targets.filter((name) => !running.has(name));
+  const changed = await changedFiles(leader.cluster, settings.name, routes.destinations, fleet.facts);
   const wayBack: WayBack = {
     ...await describeRoutes(leader, history, settings, mark, routes.destinations),
     retains,
+    ...changed.length > 0 && { changedFiles: changed },
     running: [...routes.destinations.keys()].filter((name) => lastState(name) === "running"),
     ...routes.stranded.length > 0 && { stranded: routes.stranded },
     ...routes.value === "taken-back" && !retains && !history.hasOtherTargets && { keepsBadValue: true },

@@ -3,7 +3,7 @@
  * rollout_controller.ts drives it. See deploy.md.
  */
 import { errorText } from "../../base/error_text.ts";
-import type { FileDistribution } from "../files/file_distribution.ts";
+import type { CommandUpload } from "../files/command_upload.ts";
 import { BatchLease } from "../leases/batch_lease.ts";
 import type { LeaseId } from "../leases/lease.ts";
 import { RolloutLease } from "../leases/rollout_lease.ts";
@@ -16,11 +16,13 @@ import { type Cluster, newId } from "../peers/cluster.ts";
 import { takeBackLast, takeBackOwn, takeBackTo } from "../rollback/take_back.ts";
 import { checkFiles, checkFilesExist, chooseFiles } from "./file_plan.ts";
 import { Fleet } from "./fleet.ts";
+import { KeptFiles } from "./kept_files.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { planRollout } from "./planner.ts";
 import { ReleaseRecorder } from "./release_recorder.ts";
 import { askForRollback, rollbackSettings } from "./rollback_plan.ts";
 import { RolloutController } from "./rollout_controller.ts";
+import { RolloutFiles } from "./rollout_files.ts";
 import { RolloutState } from "./rollout_state.ts";
 import { readRollout, type SavedRollout, saveRollout } from "./saved_rollout.ts";
 import { TargetTracker, type TrackedRollout } from "./target_tracker.ts";
@@ -38,7 +40,7 @@ export interface RolloutListener {
 export type StopOthers = (targets: readonly string[] | undefined) => Promise<void>;
 
 /** A rollback has none of these options. */
-const FORWARD_OFF = { retain: false, skipCurrent: false, autoRollback: false };
+const FORWARD_OFF = { retain: false, skipCurrent: false, autoRollback: false, keepFiles: false };
 
 interface HeldLeases {
   readonly lease: RolloutLease;
@@ -51,8 +53,8 @@ export class Rollout {
   readonly #state: RolloutState;
   readonly #leases: HeldLeases;
   readonly #controller: RolloutController;
-  readonly #distribution: FileDistribution;
   readonly #recorder: ReleaseRecorder;
+  readonly #files: RolloutFiles;
   /** What is saved for the next process. It is undefined until the leader starts a run that may restart itself. */
   #saved: SavedRollout | undefined = undefined;
   /** When the roll-out was planned or, once it is over, when it ended. The age in its view counts from then. */
@@ -64,9 +66,24 @@ export class Rollout {
   #isDismissed = false;
   #fault = "";
 
-  /** Asks the members, and starts nothing. @throws {Error} for an invalid request. */
-  static plan(leader: LeaderContext, listener: RolloutListener, request: RolloutRequest): Promise<Rollout> {
-    return Rollout.#plan(leader, listener, settingsOf(request), undefined, request.dryRun);
+  /**
+   * Asks the members, and starts nothing.
+   * @param upload only with `-keep-files`: the files that the client has named, which can be none.
+   * @throws {Error} for an invalid request.
+   */
+  static async plan(
+    leader: LeaderContext,
+    listener: RolloutListener,
+    request: RolloutRequest,
+    upload?: CommandUpload,
+  ): Promise<Rollout> {
+    const { dryRun = false } = request;
+    const requested = settingsOf(request);
+    const keptFiles = requested.keepFiles ? new KeptFiles(leader, upload!) : undefined;
+    const settings = await keptFiles?.atStart(requested, dryRun) ?? requested;
+    const rollout = await Rollout.#plan(leader, listener, settings, undefined, dryRun);
+    rollout.#files.kept = keptFiles;
+    return rollout;
   }
 
   /** Like {@linkcode plan}, but it stops other roll-outs. @throws {Error} also if the records leave a doubt. */
@@ -147,7 +164,9 @@ export class Rollout {
     const recorder = new ReleaseRecorder(leader, fleet, settings, () => listener.onRelease(this));
     const tracked: TrackedRollout = {
       fleet,
-      settings,
+      get settings() {
+        return state.settings;
+      },
       lease: leases.lease,
       isStopped,
       isDismissed: () => this.#isDismissed,
@@ -158,7 +177,7 @@ export class Rollout {
         this.#controller.wake();
       },
     };
-    const state = new RolloutState(
+    const state: RolloutState = new RolloutState(
       settings,
       plan,
       fleet,
@@ -170,11 +189,11 @@ export class Rollout {
     this.#state = state;
     this.#leases = leases;
     this.#recorder = recorder;
-    this.#distribution = leader.files.createDistribution(plan.id, settings);
+    this.#files = new RolloutFiles(leader, state, fleet);
     this.#controller = new RolloutController(leader, {
       lease: leases.lease,
       batchLease: leases.batchLease,
-      distribution: this.#distribution,
+      files: this.#files,
       recorder,
       state,
       fleet,
@@ -269,7 +288,7 @@ export class Rollout {
 
   /** @param known the number of results that the caller has. */
   progress(known: number): RolloutProgress {
-    const transfer = this.#distribution.view;
+    const transfer = this.#files.view;
     return {
       ...this.#state.progress(known, this.#controller.deadline.text),
       ...transfer && { sending: transfer },
@@ -280,7 +299,7 @@ export class Rollout {
   view(known?: number): RolloutView {
     const ageMs = Math.round(this.#leader.cluster.clock.nowMs() - this.#sinceMs);
     const hasLease = !this.isOver && this.#leases.lease.isAcquired;
-    const transfer = this.#distribution.view;
+    const transfer = this.#files.view;
     return {
       ...this.#state.view(known, this.#controller.deadline.text),
       ...transfer && { sending: transfer },
@@ -327,7 +346,7 @@ export class Rollout {
 
     const isRetained = event !== undefined && retained.table.valueOf(event.name)?.place === event.place;
     deadline.reset();
-    this.#distribution.end();
+    this.#files.end();
     this.#rollback = rollback;
     state.end = {
       isRetained,

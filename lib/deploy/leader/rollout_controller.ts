@@ -1,7 +1,6 @@
 /** Does what next_step.ts says, from the wait for the lease to the retention. */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
-import type { FileDistribution } from "../files/file_distribution.ts";
 import type { BatchLease } from "../leases/batch_lease.ts";
 import type { RolloutLease } from "../leases/rollout_lease.ts";
 import type { OrderedEvent } from "../model/entry.ts";
@@ -9,13 +8,13 @@ import type { RolloutPlan, SkippedHost } from "../model/progress.ts";
 import { isRollback } from "../model/request.ts";
 import type { Revision } from "../model/revision.ts";
 import { type Cluster, isAlone } from "../peers/cluster.ts";
-import { receiversOf } from "./file_plan.ts";
 import type { Fleet } from "./fleet.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { canStart, type LeaderStep, nextStep } from "./next_step.ts";
 import { planRollout } from "./planner.ts";
 import type { ReleaseRecorder } from "./release_recorder.ts";
 import { prepareRetention } from "./retention.ts";
+import type { RolloutFiles } from "./rollout_files.ts";
 import type { RolloutState } from "./rollout_state.ts";
 import type { SavedRollout } from "./saved_rollout.ts";
 import { lastHostText, WaitDeadline } from "./wait_deadline.ts";
@@ -33,8 +32,8 @@ export interface RolloutContext {
   readonly fleet: Fleet;
   readonly lease: RolloutLease;
   readonly batchLease: BatchLease;
-  readonly distribution: FileDistribution;
   readonly recorder: ReleaseRecorder;
+  readonly files: RolloutFiles;
   isStopped(): boolean;
   /** Starts no further host. */
   stop(why: string): void;
@@ -79,11 +78,11 @@ export class RolloutController {
    */
   async begin(): Promise<void> {
     const { clock } = this.#cluster;
-    const { state, fleet, distribution, recorder, isStopped } = this.#context;
+    const { state, recorder, files, isStopped } = this.#context;
     const beganMs = clock.nowMs();
     recorder.begin(state.plan);
     // The files travel before the lease, so that other roll-outs do not wait for them.
-    await distribution.deliver(receiversOf(state.plan, fleet.facts), isStopped);
+    await files.deliver(isStopped);
     // A rollback has stopped other roll-outs, whose last hosts can have started since its plan.
     const isOutdated = isRollback(state.settings) || clock.nowMs() - beganMs > PLAN_MS;
     if (await this.#waitForTurn(isOutdated)) await this.#lead();
@@ -131,10 +130,31 @@ export class RolloutController {
       isOutdated = false;
       const leased = new Set(targets);
       if (hasWaited || !state.plan.targets.every((member) => leased.has(member))) continue;
+      if (this.#firstTurn === undefined && await this.#followBase()) continue;
+      if (isStopped()) break;
       await this.#beginTurn();
       return true;
     }
     return false;
+  }
+
+  /**
+   * Plans and delivers anew if the base of `-keep-files` has changed. It keeps the lease meanwhile, because a later
+   * roll-out would overtake it otherwise. The targets already have most pieces.
+   * @returns true if it has changed.
+   */
+  async #followBase(): Promise<boolean> {
+    const { state, fleet, lease, recorder, files, isStopped } = this.#context;
+    try {
+      if (!await files.updateBase()) return false;
+    } catch (refusal) {
+      await recorder.withdraw();
+      throw refusal;
+    }
+    for (const each of [fleet, lease, recorder]) each.setFiles(state.settings.files);
+    await this.#planAgain();
+    await files.deliver(isStopped);
+    return true;
   }
 
   /** Gives the roll-out its revision, and lets the members record its intent. @throws {Error} if it was overtaken. */

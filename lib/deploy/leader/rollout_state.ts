@@ -24,7 +24,8 @@ const VIEWED_BYTES = 6_000;
 const SURVEYED_LINES = 8;
 
 export class RolloutState {
-  readonly settings: Settings;
+  /** Only `-keep-files` changes them, and only before the first turn. */
+  settings: Settings;
   end: RolloutEnd | undefined = undefined;
   readonly #fleet: Fleet;
   readonly #createTracker: (member: string, role: RollbackRole) => TargetTracker;

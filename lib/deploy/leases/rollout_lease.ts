@@ -168,6 +168,11 @@ export class RolloutLease {
     this.#lease = { ...lease, version, hasBegun: false };
   }
 
+  /** For `-keep-files`. Call it before {@linkcode startRenewing}. */
+  setFiles(files: string): void {
+    this.#lease = { ...this.#lease, files };
+  }
+
   /** Lets the targets know which request has its turn. Call it before {@linkcode startRenewing}. */
   setRequest(request: NonNullable<Lease["request"]>): void {
     this.#lease = { ...this.#lease, request };

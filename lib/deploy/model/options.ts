@@ -112,6 +112,13 @@ export const ROLLOUT_OPTIONS = {
     isForwardOnly: true,
     about: "Skip healthy hosts whose last run had this payload and succeeded.",
   },
+  keepFiles: {
+    setting: "keepFiles",
+    kind: "flag",
+    since: Capability.releases,
+    isForwardOnly: true,
+    about: "Take the files that -file does not name from the version that the targets have.",
+  },
   retain: {
     setting: "retain",
     kind: "flag",

@@ -37,8 +37,13 @@ const WAY_BACK = objectOf({
   stranded: NAMES,
   /** True if it covers all targets, but cannot replace a retained value that it takes back. */
   keepsBadValue: FLAG,
-}, ["others", "stranded", "keepsBadValue"]);
+  /** The names of the files that change, as far as the hosts know that. */
+  changedFiles: NAMES,
+}, ["others", "stranded", "keepsBadValue", "changedFiles"]);
 export type WayBack = Of<typeof WAY_BACK>;
+
+/** The files that `-keep-files` has kept, and their version. That is "" if there was none with files. */
+export const KEPT_FILES = objectOf({ from: TEXT, names: NAMES });
 
 export const ROLLOUT_PLAN = objectOf({
   /** In the order in which they start. */
@@ -84,7 +89,9 @@ export const ROLLOUT_PLAN = objectOf({
   forgotten: NAMES,
   /** Only for a roll-out. A rollback has its label in `wayBack`. */
   label: LABEL,
-}, ["previous", "wayBack", "fallback", "isRepair", "forgotten", "label"]);
+  /** Only with `-keep-files`. It can change until the roll-out has its turn. */
+  kept: KEPT_FILES,
+}, ["previous", "wayBack", "fallback", "isRepair", "forgotten", "label", "kept"]);
 export type RolloutPlan = Of<typeof ROLLOUT_PLAN>;
 
 const EXPLANATION = described(OUTPUT_LINES, "What the command 'explain' of a failing check has printed.");

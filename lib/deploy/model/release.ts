@@ -31,8 +31,18 @@ export const RELEASE_FIELDS = {
   targets: listOf(TEXT),
   /** True if `-tag` or `-node` has selected the targets. Missing if an older leader has led it. */
   isSelection: FLAG,
+  /** True if `-keep-files` has changed or withdrawn it at its turn. It then replaces the first record. */
+  isAmended: FLAG,
+  /** True if it has refused to begin. A rollback passes over it. */
+  isWithdrawn: FLAG,
 };
-export const OPTIONAL_RELEASE_FIELDS = ["files", "targets", "isSelection"] as const;
+export const OPTIONAL_RELEASE_FIELDS = [
+  "files",
+  "targets",
+  "isSelection",
+  "isAmended",
+  "isWithdrawn",
+] as const;
 
 export const RELEASE = objectOf(RELEASE_FIELDS, [...OPTIONAL_RELEASE_FIELDS]);
 export type Release = Of<typeof RELEASE>;
@@ -150,6 +160,11 @@ export function changesGoodVersion(
   takesFiles: boolean,
 ): boolean {
   return good?.version !== version || takesFiles && files !== "" && (good.files ?? files) !== files;
+}
+
+/** The most exact of the records that members have of one release. A host that takes no files knows none for an event. */
+export function bestRecord<T extends Pick<Release, "files" | "isAmended">>(records: readonly T[]): T {
+  return records.find(({ isAmended }) => isAmended) ?? records.find(({ files }) => files) ?? records[0]!;
 }
 
 /** Sorts the oldest first. */

@@ -4,6 +4,7 @@ import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, type Schema, TEXT } fro
 import { encodePayload } from "./entry.ts";
 import { userOf, versionOf } from "./labels.ts";
 import { AUTO, type CheckedOptions, type Option, OPTIONS, type SentOptions } from "./options.ts";
+import { KEPT_FILES } from "./progress.ts";
 import type { TakeBack } from "./release.ts";
 import { REVISION, type Revision } from "./revision.ts";
 import { decodeIdentityKey, identityKey, identityOf } from "./version_identity.ts";
@@ -43,6 +44,7 @@ export const SETTINGS = objectOf({
   version: TEXT,
   /** The id of its set of files; "" for none. */
   files: TEXT,
+  kept: KEPT_FILES,
   by: TEXT,
   filterNodes: listOf(TEXT),
   filterTags: mapOf(TEXT),
@@ -54,7 +56,7 @@ export const SETTINGS = objectOf({
   /** True for the rollback that `-auto-rollback` has started. */
   isAutomatic: FLAG,
   ...OPTION_SCHEMAS,
-}, ["since", "hasNamedVersion", "isAutomatic"]);
+}, ["kept", "since", "hasNamedVersion", "isAutomatic"]);
 export type Settings = Of<typeof SETTINGS>;
 
 /** @throws {Error} for an invalid request. */

@@ -85,12 +85,18 @@ export class ReleaseLog {
     }
   }
 
-  /** Adds a release, or raises this member's role in it. */
+  /** Adds a release, amends it, or raises this member's role in it. */
   add(name: string, release: Release, role: Role, wallMs: number): void {
     const log = this.of(name);
     const known = log.releases.find(({ place }) => isSameRevision(place, release.place));
-    if (known !== undefined && ROLES.indexOf(role) <= ROLES.indexOf(known.role)) return;
-    const entry = { ...known, ...release, atMs: known?.atMs ?? Math.round(wallMs), role };
+    const isRaised = known === undefined || ROLES.indexOf(role) > ROLES.indexOf(known.role);
+    if (!isRaised && (known.isAmended || !release.isAmended)) return;
+    const entry = {
+      ...known,
+      ...known?.isAmended ? known : release,
+      atMs: known?.atMs ?? Math.round(wallMs),
+      role: isRaised ? role : known.role,
+    };
     const all = [...log.releases.filter((each) => each !== known), entry].sort(byRevision);
     const groups = Map.groupBy(all, (each) => each.role === "other").values();
     const releases = [...groups].flatMap((group) => group.slice(-RELEASES_MAX)).sort(byRevision);

@@ -5,7 +5,7 @@
  */
 import { shellWord } from "../../base/shell_command.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import { byRevision, type KnownRelease, type PastRun } from "../model/release.ts";
+import { bestRecord, byRevision, type KnownRelease, type PastRun } from "../model/release.ts";
 import { hashRevision, isSameRevision, type Revision } from "../model/revision.ts";
 import { versionText } from "../model/run_text.ts";
 import {
@@ -69,8 +69,8 @@ export function releasesOf({ hosts, others }: ClusterHistory): KnownRelease[] {
       intent === "rollback" && place && !heardStamps.has(place.stamp) ? hashRevision(place) : []
     ),
   );
-  const recorded = collect(({ releases }) => releases).filter(({ place }) =>
-    !rollbacks.has(hashRevision(place))
+  const recorded = collect(({ releases }) => releases).filter(({ place, isWithdrawn }) =>
+    !isWithdrawn && !rollbacks.has(hashRevision(place))
   );
   // Older leaders record no releases. A roll-out of theirs counts if nothing else gives its version a revision.
   const placed = distinct([...recorded, ...runs.filter(({ place }) => place)].map(identityOf));
@@ -143,10 +143,10 @@ export function quoted({ version: plain, files }: VersionIdentity): string {
   return version === "" ? versionText({ version }) : shellWord(version) ?? version;
 }
 
-/** Joins what several members tell of the same release. A host that takes no files knows none for an event. */
+/** Joins what several members tell of the same release. */
 function merged(told: readonly KnownRelease[]): KnownRelease[] {
   return Array.from(Map.groupBy(told, ({ place }) => hashRevision(place)).values(), (same) => ({
-    ...same.find(({ files }) => files) ?? same[0]!,
+    ...bestRecord(same),
     isTarget: same.some(({ isTarget }) => isTarget),
   })).sort(byRevision);
 }

@@ -1,6 +1,6 @@
 /** Joins what the members tell about the last release of a name. */
 import type { LastRelease } from "../model/inventory.ts";
-import { byRevision } from "../model/release.ts";
+import { bestRecord, byRevision } from "../model/release.ts";
 import { isSameRevision } from "../model/revision.ts";
 import { identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import type { ToldRelease } from "../peers/calls.ts";
@@ -18,8 +18,7 @@ export function lastReleaseOf(
   const newest = told.toSorted(byRevision).at(-1);
   if (newest === undefined) return undefined;
   const same = told.filter(({ place }) => isSameRevision(place, newest.place));
-  // A host that takes no files knows none for an event.
-  const { version, files, by, from, isSelection } = same.find(({ files }) => files) ?? newest;
+  const { version, files, by, from, isSelection } = bestRecord(same);
   const end = same.find(({ end }) => end)?.end;
   const failedRuns = same.flatMap(({ member, failedRun }) => failedRun ? { member, ...failedRun } : []);
   const [failedRun] = failedRuns.sort((a, b) => b.ageMs - a.ageMs);

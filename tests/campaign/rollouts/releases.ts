@@ -22,7 +22,7 @@ export function releaseScenario(title: string, hosts, play: (fleet: Fleet, ...ho
   scenario(title, hosts, (world, lb, ...others) => play(new Fleet(world, lb, others), ...others));
 }
 
-class Fleet {
+export class Fleet {
   constructor(readonly world, readonly lb, readonly hosts) {}
 
   /** Starts a roll-out, and does not wait for it. */

@@ -1,0 +1,53 @@
+/** Gets the files of one roll-out to its targets. With `-keep-files`, its set can change until it has its turn. */
+import type { FileDistribution } from "../files/file_distribution.ts";
+import type { TransferView } from "../model/transfer_view.ts";
+import { newId } from "../peers/cluster.ts";
+import { receiversOf } from "./file_plan.ts";
+import type { Fleet } from "./fleet.ts";
+import type { KeptFiles } from "./kept_files.ts";
+import type { LeaderContext } from "./leader_context.ts";
+import type { RolloutState } from "./rollout_state.ts";
+
+export class RolloutFiles {
+  /** Only with `-keep-files`. */
+  kept: KeptFiles | undefined = undefined;
+  readonly #leader: LeaderContext;
+  readonly #state: RolloutState;
+  readonly #fleet: Fleet;
+  #distribution: FileDistribution | undefined = undefined;
+
+  constructor(leader: LeaderContext, state: RolloutState, fleet: Fleet) {
+    this.#leader = leader;
+    this.#state = state;
+    this.#fleet = fleet;
+  }
+
+  get view(): TransferView | undefined {
+    return this.#distribution?.view;
+  }
+
+  /**
+   * Resolves when each target has the files, or cannot get them. An earlier transfer ends only then, so that the hosts
+   * keep the pieces that both sets have.
+   */
+  async deliver(isEnding: () => boolean): Promise<void> {
+    const { files, cluster } = this.#leader;
+    const { plan, settings } = this.#state;
+    const earlier = this.#distribution;
+    this.#distribution = files.createDistribution(earlier ? newId(cluster.random) : plan.id, settings);
+    await this.#distribution.deliver(receiversOf(plan, this.#fleet.facts), isEnding).finally(() =>
+      earlier?.end()
+    );
+  }
+
+  /** See {@linkcode KeptFiles.atTurn}. @returns true if the settings have changed. */
+  async updateBase(): Promise<boolean> {
+    const { settings, plan } = this.#state;
+    this.#state.settings = await this.kept?.atTurn(settings, this.#fleet, plan.targets) ?? settings;
+    return this.#state.settings !== settings;
+  }
+
+  end(): void {
+    this.#distribution?.end();
+  }
+}

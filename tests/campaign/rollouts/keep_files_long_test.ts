@@ -1,0 +1,125 @@
+/** `serf rollout -keep-files`. The leader `lb` has no handler, and so holds no files. */
+import { World } from "../../../lab/rollouts/world/world.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { untilPrinted, webHosts } from "./fleets.ts";
+import { Fleet, releaseScenario, WITH_FILES, withLateHosts } from "./releases.ts";
+
+const withFiles = (hosts) => hosts.map((host) => ({ ...host, ...WITH_FILES }));
+const KEEP = ["-retain", "-keep-files"];
+
+/** @returns the flags that send these files. */
+function send({ world }, files: Record<string, string>): string[] {
+  return Object.entries(files).map(([name, text]) => {
+    for (const host of world.hosts) {
+      host.largeFiles.inputs.set(`${text}/${name}`, new TextEncoder().encode(text));
+    }
+    return `-file=${text}/${name}`;
+  });
+}
+
+function assertFiles(hosts, expected: Record<string, string>): void {
+  for (const { runs } of hosts) {
+    const texts = [...runs.at(-1).files].map(([name, bytes]) => [name, new TextDecoder().decode(bytes)]);
+    deepEqual(Object.fromEntries(texts), expected);
+  }
+}
+
+// The judge of `releaseScenario` tells versions apart by their payloads, so it cannot follow a rollback between two sets.
+Deno.test(
+  "-keep-files changes the code or the secret alone, and a rollback restores the old secret",
+  async () => {
+    const world = new World([{ name: "lb", copies: [], handlers: [] }, ...withFiles(withLateHosts(2, 1))]);
+    const [lb, w1, w2, w3] = world.hosts;
+    const fleet = new Fleet(await world.start(), lb, [w1, w2, w3]);
+    match((await fleet.attempt("v1", ...KEEP)).output, /no version whose files can be kept/);
+    const first = await fleet.rollOut("v1", ...KEEP, ...send(fleet, { app: "code1", env: "key1" }));
+    match(first.output, /^No file is kept, because the targets have no version/m);
+    const build = await fleet.rollOut("v2", ...KEEP, ...send(fleet, { app: "code2" }));
+    match(build.output, /^Kept from v1@\w{8}: env\nDone: 2 ok/m);
+    assertFiles([w1, w2], { app: "code2", env: "key1" });
+
+    const secret = [...KEEP, ...send(fleet, { env: "key2" })];
+    match((await fleet.attempt("v2", "-dry-run", ...secret)).output, /^Kept from v2@\w{8}: app$/m);
+    await fleet.rollOut("v2", ...secret);
+    await fleet.start(w3);
+    assertFiles([w1, w2, w3], { app: "code2", env: "key2" });
+    const [repeat, again] = [
+      await fleet.attempt("v2", "-format=json", ...secret),
+      await fleet.rollOut("v2", ...secret),
+    ];
+    match(repeat.output, /"isRepair": true/);
+    ok(repeat.output.includes(/Kept from (v2@\w{8})/.exec(again.output)![1]), repeat.output);
+
+    match((await fleet.rollBack()).output, /^Files that change: env$/m);
+    assertFiles([w1, w2, w3], { app: "code2", env: "key1" });
+    await fleet.rollOut("v3", ...KEEP);
+    assertFiles([w1, w2, w3], { app: "code2", env: "key1" });
+    equal(lb.largeFiles.disk.files.size, 0);
+  },
+);
+
+releaseScenario(
+  "-keep-files gives staging no secret of production",
+  withFiles(webHosts(2)),
+  async (fleet, w1, w2) => {
+    await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1", env: "production" }));
+    await fleet.rollOut("v1", "-node=w2", ...send(fleet, { app: "code1", env: "staging" }));
+    await fleet.makeSick(w2);
+    w2.handlerFault = undefined;
+    const code = ["-keep-files", ...send(fleet, { app: "code2" })];
+    await fleet.rollOut("v2", "-node=w2", ...code);
+    assertFiles([w2], { app: "code2", env: "staging" });
+    // The targets differ, and one of them has the retained version.
+    await fleet.rollOut("v2", ...code);
+    assertFiles([w1, w2], { app: "code2", env: "production" });
+
+    await fleet.rollOut("v3", "-node=w2", ...code);
+    const refused = await fleet.attempt("v4", ...code);
+    match(refused.output, /whose files to keep: 'v2@\w{8}' on w1; 'v3@\w{8}' on w2/);
+    deepEqual([refused.exitCode, w1.payloads.at(-1)], [1, "v2"]);
+  },
+);
+
+for (const retain of [["-retain"], []]) {
+  releaseScenario(
+    `A job that waits with -keep-files gets the new secret, ${
+      retain.length > 0 ? "with" : "without"
+    } -retain`,
+    withFiles(webHosts(2)),
+    async (fleet, w1, w2) => {
+      await fleet.rollOut("v1", ...retain, ...send(fleet, { app: "code1", env: "key1" }));
+      const secret = fleet.begin(
+        "v1",
+        ...retain,
+        "-keep-files",
+        "-observe=20s",
+        ...send(fleet, { env: "key2" }),
+      );
+      await untilPrinted(fleet.world, secret, /: observing/);
+      const job = await fleet.rollOut("v2", ...retain, "-keep-files", ...send(fleet, { app: "code2" }));
+      ok(secret.hasSucceeded, secret.output);
+      assertFiles([w1, w2], { app: "code2", env: "key2" });
+      // The rollback finds the runs only if the release has the id of their set.
+      const base = /^Kept from (v1@\w{8}): env$/m.exec(job.output)![1];
+      match((await fleet.rollBack()).output, new RegExp(`Going to ${base}\nFiles that change: app\n`));
+      assertFiles([w1, w2], { app: "code1", env: "key2" });
+    },
+  );
+}
+
+releaseScenario(
+  "A new secret that waits does not put the old payload on new code",
+  withFiles(webHosts(2)),
+  async (fleet, w1, w2) => {
+    await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1", env: "key1" }));
+    const job = fleet.begin("v2", ...KEEP, "-observe=20s", ...send(fleet, { app: "code2" }));
+    await untilPrinted(fleet.world, job, /: observing/);
+    const secret = await fleet.attempt("v1", ...KEEP, ...send(fleet, { env: "key2" }));
+    match(secret.output, /gone from v1 to v2 while this roll-out waited/);
+    ok(secret.exitCode === 1 && !secret.output.includes("Kept"), secret.output);
+    await fleet.endsOn({ w1: "v2", w2: "v2" }, "v2");
+    assertFiles([w1, w2], { app: "code2", env: "key1" });
+    match((await fleet.rollBack()).output, /Going to v1/);
+    assertFiles([w1, w2], { app: "code1", env: "key1" });
+  },
+);
