@@ -28,7 +28,8 @@ export class Upload {
   /** The pieces that are being stored, the oldest first. */
   readonly #storing: Promise<Piece>[] = [];
   readonly #pinned: string[] = [];
-  #piece: Uint8Array;
+  /** Collects short parts until they make a piece. */
+  readonly #piece: Uint8Array;
   #pieceLength = 0;
   #error: unknown = undefined;
   #isClosed = false;
@@ -58,10 +59,10 @@ export class Upload {
     this.#check(this.#files);
     for (let at = 0; at < bytes.length;) {
       const part = bytes.subarray(at, at + this.#piece.length - this.#pieceLength);
-      this.#piece.set(part, this.#pieceLength);
-      this.#pieceLength += part.length;
       at += part.length;
-      if (this.#pieceLength === this.#piece.length) await this.#endPiece();
+      // The command sends whole pieces, which need only one copy.
+      if (part.length === this.#piece.length) await this.#addPiece(new Uint8Array(part));
+      else await this.#collect(part);
     }
   }
 
@@ -109,12 +110,22 @@ export class Upload {
     if (this.#error !== undefined) throw this.#error;
   }
 
+  async #collect(part: Uint8Array): Promise<void> {
+    this.#piece.set(part, this.#pieceLength);
+    this.#pieceLength += part.length;
+    if (this.#pieceLength === this.#piece.length) await this.#endPiece();
+  }
+
   async #endPiece(): Promise<void> {
     if (this.#pieceLength === 0) return;
-    const piece = this.#storePiece(this.#piece.subarray(0, this.#pieceLength));
-    this.#piece = new Uint8Array(this.#limits.pieceBytes);
+    const bytes = this.#piece.slice(0, this.#pieceLength);
     this.#pieceLength = 0;
-    this.#files.at(-1)!.pieces.push(piece);
+    await this.#addPiece(bytes);
+  }
+
+  /** Waits only if several pieces are still being stored. */
+  async #addPiece(bytes: Uint8Array): Promise<void> {
+    this.#files.at(-1)!.pieces.push(this.#storePiece(bytes));
     if (this.#storing.length < DISK_CONCURRENCY) return;
     await this.#storing[0];
     this.#storing.shift();

@@ -54,17 +54,13 @@ export class DenoFileDisk implements FileDisk {
   async read(name: string, bytesMax: number): Promise<Uint8Array | undefined> {
     if (this.#path === undefined) return undefined;
     const path = `${this.#path}/${name}`;
-    let file: Deno.FsFile | undefined;
     try {
-      file = await Deno.open(path);
-      const bytes = new Uint8Array(bytesMax);
-      return bytes.subarray(0, await fill(file, bytes));
+      // One call into another thread costs less than to open, read and close. Only this agent writes the files.
+      return (await Deno.readFile(path)).subarray(0, bytesMax);
     } catch (error) {
       const isLost = error instanceof Deno.errors.NotFound || systemErrorText(error) === "input/output error";
       if (isLost) return undefined;
       throw pathError("read", path, error);
-    } finally {
-      file?.close();
     }
   }
 
@@ -166,17 +162,6 @@ export class DenoFileDisk implements FileDisk {
       throw pathError("mkdir", this.#givenPath ?? "in the temporary directory", error);
     }
   }
-}
-
-/** Reads until `buffer` is full, or the file has ended. @returns the number of bytes. */
-export async function fill(file: Pick<Deno.FsFile, "read">, buffer: Uint8Array): Promise<number> {
-  let length = 0;
-  while (length < buffer.length) {
-    const count = await file.read(buffer.subarray(length));
-    if (count === null) break;
-    length += count;
-  }
-  return length;
 }
 
 export function freeBytesOf(directory: string): Promise<number | undefined> {

@@ -1,7 +1,7 @@
 /** Large files with Deno's functions. */
 import { systemErrorText } from "../go_errors.ts";
 import { DenoFileCrypto } from "./deno_file_crypto.ts";
-import { DenoFileDisk, fill, freeBytesOf } from "./deno_file_disk.ts";
+import { DenoFileDisk, freeBytesOf } from "./deno_file_disk.ts";
 import type { FileInput, FilePorts } from "./file_ports.ts";
 import { absolutePath, fromStartDirectory } from "./working_directory.ts";
 
@@ -43,4 +43,15 @@ async function openInput(path: string): Promise<FileInput> {
 function isWrittenBetween(before: Deno.FileInfo, after: Deno.FileInfo): boolean {
   if (before.mtime?.getTime() !== after.mtime?.getTime()) return true;
   return before.ctime?.getTime() !== after.ctime?.getTime() && before.nlink === after.nlink;
+}
+
+/** Reads until `buffer` is full, or the file has ended. @returns the number of bytes. */
+async function fill(file: Pick<Deno.FsFile, "read">, buffer: Uint8Array): Promise<number> {
+  let length = 0;
+  while (length < buffer.length) {
+    const count = await file.read(buffer.subarray(length));
+    if (count === null) break;
+    length += count;
+  }
+  return length;
 }

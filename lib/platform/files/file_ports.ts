@@ -38,7 +38,7 @@ export interface FileDisk {
   list(): Promise<DiskEntry[]>;
   /** Takes the permissions on the directory from other users, as far as possible. Never rejects. */
   restrict(): Promise<void>;
-  /** @returns undefined if the file is missing, or the device cannot read it. Reads at most `bytesMax` bytes. */
+  /** @returns undefined if the file is missing, or the device cannot read it. A longer file is cut at `bytesMax`. */
   read(name: string, bytesMax: number): Promise<Uint8Array | undefined>;
   /** Replaces a file atomically. Until {@linkcode sync}, a power failure can leave it empty or damaged. */
   write(name: string, bytes: Uint8Array): Promise<void>;
