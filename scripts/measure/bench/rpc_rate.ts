@@ -84,7 +84,8 @@ export class RpcFlood {
   async #readUntilQuiet(): Promise<number> {
     await writeAll(this.conn, this.request);
     for (let total = 0;;) {
-      const timer = setTimeout(() => this.close(), QUIET_MS);
+      // The first byte of a long reply can take longer than the pause that marks its end.
+      const timer = total === 0 ? undefined : setTimeout(() => this.close(), QUIET_MS);
       const count = await this.conn.read(this.#buffer).catch(() => undefined);
       clearTimeout(timer);
       if (count === null) throw new Error("the agent closed the connection");
