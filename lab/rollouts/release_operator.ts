@@ -29,6 +29,10 @@ export class ReleaseOperator {
     this.#usesFiles = this.#hasFiles || !this.#targets[0]!.spec.isForgetful && dice.oneIn(8);
   }
 
+  get mayGainFiles(): boolean {
+    return this.#usesFiles && !this.#hasFiles;
+  }
+
   get releases(): Actions {
     const dice = this.#dice;
     const send = (version: string) => this.#rollOut(version, this.#drawFlags());

@@ -93,6 +93,9 @@ export class ReleaseRun {
     const mayGo = host.isUp && world.hosts.filter(({ isUp }) => isUp).length > 1;
     const restart = () => this.#after(() => host.killAgent(), 300).then(() => this.#boot(host));
     if (host.spec.isForgetful && mayGo && dice.oneIn(2)) return { "forgets its runs": restart };
+    if (this.#operator.mayGainFiles && dice.oneIn(2)) {
+      return { "the handlers gain files": () => this.#after(() => this.#addFiles(), 2_000) };
+    }
     if (absent !== undefined && dice.oneIn(2)) {
       return {
         "starts": () => this.#boot(absent),
@@ -126,6 +129,12 @@ export class ReleaseRun {
     host.setClock(this.#dice.pick(WRONG_SKEWS_MS));
     await this.#boot(host);
     host.setClock(0);
+  }
+
+  #addFiles(): void {
+    for (const host of this.world.hosts) {
+      host.reconfigure({ handlers: host.spec.handlers.map((handler) => ({ ...handler, files: true })) });
+    }
   }
 }
 
