@@ -240,7 +240,9 @@ export class HostFiles {
       return isEmptySet(set) ? this.#claims.claimEmptySet() : this.#claims.claim(set, request.from);
     };
     const flags = request.trigger === "catch-up" ? "-retain -file" : "-file";
-    const advice = `Start a host that has them, or roll out with ${flags}`;
+    const advice = request.trigger === "rollout" && request.intent !== "rollback"
+      ? "Roll out with -file, or start a host that has them"
+      : `Start a host that has them, or roll out with ${flags}`;
     return new RunFiles(this.#options.cluster.clock, claim, advice);
   }
 

@@ -130,7 +130,7 @@ Deno.test("files: without -file, a run gets the newest set that was not taken ba
   const [result] = await fleet.rollOut(leader, "v3", NOW);
   equal(
     result,
-    "h1 failed no live member has the files of this version. Start a host that has them, or roll out with -file",
+    "h1 failed no live member has the files of this version. Roll out with -file, or start a host that has them",
   );
   leader.agent.userEvent("deploy", bytesOf("v3"), true);
   await fleet.reach(() =>
