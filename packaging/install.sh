@@ -294,6 +294,9 @@ set_up() {
   fi
   # The list `messages` has the only lines with this indent.
   sed -n 's/^    "\(.*\)",\{0,1\}$/\1/p' "$work/output" | sed 's/\\\(.\)/\1/g'
+  if grep -q '^    "On each further host' "$work/output"; then
+    echo "serf: On a host that does not have serf yet, run this installer with -join=- instead."
+  fi
   unit=$(result_field unit)
   [ -n "$unit" ] || return 0
   systemctl cat "$unit" | grep -q /etc/serf ||

@@ -70,7 +70,8 @@ export function parseApp(name: string, processes: readonly string[]): App {
 function parseProcess(text: string): Process {
   const [, name, digits, path] = PROCESS.exec(text) ?? [];
   const port = digits === undefined ? undefined : Number(digits);
-  if (name === undefined || port !== undefined && (port < 1 || port > PORT_MAX)) {
+  // A name with these characters is a slip in the form, such as `web:8080/health`.
+  if (name === undefined || /[:/ ]/.test(name) || port !== undefined && (port < 1 || port > PORT_MAX)) {
     throw new AppError(
       `'${
         printableLine(text)

@@ -176,7 +176,7 @@ async function provideUser(app: string, host: Host): Promise<void> {
   await host.files.ownDirectory(STATE_PARENT, 0o755);
   // Others can only see whether the link `current` exists.
   await outputOf(`install -d -o ${user} -g ${user} -m 751 ${root}`, host);
-  const asUser = `setpriv --reuid=${user} --regid=${user} --clear-groups`;
+  const asUser = `setpriv --reuid=${user} --regid=${user} --clear-groups --reset-env --no-new-privs`;
   await outputOf(`${asUser} mkdir -p -m 750 ${root}/home ${root}/data`, host);
 }
 

@@ -28,10 +28,13 @@ export function scriptsOf(app: string, program: string): Map<string, string> {
 }
 
 function checkScript(app: string): string {
-  return `# The file exists while the process runs. It is from the future if the clock was set back.
+  return `test -L ${stateDirectory(app)}/current || { echo "not deployed yet"; exit 1; }
+# The file exists while the process runs. It is from the future if the clock was set back.
 started=/run/${RUNTIME_PARENT}/${app}-$1/started
-test -e "$started" || { echo "the process does not run"; exit 1; }
-test -n "$(find "$started" ! -newermt '${UPTIME_S_MIN} seconds ago' -o -newermt now)" && exit
+# The application can replace it, so this neither follows a link nor enters a directory.
+is_started() { test -n "$(find -P "$started" -maxdepth 0 -type f "$@" 2>/dev/null)"; }
+is_started || { echo "the process does not run"; exit 1; }
+is_started '(' ! -newermt '${UPTIME_S_MIN} seconds ago' -o -newermt now ')' && exit
 echo "the process has run for less than ${UPTIME_S_MIN} s"
 exit 1
 `;

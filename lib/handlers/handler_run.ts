@@ -1,6 +1,7 @@
 /** Runs the commands of a handler for one event: `only_if`, `prepare`, and then its script. */
 import type { Logger } from "../base/ports.ts";
 import { explainFailure, lastLinesOf } from "../support/last_line.ts";
+import { prepareFailure } from "./prepare_failure.ts";
 import type { TaggedNode } from "./script_input.ts";
 import type { RunEnd, ScriptRun } from "./script_queue.ts";
 import {
@@ -47,7 +48,7 @@ async function prepare(context: RunContext, run: ScriptRun): Promise<HandlerOutc
   const { prepare: script = "", timeoutMs } = run.handler;
   const outcome = await runCommand(context, run, { script, timeoutMs, isPreparation: true }, run.watcher);
   const { failure, lines } = endOf(outcome, script);
-  const end = { failure: failure && `its prepare has failed: ${failure}`, lines, hasNotBegun: true };
+  const end = { failure: failure && prepareFailure(failure), lines, hasNotBegun: true };
   return { ...outcome, end };
 }
 

@@ -6,8 +6,9 @@ import { Capability, capabilityOf } from "../../deploy/model/capability.ts";
 import { causeOf } from "../../deploy/model/failure.ts";
 import type { RetainedValue } from "../../deploy/model/inventory.ts";
 import { absentTexts, hasNothingToDo, type Outcome } from "../../deploy/model/outcome.ts";
-import type { RolloutPlan, WayBack } from "../../deploy/model/progress.ts";
+import type { HostResult, RolloutPlan, WayBack } from "../../deploy/model/progress.ts";
 import { versionText } from "../../deploy/model/run_text.ts";
+import { isPrepareFailure } from "../../handlers/prepare_failure.ts";
 import { rollbackCommand } from "../../health/deployments.ts";
 import { ageText, listNames } from "../../health/text.ts";
 import { shortPayload } from "./retained_text.ts";
@@ -37,6 +38,15 @@ export function takingBackText(wayBack: WayBack): string {
     `Taking back ${listNames(from.map(versionText))}${which}. Going to ${destinationsText(wayBack)}`,
     ...changedFiles ? [`Files that change: ${changedFiles.join(", ")}`] : [],
   ].map((line) => printableLine(line)).join("\n");
+}
+
+/** The first line of the rollback that `-auto-rollback` has started. */
+export function autoRollbackText(plan: RolloutPlan): string {
+  const { targets, current, wayBack } = plan;
+  if (current.length < targets.length || absentTexts(plan).length > 0) return takingBackText(wayBack!);
+  return printableLine(
+    `No host has begun ${listNames(wayBack!.from.map(versionText))}, so there is nothing to take back`,
+  );
 }
 
 /** Such as `v1`, or `v1, and to v0 on web3`. */
@@ -96,11 +106,17 @@ export async function failureText(
   const state = [...rest, ...typed.hasPayload ? [] : ["The payload was empty"], "Nothing is undone"].join(
     ". ",
   );
-  const advice = await backAdvice(plan, typed, preview) ??
-    [`To go on, repair ${hosts} and repeat the roll-out${
-      typed.hasPayload ? ", or roll out a corrected version" : ""
-    }`];
+  const advice = await backAdvice(plan, typed, preview) ?? [goOnAdvice(failed, typed)];
   return [state, ...advice].map((line) => printableLine(line)).join("\n");
+}
+
+/** If a build fails, the fault is more often in the version than on the host. */
+function goOnAdvice(failed: readonly HostResult[], { hasPayload }: Typed): string {
+  const repair = `repair ${listNames(failed.map(({ member }) => member))} and repeat the roll-out`;
+  if (!hasPayload) return `To go on, ${repair}`;
+  return failed.every(({ failure }) => isPrepareFailure(failure))
+    ? `To go on, roll out a corrected version, or ${repair}`
+    : `To go on, ${repair}, or roll out a corrected version`;
 }
 
 /** For a roll-out after which a different payload stays retained. */

@@ -9,7 +9,7 @@ import { sleep } from "../../support/timing.ts";
 import { type CommandContext, CommandFailure } from "../command.ts";
 import { readFormat } from "../output.ts";
 import { connectToAgent } from "../rpc_options.ts";
-import { type RollbackPreview, takingBackText } from "./advice_text.ts";
+import { autoRollbackText, type RollbackPreview, takingBackText } from "./advice_text.ts";
 import type { SentRequest } from "./option_flags.ts";
 import { ProgressScreen } from "./progress_screen.ts";
 
@@ -84,6 +84,7 @@ export class RolloutFollower {
   ): Promise<RolloutEnd> {
     const { platform: { clock, ui }, flags } = this.#context;
     const { results } = followed;
+    const isTypedRollback = followed.plan.wayBack !== undefined;
     const beganMs = clock.nowMs();
     for (let isFirst = true;; isFirst = false) {
       const stop = this.#interrupts > 0;
@@ -92,7 +93,7 @@ export class RolloutFollower {
       results.push(...progress.results);
       const { targets, current, wayBack } = followed.plan;
       if (isFirst && wayBack !== undefined && readFormat(flags) === "text") {
-        ui.out(`${takingBackText(wayBack)}\n`);
+        ui.out(`${isTypedRollback ? takingBackText(wayBack) : autoRollbackText(followed.plan)}\n`);
       }
       screen.expect(targets);
       screen.show(

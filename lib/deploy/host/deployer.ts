@@ -351,7 +351,7 @@ export class Deployer {
       return this.#log(LogLevel.info, `${subject} is not needed here, as only_if says`);
     }
     if (failure === undefined) this.monitor.observe(run, observeMs);
-    else if (run.id !== undefined) void this.explanations.fetch(run);
+    else if (run.id !== undefined && !run.hasKeptVersion) void this.explanations.fetch(run);
     await run.end(failure, settle);
     if (failure === undefined) this.#log(LogLevel.info, `${subject} has succeeded here`);
     else if (run.id === undefined && run.request.trigger === "catch-up") {

@@ -52,6 +52,8 @@ export class Run {
   #failure: Failure | undefined = undefined;
   #interruption: Failure | undefined = undefined;
   #preparation: Preparation | undefined = undefined;
+  /** True if it has failed while it got ready. The checks then say nothing about its version. */
+  hasKeptVersion = false;
   #hasBegun = false;
   #isOlder = false;
   #isClosed = false;
@@ -222,6 +224,7 @@ export class Run {
    * would otherwise try it again at once.
    */
   recordNotBegun(handlers: readonly EventHandler[]): void {
+    this.hasKeptVersion = true;
     if (this.request.trigger === "rollout") {
       return this.#record.addNotBegun(this.#owner.deploymentStateOf(this), this.files.set);
     }

@@ -1,4 +1,5 @@
 /** A handler's `prepare`, `SERF_TRIGGER`, and runs that fail before they begin. Whole agents, in virtual time. */
+import { autoRollbackText, failureText } from "../../../lib/cli/deploy/advice_text.ts";
 import { RUNS } from "../../../lib/deploy/peers/calls.ts";
 import { PeerCalls } from "../../../lib/deploy/peers/peer_calls.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
@@ -39,7 +40,7 @@ Deno.test("A host whose prepare fails keeps its version, also after many attempt
   await fleet.rollOut(leader, "v1", { ...FAST, retain: true });
   const dns = fleet.watchDns(leader);
   const rollout = await fleet.plan(leader, "bad");
-  deepEqual(await fleet.finish(rollout), ["h1 failed its prepare has failed: exit status 99: syntax error"]);
+  deepEqual(await fleet.finish(rollout), ["h1 failed it could not prepare this version: syntax error"]);
   deepEqual(rollout.progress(0).results[0].output, ["compiling", "syntax error"]);
   for (let count = 0; count < 21; count++) await fleet.rollOut(leader, "bad");
   equal(dns.least, 1);
@@ -96,7 +97,7 @@ Deno.test("A rollback after a failed prepare runs nothing", async () => {
 Deno.test("The timeout of the handler ends prepare", async () => {
   const [fleet, leader] = await startLed(1, withBuild({ ...HANDLER, timeout: "5s" }));
   deepEqual(await fleet.rollOut(leader, "slow"), [
-    "h1 failed its prepare has failed: ended after its timeout of 5s",
+    "h1 failed it could not prepare this version: ended after its timeout of 5s",
   ]);
 });
 
@@ -137,5 +138,33 @@ Deno.test("In a rollback, prepare and the handler get SERF_TRIGGER=rollback", as
   await fleet.finish(await fleet.planRollback(leader, FAST));
   for (const calls of [h1.builds, h1.runs]) {
     deepEqual(calls.map(({ env }) => env.SERF_TRIGGER), ["rollout", "rollout", "rollback"]);
+  }
+});
+
+Deno.test("After a failed prepare, a check that fails is not explained, and a corrected version is advised first", async () => {
+  const [fleet, leader] = await startLed(1, (hosts) => {
+    withBuild()(hosts);
+    hosts[0].configure({ checks: [{ tags: { web: "80" }, command: "absent", explain: "why" }] });
+    defineCommand(hosts[0], "absent", () => ({ code: 1 }));
+    defineCommand(hosts[0], "why", () => ({ output: "not deployed yet\n" }));
+  });
+  const rollout = await fleet.plan(leader, "bad");
+  await fleet.finish(rollout);
+  const { plan, results } = rollout.progress(0);
+  equal(results[0].explanation, undefined);
+  const typed = { name: "deploy", flags: [], hasPayload: true };
+  const advice = await failureText({ results, notStarted: [] }, plan, typed, () => ({ refusal: "no way" }));
+  match(advice, /^To go on, roll out a corrected version, or repair h1 and repeat the roll-out$/m);
+});
+
+Deno.test("An automatic rollback says so if no host has begun the version", async () => {
+  const [fleet, leader] = await startLed(2, withBuild());
+  for (const version of ["v1", "bad"]) await fleet.rollOut(leader, version, FAST);
+  const rollback = await fleet.planRollback(leader);
+  await fleet.finish(rollback);
+  const { plan } = rollback.progress(0);
+  equal(autoRollbackText(plan), "No host has begun bad, so there is nothing to take back");
+  for (const change of [{ current: ["h1"] }, { silent: ["h3"] }]) {
+    match(autoRollbackText({ ...plan, ...change }), /^Taking back bad/);
   }
 });

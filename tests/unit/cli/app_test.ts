@@ -22,6 +22,8 @@ Deno.test("serf app add names the fault of its arguments in one line", async () 
     [["Shop", "web"], /is no name for an application/],
     [["a".repeat(29), "web"], /is no name for an application/],
     [["shop", "web=http"], /is no process\. Write NAME, NAME=PORT/],
+    [["shop", "web:8080/health"], /is no process\. Write .*NAME=PORT\/PATH/],
+    [["shop", "web/health"], /is no process\. Write .*NAME=PORT\/PATH/],
     [["shop", "web=0"], /is no process/],
     [["shop", "web=65536"], /is no process/],
     [["shop", "web=80/a\nb"], /is no process/],
