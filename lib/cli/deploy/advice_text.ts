@@ -40,12 +40,12 @@ export function takingBackText(wayBack: WayBack): string {
   ].map((line) => printableLine(line)).join("\n");
 }
 
-/** The first line of the rollback that `-auto-rollback` has started. */
+/** The first line of the rollback that `-auto-rollback` has started. Scripts can match its first words. */
 export function autoRollbackText(plan: RolloutPlan): string {
   const { targets, current, wayBack } = plan;
   if (current.length < targets.length || absentTexts(plan).length > 0) return takingBackText(wayBack!);
   return printableLine(
-    `No host has begun ${listNames(wayBack!.from.map(versionText))}, so there is nothing to take back`,
+    `Taking back ${listNames(wayBack!.from.map(versionText))} changes nothing, because no host has begun it`,
   );
 }
 

@@ -163,8 +163,8 @@ Deno.test("An automatic rollback says so if no host has begun the version", asyn
   const rollback = await fleet.planRollback(leader);
   await fleet.finish(rollback);
   const { plan } = rollback.progress(0);
-  equal(autoRollbackText(plan), "No host has begun bad, so there is nothing to take back");
+  equal(autoRollbackText(plan), "Taking back bad changes nothing, because no host has begun it");
   for (const change of [{ current: ["h1"] }, { silent: ["h3"] }]) {
-    match(autoRollbackText({ ...plan, ...change }), /^Taking back bad/);
+    match(autoRollbackText({ ...plan, ...change }), /^Taking back bad.* Going to v1$/);
   }
 });
