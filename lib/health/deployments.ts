@@ -51,7 +51,7 @@ export const DEPLOYMENT_FIELDS = {
   ),
   /** This field and the next one exist only for some seconds after a diagnosis has asked for them. */
   keptSets: described(listOf(KEPT_SET), "The files of the retained versions, and of the way back."),
-  freeBytes: described(NUMBER, "The room on the disk of the snapshot. Only after a failed run."),
+  freeBytes: described(NUMBER, "The room on the disk of the snapshot."),
   unhandled: described(
     listOf(TEXT),
     "The retained names that this host has run, but has no handler for any more. Missing for none.",

@@ -18,16 +18,17 @@ import { openEncryption, readableKeys } from "./rules/open_encryption.ts";
 import { mergedClusters } from "./rules/merged_clusters.ts";
 import { brokenServices } from "./rules/broken_services.ts";
 import { restarts } from "./rules/restarts.ts";
-import { closedCopies, drains, reducedServices, undeployedServices } from "./rules/services.ts";
+import { closedCopies } from "./rules/closed_copies.ts";
+import { drains, reducedServices, undeployedServices } from "./rules/services.ts";
 import { slowDisks } from "./rules/slow_disks.ts";
 import { slowNetwork } from "./rules/round_trips.ts";
 import { pauses } from "./rules/pauses.ts";
-import { handlers, recoveredHandlers } from "./rules/handlers.ts";
+import { handlers, recoveredHandlers, refusedRollouts } from "./rules/handlers.ts";
 import { joins, reloads, snapshots } from "./rules/processes.ts";
 import { queues, quietStorms } from "./rules/queues.ts";
 import type { Facts, Finding, Remark } from "./finding.ts";
 import type { AgentReport } from "./report.ts";
-import { failedWrites } from "./rules/failed_writes.ts";
+import { failedWrites, fullDisks } from "./rules/failed_writes.ts";
 import { missingServers, nextStarts, pendingEdits } from "./rules/next_starts.ts";
 import { ExpectedRestarts } from "./rules/expected_restarts.ts";
 import { excludedMembers, loopbackMembers, refusedStrangers, wrongLabels } from "./rules/refused_members.ts";
@@ -79,6 +80,7 @@ const OTHER_RULES: readonly ((facts: ReportIndex) => Finding[])[] = [
   joins,
   snapshots,
   failedWrites,
+  fullDisks,
   reloads,
   nextStarts,
   missingServers,
@@ -108,6 +110,7 @@ const REMARK_RULES: readonly ((facts: ReportIndex) => Remark[])[] = [
   silentNames,
   lostWaysBack,
   recoveredHandlers,
+  refusedRollouts,
   refusedStrangers,
   pendingEdits,
   advertisedBridge,

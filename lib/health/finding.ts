@@ -113,6 +113,7 @@ export const REMARK_CODES = [
   "key-readable",
   "name-unknown",
   "port-unused",
+  "rollout-refused",
   "run-long",
   "service-reduced",
   "service-tried",

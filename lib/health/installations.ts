@@ -10,6 +10,7 @@ const RUN_FAILURE = objectOf({
   isRollout: described(FLAG, "False for a catch-up or an event."),
   hasNotBegun: described(FLAG, "True if no handler has started, so that the host has kept its version."),
   followsFailure: described(FLAG, "True if the run before it has failed too."),
+  hasSucceededBefore: described(FLAG, "True if an earlier run of this version has succeeded here."),
   passedAtMs: described(
     NUMBER,
     "Only if its checks have not passed in time, but pass now: since when they do.",
@@ -24,7 +25,11 @@ export const INSTALLATION = objectOf({
   takesFiles: FLAG,
   hasWayBack: described(FLAG, "True if another version has succeeded here, and was not taken back."),
   failure: described(RUN_FAILURE, "Missing unless its last run has failed."),
-}, ["failure"]);
+  succeededAtMs: described(
+    NUMBER,
+    "When its version was installed. Missing if that run has failed, or lasts.",
+  ),
+}, ["failure", "succeededAtMs"]);
 export type Installation = Of<typeof INSTALLATION>;
 
 /** A set of files that a host should keep. */

@@ -45,9 +45,12 @@ export function uncheckedAgents(
   ].filter(Boolean).join(" ");
 }
 
-/** The services to which `serf doctor -service` can connect. */
-export function publishedServices(report: AgentReport): string[] {
-  return stateIn(report).services
+/** The services to which `serf doctor -service` can connect, without those that are known to refuse connections. */
+export function publishedServices(report: AgentReport, others: readonly AgentReport[] = []): string[] {
+  const closed = new Set(
+    [report, ...others].flatMap(({ closedCopies = [] }) => closedCopies.map(({ service }) => service)),
+  );
+  return stateIn(report).services.filter(({ name }) => !closed.has(name))
     .filter(({ copies }) => copies.some(({ state, port }) => state === "passing" && port !== undefined))
     .slice(0, SERVICES_MAX).map(({ name }) => name);
 }

@@ -100,7 +100,7 @@ export async function runDiagnosis(
     others,
     deployments,
   });
-  const services = publishedServices(facts.self);
+  const services = publishedServices(facts.self, others);
   const unchecked = uncheckedAgents(facts, findings);
   const links = Object.fromEntries(
     [facts.self, ...progress.others].map(({ name, checks: tests }) => [name, tests]),

@@ -11,7 +11,7 @@ import type { HostState } from "../host/host_state.ts";
 import { versionIn } from "../model/entry.ts";
 import { causeOf } from "../model/failure.ts";
 import { isGoodRun } from "../model/release.ts";
-import { isSameVersion } from "../records/record.ts";
+import { begunRuns, isSameVersion } from "../records/record.ts";
 
 /** A report has room for this many names, and for this many services of each. */
 const NAMES_MAX = 16;
@@ -39,21 +39,22 @@ export class HostReport {
       const handlers = this.#state.handlersOf(name);
       const targets = checkedBy(isAnyScoped ? handlers.filter(isScoped) : handlers);
       const failure = this.#failureOf(name);
+      const last = begunRuns(this.#host.records.of(name)).at(-1);
       return {
         name,
         services: countedServices(this.#host.services, targets).slice(0, SERVICES_MAX),
         takesFiles: handlers.some(({ files }) => files),
         hasWayBack: this.#hasWayBack(name),
         ...failure && { failure },
+        ...last?.state === "ok" && { succeededAtMs: last.changedAtMs },
       };
     });
   }
 
-  /** Looks for the kept files, and after a failed run for the room on the disk. */
+  /** Looks for the kept files, and for the room on the disk. */
   async inspectDisk(): Promise<DiskReport> {
     const keptSets = (await Promise.all(this.#names.map((name) => this.#keptSets(name)))).flat();
-    const hasFailed = this.#names.some((name) => this.#failureOf(name) !== undefined);
-    const freeBytes = hasFailed ? await this.#freeBytes() : Infinity;
+    const freeBytes = await this.#freeBytes();
     return { ...keptSets.length > 0 && { keptSets }, ...freeBytes < Infinity && { freeBytes } };
   }
 
@@ -82,6 +83,7 @@ export class HostReport {
       isRollout: last.way === "rollout",
       hasNotBegun: last.hasNotBegun ?? false,
       followsFailure: runs.at(-2)?.state === "failed",
+      hasSucceededBefore: runs.some((run) => run.state === "ok" && isSameVersion(run, last)),
       ...passedAtMs !== undefined && { passedAtMs },
     };
   }

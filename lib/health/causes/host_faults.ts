@@ -8,8 +8,12 @@ import { runsOn, type SurveyedDeployment } from "./surveyed.ts";
 
 /** A failed roll-out is reported for this time, unless it counts as the failure of a retained name. */
 const FAILED_ROLLOUT_MS = 3_600_000;
-/** A disk with less room counts as full. The agent itself takes no files below 32 MB. */
+/** With less room, a disk explains a failed run. The agent itself takes no files below 32 MB. */
 const ROOM_BYTES_MIN = 50_000_000;
+/** With less room, even small writes are about to fail. */
+const FULL_DISK_BYTES = 1_000_000;
+/** Two times in a report can differ by this much for the same moment. */
+const ROUNDING_MS = 100;
 
 export interface BrokenRun {
   readonly name: string;
@@ -53,7 +57,7 @@ export function faultsOn(
   const byRun = Map.groupBy(unexplained, (check) => runs.find((run) => explains(report, run, check)));
   return [
     ...(byRun.get(undefined) ?? []).map((check) =>
-      faultOf(deployerOf(facts, report, check), undefined, [check])
+      faultOf(deployerOf(facts, report, Object.keys(check.tags))?.name, undefined, [check])
     ),
     ...runs.map((run) => faultOf(run.name, run, byRun.get(run) ?? [])),
   ];
@@ -67,12 +71,30 @@ export function brokenRuns(facts: ReportIndex, report: AgentReport): BrokenRun[]
   });
   const ofOthers = installations.flatMap(({ name, failure: details }): BrokenRun[] => {
     if (!details?.isRollout || failedRuns.some((run) => run.name === name)) return [];
+    if (refusedRuns(facts, report).some((run) => run.name === name)) return [];
     const isNews = lacksRoom(report) || isCurrent(deploymentNamed(facts, name), report, details);
     return isNews
       ? [{ name, atMs: details.atMs, failure: details.failure, retained: undefined, details }]
       : [];
   });
   return [...ofRetained, ...ofOthers];
+}
+
+/** The roll-outs that a command `prepare` has refused on this host before any host began them. They have broken nothing. */
+export function refusedRuns(facts: ReportIndex, report: AgentReport): (RunFailure & { name: string })[] {
+  if (lacksRoom(report)) return [];
+  return (report.installations ?? []).flatMap(({ name, failure }) => {
+    if (!failure?.isRollout || !failure.hasNotBegun) return [];
+    // No handler has started, so a command that has failed during the run was `prepare`.
+    const isRefused = report.handlers.some(({ unresolved }) =>
+      unresolved?.event === `user:${name}` && unresolved.atMs >= failure.atMs - ROUNDING_MS &&
+      unresolved.atMs <= failure.failedAtMs + ROUNDING_MS
+    );
+    const hasBegun = deploymentNamed(facts, name)?.runs.some(({ version, isLastRelease }) =>
+      isLastRelease && version === failure.version
+    );
+    return isRefused && !hasBegun ? { ...failure, name } : [];
+  });
 }
 
 /** Since the start of the agent. */
@@ -82,6 +104,16 @@ export function hasNeverPassed({ runs, failures }: ServiceCheck): boolean {
 
 export function lacksRoom({ freeBytes = Infinity }: AgentReport): boolean {
   return freeBytes < ROOM_BYTES_MIN;
+}
+
+export function isDiskFull({ freeBytes = Infinity }: AgentReport): boolean {
+  return freeBytes < FULL_DISK_BYTES;
+}
+
+/** True if the service has failed before the run began, although the run before it had succeeded. */
+export function precedesRun({ run, checks, installation }: HostFault): boolean {
+  if (run === undefined || !installation?.hasWayBack || run.details?.followsFailure) return false;
+  return checks.some(({ status, sinceMs }) => status === "failing" && sinceMs < run.atMs - ROUNDING_MS);
 }
 
 export function installationOn(report: AgentReport, name: string | undefined): Installation | undefined {
@@ -121,13 +153,19 @@ function deploys({ services }: Installation, { tags }: ServiceCheck): boolean {
 }
 
 /** Among the names that deploy the service, the one with the newest release. One without a version only restarts it. */
-function deployerOf(facts: ReportIndex, report: AgentReport, check: ServiceCheck): string | undefined {
+export function deployerOf(
+  facts: ReportIndex,
+  report: AgentReport,
+  services: readonly string[],
+): SurveyedDeployment | undefined {
   const ageMsOf = ({ release }: SurveyedDeployment) => release?.ageMs ?? Number.MAX_VALUE;
   const hasVersion = (deployment: SurveyedDeployment) => {
     const runs = runsOn(deployment, report.name);
     return Boolean(runs?.version || runs?.files);
   };
-  return (report.installations ?? []).filter((installation) => deploys(installation, check))
+  return (report.installations ?? []).filter((each) =>
+    each.services.some((service) => services.includes(service))
+  )
     .flatMap(({ name }) => deploymentNamed(facts, name) ?? []).filter(hasVersion)
-    .sort((a, b) => ageMsOf(a) - ageMsOf(b))[0]?.name;
+    .sort((a, b) => ageMsOf(a) - ageMsOf(b))[0];
 }

@@ -1,7 +1,7 @@
 /** Tells what changed last before a fault: the release of its service, and a reload or a boot of its host. */
 import { ageText, listNames } from "../text.ts";
 import { faultAgeMs, hasNeverPassed, type HostFault } from "./host_faults.ts";
-import { runsOn } from "./surveyed.ts";
+import { runsOn, type SurveyedDeployment } from "./surveyed.ts";
 
 /** A check that fails within this time after a reload or a boot is put down to it. */
 const EFFECT_MS = 300_000;
@@ -42,7 +42,7 @@ export function hostChangeBefore(fault: HostFault): HostChange | undefined {
 
 /** At most two sentences for the evidence of a finding about these faults, the newer change first. */
 export function changeTexts(faults: readonly HostFault[]): string[] {
-  return [...hostChangeTexts(faults), ...releaseTexts(faults[0])];
+  return [...hostChangeTexts(faults), ...releaseTexts(faults[0]?.deployment)];
 }
 
 function hostChangeTexts(faults: readonly HostFault[]): string[] {
@@ -59,8 +59,7 @@ function hostChangeTexts(faults: readonly HostFault[]): string[] {
   ];
 }
 
-function releaseTexts(fault: HostFault | undefined): string[] {
-  const deployment = fault?.deployment;
+export function releaseTexts(deployment: SurveyedDeployment | undefined): string[] {
   if (deployment?.release === undefined) return [];
   const { version, by, from, ageMs, isTakenBack } = deployment.release;
   const subject = `\`${`${deployment.name} ${version}`.trim()}\``;

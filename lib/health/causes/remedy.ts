@@ -3,26 +3,29 @@ import { advise } from "../advice.ts";
 import { rollbackCommand } from "../deployments.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { durationText, listNames } from "../text.ts";
-import { type HostFault, installationOn, lacksRoom } from "./host_faults.ts";
+import { type HostFault, installationOn, isDiskFull, lacksRoom, precedesRun } from "./host_faults.ts";
 import { hostChangeBefore } from "./last_change.ts";
 import { repairCommand, retainedCommand } from "./repair_command.ts";
 import { isReleaseAtFault, type Spread, spreadOf } from "./spread.ts";
 import { runsOn } from "./surveyed.ts";
+import { hasRecoveredWithOthers, haveFailedTogether } from "./timing.ts";
 
 export const REPAIR_ADVICE =
   "Repair the service, or correct the check. Its tags return by themselves when it passes.";
+
+export const SHARED_ADVICE = "Repair what the copies share, such as a database.";
 
 const MINUTE_MS = 60_000;
 /** Checks that pass later than this after the start of a run were repaired, and not slow. */
 const SLOW_START_MS_MAX = 15 * MINUTE_MS;
 
 export interface Remedy {
-  /** `unknown` if the evidence points neither to the release nor to the host. */
-  readonly culprit: "release" | "host" | "unknown";
+  /** `shared` is something that all copies need. `unknown` if the evidence points to none of them. */
+  readonly culprit: "release" | "shared" | "host" | "unknown";
   /** Why it was chosen, in whole sentences. */
   readonly reasons: readonly string[];
   readonly advice: string;
-  /** For a release: all hosts on which it fails, also those that were not asked. */
+  /** For a release or a shared cause: all hosts on which it fails, also those that were not asked. */
   readonly members?: readonly string[];
 }
 
@@ -32,9 +35,13 @@ type Rule = (fault: HostFault, spread: Spread, facts: ReportIndex) => Remedy | u
 const RULES: readonly Rule[] = [
   fullDisk,
   notBegun,
+  endedOutage,
   slowStart,
   takesNoFiles,
   changedHost,
+  brokenBefore,
+  sharedCause,
+  firstToFail,
   badRelease,
   badHost,
 ];
@@ -50,11 +57,11 @@ export function remedyFor(facts: ReportIndex, fault: HostFault): Remedy {
 
 function fullDisk(fault: HostFault): Remedy | undefined {
   const { report, run } = fault;
-  if (run === undefined || !lacksRoom(report)) return undefined;
+  if (!(run === undefined ? isDiskFull(report) : lacksRoom(report))) return undefined;
   return {
     culprit: "host",
     reasons: [`${report.name} has only ${Math.floor(report.freeBytes! / 1e6)} MB free on its disk.`],
-    advice: advise`Free space on ${report.name}. ` + thenText(fault),
+    advice: roomAdvice(fault),
   };
 }
 
@@ -65,6 +72,28 @@ function notBegun(fault: HostFault): Remedy | undefined {
     reasons: ["No handler has started, so the host has kept its version."],
     advice: `Remove the cause of this error. ${thenText(fault)}`,
   };
+}
+
+/** Checks that pass late were not slow if the version has started in time before, or if other hosts came back with them. */
+function endedOutage(fault: HostFault, _spread: Spread, facts: ReportIndex): Remedy | undefined {
+  const { report, run, deployment } = fault;
+  if (run?.details?.passedAtMs === undefined) return undefined;
+  const { passedAtMs, hasSucceededBefore, isRollout } = run.details;
+  if (!hasSucceededBefore && !hasRecoveredWithOthers(facts, fault, passedAtMs)) return undefined;
+  const isRollback = isRollout && deployment?.release?.isTakenBack &&
+    !runsOn(deployment, report.name)?.isLastRelease;
+  const reasons = [
+    hasSucceededBefore
+      ? "This version has passed in time before."
+      : "Hosts outside the run began to pass at the same moment.",
+  ];
+  return isRollback
+    ? {
+      culprit: "shared",
+      reasons,
+      advice: advise`Nothing fails any more. Finish the rollback: \`${rollbackCommand(run.name)}\`.`,
+    }
+    : { culprit: "host", reasons, advice: `Nothing fails any more. ${thenText(fault)}` };
 }
 
 function slowStart(fault: HostFault): Remedy | undefined {
@@ -107,15 +136,49 @@ function changedHost(fault: HostFault, spread: Spread, facts: ReportIndex): Reme
   const advice = change.kind === "reload"
     ? "The check has failed since the reload. Correct or undo that edit, and run `serf reload` again."
     : "The service has not passed since the boot. Start it, and let it start at each boot, as with `systemctl enable --now`.";
-  const alternative = isReleaseAtFault(fault, spread) && hasWayBack(fault, spread, facts)
-    ? advise` If that does not help, take the release back: \`${rollbackCommand(fault.deployment!.name)}\`.`
-    : "";
+  const alternative = rollbackAlternative("If that does not help", fault, spread, facts);
   return { culprit: "host", reasons: [], advice: advice + alternative };
+}
+
+function brokenBefore(fault: HostFault, { same, other }: Spread): Remedy | undefined {
+  if (!precedesRun(fault) || same.serving.length + other.serving.length === 0) return undefined;
+  return {
+    culprit: "host",
+    reasons: [
+      `The service had failed on ${fault.report.name} before this run began, so the fault is on this host.`,
+    ],
+    advice: hostAdvice(fault),
+  };
+}
+
+function sharedCause(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
+  const { same, other, unproven } = spread;
+  if (same.serving.length + other.serving.length + unproven.length > 0) return undefined;
+  if (!isReleaseAtFault(fault, spread) || !haveFailedTogether(facts, fault, same.failing)) return undefined;
+  return {
+    culprit: "shared",
+    reasons: [
+      "It had passed on all hosts. They got it at different times, but have failed at the same moment.",
+    ],
+    advice: SHARED_ADVICE + rollbackAlternative("If nothing shared has failed", fault, spread, facts),
+    members: same.failing,
+  };
+}
+
+/** One failure does not justify a change of the whole fleet while the other hosts with that version pass. */
+function firstToFail(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
+  const { same, unproven } = spread;
+  if (same.failing.length > 1 || same.serving.length > 0 || unproven.length === 0) return undefined;
+  return {
+    culprit: "host",
+    reasons: [unprovenText(fault, unproven)],
+    advice: hostAdvice(fault) + rollbackAlternative("If another host fails too", fault, spread, facts),
+  };
 }
 
 function badRelease(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
   if (!isReleaseAtFault(fault, spread)) return undefined;
-  const { same, other } = spread;
+  const { same, other, unproven } = spread;
   const comparison = other.serving.length === 0
     ? ""
     : `, while another version serves on ${listNames(other.serving)}`;
@@ -124,9 +187,13 @@ function badRelease(fault: HostFault, spread: Spread, facts: ReportIndex): Remed
     : "There is no earlier version to go back to. Roll out a corrected one.";
   return {
     culprit: "release",
-    reasons: [`It works on no host that has it${comparison}.`],
+    reasons: [
+      unproven.length > 0 ? unprovenText(fault, unproven) : `It works on no host that has it${comparison}.`,
+    ],
     // A single host proves little.
-    advice: same.failing.length > 1 ? advice : `${advice} ${hostAlternative(fault)}`,
+    advice: same.failing.length > 1
+      ? advice + sharedAlternative(spread)
+      : `${advice} ${hostAlternative(fault)}`,
     members: same.failing,
   };
 }
@@ -135,7 +202,7 @@ function badHost(fault: HostFault, { same }: Spread): Remedy | undefined {
   if (same.serving.length === 0) return undefined;
   return {
     culprit: "host",
-    reasons: [`The same version works on ${listNames(same.serving)}, so the fault is on this host.`],
+    reasons: [`${versionText(fault)} works on ${listNames(same.serving)}, so the fault is on this host.`],
     advice: hostAdvice(fault),
   };
 }
@@ -150,10 +217,44 @@ function generalAdvice(fault: HostFault): string {
 
 function hostAdvice(fault: HostFault): string {
   const { report, run } = fault;
+  if (lacksRoom(report)) return roomAdvice(fault);
   if (run !== undefined) return advise`Repair ${report.name}. ` + thenText(fault);
   const command = repairCommand(fault);
   if (command === undefined) return REPAIR_ADVICE;
   return advise`Repair the service on ${report.name}, or deploy it there again: \`${command}\`.`;
+}
+
+function roomAdvice(fault: HostFault): string {
+  const next = fault.run === undefined ? "If the service does not return then, restart it." : thenText(fault);
+  return advise`Free space on ${fault.report.name}. ` + next;
+}
+
+function rollbackAlternative(
+  condition: string,
+  fault: HostFault,
+  spread: Spread,
+  facts: ReportIndex,
+): string {
+  if (!isReleaseAtFault(fault, spread) || !hasWayBack(fault, spread, facts)) return "";
+  return ` ${condition}, ` + advise`take the release back: \`${rollbackCommand(fault.deployment!.name)}\`.`;
+}
+
+/** A copy that passes shows that what the copies share works. */
+function sharedAlternative({ other, unproven }: Spread): string {
+  return other.serving.length + unproven.length > 0
+    ? ""
+    : " If something that the copies share has failed, such as a database, repair that instead.";
+}
+
+function versionText({ report, deployment }: HostFault): string {
+  const version = runsOn(deployment, report.name)?.version;
+  return version ? `\`${deployment!.name} ${version}\`` : `The version of ${report.name}`;
+}
+
+function unprovenText(fault: HostFault, unproven: readonly string[]): string {
+  return `${versionText(fault)} still passes on ${
+    listNames(unproven)
+  }, but is too new there to prove anything.`;
 }
 
 function hostAlternative(fault: HostFault): string {

@@ -1,11 +1,12 @@
 /** Compares a host that has a fault with the other hosts of its service. */
 import type { ReportIndex } from "../report_index.ts";
 import { isFlapping } from "../service_checks.ts";
-import { faultAgeMs, type HostFault } from "./host_faults.ts";
+import { faultAgeMs, type HostFault, precedesRun } from "./host_faults.ts";
 import { runsOn, type SurveyedRuns } from "./surveyed.ts";
+import { checksOn, servicesOf, unprovenHosts } from "./timing.ts";
 
 /** A release that fails everywhere is at fault if that has begun within this time. */
-const FRESH_RELEASE_MS = 3_600_000;
+export const FRESH_RELEASE_MS = 3_600_000;
 /** The reports and the survey are some seconds apart. */
 const SURVEY_MS = 10_000;
 
@@ -18,23 +19,24 @@ export interface Spread {
   /** The hosts with the version of the faulty host, and those with other versions. */
   readonly same: Hosts;
   readonly other: Hosts;
+  /** They pass with the same version, but have not had it for long enough to prove it. `same.serving` lacks them. */
+  readonly unproven: readonly string[];
 }
 
 /** Hosts that deploy, are drained or lack the service count as neither serving nor failing. */
 export function spreadOf(
   facts: ReportIndex,
-  { report, deployment, installation, run, checks }: HostFault,
+  fault: HostFault,
 ): Spread {
-  const services = run === undefined ? Object.keys(checks[0]!.tags) : installation?.services ?? [];
+  const { report, deployment } = fault;
+  const services = servicesOf(fault);
   const statesOn = (member: string) =>
     (facts.member(member)?.copies ?? []).filter(({ service, isAtWork }) =>
       services.includes(service) && !isAtWork
     )
       .map(({ state }) => state);
   // A service that crashes again and again passes most of the time.
-  const flapsOn = (member: string) =>
-    (facts.reportOf(member)?.serviceChecks ?? []).filter(isFlapping)
-      .some(({ tags }) => services.some((service) => Object.hasOwn(tags, service)));
+  const flapsOn = (member: string) => checksOn(facts.reportOf(member), fault).some(isFlapping);
   const hostsOf = (groups: readonly SurveyedRuns[]): Hosts => {
     const hosts = groups.flatMap(({ members, state }) =>
       members.map((member) => {
@@ -52,7 +54,13 @@ export function spreadOf(
   const own = runsOn(deployment, report.name);
   const isSame = ({ version, files }: SurveyedRuns) => version === own?.version && files === own.files;
   const groups = own === undefined ? [] : deployment!.runs;
-  return { same: hostsOf(groups.filter(isSame)), other: hostsOf(groups.filter((group) => !isSame(group))) };
+  const { serving, failing } = hostsOf(groups.filter(isSame));
+  const unproven = unprovenHosts(facts, fault, serving, failing);
+  return {
+    same: { serving: serving.filter((member) => !unproven.includes(member)), failing },
+    other: hostsOf(groups.filter((group) => !isSame(group))),
+    unproven,
+  };
 }
 
 /**
@@ -63,7 +71,7 @@ export function isReleaseAtFault(fault: HostFault, { same, other }: Spread): boo
   const { report, deployment, installation, run } = fault;
   const release = deployment?.release;
   if (release === undefined || !runsOn(deployment, report.name)?.isLastRelease) return false;
-  if (!(release.version || release.files) || same.serving.length > 0) return false;
+  if (!(release.version || release.files) || same.serving.length > 0 || precedesRun(fault)) return false;
   const delayMs = release.ageMs - faultAgeMs(fault);
   // What failed before the release has another cause, unless that was an earlier bad version, or the lack of any.
   if (delayMs < -SURVEY_MS && installation?.hasWayBack && !run?.details?.followsFailure) return false;

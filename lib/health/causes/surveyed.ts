@@ -1,7 +1,8 @@
 /**
  * The folder `causes` connects a broken service with the change before it. host_faults.ts joins the symptoms of one
- * fault, last_change.ts tells what changed, remedy.ts chooses the advice, and fault_text.ts words the finding. This file
- * has what a survey of all members adds to the reports.
+ * fault, last_change.ts tells what changed, spread.ts and timing.ts compare the hosts,
+ * remedy.ts chooses the advice, and fault_text.ts words the finding. This file has what a survey of all members adds
+ * to the reports.
  */
 
 export interface SurveyedRelease {

@@ -11,7 +11,7 @@ import {
 } from "../causes/fault_text.ts";
 import { faultAgeMs, faultsOn, type HostFault } from "../causes/host_faults.ts";
 import { changeTexts } from "../causes/last_change.ts";
-import { type Remedy, remedyFor, REPAIR_ADVICE } from "../causes/remedy.ts";
+import { type Remedy, remedyFor, REPAIR_ADVICE, SHARED_ADVICE } from "../causes/remedy.ts";
 import type { Finding } from "../finding.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { isFlapping } from "../service_checks.ts";
@@ -36,7 +36,7 @@ export function brokenServices(facts: ReportIndex): Finding[] {
   const single = faults.filter((fault) => !down.some((service) => isAbout(fault, service)));
   const ofOneCause = Map.groupBy(
     single,
-    (fault) => fault.remedy.culprit === "release" ? fault.deployment : fault,
+    (fault) => ["release", "shared"].includes(fault.remedy.culprit) ? fault.deployment : fault,
   );
   const blamed = new Set(faults.flatMap(({ remedy }) => remedy.members ?? []));
   const isUntold = (member: string) => facts.reportOf(member) === undefined && !blamed.has(member);
@@ -57,7 +57,7 @@ function judgedFaults(facts: ReportIndex, awaited: readonly ServiceState[]): Jud
   ).map((fault) => ({ ...fault, remedy: remedyFor(facts, fault) }));
 }
 
-/** @param same one fault, or those that one release has caused. */
+/** @param same one fault, or those that one release or one shared cause has caused. */
 function faultFinding(facts: ReportIndex, same: readonly Judged[]): Finding {
   const first = same.find(headlineRun) ?? same.find((fault) => !flaps(fault)) ?? same[0]!;
   const { remedy } = first;
@@ -86,6 +86,7 @@ function outageFinding(service: ServiceState, faults: readonly Judged[]): Findin
   const [reason, ...others] = new Set(checks.map(({ reason }) => withoutStop(reason)));
   const isOneReason = reason !== undefined && others.length === 0;
   const decisive = faults.find(({ remedy }) => remedy.culprit === "release") ??
+    faults.find(({ remedy }) => remedy.culprit === "shared") ??
     faults.find(({ remedy }) => remedy.culprit === "host") ?? (members.length === 1 ? faults[0] : undefined);
   const news = faults.filter((fault) => !isOneReason || !reasonOf(fault).includes(reason));
   return {
@@ -111,7 +112,7 @@ function outageFinding(service: ServiceState, faults: readonly Judged[]): Findin
 function outageAdvice(service: ServiceState, faults: readonly Judged[]): string {
   const list = advise`\`${servicesCommand(service)}\` lists the copies.`;
   return faults.some(({ deployment }) => deployment?.release)
-    ? `Nothing points to the release. Repair what the copies share, such as a database. ${list}`
+    ? `Nothing points to the release. ${SHARED_ADVICE} ${list}`
     : `${list} Start or repair one of them.`;
 }
 

@@ -1,6 +1,6 @@
 /** Finds the event handlers that fail or are slow. */
 import { advise } from "../advice.ts";
-import { brokenRuns } from "../causes/host_faults.ts";
+import { brokenRuns, refusedRuns } from "../causes/host_faults.ts";
 import type { Finding, Remark } from "../finding.ts";
 import { sharedRemarks } from "../remarks.ts";
 import type { AgentReport, HandlerReport } from "../report.ts";
@@ -48,6 +48,20 @@ export function recoveredHandlers({ reports }: ReportIndex): Remark[] {
   return sharedRemarks("handler-recovered", remarks);
 }
 
+export function refusedRollouts(facts: ReportIndex): Remark[] {
+  const remarks = facts.reports.flatMap((report) =>
+    refusedRuns(facts, report).filter(({ failedAtMs }) => isRecent(report, failedAtMs)).map((
+      { name, version, failure },
+    ) => ({
+      member: report.name,
+      text: (hosts: string) =>
+        `\`${`${name} ${version}`.trim()}\` was refused on ${hosts}: ${failure}. ` +
+        "No host has installed it. Roll out a corrected version.",
+    }))
+  );
+  return sharedRemarks("rollout-refused", remarks);
+}
+
 /** Agents before version 1.6.0 tell only the program of a handler. */
 function subjectOf({ command }: HandlerReport, event: string | undefined): string {
   return event ? `The handler of \`${event}\`` : `The event handler \`${command}\``;
@@ -87,7 +101,7 @@ function failureFindings(facts: ReportIndex, report: AgentReport, handler: Handl
   const isTold = brokenRuns(facts, report).some((run) =>
     event === "" ? handler.wasDeployment && run.failure.includes(error) : event === `user:${run.name}`
   );
-  if (isTold) return [];
+  if (isTold || refusedRuns(facts, report).some(({ name }) => event === `user:${name}`)) return [];
   const hasRecovered = event === "" && endedAtMs - failedAtMs > SAME_RUN_MS;
   const hasLine = lastLine !== undefined && (failedEvent ?? "") === event;
   return [{

@@ -1,11 +1,10 @@
-/** Finds the checks that fail or flap, the copies that clients cannot reach, and those that are away on purpose. */
-import type { Finding, Remark } from "../finding.ts";
+/** Finds the checks that fail or flap, and the copies that are away on purpose. */
+import type { Remark } from "../finding.ts";
 import type { AgentReport } from "../report.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { drainTexts, isFlapping, type ServiceCheck } from "../service_checks.ts";
 import { type ServiceState, stateIn, textOf } from "../service_state.ts";
-import { hostOf, listNames } from "../text.ts";
-import { advise } from "../advice.ts";
+import { listNames } from "../text.ts";
 
 /** A failed host can take many services with it. */
 export const SERVICES_MAX = 16;
@@ -24,22 +23,6 @@ export function unexcusedChecks(facts: ReportIndex): Failure[] {
 export function flappingChecks({ reports }: ReportIndex): Failure[] {
   return reports.flatMap((report) =>
     (report.serviceChecks ?? []).filter(isFlapping).map((check) => ({ report, check }))
-  );
-}
-
-/** Finds the copies that pass their check, although clients cannot connect. */
-export function closedCopies(facts: ReportIndex): Finding[] {
-  return facts.reports.flatMap(({ name, closedCopies = [] }) =>
-    closedCopies.map(({ service, address }): Finding => ({
-      code: "service-unreachable",
-      severity: "warning",
-      text: unreachableCopyText(service, name, address),
-      evidence: [`${name} itself is refused there. Its check passes, because it asks at another address.`],
-      advice: advise`Let the service listen on ${
-        hostOf(address)
-      }, or on all addresses. If it does, a firewall rejects the port.`,
-      members: [name],
-    }))
   );
 }
 

@@ -21,7 +21,7 @@ visit(
     await retainTwo(world);
     await stop(world, w1);
     const { evidence, commands } = await onlyFinding(world, "check-failing w1");
-    match(evidence, /`deploy v2` was released .*\nThe same version works on w2 and w3/);
+    match(evidence, /`deploy v2` was released .*\n`deploy v2` works on w2 and w3/);
     deepEqual(commands, ["rollout -node=w1 deploy v2"]);
     await expectCure(world, commands[0], 3);
     deepEqual(w2.payloads, ["v1", "v2"]);
@@ -58,7 +58,9 @@ for (const cure of ["rollback deploy", "rollout -retain deploy v3"]) {
       await world.pass(240_000);
       for (let i = 0; i < 8; i++) {
         const { findings } = await diagnosis(world);
-        deepEqual(findings.map(({ advice }) => advice), ["Take the release back: `serf rollback deploy`."]);
+        deepEqual(findings.map(({ advice }) => advice.split(" If ")[0]), [
+          "Take the release back: `serf rollback deploy`.",
+        ]);
         await world.pass(6_000);
       }
       equal((await world.run(lb, cure)).exitCode, 0);
@@ -183,5 +185,85 @@ visit(
     await work("rollout deploy v3");
     await work("rollback deploy");
     await work("rollout -observe=0s reboot");
+  },
+);
+
+/** Stops or starts a database that all copies need. */
+async function setDatabase(world, hosts, isUp: boolean): Promise<void> {
+  for (const { application } of hosts) {
+    application.doomed[isUp ? "delete" : "add"]("web");
+    application.restart();
+  }
+  await world.pass(10_000);
+}
+
+async function retainInTurn(world, lb): Promise<void> {
+  await retain(world, "v1");
+  equal((await world.run(lb, "rollout -retain -observe=10s deploy v2")).exitCode, 0);
+}
+
+visit(
+  "copies that fail at one moment after a good release share a cause",
+  webHosts(3),
+  async (world, lb, ...hosts) => {
+    await retainInTurn(world, lb);
+    await setDatabase(world, hosts, false);
+    const { advice } = await onlyFinding(world, "service-down w1,w2,w3");
+    match(advice, /^Repair what the copies share.* If .*`serf rollback deploy`\.$/);
+    await setDatabase(world, hosts, true);
+    deepEqual([lb.resolve("web").length, (await diagnosis(world)).findings], [3, []]);
+  },
+);
+
+visit(
+  "a rollback that has failed in an outage needs no more time",
+  webHosts(3),
+  async (world, lb, ...hosts) => {
+    await retainInTurn(world, lb);
+    await setDatabase(world, hosts, false);
+    await world.run(lb, "rollback -check-timeout=10s deploy");
+    await setDatabase(world, hosts, true);
+    const { commands } = await onlyFinding(world, "retained-failed w1,w2,w3");
+    deepEqual(commands, ["rollback deploy"]);
+    await expectCure(world, commands[0], 3);
+    deepEqual(hosts.map(({ application }) => application.version), ["v1", "v1", "v1"]);
+  },
+);
+
+visit("a host that was deployed last does not prove a release", webHosts(3), async (world, lb, _w1, w2) => {
+  world.release("v2", { crashMs: 60_000 });
+  await retainInTurn(world, lb);
+  await world.reach(() => !w2.application.answers(8080));
+  await world.pass(3_000);
+  const { evidence, advice, commands } = await onlyFinding(world, "check-failing w1,w2");
+  match(evidence, /`deploy v2` still passes on w3/);
+  equal(advice, "Take the release back: `serf rollback deploy`.");
+  await world.pass(30_000);
+  match((await onlyFinding(world, "service-down w1,w2,w3")).advice, /^Take the release back.* If .* share/);
+  await expectCure(world, commands[0], 3);
+});
+
+visit("a host that has failed just before a roll-out comes first", webHosts(2), async (world, lb, w1) => {
+  await retain(world, "v1");
+  w1.application.doomed.add("web");
+  w1.application.stop();
+  await world.pass(4_000);
+  await world.run(lb, "rollout -retain -check-timeout=10s deploy v2");
+  const { advice, commands } = await onlyFinding(world, "retained-failed w1");
+  match(advice, /^Repair w1/);
+  w1.application.doomed.clear();
+  await expectCure(world, commands[0], 2);
+});
+
+visit(
+  "a full disk is a warning before anything fails, and the cause afterwards",
+  webHosts(2),
+  async (world, _lb, w1) => {
+    await retainTwo(world);
+    w1.largeFiles.disk.capacityBytes = 0;
+    equal((await onlyFinding(world, "write-failed w1")).advice, "Free space on w1.");
+    await stop(world, w1);
+    const { advice, commands } = await onlyFinding(world, "check-failing w1");
+    deepEqual([advice.startsWith("Free space on w1."), commands], [true, []]);
   },
 );
