@@ -9,7 +9,7 @@ const RUN_FAILURE = objectOf({
   failure: FAILURE,
   isRollout: described(FLAG, "False for a catch-up or an event."),
   hasNotBegun: described(FLAG, "True if no handler has started, so that the host has kept its version."),
-  followsFailure: described(FLAG, "True if the run before it has failed too."),
+  followsFailure: described(FLAG, "True if the last run that began before it has failed too."),
   hasSucceededBefore: described(FLAG, "True if an earlier run of this version has succeeded here."),
   passedAtMs: described(
     NUMBER,

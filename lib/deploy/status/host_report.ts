@@ -82,7 +82,7 @@ export class HostReport {
       failure: last.failure,
       isRollout: last.way === "rollout",
       hasNotBegun: last.hasNotBegun ?? false,
-      followsFailure: runs.at(-2)?.state === "failed",
+      followsFailure: begunRuns({ runs: runs.slice(0, -1) }).at(-1)?.state === "failed",
       hasSucceededBefore: runs.some((run) => run.state === "ok" && isSameVersion(run, last)),
       ...passedAtMs !== undefined && { passedAtMs },
     };
